@@ -31,6 +31,7 @@
 #include "lib/base/title.h"
 #include "replication/cluster/cluster.h"
 #include "master/settings/carried.h"
+#include "master/settings/carried_users.h"
 #include "master/supervise/children.h"
 #include "master/start/data_dir.h"
 #include "master/settings/features.h"
@@ -181,6 +182,25 @@ port_of_clients(void)
     return (uint32_t)settings_number(&settings, settings_number(&settings, PARAM_PORT) ? PARAM_PORT : PARAM_TLS_PORT);
 }
 
+/* Warns if the users of the configuration need no password. */
+static void
+log_open_access(void)
+{
+    notices_metrics_access(&settings);
+    notices_client_access(&settings, false);
+}
+
+/* An upgrade is no save, so LASTSAVE stays, and so does BGSAVE SCHEDULE. */
+static void
+begin_saves(struct control_sh *c)
+{
+    struct persist_save_sh *save = &c->persist.save;
+    const int64_t last_s = handover_has_come() ? atomic_load(&save->last_s) : 0;
+    const uint32_t scheduled = handover_has_come() && atomic_load(&save->scheduled);
+    persist_save_reset(&c->persist, last_s ? last_s : c->started_ms / 1000);
+    atomic_store(&save->scheduled, scheduled);
+}
+
 static void
 fill_control(void)
 {
@@ -201,6 +221,9 @@ fill_control(void)
     c->descriptors = limits_own_descriptors(&settings);
     c->ns_per_tick = ticks_measure();
     c->private_limit = limits_private_bytes();
+    bool users_stay = carried_users_begin(c, &settings.values, handover_has_come());
+    if (handover_has_come() && !users_stay)
+        log_open_access();
     /* a region that is found again takes its parameters from the files and options of this start */
     config_copy(&c->config.live, &settings.values);
     atomic_store(&c->config.next_whole, 0);
@@ -213,7 +236,7 @@ fill_control(void)
     atomic_store(&tracing_shared(c)->on, heritage.count[SHM_PROC_TRACER] > 0 && trace_ring_back(&region));
     atomic_store(&c->pause_until_ms, handover_work().pause_until_ms);
     atomic_store(&c->pause_all, handover_work().pause_all);
-    persist_save_reset(&c->persist, c->started_ms / 1000);
+    begin_saves(c);
     c->persist.save.file = data.may_replace;
     if (data.choice.keep_log) /* a region that is found may know so already */
         atomic_store(&c->persist.other_log, 1);
@@ -526,8 +549,8 @@ start(struct serve *s)
     log_notice("kv-stash " KVSTASH_VERSION " starts, PID: %d", (int)getpid());
     notices_settings(&settings);
     notices_status_page(&settings);
-    notices_metrics_access(&settings);
-    notices_client_access(&settings, false);
+    if (!handover_has_come()) /* else the region says which users count */
+        log_open_access();
     if (allowed_missing()[0])
         log_notice("a system call filter forbids %s: the server runs without using that", allowed_missing());
     if (settings_number(&settings, PARAM_SEAL_WORKERS) && seal_missing())
@@ -548,7 +571,7 @@ start(struct serve *s)
     if (!children_init(&children, &heritage))
         abandon("no memory for the table of children");
     s->upgrade = (struct upgrade){.heritage = &heritage, .children = &children, .options = &options,
-        .begun = &settings, .asked = &asked, .lock = lock_fd, .log_pipe = log_pipe};
+        .begun = &settings, .lock = lock_fd, .log_pipe = log_pipe};
     begin_work();
     if (!handover_may_return()) /* else it is for the way back that signals are watched */
         deaths_watch_master(&heritage);

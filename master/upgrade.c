@@ -87,7 +87,7 @@ static bool
 leave_descriptors(const struct upgrade *u)
 {
     const struct heritage *h = u->heritage;
-    int settings = carried_write(u->begun, u->asked, &control_of(u)->config);
+    int settings = carried_write(u->begun, control_of(u));
     struct pollfd own[HERITAGE_LISTENERS_MAX];
     unsigned owns = ports_poll(own);
     handover_clear();

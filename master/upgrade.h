@@ -38,9 +38,9 @@ struct upgrade {
     struct heritage *heritage;
     struct children *children;
     const struct options *options;
-    const struct settings *begun, *asked; /* see carried.h */
-    int lock;                             /* of the data directory; -1: it has none */
-    int log_pipe;                         /* where children's records come */
+    const struct settings *begun; /* see carried.h */
+    int lock;                     /* of the data directory; -1: it has none */
+    int log_pipe;                 /* where children's records come */
     enum upgrade_step step;
     unsigned workers; /* that serve, without those for which there is no place yet */
     unsigned places;  /* for which it is asked; 0: by SIGUSR2 */

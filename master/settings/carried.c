@@ -1,9 +1,11 @@
 /* carried.c - see carried.h.
  *
- * The file: name, asked, live, each with a NUL behind it, for each parameter.
+ * The file: name, asked, live, each with a NUL behind it, for each parameter. The users' lines stand in
+ * the place of `asked`, under a name that no parameter has.
  */
 #include "master/settings/carried.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -13,11 +15,17 @@
 #include "lib/base/buf.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
+#include "master/settings/carried_users.h"
+#include "master/settings/users.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/control.h"
 
-#define FILE_MAX (3 * PARAM_COUNT * PARAM_TEXT_MAX)
+#define FILE_MAX (1 << 30)
+#define USERS "user"
 
-/* Those whose value has come from the program before: what the server started with is no default of
- * this machine then. */
+static struct config_sh asked; /* what files and options said last */
+/* Those whose value has come from the program before, or for which the file has changed: the value
+ * with which the server started is no longer what this machine makes of the file's. */
 static bool carried[PARAM_COUNT];
 
 static const char *
@@ -35,27 +43,76 @@ put(struct buf *b, const char *text)
     buf_append(b, text, strlen(text) + 1);
 }
 
-int
-carried_write(
-    const struct settings *begun, const struct settings *asked, const struct config_page_sh *page)
+static bool
+is_equal(const struct config_sh *a, const struct config_sh *b, int id)
 {
+    char text_a[PARAM_TEXT_MAX], text_b[PARAM_TEXT_MAX];
+    return strcmp(text_of(a, id, text_a), text_of(b, id, text_b)) == 0;
+}
+
+static void
+note_asked(const struct config_sh *now, int id)
+{
+    struct param_value v = {0};
+    carried[id] |= !is_equal(&asked, now, id);
+    config_get(now, id, &v);
+    config_put(&asked, id, &v);
+}
+
+void
+carried_reloaded(const struct settings *now)
+{
+    for (int id = 0; id < PARAM_COUNT; id++)
+        if (!(params[id].flags & PARAM_LISTENS)) /* these wait for the next program */
+            note_asked(&now->values, id);
+}
+
+void
+carried_rewritten(const struct options *o, struct control_sh *control, const struct buf *users)
+{
+    static struct settings now; /* too large for the stack */
+    static struct config_sh live;
+    char error[SETTINGS_ERROR_MAX];
+    if (!settings_load(&now, o, error))
+        return; /* the next program will refuse it, too */
+    config_copy(&live, &control->config.live);
+    for (int id = 0; id < PARAM_COUNT; id++)
+        if (is_equal(&now.values, &live, id))
+            note_asked(&now.values, id);
+    if (is_equal(&now.values, &live, PARAM_REPLICAOF))
+        replica_rewritten(control);
+    if (buf_pending(users) > 0 && now.users_len > 0)
+        carried_users_note(users, users_all_channels(&now));
+}
+
+int
+carried_write(const struct settings *begun, const struct control_sh *control)
+{
+    const struct buf *users = carried_users_lines(control);
     static struct config_sh live; /* too large for the stack */
     char was[PARAM_TEXT_MAX], said[PARAM_TEXT_MAX], now[PARAM_TEXT_MAX];
     struct buf b;
     buf_init(&b);
-    config_copy(&live, &page->live);
+    config_copy(&live, &control->config.live);
     for (int id = 0; id < PARAM_COUNT; id++) {
         text_of(&begun->values, id, was);
-        text_of(&asked->values, id, said);
+        text_of(&asked, id, said);
         text_of(&live, id, now);
         if ((params[id].flags & PARAM_IMMUTABLE) || strcmp(now, said) == 0 ||
             (strcmp(now, was) == 0 && !carried[id])) /* the machine had no more to give */
             continue;
+        if (atomic_load(&control->config.reload_whole) && control->config.reload_marked[id])
+            continue; /* the file's value is about to replace it */
         put(&b, params[id].name);
         put(&b, said);
         put(&b, now);
     }
-    int fd = memfd_create("kvstash-settings", MFD_CLOEXEC);
+    put(&b, USERS);
+    buf_append(&b, buf_head(users), buf_pending(users));
+    put(&b, ""); /* the end of the lines */
+    put(&b, "");
+    errno = ENOMEM;
+    int fd = buf_failed(&b) ? -1 : memfd_create("kvstash-settings", MFD_CLOEXEC);
     if (fd >= 0 && !fd_write_all(fd, buf_head(&b), buf_pending(&b))) {
         close(fd);
         fd = -1;
@@ -85,6 +142,7 @@ void
 carried_take(int fd, struct settings *s)
 {
     struct stat st;
+    config_copy(&asked, &s->values);
     if (fd < 0 || fstat(fd, &st) != 0 || st.st_size <= 0 || st.st_size > FILE_MAX)
         return;
     char *text = malloc((size_t)st.st_size), *end = text + st.st_size;
@@ -96,7 +154,10 @@ carried_take(int fd, struct settings *s)
         const char *word[3] = {"", "", ""};
         for (int i = 0; i < 3 && p < end; i++, p += strlen(p) + 1)
             word[i] = p;
-        take_one(s, word[0], word[1], word[2]);
+        if (strcmp(word[0], USERS) == 0)
+            carried_users_take(word[1]);
+        else
+            take_one(s, word[0], word[1], word[2]);
     }
     free(text);
 }

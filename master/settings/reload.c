@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/log/log.h"
+#include "master/settings/carried.h"
 #include "master/start/limits.h"
 #include "master/tls_keeper.h"
 
@@ -88,6 +89,7 @@ reload(struct settings *last, const struct options *o, struct control_sh *contro
         log_warning("SIGHUP: reload failed, configuration unchanged: %s", error);
         return true;
     }
+    carried_reloaded(&now);
     limits_fit_clients(&now, control->descriptors);
     hand_over(last, &now, control);
     tell_changes(last, &now);

@@ -11,11 +11,11 @@
 #include "runtime/acl/acl_start.h"
 #include "lib/base/conf/conf.h"
 #include "lib/base/text.h"
+#include "master/settings/carried_users.h"
 #include "master/supervise/errands.h"
 
-/* New users may use all channels? */
-static bool
-all_channels(const struct settings *s)
+bool
+users_all_channels(const struct settings *s)
 {
     return settings_number(s, PARAM_ACL_PUBSUB_DEFAULT) == 0;
 }
@@ -99,8 +99,9 @@ take_file(const struct settings *s, char error[SETTINGS_ERROR_MAX])
         users_look(path, &text);
     bool ok = why == 0 &&
         (s->patient
-                ? take_known(&f, &text, path, all_channels(s))
-                : acl_file_read(&f, buf_head(&text), buf_pending(&text), path, all_channels(s)));
+                ? take_known(&f, &text, path, users_all_channels(s))
+                : acl_file_read(
+                      &f, buf_head(&text), buf_pending(&text), path, users_all_channels(s)));
     if (why)
         settings_fail(
             error, "%s: aclfile: cannot read %s: %s", s->where[PARAM_ACLFILE], path, strerror(why));
@@ -209,7 +210,7 @@ take_lines(const struct settings *s, char error[SETTINGS_ERROR_MAX])
          where = line + strlen(line) + 1) {
         line = where + strlen(where) + 1;
         snprintf(text, sizeof text, "%s", line);
-        if (!take_line(where, text, all_channels(s), s->patient, error))
+        if (!take_line(where, text, users_all_channels(s), s->patient, error))
             return false;
     }
     return true;
@@ -232,6 +233,8 @@ users_begin(const struct settings *s, char error[SETTINGS_ERROR_MAX])
             s->where[PARAM_ACLFILE], s->users);
     if (file ? !take_file(s, error) : !take_lines(s, error))
         return false;
+    if (!carried_users_compare())
+        return settings_fail(error, "no memory for the users");
     bool counts = s->source[PARAM_REQUIREPASS] > SETTINGS_FILE ||
         (default_user()->flags & ACL_USER_NOPASS);
     if (counts && password[0])

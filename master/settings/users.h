@@ -18,6 +18,8 @@
 bool users_begin(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
 /* Is everybody let in without a password? */
 bool users_are_open(void);
+/* May new users use all channels? */
+bool users_all_channels(const struct settings *s);
 /* Where a user stands a second time, NULL: none does. */
 const char *users_repeated(const struct settings *s);
 /* Looks whether an aclfile's text can be meant as it is; users_doubt has the sentence for the log, or "". */

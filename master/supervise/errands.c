@@ -12,6 +12,8 @@
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "master/supervise/lookup.h"
+#include "master/settings/carried.h"
+#include "master/settings/carried_users.h"
 #include "master/settings/rewrite.h"
 #include "master/settings/users.h"
 #include "runtime/server/errand.h"
@@ -52,7 +54,7 @@ errands_load(const char *path, struct buf *text)
 static bool
 is_newest(struct buf *text)
 {
-    static uint64_t written; /* by this master, in whose time they are counted from 0 */
+    static uint64_t written; /* by this master */
     uint64_t changes;
     if (buf_pending(text) < sizeof changes)
         return true;
@@ -62,6 +64,25 @@ is_newest(struct buf *text)
         return false;
     written = changes;
     return true;
+}
+
+static int
+rewrite_config(struct control_sh *control, const struct options *o, const struct settings *asked,
+    const struct buf *users, bool all)
+{
+    int error = rewrite_file(o, asked, &control->config, users, all);
+    if (!error)
+        carried_rewritten(o, control, users);
+    return error;
+}
+
+static int
+save_users(const char *path, const struct settings *asked, const struct buf *text)
+{
+    int error = rewrite_replace(path, text);
+    if (!error)
+        carried_users_note(text, users_all_channels(asked));
+    return error;
 }
 
 static int
@@ -78,11 +99,12 @@ do_one(struct control_sh *control, unsigned slot, enum errand_kind kind, const s
     else if (kind != ERRAND_LOAD_USERS && !is_newest(&text))
         error = 0;
     else if (kind == ERRAND_REWRITE || kind == ERRAND_REWRITE_ALL)
-        error = rewrite_file(o, asked, &control->config, &text, kind == ERRAND_REWRITE_ALL);
+        error = rewrite_config(control, o, asked, &text, kind == ERRAND_REWRITE_ALL);
     else if (kind == ERRAND_SAVE_USERS)
-        error = rewrite_replace(path, &text);
+        error = save_users(path, asked, &text);
     else if ((error = errands_load(path, &text)) == 0) {
         users_look(path, &text);
+        carried_users_note(&text, users_all_channels(asked));
         if (users_doubt()[0])
             log_warning("%s", users_doubt());
         error = errand_put_text(slot, buf_head(&text), buf_pending(&text)) ? 0 : errno;

@@ -230,6 +230,12 @@ replica_cut(const struct replica_sh *r, struct shm_stream *s)
 }
 
 void
+replica_rewritten(struct control_sh *c)
+{
+    replica_shared(c)->leader.configured = configured(c);
+}
+
+void
 replica_forget(struct replica_sh *r)
 {
     atomic_store(&r->wanted, 0);

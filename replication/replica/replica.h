@@ -221,6 +221,8 @@ void replica_cut(const struct replica_sh *r, struct shm_stream *s);
 /* At a start, before anybody else is there: who follows takes no writes, and what a leader's log has is
  * not all in its stream yet. */
 void replica_begin(struct shm_region *region);
+/* Master: CONFIG REWRITE has written the present role, so the next start finds no edit in that. */
+void replica_rewritten(struct control_sh *c);
 /* At a start, behind the load: files may tell of which stream their data are. A follower asks for
  * the rest of it; a leader writes another one, whose followers may still go on there. Nobody else
  * is there yet; so many processes will write. */

@@ -10,6 +10,7 @@
 /* Inherited by all processes; only references are counted in it after the master's fork. */
 static struct acl_user **users;
 static unsigned count;
+static struct acl_items edited;
 
 static int
 find(const char *name, size_t len)
@@ -94,4 +95,10 @@ struct acl_user *
 acl_start_at(unsigned i)
 {
     return users[i];
+}
+
+struct acl_items *
+acl_start_edited(void)
+{
+    return &edited;
 }

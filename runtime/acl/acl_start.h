@@ -23,4 +23,8 @@ struct acl_user *acl_start_find(const char *name, size_t len);
 unsigned acl_start_count(void);
 struct acl_user *acl_start_at(unsigned i);
 
+/* After an upgrade in place: the names of the users that somebody has added to the configuration,
+ * changed there or removed from it, since the program before last read or wrote it. */
+struct acl_items *acl_start_edited(void);
+
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/xassert.h"
 #include "runtime/acl/acl_commands.h"
 #include "runtime/acl/acl_rules.h"
 #include "runtime/acl/acl_start.h"
@@ -13,15 +14,28 @@
 #include "runtime/server/control.h"
 #include "runtime/value/type_field.h"
 
-/* The users are those of this start, which all children inherit. */
-static void
-start(struct control_sh *c)
+static const struct part_last lasts[] = {{LAST_USERS, 0, offsetof(struct acl_sh, swept)}, {0}};
+
+const struct part part_acl = {.name = "acl", .shared = sizeof(struct acl_sh), .lasts = lasts};
+
+void
+acl_store_begin(struct control_sh *c, bool upgraded, unsigned edits)
 {
-    memset(acl_shared(c), 0, sizeof(struct acl_sh));
+    struct acl_sh *a = acl_shared(c);
+    const uint64_t changes = upgraded ? a->changes : 0;
+    /* a program that failed may have noted the new requirepass, and not applied it */
+    edits |= a->edits & ACL_EDITED_PASSWORD;
+    memset(a, 0, sizeof *a);
+    a->changes = changes;
+    a->edits = changes > 0 ? edits : 0;
     acl_commands_count(); /* makes the table, which all children inherit */
 }
 
-const struct part part_acl = {.name = "acl", .shared = sizeof(struct acl_sh), .start = start};
+unsigned
+acl_store_edits(const struct control_sh *c)
+{
+    return (unsigned)*(const volatile uint64_t *)&acl_shared(c)->edits;
+}
 
 #define TREE (CHANNELS_KINDS + 1) /* behind the channels' and the scripts' */
 _Static_assert(TREE < SHM_COMMON_TREES, "the common shard has a tree for users");
@@ -71,7 +85,8 @@ copy_value(const struct engine *e, const struct shm_entry_sh *entry, struct buf 
 }
 
 /* The rules were written by acl_text.c: what is wrong with them can only be a want of memory, or a
- * command that a later version of the server knew. */
+ * name that a later version of the server knew. Such a rule may forbid something, so its user is
+ * switched off. */
 static struct acl_user *
 make(const char *name, size_t len, const struct buf *record)
 {
@@ -83,8 +98,11 @@ make(const char *name, size_t len, const struct buf *record)
     u->id = head.id;
     u->revoked = head.revoked;
     u->changed = head.changed;
-    if (acl_rules_apply_text(u, record->data + sizeof head, record->len - sizeof head) ==
-        ACL_WRONG_MEMORY)
+    enum acl_wrong wrong = acl_rules_apply_text(
+        u, record->data + sizeof head, record->len - sizeof head);
+    if (wrong == ACL_WRONG_NAME)
+        acl_rules_apply(u, "reset", strlen("reset"), false);
+    if (wrong == ACL_WRONG_MEMORY)
         u->failed = true;
     if (!u->failed)
         return u;
@@ -215,6 +233,66 @@ acl_lines_close(struct acl_lines *l)
 
 /* ---- changing -------------------------------------------------------------------------------- */
 
+/* The stored user, or NULL. False: tx->want. */
+static bool
+read_stored(struct engine *e, const char *name, size_t len, struct acl_user **u)
+{
+    uint64_t seen;
+    if (acl_store_read(e, name, len, u, &seen) != ACL_NO_MEMORY)
+        return true;
+    e->tx.want = SHM_WANT_HEAP;
+    return false;
+}
+
+/* The default user gets the passwords of the start, and keeps his other rules. */
+static bool
+apply_edited_password(struct engine *e)
+{
+    const struct acl_user *start = acl_start_find(ACL_DEFAULT, strlen(ACL_DEFAULT));
+    const char *rule = start->flags & ACL_USER_NOPASS ? "nopass" : "resetpass";
+    struct acl_user *u;
+    if (!read_stored(e, ACL_DEFAULT, strlen(ACL_DEFAULT), &u))
+        return false;
+    xassert(u); /* he cannot be removed */
+    acl_rules_apply(u, rule, strlen(rule), false);
+    for (unsigned i = 0; i < start->passwords.n; i++)
+        u->failed |= !acl_items_add(&u->passwords, 0, start->passwords.at[i]->text, ACL_HASH);
+    bool ok = acl_store_put(e, u);
+    acl_user_free(u);
+    return ok;
+}
+
+/* The user becomes what the configuration says. He keeps his id, so his clients stay. */
+static bool
+apply_edited_user(struct engine *e, const struct acl_item *name)
+{
+    const struct acl_user *start = acl_start_find(name->text, name->len);
+    struct acl_user *stored;
+    bool removed;
+    if (!start)
+        return acl_store_remove(e, name->text, name->len, &removed);
+    if (!read_stored(e, name->text, name->len, &stored))
+        return false;
+    struct acl_user edited = *start; /* borrows the rules */
+    edited.revoked = acl_store_changes(e);
+    edited.id = stored ? stored->id : acl_store_changes(e);
+    acl_user_free(stored);
+    return acl_store_put(e, &edited);
+}
+
+static bool
+apply_edits(struct engine *e)
+{
+    uint64_t *edits = &acl_shared(e->control)->edits;
+    const struct acl_items *names = acl_start_edited();
+    bool ok = !(*edits & ACL_EDITED_PASSWORD) || apply_edited_password(e);
+    for (unsigned i = 0; ok && i < names->n; i++) {
+        ok = apply_edited_user(e, names->at[i]);
+        shm_region_progress(e->region);
+    }
+    return ok && shm_tx_set64(&e->tx, edits, 0);
+}
+
 /* The first change since the start puts the users of the start in the place of those that a kept
  * region has of the server's life before. */
 bool
@@ -228,7 +306,7 @@ acl_store_enter(struct engine *e)
         ok = acl_store_clear(e);
     for (unsigned i = 0; first && ok && i < acl_start_count(); i++)
         ok = acl_store_put(e, acl_start_at(i));
-    return ok;
+    return ok && (acl_store_edits(e->control) == 0 || apply_edits(e));
 }
 
 bool

@@ -8,9 +8,11 @@
  *
  * The records end with the server, though the region may be kept: as with redis-server, a start has
  * the users of its configuration, and what ACL SETUSER made lasts if ACL SAVE or CONFIG REWRITE
- * wrote it down.
+ * wrote it down. An upgrade in place keeps the records, and replaces only those users whom somebody
+ * has edited in the configuration (acl_start.h).
  *
- * Process: workers, housekeeper. Locks: the common shard's, CHANNELS (channels.h). Crash: class T.
+ * Process: workers, housekeeper; the master calls acl_store_begin.
+ * Locks: the common shard's, CHANNELS (channels.h). Crash: class T.
  */
 #ifndef KVSTASH_ACL_ACL_STORE_H
 #define KVSTASH_ACL_ACL_STORE_H
@@ -19,9 +21,16 @@
 #include "runtime/server/engine.h"
 #include "runtime/server/part.h"
 
+/* Edits of the configuration that an upgrade has found. */
+enum acl_edits {
+    ACL_EDITED_USERS = 1 << 0,    /* acl_start_edited names them */
+    ACL_EDITED_PASSWORD = 1 << 1, /* requirepass */
+};
+
 /* The part of the control page. */
 struct acl_sh {
     uint64_t changes; /* T, under CHANNELS: of users; 0: they are those of the start */
+    uint64_t edits;   /* T, under CHANNELS: enum acl_edits that the records still lack */
     /* S: the change up to which a worker has closed whom it had to */
     _Atomic uint64_t swept[SHM_SLOTS_MAX];
 };
@@ -30,6 +39,12 @@ acl_shared(const struct control_sh *c)
 {
     return part_shared(c, PART_acl);
 }
+
+/* The master, before it forks. `upgraded`: the users of the program before stay, except for `edits`
+ * (enum acl_edits), which the next acl_store_enter applies. Else the users are those of the start. */
+void acl_store_begin(struct control_sh *c, bool upgraded, unsigned edits);
+/* The enum acl_edits that are not applied yet. Needs no lock. */
+unsigned acl_store_edits(const struct control_sh *c);
 
 /* How the announced version of Redis writes rules on commands. The records have them so, too. */
 acl_text_fn *acl_store_style(const struct engine *e);

@@ -14,7 +14,26 @@ end_session(struct engine *e, struct session *s)
     acl_users_become(e, s, NULL);
 }
 
+/* The first worker after an upgrade applies the edits of the configuration, before it takes over
+ * its clients. If that fails, each worker tries again ten times a second. */
+static void
+apply_edits(struct engine *e)
+{
+    if (acl_store_edits(e->control) == 0 || !shm_tx_begin(&e->tx))
+        return;
+    if (!acl_store_enter(e)) {
+        shm_tx_abort(&e->tx);
+        return;
+    }
+    if (!shm_tx_commit(&e->tx) || !e->hooks.wake)
+        return;
+    for (unsigned slot = 0; slot < e->control->workers; slot++)
+        e->hooks.wake(e->hooks.arg, slot, SHM_PROC_WANTED_KILLS);
+}
+
 const struct part part_acl_users = {.name = "acl_users",
+    .inherit = apply_edits,
+    .regular = apply_edits,
     .close = acl_users_close,
     .session_end = end_session};
 

@@ -38,6 +38,13 @@ static const struct control_last_sh lasting[] = {
     ONE(LAST_LOG_CHANGES, persist.log_changes),
     ONE(LAST_NEXT_CLIENT, next_client),
     ONE(LAST_LRFU_TIME, lrfu),
+    ONE(LAST_REQUIREPASS, config.live.text[PARAM_TEXT_REQUIREPASS]),
+    ONE(LAST_SAVED_TIME, persist.save.last_s),
+    ONE(LAST_SAVE_SCHEDULED, persist.save.scheduled),
+    ONE(LAST_EXPIRES_OWN, expires_own),
+    ONE(LAST_ACTIVE_EXPIRE_OFF, active_expire_off),
+    ONE(LAST_SUMS_OFF, sums_off),
+    ONE(LAST_SCRIPTS_CALL_ALL, scripts_call_all),
 };
 #define LASTING (sizeof lasting / sizeof lasting[0])
 _Static_assert(LASTING <= CONTROL_LASTS_MAX, "they have room in each page");
@@ -66,6 +73,18 @@ static const struct released {
             {LAST_AOF_BASE_SIZE, 1, 8, 0, 1222992}, {LAST_AOF_RECORDS, 1, 8, 0, 1223016},
             {LAST_LOG_CHANGES, 1, 8, 0, 1223600}, {LAST_NEXT_CLIENT, 1, 8, 0, 8320},
             {LAST_LRFU_TIME, 1, 24, 0, 4159968}}},
+};
+
+/* Pages whose list lacks the users, though they have them. The place of LAST_REPLICA_IDS differs
+ * in each of these versions, so it identifies the layout. */
+static const struct unlisted {
+    uint64_t replica_ids_at;
+    struct control_last_sh last[2];
+} unlisted[] = {
+    {5821952, {{LAST_USERS, 1, 8, 0, 5216576}, {LAST_REQUIREPASS, 1, 1024, 0, 91384}}}, /* 0.7.0 */
+    {6276736, {{LAST_USERS, 1, 8, 0, 5188992}, {LAST_REQUIREPASS, 1, 1024, 0, 82024}}}, /* 0.6.0 */
+    {6266368, {{LAST_USERS, 1, 8, 0, 5184576}, {LAST_REQUIREPASS, 1, 1024, 0, 81896}}}, /* 0.5.0 */
+    {6205504, {{LAST_USERS, 1, 8, 0, 5141184}, {LAST_REQUIREPASS, 1, 1024, 0, 81232}}}, /* 0.4.0 */
 };
 
 static const struct released *
@@ -119,6 +138,20 @@ find(const struct control_last_sh *last, uint32_t count, uint32_t number)
     return NULL;
 }
 
+/* Where the old page has the word; NULL: its version did not know it. */
+static const struct control_last_sh *
+find_old(const struct control_last_sh *list, uint32_t count, uint32_t number)
+{
+    const struct control_last_sh *listed = find(list, count, number);
+    const struct control_last_sh *ids = find(list, count, LAST_REPLICA_IDS);
+    if (listed || !ids)
+        return listed;
+    for (size_t i = 0; i < sizeof unlisted / sizeof unlisted[0]; i++)
+        if (unlisted[i].replica_ids_at == ids->at)
+            return find(unlisted[i].last, 2, number);
+    return NULL;
+}
+
 /* The sum of several words. */
 static uint64_t
 sum_of(const char *page, const struct control_last_sh *last)
@@ -140,7 +173,7 @@ control_lasts_take(const void *old, void *new, uint32_t core_version)
     uint32_t count = r ? LASTING : told->count;
     control_lasts_list(new);
     for (uint32_t i = 0; i < now->count; i++) {
-        const struct control_last_sh *to = &now->last[i], *from = find(list, count, to->number);
+        const struct control_last_sh *to = &now->last[i], *from = find_old(list, count, to->number);
         if (!from) {
             continue; /* that version did not know it: it begins at 0 */
         } else if (from->words > 1) {

@@ -1,5 +1,5 @@
 /* control_lasts.h - the words of the control page that outlive the program that wrote them: where the
- * append-only file stands, what was saved, how much has changed.
+ * append-only file stands, what was saved, how much has changed, and what commands have set.
  *
  * All else of the page begins anew when another program serves the region (shm_page.h). So members of
  * struct control_sh may come, go and move: each page begins with a list of where its lasting words are,
@@ -43,6 +43,14 @@ enum control_last {
     LAST_VOTES,
     LAST_MANAGED,
     LAST_MANAGED_OTHERS,
+    LAST_USERS,
+    LAST_REQUIREPASS, /* from here on they are rows in control_lasts.c again */
+    LAST_SAVED_TIME,
+    LAST_SAVE_SCHEDULED,
+    LAST_EXPIRES_OWN,
+    LAST_ACTIVE_EXPIRE_OFF,
+    LAST_SUMS_OFF,
+    LAST_SCRIPTS_CALL_ALL,
 };
 
 /* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */

@@ -47,6 +47,13 @@ def connect(server, *commands):
     return c
 
 
+def connect_as_default(server, password, *commands):
+    c = server.connect(greets=False)
+    for reply in c.pipeline([("AUTH", password)] + [command.split() for command in commands]):
+        assert reply == "OK", reply
+    return c
+
+
 def blocked(server, count):
     harness.wait_for("they wait", lambda: server.info("clients")["blocked_clients"] == str(count))
 
@@ -136,6 +143,31 @@ def upgrade_from(program):
         large_reply_outlives_its_worker(server)
 
 
+def users_stay(program):
+    """The region may also hold the users of an earlier life, which must not come back."""
+    def log_in(password):
+        with server.connect(greets=False) as c:
+            return c.command("AUTH", "shop", password) == "OK"
+
+    server = successor.Upgradable("--requirepass", "old", program=program, check=False)
+    with server:
+        connect_as_default(server, "old", "ACL SETUSER shop on >earlier").close()
+        server.kill_everything()
+        server.start()
+        server.upgrade(harness.KVSTASH)
+        assert not log_in("earlier")
+        server.stop()
+        server.replace(program)
+        server.start()
+        changes = "ACL SETUSER shop on >s +ping", "ACL SETUSER default resetpass >new"
+        connect_as_default(server, "old", *changes).close()
+        with server.connect(greets=False) as shop:
+            assert shop.command("AUTH", "shop", "s") == "OK"
+            server.upgrade(harness.KVSTASH)
+            assert shop.command("PING") == "PONG" and log_in("s")
+        connect_as_default(server, "new").close()
+
+
 def failed_upgrade_goes_back(program):
     """The new workers have stored values of many sizes by then, still in the old format."""
     def store(prefix):
@@ -207,6 +239,7 @@ def main():
     harness.case(failed_upgrade_goes_back, released.program("e5f2332d"))
     for commit in RELEASED:
         harness.case(upgrade_from, released.program(commit))
+        harness.case(users_stay, released.program(commit))
 
 
 harness.run(main)

@@ -1,0 +1,147 @@
+/* carried_users.c - see carried_users.h. */
+#include "master/settings/carried_users.h"
+
+#include <string.h>
+
+#include "lib/base/log/log.h"
+#include "runtime/acl/acl_file.h"
+#include "runtime/acl/acl_start.h"
+#include "runtime/acl/acl_store.h"
+#include "runtime/server/control.h"
+
+static struct buf before; /* what the configuration said to the program before; empty: not known */
+static struct buf said;   /* what it said last */
+
+static void
+append_line(struct buf *lines, const struct acl_user *u)
+{
+    acl_text_line(lines, u);
+    buf_append_str(lines, "\n");
+}
+
+static bool
+is_same_text(const struct buf *a, const struct buf *b)
+{
+    return !buf_failed(a) && !buf_failed(b) && buf_pending(a) == buf_pending(b) &&
+        memcmp(buf_head(a), buf_head(b), buf_pending(a)) == 0;
+}
+
+/* This program writes both, because another version may use other words for the same rules. */
+static bool
+is_same_user(const struct acl_user *a, const struct acl_user *b)
+{
+    struct buf line_a, line_b;
+    buf_init(&line_a);
+    buf_init(&line_b);
+    append_line(&line_a, a);
+    append_line(&line_b, b);
+    const bool same = is_same_text(&line_a, &line_b);
+    buf_destroy(&line_a);
+    buf_destroy(&line_b);
+    return same;
+}
+
+static bool
+mark_edited(const struct acl_user *u)
+{
+    return acl_items_add(acl_start_edited(), 0, u->name, u->name_len);
+}
+
+static bool
+mark_differences(const struct acl_file *old)
+{
+    bool ok = true;
+    for (unsigned i = 0; ok && i < acl_start_count(); i++) {
+        const struct acl_user *now = acl_start_at(i);
+        const struct acl_user *was = acl_file_find(old, now->name, now->name_len);
+        ok = (was && is_same_user(was, now)) || mark_edited(now);
+    }
+    for (unsigned i = 0; ok && i < old->n; i++) {
+        const struct acl_user *was = old->user[i];
+        ok = acl_start_find(was->name, was->name_len) || mark_edited(was);
+    }
+    return ok;
+}
+
+void
+carried_users_take(const char *lines)
+{
+    buf_append_str(&before, lines);
+}
+
+bool
+carried_users_compare(void)
+{
+    struct acl_file old;
+    buf_destroy(&said);
+    buf_init(&said);
+    for (unsigned i = 0; i < acl_start_count(); i++)
+        append_line(&said, acl_start_at(i));
+    if (buf_failed(&said) || buf_failed(&before))
+        return false;
+    if (buf_pending(&before) == 0 || is_same_text(&before, &said))
+        return true;
+    acl_file_read_known(&old, buf_head(&before), buf_pending(&before), "", false);
+    const bool ok = !buf_failed(&old.errors) && mark_differences(&old);
+    acl_file_close(&old);
+    return ok;
+}
+
+static void
+log_kept(unsigned edits)
+{
+    const struct acl_user *start = acl_start_find(ACL_DEFAULT, strlen(ACL_DEFAULT));
+    if (buf_pending(&before) == 0)
+        log_notice("commands have changed the users, so all users stay as they are: if you have "
+                   "edited users in the configuration, apply that with ACL LOAD or ACL SETUSER");
+    else
+        log_notice("the users stay as commands have left them; edited in the configuration, and "
+                   "read from there: %u",
+            acl_start_edited()->n);
+    if ((edits & ACL_EDITED_PASSWORD) && (start->flags & ACL_USER_NOPASS))
+        log_warning("requirepass was removed from the configuration: the default user needs no "
+                    "password");
+}
+
+bool
+carried_users_begin(struct control_sh *c, const struct config_sh *next, bool upgraded)
+{
+    unsigned edits = acl_start_edited()->n > 0 ? ACL_EDITED_USERS : 0;
+    if (strncmp(c->config.live.text[PARAM_TEXT_REQUIREPASS], next->text[PARAM_TEXT_REQUIREPASS],
+            PARAM_TEXT_MAX) != 0)
+        edits |= ACL_EDITED_PASSWORD;
+    acl_store_begin(c, upgraded, edits);
+    if (acl_shared(c)->changes == 0)
+        return false;
+    log_kept(edits);
+    return true;
+}
+
+void
+carried_users_note(const struct buf *text, bool all_channels)
+{
+    struct acl_file f;
+    struct buf lines;
+    struct acl_user *plain = acl_start_plain();
+    bool ok = acl_file_read(&f, buf_head(text), buf_pending(text), "", all_channels) && plain;
+    buf_init(&lines);
+    if (ok && !acl_file_find(&f, ACL_DEFAULT, strlen(ACL_DEFAULT)))
+        append_line(&lines, plain);
+    for (unsigned i = 0; ok && i < f.n; i++)
+        append_line(&lines, f.user[i]);
+    if (ok && !buf_failed(&lines)) {
+        buf_destroy(&said);
+        said = lines;
+    } else {
+        buf_destroy(&lines);
+    }
+    acl_user_free(plain);
+    acl_file_close(&f);
+}
+
+/* Edits that no worker could apply yet are found again by the next program. */
+const struct buf *
+carried_users_lines(const struct control_sh *c)
+{
+    return acl_store_edits(c) & ACL_EDITED_USERS ? &before : &said;
+}

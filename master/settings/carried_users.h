@@ -1,0 +1,37 @@
+/* carried_users.h - which users an upgrade in place keeps, and which it reads from the configuration.
+ *
+ * The users that are in force stay in the region (acl_store.h). The master remembers what the
+ * configuration said about users when it last read or wrote them, and hands that to the next program
+ * (carried.h). That program compares it with what the configuration says now: only a user whom
+ * somebody has edited there is replaced. Versions up to 0.7.0 hand over no such text.
+ *
+ * "Lines" are those of ACL LIST, each with its end, without what requirepass adds.
+ *
+ * Process: master. Locks: none.
+ */
+#ifndef KVSTASH_MASTER_CARRIED_USERS_H
+#define KVSTASH_MASTER_CARRIED_USERS_H
+
+#include <stdbool.h>
+
+#include "lib/base/buf.h"
+
+struct config_sh;
+struct control_sh;
+
+/* The lines that the program before has handed over. Before carried_users_compare. */
+void carried_users_take(const char *lines);
+/* Notes the users of the start (acl_start.h) as what the configuration says, and marks the edited
+ * ones there. False: no memory. */
+bool carried_users_compare(void);
+/* Decides which users are in force, and logs it. `next`: the parameters of this start, while the
+ * page still has those of the program before. True: commands have changed the users, and they stay. */
+bool carried_users_begin(struct control_sh *c, const struct config_sh *next, bool upgraded);
+
+/* ACL SAVE or CONFIG REWRITE has written these lines, or ACL LOAD is reading this text. A text with
+ * a mistake changes nothing. */
+void carried_users_note(const struct buf *text, bool all_channels);
+/* The lines for the next program; they stay this module's. */
+const struct buf *carried_users_lines(const struct control_sh *c);
+
+#endif
