@@ -31,6 +31,7 @@
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/errand.h"
+#include "runtime/server/offload.h"
 #include "runtime/server/order.h"
 #include "runtime/server/stats.h"
 
@@ -353,6 +354,7 @@ cmd_config_resetstat(struct cmd *c)
     stats_reset(c->engine);
     slot_usage_reset(c->engine);
     db_usage_reset(c->engine);
+    offload_reset_counts(c->engine->control);
     atomic_store(&r->full, 0);
     atomic_store(&r->partial, 0);
     atomic_store(&r->refused, 0);

@@ -364,6 +364,7 @@ info_stats(struct info *i)
               "acl_access_denied_channel acl_access_denied_db");
     FIELD(i, "process_restarts:%lu", (unsigned long)restarts);
     fields(i, "refused_system_calls command_restarts total_rollbacks");
+    fields(i, "command_moves command_undone_usec");
 }
 
 static void

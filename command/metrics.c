@@ -23,6 +23,7 @@
 #include "replication/replica/votes.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
+#include "runtime/server/offload.h"
 #include "runtime/server/order.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/stats.h"
@@ -106,6 +107,17 @@ of_params(const struct metrics *r, size_t id)
 
 #define NUMBER(name)                                                                               \
     static double name(const struct metrics *r, size_t member __attribute__((unused)))
+
+NUMBER(command_moves)
+{
+    return (double)offload_moves(r->engine->control);
+}
+
+NUMBER(undone_us)
+{
+    uint64_t us = offload_undone_ns(r->engine->control) / 1000;
+    return (double)us;
+}
 
 NUMBER(one)
 {

@@ -6,6 +6,8 @@
 #include "runtime/connections/descriptors.h"
 #include "runtime/connections/handed.h"
 #include "runtime/exec/fanout.h"
+#include "runtime/long/long_queue.h"
+#include "runtime/long/rerun.h"
 #include "runtime/server/offload.h"
 #include "worker/balance.h"
 #include "worker/beside.h"
@@ -68,6 +70,7 @@ keep(struct conn *c)
 {
     offload_forget(c);
     c->offload_never = true;
+    long_queue_expect_slow(&c->session, true);
 }
 
 /* Does nothing go on? A client may send all its requests before it reads a reply: then it waits until
@@ -109,10 +112,14 @@ give(struct conn *c)
             keep(c);
         return;
     }
+    if (!w->offloads)
+        rerun_move(&w->engine, &c->session, (unsigned)slot);
     if (!moves_give(c, (unsigned)slot)) {
         if (!w->offloads)
             offload_release(&w->engine, (unsigned)slot);
         keep(c);
+    } else if (!w->offloads) {
+        offload_count_move(&w->engine);
     }
 }
 

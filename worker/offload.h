@@ -31,8 +31,8 @@
  * A command runs where it is, and the worker's other clients wait for it, if its connection cannot
  * move: it listens to channels, tracks keys (CLIENT TRACKING), is a follower's, or talks over TLS
  * before 1.3; if the command follows CLIENT REPLY SKIP or ASKING; or if no offload worker starts
- * within a second. A script also stays if it reaches busy-reply-threshold before it counts as slow
- * (lua/script_run.c). A client takes along its queued commands and its watched keys (clients/watch.h).
+ * within a second. A script also stays once it has reached busy-reply-threshold, and a transaction
+ * after WATCH (long/exec_offload.c). A client takes along its queued commands and its watched keys (clients/watch.h).
  * A blocking command that finds no data in an offload worker goes back without having run, in the
  * same way: there its client would wait for others' long commands, too. It blocks there after all
  * if the client does not read its earlier replies, and so does WAIT. CLIENT LIST and CLIENT KILL

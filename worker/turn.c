@@ -21,6 +21,7 @@
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/write_hold.h"
+#include "runtime/long/long_queue.h"
 #include "runtime/long/long_read.h"
 #include "runtime/observe/hot_keys.h"
 #include "runtime/observe/trace.h"
@@ -53,6 +54,7 @@
 #define TRIES_MANY 100u        /* for no longer than so many times: 20 ms, since all wait, maybe for a long command (offload.h) */
 #define US_PER_TRY 200u
 #define PATIENT_PART 8         /* patience_of gives no more than this part of a worker's time */
+#define TRIES_BUSY 100u        /* one in so many is made although others come first: it may get BUSY */
 #define TRIES_LONG 200u        /* turn_waits_long */
 
 struct turn_parked {
@@ -557,7 +559,10 @@ on_retry(struct ev_loop *loop, ev_timer *t, int events)
         }
         if (offload_awaits(c)) /* it will run elsewhere */
             continue;
-        uint32_t patience = patience_of(w, c->parked->tries, begin_ns);
+        bool is_due = long_queue_is_due(&w->engine, &c->session);
+        if (!is_due && c->parked->tries % TRIES_BUSY != 0)
+            continue;
+        uint32_t patience = is_due ? patience_of(w, c->parked->tries, begin_ns) : 0;
         w->engine.exec.patience_us = patience > least_us ? patience : least_us;
         retry(c);
         if (w->engine.exec.patience_us == 0)

@@ -114,7 +114,7 @@ run_all(struct exec_block *b, struct multi *m)
         struct resp_out out = reply_of(outer, q);
         if (command_runs_behind(q->row))
             continue;
-        if (exec_timer_is_due(&timer, from) && exec_timer_check(&timer) && exec_offload_slow(outer))
+        if (exec_timer_is_due(&timer, from) && exec_offload_slow(outer, &timer))
             return;
         struct cmd c = {.row = q->row, .argc = q->argc, .argv = q->argv, .out = &out};
         buf_clear(&q->reply, SIZE_MAX);
@@ -130,6 +130,7 @@ run_all(struct exec_block *b, struct multi *m)
         from = now;
         cmd_progress(&c);
     }
+    exec_offload_end(outer, &timer);
 }
 
 /* Replaces the replies from `mark` on. The failed command's stays in the queue, for the
@@ -219,12 +220,11 @@ run_or_not(struct exec_block *b, struct multi *m)
 {
     struct cmd *c = b->outer;
     const size_t mark = c->out->buf->len;
-    if (!exec_block_enter(b))
+    m->unchanged = false;
+    if (!exec_block_enter(b) || exec_offload_begin(c))
         return;
-    if ((c->session->flags & SESSION_OPEN_SLOT) && !c->engine->exec.cluster->has_keys(c)) {
-        m->unchanged = false; /* as the reply says, nothing was run */
-        return;
-    }
+    if ((c->session->flags & SESSION_OPEN_SLOT) && !c->engine->exec.cluster->has_keys(c))
+        return; /* as the reply says, nothing was run */
     m->unchanged = !c->session->watch || !watch_was_changed(c);
     if (!m->unchanged) {
         resp_out_null_array(c->out);

@@ -156,7 +156,7 @@ static void
 end_try(struct engine *e, struct session *s, enum exec_result result)
 {
     if (s->ticket)
-        long_queue_end_try(e, s);
+        long_queue_end_try(e, s, result == EXEC_AGAIN);
     if (result == EXEC_AGAIN)
         return;
     if (s->returns) {
@@ -232,6 +232,6 @@ exec_replay(struct cmd *c)
         room_command_end(c->engine, c->session);
     /* a leader's stream keeps its ticket for the next command (applier_yield) */
     if (c->session->ticket && !(result == EXEC_DONE && c->engine->exec.note))
-        long_queue_end_try(c->engine, c->session);
+        long_queue_end_try(c->engine, c->session, result == EXEC_AGAIN);
     return result;
 }

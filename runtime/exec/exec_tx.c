@@ -3,6 +3,7 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/exec_keys.h"
+#include "runtime/long/long_queue.h"
 #include "runtime/long/long_read.h"
 #include "runtime/server/control.h"
 #include "runtime/watch/serve.h"
@@ -39,8 +40,10 @@ exec_tx_enter(struct engine *e, const uint16_t *ids, unsigned n)
     else
         shm_tx_enter_read(&e->tx, ids, n);
     e->tx.patience_us = SHM_LOCK_PATIENT;
-    if (e->tx.want == SHM_WANT_LOCK)
+    if (e->tx.want == SHM_WANT_LOCK) {
         e->exec.patience_us = 0; /* once a turn is enough */
+        long_queue_note_shards(e, ids, n);
+    }
 }
 
 /* But who closed the gate waits for this command. */
@@ -74,6 +77,8 @@ exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
         c->time_ms = cmd_read_clock(c->engine); /* before it is asked what has expired */
     if (e->tx.want == SHM_WANT_NOTHING && long_read_is_outdated(e))
         e->tx.want = SHM_WANT_LOCK;
+    if (e->tx.want == SHM_WANT_NOTHING)
+        long_queue_hold(e);
     return e->tx.want == SHM_WANT_NOTHING;
 }
 

@@ -28,6 +28,7 @@
 #include "runtime/exec/multi.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/long/prepared.h"
+#include "runtime/long/rerun.h"
 #include "runtime/long/script_busy.h"
 #include "runtime/value/type_cold.h"
 #include "runtime/watch/serve.h"
@@ -458,6 +459,7 @@ run_once(struct cmd *c)
 static enum exec_result
 run_anew(struct cmd *c)
 {
+    rerun_undone(c);
     c->dirty = c->freed_lazily = 0;
     c->steps = 0;
     c->effect_given = c->failed = c->again = false;
@@ -507,13 +509,11 @@ run_prepared(struct cmd *c)
     return exec_way_comes_again(c->tx) ? EXEC_AGAIN : EXEC_DONE;
 }
 
-enum exec_result
-exec_way(struct cmd *c)
+/* A try has had its first run, with this result. Runs that can follow at once do so. */
+static APART enum exec_result
+finish_try(struct cmd *c, enum exec_result result)
 {
-    enum exec_result result = run_once(c);
-    if (__builtin_expect(result != EXEC_AGAIN, 1))
-        return result;
-    if (c->prepared == CMD_PREPARED_WANTED)
+    if (result == EXEC_AGAIN && c->prepared == CMD_PREPARED_WANTED)
         result = run_prepared(c);
     if (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
         result = run_with_more(c);
@@ -521,6 +521,8 @@ exec_way(struct cmd *c)
         result = run_with_room(c);
     bool waits_for_lock = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK;
     const char *busy = waits_for_lock ? script_busy_answer(c) : NULL;
+    if (result == EXEC_AGAIN)
+        rerun_undone(c);
     memset(c->engine->exec.more_shards, 0, sizeof c->engine->exec.more_shards);
     c->engine->exec.needs_more = false;
     if (result != EXEC_AGAIN)
@@ -535,4 +537,14 @@ exec_way(struct cmd *c)
     cmd_error(c, "%s", busy);
     exec_note_refusal(c->engine, c->session, c->row, c->out, mark);
     return EXEC_DONE;
+}
+
+enum exec_result
+exec_way(struct cmd *c)
+{
+    const bool has_past = __builtin_expect(c->session->ticket != NULL, 0);
+    if (has_past)
+        rerun_recall(c);
+    enum exec_result result = run_once(c);
+    return __builtin_expect(result == EXEC_AGAIN || has_past, 0) ? finish_try(c, result) : result;
 }

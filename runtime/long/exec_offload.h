@@ -9,6 +9,7 @@
  *
  * A script or a transaction moves as a whole: if it calls such a command, or if it has become slow
  * (exec_timer.h). It may have written by then; the undo takes about as long as the writes did.
+ * Slow work that stays where it is takes turns for its shards (long_queue.h). README.md has the rules.
  *
  * Process: workers. Locks: those of the command's keys are held, if it has any. Crash: nothing is changed.
  */
@@ -17,13 +18,19 @@
 
 #include "runtime/call/cmd.h"
 #include "runtime/long/exec_threshold.h"
+#include "runtime/long/exec_timer.h"
 
 /* A command is about to touch so many elements. True: it is not to go on, but to return, and comes again;
  * tx->want says why. */
 bool exec_offload_large(struct cmd *c, uint64_t elements);
 
-/* The same for a script or a transaction that has become slow. */
-bool exec_offload_slow(struct cmd *c);
+/* The same for a script or a transaction that has its locks and is about to begin, before it checks
+ * WATCH. If it is expected to be slow, it waits for its turn now, when nothing has to be undone. */
+bool exec_offload_begin(struct cmd *c);
+/* The same while it runs, whenever its timer is due. */
+bool exec_offload_slow(struct cmd *c, struct exec_timer *t);
+/* It has run to its end. If it was slow, the client's next one is expected to be so too. */
+void exec_offload_end(struct cmd *c, struct exec_timer *t);
 
 /* The same for a command that is about to wait for data, which it does not do in an offload worker
  * if its connection can go back. */

@@ -1,6 +1,6 @@
-/* exec_timer.h - tells when a script or a transaction has become slow (exec_offload.h).
+/* exec_timer.h - measures how much a script or a transaction has worked (exec_offload.h).
  *
- * Slow work has used EXEC_LONG_MS of processor time. Elapsed time would also count the wait for a
+ * The measure is processor time. Elapsed time would also count the wait for a
  * core, so a loaded machine would undo short work and run it twice. Reading the processor time
  * takes a system call, so the caller reads the cheap tick counter and checks only at intervals.
  * Short work ends before its first check.
@@ -17,8 +17,10 @@
 struct exec_timer {
     uint64_t ns_per_tick;   /* as in ticks.h */
     uint64_t checked_ticks; /* at the last check, or at the start */
-    int64_t first_cpu_ns;   /* processor time at the first check; 0 before it */
-    bool slow;
+    int64_t checked_cpu_ns; /* processor time at the last check; 0 before the first one */
+    int64_t used_ns;        /* from the first check to the last one */
+    int64_t longest_ns;     /* the most between two checks, or before the first one */
+    bool is_decided;        /* exec_offload.c's: the work has proved slow, and goes on here */
 };
 
 static inline struct exec_timer
@@ -34,8 +36,8 @@ exec_timer_is_due(const struct exec_timer *t, uint64_t now_ticks)
     return ticks_to_ns(t->ns_per_tick, now_ticks - t->checked_ticks) >= EXEC_TIMER_INTERVAL_NS;
 }
 
-/* Returns true once: at the check that first finds the work slow. */
-bool exec_timer_check(struct exec_timer *t);
+/* Brings used_ns and longest_ns up to date, unless is_decided is set. */
+void exec_timer_check(struct exec_timer *t);
 
 /* The processor time that this thread has used. */
 int64_t exec_timer_cpu_ns(void);

@@ -7,6 +7,7 @@
 
 #include "runtime/call/command_keys.h"
 #include "runtime/exec/multi.h"
+#include "runtime/long/key_filter.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"
 #include "shm/index/shm_table.h"
@@ -14,29 +15,32 @@
 #define PLACES 16u /* tickets that a process shows */
 #define NO_PLACE PLACES
 #define STREAM_NUMBER 1u /* the replicator's; clients' numbers are higher */
-#define FILTER_ROWS 2u
-#define FILTER_LOG2_BITS 10u /* of a row */
-#define FILTER_WORDS ((1u << FILTER_LOG2_BITS) / 64)
-
-/* A partitioned Bloom filter: a key sets one bit in each row. So two filters that have a key in
- * common have a common bit in each row. */
-struct key_filter {
-    uint64_t row[FILTER_ROWS][FILTER_WORDS];
-};
 
 struct ticket_keys {
     struct key_filter named, written;
 };
 
+struct shard_set {
+    uint64_t word[EXEC_SHARD_WORDS];
+};
+
 /* Only the owning process writes a place. Another process may read it in the middle of a change:
- * then one long command waits a millisecond in vain, or begins out of turn and marks its keys as
- * usual. */
+ * then one request waits a millisecond in vain, or begins out of turn. Locks and marks keep the
+ * data right all the same. */
 struct place_sh {
     _Atomic uint64_t number; /* 0: the place is free */
+    struct shard_set shards;
     struct ticket_keys keys;
 };
 
+/* The slow request that a process runs with locks. It is written and read like a place. */
+struct holder_sh {
+    _Atomic uint64_t number; /* of its ticket; 0: there is none */
+    struct shard_set shards;
+};
+
 struct places_sh {
+    struct holder_sh holder;
     struct place_sh place[PLACES];
 };
 
@@ -48,10 +52,15 @@ struct long_queue_sh {
 
 /* Private memory, owned by a session. */
 struct long_ticket {
-    uint64_t number;
+    uint64_t number; /* 0: it is not in the queue, and only keeps `past` */
     struct ticket_keys keys;
-    unsigned place; /* NO_PLACE: it is in `hidden` */
-    bool waits;     /* the try under way has ended with long_queue_wait */
+    struct shard_set shards; /* the last try has waited for these */
+    struct shard_set wanted; /* the same of the try under way */
+    unsigned place;          /* NO_PLACE: it is in `hidden` */
+    bool waits;              /* the try under way has ended with long_queue_wait */
+    bool slow;               /* it lets older tickets have its shards first */
+    bool holds;              /* it is its process's holder */
+    struct rerun_past past;
     TAILQ_ENTRY(long_ticket) link;
 };
 
@@ -63,44 +72,37 @@ static TAILQ_HEAD(, long_ticket) hidden = TAILQ_HEAD_INITIALIZER(hidden);
 static struct key_filter met;
 static bool has_met;
 
-/* ---- filters --------------------------------------------------------------------------------- */
-
-static void
-filter_add(struct key_filter *f, uint64_t position)
-{
-    /* In a cluster the first bits of a position are its key slot: Fibonacci hashing mixes them. */
-    uint64_t hash = position * 0x9E3779B97F4A7C15ull;
-    for (unsigned r = 0; r < FILTER_ROWS; r++, hash <<= FILTER_LOG2_BITS) {
-        uint64_t bit = hash >> (64 - FILTER_LOG2_BITS);
-        f->row[r][bit / 64] |= 1ull << (bit % 64);
-    }
-}
-
-static void
-filter_merge(struct key_filter *to, const struct key_filter *from)
-{
-    for (unsigned r = 0; r < FILTER_ROWS; r++)
-        for (unsigned w = 0; w < FILTER_WORDS; w++)
-            to->row[r][w] |= from->row[r][w];
-}
-
-static bool
-filters_overlap(const struct key_filter *a, const struct key_filter *b)
-{
-    for (unsigned r = 0; r < FILTER_ROWS; r++) {
-        uint64_t common = 0;
-        for (unsigned w = 0; w < FILTER_WORDS; w++)
-            common |= a->row[r][w] & b->row[r][w];
-        if (common == 0)
-            return false;
-    }
-    return true;
-}
-
 static bool
 keys_conflict(const struct ticket_keys *a, const struct ticket_keys *b)
 {
-    return filters_overlap(&a->written, &b->named) || filters_overlap(&a->named, &b->written);
+    return key_filter_overlaps(&a->written, &b->named) ||
+        key_filter_overlaps(&a->named, &b->written);
+}
+
+static bool
+shards_overlap(const struct shard_set *a, const struct shard_set *b)
+{
+    uint64_t common = 0;
+    for (unsigned w = 0; w < EXEC_SHARD_WORDS; w++)
+        common |= a->word[w] & b->word[w];
+    return common != 0;
+}
+
+static void
+shards_merge(struct shard_set *to, const struct shard_set *from)
+{
+    for (unsigned w = 0; w < EXEC_SHARD_WORDS; w++)
+        to->word[w] |= from->word[w];
+}
+
+/* The ids of these locks ascend, and shards have the first ones. */
+static struct shard_set
+shards_among(const struct engine *e, const uint16_t *ids, unsigned n)
+{
+    struct shard_set set = {0};
+    for (unsigned i = 0; i < n && ids[i] < e->region->nshards; i++)
+        set.word[ids[i] / 64] |= 1ull << (ids[i] % 64);
+    return set;
 }
 
 /* ---- a request's keys ------------------------------------------------------------------------ */
@@ -120,9 +122,9 @@ name_command_keys(struct ticket_keys *keys, const struct engine *e, const struct
     for (int i = 0; i < n; i++) {
         const struct resp_arg *name = &argv[found[i].arg];
         uint64_t position = shm_table_position(e->region, name->data, name->len, e->cluster);
-        filter_add(&keys->named, position);
+        key_filter_add(&keys->named, position);
         if (found[i].flags & (KEY_RW | KEY_OW | KEY_RM))
-            filter_add(&keys->written, position);
+            key_filter_add(&keys->written, position);
     }
     free(found);
     return true;
@@ -149,12 +151,16 @@ queue_of(const struct control_sh *c)
     return part_shared(c, PART_long_queue);
 }
 
+static struct places_sh *
+piece_of(const struct control_sh *c, unsigned slot)
+{
+    return slot < c->workers ? part_of_worker(c, PART_long_queue, slot) : &queue_of(c)->replicator;
+}
+
 static struct place_sh *
 places_of(const struct control_sh *c, unsigned slot)
 {
-    struct places_sh *p = slot < c->workers ? part_of_worker(c, PART_long_queue, slot)
-                                            : &queue_of(c)->replicator;
-    return p->place;
+    return piece_of(c, slot)->place;
 }
 
 /* Shows the ticket, or what was added to it, if it has a place. */
@@ -165,7 +171,8 @@ publish_ticket(const struct engine *e, const struct long_ticket *t)
         return;
     struct place_sh *p = &places_of(e->control, e->slot)[t->place];
     p->keys = t->keys;
-    atomic_store(&p->number, t->number); /* pairs with the load in has_older_conflict */
+    p->shards = t->shards;
+    atomic_store(&p->number, t->number); /* pairs with the loads of those who look for turns */
 }
 
 static void
@@ -216,6 +223,12 @@ long_queue_has_tickets(const struct control_sh *c, unsigned slot)
     return atomic_load(&queue_of(c)->shown[slot]) != 0;
 }
 
+static bool
+takes_part(const struct engine *e, unsigned slot)
+{
+    return long_queue_has_tickets(e->control, slot) && !shm_proc_is_dead(e->region, slot);
+}
+
 static uint64_t
 draw_number(const struct engine *e)
 {
@@ -226,26 +239,35 @@ draw_number(const struct engine *e)
 
 /* NULL: no private memory. */
 static struct long_ticket *
-take_ticket(struct cmd *c)
+ticket_of(struct session *s)
 {
-    struct long_ticket *t = calloc(1, sizeof *t);
-    if (!t)
-        return NULL;
-    t->number = draw_number(c->engine);
-    place_ticket(c->engine, t);
-    return c->session->ticket = t;
+    if (!s->ticket)
+        s->ticket = calloc(1, sizeof *s->ticket);
+    return s->ticket;
+}
+
+/* The same, and it is in the queue. */
+static struct long_ticket *
+take_ticket(const struct engine *e, struct session *s)
+{
+    struct long_ticket *t = ticket_of(s);
+    if (t && t->number == 0) {
+        t->number = draw_number(e);
+        place_ticket(e, t);
+    }
+    return t;
 }
 
 bool
 long_queue_join(struct cmd *c, bool may_write)
 {
     struct ticket_keys keys = {0};
-    struct long_ticket *t = c->session->ticket;
-    if (!name_request_keys(&keys, c) || (!t && !(t = take_ticket(c))))
+    struct long_ticket *t = name_request_keys(&keys, c) ? take_ticket(c->engine, c->session) : NULL;
+    if (!t)
         return false;
-    filter_merge(&t->keys.named, &keys.named);
+    key_filter_merge(&t->keys.named, &keys.named);
     if (may_write)
-        filter_merge(&t->keys.written, &keys.written);
+        key_filter_merge(&t->keys.written, &keys.written);
     publish_ticket(c->engine, t);
     return true;
 }
@@ -253,7 +275,7 @@ long_queue_join(struct cmd *c, bool may_write)
 void
 long_queue_add_patterns(struct cmd *c)
 {
-    filter_add(&c->session->ticket->keys.named, LONG_QUEUE_PATTERNS);
+    key_filter_add(&c->session->ticket->keys.named, LONG_QUEUE_PATTERNS);
     publish_ticket(c->engine, c->session->ticket);
 }
 
@@ -262,7 +284,7 @@ long_queue_has_turn(const struct cmd *c)
 {
     const struct engine *e = c->engine;
     for (unsigned slot = 0; slot < e->region->nslots; slot++)
-        if (long_queue_has_tickets(e->control, slot) && !shm_proc_is_dead(e->region, slot) &&
+        if (takes_part(e, slot) &&
             has_older_conflict(places_of(e->control, slot), c->session->ticket))
             return false;
     return true;
@@ -271,7 +293,7 @@ long_queue_has_turn(const struct cmd *c)
 void
 long_queue_note_mark(uint64_t position)
 {
-    filter_add(&met, position);
+    key_filter_add(&met, position);
     has_met = true;
 }
 
@@ -282,6 +304,165 @@ long_queue_note_all_marks(void)
     has_met = true;
 }
 
+/* ---- turns for locks ------------------------------------------------------------------------- */
+
+struct session *
+long_queue_session(const struct engine *e)
+{
+    return e->slot < e->control->workers ? (struct session *)(uintptr_t)e->exec.request.now.session
+                                         : NULL;
+}
+
+/* Does slow work with a number below this one hold one of these shards? */
+static bool
+is_held(const struct engine *e, const struct shard_set *shards, uint64_t below)
+{
+    for (unsigned slot = 0; slot < e->control->workers; slot++) {
+        if (!takes_part(e, slot))
+            continue;
+        const struct holder_sh *h = &piece_of(e->control, slot)->holder;
+        uint64_t number = atomic_load(&h->number);
+        if (number != 0 && number < below && shards_overlap(&h->shards, shards))
+            return true;
+    }
+    return false;
+}
+
+/* A request that still waits for older slow work does not count. It would gain nothing, and one
+ * DBSIZE behind a long script would stop the slow work on all other keys. */
+static bool
+has_older_waiter(const struct engine *e, uint64_t own, const struct shard_set *shards)
+{
+    for (unsigned slot = 0; slot < e->control->workers; slot++) {
+        if (!takes_part(e, slot))
+            continue;
+        const struct place_sh *places = places_of(e->control, slot);
+        for (const struct place_sh *p = places; p < places + PLACES; p++) {
+            uint64_t number = atomic_load(&p->number);
+            if (number != 0 && number < own && shards_overlap(&p->shards, shards) &&
+                !is_held(e, &p->shards, number))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool
+long_queue_is_due(const struct engine *e, const struct session *s)
+{
+    const struct long_ticket *t = s->ticket;
+    if (!t || e->exec.busy) /* beside a script it gets BUSY */
+        return true;
+    return !is_held(e, &t->shards, UINT64_MAX) &&
+        !(t->slow && has_older_waiter(e, t->number, &t->shards));
+}
+
+void
+long_queue_note_shards(struct engine *e, const uint16_t *ids, unsigned n)
+{
+    struct session *s = long_queue_session(e);
+    struct long_ticket *t = s ? ticket_of(s) : NULL;
+    if (!t)
+        return;
+    const struct shard_set held = shards_among(e, e->tx.locked, e->tx.nlocked);
+    const struct shard_set missed = shards_among(e, ids, n);
+    shards_merge(&t->wanted, &held);
+    shards_merge(&t->wanted, &missed);
+}
+
+/* The ticket of the running request, which is slow. NULL: there is no such request, it has no
+ * shards to take turns for, or no private memory. */
+static struct long_ticket *
+take_slow_ticket(struct engine *e)
+{
+    struct session *s = long_queue_session(e);
+    struct long_ticket *t = s && (s->ticket || e->tx.nlocked > 0) ? take_ticket(e, s) : NULL;
+    if (t)
+        t->slow = true;
+    return t;
+}
+
+void
+long_queue_hold(struct engine *e)
+{
+    struct long_ticket *t = e->tx.nlocked > 0 ? take_slow_ticket(e) : NULL;
+    if (!t)
+        return;
+    struct holder_sh *h = &piece_of(e->control, e->slot)->holder;
+    h->shards = shards_among(e, e->tx.locked, e->tx.nlocked);
+    atomic_store(&h->number, t->number); /* pairs with the load in is_held */
+    t->holds = true;
+}
+
+bool
+long_queue_take_turn(struct engine *e)
+{
+    struct long_ticket *t = take_slow_ticket(e);
+    if (!t)
+        return true;
+    /* A script without declared keys takes its shards later; its last try has named them. */
+    struct shard_set shards = shards_among(e, e->tx.locked, e->tx.nlocked);
+    shards_merge(&shards, &t->shards);
+    if (!t->holds && has_older_waiter(e, t->number, &shards)) {
+        t->wanted = shards;
+        e->tx.want = SHM_WANT_LOCK;
+        return false;
+    }
+    long_queue_hold(e);
+    return true;
+}
+
+static void
+release_shards(const struct engine *e, struct long_ticket *t)
+{
+    if (t->holds)
+        atomic_store(&piece_of(e->control, e->slot)->holder.number, 0);
+    t->holds = false;
+}
+
+void
+long_queue_release(const struct engine *e, const struct session *s)
+{
+    if (s->ticket)
+        release_shards(e, s->ticket);
+}
+
+void
+long_queue_share(struct engine *e)
+{
+    const struct session *s = long_queue_session(e);
+    if (!s || !s->ticket || s->ticket->number == 0)
+        return;
+    release_shards(e, s->ticket);
+    s->ticket->shards = (struct shard_set){0};
+    publish_ticket(e, s->ticket);
+}
+
+void
+long_queue_expect_slow(struct session *s, bool is_slow)
+{
+    bool *expected = is_slow ? part_session(s, PART_long_queue)
+                             : part_session_look(s, PART_long_queue);
+    if (expected)
+        *expected = is_slow;
+}
+
+bool
+long_queue_is_slow(const struct session *s)
+{
+    const bool *expected = part_session_look(s, PART_long_queue);
+    return (expected && *expected) || (s->ticket && s->ticket->slow);
+}
+
+/* ---- the end of a try ------------------------------------------------------------------------ */
+
+struct rerun_past *
+long_queue_past(struct session *s)
+{
+    struct long_ticket *t = ticket_of(s);
+    return t ? &t->past : NULL;
+}
+
 /* Of the processes that are no workers, only the replicator has places. */
 static bool
 has_places(const struct engine *e)
@@ -289,55 +470,75 @@ has_places(const struct engine *e)
     return e->slot < e->control->workers || e->exec.reads_long;
 }
 
+/* Without memory for a ticket, the request tries again without one. */
 void
 long_queue_wait(struct cmd *c, bool has_marks)
 {
+    struct engine *e = c->engine;
     /* Long commands may keep a request from its locks, so that it never meets their marks. */
-    bool needs_ticket = has_met || has_marks;
-    /* Without memory for a ticket, the request tries again without one. */
-    if (needs_ticket && has_places(c->engine) && long_queue_join(c, true)) {
-        struct long_ticket *t = c->session->ticket;
-        filter_merge(&t->keys.named, &met);
-        filter_merge(&t->keys.written, &met);
-        publish_ticket(c->engine, t);
+    if ((has_met || has_marks) && has_places(e) && long_queue_join(c, true)) {
+        key_filter_merge(&c->session->ticket->keys.named, &met);
+        key_filter_merge(&c->session->ticket->keys.written, &met);
         met = (struct key_filter){0};
         has_met = false;
     }
-    if (c->session->ticket)
-        c->session->ticket->waits = true;
-}
-
-void
-long_queue_end_try(struct engine *e, struct session *s)
-{
-    if (s->ticket->waits)
-        s->ticket->waits = false;
-    else
-        long_queue_leave(e, s);
-}
-
-void
-long_queue_leave(struct engine *e, struct session *s)
-{
-    struct long_ticket *t = s->ticket;
+    struct long_ticket *t = c->session->ticket ? take_ticket(e, c->session) : NULL;
     if (!t)
+        return;
+    /* Only this try's shards: while a request waits for a mark, slow work may have them. */
+    t->shards = t->wanted;
+    t->waits = true;
+    publish_ticket(e, t);
+}
+
+static void
+withdraw_ticket(const struct engine *e, struct long_ticket *t)
+{
+    release_shards(e, t);
+    if (t->number == 0)
         return;
     if (t->place == NO_PLACE)
         TAILQ_REMOVE(&hidden, t, link);
     else
         pass_place_on(e, t->place);
+    *t = (struct long_ticket){.slow = t->slow, .past = t->past};
+}
+
+void
+long_queue_end_try(struct engine *e, struct session *s, bool comes_again)
+{
+    struct long_ticket *t = s->ticket;
+    if (!comes_again) {
+        long_queue_leave(e, s);
+        return;
+    }
+    if (t->waits)
+        release_shards(e, t);
+    else
+        withdraw_ticket(e, t);
+    t->waits = false;
+    t->wanted = (struct shard_set){0};
+}
+
+void
+long_queue_leave(struct engine *e, struct session *s)
+{
+    if (!s->ticket)
+        return;
+    withdraw_ticket(e, s->ticket);
+    free(s->ticket);
     s->ticket = NULL;
-    free(t);
 }
 
 /* ---- the part -------------------------------------------------------------------------------- */
 
 static void
-clear_places(struct place_sh *places)
+clear_places(struct places_sh *p)
 {
+    atomic_store(&p->holder.number, 0);
     for (unsigned i = 0; i < PLACES; i++)
-        if (atomic_load(&places[i].number) != 0)
-            atomic_store(&places[i].number, 0);
+        if (atomic_load(&p->place[i].number) != 0)
+            atomic_store(&p->place[i].number, 0);
 }
 
 /* The last owner of the slot may have died with tickets. */
@@ -346,7 +547,7 @@ inherit_places(struct engine *e)
 {
     _Atomic uint8_t *shown = &queue_of(e->control)->shown[e->slot];
     if (atomic_load(shown) != 0)
-        clear_places(places_of(e->control, e->slot));
+        clear_places(piece_of(e->control, e->slot));
     atomic_store(shown, 0);
 }
 
@@ -364,12 +565,13 @@ start_queue(struct control_sh *c)
 {
     for (unsigned slot = 0; slot < SHM_SLOTS_MAX; slot++)
         if (atomic_exchange(&queue_of(c)->shown[slot], 0) != 0)
-            clear_places(places_of(c, slot));
+            clear_places(piece_of(c, slot));
 }
 
 const struct part part_long_queue = {.name = "long_queue",
     .shared = sizeof(struct long_queue_sh),
     .each = sizeof(struct places_sh),
+    .session = sizeof(bool), /* long_queue_expect_slow */
     .start = start_queue,
     .open = open_queue,
     .inherit = inherit_places,

@@ -1,13 +1,19 @@
-/* long_queue.h - long commands, and the writers that wait for them, take turns.
+/* long_queue.h - slow requests, and the requests that wait for them, take turns.
  *
  * A long command marks its keys, and a writer that meets a mark is undone and runs again later
- * (long_read.h). Marks keep the data right. This module decides who comes next, by two rules:
+ * (long_read.h). Marks keep the data right. This module decides who comes next:
  *
  *   1. A request takes a ticket when it is about to mark keys, when it has met a mark, or when it
  *      finds a lock busy while a long command runs. The ticket has a number, names all the
  *      request's keys, and says which of them it writes.
  *   2. A long command does not begin while it conflicts with an older ticket: both name a key, and
  *      at least one of them writes it.
+ *
+ * The same tickets order slow work that keeps the locks of its shards:
+ *
+ *   3. A request that is parked for a busy lock takes a ticket too, which names its shards.
+ *   4. Slow work does not begin to hold a shard that an older ticket names, unless that ticket
+ *      still waits for slow work that came before it.
  *
  * So the oldest ticket waits only for the long commands that already run, and nobody starves. Short
  * commands never wait for a ticket. (The numbers are no log sequence numbers, which older code calls
@@ -17,8 +23,8 @@
  * others, and the replicator keeps it until it has run all that has arrived.
  *
  * A request keeps its ticket only while it runs, or waits for a lock, a mark or its turn. If it
- * waits for anything else (memory, CLIENT PAUSE, an offload worker), it drops the ticket, so that
- * long commands do not wait for that too. A client that leaves drops it as well.
+ * waits for anything else (memory, CLIENT PAUSE, an offload worker), it gives up its number, so that
+ * long commands do not wait for that too. A client that leaves drops its ticket.
  *
  * A ticket holds its keys in Bloom filters, so it has one size for any number of keys. It ignores
  * databases. A false conflict only makes a long command wait for an older request. A process shows
@@ -33,6 +39,7 @@
 #define KVSTASH_EXEC_LONG_QUEUE_H
 
 #include "runtime/call/cmd.h"
+#include "runtime/long/rerun.h"
 
 /* In the place of a key's position: the keys that KEYS or SORT BY find by their names. */
 #define LONG_QUEUE_PATTERNS UINT64_MAX
@@ -55,14 +62,42 @@ bool long_queue_has_turn(const struct cmd *c);
 void long_queue_note_mark(uint64_t position);
 void long_queue_note_all_marks(void);
 
+/* ---- turns for locks ----
+ *
+ * "The request" is the client's request that runs now. In a process without one these do nothing. */
+
+/* Its session, also while it serves a blocked client. NULL: there is no such request. */
+struct session *long_queue_session(const struct engine *e);
+/* The request could not get all of these locks, whose ids ascend. */
+void long_queue_note_shards(struct engine *e, const uint16_t *ids, unsigned n);
+/* The request is slow, and keeps the shards that it holds. Call it again when it holds more. */
+void long_queue_hold(struct engine *e);
+/* The same, if it has called that before, or it is its turn. False: an older request comes first
+ * (tx->want). */
+bool long_queue_take_turn(struct engine *e);
+/* The session's request was undone, and holds no shard any more. */
+void long_queue_release(const struct engine *e, const struct session *s);
+/* The request has marks, and lets others have its shards from now on. */
+void long_queue_share(struct engine *e);
+/* Says whether the session's next script or transaction is likely to be slow. */
+void long_queue_expect_slow(struct session *s, bool is_slow);
+/* Is that expected, or has an earlier try of its request proved slow? */
+bool long_queue_is_slow(const struct session *s);
+/* False: a try of the session's parked request would only find that others come first. */
+bool long_queue_is_due(const struct engine *e, const struct session *s);
+
 /* ---- for exec ---- */
 
-/* This try of request c has ended with SHM_WANT_LOCK. It takes a ticket if it has met a mark, or
- * if any process has marks now (has_marks), and keeps its ticket for the next try. */
+/* What the session's request keeps between its runs; zero at first, and valid until the request
+ * ends. NULL: no private memory. */
+struct rerun_past *long_queue_past(struct session *s);
+
+/* This try of request c has ended with SHM_WANT_LOCK. It takes a ticket if it has met a mark or a
+ * busy shard, or if any process has marks now (has_marks), and keeps it for the next try. */
 void long_queue_wait(struct cmd *c, bool has_marks);
-/* After each try of a session that has a ticket: drops the ticket, unless the try has ended with
- * long_queue_wait. */
-void long_queue_end_try(struct engine *e, struct session *s);
+/* After each try of a session that has a ticket: the ticket leaves the queue, unless the request
+ * comes again and has called long_queue_wait. */
+void long_queue_end_try(struct engine *e, struct session *s, bool comes_again);
 /* The session's request will not run again: drops its ticket, if it has one. */
 void long_queue_leave(struct engine *e, struct session *s);
 /* Does the process of this slot show tickets? */

@@ -409,6 +409,7 @@ mark_keys(struct cmd *c, struct long_read_sh *l)
 static void
 show_marks(struct engine *e)
 {
+    long_queue_share(e);
     SHM_POINT();
     set_reader(e, true);
     SHM_POINT();
@@ -559,7 +560,9 @@ long_read_begin_block(struct cmd *outer)
     struct long_read_sh *l = new_marks(outer);
     outer->time_ms = cmd_read_clock(outer->engine);
     bool marked = is_exec ? mark_queued_keys(outer, l) : mark_keys(outer, l);
-    if (!marked || !long_queue_join(outer, is_exec) || !has_turn(outer)) {
+    bool locks_later = is_exec && (outer->session->multi->any & CMD_WRITE);
+    if (!marked || !long_queue_join(outer, is_exec) || !has_turn(outer) ||
+        (locks_later && !long_queue_take_turn(outer->engine))) {
         outer->time_ms = 0; /* it takes its locks anew, and reads the clock then */
         return false;
     }

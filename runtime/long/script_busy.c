@@ -7,30 +7,44 @@
 #include "lib/base/log/log.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/long/long_read.h"
+#include "runtime/long/rerun.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/offload.h"
 #include "runtime/server/part.h"
 #include "shm/tx/shm_gate.h"
 
-#define SCOPE_SERVER 1    /* the second word of busy-scope */
-#define KILL_WAIT_MS 2000 /* longer than a script waits for an offload worker to start */
+#define SCOPE_SERVER 1     /* the second word of busy-scope */
+#define KILL_WAIT_MS 2000  /* longer than a script waits for an offload worker to start */
+#define KILL_AFTER_MS 5000 /* in the place of a busy-reply-threshold of 0 */
+
+/* A session's SCRIPT KILL that waits. Times are monotonic; 0: none waits. */
+struct kill_wait {
+    int64_t since_ms;
+    int64_t seen_ms; /* when it last saw a script that may become busy, or else since_ms */
+};
 
 static void
-forget_kill_deadline(struct engine *e, struct session *s)
+forget_kill_wait(struct engine *e, struct session *s)
 {
-    int64_t *deadline_ms = part_session_look(s, PART_script_busy);
+    struct kill_wait *wait = part_session_look(s, PART_script_busy);
     (void)e;
-    if (deadline_ms)
-        *deadline_ms = 0;
+    if (wait)
+        wait->since_ms = 0;
+}
+
+static void
+forget_dead_script(struct engine *e)
+{
+    script_busy_end(e, false);
 }
 
 /* A dead worker's script may have run: its heir says that none does. */
 const struct part part_script_busy = {.name = "script_busy",
     .shared = SHM_SLOTS_MAX * sizeof(struct script_busy_sh),
-    .session = sizeof(int64_t), /* the deadline of its SCRIPT KILL; 0: none waits */
-    .request_end = forget_kill_deadline,
-    .inherit = script_busy_end};
+    .session = sizeof(struct kill_wait),
+    .request_end = forget_kill_wait,
+    .inherit = forget_dead_script};
 
 static struct script_busy_sh *
 busy_of(const struct engine *e, unsigned slot)
@@ -101,8 +115,11 @@ script_busy_look(const struct cmd *call, uint32_t state, bool first, const char 
     struct engine *e = call->engine;
     struct script_busy_sh *b = busy_of(e, e->slot);
     if (first) {
-        atomic_store(&b->since_ms, clock_ms());
+        const struct offload_script before = rerun_take_script(e);
+        atomic_store(&b->since_ms, clock_ms() - before.ran_ms);
         tell_call(b, call, name);
+        if (before.is_killed)
+            atomic_store(&b->kill, atomic_load(&b->told));
     }
     atomic_store(&b->state, SCRIPT_RUNS | state);
     bool goes_on = !is_past_threshold(e, b) || answer_others(e, name);
@@ -110,10 +127,15 @@ script_busy_look(const struct cmd *call, uint32_t state, bool first, const char 
 }
 
 void
-script_busy_end(struct engine *e)
+script_busy_end(struct engine *e, bool runs_again)
 {
+    struct script_busy_sh *b = busy_of(e, e->slot);
     e->exec.slow_script = false;
-    atomic_store(&busy_of(e, e->slot)->state, SCRIPT_IDLE);
+    atomic_store(&b->state, SCRIPT_IDLE); /* before the last look at `kill` */
+    if (runs_again)
+        rerun_keep_script(e,
+            (struct offload_script){.ran_ms = (uint32_t)(clock_ms() - atomic_load(&b->since_ms)),
+                .is_killed = atomic_load(&b->kill) == atomic_load(&b->told)});
 }
 
 /* ---- the others' side --------------------------------------------------------------------------------- */
@@ -230,56 +252,65 @@ unkillable(const struct engine *e, unsigned slot, bool eval)
     return eval == ((state & SCRIPT_IS_FUNCTION) != 0) ? busy_text(e, slot) : NULL;
 }
 
-/* May a script soon be found slow? The order of the reads is that of a script's way. */
+/* Does a script run there that began by this time? */
 static bool
-may_become_slow(const struct engine *e)
+runs_since(const struct engine *e, unsigned slot, int64_t latest_ms)
 {
-    for (unsigned slot = 0; slot < e->control->workers; slot++)
-        if (atomic_load(&busy_of(e, slot)->state) != SCRIPT_IDLE)
-            return true;
-    return offload_has_work(e);
+    const struct script_busy_sh *b = busy_of(e, slot);
+    return atomic_load(&b->state) != SCRIPT_IDLE && atomic_load(&b->since_ms) <= latest_ms;
 }
 
-/* SCRIPT KILL has found nothing to stop. True: it tries again. */
+/* SCRIPT KILL has found nothing to stop. True: it tries again, because a script may yet become busy.
+ * Redis would read the request only then, or after the script. Scripts that begin much later do not
+ * count, or steady work would keep the reply back for ever. */
 static bool
 kill_waits(struct cmd *c)
 {
-    if (c->inside || !may_become_slow(c->engine))
+    const struct engine *e = c->engine;
+    struct kill_wait *wait = c->inside ? NULL : part_session(c->session, PART_script_busy);
+    const int64_t now_ms = clock_ms();
+    if (!wait)
         return false;
-    int64_t *deadline_ms = part_session(c->session, PART_script_busy);
-    if (!deadline_ms)
-        return false;
-    if (*deadline_ms == 0)
-        *deadline_ms = clock_ms() + KILL_WAIT_MS;
+    if (wait->since_ms == 0)
+        wait->since_ms = wait->seen_ms = now_ms;
     c->session->returns = true;
-    return clock_ms() < *deadline_ms;
+    for (unsigned slot = 0; slot < e->control->workers; slot++)
+        if (runs_since(e, slot, wait->since_ms + KILL_WAIT_MS)) {
+            wait->seen_ms = now_ms;
+            return true;
+        }
+    /* A script may be on its way, or between two runs. It leaves its slot first, so look last. */
+    return now_ms < wait->seen_ms + KILL_WAIT_MS && offload_has_work(e);
 }
 
+/* False: another script runs there by now. */
 static bool
-runs_slow_script(const struct engine *e, unsigned slot)
+ask_to_end(struct script_busy_sh *b, uint32_t script)
 {
-    return slot < e->control->workers && (atomic_load(&busy_of(e, slot)->state) & SCRIPT_IS_SLOW);
+    if (atomic_load(&b->told) != script)
+        return false;
+    atomic_store(&b->kill, script);
+    return true;
 }
 
 void
 script_kill(struct cmd *c, bool eval)
 {
     const struct engine *e = c->engine;
-    const bool only_busy = script_busy_anywhere(e) != NULL; /* the client means that one */
+    const int64_t threshold_ms = config_number(e, PARAM_BUSY_REPLY_THRESHOLD);
+    const int64_t latest_ms = clock_ms() - (threshold_ms > 0 ? threshold_ms : KILL_AFTER_MS);
     const char *error = NULL;
     bool killed = false;
     for (unsigned slot = 0; slot < e->region->nslots; slot++) {
         struct script_busy_sh *b = busy_of(e, slot);
         uint32_t script = atomic_load(&b->told); /* first: the next script has another number */
-        if (!(only_busy ? is_busy(e, slot) : runs_slow_script(e, slot)))
+        if (!runs_since(e, slot, latest_ms))
             continue;
         const char *why = unkillable(e, slot, eval);
-        if (why) {
+        if (why)
             error = why;
-        } else if (atomic_load(&b->told) == script) {
-            atomic_store(&b->kill, script);
-            killed = true;
-        }
+        else
+            killed |= ask_to_end(b, script);
     }
     if (killed)
         resp_out_ok(c->out);

@@ -23,7 +23,7 @@
 struct script_busy_sh {
     _Atomic uint32_t state;   /* S: enum script_busy_state in script_run.h */
     _Atomic uint32_t kill;    /* C: `told` of the one that is to end */
-    _Atomic int64_t since_ms; /* S: monotonic */
+    _Atomic int64_t since_ms; /* S: monotonic; earlier by the time of its undone runs */
     _Atomic uint32_t told;    /* S: raised before and behind each change of what follows */
     uint32_t len;
     char call
@@ -35,15 +35,14 @@ enum script_busy_state {
     SCRIPT_RUNS = 1,
     SCRIPT_WROTE = 2,
     SCRIPT_IS_FUNCTION = 4,
-    SCRIPT_SENT = 8,
-    SCRIPT_IS_SLOW = 16 /* by exec_timer.h, and it stays in this process */
+    SCRIPT_SENT = 8
 };
 
 /* Looks at the script that `call` runs; `state` is what it is now, `first` whether nobody looked
  * before. False: it is to end, and all that it did is to be undone. */
 bool script_busy_look(const struct cmd *call, uint32_t state, bool first, const char *name);
-/* It has ended; also at the start of a worker, whose slot may tell of a dead one's script. */
-void script_busy_end(struct engine *e);
+/* Its run has ended. If it runs again, that run inherits its time and a kill (rerun.h). */
+void script_busy_end(struct engine *e, bool runs_again);
 
 /* Does a script run for longer than the threshold anywhere? Then the error that says so; else NULL. */
 const char *script_busy_anywhere(const struct engine *e);
@@ -58,8 +57,8 @@ const char *script_busy_refusal(const struct engine *e);
 /* The error for a command that cannot have its shards because a script holds one of them for longer
  * than busy-reply-threshold; NULL: that is not why. */
 const char *script_busy_answer(const struct cmd *c);
-/* SCRIPT KILL, FUNCTION KILL: stops the scripts that have passed busy-reply-threshold, or else the
- * slow ones. Replies, or sets c->again while a script has just begun or may be moving. */
+/* SCRIPT KILL, FUNCTION KILL: stops the scripts that have passed busy-reply-threshold, or 5 s if
+ * that is 0. Replies, or sets c->again while a script may yet do so. */
 void script_kill(struct cmd *c, bool eval);
 
 #endif

@@ -14,6 +14,7 @@
 #include "runtime/exec/looks.h"
 #include "runtime/long/exec_offload.h"
 #include "runtime/long/long_read.h"
+#include "runtime/long/rerun.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "runtime/lua/script_random.h"
@@ -38,18 +39,14 @@ look_at(struct script_engine *s)
     struct script_run *run = s->run;
     struct cmd *outer = run->block.outer;
     cmd_progress(outer);
-    /* A script that others know as busy stays: a move would start its clock again. */
-    if (exec_timer_check(&run->timer) && !run->stopped && !outer->engine->exec.slow_script &&
-        exec_offload_slow(outer)) {
-        script_stop(s);
-        return;
-    }
     uint32_t state = (run->wrote ? SCRIPT_WROTE : 0) | (run->what->eval ? 0 : SCRIPT_IS_FUNCTION) |
-        (outer->tx->final ? SCRIPT_SENT : 0) | (run->timer.slow ? SCRIPT_IS_SLOW : 0);
-    if (script_busy_look(outer, state, run->looked++ == 0, run->what->name) || outer->tx->final)
-        return;
-    run->killed = true;
-    script_stop(s);
+        (outer->tx->final ? SCRIPT_SENT : 0);
+    if (!script_busy_look(outer, state, run->looked++ == 0, run->what->name) && !outer->tx->final) {
+        run->killed = true;
+        script_stop(s);
+    }
+    if (!run->stopped && exec_offload_slow(outer, &run->timer))
+        script_stop(s);
 }
 
 static void
@@ -99,7 +96,7 @@ run(const struct script_run *r)
         cmd_error(c, "ERR Error running script %s, not enough memory", r->what->name);
     }
     if (r->looked)
-        script_busy_end(c->engine);
+        script_busy_end(c->engine, c->tx->want != SHM_WANT_NOTHING);
 }
 
 /* May the script run now, by what it says of itself? False: an error was replied. */
@@ -151,7 +148,7 @@ script_read_keys(struct cmd *c, struct script_what *what, const char *no_number)
 }
 
 /* Has the script run again with these. One that has named few of its keys would begin anew for each shard, so from some on
- * it gets all. */
+ * it gets all; a slow one gets them sooner. */
 static void
 need_shards(struct engine *e, const uint16_t *ids, unsigned n)
 {
@@ -160,7 +157,8 @@ need_shards(struct engine *e, const uint16_t *ids, unsigned n)
         exec_tx_need_shard(e, ids[i]);
     for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++)
         more += (unsigned)__builtin_popcountll(e->exec.more_shards[i]);
-    for (unsigned i = 0; i < e->region->nshards && more > UNNAMED_SHARDS_MAX; i++)
+    bool needs_all = more > UNNAMED_SHARDS_MAX || rerun_misses_again(e);
+    for (unsigned i = 0; i < e->region->nshards && needs_all; i++)
         exec_tx_need_shard(e, i);
 }
 
@@ -179,7 +177,9 @@ script_take_shards(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
     if (tx->nlocked == 0 || ids[0] > tx->locked[tx->nlocked - 1]) {
         if (tx->active || tx->reading || exec_tx_begin(c->engine))
             exec_tx_enter(c->engine, ids, n);
-        if (tx->want == SHM_WANT_NOTHING && !exec_tx_clock_is_current(c))
+        /* A busy shard is learned too, so that the next run waits for it before it begins. */
+        bool is_busy = tx->want == SHM_WANT_LOCK && c->engine->exec.in_script;
+        if (is_busy || (tx->want == SHM_WANT_NOTHING && !exec_tx_clock_is_current(c)))
             need_shards(c->engine, ids, n);
     } else {
         unsigned reached = 0;
@@ -256,7 +256,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     bool may_mark = !r.may_write && long_read_suits_block(c);
     if (may_mark ? !exec_block_enter(&r.block) : !script_take_shards(c, r.block.shards))
         return false;
-    if (is_outdated(c, what))
+    if (is_outdated(c, what) || exec_offload_begin(c))
         return false;
     exec_savepoint_set(&begin, c);
     struct script_run *outer =
@@ -283,6 +283,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
         if (r.rolls_back && c->tx->want == SHM_WANT_NOTHING &&
             exec_savepoint_is_error(c->out, mark))
             roll_back(s, &r, &begin);
+        exec_offload_end(c, &r.timer);
         return true;
     }
     buf_truncate(&s->log, said);

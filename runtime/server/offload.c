@@ -1,12 +1,24 @@
 /* offload.c - see offload.h. */
 #include "runtime/server/offload.h"
 
+#include "lib/base/clock.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
+
+#define STUCK_MS 1000
+
+/* The worker that has claimed the place writes it, and the offload worker reads it. */
+struct given_sh {
+    _Atomic uint64_t client; /* 0: there is nothing */
+    struct offload_script script;
+};
 
 struct offload_sh {
     _Atomic uint32_t state[SHM_SLOTS_MAX]; /* C: enum offload_state, by slot */
     _Atomic bool queued[SHM_SLOTS_MAX];    /* S: offload_set_queued */
+    struct given_sh given[SHM_SLOTS_MAX];
+    _Atomic int64_t taken_ms;          /* C: when a place was last claimed; monotonic */
+    _Atomic uint64_t moves, undone_ns; /* C */
 };
 
 static struct offload_sh *
@@ -22,6 +34,7 @@ start(struct control_sh *c)
     for (unsigned slot = 0; slot < SHM_SLOTS_MAX; slot++) {
         atomic_store(&shared(c)->state[slot], OFFLOAD_NONE);
         atomic_store(&shared(c)->queued[slot], false);
+        atomic_store(&shared(c)->given[slot].client, 0);
     }
 }
 
@@ -32,7 +45,10 @@ const struct part part_offload = {.name = "offload",
 static bool
 change(const struct control_sh *c, unsigned slot, uint32_t from, uint32_t to)
 {
-    return atomic_compare_exchange_strong(&shared(c)->state[slot], &from, to);
+    bool changed = atomic_compare_exchange_strong(&shared(c)->state[slot], &from, to);
+    if (changed && to == OFFLOAD_TAKEN)
+        atomic_store(&shared(c)->taken_ms, clock_ms());
+    return changed;
 }
 
 /* One that only sends what it has answered is free too, but then that client waits: another one is
@@ -61,6 +77,24 @@ offload_claim(struct engine *e, const struct heritage *h, bool *starts)
 }
 
 void
+offload_give_script(
+    const struct engine *e, unsigned slot, uint64_t client, struct offload_script script)
+{
+    struct given_sh *given = &shared(e->control)->given[slot];
+    given->script = script;
+    atomic_store(&given->client, client); /* pairs with the exchange in offload_take_script */
+}
+
+struct offload_script
+offload_take_script(const struct engine *e, uint64_t client)
+{
+    struct given_sh *given = &shared(e->control)->given[e->slot];
+    const struct offload_script none = {0};
+    bool is_own = client != 0 && atomic_compare_exchange_strong(&given->client, &client, 0);
+    return is_own ? given->script : none;
+}
+
+void
 offload_release(const struct engine *e, unsigned slot)
 {
     change(e->control, slot, OFFLOAD_TAKEN, OFFLOAD_IDLE);
@@ -84,6 +118,48 @@ offload_has_work(const struct engine *e)
             (slot != e->slot && atomic_load(&o->state[slot]) == OFFLOAD_TAKEN))
             return true;
     return false;
+}
+
+bool
+offload_are_stuck(const struct engine *e)
+{
+    const struct offload_sh *o = shared(e->control);
+    int64_t taken = 0;
+    for (unsigned slot = 0; slot < e->control->workers; slot++)
+        taken += atomic_load(&o->state[slot]) == OFFLOAD_TAKEN;
+    return taken >= config_number(e, PARAM_OFFLOAD_WORKERS) &&
+        clock_ms() - atomic_load(&o->taken_ms) > STUCK_MS;
+}
+
+void
+offload_count_move(const struct engine *e)
+{
+    atomic_fetch_add_explicit(&shared(e->control)->moves, 1, memory_order_relaxed);
+}
+
+void
+offload_count_undone(const struct engine *e, uint64_t ns)
+{
+    atomic_fetch_add_explicit(&shared(e->control)->undone_ns, ns, memory_order_relaxed);
+}
+
+uint64_t
+offload_moves(const struct control_sh *c)
+{
+    return atomic_load_explicit(&shared(c)->moves, memory_order_relaxed);
+}
+
+uint64_t
+offload_undone_ns(const struct control_sh *c)
+{
+    return atomic_load_explicit(&shared(c)->undone_ns, memory_order_relaxed);
+}
+
+void
+offload_reset_counts(const struct control_sh *c)
+{
+    atomic_store(&shared(c)->moves, 0);
+    atomic_store(&shared(c)->undone_ns, 0);
 }
 
 void

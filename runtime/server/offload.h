@@ -28,15 +28,36 @@
 
 enum offload_state { OFFLOAD_NONE, OFFLOAD_WANTED, OFFLOAD_IDLE, OFFLOAD_TAKEN };
 
+/* What the undone runs of a script leave to its next run (long/rerun.h). */
+struct offload_script {
+    uint32_t ran_ms;
+    bool is_killed;
+};
+
 /* Returns the place of a free one, which then waits for the caller's connection; -1: none is free.
  * *starts: one more is on its way, or was just asked for. */
 int offload_claim(struct engine *e, const struct heritage *h, bool *starts);
+/* The caller has claimed this place, and is about to move the client with this id there. */
+void offload_give_script(
+    const struct engine *e, unsigned slot, uint64_t client, struct offload_script script);
 /* The caller gives nothing after all. */
 void offload_release(const struct engine *e, unsigned slot);
 /* Tells others whether this worker has requests that wait for an offload worker. */
 void offload_set_queued(const struct engine *e, bool queued);
 /* Does a request wait for an offload worker, move to one, or run in one other than the caller? */
 bool offload_has_work(const struct engine *e);
+/* Have all offload workers been taken for a second or more? */
+bool offload_are_stuck(const struct engine *e);
+
+/* ---- statistics; any process ---- */
+
+/* A request has moved to an offload worker. */
+void offload_count_move(const struct engine *e);
+/* A script or a transaction was undone after so long a run, to move or for any other reason. */
+void offload_count_undone(const struct engine *e, uint64_t ns);
+uint64_t offload_moves(const struct control_sh *c);
+uint64_t offload_undone_ns(const struct control_sh *c);
+void offload_reset_counts(const struct control_sh *c);
 
 /* ---- the offload worker, of its own place ---- */
 
@@ -44,6 +65,8 @@ bool offload_has_work(const struct engine *e);
 void offload_serves(const struct engine *e, bool busy);
 /* Has a worker said that it gives it a connection? */
 bool offload_is_taken(const struct engine *e);
+/* Returns once what offload_give_script has left here for this client; else zeros. */
+struct offload_script offload_take_script(const struct engine *e, uint64_t client);
 /* It wants to end. False: a worker has just taken it. */
 bool offload_ends(const struct engine *e);
 

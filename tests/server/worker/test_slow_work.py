@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""A slow script or transaction is undone and runs again in an offload worker, also after writes and
-after WATCH. It takes effect once. SCRIPT KILL stops a script from its start."""
+"""A slow script or transaction is undone and runs again in an offload worker, also after writes. It
+takes effect once. Watched keys stay watched while a long command moves."""
 import contextlib
 import os
 import signal
@@ -34,11 +34,8 @@ SLOW = {
     "few instructions": script("for i = 1, 20 do string.rep('x', 4e6) end"),
     "short commands": SORTS,
     "short scripts": transaction(*[("EVAL", "for i = 1, 1e5 do end", 0)] * 300),
-    "WATCH and a transaction": [("WATCH", "count", "none"), *SORTS],
-    "WATCH and a long command": [("WATCH", "count"), *transaction(LONG)],
     "a large request": [(*script("for i = 1, 2e7 do end")[0], LARGE)],
     "a large transaction": transaction(("SET", "large", LARGE), LONG),
-    "WATCH and a large transaction": [("WATCH", "count"), *transaction(("ECHO", LARGE), LONG)],
 }
 
 
@@ -97,9 +94,10 @@ def watch_sees_a_change_during_the_move(server):
     for db, runs in (2, False), (0, True):
         with server.connect() as client:
             client.pipeline([("SELECT", 2), ("WATCH", *keys), ("SELECT", 0)])
-            with moving(server, client, SORTS) as other:
+            with moving(server, client, [LONG]) as other:
                 other.pipeline([("SELECT", db), ("SET", keys[-1], 1)])
-            assert (client.read() is not None) == runs
+            client.read()
+            assert (client.pipeline(SORTS)[-1] is not None) == runs
             assert client.pipeline(transaction())[-1] is not None
 
 
@@ -115,9 +113,10 @@ def watch_lasts_through_several_moves(server):
 def watch_outlives_the_offload_worker(server):
     server.command("SET", "count", 0)
     with server.connect() as client:
-        with moving(server, client, [("WATCH", "count"), *SORTS]) as other:
+        with moving(server, client, [("WATCH", "count"), LONG]) as other:
             os.kill(workers.of(other, 1)[0], signal.SIGKILL)
-        assert client.read()[0] == 1
+        assert client.read() is None
+        assert client.pipeline(SORTS)[-1][0] == 1
 
 
 def no_death_hides_a_change(server):
@@ -127,7 +126,7 @@ def no_death_hides_a_change(server):
     for point in CRASH_POINTS:
         with server.connect() as client:
             replies = client.pipeline([("WATCH", "early"), ("DEBUG", "CRASH-POINT", point), LONG,
-                                       ("WATCH", "late"), ("SET", "late", 1), *transaction(LONG)])
+                                       ("WATCH", "late"), ("SET", "late", 1), LONG, *transaction()])
             assert replies[-1] is None, (point, replies)
 
 
@@ -155,12 +154,13 @@ def an_arriving_client_runs_no_other_request(server):
             work(client, turn)
 
 
-def kill_needs_no_threshold(server):
+def kill_waits_for_a_moving_script(server):
     """One worker reads both requests, so KILL comes while the script is between two processes."""
     server.command("FUNCTION", "LOAD",
                    "#!lua name=l\nredis.register_function('f', function() %s end)" % ENDLESS)
     for kind, call in ("SCRIPT", ("EVAL", ENDLESS, 0)), ("FUNCTION", ("FCALL", "f", 0)):
-        with server.connect() as client, server.connect() as killer:
+        with server.connect() as client, server.connect() as killer, \
+                harness.settings({"busy-reply-threshold": 1000}, server):
             with moving(server, client, [call]) as other:
                 killer.send(kind, "KILL")
                 assert other.command("PING") == "PONG"
@@ -171,7 +171,8 @@ def kill_needs_no_threshold(server):
 
 def kill_undoes_writes(server):
     server.command("SET", "count", 0)
-    with harness.settings({"script-kill-rollback": "yes"}, server), server.connect() as client:
+    with harness.settings({"script-kill-rollback": "yes", "busy-reply-threshold": 1000}, server), \
+            server.connect() as client:
         with moving(server, client, script(ENDLESS)):
             pass
         assert server.command("SCRIPT", "KILL") == "OK"
@@ -197,7 +198,7 @@ def main():
         fill(server)
         for case in (slow_work_moves_and_counts_once, replicas_and_subscribers_see_one_run,
                      watch_sees_a_change_during_the_move, watch_lasts_through_several_moves,
-                     watch_outlives_the_offload_worker, kill_needs_no_threshold,
+                     watch_outlives_the_offload_worker, kill_waits_for_a_moving_script,
                      kill_undoes_writes, a_redirect_follows_a_moving_client,
                      an_arriving_client_runs_no_other_request, no_death_hides_a_change):
             harness.case(case, server)

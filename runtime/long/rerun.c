@@ -1,0 +1,109 @@
+/* rerun.c - see rerun.h. */
+#include "runtime/long/rerun.h"
+
+#include <string.h>
+
+#include "lib/base/ticks.h"
+#include "runtime/long/exec_threshold.h"
+#include "runtime/long/long_queue.h"
+
+/* With only one, a script that ends with a single computed key would lock all shards. */
+#define LONG_MISSES_MAX 2u
+
+/* The last run that has begun in this process. */
+static struct {
+    uint64_t block; /* exec_state's `blocks` then; 0: it was undone */
+    uint64_t began_ticks;
+} last_run;
+
+void
+rerun_begin(const struct cmd *c)
+{
+    last_run.block = c->engine->exec.blocks;
+    last_run.began_ticks = ticks_now(c->engine->control->ns_per_tick);
+}
+
+/* 0: the current script or transaction has not begun, because it lacks its locks or its turn. */
+static uint64_t
+run_ns(const struct engine *e)
+{
+    const uint64_t ns_per_tick = e->control->ns_per_tick;
+    if (last_run.block != e->exec.blocks)
+        return 0;
+    return ticks_to_ns(ns_per_tick, ticks_now(ns_per_tick) - last_run.began_ticks);
+}
+
+static struct rerun_past *
+running_past(const struct engine *e)
+{
+    struct session *s = long_queue_session(e);
+    return s ? long_queue_past(s) : NULL;
+}
+
+bool
+rerun_misses_again(struct engine *e)
+{
+    struct rerun_past *past = run_ns(e) > EXEC_LONG_MS * 1000000ull ? running_past(e) : NULL;
+    return past && ++past->long_misses >= LONG_MISSES_MAX;
+}
+
+void
+rerun_undone(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    if (c->session != long_queue_session(e))
+        return;
+    const uint64_t ns = c->runs_others && c->tx->want != SHM_WANT_NOTHING ? run_ns(e) : 0;
+    if (ns > 0) {
+        offload_count_undone(e, ns);
+        last_run.block = 0;
+    }
+    /* exec_way.c counts the restarts for shards, and a move has a counter of its own. */
+    e->exec.restarts += ns > 0 && c->tx->want != SHM_WANT_SHARDS && c->tx->want != SHM_WANT_OFFLOAD;
+    long_queue_release(e, c->session);
+    struct rerun_past *past = c->session->ticket ? long_queue_past(c->session) : NULL;
+    if (past)
+        memcpy(past->shards, e->exec.more_shards, sizeof e->exec.more_shards);
+}
+
+void
+rerun_recall(struct cmd *c)
+{
+    struct exec_state *x = &c->engine->exec;
+    const struct rerun_past *past = long_queue_past(c->session);
+    for (unsigned w = 0; w < EXEC_SHARD_WORDS; w++) {
+        x->more_shards[w] |= past->shards[w];
+        x->needs_more |= past->shards[w] != 0;
+    }
+}
+
+void
+rerun_keep_script(struct engine *e, struct offload_script script)
+{
+    struct rerun_past *past = running_past(e);
+    if (past)
+        past->script = script;
+}
+
+struct offload_script
+rerun_take_script(struct engine *e)
+{
+    struct session *s = long_queue_session(e);
+    if (!s)
+        return (struct offload_script){0};
+    struct offload_script script = offload_take_script(e, s->id);
+    if (s->ticket) {
+        struct offload_script *kept = &long_queue_past(s)->script;
+        script.ran_ms += kept->ran_ms;
+        script.is_killed |= kept->is_killed;
+        *kept = (struct offload_script){0};
+    }
+    return script;
+}
+
+void
+rerun_move(struct engine *e, struct session *s, unsigned slot)
+{
+    const struct offload_script none = {0};
+    offload_give_script(e, slot, s->id, s->ticket ? long_queue_past(s)->script : none);
+}

@@ -1,0 +1,41 @@
+/* rerun.h - what a request keeps from its undone runs, and what these runs cost.
+ *
+ * A request may be undone and run again (exec/README.md). If each run began from nothing, two
+ * scripts could take each other's undeclared shards for ever, and nobody would see it. So a request
+ * keeps the shards that it has learned of, the time that its script has run, and a SCRIPT KILL that
+ * came too late for one run. The last two also go along to an offload worker.
+ *
+ * The request's ticket holds all this (long_queue.h), so a request that runs once pays nothing.
+ *
+ * Process: workers; in others nothing is kept or counted. Locks: none. Crash: a successor runs the
+ * request as a new one.
+ */
+#ifndef KVSTASH_LONG_RERUN_H
+#define KVSTASH_LONG_RERUN_H
+
+#include "runtime/call/cmd.h"
+#include "runtime/server/offload.h"
+
+struct rerun_past {
+    uint64_t shards[EXEC_SHARD_WORDS]; /* that it needs beside those of its keys */
+    unsigned long_misses;              /* long runs that have ended at an undeclared shard */
+    struct offload_script script;
+};
+
+/* Request c, a script or a transaction, has its locks and begins a run. */
+void rerun_begin(const struct cmd *c);
+/* That run ends at an undeclared shard. True: it is the second long one that does. */
+bool rerun_misses_again(struct engine *e);
+/* A run of any request c was undone, for the reason in tx->want. */
+void rerun_undone(struct cmd *c);
+/* Before the next try of request c, whose session has a ticket: sets the engine's more_shards. */
+void rerun_recall(struct cmd *c);
+
+/* The running request's script was stopped, and will run again. */
+void rerun_keep_script(struct engine *e, struct offload_script script);
+/* Returns what that has kept, once; else zeros. */
+struct offload_script rerun_take_script(struct engine *e);
+/* The session's request moves to the offload worker of this slot, which the caller has claimed. */
+void rerun_move(struct engine *e, struct session *s, unsigned slot);
+
+#endif

@@ -1,0 +1,186 @@
+#!/usr/bin/python3
+"""Slow scripts and transactions take turns for their shards, and are seldom undone. BUSY and SCRIPT
+KILL concern a request, not one of its runs. scripts/compare draws mixes of such clients."""
+import contextlib
+import os
+import re
+import sys
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import workers  # noqa: E402
+
+ENDLESS = "while true do end"
+UNDECLARED = " for i = 1, 12 do redis.call('INCR', KEYS[1] .. ':' .. i) end "
+SEARCH = " string.find(string.rep('a', %d), 'a-a-b') "  # one call, whose time is cubic
+STATS = "INFO", "commandstats"
+steps_per_ms = 0
+
+
+def measure_speed(server):
+    global steps_per_ms
+    steps, began = 0, server.busy_s()
+    while (spent_s := server.busy_s() - began) < 0.2:
+        server.command("EVAL", "for i = 1, 5e5 do end", 0)
+        steps += 5e5
+    steps_per_ms = steps / spent_s / 1000
+
+
+def work(ms):
+    return " for i = 1, %d do end " % (ms * steps_per_ms)
+
+
+def transaction(key, ms):
+    return [("MULTI",), *[("EVAL", work(1), 1, key)] * ms, ("INCR", key), ("EXEC",)]
+
+
+def costs(server):
+    """Moves, restarts and microseconds thrown away since the last call."""
+    info = server.info("stats")
+    assert server.command("CONFIG", "RESETSTAT") == "OK"
+    return tuple(int(info["command_" + name]) for name in ("moves", "restarts", "undone_usec"))
+
+
+@contextlib.contextmanager
+def endless_script(server, key):
+    """Inside, it holds the key's shard in an offload worker."""
+    with server.connect() as c, server.connect() as other:
+        number = c.command("CLIENT", "ID")
+        c.send("EVAL", ENDLESS, 1, key)
+        harness.wait_for("its move", lambda: re.search(
+            rb" worker=[1-9]", other.command("CLIENT", "LIST", "ID", number)))
+        began = server.busy_s()
+        harness.wait_for("it runs", lambda: server.busy_s() > began + 0.05)
+        yield
+        other.command("CONFIG", "SET", "busy-reply-threshold", 1)  # its reply may be BUSY
+        assert other.command("SCRIPT", "KILL") == "OK"
+        assert "killed by user" in c.read().text
+        assert other.command("CONFIG", "SET", "busy-reply-threshold", 600000) == "OK"
+
+
+def scripts_keep_the_shards_that_they_learn(server):
+    costs(server)
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(server.connect()) for _ in range(4)]
+        for i, c in enumerate(clients):
+            c.send("EVAL", work(60) + UNDECLARED + "return 1", 1, "learns%d" % i)
+        assert [c.read() for c in clients] == [1] * 4
+    assert server.command("MGET", *("learns%d:12" % i for i in range(4))) == [b"1"] * 4
+    moves, restarts, undone_us = costs(server)
+    assert 0 < moves <= 4 and 0 < restarts <= 4 * 3 and undone_us > 60000, (moves, restarts)
+    assert costs(server) == (0, 0, 0)
+
+
+def a_transaction_runs_once_after_watch(server):
+    server.command("RPUSH", "list", *range(12000))
+    costs(server)
+    with server.connect() as c:
+        for commands in transaction("watched", 40), [("MULTI",), ("LPOS", "list", "x"), ("EXEC",)]:
+            assert c.pipeline([("WATCH", "watched"), *commands])[-1] is not None
+    assert costs(server) == (0, 0, 0)
+
+
+def a_few_long_calls_run_once(server):
+    costs(server)
+    calls = "redis.call('INCR', KEYS[1])" + SEARCH % 300
+    assert server.command("EVAL", calls * 3 + "return redis.call('INCR', KEYS[1])", 1, "few") == 4
+    assert costs(server) == (0, 0, 0)
+
+
+def many_keys_wait_for_one_round(server):
+    """Four transactions overlap in the offload workers, so all shards are never free by chance."""
+    def ended(info):
+        return int(re.search(rb"cmdstat_exec:calls=(\d+)", info)[1])
+
+    def repeat(key):
+        return harness.Beside(server, lambda c, _: c.pipeline(transaction(key, 30)))
+
+    mset = "MSET", *(word for i in range(400) for word in ("page%d" % i, 1))
+    with repeat("a"), repeat("b"), repeat("c"), repeat("d"), server.connect() as c:
+        harness.wait_for("they run", lambda: server.command("GET", "d"))
+        for request in [mset, ("DBSIZE",)] * 4:
+            before, _, after = c.pipeline([STATS, request, STATS])
+            assert ended(after) - ended(before) <= 12, (request[0], ended(after) - ended(before))
+
+
+def a_waiting_request_stops_no_other_keys(server):
+    """More requests wait for the script than a worker shows."""
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(server.connect()) for _ in range(23)]
+        with endless_script(server, "held"):
+            for c in clients[3:]:
+                c.send("DBSIZE")
+            for i, c in enumerate(clients[:3]):  # one may have the script's shard by chance
+                c.send("EVAL", work(40) + "return 1", 1, "free%d" % i)
+            harness.wait_for("a slow script", lambda: any(map(workers.has_answer, clients[:3])))
+            assert not any(map(workers.has_answer, clients[3:]))
+        for c in clients:
+            c.read()
+
+
+def short_work_passes_stuck_offload_workers(server):
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(server.connect()) for _ in range(3)]
+        with endless_script(server, "held"):
+            time.sleep(1.1)  # from then on it counts as stuck
+            undone_us = server.info("stats")["command_undone_usec"]
+            for i, c in enumerate(clients):
+                c.send("EVAL", work(25) + "return 1", 1, "free%d" % i)
+            harness.wait_for("a script", lambda: any(map(workers.has_answer, clients)))
+            assert server.info("stats")["command_undone_usec"] == undone_us
+
+
+def kill_spares_scripts_that_are_not_busy(server):
+    def call(c, _):
+        assert c.command("EVAL", work(40) + "return 1", 0) == 1
+        time.sleep(0.02)
+
+    with harness.Beside(server, call):
+        for _ in range(5):
+            time.sleep(0.05)
+            assert server.command("SCRIPT", "KILL").text.startswith("NOTBUSY")
+
+
+def busy_counts_undone_runs(server):
+    """The script runs three times, and each run alone stays below the threshold."""
+    with harness.settings({"busy-reply-threshold": 300}, server):
+        since = len(server.read_log())
+        assert server.command("EVAL", work(200) + UNDECLARED + "return 1", 1, "busy") == 1
+        server.expect_logged("a script has been running for", since)
+
+
+def kill_outlasts_a_long_call(server):
+    """After the call, the script would move or restart."""
+    for after in ENDLESS, "for i = 1, 12 do redis.call('GET', i) end " + ENDLESS:
+        with harness.settings({"busy-reply-threshold": 20}, server):
+            c, other = server.connect_all()
+            with c, other:
+                c.send("EVAL", work(3) + SEARCH % 500 + after, 1, "kill")
+                harness.wait_for("OK", lambda: other.command("SCRIPT", "KILL") == "OK")
+                assert "killed by user" in c.read().text
+
+
+def kill_works_without_a_threshold(server):
+    with harness.settings({"busy-reply-threshold": 0}, server), server.connect() as c:
+        c.send("EVAL", ENDLESS, 0)
+        harness.wait_for("OK", lambda: server.command("SCRIPT", "KILL") == "OK")
+        assert "killed by user" in c.read().text
+
+
+def main():
+    options = "--busy-reply-threshold", 600000, "--worker-timeout", 600000
+    with harness.Kvstash(*options, workers=1) as server:
+        measure_speed(server)
+        for case in (scripts_keep_the_shards_that_they_learn, a_transaction_runs_once_after_watch,
+                     a_few_long_calls_run_once, many_keys_wait_for_one_round,
+                     a_waiting_request_stops_no_other_keys, kill_spares_scripts_that_are_not_busy,
+                     busy_counts_undone_runs, kill_works_without_a_threshold):
+            harness.case(case, server)
+    with harness.Kvstash(*options, "--offload-workers", 1, workers=1) as server:
+        harness.case(short_work_passes_stuck_offload_workers, server)
+    with harness.Kvstash(*options, workers=2) as server:
+        harness.case(kill_outlasts_a_long_call, server)
+
+
+harness.run(main)
