@@ -18,10 +18,12 @@ import harness  # noqa: E402
 import seeds  # noqa: E402
 import sizes  # noqa: E402
 import survivors  # noqa: E402
+import turns  # noqa: E402
 import verdicts  # noqa: E402
 import waiting  # noqa: E402
 
-SECTIONS = {"memory": sizes, "eviction": survivors, "instructions": costs, "waiting": waiting}
+SECTIONS = {"memory": sizes, "eviction": survivors, "instructions": costs, "waiting": waiting,
+            "turns": turns}
 
 
 def arguments():
