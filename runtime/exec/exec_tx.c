@@ -6,7 +6,6 @@
 #include "runtime/long/long_queue.h"
 #include "runtime/long/long_read.h"
 #include "runtime/server/control.h"
-#include "runtime/watch/serve.h"
 #include "shm/tx/shm_mode.h"
 
 /* A worker that stood still between the look at the role and this transaction may have missed that the
@@ -117,9 +116,6 @@ _Static_assert(
 void
 exec_tx_effect(struct cmd *c)
 {
-    /* A group changes without its stream. Clients that wait for the group are told. */
-    if ((c->row->acl & ACL_STREAM) && (c->row->flags & CMD_WRITE) && c->dirty > 0)
-        serve_note_stream(c);
     if (c->dirty > 0 && !c->effect_given && shm_tx_logging(c->tx))
         shm_tx_effect(c->tx, c->db, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
 }

@@ -688,16 +688,15 @@ keyspace_loaded(struct cmd *c, const struct key_ref *ref)
 }
 
 void
-keyspace_tell_observers(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
+keyspace_tell_observers(
+    struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
 {
     const struct shm_region *r = c->engine->region;
     struct shm_observer_sh *o = shm_observe_next(r, ref->shard, ref->db, ref->position, NULL);
-    bool waited = false;
-    for (; o; o = shm_observe_next(r, ref->shard, ref->db, ref->position, o)) {
-        waited |= o->kind == SHM_OBSERVER_WAITS;
-        if (o->kind == SHM_OBSERVER_WATCHES && !watch_mark(c->tx, o, class == KEYSPACE_EXPIRED))
+    for (; o && o->kind == SHM_OBSERVER_WATCHES;
+         o = shm_observe_next(r, ref->shard, ref->db, ref->position, o))
+        if (!watch_mark(c->tx, o, class == KEYSPACE_EXPIRED))
             return;
-    }
-    if (waited)
+    if (o && serve_may_gain(event)) /* those that wait come after those that watch */
         serve_note(c->engine, ref->shard, ref->db, ref->position);
 }

@@ -104,7 +104,8 @@ keyspace_overwritten(struct cmd *c, const struct key_ref *ref, unsigned was, uns
         keyspace_event(c, ref, KEYSPACE_TYPE_CHANGED, "type_changed");
 }
 /* Marks who watches the key, and notes that somebody waits for it. */
-void keyspace_tell_observers(struct cmd *c, const struct key_ref *ref, enum keyspace_class class);
+void keyspace_tell_observers(
+    struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event);
 /* Not 0: the key's shard has an index that follows its keys (is_index in runtime/server/part.h). */
 static inline uint64_t
 keyspace_indexes(const struct cmd *c, const struct key_ref *ref)
@@ -133,7 +134,7 @@ keyspace_changed(struct cmd *c, const struct key_ref *ref, enum keyspace_class c
     if (__builtin_expect(c->engine->exec.events, 0) || keyspace_may_be_indexed(c, ref))
         keyspace_tell_change(c, ref, class, event);
     if (shm_observe_any(c->engine->region, ref->shard))
-        keyspace_tell_observers(c, ref, class);
+        keyspace_tell_observers(c, ref, class, event);
 }
 
 /* A key has got a whole value from elsewhere: only parts learn of it (key_loaded in

@@ -11,17 +11,22 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/watch/hangup.h"
+#include "runtime/watch/ready.h"
 #include "runtime/watch/wait.h"
+#include "runtime/watch/wait_words.h"
 #include "shm/shm_proc.h"
 
-#define LOOKED_BACK 8u       /* for the same key, which one command may change often */
-#define LOOKED_THROUGH 1000u /* waits, for others of one client */
+#define LOOKED_BACK 8u /* for the same key, which one command may change often */
 
-struct ready_key {
-    uint64_t position;
-    unsigned shard, db;
-    uint64_t wait; /* of this worker, which alone is served; 0: all are */
-};
+bool
+serve_may_gain(const char *event)
+{
+    static const char *const in_vain[] = {"expire", "persist", "xtrim", "xdel"};
+    for (size_t i = 0; event && i < sizeof in_vain / sizeof *in_vain; i++)
+        if (strcmp(event, in_vain[i]) == 0)
+            return false;
+    return true;
+}
 
 static void
 note(struct engine *e, const struct ready_key *k)
@@ -57,11 +62,11 @@ serve_note_look(struct engine *e, unsigned shard, unsigned db, uint64_t position
 }
 
 void
-serve_note_stream(struct cmd *c)
+serve_note_group(struct cmd *c)
 {
-    for (unsigned k = 0; k < c->nkeys; k++)
-        if (shm_observe_any(c->engine->region, c->keys[k].shard))
-            serve_note(c->engine, c->keys[k].shard, c->db, c->keys[k].position);
+    xassert(c->nkeys == 1);
+    if (shm_observe_any(c->engine->region, c->keys[0].shard))
+        serve_note(c->engine, c->keys[0].shard, c->db, c->keys[0].position);
 }
 
 void
@@ -86,57 +91,15 @@ type_of(struct cmd *c, const struct ready_key *k)
     return there ? type : NO_TYPE;
 }
 
-/* A client's command. */
-struct words {
-    struct buf bytes;
-    struct wait_what head;
-    struct resp_arg *argv; /* into the bytes; NULL: there is none */
+/* One round of serving, before a commit. */
+struct serving {
+    struct cmd *cmd;
+    struct ready ready;
+    /* The last XREADGROUP that has found nothing at the present key. Hundreds of consumers may wait
+     * for a group, and each new entry would run the commands of all. */
+    struct wait_words in_vain;
+    bool is_asked[SHM_SLOTS_MAX]; /* the kernel has told which clients of this worker have left */
 };
-
-static void
-free_words(struct words *w)
-{
-    free(w->argv);
-    buf_destroy(&w->bytes);
-    *w = (struct words){0};
-}
-
-/* Copies out what the observer waits with. False: no private memory. */
-static bool
-get_words(const struct shm_region *r, const struct shm_observer_sh *o, struct words *w)
-{
-    *w = (struct words){0};
-    buf_init(&w->bytes);
-    if (!buf_reserve(&w->bytes, o->what.len))
-        return false;
-    shm_blob_read(r, &o->what, 0, w->bytes.data, o->what.len);
-    memcpy(&w->head, w->bytes.data, sizeof w->head);
-    w->argv = malloc(w->head.argc * sizeof *w->argv);
-    if (!w->argv)
-        return false;
-    const char *at = w->bytes.data + sizeof w->head;
-    for (uint32_t i = 0; i < w->head.argc; i++) {
-        uint64_t len;
-        memcpy(&len, at, sizeof len);
-        w->argv[i] = (struct resp_arg){.data = at + sizeof len, .len = len};
-        at += sizeof len + len;
-    }
-    return true;
-}
-
-#define CONSUMER 3u /* XREADGROUP GROUP group consumer ... */
-
-/* Are two XREADGROUPs the same, but for the consumer? Then both find something, or neither. */
-static bool
-ask_the_same(const struct words *a, const struct words *b)
-{
-    bool same = a->argv && b->argv && a->head.argc == b->head.argc;
-    for (uint32_t i = 0; same && i < a->head.argc; i++)
-        same = i == CONSUMER ||
-            (a->argv[i].len == b->argv[i].len &&
-                memcmp(a->argv[i].data, b->argv[i].data, a->argv[i].len) == 0);
-    return same;
-}
 
 /* Takes the shards of its keys. False: the whole transaction runs again with them. */
 static bool
@@ -150,8 +113,8 @@ reach_keys(struct cmd *c)
 
 /* Runs the client's command. False: it has found nothing either, or all is undone (tx->want). */
 static bool
-run(struct cmd *outer, const struct shm_observer_sh *o, const struct words *w, struct resp_out *out,
-    uint32_t *popped)
+run(struct cmd *outer, const struct shm_observer_sh *o, const struct wait_words *w,
+    struct resp_out *out, uint32_t *popped)
 {
     struct session client = {
         .id = outer->session ? outer->session->id : 0, /* to caches it is the writer's change */
@@ -182,25 +145,84 @@ run(struct cmd *outer, const struct shm_observer_sh *o, const struct words *w, s
     return !c.found_nothing && c.tx->want == SHM_WANT_NOTHING;
 }
 
-/* The same, unless it is known to be in vain: of hundreds of workers that wait for a group, each new entry
- * would run the commands of all. in_vain: the last of a group that has found nothing since the key changed. */
+/* The same for the command of one wait, unless it is known to be in vain. */
 static bool
-run_or_skip(struct cmd *outer, const struct shm_observer_sh *o, struct words *in_vain,
-    struct resp_out *out, uint32_t *popped)
+run_or_skip(
+    struct serving *s, const struct shm_observer_sh *o, struct resp_out *out, uint32_t *popped)
 {
-    struct words w;
+    struct wait_words w;
     bool for_group = o->state & WAIT_FOR_GROUP, served = false;
-    if (!get_words(outer->engine->region, o, &w))
-        outer->tx->want = SHM_WANT_HEAP;
-    else if (!for_group || !ask_the_same(in_vain, &w))
-        served = run(outer, o, &w, out, popped);
+    if (!wait_words_read(s->cmd->engine->region, o, &w))
+        s->cmd->tx->want = SHM_WANT_HEAP;
+    else if (!for_group || !wait_words_ask_the_same(&s->in_vain, &w))
+        served = run(s->cmd, o, &w, out, popped);
     if (served || for_group)
-        free_words(in_vain);
+        wait_words_free(&s->in_vain);
     if (served || !for_group)
-        free_words(&w);
+        wait_words_free(&w);
     else
-        *in_vain = w;
+        s->in_vain = w;
     return served;
+}
+
+/* Reads all the client's changed streams with one command. Serving others adds nothing to them, so
+ * one try is enough. */
+static bool
+run_streams(struct serving *s, struct ready_client *client, struct resp_out *out, uint32_t *popped)
+{
+    struct wait_words w;
+    bool served = false;
+    if (client->has_run)
+        return false;
+    client->has_run = true;
+    if (!wait_words_join_streams(s->cmd->engine->region, client->wait, client->waits, &w))
+        s->cmd->tx->want = SHM_WANT_HEAP;
+    else
+        served = run(s->cmd, client->wait[0], &w, out, popped);
+    wait_words_free(&w);
+    if (served)
+        wait_words_free(&s->in_vain);
+    return served;
+}
+
+/* The first of the client's waits, up to `o`, whose key exists. */
+static const struct shm_observer_sh *
+first_with_key(struct cmd *c, const struct ready_client *client, const struct shm_observer_sh *o)
+{
+    for (const struct shm_observer_sh *const *p = client->wait; *p != o; p++) {
+        const struct ready_key k = {.position = (*p)->position,
+            .shard = shm_region_shard(c->engine->region, (*p)->position),
+            .db = (*p)->db};
+        if (type_of(c, &k) != NO_TYPE)
+            return *p;
+    }
+    return o;
+}
+
+static unsigned
+awaited_type(const struct shm_observer_sh *o)
+{
+    return o->state & ((1u << WAIT_TYPE_BITS) - 1);
+}
+
+/* Since Redis 7.2 a command that waited runs again as a whole: a pop takes from the first key that
+ * it names, and a read gives all its streams. Only changed keys can have something. */
+static bool
+run_whole(
+    struct serving *s, const struct shm_observer_sh *o, struct resp_out *out, uint32_t *popped)
+{
+    const bool reads = awaited_type(o) == SHM_TYPE_STREAM;
+    if (!ready_has_several(&s->ready) || (!reads && wait_named(o->state) == 0) ||
+        !redis_is(s->cmd->engine, REDIS_7_2))
+        return run_or_skip(s, o, out, popped);
+    struct ready_client *client = ready_client_of(&s->ready, s->cmd->engine->region, o);
+    if (!client) {
+        s->cmd->tx->want = SHM_WANT_HEAP;
+        return false;
+    }
+    if (reads && client->waits > 1)
+        return run_streams(s, client, out, popped);
+    return run_or_skip(s, first_with_key(s->cmd, client, o), out, popped);
 }
 
 /* Before Redis 7.2 a client that waited for a consumer group was told in other words that it has gone. */
@@ -225,34 +247,35 @@ note_gone(struct engine *e, unsigned worker, uint64_t wait)
 
 /* Is the client there, and has its worker got nothing else for it yet? Needs CHANNELS. */
 static bool
-still_waits(struct engine *e, const struct shm_observer_sh *o)
+still_waits(struct serving *s, const struct shm_observer_sh *o)
 {
+    struct engine *e = s->cmd->engine;
     const volatile uint64_t *cell = wait_cell(e, o->slot, wait_cell_of(o->state));
     const uint64_t waits = wait_word(o->id, WAIT_LASTS);
     if (!shm_observe_lives(e->region, o) || shm_proc_is_dead(e->region, o->slot) ||
         shm_mail_address(e->region, o->slot).generation == 0 || *cell != waits)
         return false;
-    hangup_look(e, o->slot, note_gone);
+    if (!s->is_asked[o->slot])
+        hangup_look(e, o->slot, note_gone);
+    s->is_asked[o->slot] = true;
     return *cell == waits;
 }
 
 /* False: the client waits on. */
 static bool
-serve_one(struct cmd *c, const struct shm_observer_sh *o, unsigned type, struct words *in_vain)
+serve_one(struct serving *s, const struct shm_observer_sh *o, unsigned type)
 {
+    struct cmd *c = s->cmd;
     struct buf reply;
     int64_t begun_ns = clock_ns();
     struct resp_out out = {.buf = &reply, .version = 2};
     struct wait_letter head = {.number = o->id, .cell = wait_cell_of(o->state), .db = o->db};
     const struct shm_mail_address to = shm_mail_address(c->engine->region, o->slot);
-    bool for_group = o->state & WAIT_FOR_GROUP,
-         fits = (o->state & ((1u << WAIT_TYPE_BITS) - 1)) == type;
-    if (!fits && !for_group)
-        return false;
+    bool for_group = o->state & WAIT_FOR_GROUP, fits = awaited_type(o) == type;
     buf_init(&reply);
     /* since Redis 7.2 the command runs then, too, and says itself that the stream is gone */
     bool rewords = for_group && !redis_is(c->engine, REDIS_7_2), lost = !fits && rewords;
-    bool served = lost || run_or_skip(c, o, in_vain, &out, &head.popped);
+    bool served = lost || run_whole(s, o, &out, &head.popped);
     if (lost)
         resp_out_error(&out, "UNBLOCKED the stream key no longer exists");
     else if (rewords)
@@ -266,81 +289,45 @@ serve_one(struct cmd *c, const struct shm_observer_sh *o, unsigned type, struct 
     return served;
 }
 
-/* ---- a transaction that changed several keys of one command ---- */
-
-/* The same client's wait for another key that has changed, the first that its command named behind
- * `after` and before `o`. NULL: there is none, or it is too far away. */
-static const struct shm_observer_sh *
-named_before(struct cmd *c, const struct shm_observer_sh *o, int after, struct ready_key *at)
-{
-    const struct exec_state *x = &c->engine->exec;
-    const struct shm_region *r = c->engine->region;
-    const struct shm_observer_sh *first = NULL, *p;
-    unsigned looked = 0;
-    for (unsigned i = 0; i < x->ready_count; i++) {
-        const struct ready_key *k = &x->ready[i];
-        p = shm_observe_next(r, k->shard, k->db, k->position, NULL);
-        while (p && looked++ < LOOKED_THROUGH && (p->slot != o->slot || p->id != o->id))
-            p = shm_observe_next(r, k->shard, k->db, k->position, p);
-        if (!p || looked > LOOKED_THROUGH || (int)wait_named(p->state) <= after ||
-            wait_named(p->state) >= wait_named(first ? first->state : o->state))
-            continue;
-        first = p;
-        *at = *k;
-    }
-    return first;
-}
-
-/* Since Redis 7.2 a command that waited looks at its keys in the order in which it names them, and
- * not in that in which the transaction has changed them. False: no earlier key has anything. */
+/* Moves the noted keys to the queue. Serving notes further ones. */
 static bool
-serve_from_earlier(struct cmd *c, const struct shm_observer_sh *o)
+take_noted(struct serving *s)
 {
-    const struct shm_observer_sh *p;
-    struct ready_key k;
-    struct words in_vain = {0};
-    bool served = false;
-    int after = -1;
-    if (c->engine->exec.ready_count < 2 || wait_named(o->state) == 0 ||
-        !redis_is(c->engine, REDIS_7_2))
-        return false;
-    while (!served && c->tx->want == SHM_WANT_NOTHING && (p = named_before(c, o, after, &k))) {
-        unsigned type = type_of(c, &k);
-        served = type != NO_TYPE && serve_one(c, p, type, &in_vain);
-        after = (int)wait_named(p->state);
-    }
-    free_words(&in_vain);
-    return served;
+    struct exec_state *x = &s->cmd->engine->exec;
+    for (unsigned i = 0; i < x->ready_count && s->cmd->tx->want == SHM_WANT_NOTHING; i++)
+        if (!ready_add(&s->ready, &x->ready[i]))
+            s->cmd->tx->want = SHM_WANT_HEAP;
+    x->ready_count = 0;
+    return s->cmd->tx->want == SHM_WANT_NOTHING;
 }
-
-/* ---- all that wait ---- */
 
 /* Clients in the order in which they came, as long as there is something for them. */
 static void
-serve_key(struct cmd *c, const struct ready_key *k)
+serve_key(struct serving *s, const struct ready_key *k)
 {
+    struct cmd *c = s->cmd;
     const struct shm_region *r = c->engine->region;
     struct shm_observer_sh *o = shm_observe_next(r, k->shard, k->db, k->position, NULL), *next;
     unsigned type = type_of(c, k);
-    struct words in_vain = {0};
     bool there = type != NO_TYPE, more = true;
     for (; o && more && c->tx->want == SHM_WANT_NOTHING; o = next) {
         next = shm_observe_next(r, k->shard, k->db, k->position, o);
         if (o->kind != SHM_OBSERVER_WAITS ||
-            (k->wait && (o->id != k->wait || o->slot != c->engine->slot)))
+            (k->wait && (o->id != k->wait || o->slot != c->engine->slot)) ||
+            (awaited_type(o) != type && !(o->state & WAIT_FOR_GROUP)))
             continue;
-        if (still_waits(c->engine, o)) {
-            if (!serve_from_earlier(c, o) && !serve_one(c, o, type, &in_vain))
+        cmd_progress(c);
+        if (still_waits(s, o)) {
+            if (!serve_one(s, o, type))
                 continue;
-            free_words(&in_vain);
+            take_noted(s); /* the next client may name a key that BLMOVE has just filled */
             type = type_of(c, k);
             more = !there || type != NO_TYPE;
         }
         if (c->tx->want == SHM_WANT_NOTHING)
             shm_observe_remove(c->tx, k->shard, o);
-        cmd_progress(c);
     }
-    free_words(&in_vain);
+    wait_words_free(&s->in_vain);
 }
 
 void
@@ -348,11 +335,12 @@ serve_noted(struct cmd *c)
 {
     struct exec_state *x = &c->engine->exec;
     struct exec_keys outer = exec_keys_enter(x); /* are c's, who may look at them again */
+    struct serving s = {.cmd = c};
+    const struct ready_key *k;
     if (channels_enter(c->engine))
-        for (unsigned i = 0; i < x->ready_count && c->tx->want == SHM_WANT_NOTHING; i++) {
-            const struct ready_key k = x->ready[i]; /* the list may grow, and move */
-            serve_key(c, &k);
-        }
+        while (take_noted(&s) && (k = ready_next(&s.ready)))
+            serve_key(&s, k);
+    ready_close(&s.ready);
     x->ready_count = 0;
     exec_keys_leave(x, outer);
 }

@@ -2,7 +2,8 @@
  *
  * Each command notes the keys that it changed and that clients wait for. When all else is done, and
  * before the transaction commits, the waiting clients' commands run in it, the oldest first
- * (clients/waiting.h tells the whole).
+ * (clients/waiting.h tells the whole). A command notes a key only if a waiting client can gain by
+ * its change, and the work grows with the number of waits for the noted keys, no faster.
  *
  * Process: workers; the housekeeper when it deletes expired keys. Locks: the keys' shards, then
  * CHANNELS. Crash: as the transaction. Fails: tx->want.
@@ -12,15 +13,17 @@
 
 #include "runtime/call/cmd.h"
 
+/* Can a waiting client gain by a change with this keyspace event (NULL: it has none)? */
+bool serve_may_gain(const char *event);
 /* The key has changed, and clients may wait for it. */
 void serve_note(struct engine *e, unsigned shard, unsigned db, uint64_t position);
 /* The key has not changed, but a client of this worker is to look at it again: only the wait whose
  * observers bear this id is served. */
 void serve_note_look(
     struct engine *e, unsigned shard, unsigned db, uint64_t position, uint64_t wait);
-/* As serve_note, for the keys of a stream's command: groups change without their stream (XGROUP
- * DESTROY). */
-void serve_note_stream(struct cmd *c);
+/* As serve_note, for the only key of a stream's command. It has changed a group so that a waiting
+ * reader may have an answer now. */
+void serve_note_group(struct cmd *c);
 /* The same for all keys of a database of a shard that are waited for. */
 void serve_note_all(struct engine *e, unsigned shard, unsigned db);
 

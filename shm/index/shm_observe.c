@@ -124,15 +124,17 @@ add_observer(struct shm_tx *tx, unsigned shard, const struct shm_observer_sh *li
     shm_off off = shm_tx_alloc(tx, shard, sizeof *like);
     if (!off)
         return NULL;
-    struct shm_observer_sh *o = shm_at(r, off), *last = observer_at(r, chain->last);
+    struct shm_observer_sh *o = shm_at(r, off);
     *o = *like;
-    o->next = 0;
-    o->prev = chain->last;
+    o->next = o->kind == SHM_OBSERVER_WATCHES ? chain->first : 0;
+    o->prev = o->kind == SHM_OBSERVER_WATCHES ? 0 : chain->last;
+    struct shm_observer_sh *next = observer_at(r, o->next), *prev = observer_at(r, o->prev);
     o->what = (struct shm_blob_sh){0};
     if (len > 0 && !shm_blob_create(tx, shard, &o->what, what, len))
         return NULL;
-    bool linked = shm_tx_set64(tx, last ? &last->next : &chain->first, off) &&
-        shm_tx_set64(tx, &chain->last, off) && shm_tx_set32(tx, count, *count + 1);
+    bool linked = shm_tx_set64(tx, prev ? &prev->next : &chain->first, off) &&
+        shm_tx_set64(tx, next ? &next->prev : &chain->last, off) &&
+        shm_tx_set32(tx, count, *count + 1);
     return linked && count_awaited(tx, shard, o, 1) ? o : NULL;
 }
 

@@ -1,6 +1,7 @@
 /* shm_observe.h - clients that observe keys of a shard: that watch them, or wait for them.
  *
- * One record for each client and key, in the key's shard, in the order in which they came. A shard
+ * One record for each client and key, in the key's shard. Those that watch come first, so that a
+ * writer need not pass those that wait; these follow in the order in which they came. A shard
  * without any says so in its lock, where who changes a key reads it for nothing.
  *
  * Keys are known by database and position: 64 bits of keyed hash, or 50 and the slot in a cluster. So two
@@ -32,8 +33,8 @@ struct shm_observer_sh {
     struct shm_blob_sh what; /* what it waits with; command/wait.h */
 };
 
-/* Adds a record with these members (the links do not count) behind all others of its key. NULL:
- * tx->want. */
+/* Adds a record with these members (the links do not count): one that waits behind all others of its
+ * key, one that watches in front of them. NULL: tx->want. */
 struct shm_observer_sh *shm_observe_add(struct shm_tx *tx, unsigned shard,
     const struct shm_observer_sh *like, const char *what, size_t len);
 bool shm_observe_remove(struct shm_tx *tx, unsigned shard, struct shm_observer_sh *o);

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
+#include "runtime/watch/serve.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/stream_reading.h"
 #include "runtime/config/redis_version.h"
@@ -216,6 +217,8 @@ cmd_xclaim(struct cmd *c)
         m.changes++;
     }
     c->dirty += m.changes;
+    if (told > 0 && (m.force || m.delivered_ms < cmd_now(c))) /* a reader with CLAIM may gain */
+        serve_note_group(c);
     resp_out_deferred_array(c->out, place, told);
 }
 

@@ -5,6 +5,7 @@
  */
 #include "runtime/exec/replay.h"
 #include "runtime/config/redis_version.h"
+#include "runtime/watch/serve.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/cmd_stream_args.h"
 #include "runtime/long/exec_offload.h"
@@ -145,6 +146,7 @@ cmd_xgroup_setid(struct cmd *c)
     if (!type_stream_group_write(&key.stream, &g))
         return;
     stream_changed_aside(c, &key, "xgroup-setid", 1);
+    serve_note_group(c);
     log_entries_read(c, &o, g.read);
     resp_out_ok(c->out);
 }
@@ -159,8 +161,10 @@ cmd_xgroup_destroy(struct cmd *c)
     bool found = type_stream_group_find(&key.stream, stream_word(c, 3), &g);
     if (found && !type_stream_group_remove(&key.stream, &g))
         return;
-    if (found)
+    if (found) {
         stream_changed_aside(c, &key, "xgroup-destroy", 1);
+        serve_note_group(c);
+    }
     resp_out_int(c->out, found);
 }
 

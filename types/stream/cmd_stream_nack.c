@@ -7,6 +7,7 @@
  */
 #include "lib/base/clock.h"
 #include "runtime/exec/replay.h"
+#include "runtime/watch/serve.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/stream_reading.h"
 
@@ -150,5 +151,7 @@ cmd_xnack(struct cmd *c)
         given += done;
     }
     c->dirty += (uint64_t)given; /* without an event */
+    if (given > 0)               /* a reader with CLAIM may gain */
+        serve_note_group(c);
     resp_out_int(c->out, given);
 }

@@ -173,14 +173,14 @@ open_one(struct cmd *c, const struct xread *x, unsigned k, struct stream_key *ke
     return read_from(c, arg + x->streams, key, r);
 }
 
-/* What the client asks for besides the key, for a wait at one stream. */
+/* What the client asks for besides the key. It is the same for all its streams (wait_words.h). */
 static void
-write_options(const struct xread *x, const struct stream_reading *r, char *to, size_t room)
+write_options(const struct xread *x, char *to, size_t room)
 {
-    uint64_t most = x->share.entries && (!r->count || x->share.entries < r->count)
-        ? x->share.entries
-        : r->count;
-    int n = snprintf(to, room, " COUNT %lu", (unsigned long)most);
+    const struct stream_reading *r = &x->reading;
+    int n = snprintf(to, room, " COUNT %lu", (unsigned long)r->count);
+    if (x->share.entries)
+        n += snprintf(to + n, room - (size_t)n, " MAXCOUNT %lu", (unsigned long)x->share.entries);
     if (x->share.bytes)
         n += snprintf(to + n, room - (size_t)n, " MAXSIZE %lu", (unsigned long)x->share.bytes);
     if (r->claim_ms >= 0)
@@ -193,13 +193,16 @@ write_options(const struct xread *x, const struct stream_reading *r, char *to, s
 static void
 wait_for_stream(struct cmd *c, const struct xread *x, unsigned k, const struct stream_reading *r)
 {
-    char options[128], words[256], id[TYPE_STREAM_ID_TEXT];
+    char options[160], words[256], id[TYPE_STREAM_ID_TEXT];
     int arg = x->first + (int)k;
-    write_options(x, r, options, sizeof options);
+    write_options(x, options, sizeof options);
     if (r->group.bytes) {
         snprintf(words, sizeof words, "XREADGROUP GROUP %%b %%b%s BLOCK 0 STREAMS %%b >", options);
         waiting_for(c, k, SHM_TYPE_STREAM, words, r->group.bytes, r->group.len, r->consumer.bytes,
             r->consumer.len, cmd_arg(c, arg), cmd_arg_len(c, arg));
+    } else if (cmd_arg_is(c, arg + x->streams, "+")) {
+        snprintf(words, sizeof words, "XREAD%s BLOCK 0 STREAMS %%b +", options);
+        waiting_for(c, k, SHM_TYPE_STREAM, words, cmd_arg(c, arg), cmd_arg_len(c, arg));
     } else {
         snprintf(words, sizeof words, "XREAD%s BLOCK 0 STREAMS %%b %%b", options);
         waiting_for(c, k, SHM_TYPE_STREAM, words, cmd_arg(c, arg), cmd_arg_len(c, arg), id,

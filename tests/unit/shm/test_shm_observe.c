@@ -56,7 +56,9 @@ add_one(void)
         .kind = e.watches ? SHM_OBSERVER_WATCHES : SHM_OBSERVER_WAITS,
         .state = e.needs ? SHM_OBSERVER_NEEDS_KEY : 0};
     cr_assert(shm_observe_add(&f.tx, 0, &like, long_bytes, e.len));
-    model[count++] = e;
+    const unsigned at = e.watches ? 0 : count;
+    memmove(&model[at + 1], &model[at], (count++ - at) * sizeof model[0]);
+    model[at] = e;
 }
 
 static void

@@ -1,0 +1,53 @@
+/* ready.h - the keys at which a transaction serves waiting clients, and each client's waits among
+ * them.
+ *
+ * Keys stand in a queue, each at most once at a time. A client may wait for many of them. One pass
+ * over the keys' observers groups these by client, so nobody searches the keys for each client.
+ * That pass is made only when somebody asks for a client.
+ *
+ * Process: workers, housekeeper. Locks: needs the keys' shards. Crash: private memory only.
+ */
+#ifndef KVSTASH_WATCH_READY_H
+#define KVSTASH_WATCH_READY_H
+
+#include "lib/base/hashed.h"
+#include "shm/index/shm_observe.h"
+
+struct ready_key {
+    uint64_t position;
+    unsigned shard, db;
+    uint64_t wait; /* of this worker, which alone is served; 0: all are */
+};
+
+struct ready_client {
+    struct hashed_node node;
+    /* Its observers at the keys, in the order in which its command names them. One that the
+     * transaction has removed stays readable until the commit. */
+    const struct shm_observer_sh **wait;
+    size_t waits, room;
+    bool is_sorted;
+    bool has_run; /* the caller's; a further wait resets it */
+};
+
+struct ready { /* all zero: empty */
+    struct hashed keys, clients;
+    struct ready_entry *first, *last, *current; /* the queue, and the key taken from it last */
+    struct ready_entry *ungrouped;              /* keys whose observers are not in `clients` yet */
+};
+
+/* Queues the key, unless it is in the queue or is the current one. False: no private memory. */
+bool ready_add(struct ready *r, const struct ready_key *key);
+/* Takes the oldest key from the queue; NULL: it is empty. Valid until ready_close. */
+const struct ready_key *ready_next(struct ready *r);
+/* Were different keys added? */
+static inline bool
+ready_has_several(const struct ready *r)
+{
+    return r->keys.count > 1;
+}
+/* The client of `o`, an observer that waits for one of the keys. NULL: no private memory. */
+struct ready_client *ready_client_of(
+    struct ready *r, const struct shm_region *region, const struct shm_observer_sh *o);
+void ready_close(struct ready *r);
+
+#endif
