@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/follower.h"
@@ -17,6 +18,9 @@
 #include "replication/replicator/lost.h"
 #include "replication/replicator/say.h"
 #include "runtime/config/config.h"
+#include "runtime/memory/cold.h"
+#include "runtime/memory/room.h"
+#include "shm/alloc/shm_headroom.h"
 
 static void
 conf(struct leader *l, const char *option, const char *value)
@@ -71,12 +75,12 @@ leader_handshake_begin(struct leader *l)
 /* ---- answers --------------------------------------------------------------------------------- */
 
 static void
-ask_for_stream(struct leader *l)
+ask_for_stream(struct leader *l, bool may_resume)
 {
     char from[24];
     struct replica_ids ids;
     replica_ids(l->r->sh, &ids);
-    bool knows = atomic_load(&l->sh->data) == LEADER_DATA_APPLIED &&
+    bool knows = may_resume && atomic_load(&l->sh->data) == LEADER_DATA_APPLIED &&
         atomic_load(&l->sh->begins_anew) == 0;
     snprintf(from, sizeof from, "%ld", knows ? (long)l->sh->applied + 1 : -1L);
     bool leads = failover_state(l->r->sh) == FAILOVER_FOLLOWS; /* it is asked to */
@@ -85,6 +89,42 @@ ask_for_stream(struct leader *l)
             "PSYNC", knows ? ids.id : "?", from, leads ? "FAILOVER" : NULL, NULL});
     l->line = LINE_PSYNC;
     leader_flush(l);
+}
+
+/* A replica that is stuck for want of memory first asks how much the primary has. The reply to
+ * REPLCONF shows where that to INFO ends; a primary may refuse either. */
+static void
+ask_for_size_or_stream(struct leader *l)
+{
+    if (!starved_is_stuck(&l->starved, l->sh->applied)) {
+        ask_for_stream(l, true);
+        return;
+    }
+    say_command(&l->link.out, (const char *const[]){"INFO", "memory", NULL});
+    l->confs = 1;
+    conf(l, "capa", "psync2");
+    l->line = LINE_INFO;
+    leader_flush(l);
+}
+
+static void
+take_size(struct leader *l, const char *line)
+{
+    const struct engine *e = &l->r->engine;
+    starved_take_info(&l->starved, line);
+    if (!strchr("$+-", line[0]) || --l->confs > 0) /* each reply has one such line */
+        return;
+    const uint64_t spans = shm_headroom_region_spans(e->region),
+                   floor = shm_headroom_floor(e->region, SHM_RANK_CLIENT);
+    const struct starved_room room = {.used = room_used_bytes(e->region),
+        .capacity = spans > floor ? (spans - floor) * SHM_SPAN_BYTES : 0,
+        .compresses = cold_is_asked(e->control)};
+    const bool fits = starved_data_fit(&l->starved, &room);
+    if (fits)
+        log_warning("the stream has found no memory twice at offset %lu, but the primary's data "
+                    "fit here; requesting a full sync",
+            (unsigned long)l->sh->applied);
+    ask_for_stream(l, !fits);
 }
 
 /* +CONTINUE, perhaps with the id that the stream has by now. */
@@ -248,7 +288,10 @@ leader_handshake_take(struct leader *l, const char *line)
         if (l->confs == 2 && !terms_read_group(&l->terms, l->r, line))
             fail_for_group(l);
         else if (--l->confs == 0 && take_token(l, line))
-            ask_for_stream(l);
+            ask_for_size_or_stream(l);
+        break;
+    case LINE_INFO:
+        take_size(l, line);
         break;
     case LINE_PSYNC:
         take_psync(l, line);

@@ -12,12 +12,13 @@
 #include "replication/replicator/copy_file.h"
 #include "replication/replicator/leader.h"
 #include "replication/replicator/spool.h"
+#include "replication/replicator/starved.h"
 #include "replication/replicator/synced.h"
 #include "replication/replicator/terms.h"
 
 #define LEADER_AGAIN_NS 100000000LL /* a leader's replicator that died has a successor by then */
 
-enum line { LINE_PING, LINE_AUTH, LINE_CONF, LINE_PSYNC, LINE_COPY };
+enum line { LINE_PING, LINE_AUTH, LINE_CONF, LINE_INFO, LINE_PSYNC, LINE_COPY };
 
 struct leader {
     struct replicator *r;
@@ -48,6 +49,7 @@ struct leader {
     bool told_rules;         /* the leader has heard of rules of change-stream over this link */
     bool keeps;              /* the data that it replaces are saved first (lost.h) */
     bool changed_group;      /* the data may be from another group than the leader's */
+    struct starved starved;  /* the stream has found no memory */
 };
 
 /* ---- leader.c ---- */

@@ -174,6 +174,17 @@ begin_anew_for_command(struct leader *l)
     begin_anew(l, why);
 }
 
+/* The next link resumes at the same offset, or takes a full sync (starved.h). */
+static void
+refuse_for_memory(struct leader *l)
+{
+    starved_note(&l->starved, l->sh->applied);
+    leader_refuse(l, "a replicated command cannot be run: %s%s", l->applier.why,
+        cold_is_asked(l->r->engine.control)
+            ? ""
+            : " If the primary has cold-compression, set it here too.");
+}
+
 /* One command, whose bytes stand at this place of what has come. False: no more now. */
 static bool
 run(struct leader *l, const struct resp_request *q, size_t place)
@@ -196,10 +207,7 @@ run(struct leader *l, const struct resp_request *q, size_t place)
     if (got == APPLIED_NOT)
         begin_anew_for_command(l);
     if (got == APPLIED_NO_MEMORY)
-        leader_refuse(l, "a replicated command cannot be run: %s%s", l->applier.why,
-            cold_is_asked(l->r->engine.control)
-                ? ""
-                : " If the primary has cold-compression, set it here too.");
+        refuse_for_memory(l);
     if (got != APPLIED)
         return false;
     l->at = end;

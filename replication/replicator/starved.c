@@ -1,0 +1,53 @@
+/* starved.c - see starved.h. */
+#include "replication/replicator/starved.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define STUCK_FAILURES 2u
+#define MARGIN_PART 8u /* of the capacity: the primary's layout differs from this server's */
+
+void
+starved_note(struct starved *s, uint64_t offset)
+{
+    *s = (struct starved){.offset = offset, .failures = s->offset == offset ? s->failures + 1 : 1};
+}
+
+bool
+starved_is_stuck(const struct starved *s, uint64_t offset)
+{
+    return s->offset == offset && s->failures >= STUCK_FAILURES;
+}
+
+static void
+take_field(const char *line, const char *name, uint64_t *value)
+{
+    const size_t len = strlen(name);
+    if (strncmp(line, name, len) == 0 && line[len] == ':')
+        *value = strtoull(line + len + 1, NULL, 10);
+}
+
+void
+starved_take_info(struct starved *s, const char *line)
+{
+    take_field(line, "used_memory", &s->used);
+    take_field(line, "mem_total_replication_buffers", &s->buffers);
+    take_field(line, "cold_plain_bytes", &s->cold_plain);
+    take_field(line, "cold_memory_bytes", &s->cold_stored);
+}
+
+static uint64_t
+less_by(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+bool
+starved_data_fit(const struct starved *s, const struct starved_room *room)
+{
+    if (s->used == 0)
+        return room->used <= room->capacity / 2;
+    const uint64_t most = room->capacity - room->capacity / MARGIN_PART;
+    const uint64_t expands = room->compresses ? 0 : less_by(s->cold_plain, s->cold_stored);
+    return expands <= most && less_by(s->used, s->buffers) <= most - expands;
+}
