@@ -15,6 +15,7 @@ sys.path += [HERE + "/../lib", HERE + "/../bench"]
 import contenders  # noqa: E402
 import costs  # noqa: E402
 import harness  # noqa: E402
+import products  # noqa: E402
 import seeds  # noqa: E402
 import sizes  # noqa: E402
 import survivors  # noqa: E402
@@ -23,7 +24,7 @@ import verdicts  # noqa: E402
 import waiting  # noqa: E402
 
 SECTIONS = {"memory": sizes, "eviction": survivors, "instructions": costs, "waiting": waiting,
-            "turns": turns}
+            "turns": turns, "products": products}
 
 
 def arguments():
