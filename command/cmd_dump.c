@@ -220,7 +220,6 @@ restore_value(struct restore *r, struct type_rdb *d)
     struct cmd *c = r->c;
     struct shm_savepoint before;
     bool found = keyspace_write(c, 0, &r->ref);
-    shm_tx_savepoint(c->tx, &before);
     if (r->when_ms != -1 && cmd_is_over(c, r->when_ms)) {
         if (found) {
             if (!keyspace_delete(c, &r->ref))
@@ -232,11 +231,14 @@ restore_value(struct restore *r, struct type_rdb *d)
         return;
     }
     unsigned was = keyspace_type(&r->ref);
+    shm_tx_savepoint(c->tx, &before);
     int done = build_value(r, d);
     if (done < 0)
         return;
-    if (done == 0) {
+    if (done == 0)
         shm_tx_rollback_to(c->tx, &before);
+    shm_tx_release(c->tx, &before);
+    if (done == 0) {
         error_bad_format(c);
         return;
     }

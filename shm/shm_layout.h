@@ -118,7 +118,8 @@ struct shm_span_meta_sh {
     uint32_t class;      /* repeats the span word's, for the check */
     uint32_t owner;      /* likewise */
     uint32_t hint;       /* bitmap word at which to look first. For mixed spans see shm_mixed.h */
-    uint64_t unused[4];
+    uint64_t unused[3];
+    uint64_t claim;      /* while CLAIMED for blocks: its index among the transaction's claims; else of no meaning */
     uint64_t bitmap[16]; /* bit set = block in use */
 };
 _Static_assert(sizeof(struct shm_span_meta_sh) == 192, "64 spans' metas are three 4 KiB pages");

@@ -10,6 +10,7 @@
 #include "runtime/memory/cold.h"
 #include "runtime/value/type_cold.h"
 #include "runtime/watch/cached.h"
+#include "shm/alloc/shm_reclaim.h"
 
 void
 exec_block_init(struct exec_block *b, struct cmd *outer)
@@ -122,6 +123,23 @@ run_marked(struct exec_block *b, struct cmd *c)
         long_read_retry_locked(c);
 }
 
+/* The command may use the memory of what earlier ones have made and deleted again. What the last
+ * one deletes is left to the commit and the housekeeper. */
+static inline void
+run_recycling(struct exec_block *b, struct cmd *c)
+{
+    struct shm_tx *tx = c->tx;
+    const bool recycled = tx->recycles;
+    tx->recycles = !tx->bare;
+    if (!tx->recycles || !tx->active || tx->nclaims == 0 || shm_reclaim_recycle(tx)) {
+        if (__builtin_expect(c->engine->exec.long_reads, 0))
+            run_marked(b, c);
+        else
+            run_locked(b, c);
+    }
+    tx->recycles = recycled;
+}
+
 bool
 exec_block_run(struct exec_block *b, struct cmd *c)
 {
@@ -144,10 +162,7 @@ exec_block_run(struct exec_block *b, struct cmd *c)
     if (c->session->flags & SESSION_TRACKING)
         cached_note(c);
     tx->urgent = !(c->row->flags & CMD_DENYOOM);
-    if (__builtin_expect(c->engine->exec.long_reads, 0))
-        run_marked(b, c);
-    else
-        run_locked(b, c);
+    run_recycling(b, c);
     if (__builtin_expect(type_cold.news, 0)) {
         cold_after_read(c);
         if (type_cold_has_failed()) /* the outer command is undone, and gets the error */

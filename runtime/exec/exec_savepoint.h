@@ -23,6 +23,13 @@ struct exec_savepoint {
 void exec_savepoint_set(struct exec_savepoint *sp, struct cmd *outer);
 /* Undoes all that has happened since. It cannot fail, and it clears tx->want. */
 void exec_savepoint_rollback(const struct exec_savepoint *sp, struct cmd *outer);
+/* No rollback to it follows, so the transaction may reuse the memory that one would need. */
+static inline void
+exec_savepoint_release(const struct exec_savepoint *sp, struct cmd *outer)
+{
+    if (sp->in_tx && outer->tx->active)
+        shm_tx_release(outer->tx, &sp->at);
+}
 
 /* Does the reply that begins at `mark` call for a rollback? An error inside an array does not. */
 static inline bool

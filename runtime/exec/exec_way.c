@@ -45,6 +45,8 @@
 #include "runtime/value/type_value.h"
 #include "shm/alloc/shm_headroom.h"
 
+#define LARGE_BLOCK_SPANS 128u /* 4 MiB; if a smaller block fails, the region is simply full */
+
 /* A shard in which processes died again and again: nothing of it is touched, the others serve. */
 static void
 refuse_shard(struct cmd *c, unsigned shard)
@@ -165,6 +167,16 @@ refuse_journal(struct cmd *c)
         "fewer keys or elements at once");
 }
 
+static void
+refuse_large_block(struct cmd *c, uint64_t spans)
+{
+    refusals_count(c->engine->region, refusals_of(c->tx));
+    cmd_error(c,
+        "OOM the transaction or script does not fit in the region: it was undone after it had "
+        "taken %lu MB. Split it, delete keys or raise region-size",
+        (unsigned long)(spans * SHM_SPAN_BYTES >> 20));
+}
+
 /* It cannot come again, whatever the transaction wanted. */
 static enum exec_result
 refuse_final(struct cmd *c)
@@ -198,6 +210,7 @@ uncommitted(struct cmd *c, size_t mark)
         return refuse_final(c);
     bool long_journal = tx->want == SHM_WANT_LIMIT && tx->undo_end > SHM_TX_LONG_UNDO &&
         (c->row->flags & (CMD_WRITE | CMD_DENYOOM)) == CMD_WRITE;
+    uint64_t block_spans = tx->want == SHM_WANT_LIMIT && c->runs_others ? tx->aborted_spans : 0;
     hope(c);
     if (exec_way_comes_again(tx))
         return EXEC_AGAIN;
@@ -207,6 +220,8 @@ uncommitted(struct cmd *c, size_t mark)
         cmd_error(c, "%s", EXEC_TOO_LONG_TEXT);
     else if (long_journal)
         refuse_journal(c);
+    else if (block_spans >= LARGE_BLOCK_SPANS)
+        refuse_large_block(c, block_spans);
     else
         exec_way_refuse(c->engine, c->out);
     c->failed = true;

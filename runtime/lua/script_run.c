@@ -284,6 +284,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
             exec_savepoint_is_error(c->out, mark))
             roll_back(s, &r, &begin);
         exec_offload_end(c, &r.timer);
+        exec_savepoint_release(&begin, c);
         return true;
     }
     buf_truncate(&s->log, said);

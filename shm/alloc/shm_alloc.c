@@ -135,6 +135,7 @@ add_span(struct shm_tx *tx, unsigned shard, unsigned class)
     if (span == UINT64_MAX || !shm_alloc_claimed(tx, span, word, (uint16_t)shard, (uint8_t)class))
         return false;
     meta_init(r, span, shard, class);
+    r->span_metas[span].claim = tx->nclaims - 1;
     return shm_span_list_push(tx, &r->shards[shard].room[class], (uint32_t)span + 1);
 }
 
@@ -571,19 +572,51 @@ free_block(struct shm_tx *tx, shm_off block)
     return m->used > 0 || is_kept(s, span, m) || give_back(tx, s, span, m);
 }
 
+/* Gives an empty fresh span back at once, for any shard and class. No undo record refers to it. */
+static bool
+unclaim_fresh(struct shm_tx *tx, uint64_t span)
+{
+    struct shm_region *r = tx->region;
+    struct shm_span_meta_sh *m = &r->span_metas[span];
+    const size_t i = m->claim;
+    xassert(i >= tx->nclaims_noted && i < tx->nclaims && tx->claims[i].span == span);
+    if (!shm_span_list_remove(tx, &r->shards[m->owner].room[m->class], (uint32_t)span + 1))
+        return false;
+    const uint64_t word = tx->claims[i].word;
+    tx->claims[i] = tx->claims[--tx->nclaims];
+    r->span_metas[tx->claims[i].span].claim = i;
+    shm_span_unclaim(r, span, word);
+    return true;
+}
+
+/* is_marked: the accounts have counted the block as freed already (shm_account.c). */
+static bool
+free_fresh(struct shm_tx *tx, shm_off block, bool is_marked)
+{
+    const struct shm_region *r = tx->region;
+    const uint64_t span = shm_span_of(r, block);
+    const struct shm_span_meta_sh *m = &r->span_metas[span];
+    if (is_marked && shm_account_any(r, m->owner))
+        tx->marks[m->owner].freed -= (int64_t)shm_block_size(r, block);
+    return free_block(tx, block) && (m->used > 0 || is_kept(&r->shards[m->owner], span, m) || unclaim_fresh(tx, span));
+}
+
 bool
 shm_alloc_reuse_fresh(struct shm_tx *tx, size_t since)
 {
-    xassert(since >= tx->nfreed_marked);
-    for (size_t i = tx->nfreed; i-- > since;) {
+    const size_t marked = tx->nfreed_marked;
+    size_t kept = since;
+    for (size_t i = since; i < tx->nfreed; i++) {
         const shm_off block = tx->freed[i];
-        if (!shm_tx_is_fresh(tx, shm_at(tx->region, block)))
+        if (tx->want != SHM_WANT_NOTHING || !shm_tx_is_fresh(tx, shm_at(tx->region, block))) {
+            tx->freed[kept++] = block;
             continue;
-        tx->freed[i] = tx->freed[--tx->nfreed];
-        if (!free_block(tx, block))
-            return false;
+        }
+        tx->nfreed_marked -= i < marked;
+        (void)free_fresh(tx, block, i < marked); /* a failure stands in tx->want */
     }
-    return true;
+    tx->nfreed = kept;
+    return tx->want == SHM_WANT_NOTHING;
 }
 
 /* The number + 1 of a class's first span with room, if no block of it is in use; else 0. Without the shard's lock only a hint: the
@@ -669,10 +702,10 @@ adopt_claims(struct shm_tx *tx, struct shm_tx *from)
         bool used = ok && tx->region->span_metas[c.span].used > 0;
         ok = !used || grow(tx, &claims, tx->nclaims, &tx->claims_cap, sizeof *tx->claims);
         tx->claims = claims;
-        if (used && ok)
-            tx->claims[tx->nclaims++] = c;
-        else
-            from->claims[kept++] = c;
+        struct shm_tx *owner = used && ok ? tx : from;
+        size_t *count = owner == tx ? &tx->nclaims : &kept;
+        tx->region->span_metas[c.span].claim = *count;
+        owner->claims[(*count)++] = c;
     }
     from->nclaims = kept;
     return ok;

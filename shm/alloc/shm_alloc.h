@@ -2,7 +2,7 @@
  *
  * A span lent to (shard, class) is cut into equal blocks; a bitmap in its meta tells which are in use. Bits and counts
  * are class T. A freed block's bit is cleared just before the commit (shm_alloc_settle), so that its content is still
- * there for the undo, and nobody can reuse it in the transaction that freed it.
+ * there for the undo, and nobody can reuse it in the transaction that freed it, but for shm_alloc_reuse_fresh.
  */
 #ifndef KVSTASH_SHM_ALLOC_H
 #define KVSTASH_SHM_ALLOC_H
@@ -47,8 +47,8 @@ shm_off shm_alloc_in_span(struct shm_tx *tx, uint64_t span, size_t size);
 shm_off shm_alloc_mixed(struct shm_tx *tx, unsigned shard, size_t size);
 /* Gives back an empty span of a locked shard. False: tx->want. */
 bool shm_alloc_give_span(struct shm_tx *tx, uint64_t span);
-/* The caller will not read the blocks again that it has freed since tx->nfreed was `since`, all for the current payer. Those in fresh
- * spans (shm_tx_is_fresh), which no undo needs either, become free at once. False: tx->want. */
+/* The caller will not read the blocks again that it has freed since tx->nfreed was `since`. Those in fresh spans
+ * (shm_tx_is_fresh), which no undo needs either, become free at once, and spans that fall empty go back to the pool. False: tx->want. */
 bool shm_alloc_reuse_fresh(struct shm_tx *tx, size_t since);
 /* Clears the bits of the freed blocks, lists spans that became empty, adds up used_bytes. False: tx->want. */
 bool shm_alloc_settle_blocks(struct shm_tx *tx);

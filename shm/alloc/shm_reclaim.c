@@ -3,11 +3,15 @@
  * The list is a stack threaded through the things themselves. A node puts its children on the stack and is freed; a
  * segment, a sequence's node or an index of leaves is emptied from its end, a few blocks a step, and freed when it is empty.
  *
- * Process: who unlinks (push), housekeeper (step). Locks: the shard's. Crash: class T.
+ * Process: who unlinks (push, recycle), housekeeper (step). Locks: the shard's. Crash: class T.
  */
 #include "shm/alloc/shm_reclaim.h"
 
+#include <limits.h>
+
 #include "shm/alloc/shm_account.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_own.h"
 #include "shm/index/shm_blob.h"
 #include "shm/index/shm_seq.h"
 #include "shm/index/shm_table.h"
@@ -31,6 +35,7 @@ shm_reclaim_push(struct shm_tx *tx, unsigned shard, shm_off thing)
     xassert(t->magic == SHM_SEGMENT_MAGIC || t->magic == SHM_NODE_MAGIC || t->magic == SHM_INDEX_MAGIC ||
         t->magic == SHM_SEQ_MAGIC);
     uint64_t account = shm_account_number(tx->region, shard, tx->payer);
+    shm_own_count_unlinked(tx, shard, thing);
     return shm_tx_set64(tx, &t->next_reclaim, account << SHM_RECLAIM_ACCOUNT_SHIFT | s->reclaim_head) &&
         shm_tx_set64(tx, &s->reclaim_head, thing);
 }
@@ -215,6 +220,15 @@ count_freed(struct shm_tx *tx, struct shm_shard_sh *s, size_t freed_before, uint
         count_off(tx, s, &s->unlinked_bytes, unlinked, freed > kept ? freed - kept : 0);
 }
 
+static bool
+step_item(struct shm_tx *tx, unsigned shard, struct shm_reclaimable_sh *t, unsigned *blocks)
+{
+    return t->magic == SHM_NODE_MAGIC   ? step_node(tx, shard, (void *)t, blocks)
+        : t->magic == SHM_SEGMENT_MAGIC ? step_segment(tx, shard, (void *)t, blocks)
+        : t->magic == SHM_SEQ_MAGIC     ? step_sequence(tx, shard, (void *)t, blocks)
+                                        : step_index(tx, shard, (void *)t, blocks);
+}
+
 bool
 shm_reclaim_step(struct shm_tx *tx, unsigned shard, unsigned blocks)
 {
@@ -224,14 +238,74 @@ shm_reclaim_step(struct shm_tx *tx, unsigned shard, unsigned blocks)
     while (s->reclaim_head && blocks > 0 && tx->want == SHM_WANT_NOTHING) {
         struct shm_reclaimable_sh *t = shm_at(tx->region, s->reclaim_head);
         shm_account_pay(tx, shm_payer_of_remains(shm_reclaim_account(t)));
-        if (!shm_tx_set64(tx, &s->reclaim_head, shm_reclaim_next(t)))
-            return true;
-        bool ok = t->magic == SHM_NODE_MAGIC ? step_node(tx, shard, (void *)t, &blocks)
-            : t->magic == SHM_SEGMENT_MAGIC  ? step_segment(tx, shard, (void *)t, &blocks)
-            : t->magic == SHM_SEQ_MAGIC      ? step_sequence(tx, shard, (void *)t, &blocks)
-                                             : step_index(tx, shard, (void *)t, &blocks);
-        if (!ok)
+        if (!shm_tx_set64(tx, &s->reclaim_head, shm_reclaim_next(t)) || !step_item(tx, shard, t, &blocks))
             return true;
     }
     return !count_freed(tx, s, freed, unlinked) || s->reclaim_head != 0;
+}
+
+/* ---- what a transaction has made and unlinked itself ---- */
+
+static bool
+link_item(struct shm_tx *tx, shm_off item, shm_off next)
+{
+    struct shm_reclaimable_sh *t = shm_at(tx->region, item);
+    return shm_tx_set64(tx, &t->next_reclaim, (uint64_t)shm_reclaim_account(t) << SHM_RECLAIM_ACCOUNT_SHIFT | next);
+}
+
+/* Takes the first own item off the list and frees it; its children join the list. The older items in front of it go to *aside. */
+static bool
+recycle_item(struct shm_tx *tx, unsigned shard, shm_off *aside)
+{
+    struct shm_shard_sh *s = &tx->region->shards[shard];
+    while (s->reclaim_head) {
+        const shm_off item = s->reclaim_head;
+        struct shm_reclaimable_sh *t = shm_at(tx->region, item);
+        unsigned blocks = UINT_MAX;
+        if (!shm_tx_set64(tx, &s->reclaim_head, shm_reclaim_next(t)))
+            return false;
+        if (shm_own_is(tx, item)) {
+            shm_account_pay(tx, shm_payer_of_remains(shm_reclaim_account(t)));
+            /* behind a savepoint, a step would note each slot of a segment */
+            return t->magic == SHM_SEGMENT_MAGIC ? shm_reclaim_now(tx, shard, item) : step_item(tx, shard, t, &blocks);
+        }
+        if (!link_item(tx, item, *aside))
+            return false;
+        *aside = item;
+    }
+    return true;
+}
+
+static bool
+recycle_shard(struct shm_tx *tx, unsigned shard)
+{
+    struct shm_shard_sh *s = &tx->region->shards[shard];
+    const size_t freed = tx->nfreed;
+    const uint64_t unlinked = s->unlinked_bytes;
+    shm_off aside = 0;
+    while (shm_own_take_unlinked(tx, shard))
+        if (!recycle_item(tx, shard, &aside))
+            return false;
+    for (shm_off next; aside; aside = next) {
+        next = shm_reclaim_next(shm_at(tx->region, aside));
+        if (!link_item(tx, aside, s->reclaim_head) || !shm_tx_set64(tx, &s->reclaim_head, aside))
+            return false;
+    }
+    return tx->nfreed == freed || count_freed(tx, s, freed, unlinked);
+}
+
+bool
+shm_reclaim_recycle(struct shm_tx *tx)
+{
+    const unsigned payer = tx->payer;
+    bool ok = tx->want == SHM_WANT_NOTHING;
+    xassert(tx->active && tx->recycles && !tx->bare);
+    for (unsigned i = 0; ok && shm_own_has_unlinked(tx); i++) {
+        xassert(i < tx->nlocked && tx->locked[i] <= shm_region_common(tx->region));
+        ok = recycle_shard(tx, tx->locked[i]);
+    }
+    shm_account_pay(tx, payer);
+    ok = ok && shm_alloc_reuse_fresh(tx, tx->nfreed_seen);
+    tx->nfreed_seen = tx->nfreed;
+    return ok;
 }

@@ -41,6 +41,9 @@ bool shm_reclaim_has_unlinked(const struct shm_region *r);
 bool shm_reclaim_is_under_way(const struct shm_region *r);
 /* Frees about `blocks` blocks of the shard's list in the running transaction (shard entered). True if more is left. */
 bool shm_reclaim_step(struct shm_tx *tx, unsigned shard, unsigned blocks);
+/* Between two commands of a transaction with tx->recycles, when nobody refers to what they have freed or unlinked: takes apart what
+ * the transaction has made itself (shm_own.h), and frees the blocks that no undo needs (shm_alloc_reuse_fresh). False: tx->want. */
+bool shm_reclaim_recycle(struct shm_tx *tx);
 
 /* How entries free what their value refers to (never the entry's own block); set once before any process forks. */
 typedef bool shm_entry_free_fn(struct shm_tx *tx, unsigned shard, struct shm_entry_sh *e);

@@ -21,6 +21,7 @@
 
 #include "lib/base/bytes_copy.h"
 #include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_own.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_keep.h"
 
@@ -110,6 +111,7 @@ index_new(struct shm_tx *tx, unsigned shard, unsigned level, uint64_t first_chil
         return 0;
     struct shm_index_sh *x = shm_at(tx->region, off);
     memset(x, 0, shm_index_bytes(shm_index_room(tx->region, x)));
+    shm_own_made(tx, off);
     x->magic = SHM_INDEX_MAGIC;
     x->level = level;
     x->child[0] = first_child;

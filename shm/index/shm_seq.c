@@ -12,6 +12,7 @@
  */
 #include "shm/index/shm_seq.h"
 
+#include "shm/alloc/shm_own.h"
 #include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_cut_abort.h"
@@ -419,6 +420,7 @@ node_new(const struct shm_seq *s, unsigned level, const struct part *parts, unsi
     if (!off)
         return false;
     struct shm_seq_node_sh *node = shm_at(s->region, off);
+    shm_own_made(s->tx, off);
     *node = (struct shm_seq_node_sh){.magic = SHM_SEQ_MAGIC,
         .birth = birth_now(s),
         .n = (uint16_t)n,

@@ -15,6 +15,7 @@
 #include "lib/base/keyslot.h"
 #include "lib/base/rand.h"
 #include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_own.h"
 #include "shm/index/shm_blob.h"
 #include "shm/alloc/shm_class.h"
 #include "shm/alloc/shm_span.h"
@@ -203,6 +204,7 @@ segment_new(struct shm_tx *tx, const struct shm_tree *t, unsigned buckets, unsig
     if (!off)
         return NULL;
     struct shm_segment_sh *s = shm_at(t->region, off);
+    shm_own_made(tx, off);
     segment_init(s, buckets, depth, prefix);
     return s;
 }
@@ -368,6 +370,7 @@ shrink_segment(struct shm_tx *tx, const struct shm_tree *t, const struct spot *a
     if (!off)
         return tx->want == SHM_WANT_NOTHING;
     struct shm_segment_sh *s = shm_at(t->region, off);
+    shm_own_made(tx, off);
     segment_init(s, buckets, at->segment->depth, at->segment->prefix);
     if (!move_segment(tx, t, at, s))
         return false;
@@ -387,6 +390,7 @@ node_new(struct shm_tx *tx, const struct shm_tree *t, unsigned level)
         return NULL;
     struct shm_node_sh *node = shm_at(t->region, off);
     memset(node, 0, sizeof *node);
+    shm_own_made(tx, off);
     node->magic = SHM_NODE_MAGIC;
     node->level = level;
     return node;
@@ -797,6 +801,7 @@ join(struct shm_tx *tx, const struct shm_tree *t, const struct spot *at, struct 
     if (!off)
         return tx->want == SHM_WANT_NOTHING;
     struct shm_segment_sh *s = shm_at(t->region, off);
+    shm_own_made(tx, off);
     segment_init(s, buckets, depth, low->prefix);
     segment_fill_all(s, moved, segment_gather(t, at->segment, moved), 0, 2);
     segment_fill_all(s, moved, segment_gather(t, other, moved), 0, 2);

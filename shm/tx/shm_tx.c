@@ -24,6 +24,7 @@
 #include "lib/base/probes.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_own.h"
 #include "shm/shm_crash.h"
 #include "shm/tx/shm_gate.h"
 #include "shm/tx/shm_lock.h"
@@ -98,6 +99,7 @@ shm_tx_close(struct shm_tx *tx)
     free(tx->record);
     free(tx->used_delta);
     free(tx->marks);
+    shm_own_close(tx);
     shm_mail_forget(tx);
     memset(tx, 0, sizeof *tx);
 }
@@ -122,13 +124,13 @@ begin_private(struct shm_tx *tx)
     tx->active = true;
     tx->undo_end = tx->values_end = 0;
     tx->undo_room = SHM_UNDO_FIXED;
-    tx->nfreed = tx->nclaims = tx->nemptied = 0;
+    tx->nfreed = tx->nfreed_seen = tx->nclaims = tx->nclaims_noted = tx->nemptied = 0;
     tx->record_len = tx->deferred_len = 0;
     tx->record_effects = 0;
     tx->record_flags = 0;
     tx->log_failed = tx->logging = tx->too_long = false;
     tx->nredo = tx->spilled = 0;
-    tx->noting_claims = tx->final = false;
+    tx->final = false;
     tx->progress_at_begin = tx->region->progress ? atomic_load_explicit(tx->region->progress, memory_order_relaxed) : 0;
     if (tx->outbox_len > 0)
         shm_mail_rewind(tx, 0);
@@ -427,7 +429,7 @@ static void
 tell_need(const struct shm_tx *tx)
 {
     _Atomic uint64_t *needed = &tx->region->header->spans_needed;
-    uint64_t most = atomic_load(needed), own = tx->nclaims + tx->undo_spans;
+    uint64_t most = atomic_load(needed), own = tx->aborted_spans;
     while (most < own && !atomic_compare_exchange_weak(needed, &most, own))
         ;
 }
@@ -442,6 +444,7 @@ shm_tx_abort(struct shm_tx *tx)
         end_bare(tx);
         return;
     }
+    tx->aborted_spans = tx->nclaims + tx->undo_spans;
     if (want == SHM_WANT_POOL)
         tell_need(tx);
     shm_recover_undo(tx->region, tx->journal, tx->undo_end, 0);

@@ -6,7 +6,7 @@
  *     shm_tx_begin(tx)                      no lock held; journal ACTIVE
  *     shm_tx_enter(tx, ids, n)              locks in ascending order; sequences odd
  *       shm_tx_set64 / shm_tx_note + store  old content first, then its count, then the change
- *       shm_tx_alloc / shm_tx_free          blocks; a freed one is not reused before the commit
+ *       shm_tx_alloc / shm_tx_free          blocks; a freed one that an undo needs stays until the commit
  *     shm_tx_commit(tx)                     commit point, redo items, IDLE, sequences even, unlock all
  *   or shm_tx_abort(tx)                     everything as it was
  *
@@ -104,10 +104,14 @@ struct shm_tx {
     /* blocks freed by this transaction: their bits are cleared just before the commit */
     shm_off *freed;
     size_t nfreed, freed_cap;
-    bool noting_claims;    /* a savepoint lies behind some of them: they are noted like any other span */
+    size_t nfreed_seen;    /* so many of them were found not to be fresh (shm_reclaim_recycle) */
+    bool recycles;         /* its owner's to set: it runs one of many commands, and calls shm_reclaim_recycle between them */
+    struct shm_own *own;   /* what it has made meanwhile (shm_own.h) */
     /* spans claimed by this transaction, published at the commit */
     struct shm_claim *claims;
     size_t nclaims, claims_cap;
+    size_t nclaims_noted;  /* so many are older than the last savepoint: they are noted like any other span */
+    uint64_t aborted_spans; /* that the last aborted transaction held, for data and for its journal */
     uint64_t *emptied;     /* spans that the commit gives back */
     size_t nemptied, emptied_cap;
     uint64_t nredo;        /* items in the redo list that the commit prepares */
@@ -139,6 +143,7 @@ struct shm_tx {
 
 struct shm_savepoint {
     uint64_t undo_end, undo_room;
+    size_t nfreed_seen, nclaims_noted; /* as they were before it */
     size_t nfreed, nclaims, record_len, deferred_len, outbox_len;
     uint32_t record_effects;
     int64_t used_delta[SHM_SHARDS_MAX + 1]; /* by shard */
@@ -175,6 +180,8 @@ void shm_tx_abort(struct shm_tx *tx);
 void shm_tx_savepoint(struct shm_tx *tx, struct shm_savepoint *sp);
 /* NULL: to the transaction's beginning. Either way it keeps its locks. */
 void shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp);
+/* The caller will not go back to this savepoint or a later one: spans that were fresh before it are so again. */
+void shm_tx_release(struct shm_tx *tx, const struct shm_savepoint *sp);
 
 /* Likewise, but only a shard that is OFF is refused. */
 void shm_tx_enter_read(struct shm_tx *tx, const uint16_t *ids, unsigned n);
@@ -216,15 +223,15 @@ bool shm_tx_set32(struct shm_tx *tx, uint32_t *p, uint32_t v);
 bool shm_tx_set16(struct shm_tx *tx, uint16_t *p, uint16_t v);
 bool shm_tx_write(struct shm_tx *tx, void *p, const void *bytes, size_t n);
 
-/* Does p lie in a span that this transaction has claimed (or in its meta)? An abort gives the span back whole, and so does
- * the sweep after a death: nothing in it needs a note, and the note functions leave it out by themselves. */
+/* Does p lie in a span that this transaction has claimed since its last savepoint (or in its meta)? An abort or a rollback gives the span
+ * back whole, and so does the sweep after a death: nothing in it needs a note, and the note functions leave it out by themselves. */
 bool shm_tx_is_fresh(const struct shm_tx *tx, const void *p);
 /* Is its undo log so long that what is new should rather go into fresh spans, which need no notes, than over what is there? Not
  * behind a savepoint: there they need notes too, and each block would take a span of its own. */
 static inline bool
 shm_tx_is_long(const struct shm_tx *tx)
 {
-    return __builtin_expect(tx->undo_end > SHM_TX_LONG_UNDO, 0) && !tx->noting_claims;
+    return __builtin_expect(tx->undo_end > SHM_TX_LONG_UNDO, 0) && tx->nclaims_noted == 0;
 }
 
 /* ---- blocks ---- */
@@ -242,7 +249,7 @@ shm_off shm_tx_alloc_keep(struct shm_tx *tx, unsigned shard, size_t n);
  * own; 8-byte aligned, freed by shm_tx_free_run with the same n. */
 shm_off shm_tx_alloc_run(struct shm_tx *tx, unsigned shard, size_t n);
 void shm_tx_free_run(struct shm_tx *tx, shm_off run, size_t n);
-/* Frees at the commit. The block's content stays untouched until then. */
+/* Frees at the commit. The block's content stays untouched until then, or until shm_alloc_reuse_fresh. */
 void shm_tx_free(struct shm_tx *tx, shm_off block);
 /* Usable bytes of a block (its class's size), and the size a request of n would get. */
 size_t shm_block_size(const struct shm_region *r, shm_off block);

@@ -14,6 +14,7 @@
 #include "lib/base/bytes.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_own.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_mail.h"
 #include "shm/shm_page.h"
@@ -128,8 +129,9 @@ undo_has_link(struct shm_tx *tx, unsigned link)
     return atomic_load(list) || shm_journal_span_add(tx, list);
 }
 
-/* A long deletion changes the same counts and bitmaps again and again, and in a full region its log has only the headroom. The first
- * note of a word since the last savepoint is enough, so this cache remembers recent ones. That leaves about a fifth of the log. */
+/* A long deletion changes the same counts and bitmaps again and again, and in a full region its log has only the headroom; a loop in
+ * a script changes the same values. The first note of a range since the last savepoint is enough, so this cache remembers recent ones.
+ * That leaves about a fifth of a deletion's log. */
 static struct {
     const struct shm_tx *tx;
     uint64_t generation; /* entries of others are void */
@@ -185,19 +187,35 @@ undo_next_piece(struct shm_tx *tx)
     return true;
 }
 
+/* The span that `off` lies in, or whose meta it lies in; off >= off_span_metas. */
+static uint64_t
+span_or_meta_of(const struct shm_region *r, shm_off off)
+{
+    const struct shm_header_sh *h = r->header;
+    return off < h->off_extents ? (off - h->off_span_metas) / sizeof(struct shm_span_meta_sh)
+                                : shm_span_of(r, off);
+}
+
+/* Is this span of the slot one of blocks, and younger than the last savepoint? */
+static bool
+is_after_savepoint(const struct shm_tx *tx, uint64_t span)
+{
+    const uint64_t word = atomic_load_explicit(&tx->region->span_words[span], memory_order_relaxed);
+    return shm_span_word_class(word) != SHM_CLASS_WHOLE &&
+        tx->region->span_metas[span].claim >= tx->nclaims_noted;
+}
+
 bool
 shm_tx_is_fresh(const struct shm_tx *tx, const void *p)
 {
     const struct shm_region *r = tx->region;
-    const struct shm_header_sh *h = r->header;
     shm_off off = shm_off_of(r, p);
-    if (tx->nclaims == 0 || tx->noting_claims || off < h->off_span_metas)
+    if (tx->nclaims == 0 || off < r->header->off_span_metas)
         return false;
-    uint64_t span = off < h->off_extents
-        ? (off - h->off_span_metas) / sizeof(struct shm_span_meta_sh)
-        : shm_span_of(r, off);
+    uint64_t span = span_or_meta_of(r, off);
     uint64_t word = atomic_load_explicit(&r->span_words[span], memory_order_relaxed);
-    return shm_span_word_state(word) == SHM_SPAN_CLAIMED && shm_span_word_owner(word) == tx->slot;
+    return shm_span_word_state(word) == SHM_SPAN_CLAIMED && shm_span_word_owner(word) == tx->slot &&
+        (tx->nclaims_noted == 0 || is_after_savepoint(tx, span));
 }
 
 enum note_need { NOTE_WRITE, NOTE_SKIP, NOTE_FAILED };
@@ -208,7 +226,7 @@ prepare_chained(struct shm_tx *tx, uint64_t header, uint64_t padded)
 {
     if (tx->undo_end <= SHM_TX_LONG_UNDO) /* each long transaction comes through here first */
         forget_noted(tx);
-    else if (tx->urgent && padded == 8 && was_noted(tx, header))
+    else if ((tx->recycles || (tx->urgent && padded == 8)) && was_noted(tx, header))
         return NOTE_SKIP;
     if (tx->undo_end + padded + 8 <= tx->undo_room || undo_next_piece(tx))
         return NOTE_WRITE;
@@ -318,7 +336,9 @@ shm_tx_savepoint(struct shm_tx *tx, struct shm_savepoint *sp)
     xassert(tx->active);
     shm_account_charge(tx);
     forget_noted(tx);
-    tx->noting_claims |= tx->nclaims > 0;
+    sp->nfreed_seen = tx->nfreed_seen;
+    sp->nclaims_noted = tx->nclaims_noted;
+    tx->nclaims_noted = tx->nclaims;
     sp->undo_end =
         tx->undo_end; /* one by one: the struct has room for many more shards than there are */
     sp->undo_room = tx->undo_room;
@@ -355,7 +375,10 @@ shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
     atomic_store_explicit(&tx->journal->undo_bytes, tx->undo_end, memory_order_relaxed);
     SHM_TX_ORDER();
     shm_alloc_release_claims(tx, sp->nclaims);
+    tx->nclaims_noted = sp->nclaims;
     tx->nfreed = sp->nfreed;
+    tx->nfreed_seen = sp->nfreed_seen;
+    shm_own_forget_unlinked(tx);
     tx->record_len = sp->record_len;
     tx->deferred_len = sp->deferred_len;
     tx->record_effects = sp->record_effects;
@@ -365,4 +388,37 @@ shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
         if (tx->locked[i] <= shm_region_common(tx->region))
             tx->used_delta[tx->locked[i]] = sp->used_delta[tx->locked[i]];
     shm_account_rewind(tx);
+}
+
+/* Turns the records behind `from` that refer to fresh spans into fillers, each with one store. A fresh span may go back to the
+ * pool before the commit, and an undo must not write into it then. */
+static void
+void_fresh_records(struct shm_tx *tx, uint64_t from)
+{
+    const struct shm_region *r = tx->region;
+    for (uint64_t pos = tx->undo_end; pos > from;) {
+        uint64_t *header = shm_recover_undo_at(r, tx->journal, pos - 8);
+        const uint64_t len = *header & ((1u << SHM_UNDO_LEN_BITS) - 1);
+        const shm_off off = *header >> SHM_UNDO_LEN_BITS;
+        if (off && shm_tx_is_fresh(tx, shm_at(r, off)) &&
+            is_after_savepoint(tx, span_or_meta_of(r, off))) {
+            __atomic_store_n(header, shm_undo_header(0, len), __ATOMIC_RELAXED);
+            SHM_POINT();
+        }
+        shm_region_progress(tx->region);
+        pos -= (len + 7) / 8 * 8 + 8;
+    }
+    SHM_TX_ORDER();
+}
+
+void
+shm_tx_release(struct shm_tx *tx, const struct shm_savepoint *sp)
+{
+    if (tx->bare || tx->nclaims_noted == sp->nclaims_noted)
+        return;
+    xassert(tx->active && tx->nclaims_noted > sp->nclaims_noted);
+    tx->nclaims_noted = sp->nclaims_noted;
+    tx->nfreed_seen = sp->nfreed_seen;
+    forget_noted(tx);
+    void_fresh_records(tx, sp->undo_end);
 }

@@ -13,6 +13,15 @@ const struct crash_case crash_cases_multi[] = {
     FLUSH(AB, "!talk MULTI | SELECT 1 | SET a 3 | SWAPDB 0 1 | SELECT 0 | EXEC", "a b"),
     KEYS(AB, "!talk MULTI | HSET h @pairs:f:0:600 | HDEL h f1 | INCR a | EXEC", "a h"),
     FLUSH(AB, "!talk MULTI | FLUSHALL | SET b after | EXEC", "a b"),
+    /* later commands reuse the memory of earlier ones */
+    KEYS("SET a @bytes:x:90000",
+        "!talk MULTI | BITOP NOT b a | COPY b a REPLACE | DEL b | BITOP NOT b a | DEL a | "
+        "HSET a @pairs:f:0:600 | COPY a c | DEL a c | SET c 1 | EXEC",
+        "a b c"),
+    KEYS("SET a @bytes:x:1400000",
+        "!talk MULTI | COPY a b | EVAL redis.call('del','b')redis.call('copy','a','b') 0 | "
+        "DEL b a | SET c @bytes:y:90000 | EXEC",
+        "a b c"),
     STEPS(AB, "!talk WATCH a b c | MULTI | SET a 5 | SET c 6 | EXEC", "a b c"),
     STEPS(AB, "!talk WATCH a | SET a 3 | MULTI | SET b never | EXEC", "a b"),
     STEPS(AB, "!talk WATCH a b c | UNWATCH | DEL b", "a b c"),

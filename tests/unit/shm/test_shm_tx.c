@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "fixture.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_span.h"
 #include "shm/tx/shm_apart.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/log/shm_ring.h"
@@ -46,6 +48,46 @@ Test(tx, savepoint_behind_fresh_spans)
     uint64_t after = fixture_digest(&f.region);
     cr_assert(shm_tx_commit(&f.tx));
     cr_assert_eq(fixture_digest(&f.region), after);
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
+static bool
+is_in_pool(const struct shm_region *r, shm_off block)
+{
+    return shm_span_word_state(r->span_words[shm_span_of(r, block)]) == SHM_SPAN_FREE;
+}
+
+/* Spans stay while a savepoint needs them. Then they go back, and the abort leaves them alone. */
+Test(tx, released_spans_belong_to_others)
+{
+    struct fixture f;
+    struct shm_savepoint sp;
+    shm_off block[16];
+    const uint64_t foreign = 77;
+    unsigned given = 0;
+    fixture_open(&f, 24);
+    begin(&f);
+    for (unsigned i = 0; i < 16; i++)
+        cr_assert(block[i] = shm_tx_alloc(&f.tx, 0, SHM_BLOCK_MAX));
+    shm_tx_savepoint(&f.tx, &sp);
+    for (unsigned i = 0; i < 16; i++) {
+        cr_assert(shm_tx_set64(&f.tx, shm_at(&f.region, block[i]), i));
+        shm_tx_free(&f.tx, block[i]);
+    }
+    cr_assert(shm_alloc_reuse_fresh(&f.tx, 0) && f.tx.nfreed == 16);
+    shm_tx_release(&f.tx, &sp);
+    cr_assert(shm_alloc_reuse_fresh(&f.tx, 0) && f.tx.nfreed == 0);
+    for (unsigned i = 0; i < 16; i++) {
+        given += is_in_pool(&f.region, block[i]);
+        if (is_in_pool(&f.region, block[i]))
+            memcpy(shm_at(&f.region, block[i]), &foreign, sizeof foreign);
+    }
+    shm_tx_abort(&f.tx);
+    cr_assert_geq(given, 12);
+    for (unsigned i = 0; i < 16; i++)
+        given -= memcmp(shm_at(&f.region, block[i]), &foreign, sizeof foreign) == 0;
+    cr_assert_eq(given, 0);
     fixture_check(&f);
     fixture_close(&f);
 }
