@@ -17,10 +17,12 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "persist/aof_end.h"
 #include "persist/feed.h"
 #include "shm/shm_crash.h"
 
-#define SECOND_NS 1000000000LL
+/* With appendfsync no, the lines of a log report no sync until it is closed. A start writes only so much of it again. */
+#define UNSYNCED_BYTES_MAX (64u << 20)
 
 static void task_done(struct file_job *job);
 static void be_running(struct aof *a);
@@ -96,9 +98,9 @@ aof_begin_task(struct aof *a, enum aof_phase phase, int (*work)(struct aof *a), 
 {
     xassert(!a->task.runs);
     a->phase = phase;
-    a->dir.unsure = false;
+    a->dir.unsure = a->dir.spoiled = false;
     a->dir.keep.rules = aof_way_back_rules(a);
-    a->task = (struct aof_task){.aof = a, .work = work, .then = then, .runs = true};
+    a->task = (struct aof_task){.aof = a, .work = work, .then = then, .written = a->tail.offset, .runs = true};
     start_task(&a->task);
 }
 
@@ -107,6 +109,7 @@ aof_publish_place(struct aof *a)
 {
     struct persist_sh *s = a->p->shared;
     uint64_t n = atomic_load(&s->place_now) + 1;
+    atomic_store_explicit(&s->filed_ticket, a->tail.filed, memory_order_relaxed);
     s->place[n % 2] = (struct persist_place_sh){.increment = (uint64_t)a->tail.sequence, .offset = a->tail.offset, .ticket = a->tail.last};
     SHM_POINT();
     atomic_store_explicit(&s->place_now, n, memory_order_release);
@@ -134,6 +137,22 @@ aof_fail(struct aof *a, enum aof_phase phase, int error, const char *why)
     aof_wake_workers(a, UINT64_MAX); /* reads wait no longer */
     a->phase = phase;
     a->retry_ns = clock_ns() + AOF_RETRY_NS;
+}
+
+/* The region says so at once: a successor would otherwise sync the file again, and the kernel would report success. */
+void
+aof_give_up_tail(struct aof *a, int error, const char *why)
+{
+    xassert(a->flying == 0);
+    aof_publish_nothing(a);
+    if (error != ENODATA) {
+        aof_fail(a, AOF_SYNC_FAILED, error, why);
+        return;
+    }
+    log_warning("the append-only file in %s/%s, or a part of it, was deleted, moved or replaced; writing a new one", a->p->dir_path, a->p->append_dir);
+    a->lost = true;
+    a->phase = AOF_SYNC_FAILED;
+    a->retry_ns = 0;
 }
 
 void
@@ -227,14 +246,30 @@ aof_work_increment(struct aof *a, uint64_t first_ticket)
     return error;
 }
 
+int
+aof_work_check(struct aof *a)
+{
+    a->dir.spoiled = !aof_dir_is_intact(&a->dir, a->tail.fd, a->tail.sequence, a->task.written, true);
+    errno = ENODATA;
+    return a->dir.spoiled ? aof_dir_fail(&a->dir, "find all files that belong to", &a->tail) : 0;
+}
+
+int
+aof_work_sync(struct aof *a, const char *what)
+{
+    a->dir.spoiled = fdatasync(a->tail.fd) != 0;
+    return a->dir.spoiled ? aof_dir_fail(&a->dir, what, &a->tail) : aof_work_check(a);
+}
+
 /* A predecessor may have died when it had named the first increment and told nobody. Other files are not ours to go on with. */
 static int
 work_take_over(struct aof *a)
 {
     const struct aof_head head = aof_new_head(a, a->p->shared->start_ticket);
-    int error = aof_dir_is_empty(&a->dir) ? aof_dir_resume(&a->dir, &a->place, &a->fresh) : ENODATA;
+    int error = aof_dir_is_empty(&a->dir) ? aof_end_resume(&a->dir, &a->place, a->trusted, &a->fresh) : ENODATA;
     if (error && error != ENODATA)
         return error;
+    a->dir.spoiled = false;
     if (error == 0 && a->fresh.head.first_ticket == head.first_ticket && memcmp(a->fresh.head.lineage, head.lineage, sizeof head.lineage) == 0)
         return 0;
     if (error == 0)
@@ -249,14 +284,20 @@ work_resume(struct aof *a)
 {
     int error = open_dir(a);
     if (error == 0)
-        error = aof_dir_resume(&a->dir, &a->place, &a->fresh);
+        error = aof_end_resume(&a->dir, &a->place, a->trusted, &a->fresh);
     aof_measure(a);
     return error;
 }
 
+/* A log that somebody has put in the place of ours is kept. */
 int
 aof_work_open(struct aof *a)
 {
+    if (a->dir.fd >= 0 && aof_dir_is_replaced(&a->dir)) {
+        if (aof_dir_finds_manifest(&a->dir))
+            atomic_store(&a->p->shared->other_log, 1);
+        aof_dir_close(&a->dir);
+    }
     int error = aof_aside_move(a);
     return error ? error : open_dir(a);
 }
@@ -270,7 +311,23 @@ work_first(struct aof *a)
         return error;
     if (a->dir.manifest.files > 0 && atomic_load(&a->p->shared->start) == PERSIST_START_EMPTY)
         return work_take_over(a);
-    return aof_work_increment(a, a->p->shared->start_ticket);
+    error = aof_end_secure(&a->dir, a->trusted == UINT64_MAX ? UNSYNCED_BYTES_MAX : UINT64_MAX);
+    return error ? error : aof_work_increment(a, a->p->shared->start_ticket);
+}
+
+/* No file goes on: the next snapshot is the base of a new one. A server that ends waits for it. */
+static void
+need_base(struct aof *a)
+{
+    const bool on = atomic_load(&a->p->shared->aof_state) == PERSIST_AOF_ON;
+    aof_rewrite_abort(a);
+    aof_forget_groups(a);
+    aof_publish_nothing(a);
+    a->phase = AOF_NEEDS_BASE;
+    a->published = a->lost = a->base_may_begin = false;
+    a->base_again_ns = 0;
+    a->fileless_ns = on ? clock_ns() : 0;
+    a->closing = a->closing && !on;
 }
 
 static void
@@ -279,14 +336,14 @@ then_opened(struct aof *a, int error)
     if (error)
         aof_fail(a, AOF_OFF, error, a->dir.why);
     else
-        a->phase = AOF_NEEDS_BASE;
+        need_base(a);
 }
 
 /* The increment in `fresh` is the end of the file. */
 static void
 then_first(struct aof *a, int error)
 {
-    if (error == ENODATA) { /* what was written is gone: all of it anew */
+    if (error && a->dir.spoiled) { /* what was written is gone: all of it anew */
         log_warning("%s; writing a new append-only file", a->dir.why);
         aof_publish_nothing(a);
         aof_begin_task(a, AOF_PREPARING, aof_work_open, then_opened);
@@ -314,6 +371,17 @@ be_running(struct aof *a)
     aof_recovered(a);
 }
 
+/* The last ticket that a predecessor has seen synced. With appendfsync no that is none of a whole increment, which is too much to write again;
+ * but then nothing was confirmed, and a failure that no process has seen is still reported. */
+static uint64_t
+trusted_ticket(const struct aof *a)
+{
+    const uint64_t synced = atomic_load(&a->p->shared->synced); /* 0 after an upgrade */
+    if (aof_policy(a) == AOF_FSYNC_NO)
+        return UINT64_MAX;
+    return synced > 0 ? synced - 1 : atomic_load(&a->p->shared->durable);
+}
+
 /* appendonly is yes, and the file has no phase yet. */
 static void
 begin(struct aof *a)
@@ -329,6 +397,7 @@ begin(struct aof *a)
     }
     a->closing = false;
     a->place = persist_place(s);
+    a->trusted = trusted_ticket(a);
     if (shm_ring_used_for(r, SHM_RING_FILE) && a->place.increment > 0) {
         aof_begin_task(a, AOF_PREPARING, work_resume, then_first);
         return;
@@ -341,7 +410,8 @@ begin(struct aof *a)
         aof_fail(a, AOF_OFF, ENOMEM, e.text);
         return;
     }
-    set_state(a, PERSIST_AOF_STARTING);
+    if (atomic_load(&s->aof_state) != PERSIST_AOF_ON) /* replies that wait for a predecessor's file go on waiting */
+        set_state(a, PERSIST_AOF_STARTING);
     aof_begin_task(a, AOF_PREPARING, aof_work_open, then_opened);
 }
 
@@ -350,14 +420,26 @@ begin(struct aof *a)
 static int
 work_cut_off(struct aof *a)
 {
-    return ftruncate(a->tail.fd, (off_t)a->tail.offset) == 0 ? 0 : aof_dir_fail(&a->dir, "cut", &a->tail);
+    int error = aof_work_check(a); /* somebody may have deleted the log to make room */
+    if (error == 0 && ftruncate(a->tail.fd, (off_t)a->tail.offset) != 0)
+        return aof_dir_fail(&a->dir, "cut", &a->tail);
+    return error;
+}
+
+static void
+retry_failed(struct aof *a, enum aof_phase phase, int error)
+{
+    if (a->dir.spoiled)
+        aof_give_up_tail(a, error, a->dir.why);
+    else
+        aof_fail(a, phase, error, a->dir.why);
 }
 
 static void
 then_cut_off(struct aof *a, int error)
 {
     if (error) {
-        aof_fail(a, AOF_WRITE_FAILED, error, a->dir.why);
+        retry_failed(a, AOF_WRITE_FAILED, error);
         return;
     }
     atomic_store(&a->broken, false);
@@ -369,14 +451,16 @@ static int
 work_fresh(struct aof *a)
 {
     const struct aof_head head = aof_new_head(a, a->first ? a->first->first : a->durable + 1);
-    return aof_dir_increment(&a->dir, &head, &a->fresh);
+    a->task.written = a->durable_end; /* an earlier try may have cut the rest off */
+    int error = aof_work_check(a);
+    return error ? error : aof_dir_increment(&a->dir, &head, &a->fresh);
 }
 
 static void
 then_fresh(struct aof *a, int error)
 {
     if (error) {
-        aof_fail(a, AOF_SYNC_FAILED, error, a->dir.why);
+        retry_failed(a, AOF_SYNC_FAILED, error);
         return;
     }
     atomic_store(&a->broken, false);
@@ -413,14 +497,10 @@ then_renewed(struct aof *a, int error)
 static void
 renew(struct aof *a)
 {
-    if (a->let_go > a->durable || !a->published) {
-        aof_rewrite_abort(a);
-        aof_forget_groups(a);
-        aof_publish_nothing(a);
-        a->phase = AOF_NEEDS_BASE;
-        return;
-    }
-    aof_begin_task(a, AOF_SYNC_FAILED, work_fresh, then_fresh);
+    if (a->lost || a->let_go > a->durable || !a->published)
+        need_base(a);
+    else
+        aof_begin_task(a, AOF_SYNC_FAILED, work_fresh, then_fresh);
 }
 
 static void
@@ -458,9 +538,11 @@ mark_end(struct aof *a)
 static int
 work_close(struct aof *a)
 {
-    int error = 0;
-    if (a->tail.fd >= 0)
-        error = fdatasync(a->tail.fd) != 0 ? aof_dir_fail(&a->dir, "do the final sync of", &a->tail) : mark_end(a);
+    int error = a->tail.fd >= 0 ? aof_work_sync(a, "do the final sync of") : 0;
+    if (a->dir.spoiled && a->ends)
+        return error;
+    if (a->tail.fd >= 0 && error == 0)
+        error = mark_end(a);
     if (a->tail.fd >= 0)
         close(a->tail.fd);
     a->tail = (struct aof_tail){.fd = -1};
@@ -473,12 +555,18 @@ then_closed(struct aof *a, int error)
 {
     struct persist_sh *s = a->p->shared;
     a->closing = false;
+    if (a->dir.spoiled && a->ends) { /* the region is about to go, so the data need another file */
+        aof_give_up_tail(a, error, a->dir.why);
+        return;
+    }
     if (error)
         log_warning("%s", a->dir.why);
     aof_forget_groups(a);
     /* At the server's end the file is whole, or the master is told that it is not; the place stays what it is. One that was switched off
      * may be wanted again by now (aof_finish). */
-    if (a->p->draining && atomic_load(&s->aof_state) != PERSIST_AOF_OFF) {
+    if (a->ends) {
+        if (error == 0)
+            aof_set_durable(a, persist_place(s).ticket, 0);
         atomic_store(&s->aof_errno, (uint32_t)error);
         a->finished = true;
         a->phase = AOF_OFF;
@@ -537,7 +625,7 @@ aof_begin_anew(struct aof *a)
     }
     /* also if it has not begun yet, because a predecessor died: this process would go on with the old data's file */
     aof_publish_nothing(a);
-    a->published = false;
+    a->published = a->base_may_begin = false;
 }
 
 bool
@@ -559,6 +647,7 @@ close_file(struct aof *a)
 {
     if (a->task.runs || a->flying > 0 || a->syncing || a->base_runs || !is_drained(a))
         return;
+    a->ends = a->p->draining && atomic_load(&a->p->shared->aof_state) != PERSIST_AOF_OFF;
     aof_begin_task(a, AOF_CLOSING, work_close, then_closed);
 }
 

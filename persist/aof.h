@@ -8,10 +8,11 @@
  *
  *     write fails   the file is cut behind its last whole group, and the rest written again
  *     sync fails    that file is never synced again: the next increment begins with what is held since the last good sync; if it is
- *                   not held any more, with a new base
+ *                   not held any more, or this process dies first, with a new base
+ *     files lost    after each sync, and once a second, a thread looks whether the files still have their names; if not, a new base
  *
  * Process: persister, main thread; the disk is its file threads'. Locks: all shards' in turn when the log is switched. Crash: a
- * successor finds the place in the region (persist_sh.place) and goes on behind the last whole group.
+ * successor finds the place in the region (persist_sh.place) and goes on behind the last whole group (aof_end.h).
  */
 #ifndef KVSTASH_PERSIST_AOF_H
 #define KVSTASH_PERSIST_AOF_H

@@ -5,19 +5,17 @@
  * it made. Files are never changed into others: a new base or increment has a number above all that the manifest names, history
  * included, and what is given up becomes history first and is deleted when no manifest needs it.
  *
- * Where the last increment ends is not written down anywhere. The region's word (struct persist_place_sh) says how far it was known to
- * be whole; from there whole groups are followed, and what is behind them is cut off.
- *
- * When there is a new increment or base is aof.c's and aof_rewrite.c's decision; groups are appended by aof_write.c.
+ * When there is a new increment or base is aof.c's and aof_rewrite.c's decision; groups are appended by aof_write.c; aof_end.c
+ * takes over an increment that another process wrote.
  */
 #include "persist/aof_dir.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -34,6 +32,94 @@ fail(struct aof_dir *d, const char *what, const char *name)
     int error = errno;
     snprintf(d->why, sizeof d->why, "cannot %s %s: %s", what, name, strerror(error));
     return error;
+}
+
+int
+aof_dir_fail_file(struct aof_dir *d, const char *what, const char *name)
+{
+    return fail(d, what, name);
+}
+
+/* ---- what others do to the files ------------------------------------------------------------------------------------------------ */
+
+/* Other errors, such as a missing permission, do not show that a name is gone. */
+static bool
+is_gone(int error)
+{
+    return error == ENOENT || error == ENOTDIR || error == ESTALE;
+}
+
+/* Does the name still lead to the open file? Asks for no times: NFS would write its cache first. */
+static bool
+leads_to(const struct aof_dir *d, int dir, const char *name, int fd)
+{
+    struct statx named, own;
+    if (statx(dir, name, 0, STATX_INO, &named) != 0 || statx(fd, "", AT_EMPTY_PATH, STATX_INO, &own) != 0)
+        return !is_gone(errno);
+    return d->renumbers || (named.stx_ino == own.stx_ino && named.stx_dev_major == own.stx_dev_major && named.stx_dev_minor == own.stx_dev_minor);
+}
+
+/* Has somebody cut the increment? Later writes leave a hole in its place. */
+static bool
+is_cut(int fd, uint64_t bytes)
+{
+    struct statx st;
+    char first;
+    return (statx(fd, "", AT_EMPTY_PATH, STATX_SIZE, &st) == 0 && st.stx_size < bytes) || (pread(fd, &first, 1, 0) == 1 && first != '#');
+}
+
+static bool
+is_missing(const struct aof_dir *d, const char *name)
+{
+    return faccessat(d->fd, name, F_OK, 0) != 0 && is_gone(errno);
+}
+
+/* A share may renumber a file that nobody has open, and `touch` changes its time: neither alone makes it another one. */
+static bool
+has_other_manifest(const struct aof_dir *d, const char *name)
+{
+    const struct kept_file now = kept_look(d->fd, name), *was = &d->manifest_file;
+    return now.inode != 0 && (now.bytes != was->bytes || (now.inode != was->inode && now.changed_ns / 1000000000 != was->changed_ns / 1000000000));
+}
+
+bool
+aof_dir_is_replaced(const struct aof_dir *d)
+{
+    char name[AOF_NAME_MAX + 1];
+    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && has_other_manifest(d, name));
+}
+
+bool
+aof_dir_finds_manifest(const struct aof_dir *d)
+{
+    char name[AOF_NAME_MAX + 1], path[PATH_MAX];
+    return aof_name_manifest(name, d->prefix) && snprintf(path, sizeof path, "%s/%s", d->name, name) < (int)sizeof path &&
+        faccessat(d->data_dir, path, F_OK, 0) == 0;
+}
+
+static bool
+has_all_parts(const struct aof_dir *d, bool all)
+{
+    char name[AOF_NAME_MAX + 1];
+    const struct aof_file *base = aof_manifest_base(&d->manifest);
+    if ((aof_name_manifest(name, d->prefix) && is_missing(d, name)) || (base && is_missing(d, base->name)))
+        return false;
+    for (size_t i = 0; all && i < d->manifest.files; i++)
+        if (d->manifest.file[i].type == AOF_FILE_INCREMENT && is_missing(d, d->manifest.file[i].name))
+            return false;
+    return true;
+}
+
+bool
+aof_dir_is_intact(const struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all)
+{
+    char name[AOF_NAME_MAX + 1];
+    const struct aof_file *last = aof_manifest_last_increment(&d->manifest);
+    if (aof_dir_is_replaced(d) || (aof_name_increment(name, d->prefix, sequence) && !leads_to(d, d->fd, name, fd)))
+        return false;
+    if (all && is_cut(fd, bytes))
+        return false;
+    return !last || last->sequence != sequence || has_all_parts(d, all); /* an increment that is not named yet needs no other part */
 }
 
 /* ---- the manifest ---------------------------------------------------------------------------------------------------------- */
@@ -54,7 +140,9 @@ write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
         error = fail(d, "replace the manifest", name);
     if (error)
         unlinkat(d->fd, temp, 0);
-    d->unsure = error == 0 && fsync(d->fd) != 0;
+    else
+        d->manifest_file = kept_look(d->fd, name);
+    d->unsure = error == 0 && !fd_sync_names(d->fd);
     return d->unsure ? fail(d, "sync the directory of", name) : error;
 }
 
@@ -113,6 +201,7 @@ read_manifest(struct aof_dir *d)
     errno = ENAMETOOLONG;
     if (!aof_name_manifest(name, d->prefix))
         return fail(d, "build the manifest name for", d->prefix);
+    d->manifest_file = kept_look(d->fd, name);
     int fd = openat(d->fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT ? 0 : fail(d, "open the manifest", name);
@@ -136,13 +225,17 @@ aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *pref
     snprintf(d->prefix, sizeof d->prefix, "%s", prefix);
     aof_manifest_init(&d->manifest);
     d->fd = -1;
+    d->data_dir = data_dir;
+    d->name = name;
     if (mkdirat(data_dir, name, 0755) != 0 && errno != EEXIST)
         return fail(d, "create the directory", name);
     d->fd = openat(data_dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* may be a link: to another disk */
     if (d->fd < 0)
         return fail(d, "open the directory", name);
-    if (fsync(data_dir) != 0)
+    if (!fd_sync_names(data_dir))
         return fail(d, "sync the data directory containing", name);
+    d->renumbers = false;
+    d->renumbers = !leads_to(d, data_dir, name, d->fd);
     int error = read_manifest(d);
     d->keep = (struct aof_keep){.rules = d->keep.rules};
     for (size_t i = 0; i < d->manifest.files; i++)
@@ -174,95 +267,12 @@ next_sequence(const struct aof_dir *d, enum aof_file_type type)
 
 /* ---- increments --------------------------------------------------------------------------------------------------------------- */
 
-/* Follows whole groups from `from` on; the end of the last one, and its last ticket. */
-static uint64_t
-follow_groups(const char *bytes, size_t n, uint64_t from, const struct aof_head *head, uint64_t *last)
-{
-    uint64_t at = from;
-    struct aof_line line;
-    for (;;) {
-        aof_line_read(&line, bytes + at, n - at, head);
-        const struct aof_group *g = &line.group;
-        if (line.kind != AOF_LINE_GROUP || g->first <= *last || g->bytes > n - at - line.bytes)
-            return at;
-        const char *commands = bytes + at + line.bytes;
-        if (aof_group_hash(&(struct iovec){(char *)(uintptr_t)commands, g->bytes}, 1) != g->hash)
-            return at;
-        at += line.bytes + g->bytes;
-        *last = g->last;
-    }
-}
-
-/* Finds the tail's end in its file's image. ENODATA: the file is not what place says. */
-static int
-find_end(const char *bytes, size_t n, const struct persist_place_sh *place, struct aof_tail *tail)
-{
-    struct aof_line line;
-    aof_line_read(&line, bytes, n, NULL);
-    if (line.kind != AOF_LINE_HEAD)
-        return ENODATA;
-    tail->head = line.head;
-    uint64_t from = line.bytes;
-    tail->last = tail->head.first_ticket - 1;
-    if ((uint64_t)tail->sequence == place->increment) {
-        if (place->offset > n)
-            return ENODATA;
-        from = place->offset;
-        tail->last = place->ticket;
-    }
-    tail->offset = follow_groups(bytes, n, from, &tail->head, &tail->last);
-    return 0;
-}
-
-static int
-resume_file(struct aof_dir *d, const char *name, const struct persist_place_sh *place, struct aof_tail *tail)
-{
-    struct stat st;
-    if (fstat(tail->fd, &st) != 0)
-        return fail(d, "stat", name);
-    if (st.st_size == 0)
-        return ENODATA;
-    void *bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_SHARED, tail->fd, 0);
-    if (bytes == MAP_FAILED)
-        return fail(d, "map", name);
-    int error = find_end(bytes, (size_t)st.st_size, place, tail);
-    munmap(bytes, (size_t)st.st_size);
-    if (error)
-        return error;
-    if ((uint64_t)st.st_size > tail->offset) {
-        log_notice("%s: truncating %lu bytes after the last complete group of commands", name, (unsigned long)((uint64_t)st.st_size - tail->offset));
-        if (ftruncate(tail->fd, (off_t)tail->offset) != 0)
-            return fail(d, "cut", name);
-    }
-    return fdatasync(tail->fd) != 0 ? fail(d, "sync", name) : 0;
-}
-
-int
-aof_dir_resume(struct aof_dir *d, const struct persist_place_sh *place, struct aof_tail *tail)
-{
-    const struct aof_file *f = aof_manifest_last_increment(&d->manifest);
-    snprintf(d->why, sizeof d->why, "the append-only file is missing data that were written to it");
-    if (!f || (uint64_t)f->sequence < place->increment)
-        return ENODATA;
-    *tail = (struct aof_tail){.sequence = f->sequence, .fd = openat(d->fd, f->name, O_RDWR | O_NOFOLLOW | O_CLOEXEC)};
-    if (tail->fd < 0)
-        return errno == ENOENT ? ENODATA : fail(d, "open", f->name);
-    int error = resume_file(d, f->name, place, tail);
-    if (error == 0 && fsync(d->fd) != 0) /* a predecessor may have named it, and not come to that */
-        error = fail(d, "sync the directory of", f->name);
-    if (error) {
-        close(tail->fd);
-        tail->fd = -1;
-    }
-    return error;
-}
-
 int
 aof_dir_increment(struct aof_dir *d, const struct aof_head *head, struct aof_tail *tail)
 {
     char name[AOF_NAME_MAX + 1], line[AOF_HEAD_LINE];
     *tail = (struct aof_tail){.fd = -1, .sequence = next_sequence(d, AOF_FILE_INCREMENT), .head = *head, .offset = AOF_HEAD_LINE,
-        .last = head->first_ticket - 1};
+        .last = head->first_ticket - 1, .filed = head->first_ticket - 1};
     errno = ENAMETOOLONG;
     if (!aof_name_increment(name, d->prefix, tail->sequence))
         return fail(d, "build the next file name for", d->prefix);
@@ -270,7 +280,7 @@ aof_dir_increment(struct aof_dir *d, const struct aof_head *head, struct aof_tai
     if (tail->fd < 0)
         return fail(d, "make", name);
     aof_head_render(line, head);
-    if (fd_write_all(tail->fd, line, sizeof line) && fsync(tail->fd) == 0 && fsync(d->fd) == 0) /* its name too: a manifest follows */
+    if (fd_write_all(tail->fd, line, sizeof line) && fsync(tail->fd) == 0 && fd_sync_names(d->fd)) /* its name too: a manifest follows */
         return 0;
     int error = fail(d, "write", name);
     aof_dir_drop(d, tail);
@@ -390,7 +400,7 @@ delete_history(struct aof_dir *d)
 void
 aof_dir_prune(struct aof_dir *d)
 {
-    if (aof_keep_is_due(d) && fsync(d->fd) == 0) /* a predecessor may have died before its manifest was on the disk */
+    if (aof_keep_is_due(d) && fd_sync_names(d->fd)) /* a predecessor may have died before its manifest was on the disk */
         delete_history(d);
 }
 

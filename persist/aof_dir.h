@@ -23,10 +23,15 @@
 
 struct aof_dir {
     int fd;                       /* of the directory; -1: not open */
+    int data_dir;                 /* it lies in this one, */
+    const char *name;             /* under this name; both stay the caller's */
+    bool renumbers;               /* the file system gives one file several inode numbers, so they prove nothing */
     char prefix[AOF_NAME_MAX + 1]; /* appendfilename */
     struct aof_manifest manifest; /* as it is on the disk */
+    struct kept_file manifest_file; /* the file that has it */
     struct aof_keep keep;         /* which history stays */
     bool unsure;                  /* the last call failed so late that its manifest stands; after a power failure, maybe not */
+    bool spoiled;                 /* the last call failed so that nothing may be added to the last increment */
     char why[AOF_DIR_WHY_MAX];
 };
 
@@ -37,19 +42,26 @@ struct aof_tail {
     struct aof_head head;
     uint64_t offset; /* where the next group goes */
     uint64_t last;   /* ticket of the last record in it, or of the one before its first */
+    uint64_t filed;  /* the same without the records for replicas alone, which add no bytes */
 };
 
 /* Opens (and makes) the directory below the data directory, and reads its manifest if there is one. */
 int aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *prefix);
 void aof_dir_close(struct aof_dir *d);
 
-/* Goes on with the last increment: finds the last whole group from `place` on, cuts off what is behind it, syncs. ENODATA: what
- * place promises is not there. */
-int aof_dir_resume(struct aof_dir *d, const struct persist_place_sh *place, struct aof_tail *tail);
+/* Would a start find what is written to this open increment? Not if somebody has deleted, renamed, emptied or replaced a part of the log.
+ * `bytes` were written to it. Only with `all` are its content and the earlier increments looked at. Changes nothing, not even `why`. */
+bool aof_dir_is_intact(const struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all);
+/* Does the directory's name lead to another directory now, or to none, or has the directory another manifest? */
+bool aof_dir_is_replaced(const struct aof_dir *d);
+/* Does the directory's name lead to a manifest? */
+bool aof_dir_finds_manifest(const struct aof_dir *d);
 /* Makes the next increment: its head line, synced. No manifest names it yet. */
 int aof_dir_increment(struct aof_dir *d, const struct aof_head *head, struct aof_tail *tail);
 /* Says in `why` that something cannot be done ("write", "sync") with the increment, from errno, which it returns. */
 int aof_dir_fail(struct aof_dir *d, const char *what, const struct aof_tail *tail);
+/* The same for any file of the directory. */
+int aof_dir_fail_file(struct aof_dir *d, const char *what, const char *name);
 /* Removes an increment, unless the manifest names it. */
 void aof_dir_drop(struct aof_dir *d, struct aof_tail *tail);
 /* Names the increment in the manifest, behind the others. */

@@ -31,6 +31,7 @@ struct aof_task {
     struct aof *aof;
     int (*work)(struct aof *a);                /* on the thread; 0 or an errno with a->dir.why */
     void (*then)(struct aof *a, int error);
+    uint64_t written;                          /* bytes of the tail when it began */
     bool runs;                                 /* until `then` is called */
     bool waits;                                /* for the directory to be synced (aof.c) */
 };
@@ -56,13 +57,17 @@ struct aof {
     struct aof_tail tail;           /* offset and last: what is written */
     struct aof_tail fresh;          /* of a task: the increment to be */
     struct persist_place_sh place;  /* of a task: where a predecessor was */
+    uint64_t trusted;               /* of a task: the last ticket that it need not write again; UINT64_MAX with appendfsync no */
     bool published;                 /* the manifest names the tail */
     int64_t retry_ns;               /* when what failed is tried again */
     uint64_t size;                  /* a task's: bytes of the published files */
     uint64_t others;                /* bytes of the published files but the tail */
     int64_t prune_ns;               /* the next look at the replaced logs */
     uint64_t close_changes;         /* control_changes() that the file holds when it is closed */
+    bool lost;                      /* the file has lost its name, or a part: only a new base helps */
+    int64_t fileless_ns;            /* since then replies may wait for a new base; 0: they do not */
     bool closing;                   /* the log is off: what is left is written, then no more */
+    bool ends;                      /* it is closed because the server ends, not because it was switched off */
     bool finished;                  /* at the server's end: it was */
     /* groups that are not on the disk, oldest first */
     struct log_group *first, *last;
@@ -76,17 +81,19 @@ struct aof {
     int64_t held_up_ns;             /* since then records wait in the rings for a task that makes their file ready; 0: none do */
     /* syncs */
     struct file_job sync_job;
-    int sync_fd;
+    struct aof_tail sync_tail;      /* what it covers */
+    bool sync_counts;               /* it has synced, and not only looked whether the files are there */
+    int64_t checked_ns;             /* last look at all files */
     uint64_t marked;                /* durable ticket that the last mark told */
     uint64_t marked_end;            /* where it ends */
     bool syncing;
     int64_t synced_ns;              /* begin of the last */
-    uint64_t sync_ticket, sync_end; /* what it covers */
     uint64_t durable, durable_end;  /* ticket, and offset in the tail's file */
     uint64_t let_go;                /* last ticket of groups that were freed before they were synced */
     int64_t let_go_since_ns;        /* when the oldest of them came; 0: none */
     bool late;                      /* writers are parked for the disk */
     /* a rewriting */
+    bool base_may_begin;            /* a task has made the directory ready for it */
     bool base_runs;                 /* from the begin of its snapshot until it is named, or has failed */
     bool base_cut, base_switched;   /* its cut was made; groups go to the increment behind it */
     bool base_dropped;              /* it is not wanted any more */
@@ -112,6 +119,10 @@ aof_policy(const struct aof *a)
 
 /* ---- aof.c ---- */
 int aof_work_open(struct aof *a);
+/* On the thread: 0 if a start would find the tail; else ENODATA, with dir.spoiled. */
+int aof_work_check(struct aof *a);
+/* On the thread: syncs the tail, and then checks it. After a failure dir.spoiled is set. */
+int aof_work_sync(struct aof *a, const char *what);
 /* On the thread: an increment with this first ticket, named, is in a->fresh. */
 int aof_work_increment(struct aof *a, uint64_t first_ticket);
 /* There is no file that goes on: who takes over begins with a base. */
@@ -121,7 +132,9 @@ void aof_begin_task(struct aof *a, enum aof_phase phase, int (*work)(struct aof 
 void aof_publish_place(struct aof *a);
 /* The file cannot be written: tells, and says when to try again. */
 void aof_fail(struct aof *a, enum aof_phase phase, int error, const char *why);
-/* It can. */
+/* Nothing may be added to the tail any more, because a sync has failed, or, with ENODATA, because it is lost. No group flies. */
+void aof_give_up_tail(struct aof *a, int error, const char *why);
+/* The file can be written again. */
 void aof_recovered(struct aof *a);
 /* Groups go to this increment from now on. */
 void aof_use_tail(struct aof *a, const struct aof_tail *tail);
@@ -150,6 +163,8 @@ void aof_release_groups(struct aof *a);
 /* The increment in `fresh` comes to nothing: what was written to it is to be written again. */
 void aof_give_up_fresh(struct aof *a);
 void aof_look_at_syncs(struct aof *a);
+/* A sync of the tail has failed, or its check. Groups may fly. */
+void aof_sync_failed(struct aof *a, int error);
 /* Has the workers look whose held replies wait for a ticket up to this one. */
 void aof_wake_workers(struct aof *a, uint64_t durable);
 /* Everything up to here is on the disk; `end`: where that is in the tail's file. */

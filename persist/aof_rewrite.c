@@ -11,7 +11,6 @@
 #include "persist/aof_parts.h"
 
 #include <errno.h>
-#include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
@@ -19,6 +18,7 @@
 #include "runtime/server/order.h"
 
 #define AGAIN_NS 200000000LL         /* after a failure of a base that is needed */
+#define PATIENCE_NS 2000000000LL     /* replies wait so long for a base that replaces a lost file */
 #define AUTO_AGAIN_NS 60000000000LL  /* of one that growth asked for */
 
 static struct persist_sh *
@@ -57,6 +57,30 @@ failed(struct aof *a, const char *why)
     ended(a, false);
 }
 
+/* Has the log lost its file, so that nothing gets to the disk before a new base stands? */
+static bool
+is_fileless(const struct aof *a)
+{
+    return !a->published && a->fileless_ns != 0 && atomic_load(&shared(a)->aof_state) == PERSIST_AOF_ON;
+}
+
+/* Clients must not go on writing to a server that has no file and cannot make one. */
+static void
+failed_on_disk(struct aof *a, int error, const char *why)
+{
+    if (is_fileless(a))
+        aof_fail(a, a->phase, error, why);
+    failed(a, why);
+}
+
+/* With appendfsync always, reads of changed keys wait too, unless writes are refused. */
+static void
+limit_waiting(struct aof *a)
+{
+    if (is_fileless(a) && aof_policy(a) == AOF_FSYNC_ALWAYS && clock_ns() - a->fileless_ns > PATIENCE_NS && atomic_load(&shared(a)->aof_errno) == 0)
+        aof_fail(a, a->phase, ENODATA, "its new base is not complete yet, and appendfsync is always");
+}
+
 /* ---- the base stands --------------------------------------------------------------------------------------------------------- */
 
 /* The increment is on the disk before a manifest says that it is all there is behind the base. */
@@ -64,10 +88,13 @@ static int
 work_rebase(struct aof *a)
 {
     bool open = a->tail.fd >= 0;
-    if (open && fdatasync(a->tail.fd) != 0)
-        return aof_dir_fail(&a->dir, "sync", &a->tail);
+    int error = open ? aof_work_sync(a, "sync") : 0;
+    if (error) {
+        atomic_store(&a->broken, true); /* for the jobs that follow */
+        return error;
+    }
     aof_keep_add(&a->dir, a->base_first, a->published ? a->base_cut_s : 0);
-    int error = aof_dir_rebase(&a->dir, true, a->base_first, open ? &a->tail : NULL);
+    error = aof_dir_rebase(&a->dir, true, a->base_first, open ? &a->tail : NULL);
     aof_measure(a);
     return error;
 }
@@ -76,15 +103,22 @@ static void
 then_rebased(struct aof *a, int error)
 {
     if (error) {
-        failed(a, a->dir.why);
+        failed_on_disk(a, error, a->dir.why);
+        if (a->dir.spoiled)
+            aof_sync_failed(a, error);
         return;
     }
+    if (a->phase == AOF_SYNC_FAILED && !a->published) { /* the other thread's sync has failed meanwhile */
+        failed(a, "its incremental file could not be synced");
+        return;
+    }
+    a->fileless_ns = 0;
     a->published = a->tail.fd >= 0;
     if (!a->published)
         atomic_store(&shared(a)->log_changes, a->base_changes);
     atomic_store(&shared(a)->aof_base_size, 0);
     aof_tell_size(a);
-    if (a->published) {
+    if (a->published && a->phase != AOF_SYNC_FAILED) {
         aof_publish_place(a);
         aof_set_durable(a, a->durable, a->durable_end);
         atomic_store(&shared(a)->aof_state, PERSIST_AOF_ON);
@@ -101,6 +135,8 @@ on_done(void *arg, const struct snapshot_result *r)
     struct aof *a = arg;
     if (r->ok && !a->base_dropped)
         a->base_ready = true;
+    else if (!r->ok && !r->aborted && r->error != 0 && r->error != ENOMEM)
+        failed_on_disk(a, r->error, r->why);
     else
         failed(a, r->ok || r->aborted ? "it was cancelled" : r->why);
 }
@@ -111,12 +147,8 @@ on_done(void *arg, const struct snapshot_result *r)
 static int
 work_switch(struct aof *a)
 {
-    a->unsynced_write = false;
-    if (fdatasync(a->tail.fd) != 0) {
-        a->unsynced_write = true;
-        return aof_dir_fail(&a->dir, "sync", &a->tail);
-    }
-    return aof_work_increment(a, a->base_ticket);
+    int error = aof_work_sync(a, "sync");
+    return error ? error : aof_work_increment(a, a->base_ticket);
 }
 
 static void
@@ -124,9 +156,9 @@ then_switched(struct aof *a, int error)
 {
     a->phase = AOF_RUNNING;
     a->merge.until = UINT64_MAX;
-    if (error && a->unsynced_write) {
+    if (error && a->dir.spoiled) {
         aof_rewrite_abort(a);
-        aof_fail(a, AOF_SYNC_FAILED, error, a->dir.why);
+        aof_give_up_tail(a, error, a->dir.why);
         return;
     }
     aof_set_durable(a, a->tail.last, a->tail.offset);
@@ -148,8 +180,6 @@ static int
 work_after_cut(struct aof *a)
 {
     const struct aof_head head = aof_new_head(a, a->base_ticket);
-    if (a->tail.fd >= 0 && !a->published)
-        aof_dir_drop(&a->dir, &a->tail); /* of a base that failed */
     return aof_dir_increment(&a->dir, &head, &a->fresh);
 }
 
@@ -201,6 +231,7 @@ begin(struct aof *a)
     if (!aof_dir_base_name(&a->dir, name) || !snapshot_begin(a->p->snapshot, &order))
         return; /* another snapshot runs: later */
     a->base_runs = true;
+    a->base_may_begin = false;
     a->base_dropped = false;
     a->base_changes = control_changes(a->p->engine.control);
     a->base_first = INT64_MAX;
@@ -223,11 +254,22 @@ has_grown(const struct aof *a)
     return now >= base && (now - base) / (base / 100 + 1) >= percent;
 }
 
-static void
-then_opened_for_base(struct aof *a, int error)
+static int
+work_open_for_base(struct aof *a)
 {
-    if (error)
-        failed(a, a->dir.why);
+    if (a->tail.fd >= 0)
+        aof_dir_drop(&a->dir, &a->tail); /* of a base that failed, or of a file that was given up */
+    return aof_work_open(a);
+}
+
+static void
+then_ready_for_base(struct aof *a, int error)
+{
+    a->base_may_begin = error == 0;
+    if (error && a->dir.spoiled)
+        aof_sync_failed(a, error);
+    else if (error)
+        failed_on_disk(a, error, a->dir.why);
 }
 
 /* Does somebody wait for a save: SAVE, SHUTDOWN, FLUSHALL, DEBUG RELOAD? */
@@ -286,6 +328,7 @@ make_way_for_save(struct aof *a)
 void
 aof_rewrite_turn(struct aof *a)
 {
+    limit_waiting(a);
     if (a->task.runs || a->closing || (a->p->draining && a->published)) /* the first base is waited for: aof_finish */
         return;
     if (!a->base_runs) {
@@ -293,10 +336,10 @@ aof_rewrite_turn(struct aof *a)
             a->phase = AOF_NEEDS_BASE; /* the one that was to name the increment has failed: from a new cut on */
         if (!is_wanted(a))
             return;
-        if (a->dir.fd < 0)
-            aof_begin_task(a, a->phase, aof_work_open, then_opened_for_base);
-        else
+        if (a->base_may_begin && a->dir.fd >= 0)
             begin(a);
+        else
+            aof_begin_task(a, a->phase, a->phase == AOF_RUNNING ? aof_work_check : work_open_for_base, then_ready_for_base);
         return;
     }
     make_way_for_save(a);

@@ -27,6 +27,7 @@
 #define FLYING_MAX 16u
 #define LOOK_NS 90000000LL           /* a little less than the loop's own interval */
 #define SYNC_NS 900000000LL          /* from the begin of one sync to the next: with a look at the rings a second */
+#define CHECK_NS 1000000000LL        /* from one look whether all files are there to the next */
 #define LATE_NS 2000000000LL         /* writers are parked then (they look themselves) */
 #define HELD_MAX (64u << 20)         /* bytes kept until they are synced, */
 #define HELD_SHARE 4                 /* and at most a quarter of the memory beside the region */
@@ -197,7 +198,11 @@ write_group(struct file_job *job)
         return ECANCELED;
     if (g->flushes > 0)
         aof_keep_note_flush(&a->dir, g->increment);
-    return file_write_work(job);
+    int error = file_write_work(job);
+    if (error || !g->write.sync || aof_dir_is_intact(&a->dir, g->write.fd, g->increment, 0, false))
+        return error;
+    g->write.unsynced = true;
+    return ENODATA;
 }
 
 /* ... and nobody writes before the main thread has heard of it. */
@@ -230,7 +235,7 @@ static void
 note_failure(struct aof *a, struct log_group *g)
 {
     g->state = AOF_GROUP_FAILED;
-    if (g->write.job.error == ECANCELED)
+    if (g->write.job.error == ECANCELED || a->unsynced_write) /* a failed sync counts before a failed write */
         return;
     a->failed = g->write.job.error;
     a->unsynced_write = g->write.unsynced;
@@ -254,13 +259,25 @@ deal_with_failure(struct aof *a)
     char name[AOF_NAME_MAX + 1] = "", why[AOF_NAME_MAX + 128]; /* dir.why may be a task's */
     aof_name_increment(name, a->p->append_name, tail->sequence);
     snprintf(why, sizeof why, "cannot %s %s: %s", a->unsynced_write ? "sync" : "write", name, strerror(error));
+    const bool spoiled = a->unsynced_write || a->phase == AOF_RENEWING || a->phase == AOF_SYNC_FAILED;
     a->failed = 0;
-    if (a->phase == AOF_RENEWING) {
+    a->unsynced_write = false;
+    if (a->phase == AOF_RENEWING)
         aof_give_up_fresh(a);
-        aof_fail(a, AOF_SYNC_FAILED, error, why);
-    } else {
-        aof_fail(a, a->unsynced_write ? AOF_SYNC_FAILED : AOF_WRITE_FAILED, error, why);
-    }
+    if (spoiled)
+        aof_give_up_tail(a, error, why);
+    else
+        aof_fail(a, AOF_WRITE_FAILED, error, why);
+}
+
+void
+aof_sync_failed(struct aof *a, int error)
+{
+    atomic_store(&a->broken, true);
+    a->failed = error;
+    a->unsynced_write = true;
+    if (a->flying == 0) /* else when they are back */
+        deal_with_failure(a);
 }
 
 /* One more group is whole in the file that is appended to. */
@@ -271,6 +288,8 @@ note_success(struct aof *a, struct log_group *g)
     g->state = AOF_GROUP_WRITTEN;
     tail->offset = (uint64_t)g->write.at + g->write.n;
     tail->last = g->last;
+    if (g->write.n > 0)
+        tail->filed = g->last;
     if (tail == &a->fresh)
         return;
     if (a->published)
@@ -324,7 +343,7 @@ aof_wants_groups(const struct aof *a)
     if (a->phase != AOF_RUNNING || a->failed)
         return false;
     if (aof_policy(a) == AOF_FSYNC_ALWAYS)
-        return a->flying == 0 && rings_have(a);
+        return a->flying == 0 && !a->syncing && rings_have(a); /* of two syncs at a time only one would learn of a failure */
     if (a->flying >= FLYING_MAX)
         return false;
     bool due = a->closing || a->merge.until != UINT64_MAX || clock_ns() - a->looked_ns >= LOOK_NS;
@@ -386,37 +405,70 @@ aof_take_groups(struct aof *a)
 
 /* ---- syncing ---------------------------------------------------------------------------------------------------------------------- */
 
+static struct aof *
+owner_of_sync(struct file_job *job)
+{
+    return (struct aof *)((char *)job - offsetof(struct aof, sync_job));
+}
+
+/* On the writer thread, which owns the directory. A sync of that thread may have got the report of a failure instead of ours. */
+static int
+check_work(struct file_job *job)
+{
+    const struct aof *a = owner_of_sync(job);
+    const struct aof_tail *t = &a->sync_tail;
+    if (atomic_load(&a->broken))
+        return ECANCELED;
+    return aof_dir_is_intact(&a->dir, t->fd, t->sequence, t->offset, true) ? 0 : ENODATA;
+}
+
+static void
+on_checked(struct file_job *job)
+{
+    struct aof *a = owner_of_sync(job);
+    a->syncing = false;
+    if (job->error == 0 && a->sync_counts) {
+        aof_set_durable(a, a->sync_tail.last, a->sync_tail.offset);
+        aof_release_groups(a);
+    } else if (job->error == ENODATA) {
+        aof_sync_failed(a, ENODATA);
+    }
+}
+
+static void
+begin_check(struct aof *a, bool after_sync)
+{
+    a->sync_job = (struct file_job){.work = check_work, .done = on_checked};
+    if (!after_sync)
+        a->sync_tail = a->tail;
+    a->sync_counts = after_sync;
+    a->syncing = true;
+    a->checked_ns = clock_ns();
+    file_thread_add(a->writer, &a->sync_job);
+}
+
 static int
 sync_work(struct file_job *job)
 {
-    const struct aof *a = (const struct aof *)((const char *)job - offsetof(struct aof, sync_job));
-    return file_sync_data(a->sync_fd) == 0 ? 0 : errno;
+    return file_sync_data(owner_of_sync(job)->sync_tail.fd) == 0 ? 0 : errno;
 }
 
 static void
 on_synced(struct file_job *job)
 {
-    struct aof *a = (struct aof *)((char *)job - offsetof(struct aof, sync_job));
+    struct aof *a = owner_of_sync(job);
     a->syncing = false;
-    if (job->error) {
-        atomic_store(&a->broken, true);
-        a->failed = job->error;
-        a->unsynced_write = true;
-        if (a->flying == 0) /* else when they are back */
-            deal_with_failure(a);
-        return;
-    }
-    aof_set_durable(a, a->sync_ticket, a->sync_end);
-    aof_release_groups(a);
+    if (job->error)
+        aof_sync_failed(a, job->error);
+    else
+        begin_check(a, true);
 }
 
 static void
 begin_sync(struct aof *a, int64_t now)
 {
     a->sync_job = (struct file_job){.work = sync_work, .done = on_synced};
-    a->sync_fd = a->tail.fd;
-    a->sync_ticket = a->tail.last;
-    a->sync_end = a->tail.offset;
+    a->sync_tail = a->tail;
     a->syncing = true;
     a->synced_ns = now;
     file_thread_add(a->syncer, &a->sync_job);
@@ -442,12 +494,14 @@ aof_look_at_syncs(struct aof *a)
     bool put_off = aof_sync_is_put_off(a);
     if (policy == AOF_FSYNC_NO || (policy == AOF_FSYNC_ALWAYS && put_off))
         tell_durable(a, a->tail.last); /* as in Redis, nobody waits for the disk then, nor who has waited since before */
-    if (a->syncing || a->failed || policy == AOF_FSYNC_NO || put_off)
+    if (a->syncing || a->failed)
         return;
-    bool unsynced = a->tail.last > a->durable;
-    if (policy == AOF_FSYNC_ALWAYS ? unsynced && a->flying == 0 : unsynced && now - a->synced_ns >= SYNC_NS)
+    bool syncs = policy != AOF_FSYNC_NO && !put_off;
+    bool unsynced = a->tail.last > a->durable, due = now - a->synced_ns >= SYNC_NS;
+    if (syncs && unsynced && (policy == AOF_FSYNC_ALWAYS ? a->flying == 0 : due))
         begin_sync(a, now);
-    else if (policy == AOF_FSYNC_EVERYSEC && !a->first && !unsynced && a->marked != a->durable && a->marked_end != a->end &&
-             now - a->synced_ns >= SYNC_NS)
+    else if (!a->task.runs && now - a->checked_ns >= CHECK_NS)
+        begin_check(a, false);
+    else if (syncs && due && policy == AOF_FSYNC_EVERYSEC && !a->first && !unsynced && a->marked != a->durable && a->marked_end != a->end)
         write_mark(a);
 }

@@ -56,16 +56,44 @@ fd_limit_silence(int fd, int probe_s, int ms)
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
 }
 
+static bool
+is_unsupported(int error)
+{
+    return error == EINVAL || error == ENOSYS || error == EOPNOTSUPP;
+}
+
+bool
+fd_has_no_locks(int error)
+{
+    return error == ENOLCK || is_unsupported(error);
+}
+
+bool
+fd_is_disk_full(int error)
+{
+    return error == ENOSPC || error == EDQUOT;
+}
+
+bool
+fd_sync_names(int dir)
+{
+    if (fsync(dir) != 0)
+        return is_unsupported(errno) || errno == EBADF; /* EBADF: it syncs only what is open for writing */
+    errno = 0;
+    return true;
+}
+
 bool
 fd_sync_directory(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return false;
-    int error = fsync(fd) == 0 ? 0 : errno;
+    bool synced = fd_sync_names(fd);
+    int error = errno;
     close(fd);
     errno = error;
-    return error == 0;
+    return synced;
 }
 
 bool

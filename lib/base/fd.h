@@ -17,9 +17,16 @@ bool fd_send(int fd, struct buf *b);
 /* A TCP connection fails when the other machine was silent for so long: one that has lost its power or
  * its network ends none. The kernel asks an idle one each probe_s. */
 void fd_limit_silence(int fd, int probe_s, int ms);
-/* Syncs a directory: the names in it are then on the disk. */
+/* Syncs an open directory: the names in it are then on the disk. Some shares have no such call, and
+ * a caller can do nothing about that: then the result is true with errno set, else true with errno 0. */
+bool fd_sync_names(int dir);
+/* The same for a path. */
 bool fd_sync_directory(const char *path);
 /* Syncs the directory that the path, of at most PATH_MAX bytes, is in. */
 bool fd_sync_parent(const char *path);
+/* Does this errno of flock mean that the file system has no locks? */
+bool fd_has_no_locks(int error);
+/* Does this errno mean that the disk, or the user's quota, is full? */
+bool fd_is_disk_full(int error);
 
 #endif

@@ -25,6 +25,8 @@ static const struct control_last_sh lasting[] = {
     ONE(LAST_APPENDONLY, config.live.number[PARAM_APPENDONLY]),
     ONE(LAST_SAVED_CHANGES, persist.save.changes),
     ONE(LAST_SAVED_FILE, persist.save.file),
+    ONE(LAST_KNOWN_SNAPSHOT, persist.save.known),
+    ONE(LAST_FILED_TICKET, persist.filed_ticket),
     ONE(LAST_DURABLE, persist.durable),
     ONE(LAST_AOF_STATE, persist.aof_state),
     ONE(LAST_PLACE, persist.place),

@@ -51,6 +51,8 @@ enum control_last {
     LAST_ACTIVE_EXPIRE_OFF,
     LAST_SUMS_OFF,
     LAST_SCRIPTS_CALL_ALL,
+    LAST_KNOWN_SNAPSHOT,
+    LAST_FILED_TICKET,
 };
 
 /* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */

@@ -34,7 +34,9 @@ struct persist_rewriting
 persist_rewriting(const struct engine *e)
 {
     const struct persist_sh *p = &e->control->persist;
-    bool begins = config_yes(e, PARAM_APPENDONLY) && atomic_load(&p->aof_state) != PERSIST_AOF_ON;
+    bool fileless = persist_place(p).increment == 0 && atomic_load(&p->start) == PERSIST_START_BASE;
+    bool begins = config_yes(e, PARAM_APPENDONLY) &&
+        (atomic_load(&p->aof_state) != PERSIST_AOF_ON || fileless);
     bool asked = order_is_open(order_of(e->control, ORDER_REWRITE));
     /* one that was asked for waits for its end only */
     bool saves = atomic_load(&p->save.since_ms) != 0;

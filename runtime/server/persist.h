@@ -40,6 +40,13 @@ enum persist_refuse {
     PERSIST_REFUSE_FINAL = 1 << 2,  /* with ENDING: running writes have finished, so no client may commit a change any more */
 };
 
+/* Which snapshots of the region's lineage its server may have left in the directory. A start takes any other one for a backup. */
+struct persist_known_sh {
+    _Atomic uint64_t name;   /* checksum of the dbfilename that the rest is about; 0: nothing is known */
+    _Atomic uint64_t ticket; /* of the snapshot that the server found at its start, or saved last */
+    _Atomic uint64_t floor;  /* no later save has a lower ticket */
+};
+
 /* Saves: snapshots in the file dbfilename. */
 struct persist_save_sh {
     _Alignas(64) _Atomic uint32_t scheduled;  /* C: 1: BGSAVE SCHEDULE waits for the end of what runs */
@@ -53,6 +60,7 @@ struct persist_save_sh {
                                                  nothing changes, the end leaves that as it is */
     struct kept_file file;                    /* S, at first the master's: what a save may replace, because the data come from it
                                                  or it has another name too. One that dies here has a file kept for nothing */
+    struct persist_known_sh known;            /* S, at first the master's */
 };
 
 /* The snapshot that runs, for whatever purpose. */
@@ -102,6 +110,7 @@ struct persist_sh {
     _Atomic uint64_t log_changes;          /* S: while the log is off: control_changes() when it held everything */
     _Atomic uint64_t log_ticket;           /* S, at first the master's: while the log is off: its last ticket, if the data contain all of it; else 0 */
     _Atomic uint64_t aof_kept_size;        /* S: bytes of the logs that were moved aside (persist/aof_aside.c) */
+    _Atomic uint64_t filed_ticket;         /* S: the last one that the file shows; the place also counts records for replicas alone. 0: not known */
 };
 
 /* The place that is whole. Exact for the persister; others may read one that is being overwritten, which is good enough to show. */

@@ -14,7 +14,7 @@ ON = ("--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
 
 
 class Tapped(harness.Kvstash):
-    """A server whose file calls go through a tap. No journal on a replica or after a restore: the replicator's clerk closes that file."""
+    """A server whose file calls go through a tap."""
 
     def __init__(self, *options, journal=False, **more):
         super().__init__(*options, **more)

@@ -32,6 +32,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -47,7 +48,7 @@
 enum op { OP_OPEN, OP_WRITE, OP_TRUNC, OP_SYNC, OP_RENAME, OP_UNLINK, OP_MKDIR, OP_LINK, OP_SYNC_END, OP_SYNC_FAILED, OPS };
 
 enum { CREATED = 1, TRUNCATED = 2, DIRECTORY = 4 };            /* record.flags of OP_OPEN */
-enum { NO_REAL_SYNC = 1, SHORT_FIRST = 2, SYNC_ALIKE = 4 };    /* page.flags */
+enum { NO_REAL_SYNC = 1, SHORT_FIRST = 2, SYNC_ALIKE = 4, SYNC_HANGS = 8, SHARE = 16 }; /* page.flags */
 
 struct page {
     _Atomic uint32_t ops;      /* one bit for each op that may fail; 0: none */
@@ -77,7 +78,7 @@ struct record {
 static struct page *page;
 static char folder[PATH_MAX]; /* with '/' at the end */
 static size_t folder_len;
-static bool journaling;
+static const char *journal; /* its path; NULL: there is none */
 static _Atomic uint8_t tapped[FDS_MAX]; /* descriptors on files below the folder */
 static _Atomic uint64_t syncs;
 
@@ -90,10 +91,19 @@ give_up(const char *what)
 
 /* ---- the page --------------------------------------------------------------------------------------------------------- */
 
+static void
+open_journal(void)
+{
+    int fd = (int)syscall(SYS_openat, AT_FDCWD, journal, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0 || fcntl(fd, F_DUPFD_CLOEXEC, JOURNAL_FD) != JOURNAL_FD)
+        give_up(journal);
+    close(fd);
+}
+
 __attribute__((constructor)) static void
 attach(void)
 {
-    const char *page_path = getenv("FILE_TAP_PAGE"), *dir = getenv("FILE_TAP_DIR"), *journal = getenv("FILE_TAP_JOURNAL");
+    const char *page_path = getenv("FILE_TAP_PAGE"), *dir = getenv("FILE_TAP_DIR");
     if (!page_path || !dir || !realpath(dir, folder))
         return;
     folder_len = strlen(folder);
@@ -111,13 +121,10 @@ attach(void)
         pthread_mutexattr_setrobust(&a, PTHREAD_MUTEX_ROBUST);
         pthread_mutex_init(&page->lock, &a);
     }
-    if (!journal)
-        return;
-    fd = (int)syscall(SYS_openat, AT_FDCWD, journal, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-    if (fd < 0 || fcntl(fd, F_DUPFD_CLOEXEC, JOURNAL_FD) != JOURNAL_FD)
-        give_up(journal);
-    close(fd);
-    journaling = true;
+    const char *path = getenv("FILE_TAP_JOURNAL");
+    journal = path ? strdup(path) : NULL; /* a process's title overwrites the environment */
+    if (journal && fcntl(JOURNAL_FD, F_GETFD) < 0)
+        open_journal();
 }
 
 static void
@@ -147,7 +154,9 @@ note(enum op op, uint64_t file, uint64_t offset, uint32_t flags, const void *fir
     int saved = errno;
     if (op < OP_SYNC_END)
         atomic_fetch_add(&page->count[op], 1);
-    if (journaling) {
+    if (journal && fcntl(JOURNAL_FD, F_GETFD) < 0) /* the replicator's helper closes what it does not know */
+        open_journal();
+    if (journal) {
         struct timespec t;
         clock_gettime(CLOCK_MONOTONIC, &t);
         size_t nsecond = second ? strlen(second) : 0;
@@ -440,6 +449,12 @@ sync_file(int fd, long call)
     take();
     bool failing = fails(OP_SYNC, path_of(fd, room), &error);
     note(OP_SYNC, file, serial, 0, NULL, 0, NULL);
+    if (failing && (atomic_fetch_and(&page->flags, ~(uint32_t)SYNC_HANGS) & SYNC_HANGS)) {
+        note(OP_SYNC_FAILED, file, serial, 0, NULL, 0, NULL);
+        drop();
+        for (;;) /* the process is killed before it learns of the failure */
+            pause();
+    }
     drop();
     dawdle();
     int rc = failing ? -1 : atomic_load(&page->flags) & NO_REAL_SYNC ? 0 : (int)syscall(call, fd);
@@ -451,9 +466,30 @@ sync_file(int fd, long call)
     return rc;
 }
 
+/* Does the file lie on an imitated share, which has no locks and cannot sync a directory? */
+static bool
+is_on_share(int fd)
+{
+    return is_tapped(fd) && (atomic_load(&page->flags) & SHARE);
+}
+
+int
+flock(int fd, int how)
+{
+    if (!is_on_share(fd))
+        return (int)syscall(SYS_flock, fd, how);
+    errno = ENOLCK;
+    return -1;
+}
+
 int
 fsync(int fd)
 {
+    struct stat st;
+    if (is_on_share(fd) && fstat(fd, &st) == 0 && S_ISDIR(st.st_mode)) {
+        errno = EINVAL;
+        return -1;
+    }
     return is_tapped(fd) ? sync_file(fd, SYS_fsync) : (int)syscall(SYS_fsync, fd);
 }
 

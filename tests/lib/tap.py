@@ -16,7 +16,7 @@ SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "file_tap.c")
 # as in file_tap.c
 OPS = ["open", "write", "trunc", "sync", "rename", "unlink", "mkdir", "link", "sync_end", "sync_failed"]
 CREATED, TRUNCATED, DIRECTORY = 1, 2, 4
-NO_REAL_SYNC, SHORT_FIRST, SYNC_ALIKE = 1, 2, 4
+NO_REAL_SYNC, SHORT_FIRST, SYNC_ALIKE, SYNC_HANGS, SHARE = 1, 2, 4, 8, 16
 FOREVER = 0xffffffff
 HEAD = struct.Struct("<IIQQQIIII")
 MAGIC = 0x3150414b
@@ -46,10 +46,11 @@ class Tap:
             more["FILE_TAP_JOURNAL"] = self.journal
         return dict(os.environ, **more)
 
-    def arm(self, ops, nth=1, times=FOREVER, error=0, match="", short_first=False):
-        """From the nth matching call on, so many fail with this errno (0: writes are short)."""
+    def arm(self, ops, nth=1, times=FOREVER, error=0, match="", short_first=False, hangs=False):
+        """From the nth matching call on, so many fail with this errno (0: writes are short). hangs: the first failing sync never returns."""
         self.page[0:4] = bytes(4)
-        flags = struct.unpack_from("<I", self.page, 28)[0] & ~SHORT_FIRST | (SHORT_FIRST if short_first else 0)
+        flags = struct.unpack_from("<I", self.page, 28)[0] & ~(SHORT_FIRST | SYNC_HANGS)
+        flags |= (SHORT_FIRST if short_first else 0) | (SYNC_HANGS if hangs else 0)
         struct.pack_into("<IIIII", self.page, 4, nth, times, error, 0, 0)
         struct.pack_into("<I", self.page, 28, flags)
         self.page[MATCH_AT:MATCH_AT + MATCH_BYTES] = match.encode().ljust(MATCH_BYTES, b"\0")
@@ -57,6 +58,10 @@ class Tap:
 
     def disarm(self):
         self.page[0:4] = bytes(4)
+
+    def be_a_share(self):
+        """flock fails with ENOLCK, and fsync of a directory with EINVAL."""
+        struct.pack_into("<I", self.page, 28, struct.unpack_from("<I", self.page, 28)[0] | SHARE)
 
     def set_sync(self, most_us, real=False, alike=False):
         """An fsync takes up to so much longer (alike: each just that), and is asked of the kernel or not."""

@@ -8,7 +8,7 @@ the changes that are pending. An image takes what is sure, and of the pending wh
             its new length without its new content (zeros)
   entries   none, all, a prefix, or any; a rename is there or not, never half; a file whose entry is lost is lost
 
-This is more than ext4 or XFS allow themselves. A failed fsync leaves its writes to chance for ever, whatever later syncs say.
+This is more than ext4 or XFS allow themselves. A failed fsync drops its writes, whatever later syncs say.
 
 A moment is a time of CLOCK_MONOTONIC: the same clock as the clients' notes. Moments are asked for in ascending order.
 """
@@ -34,11 +34,13 @@ class File:
     def begin_sync(self, serial):
         self.syncs[serial] = self.done + len(self.pending)
 
-    def end_sync(self, serial, rng):
+    def end_sync(self, serial):
         upto = self.syncs.pop(serial, 0) - self.done
         for offset, data, doomed in self.pending[:max(upto, 0)]:
-            if not doomed or rng.random() < 0.5:
+            if not doomed:
                 apply(self.sure, offset, data)
+            elif data:  # the file has its new length all the same
+                self.sure.extend(bytes(max(0, offset + len(data) - len(self.sure))))
         if upto > 0:
             del self.pending[:upto]
             self.done += upto
@@ -108,7 +110,7 @@ class Folder:
     def begin_sync(self, serial):
         self.syncs[serial] = self.done + len(self.pending)
 
-    def end_sync(self, serial, _):
+    def end_sync(self, serial):
         upto = self.syncs.pop(serial, 0) - self.done
         for change in self.pending[:max(upto, 0)]:
             self.change(self.sure, change)
@@ -204,7 +206,7 @@ class Disk:
         self.things[r.file].begin_sync(r.offset)
 
     def on_sync_end(self, r):
-        self.things[r.file].end_sync(r.offset, self.rng)
+        self.things[r.file].end_sync(r.offset)
 
     def on_sync_failed(self, r):
         self.things[r.file].fail_sync(r.offset)

@@ -1,0 +1,121 @@
+#!/usr/bin/python3
+"""Somebody deletes, moves, empties or replaces files of the append-only file while the server runs.
+The server writes the log again before it confirms a write, and before it gives up its region."""
+import glob
+import os
+import shutil
+import signal
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
+import harness  # noqa: E402
+from aof_server import ON, loads_alone, rewritten  # noqa: E402
+from harness import wait_for  # noqa: E402
+
+SMALL = {"workers": 1, "region_size": 64 << 20}
+
+
+def part(log, pattern):
+    return max(glob.glob(os.path.join(glob.escape(log), pattern)), key=os.path.getmtime)
+
+
+def replace_by_copy(log):
+    shutil.copytree(log, log + ".copy")
+    os.rename(log, log + ".old")
+    os.rename(log + ".copy", log)
+
+
+HARMS = {
+    "directory deleted": shutil.rmtree,
+    "directory moved": lambda log: os.rename(log, log + ".moved"),
+    "manifest deleted": lambda log: os.unlink(log + "/appendonly.aof.manifest"),
+    "base deleted": lambda log: os.unlink(part(log, "*.base.rdb")),
+    "increment deleted": lambda log: os.unlink(part(log, "*.incr.aof")),
+    "directory replaced": replace_by_copy,
+}
+
+
+def log_of(server):
+    return os.path.join(server.dir, "appendonlydir")
+
+
+def count(server):
+    """Writes are refused if the new base takes long."""
+    wait_for("an accepted write", lambda: isinstance(server.command("INCR", "n"), int))
+    return server.command("GET", "n")
+
+
+def files_have(server, n):
+    loads_alone(server, lambda other: other.command("GET", "n") == n)
+
+
+def confirmed_writes_are_in_files():
+    with harness.Kvstash(*ON, "--appendfsync", "always", **SMALL) as server:
+        for name, harm in HARMS.items():
+            print(name)
+            count(server)
+            harm(log_of(server))
+            files_have(server, count(server))
+            wait_for("the end of the rewrite", lambda: rewritten(server))
+        assert len(glob.glob(log_of(server) + ".kept-*")) == 1, "only the copy is kept"
+        assert server.command("CONFIG", "SET", "appendfsync", "everysec") == "OK"
+        os.truncate(part(log_of(server), "*.incr.aof"), 0)
+        n = count(server)
+        assert server.command("WAITAOF", 1, 0, 0) == [1, 0]
+        files_have(server, n)
+
+
+def idle_server_and_shutdown():
+    with harness.Kvstash(*ON, "--appendfsync", "no", **SMALL) as server:
+        n = count(server)
+        wait_for("the log", lambda: os.path.exists(log_of(server) + "/appendonly.aof.manifest"))
+        shutil.rmtree(log_of(server))
+        wait_for("a new log", lambda: os.path.exists(log_of(server) + "/appendonly.aof.manifest"))
+        server.expect_logged("was deleted, moved or replaced")
+        files_have(server, n)
+        wait_for("the end of the rewrite", lambda: rewritten(server))
+        n = count(server)
+        shutil.rmtree(log_of(server))
+        server.stop()
+        server.start()
+        assert server.command("GET", "n") == n
+
+
+def rewrite_with_the_log_off():
+    with harness.Kvstash(**SMALL) as server:
+        for done in "1", "2":
+            n = count(server)
+            server.command("BGREWRITEAOF")
+            wait_for("a base", lambda d=done: server.info("persistence")["aof_rewrites"] == d)
+            files_have(server, n)
+            shutil.rmtree(log_of(server))
+
+
+def no_new_log_can_be_made():
+    """Writes are refused, and the region stays."""
+    crashes.expect("the persister: killed by the master, did not exit")
+    with harness.Kvstash(*ON, "--shutdown-timeout", "1", check=False, **SMALL) as server:
+        n = count(server)
+        assert server.command("WAITAOF", 1, 0, 0) == [1, 0]
+        os.rename(log_of(server), log_of(server) + ".moved")
+        os.symlink("nowhere", log_of(server))
+        wait_for("a refusal", lambda: "MISCONF" in str(server.command("PING")))
+        assert server.command("GET", "n") == n
+        server.process.send_signal(signal.SIGTERM)
+        assert server.wait_end() == 1
+        os.unlink(log_of(server))
+        server.start()
+        assert server.command("GET", "n") == n
+        wait_for("a new log", lambda: rewritten(server))
+        files_have(server, n)
+
+
+def main():
+    confirmed_writes_are_in_files()
+    idle_server_and_shutdown()
+    rewrite_with_the_log_off()
+    no_new_log_can_be_made()
+
+
+harness.run(main)
