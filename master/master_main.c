@@ -56,6 +56,7 @@
 #include "master/start/start_load.h"
 #include "master/tls_keeper.h"
 #include "master/settings/users.h"
+#include "persist/last_save.h"
 #include "runtime/observe/trace_ring.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
@@ -238,6 +239,7 @@ fill_control(void)
     atomic_store(&c->pause_all, handover_work().pause_all);
     begin_saves(c);
     c->persist.save.file = data.may_replace;
+    last_save_note(&c->persist.save.known, settings_text(&settings, PARAM_DBFILENAME), data.files.rdb.ticket, data.choice.ticket);
     if (data.choice.keep_log) /* a region that is found may know so already */
         atomic_store(&c->persist.other_log, 1);
     atomic_store(&c->persist.log_ticket, data.choice.contains_log ? data.files.log.ticket : 0);

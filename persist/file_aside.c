@@ -32,6 +32,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "lib/base/slice.h"
 #include "lib/base/xassert.h"
@@ -288,7 +289,7 @@ put_in_place(struct file_aside *f)
         log_notice("cannot open %s to free its disk space gradually, so other disk writes may stall briefly: %s", f->name, strerror(errno));
     if (renameat(f->dir, f->temp, f->dir, f->name) != 0)
         fail(f, "rename the temporary file to", f->name);
-    else if (fsync(f->dir) != 0)
+    else if (!fd_sync_names(f->dir))
         fail(f, "sync the directory of the file", f->name);
     else
         f->kept = true;

@@ -3,7 +3,10 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
+
+#include "lib/base/crc.h"
 
 #define NAME "kvstash.saved"
 #define LINE_BYTES 51 /* three numbers, each with what follows it */
@@ -36,4 +39,19 @@ last_save_read(int dir, struct kept_file *f)
     if (ok)
         *f = (struct kept_file){.inode = inode, .bytes = bytes, .changed_ns = (int64_t)changed_ns};
     return ok;
+}
+
+uint64_t
+last_save_name(const char *name)
+{
+    return crc64(0, name, strlen(name)) | 1;
+}
+
+void
+last_save_note(struct persist_known_sh *k, const char *name, uint64_t ticket, uint64_t floor)
+{
+    atomic_store(&k->name, 0); /* a process that dies in here leaves no half of a note */
+    atomic_store(&k->ticket, ticket);
+    atomic_store(&k->floor, floor);
+    atomic_store(&k->name, last_save_name(name));
 }

@@ -11,9 +11,16 @@
 #define KVSTASH_PERSIST_LAST_SAVE_H
 
 #include "lib/base/kept.h"
+#include "runtime/server/persist.h"
 
 void last_save_write(int dir, const struct kept_file *f);
 /* All but the device, whose number may be another one since. False: the directory tells of none. */
 bool last_save_read(int dir, struct kept_file *f);
+
+/* A backup of the directory brings its own kvstash.saved along, so the region remembers too: the
+ * snapshot `name` has this ticket, and no later save has one below `floor`. */
+void last_save_note(struct persist_known_sh *k, const char *name, uint64_t ticket, uint64_t floor);
+/* The value of persist_known_sh.name for a dbfilename; never 0. */
+uint64_t last_save_name(const char *name);
 
 #endif

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "persist/aof.h"
 #include "persist/copies.h"
@@ -66,8 +67,23 @@ open_directory(struct persister *p)
         give_up(p, "open the data directory", p->dir_path);
     p->lock = openat(p->dir, LOCK_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     bool read_only = p->lock < 0 && (errno == EROFS || errno == EACCES || errno == EPERM); /* then no predecessor writes there either */
-    if (p->lock < 0 && !read_only)
+    if (p->lock < 0 && !read_only && !fd_is_disk_full(errno))
         give_up(p, "open the data directory's file", LOCK_FILE);
+}
+
+/* False: a predecessor still has a lock. The one on the region's file also works where the directory has no locks, or no room for their file;
+ * it does not meet the master's flock. Earlier releases take only the directory's. */
+static bool
+try_locks(struct persister *p)
+{
+    const struct flock first_byte = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1};
+    if (fcntl(p->engine.region->fd, F_SETLK, &first_byte) != 0 && (errno == EAGAIN || errno == EACCES))
+        return false;
+    if (p->lock < 0 || flock(p->lock, LOCK_EX | LOCK_NB) == 0 || fd_has_no_locks(errno))
+        return true;
+    if (errno != EWOULDBLOCK && errno != EINTR)
+        give_up(p, "lock", LOCK_FILE);
+    return false;
 }
 
 /* Waits for the end of the predecessor's threads. */
@@ -76,9 +92,7 @@ take_files_over(struct persister *p)
 {
     int64_t since = clock_ns();
     bool told = false;
-    while (p->lock >= 0 && flock(p->lock, LOCK_EX | LOCK_NB) != 0) {
-        if (errno != EWOULDBLOCK && errno != EINTR)
-            give_up(p, "lock", LOCK_FILE);
+    while (!try_locks(p)) {
         if (process_orders(p->heritage) != PROCESS_GO_ON)
             _exit(0);
         if (!told && clock_ns() - since > LOCK_TOLD_NS) {

@@ -155,7 +155,7 @@ write_file(struct saver *s, int dir, const char *name)
     bool ok = write_all(s);
     int error = errno;
     close(s->fd);
-    if (ok && renameat(dir, temp, dir, name) == 0 && fsync(dir) == 0)
+    if (ok && renameat(dir, temp, dir, name) == 0 && fd_sync_names(dir))
         return true;
     error = ok ? errno : error;
     unlinkat(dir, temp, 0);

@@ -16,6 +16,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "persist/last_save.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
 
@@ -65,6 +66,7 @@ on_done(void *arg, const struct snapshot_result *r)
     s->disk_full = r->error == ENOSPC || r->error == EDQUOT;
     if (r->ok) {
         s->shared->file = r->file;
+        last_save_note(&s->shared->known, s->name, r->file_ticket, r->file_ticket);
         note_success(s, now_ms / 1000);
     }
     else if (!r->aborted && background)
@@ -84,9 +86,8 @@ on_done(void *arg, const struct snapshot_result *r)
 static void
 begin(struct saves *s)
 {
-    char name[PARAM_TEXT_MAX];
-    struct snapshot_order o = {.purpose = SNAPSHOT_RDB, .dir = s->dir, .name = name, .replaces = &s->shared->file, .done = on_done, .arg = s};
-    config_read_text(s->engine, PARAM_DBFILENAME, name);
+    struct snapshot_order o = {.purpose = SNAPSHOT_RDB, .dir = s->dir, .name = s->name, .replaces = &s->shared->file, .done = on_done, .arg = s};
+    config_read_text(s->engine, PARAM_DBFILENAME, s->name);
     s->wait = order_last(order(s, ORDER_SAVE)).number;
     s->bgsave = order_last(order(s, ORDER_BGSAVE)).number;
     s->changes = control_changes(s->engine->control);

@@ -35,6 +35,7 @@ struct saves {
     bool runs;
     uint64_t wait, bgsave;        /* numbers asked for when it began */
     uint64_t changes;
+    char name[PARAM_TEXT_MAX];    /* of its file */
 };
 
 void saves_open(struct saves *s, const struct heritage *h, struct engine *e, struct snapshot *snapshot, int dir);

@@ -83,6 +83,7 @@ struct snapshot {
     struct buf indexes; /* the definitions of search indexes at the cut */
     struct file_aside *file;
     bool checksum, aborted, failed;
+    uint64_t file_ticket;
     bool walked; /* all keys are written */
     char why[FILE_ASIDE_WHY_MAX];
     uint64_t crc, bytes;
@@ -172,6 +173,7 @@ on_file_end(void *arg, const struct file_aside_end *end)
     struct snapshot *s = arg;
     struct snapshot_result r = {.ok = end->kept, .aborted = s->aborted && !end->kept, .error = end->error,
         .why = s->failed ? s->why : end->why, .ticket = s->cut.ticket, .keys = s->walk.keys, .bytes = end->bytes, .file = end->file};
+    r.file_ticket = s->file_ticket;
     s->file = NULL;
     report(s, &r);
 }
@@ -241,6 +243,7 @@ put_ticket(struct snapshot *s)
     uint64_t ticket = s->cut.ticket - 1;
     if (!logged && changed)
         ticket = atomic_fetch_add(&s->engine->region->header->ticket, 1);
+    s->file_ticket = ticket;
     rdb_out_aux_int(&s->out, "kvstash-ticket", (int64_t)ticket);
     if (!logged && !base)
         rdb_out_aux_int(&s->out, "kvstash-unlogged", 1);

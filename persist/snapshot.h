@@ -35,6 +35,7 @@ struct snapshot_result {
     const char *why;   /* what failed, in words; valid during the call */
     uint64_t ticket;   /* of the cut: every record below it is in the file, none from it on; 0: there was no cut */
     uint64_t keys, bytes;
+    uint64_t file_ticket;  /* that the file's head names; not of a SNAPSHOT_COPY */
     struct kept_file file; /* ok: the one that was written */
 };
 

@@ -64,6 +64,7 @@ look_at_rdb(struct survey_file *f, const struct load_file *file)
     bool has_lineage = false;
     enum rdb_in_item item = rdb_in_open(&in, file->bytes, file->n) ? RDB_IN_AUX : RDB_IN_WRONG;
     while (item != RDB_IN_WRONG && (item = rdb_in_next(&in)) == RDB_IN_AUX) {
+        f->has_ticket |= rdb_in_aux_is(&in, "kvstash-ticket");
         if (rdb_in_aux_is(&in, "kvstash-ticket"))
             ticket = loader_read_number(rdb_string_bytes(&in.value), in.value.len);
         else if (rdb_in_aux_is(&in, "kvstash-log-ticket"))

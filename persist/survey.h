@@ -21,6 +21,7 @@ struct survey_file {
     bool ours;               /* it tells a lineage */
     uint8_t lineage[16];
     uint64_t ticket;         /* ours: the newest that it tells, 0: none */
+    bool has_ticket;         /* of a snapshot: it tells one, if only 0 */
     uint64_t log_ticket;     /* a snapshot contains all of the log that ends with this ticket; 0: it does not say */
     bool unlogged;           /* a snapshot from when the log was off: newer than a log, it has what that never had */
     bool continued;          /* a log whose end another program wrote, whether or not ours wrote what is before it */

@@ -234,6 +234,19 @@ may_be_wanted(const struct boot_facts *f)
     return !f->appendonly && !f->goes_on && !f->region.moved && has_all_of_snapshot(f) && is_later(&f->region, &f->files->rdb, true);
 }
 
+/* Is it an earlier state of the region's data than the one that its server had left under this name? Then it is a backup, whatever the times
+ * and kvstash.saved say: a restored directory or volume brings those along. A replica's copy has no ticket, and may be newer. Beside a log
+ * that is to be loaded, the log decides. */
+static bool
+is_put_back(const struct boot_facts *f)
+{
+    const struct boot_region *r = &f->region;
+    const struct survey_file *rdb = &f->files->rdb;
+    if (r->adopted || (f->appendonly && f->files->log.there))
+        return false;
+    return is_of(rdb, r->lineage) && rdb->has_ticket && rdb->ticket != r->known_ticket && rdb->ticket < r->known_floor;
+}
+
 /* Has somebody put the snapshot there since? A person, or another machine that shares the disk. */
 static bool
 snapshot_came(const struct boot_facts *f)
@@ -261,11 +274,12 @@ log_came(const struct boot_facts *f)
     const struct survey_file *log = f->files->log.there ? &f->files->log : &f->files->log_old;
     if (is_newer(r, log))
         return true;
-    if (!log->there || (r->moved && is_of(log, r->lineage)))
+    if (!log->there || (r->adopted && is_of(log, r->lineage)))
         return false;
-    if (r->whose == BOOT_OWN && r->log_begun && !log->why[0])
-        return !is_own_log(r, log); /* whatever its time says: clocks differ */
-    return is_later(r, log, true);
+    /* Whatever its time says: clocks differ. But a log that another machine went on with may look like the region's own. */
+    if (r->log_begun && !log->why[0] && (r->whose == BOOT_OWN || !is_own_log(r, log)))
+        return !is_own_log(r, log);
+    return !(r->moved && is_of(log, r->lineage)) && is_later(r, log, true);
 }
 
 static void
@@ -281,6 +295,9 @@ attach(struct boot_choice *c, const struct boot_facts *f)
     else if (may_be_wanted(f))
         warn(c, "%s is not loaded, though it was moved, linked or changed after the previous server died: the region has all of it, and later changes. "
             "To load the file instead, start once with --restore-from %s", file->path, file->kept[0] ? file->kept : file->path);
+    else if (file == &f->files->rdb && file->there && !file->why[0] && !f->goes_on && !is_known(f))
+        warn(c, "%s is not the file that the previous server left, but it is not loaded, because the region still holds the data. To load the file "
+            "instead, start once with --restore-from %s", file->path, file->kept[0] ? file->kept : file->path);
 }
 
 /* Where the region's data are if the chosen file cannot be used, and how to go on with them. */
@@ -310,6 +327,8 @@ from_newest(struct boot_choice *c, const struct boot_facts *f)
         from_snapshot(c, f, anew);
     else if (f->appendonly && log_came(f))
         from_log(c, f, came);
+    else if (is_put_back(f))
+        from_snapshot(c, f, "somebody has put it in the place of the previous server's last snapshot");
     else if (snapshot_came(f))
         from_snapshot(c, f, came);
     else if (f->region.whose == BOOT_OLDER && f->ended)

@@ -1,11 +1,11 @@
 /* boot.h - which data a start loads: the rules of docs/persistence.md, "Which data a start loads".
  *
- * Three things are asked. What the region says: whose it is, how new it is, when its server died. What
- * the files say: how new they are, and when they came into the directory. What the directory's identity
- * says: which region had its data last, and whether that server ended in order. What is newer is told
- * by lineage and log sequence numbers: all that belongs to one data directory has one lineage, and
- * region, logs and snapshots carry both. The answer is one choice with its reason. Whatever it passes
- * over is kept.
+ * Three things are asked. What the region says: whose it is, how new it is, which snapshot its server
+ * knew, and when that died. What the files say: how new they are, and, where their content does not
+ * decide, when they came into the directory. What the directory's identity says: which region had its
+ * data last, and whether that server ended in order. What is newer is told by lineage and log sequence
+ * numbers: all that belongs to one data directory has one lineage, and region, logs and snapshots
+ * carry both. The answer is one choice with its reason. Whatever it passes over is kept.
  *
  * Both functions are functions of facts alone, so that every combination can be tested. regions.h,
  * region_open.h and survey.h gather the facts. Process: master.
@@ -84,7 +84,11 @@ struct boot_region {
         keepable; /* USELESS: only because of cluster-enabled, so its data can be kept; keys is known */
     int64_t alive_ns;      /* the last sign of life of its server; wall clock */
     bool moved;            /* that server had the directory under another path */
+    bool adopted;          /* this directory is a copy of that one, and --region hands the region to it */
     struct kept_file file; /* the snapshot that it had written or loaded last, or kept */
+    /* Its server may have left a snapshot with the first ticket, or with one from the second on.
+     * Both are 0 if it does not know the file of that name. */
+    uint64_t known_ticket, known_floor;
     /* its append-only file */
     bool log_begun;   /* it has one of its own, with all changes up to log_ticket */
     bool log_follows; /* it has none yet, and what is there is its to go on with or to replace */

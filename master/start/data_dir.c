@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "master/handover.h"
 
@@ -92,6 +93,34 @@ fail_taken(const struct data_dir_wish *w, int lock_fd, struct shm_error *e)
         has ? " there first" : "");
 }
 
+/* Without locks, the region's lock still keeps out a second server with the same settings. */
+static bool
+lock_directory(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *e)
+{
+    if (data_dir_lock(fd, path))
+        return true;
+    if (errno == EWOULDBLOCK)
+        return fail_taken(w, fd, e);
+    if (!fd_has_no_locks(errno))
+        return fail(e, "cannot lock %.200s: %s; check the disk, or choose another with --dir", path,
+            strerror(errno));
+    log_warning("cannot lock %s: %s; continuing without the lock: make sure that no other server "
+                "uses this directory",
+        path, strerror(errno));
+    return true;
+}
+
+/* The disk has no room for a further file, so only the region's lock keeps others out. */
+static bool
+take_without_file(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
+{
+    log_warning("cannot create %s/kvstash.lock: %s; free disk space", w->dir, strerror(errno));
+    *lock_fd = open(w->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (*lock_fd < 0)
+        return fail(e, "cannot open the data directory %.200s: %s", w->dir, strerror(errno));
+    return true;
+}
+
 /* The file's owner says whose the directory is; then its lock, and who has it. */
 static bool
 take(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *e)
@@ -104,13 +133,17 @@ take(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *
             "server as that user, or save and shut down that user's server, then chown the "
             "directory and its files to user %u",
             w->dir, (unsigned)st.st_uid, (unsigned)geteuid());
-    if (!data_dir_lock(fd, path))
-        return fail_taken(w, fd, e);
+    if (!lock_directory(w, fd, path, e))
+        return false;
     int n = snprintf(pid, sizeof pid, "%d\n%s", (int)getpid(), w->unnamed ? UNNAMED : "");
-    if (ftruncate(fd, 0) != 0 || pwrite(fd, pid, (size_t)n, 0) != n)
+    errno = ENOSPC; /* for a short write; the lock works without the number */
+    bool written = pwrite(fd, pid, (size_t)n, 0) == n && ftruncate(fd, n) == 0;
+    if (!written && fd_is_disk_full(errno))
+        log_warning("cannot write %s: %s; free disk space", path, strerror(errno));
+    else if (!written)
         return fail(e,
-            "cannot write %.200s: %s; free disk space, or choose another directory with --dir",
-            path, strerror(errno));
+            "cannot write %.200s: %s; check the disk, or choose another directory with --dir", path,
+            strerror(errno));
     return true;
 }
 
@@ -126,6 +159,8 @@ data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0 && w->may_lack && is_unwritable(errno))
         return true;
+    if (fd < 0 && fd_is_disk_full(errno))
+        return take_without_file(w, lock_fd, e);
     if (fd < 0)
         return fail(e,
             "cannot open %.200s: %s; choose another directory with --dir, or give this one to user "

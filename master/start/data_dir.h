@@ -32,7 +32,7 @@ bool data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error
 bool data_dir_is_unnamed(const char *dir);
 
 /* Takes the lock of an open file that another server may have: a directory's, or a region's. path: for
- * the log. False: it still has it after some seconds. */
+ * the log. False with errno; EWOULDBLOCK: it still has it after some seconds. */
 bool data_dir_lock(int fd, const char *path);
 
 #endif

@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/log/log.h"
+#include "shm/shm_home.h"
 
 #define DIR_MAX 512
 #define HEX "0123456789abcdef"
@@ -19,7 +21,9 @@
 static bool
 fail(struct shm_error *e, const char *path, const char *what, const char *remedy)
 {
-    snprintf(e->text, sizeof e->text, "cannot %s %.300s, which identifies the data directory: %s; %s", what, path, strerror(errno), remedy);
+    int error = errno;
+    snprintf(e->text, sizeof e->text, "cannot %s %.300s, which identifies the data directory: %s; %s", what, path, strerror(error), remedy);
+    errno = error;
     return false;
 }
 
@@ -90,7 +94,18 @@ identity_write(const struct shm_region *r, const char *dir, struct shm_error *e)
     describe(&now, r);
     if (!identity_read(&was, dir, e))
         return false;
-    return memcmp(&was, &now, sizeof now) == 0 || replace(&now, dir, e);
+    if (memcmp(&was, &now, sizeof now) == 0)
+        return true;
+    if (replace(&now, dir, e)) {
+        if (errno != 0) /* see fd_sync_names */
+            log_warning("the file system of %s cannot sync a directory (%s): a power cut may undo the last save or rewrite", dir, strerror(errno));
+        return true;
+    }
+    if (!fd_is_disk_full(errno))
+        return false;
+    log_warning("%s. The server starts without it, but cannot save until the disk has room", e->text);
+    shm_home(r->header)->nameless = 1;
+    return true;
 }
 
 bool

@@ -21,7 +21,8 @@ enum identity_says { IDENTITY_KNOWN, IDENTITY_LEFT_BEHIND, IDENTITY_STRANGE };
 
 /* False: the file is there and cannot be read. It must not be taken for absent: the data would get another lineage. */
 bool identity_read(struct identity *id, const char *dir, struct shm_error *e);
-/* The region has the directory's data from now on. Durable when it returns; costs nothing if the file says so already. */
+/* The region has the directory's data from now on. Durable when it returns; costs nothing if the file says so already.
+ * On a full disk it succeeds with a warning, and notes in the region that the next start must know it by its place (call region_find_note first). */
 bool identity_write(const struct shm_region *r, const char *dir, struct shm_error *e);
 /* Its server ends in order: the region may go, nobody misses it. False: the file cannot be written, which costs a warning at the next start. */
 bool identity_ended(const char *dir);

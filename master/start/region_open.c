@@ -22,6 +22,7 @@
 #include "master/start/identity.h"
 #include "master/start/limits.h"
 #include "master/supervise/resize.h"
+#include "persist/last_save.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/control_lasts.h"
@@ -62,7 +63,8 @@ bool
 region_open_claim(const struct shm_region *r, struct shm_error *e)
 {
     if (!data_dir_lock(r->fd, r->path))
-        return fail(e, "a server runs on the region %s; stop it, or choose another with --region", r->path);
+        return errno == EWOULDBLOCK ? fail(e, "a server runs on the region %s; stop it, or choose another with --region", r->path)
+                                    : fail(e, "cannot lock the region %s: %s; choose another with --region", r->path, strerror(errno));
     if (shm_region_was_removed(r))
         return fail(e, "the region %s was removed by another server starting at the same time; choose another with --region", r->path);
     return true;
@@ -278,7 +280,7 @@ is_of_other_order(const struct shm_region *r, const struct region_wish *w)
 
 /* What the region says of its data. */
 static void
-describe(struct boot_region *found, const struct shm_region *r)
+describe(struct boot_region *found, const struct shm_region *r, const struct region_wish *w)
 {
     const struct persist_sh *p = &((const struct control_sh *)r->shared)->persist;
     memcpy(found->lineage, r->header->lineage, sizeof found->lineage);
@@ -287,7 +289,12 @@ describe(struct boot_region *found, const struct shm_region *r)
     found->file = p->save.file;
     found->log_begun = persist_place(p).increment > 0;
     found->log_follows = log_follows(r);
-    found->log_ticket = persist_place(p).ticket;
+    const uint64_t filed = atomic_load(&p->filed_ticket), written = persist_place(p).ticket;
+    found->log_ticket = filed != 0 && filed < written ? filed : written;
+    if (atomic_load(&p->save.known.name) == last_save_name(w->dbfilename)) {
+        found->known_ticket = atomic_load(&p->save.known.ticket);
+        found->known_floor = atomic_load(&p->save.known.floor);
+    }
 }
 
 /* Is this directory a copy of one that is served in another container? This start has the lock of its own directory, so the region that it knows
@@ -322,6 +329,7 @@ region_open_look(struct shm_region *r, const struct region_wish *w, struct regio
         tell_original(w, place, &why);
     found->whose = place->whose;
     found->moved = !place->at_home;
+    found->adopted = found->moved && w->path;
     found->alive_ns = r->base ? alive_ns(r) : 0;
     if (found->found == BOOT_FOUND_VALID && !upgrade(r, w, &why))
         found->found = BOOT_FOUND_USELESS;
@@ -334,7 +342,7 @@ region_open_look(struct shm_region *r, const struct region_wish *w, struct regio
     snprintf(found->path, sizeof found->path, "%s", place->elsewhere[0] ? place->elsewhere : place->path);
     found->keepable = found->found == BOOT_FOUND_USELESS && is_of_other_order(r, w);
     if (found->found == BOOT_FOUND_VALID)
-        describe(found, r);
+        describe(found, r, w);
     else if (found->keepable)
         found->keys = keys_of(r);
     return true;

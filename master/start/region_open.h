@@ -15,6 +15,7 @@
 
 struct region_wish {
     const char *dir;        /* data directory */
+    const char *dbfilename;
     unsigned port;          /* of the server, for the region's note of whose it is */
     const char *path;       /* the region's file; NULL: /dev/shm/kvstash-<uid>-<hash of the directory>, or memory without a name */
     bool keep;              /* the next start is to find it, also after an orderly end */

@@ -71,6 +71,7 @@ start_data_wish(const struct start_data *d)
     const char *path = settings_text(s, PARAM_REGION);
     enum param_id port = settings_number(s, PARAM_PORT) ? PARAM_PORT : PARAM_TLS_PORT;
     return (struct region_wish){.dir = settings_text(s, PARAM_DIR),
+        .dbfilename = settings_text(s, PARAM_DBFILENAME),
         .port = (unsigned)settings_number(s, port),
         .path = path[0] ? path : NULL,
         .keep = settings_number(s, PARAM_REGION_KEEP) != 0,
@@ -440,14 +441,18 @@ take_region(struct start_data *d, const struct region_wish *w)
 {
     struct shm_error e;
     struct shm_region *r = d->region;
-    if (!region_open_attach(r, REGION_OPEN_TRIES, &e) ||
-        (!d->nameless && !identity_write(r, w->dir, &e)))
+    if (!region_open_attach(r, REGION_OPEN_TRIES, &e))
         return fail(d, "%s", e.text);
+    const struct shm_home_sh home = *shm_home(r->header);
+    region_find_note(r->header, w);
+    if (!d->nameless && !identity_write(r, w->dir, &e)) {
+        *shm_home(r->header) = home;
+        return fail(d, "%s", e.text);
+    }
     d->attached = true;
     /* an older program may have had fewer processes that write */
     if (shm_ring_logging(r) && !shm_ring_commit(r, heritage_rings(d->heritage), &e))
         return fail(d, "%s", e.text);
-    region_find_note(r->header, w);
     if (d->choice.keep_log && settings_number(d->settings, PARAM_APPENDONLY))
         forget_log(&((struct control_sh *)r->shared)->persist);
     atomic_store(

@@ -233,13 +233,56 @@ Test(boot, snapshot_of_another_machine)
     cr_assert_str_eq(shown(), "R", "%s", choice.text);
 }
 
-/* All files of a directory that was copied to another disk are new. */
+/* All files of a directory that was copied to another disk are new. If they lack what the server had
+ * written, the copy is a backup, unless --region hands the region to it. */
 Test(boot, moved_directory)
 {
-    struct boot_facts f = region_facts(BOOT_OWN, false, OLDER, OLDER, true);
+    struct boot_facts f = region_facts(BOOT_OWN, false, OWN, OLDER, true);
     f.region.moved = true;
+    survey.log.put_ns = DEATH_NS + MINUTE_NS;
     boot_decide(&choice, &f);
     cr_assert_str_eq(shown(), "R", "%s", choice.text);
+    make_file(&survey.log, OLDER, "/d/appendonlydir/appendonly.aof.manifest");
+    boot_decide(&choice, &f);
+    cr_assert_str_eq(shown(), "L+", "%s", choice.text);
+    f.region.adopted = true;
+    boot_decide(&choice, &f);
+    cr_assert_str_eq(shown(), "R", "%s", choice.text);
+}
+
+/* A restored volume has old times, and a kvstash.saved that names its snapshot. */
+Test(boot, restored_volume)
+{
+    static const struct {
+        const char *name;
+        uint64_t ticket, known_ticket, known_floor;
+        const char *wanted;
+    } cases[] = {
+        {"an earlier save", 50, 95, 95, "F+"},
+        {"the last save", 95, 95, 95, "R"},
+        {"saved right before the death", 98, 95, 95, "R"},
+        {"found at the start", 50, 50, 90, "R"},
+        {"a later backup than the one that was loaded", 70, 50, 90, "F+"},
+        {"the last save had another name", 50, 0, 0, "R"},
+        {"a replica's copy", 0, 95, 95, "R"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        for (int whose = BOOT_OWN; whose <= BOOT_OLDER; whose++) {
+            struct boot_facts f = region_facts((enum boot_whose)whose, false, ABSENT, OWN, false);
+            survey.rdb.ticket = cases[i].ticket;
+            survey.rdb.has_ticket = cases[i].ticket != 0;
+            f.region.known_ticket = cases[i].known_ticket;
+            f.region.known_floor = cases[i].known_floor;
+            boot_decide(&choice, &f);
+            cr_assert_str_eq(shown(), cases[i].wanted, "%s: %s", cases[i].name, choice.text);
+            f.appendonly = f.region.log_begun = true; /* then only the log counts */
+            make_file(&survey.log, OWN, "/d/appendonlydir/appendonly.aof.manifest");
+            boot_decide(&choice, &f);
+            cr_assert_str_eq(shown(), "R", "%s: %s", cases[i].name, choice.text);
+            survey.log.ticket = 50;
+            boot_decide(&choice, &f);
+            cr_assert_str_eq(shown(), "L+", "%s: %s", cases[i].name, choice.text);
+        }
 }
 
 /* ---- what is passed over ----------------------------------------------------------------------- */

@@ -1,0 +1,132 @@
+#!/usr/bin/python3
+"""Starts on a restored data directory, on a share without locks and syncs of directories, and on a
+full disk."""
+import errno
+import glob
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from aof_server import ON, Tapped, persister_pid  # noqa: E402
+from harness import wait_for  # noqa: E402
+
+SMALL = {"workers": 1, "region_size": 64 << 20}
+ALWAYS = (*ON, "--appendfsync", "always")
+
+
+def restored_directory(options, restarts):
+    """All times in it are from before the kill. After a restart it also names another region."""
+    with harness.Kvstash(*options, saves=True, **SMALL) as server:
+        backup, broken = server.dir + "-backup", server.dir + "-broken"
+        assert server.command("SET", "a", "good") == server.command("SAVE") == "OK"
+        subprocess.run(["cp", "-a", server.dir, backup], check=True)
+        if restarts:
+            server.stop()
+            server.start()
+        assert server.command("SET", "a", "bad") == server.command("SAVE") == "OK"
+        server.kill_everything()
+        os.rename(server.dir, broken)
+        os.rename(backup, server.dir)
+        shutil.rmtree(broken)
+        server.start()
+        assert server.command("GET", "a") == b"good"
+        assert glob.glob(server.dir + "/dump.rdb.kept-*"), "the region's data are kept"
+        assert server.command("SET", "a", "later") == "OK"
+        server.kill_everything()
+        server.start()
+        assert server.command("GET", "a") == b"later"
+
+
+def takes_region(server, value):
+    assert server.command("SET", "a", value) == "OK"
+    server.kill_everything()
+    server.start()
+    assert server.command("GET", "a") == value
+    server.expect_logged("starting from the region", server.begun)
+
+
+def older_snapshots_that_are_no_restore():
+    with harness.Kvstash("--enable-protected-configs", "yes", saves=True, **SMALL) as server:
+        dump, backup = server.dir + "/dump.rdb", server.dir + "/backup"
+        assert server.command("SET", "a", "1") == server.command("SAVE") == "OK"
+        shutil.copy(dump, backup)
+        assert server.command("CONFIG", "SET", "dbfilename", "other.rdb") == "OK"
+        assert server.command("SET", "a", "2") == server.command("SAVE") == "OK"
+        takes_region(server, b"after a save under another name")
+        takes_region(server, b"after a start that passed the file over")
+        assert server.command("SAVE") == "OK"
+        os.rename(backup, dump)
+        assert server.command("DEBUG", "RELOAD", "NOSAVE") == "OK"
+        assert server.command("GET", "a") == b"1"
+        time.sleep(0.5)  # the server's last sign of life is later than the file's arrival
+        takes_region(server, b"after the backup was loaded by a command")
+
+
+def messages_are_not_in_the_log():
+    """They draw log sequence numbers for the replica, so the log only seems to be an older one."""
+    with harness.Kvstash(*ALWAYS, "--repl-diskless-sync-delay", "0", **SMALL) as server:
+        with harness.Kvstash("--replicaof", "127.0.0.1", str(server.port), **SMALL):
+            with server.connect() as c:
+                assert c.command("SET", "a", "1") == "OK" and c.command("WAIT", 1, 0) == 1
+                c.command("PUBLISH", "news", "1")
+                assert c.command("WAITAOF", 1, 0, 0)[0] == 1
+            server.kill_everything()
+        server.start()
+        server.expect_logged("starting from the region", server.begun)
+
+
+def share():
+    server = Tapped(*ALWAYS, saves=True, **SMALL)
+    server.tap.be_a_share()
+    with server:
+        server.expect_logged("No locks available; continuing without the lock")
+        server.expect_logged("cannot sync a directory")
+        assert server.command("SET", "a", "1") == server.command("SAVE") == "OK"
+        server.command("BGREWRITEAOF")
+        wait_for("a rewrite", lambda: server.info("persistence")["aof_rewrites"] == "1")
+        os.kill(persister_pid(server), signal.SIGKILL)
+        takes_region(server, b"2")
+        server.stop()
+        server.start()
+        assert server.command("GET", "a") == b"2"
+
+
+def full_disk(only_snapshot):
+    """only_snapshot: as in a directory of Redis, and no lock file can be created."""
+    with Tapped(saves=True, **SMALL) as server:
+        assert server.command("SET", "a", "saved") == "OK"
+        server.stop()
+        if only_snapshot:
+            for name in "kvstash.id", "kvstash.saved", "kvstash.lock", "persister.lock":
+                os.unlink(os.path.join(server.dir, name))
+            server.tap.arm(["open"], error=errno.ENOSPC, match="*.[ln][oe][cw]*")
+        else:
+            server.tap.arm(["write"], error=errno.ENOSPC)
+        server.start()
+        server.expect_logged("No space left on device", server.begun)
+        assert server.command("GET", "a") == b"saved"
+        takes_region(server, b"on the full disk")
+        server.tap.disarm()
+        takes_region(server, b"with room")
+        server.stop()
+        server.start()
+        assert server.command("GET", "a") == b"with room"
+
+
+def main():
+    for options in (), ALWAYS:
+        for restarts in False, True:
+            restored_directory(options, restarts)
+    older_snapshots_that_are_no_restore()
+    messages_are_not_in_the_log()
+    share()
+    for only_snapshot in False, True:
+        full_disk(only_snapshot)
+
+
+harness.run(main)
