@@ -53,13 +53,13 @@ static void
 serve_tunnel(struct tunnel *t)
 {
     if (t->primary.fd < 0 && self.settings.primary.port != 0) {
-        t->primary.fd = wire_socket_connect(&self.settings.primary, self.settings.source);
-        t->deadline_ms = 0;
-        if (t->primary.fd < 0) {
+        int fd = wire_socket_connect(&self.settings.primary, self.settings.source);
+        if (fd < 0) {
             tunnel_close(t);
             return;
         }
-        wire_socket_prepare(t->primary.fd);
+        wire_socket_prepare(fd);
+        tunnel_connect(t, fd);
     }
     tunnel_pool_add(&self.pool, t);
 }

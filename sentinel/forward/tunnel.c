@@ -6,6 +6,9 @@
 #include "sentinel/forward/tunnel.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -14,6 +17,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/xassert.h"
 #include "sentinel/need.h"
+
+#define TOO_LATE                                                                                   \
+    "-MASTERDOWN The client closed the connection, or its sending half, while leader-port waited " \
+    "for the primary\r\n"
 
 static void
 watch_side(struct tunnel *t, struct tunnel_side *side, bool reads)
@@ -38,11 +45,37 @@ watch_sockets(struct tunnel *t)
     watch_side(t, &t->primary, buf_pending(&t->client.unsent) == 0);
 }
 
+/* Did the kernel have to repeat its request for a connection? It does so after a second. */
+static bool
+has_connected_late(int fd)
+{
+    struct tcp_info info = {0};
+    socklen_t size = sizeof info;
+    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size);
+    return info.tcpi_total_retrans > 0;
+}
+
+/* The end of a large request, and the close after it, arrive only when the tunnel reads on. So the
+ * tunnel asks before each part. */
+static bool
+is_abandoned(const struct tunnel *t)
+{
+    return t->is_late && poll(&(struct pollfd){.fd = t->client.fd, .events = POLLRDHUP}, 1, 0) > 0;
+}
+
 /* Returns how many of the bytes are dealt with; -1: the client has gone. */
 static ssize_t
 send_some(struct tunnel *t, const struct tunnel_side *to, const char *bytes, size_t n)
 {
+    if (to == &t->primary && is_abandoned(t)) {
+        send(t->client.fd, TOO_LATE, sizeof TOO_LATE - 1, MSG_NOSIGNAL);
+        return -1;
+    }
     ssize_t sent = to->fd < 0 ? 0 : send(to->fd, bytes, n, MSG_NOSIGNAL);
+    if (sent > 0 && to == &t->primary)
+        t->is_connecting = false;
+    else if (sent > 0)
+        t->is_late = false;
     if (sent >= 0 || errno == EAGAIN || errno == EINTR)
         return sent < 0 ? 0 : sent;
     if (to == &t->client)
@@ -55,6 +88,8 @@ send_some(struct tunnel *t, const struct tunnel_side *to, const char *bytes, siz
 static bool
 send_unsent(struct tunnel *t, struct tunnel_side *to)
 {
+    if (to == &t->primary && t->is_connecting)
+        t->is_late |= has_connected_late(to->fd);
     ssize_t sent = send_some(t, to, buf_head(&to->unsent), buf_pending(&to->unsent));
     if (sent < 0)
         return false;
@@ -117,6 +152,16 @@ tunnel_open(struct tunnel_list *list, int client, int primary)
     t->client.io.data = t->primary.io.data = t->timer.data = t;
     LIST_INSERT_HEAD(list, t, link);
     return t;
+}
+
+void
+tunnel_connect(struct tunnel *t, int primary)
+{
+    xassert(!t->loop && t->primary.fd < 0 && primary >= 0);
+    t->primary.fd = primary;
+    t->is_connecting = true;
+    t->is_late = buf_pending(&t->primary.unsent) > 0;
+    t->deadline_ms = 0;
 }
 
 static void
