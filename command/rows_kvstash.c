@@ -6,6 +6,7 @@
 #include "replication/cluster/cmd_kvstash_map.h"
 #include "replication/cluster/cmd_kvstash_node.h"
 #include "replication/cluster/handover.h"
+#include "replication/cluster/shard_acks.h"
 #include "replication/replica/cmd_kvstash.h"
 #include "replication/replica/cmd_role.h"
 #include "runtime/call/command_table.h"
@@ -168,6 +169,16 @@ const struct command_row command_rows_kvstash[] = {
         .complexity = "O(N) for N nodes",
         .summary = "Pauses clients of these slots and counts the slots' keys.",
         ARGS(ARG("slots", STRING), ARG("node-id", STRING))},
+    {.name = "kvstash|replicated",
+        .run = cmd_kvstash_replicated,
+        .arity = -2,
+        .flags = FLAGS,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(N) where N is the number of replicas",
+        .summary = "Reports whether all replicas that may take over have the imported keys.",
+        ARGS(ARG("offset", INTEGER, .flags = ARG_OPTIONAL),
+            ARG("waited-ms", INTEGER, .flags = ARG_OPTIONAL))},
     {.name = "kvstash|role",
         .run = cmd_kvstash_role,
         .arity = -4,

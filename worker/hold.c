@@ -1,9 +1,11 @@
 /* hold.c - held connections, in the order in which they were held (see hold.h). */
 #include "worker/hold.h"
 
+#include "runtime/clients/cmd_self.h"
 #include "runtime/clients/unserved.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/observe/trace.h"
+#include "replication/cluster/shard_acks.h"
 #include "replication/replica/managed.h"
 #include "replication/replica/quorum.h"
 #include "runtime/server/persist.h"
@@ -34,8 +36,9 @@ may_leave(const struct conn *c)
 {
     const struct session *s = &c->session;
     unsigned own = s->quorum > s->quorum_before ? s->quorum : s->quorum_before;
+    const struct engine *e = &c->worker->engine;
     return (s->durable == 0 || is_durable(c)) &&
-        (s->confirmed == 0 || quorum_has(&c->worker->engine, s->confirmed, own));
+        (s->confirmed == 0 || (own == QUORUM_SHARD ? shard_acks_has(e, s->confirmed) : quorum_has(e, s->confirmed, own)));
 }
 
 static void

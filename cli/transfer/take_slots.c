@@ -21,6 +21,7 @@
 
 #define QUIET_MS 10
 #define LOOK_NS 100000000LL    /* from one look at how far this node is behind to the next */
+#define ACKS_NS 10000000LL     /* likewise at what its replicas have */
 #define NEAR_BYTES (1u << 20)  /* so little is left when clients are to wait for the rest */
 #define STUCK_NS 10000000000LL /* without a key less */
 #define SILENCE_MS 15000       /* then the other machine is lost: others can begin to move slots */
@@ -92,6 +93,15 @@ drop(struct nameless *f)
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */
+
+/* For questions to this node: one connection alone fills slots. */
+static struct link_address
+own_address(const struct take *t)
+{
+    struct link_address address = cli_address(&t->o.at);
+    address.first = NULL;
+    return address;
+}
 
 /* KVSTASH WORD slots last. Its number, 0 of another answer; -1 with t->why. slots, last: NULL: without. */
 static int64_t
@@ -225,8 +235,7 @@ is_the_nodes_own(const struct item *item)
 static bool
 take_command(struct take *t, struct item *item)
 {
-    struct link_address address = cli_address(&t->o.at);
-    address.first = NULL; /* one connection alone fills slots */
+    const struct link_address address = own_address(t);
     if (is_the_nodes_own(item))
         return true;
     if (filter_is_bracket(item))
@@ -282,6 +291,37 @@ catch_up(struct take *t)
     }
 }
 
+/* Until all replicas that may take over here have the keys so far (cluster/shard_acks.h). Clients do
+ * not wait for this. Later writes are as safe as any others that a primary has just got. */
+static bool
+await_replicas(struct take *t)
+{
+    const struct link_address own = own_address(t);
+    const int64_t since_ms = clock_ms();
+    char offset[24], waited[24];
+    if (t->pipe.counts.keys + t->pipe.counts.commands == 0)
+        return true;
+    link_close(&t->here); /* it has written, and has been idle for long */
+    if (!link_open(&t->here, &own))
+        return fail(t, "%s", t->here.error);
+    int64_t answer = say(t, &t->here, "REPLICATED", NULL, NULL);
+    if (answer < 0 && !strstr(t->why, "unknown subcommand"))
+        return false;
+    t->why[0] = '\0';
+    if (answer < 0) /* a server of 0.7.0 has delayed each reply until its replicas had the key */
+        return true;
+    snprintf(offset, sizeof offset, "%" PRId64, answer);
+    for (;;) {
+        snprintf(waited, sizeof waited, "%" PRId64, clock_ms() - since_ms);
+        if ((answer = say(t, &t->here, "REPLICATED", offset, waited)) != 0)
+            return answer > 0;
+        if (interrupt_seen())
+            return fail(t, "interrupted");
+        if (!follow(t, UINT64_MAX, clock_ns() + ACKS_NS))
+            return false;
+    }
+}
+
 /* ---- the hand-over --------------------------------------------------------------------------- */
 
 enum answer { GO_ON, STOP, NOBODY };
@@ -329,7 +369,7 @@ take(struct take *t)
         return false;
     drop(&t->copy);
     tell("copied", t->pipe.counts.keys);
-    return catch_up(t) && hand_over(t);
+    return catch_up(t) && await_replicas(t) && catch_up(t) && hand_over(t);
 }
 
 /* ---- beginning and end ----------------------------------------------------------------------- */
@@ -338,7 +378,7 @@ static bool
 open_all(struct take *t)
 {
     static const char *const fills[] = {"KVSTASH", "FILL", NULL};
-    const struct link_address own = cli_address(&t->o.at);
+    const struct link_address own = own_address(t);
     char error[FILE_MAP_ERROR_MAX];
     t->o.replace = true;
     t->o.keeps_expired = true; /* what follows may give them more time, or deletes them */

@@ -5,7 +5,8 @@
  *
  *     copied N      on standard output: so many keys have come; what changes at the other node follows
  *     behind N      so many bytes of that are still to come
- *     near          little is left: may the other node's clients wait for the rest?
+ *     near          this node's replicas have the keys, and little is left: may the other node's
+ *                   clients wait for the rest?
  *     go | stop     the answer, on standard input
  *     ready         the other node lets clients wait, and this one has all keys: whose slots are they?
  *     done | stop   the answer: they are this node's now; they stay where they are

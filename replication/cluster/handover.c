@@ -6,7 +6,6 @@
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_change.h"
 #include "replication/cluster/cluster_route.h"
-#include "runtime/clients/cmd_self.h"
 #include "runtime/exec/departure.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/check.h"
@@ -271,8 +270,7 @@ cmd_kvstash_fill(struct cmd *c)
         }
         c->session->flags |= SESSION_FILLS;
         c->session->flags &= ~SESSION_ROLLS_BACK; /* it repeats what has committed elsewhere */
-        cmd_self_await_replicas(c);
-        c->engine->exec.fills = c->session->id; /* this worker is in the middle of a turn */
+        c->engine->exec.fills = c->session->id;   /* this worker is in the middle of a turn */
         cluster_change_await(c);
     }
     if (cluster_change(c, NULL))

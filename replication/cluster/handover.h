@@ -11,7 +11,7 @@
  *     KVSTASH HANDED slots id    the node with this id has them: waiting clients are sent there
  *     KVSTASH KEEP slots         they stay: waiting clients go on
  *     KVSTASH FILL               this connection writes into slots that other nodes serve. The answer is
- *                                its number. From now on its replies wait for the connected replicas
+ *                                its number
  *     KVSTASH CLEAR              the number of the last connection that said so, and how many keys lie
  *                                here in such slots
  *     KVSTASH CLEAR slots n      deletes them, unless another connection than number n fills slots now.

@@ -5,9 +5,9 @@
 #include "runtime/clients/cmd_self.h"
 #include "runtime/server/persist.h"
 
-/* A replica counts during its full sync too. A tool that only reads the stream names no port. */
-static unsigned
-count_connected(const struct replica_sh *r)
+/* A tool that only reads the stream names no port. */
+unsigned
+quorum_count_connected(const struct replica_sh *r)
 {
     unsigned n = 0;
     for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
@@ -23,7 +23,7 @@ quorum_has(const struct engine *e, uint64_t ticket, unsigned own)
     const struct replica_sh *r = replica_shared(e->control);
     unsigned all = votes_on(e) ? votes_others(e) + 1 : persist_quorum(e);
     if (own == QUORUM_CONNECTED) {
-        unsigned connected = 1 + count_connected(r);
+        unsigned connected = 1 + quorum_count_connected(r);
         own = connected > all ? connected : all;
     }
     unsigned others = (own > all || (own && !votes_on(e)) ? own : all) - 1;

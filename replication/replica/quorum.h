@@ -21,6 +21,8 @@
 /* Do enough servers have all up to this ticket? own: as many as the client has chosen; 0: it has
  * not. In a group that votes the majority counts, if that is more. */
 bool quorum_has(const struct engine *e, uint64_t ticket, unsigned own);
+/* Replicas with a link to this server, also during their full sync. */
+unsigned quorum_count_connected(const struct replica_sh *r);
 /* Replies begin to wait: followers are asked, unless they always are. */
 void quorum_ask(struct engine *e);
 /* The worker is woken when a follower says what it has, as long as replies wait. Called before the

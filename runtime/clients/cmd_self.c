@@ -54,7 +54,7 @@ choose_quorum(struct engine *e, struct session *s, unsigned servers)
 void
 cmd_self_await_replicas(struct cmd *c)
 {
-    choose_quorum(c->engine, c->session, QUORUM_CONNECTED);
+    choose_quorum(c->engine, c->session, QUORUM_SHARD);
 }
 
 static void
@@ -88,7 +88,7 @@ cmd_self_save(const struct session *s, struct resp_out *out)
     resp_out_array(out, 3);
     resp_out_bulk_str(out, "CLIENT");
     resp_out_bulk_str(out, "WRITE-QUORUM");
-    if (s->quorum == QUORUM_CONNECTED)
+    if (s->quorum >= QUORUM_SHARD) /* the next key of a MIGRATE sets QUORUM_SHARD again */
         resp_out_bulk_str(out, "CONNECTED");
     else
         resp_out_bulk_int(out, s->quorum);

@@ -13,7 +13,9 @@ uint32_t cmd_self_initial_flags(const struct engine *e);
 
 /* A value of session.quorum, above all numbers: this server and all its connected replicas. */
 #define QUORUM_CONNECTED 255u
-/* As CLIENT WRITE-QUORUM CONNECTED, for a connection that brings keys from another shard: that shard
+/* Likewise: also the replicas of its shard whose link is down (cluster/shard_acks.h). */
+#define QUORUM_SHARD 254u
+/* Sets QUORUM_SHARD, for a connection that brings keys from another shard by MIGRATE: that shard
  * deletes its copies when it gets the replies. */
 void cmd_self_await_replicas(struct cmd *c);
 

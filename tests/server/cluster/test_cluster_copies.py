@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The source of a slot move keeps its keys until the target's connected replica has them."""
+"""The source of a slot move keeps its keys until the target's replica has them."""
 import contextlib
 import os
 import shutil
@@ -47,8 +47,12 @@ def whole_slots(source, target, replica):
     with lagging(replica):
         target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
         expect_source_keeps("a", source, target)
+        assert source.command("SET", "{a}2", "new") == "OK"
+        harness.wait_for("the move follows writes", lambda: copies("a", target) == [2])
     harness.wait_for("the source deletes", lambda: copies("a", source) == [0])
-    assert copies("a", target, replica) == [1, 1]
+    assert copies("a", target, replica) == [2, 2]
+    (status,) = target.ask("CLUSTER", "MIGRATION", "STATUS", "ALL")
+    assert status[status.index(b"retries") + 1] == 0, status
 
 
 def a_waiting_move_can_be_cancelled(source, target, replica):
@@ -61,27 +65,66 @@ def a_waiting_move_can_be_cancelled(source, target, replica):
     assert source.command("GET", "d") == b"old"
 
 
-def migrate(key, source, target, replica, disconnects):
+def the_last_writes_wait_for_no_replica(_, target, replica):
+    """Clients of the slots wait while this connection brings them."""
+    with lagging(replica), target.connect() as c:
+        assert isinstance(c.command("KVSTASH", "FILL"), int)
+        assert c.pipeline([("SET", "g", 1), ("DEL", "g")]) == ["OK", 1]
+        assert target.command("WAIT", 0, 0) == 1, "the target has dropped the replica"
+
+
+def a_replica_without_a_link_is_awaited(source, target, replica):
+    def names_replica():
+        status = str(target.ask("CLUSTER", "MIGRATION", "STATUS", "ALL"))
+        return "replica 127.0.0.1:%d lacks the keys" % replica.port in status
+
+    slot = cluster.slot_of("e")
+    with lagging(replica):
+        assert target.command("CLIENT", "KILL", "TYPE", "replica") == 1
+        assert target.command("CONFIG", "SET", "repl-timeout", 2) == "OK"
+        target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+        harness.wait_for("an attempt fails", names_replica)
+        assert source.command("GET", "e") == b"old"
+        assert target.command("CONFIG", "SET", "repl-timeout", 60) == "OK"
+    harness.wait_for("the source deletes", lambda: copies("e", source) == [0])
+    assert copies("e", target, replica) == [1, 1]
+
+
+@contextlib.contextmanager
+def migrating(key, source, target):
     slot = cluster.slot_of(key)
     assert target.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id()) == "OK"
     assert source.ask("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id()) == "OK"
     with source.connect() as c:
-        with lagging(replica):
-            c.send("MIGRATE", "127.0.0.1", target.port, key, 0, 60000)
-            expect_source_keeps(key, source, target)
-            if disconnects:
-                assert target.command("CLIENT", "KILL", "TYPE", "replica") == 1
-                harness.wait_for("the source deletes", lambda: copies(key, source) == [0], 30)
+        yield lambda: c.send("MIGRATE", "127.0.0.1", target.port, key, 0, 60000)
         assert c.read() == "OK"
 
 
-def key_by_key(*nodes):
-    migrate("b", *nodes, disconnects=False)
-    assert copies("b", *nodes) == [0, 1, 1]
+def key_by_key(key, has_link, source, target, replica):
+    with migrating(key, source, target) as begin, lagging(replica):
+        if not has_link:
+            assert target.command("CLIENT", "KILL", "TYPE", "replica") == 1
+        begin()
+        expect_source_keeps(key, source, target)
+    assert copies(key, source, target, replica) == [0, 1, 1]
 
 
-def a_replica_that_disconnects_is_not_awaited(*nodes):
-    migrate("c", *nodes, disconnects=True)
+def a_failed_replica_stops_only_moves_of_whole_slots(source, target, replica):
+    assert target.command("CONFIG", "SET", "cluster-node-timeout", 1000) == "OK"
+    with migrating("f", source, target) as begin:
+        gone = replica.id()
+        replica.lose()
+        begin()
+    slot = cluster.slot_of("h")
+    target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+    expect_source_keeps("h", source, target)
+    assert target.ask("CLUSTER", "FORGET", gone) == "OK"
+    harness.wait_for("the source deletes", lambda: copies("h", source) == [0])
+
+
+def wrong_arguments(_, target, __):
+    for words in (1,), (1, 2, 3), (-1, 0), (0, "x"):
+        assert isinstance(target.command("KVSTASH", "REPLICATED", *words), harness.Error), words
 
 
 def main():
@@ -92,12 +135,16 @@ def main():
         assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         cluster_nodes.follow(replica, target)
         cluster_nodes.wait_for_heirs(replica)
-        for key in "abcd":
+        for key in "abcdefh":
             harness.wait_for("a write", lambda k=key: source.ask("SET", k, "old") == "OK")
         harness.case(whole_slots, *nodes)
         harness.case(a_waiting_move_can_be_cancelled, *nodes)
-        harness.case(key_by_key, *nodes)
-        harness.case(a_replica_that_disconnects_is_not_awaited, *nodes)
+        harness.case(the_last_writes_wait_for_no_replica, *nodes)
+        harness.case(a_replica_without_a_link_is_awaited, *nodes)
+        harness.case(key_by_key, "b", True, *nodes)
+        harness.case(key_by_key, "c", False, *nodes)
+        harness.case(wrong_arguments, *nodes)
+        harness.case(a_failed_replica_stops_only_moves_of_whole_slots, *nodes)
 
 
 harness.run(main)

@@ -1,0 +1,29 @@
+/* shard_acks.h - keys that come from another shard wait for this shard's replicas.
+ *
+ * The other shard deletes its copies afterwards. A replica that took over without these keys would
+ * lose them, however old they are. So the replicas of the map count, also while their link is down.
+ *
+ *     KVSTASH REPLICATED             the answer is an offset of the stream after all that was
+ *                                    committed when this connection first asked. It must not write
+ *     KVSTASH REPLICATED offset ms   1: all replicas that may take over have acknowledged the offset;
+ *                                    0: not yet. ms: for how long the caller has waited. Beyond
+ *                                    repl-timeout the answer is an error that names the others
+ *
+ * The code counts acknowledgements: behind NAT a replica's link has another address than its node.
+ *
+ * Process: workers, during a turn. Locks: CONFIG, in the command. Crash: nothing is left.
+ */
+#ifndef KVSTASH_CLUSTER_SHARD_ACKS_H
+#define KVSTASH_CLUSTER_SHARD_ACKS_H
+
+#include "runtime/call/command_row.h"
+#include "runtime/server/engine.h"
+
+command_fn cmd_kvstash_replicated;
+
+/* For keys that come by MIGRATE: do all connected replicas, and all that have not failed, have the
+ * writes up to this log sequence number? A failed one does not count, because an interrupted move
+ * must be completed after a failover too. Takes no lock. */
+bool shard_acks_has(const struct engine *e, uint64_t ticket);
+
+#endif
