@@ -40,7 +40,14 @@ verdict_decide(const struct verdict_facts *f)
 {
     if (lacks_heartbeat(f))
         return VERDICT_SILENT;
-    if (is_majority(f->reports.timed_out, f->reports.witnesses))
-        return VERDICT_UNREACHABLE;
-    return f->reports_itself ? VERDICT_REPORTED : VERDICT_UP;
+    if (f->reports_itself)
+        return VERDICT_REPORTED;
+    return is_majority(f->reports.timed_out, f->reports.witnesses) ? VERDICT_UNREACHABLE
+                                                                   : VERDICT_UP;
+}
+
+bool
+verdict_is_failure(enum verdict v)
+{
+    return v == VERDICT_SILENT || v == VERDICT_REPORTED;
 }

@@ -35,6 +35,9 @@ struct verdict_facts {
 };
 
 enum verdict verdict_decide(const struct verdict_facts *f);
+/* Do maps flag such a node as failed? One that only other nodes do not reach may serve its clients.
+ * That verdict starts a failover, and nothing else. */
+bool verdict_is_failure(enum verdict v);
 /* Do most witnesses get no reply now? Such a replica cannot replace its primary. */
 bool verdict_is_missed(const struct verdict_reports *r);
 

@@ -156,7 +156,7 @@ node_is_down(const struct sentinel *s, const struct roster_node *n, bool agent)
 {
     enum verdict verdict = strcmp(n->id, s->id) == 0 ? VERDICT_UP : down_verdict(s, n);
     return verdict == VERDICT_SILENT ||
-        (!agent && verdict != VERDICT_UP && !down_has_successor(s, n));
+        (!agent && verdict_is_failure(verdict) && !down_has_successor(s, n));
 }
 
 uint64_t

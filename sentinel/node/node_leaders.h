@@ -33,7 +33,7 @@ uint64_t node_epoch_of(const struct sentinel *s, const char *group);
 /* Does this node's server lead its group? */
 bool node_leads(const struct sentinel *s);
 /* Is it another node whose agent is silent (health/down.h)? Without `agent`, a primary also counts
- * that is down for another reason and has no successor. */
+ * whose agent reports its failure, and that has no successor. */
 bool node_is_down(const struct sentinel *s, const struct roster_node *n, bool agent);
 /* A number that changes with what a map tells beside the roster and the engine's records: who is
  * down, who leads the own group, the newest epoch. */

@@ -241,9 +241,19 @@ Test(shards, an_unreachable_replica_replaces_no_primary)
         for (int i = 0; i < shard_nodes; i++)
             close_client_port(i);
         run(15000);
-        EXPECT(is_flagged_by(1) && is_flagged_by(2), "an unreachable primary is not flagged");
+        EXPECT(!is_flagged_by(1) && !is_flagged_by(2), "a primary that serves is flagged");
         EXPECT(seen.failovers == 0, "a replica has taken over");
         heal();
+    }
+}
+
+Test(shards, a_dead_primary_without_a_successor_is_flagged_although_its_agent_lives)
+{
+    while (next_seed(0)) {
+        for (int i = 0; i < shard_nodes; i++)
+            server_end(i);
+        run(15000);
+        EXPECT(is_flagged_by(1) && is_flagged_by(2), "a dead primary is not flagged");
     }
 }
 

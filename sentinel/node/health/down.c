@@ -118,7 +118,7 @@ bool
 down_has_successor(const struct sentinel *s, const struct roster_node *n)
 {
     const struct roster *r = &s->node->roster;
-    if (is_self(s, n) || !is_primary(s, n) || down_verdict(s, n) == VERDICT_UP ||
+    if (is_self(s, n) || !is_primary(s, n) || !verdict_is_failure(down_verdict(s, n)) ||
         agree_away_ms(s, n->id) > LATE_MS + 2 * s->node->timeout_ms)
         return false;
     for (const struct roster_node *x = r->nodes; x < r->nodes + r->count; x++)

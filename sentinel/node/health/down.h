@@ -17,7 +17,7 @@ enum verdict down_verdict(const struct sentinel *s, const struct roster_node *n)
 bool down_is_suspect(const struct sentinel *s, const struct roster_node *primary);
 /* Do most nodes miss its server at this moment? */
 bool down_is_missed(const struct sentinel *s, const struct roster_node *n);
-/* Is it another node, and a primary that is down, which a replica is about to replace? */
+/* Is it another node, and a primary that has failed, which a replica is about to replace? */
 bool down_has_successor(const struct sentinel *s, const struct roster_node *n);
 
 #endif
