@@ -68,7 +68,8 @@ take_version(void *arg, long status, const json_t *answer, const char *why)
 {
     struct sentinel *s = arg;
     struct engine *e = s->engine;
-    const char *version = json_string_value(json_object_get(answer, "version"));
+    const char *version = json_string_value(
+        json_object_get(answer, "version") ?: json_object_get(answer, "etcdserver"));
     e->busy = false;
     if (status != 200 || !version) {
         if (!e->troubled && e->store)
@@ -79,8 +80,19 @@ take_version(void *arg, long status, const json_t *answer, const char *why)
     e->is_good = !is_harmful(version);
     if (!e->is_good)
         log_warning("etcd at %s is version %s, which may lose data: use 3.4.22, 3.5.6 or a newer "
-                    "one; no failover is possible until then",
-            e->urls, version);
+                    "one; until then %s",
+            e->urls, version, groups_without_etcd(s));
+}
+
+/* Some releases of 3.5 and 3.6 tell their status only to root. /version needs no login. */
+static void
+take_status(void *arg, long status, const json_t *answer, const char *why)
+{
+    struct store *store = engine_of(arg)->store;
+    if (status == HTTP_FORBIDDEN && store)
+        store_call(store, "/version", NULL, PATIENCE_MS, take_version, arg);
+    else
+        take_version(arg, status, answer, why);
 }
 
 static void
@@ -92,7 +104,7 @@ ask_version(struct sentinel *s)
     e->tried_ms = clock_ms();
     e->busy = true;
     store_call(
-        e->store, "/v3/maintenance/status", needed(json_object()), PATIENCE_MS, take_version, s);
+        e->store, "/v3/maintenance/status", needed(json_object()), PATIENCE_MS, take_status, s);
 }
 
 /* ---- files ----------------------------------------------------------------------------------- */

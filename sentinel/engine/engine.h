@@ -81,6 +81,7 @@ struct engine {
     /* ---- space.c ---- */
     bool frees_space; /* one of its requests is under way */
     int64_t space_checked_ms;
+    unsigned space_waits; /* checks that it has let pass for the other members */
 
     /* ---- owner.c ---- */
     char identity[IDENTITY_MAX + 1]; /* "": not read yet */

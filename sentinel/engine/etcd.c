@@ -22,6 +22,7 @@
 #define PAUSE_MIN_MS 1000
 #define PAUSE_MAX_MS 30000 /* if it ends again and again */
 #define END_MS 2000        /* it hands its lead over; it need not, so it is killed then */
+#define LOG_LINES_MAX 1000u
 
 extern char **environ;
 
@@ -172,6 +173,26 @@ become(const struct etcd *e, char **argv, pid_t parent)
     _exit(127);
 }
 
+/* Does its log name a cause that lies in the machine? Its data may be sound then. */
+static bool
+blames_machine(const struct etcd *e)
+{
+    static const char *const causes[] = {"no space left", "quota exceeded", "read-only file system",
+        "permission denied", "too many open files", "out of memory", "downgrade"};
+    char path[PATH_MAX + 16], line[4096];
+    bool is_empty = true, blames = false; /* on a full disk it can log nothing */
+    snprintf(path, sizeof path, "%s/etcd.log", e->dir);
+    FILE *f = fopen(path, "re");
+    for (unsigned n = 0; f && n < LOG_LINES_MAX && fgets(line, sizeof line, f); n++) {
+        is_empty = false;
+        for (size_t i = 0; i < sizeof causes / sizeof *causes; i++)
+            blames |= strstr(line, causes[i]) != NULL;
+    }
+    if (f)
+        fclose(f);
+    return is_empty || blames;
+}
+
 static void
 ended(struct ev_loop *loop, ev_child *child, int events)
 {
@@ -179,8 +200,11 @@ ended(struct ev_loop *loop, ev_child *child, int events)
     (void)events;
     ev_child_stop(loop, child);
     e->pid = 0;
-    if (clock_ms() - e->began_ms > PAUSE_MAX_MS)
-        e->pause_ms = 0;
+    e->ended_ms = clock_ms();
+    if (e->ended_ms - e->began_ms > PAUSE_MAX_MS)
+        e->pause_ms = e->failures = 0;
+    e->failures = WIFEXITED(child->rstatus) ? e->failures + 1 : 0;
+    e->lacks_means = blames_machine(e);
     e->pause_ms = e->pause_ms ? 2 * e->pause_ms : PAUSE_MIN_MS;
     if (e->pause_ms > PAUSE_MAX_MS)
         e->pause_ms = PAUSE_MAX_MS;
@@ -273,5 +297,5 @@ etcd_forget(struct etcd *e)
     end_within(e, 0); /* the others have taken it out: there is nothing to hand over */
     snprintf(path, sizeof path, "%s/data", e->dir);
     etcd_delete(path);
-    e->pause_ms = 0; /* what made it end has gone with its data */
+    e->pause_ms = e->failures = 0; /* what made it end has gone with its data */
 }

@@ -19,6 +19,9 @@ struct etcd {
     ev_child child;
     int pid;                    /* 0: it does not run */
     int64_t began_ms, pause_ms; /* the next start is so long after the last one */
+    int64_t ended_ms;           /* its last exit */
+    unsigned failures;          /* exits in a row soon after a start, not by a signal */
+    bool lacks_means;           /* the machine caused the last one, as by a full disk */
     char dir[PATH_MAX];         /* with its certificates and sockets; its data lie in there */
     char name[64], client[320], peer[320]; /* URLs (way.h) */
     char members[1024];                    /* all at its beginning: NAME=PEER-URL,... */

@@ -8,7 +8,8 @@
  * A member is replaced, one at a time, when its sentinel has been away for long (the directive
  * `engine-member-timeout`) and another one has no member; by a sentinel that came while it was away after
  * three seconds (ten in a cluster); or at once by the sentinel of the same machine, which has lost
- * its data. A sentinel that returns and finds its place taken stops its member.
+ * its data, or whose etcd cannot start. A sentinel that returns and finds its place taken stops
+ * its member.
  *
  * etcd admits a member only when its voters have been connected for five seconds. If sentinels are
  * replaced faster, the next one delays its exit (grow_may_exit).

@@ -8,16 +8,19 @@
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/xassert.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/engine/grow_own.h"
 #include "sentinel/engine/part.h"
 #include "sentinel/engine/way.h"
+#include "sentinel/groups/agree.h"
 
 #define JOIN_MS 10000 /* a new member gets its vote in that time, or another one takes its place */
 #define VAIN_MOST 3u  /* after so many attempts in a row another sentinel may try */
 #define REST_MS 5000  /* for so long, then for twice as long each time, */
 #define VAIN_MAX 9u   /* up to 320 s */
+#define FAILURES_MAX 4u
 #define VOTES_ALREADY "etcdserver: can only promote a learner member"
 #define IS_REMOVED "etcdserver: member not found"
 #define REPLACED "it was replaced while it was down"
@@ -100,6 +103,31 @@ grow_retire(struct sentinel *s, const char *why)
     log_notice("stopping this sentinel's etcd member: %s", why);
 }
 
+/* Does the own member exit at each start, while the others go on without it? One that lacks only disk
+ * space or its program stays if no other sentinel could take its place: a new member would fail
+ * here too, and this one can still restore the majority when a second member is lost. */
+static bool
+is_broken(const struct sentinel *s)
+{
+    const struct etcd *x = &engine_of(s)->etcd;
+    return !x->pid && x->failures >= FAILURES_MAX && agree_read_ms(s) > x->ended_ms &&
+        (!x->lacks_means || grow_has_spare(s));
+}
+
+/* This sentinel joins in its own place. The data stay until etcd has removed the member. */
+static void
+replace_own(struct sentinel *s)
+{
+    struct engine *e = engine_of(s);
+    xassert(e->member && !e->learner[0] && !e->etcd.pid);
+    log_warning("the local etcd has failed %u times in a row: replacing this member with a new "
+                "one, which copies the data of the others",
+        e->etcd.failures);
+    e->member = false;
+    grow_aim(s);
+    engine_remember(e);
+}
+
 void
 grow_look_up(struct sentinel *s, const json_t *list)
 {
@@ -108,6 +136,8 @@ grow_look_up(struct sentinel *s, const json_t *list)
         grow_retire(s, REPLACED);
     else if (!grow_member(e, s->id))
         grow_write(s, grow_with_own(s), "", grow_leaver(e));
+    else if (is_broken(s))
+        replace_own(s);
 }
 
 static void

@@ -62,7 +62,8 @@ const json_t *grow_own_in(const struct engine *e, const json_t *list);
 /* The next step of a sentinel without a member, and of one with a learner. */
 void grow_join_step(struct sentinel *s);
 void grow_promote_step(struct sentinel *s);
-/* For grow_list: enters the own member in the record, or stops it if etcd has removed it. */
+/* For grow_list: enters the own member in the record, stops it if etcd has removed it, or replaces
+ * it if it cannot start. */
 void grow_look_up(struct sentinel *s, const json_t *list);
 /* Stops the own member, which etcd has removed, and deletes its data. */
 void grow_retire(struct sentinel *s, const char *why);

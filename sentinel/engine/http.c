@@ -303,7 +303,7 @@ http_post(struct http *h, const char *url, json_t *question, const struct http_k
 {
     struct question *q = need(sizeof *q);
     q->one = needed(curl_easy_init());
-    q->text = needed(json_dumps(question, JSON_COMPACT));
+    q->text = question ? needed(json_dumps(question, JSON_COMPACT)) : NULL;
     json_decref(question);
     q->done = done;
     q->arg = arg;
@@ -315,7 +315,8 @@ http_post(struct http *h, const char *url, json_t *question, const struct http_k
         q->headers = needed(curl_slist_append(q->headers, h->authorization));
     q->local = aim(h, q->one, url);
     curl_easy_setopt(q->one, CURLOPT_PRIVATE, q);
-    curl_easy_setopt(q->one, CURLOPT_POSTFIELDS, q->text);
+    if (q->text)
+        curl_easy_setopt(q->one, CURLOPT_POSTFIELDS, q->text);
     curl_easy_setopt(q->one, CURLOPT_HTTPHEADER, q->headers);
     curl_easy_setopt(q->one, CURLOPT_WRITEFUNCTION, keep);
     curl_easy_setopt(q->one, CURLOPT_WRITEDATA, q);

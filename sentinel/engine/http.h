@@ -9,6 +9,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#define HTTP_FORBIDDEN 403
+
 struct http;
 
 /* Files in PEM format; "": none. */
@@ -31,7 +33,7 @@ void http_close(struct http *h);
 void http_route(struct http *h, const char *url, const char *socket, const char *port);
 /* Later questions carry this token in the header Authorization. It is copied; NULL: none. */
 void http_authorize(struct http *h, const char *token);
-/* Takes the question over. keys: NULL: none; valid until it is done. */
+/* Takes the question over; NULL: sends a GET. keys: NULL: none; valid until it is done. */
 void http_post(struct http *h, const char *url, json_t *question, const struct http_keys *keys,
     long timeout_ms, http_done *done, void *arg);
 

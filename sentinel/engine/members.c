@@ -45,6 +45,7 @@ renew(struct sentinel *s)
 struct question {
     struct sentinel *sentinel;
     char url[MEMBER_URL];
+    bool is_ping; /* etcd tells its status only to root */
 };
 
 static void
@@ -55,11 +56,17 @@ answered(void *arg, long status, const json_t *answer, const char *why)
     const char *leader = json_string_value(json_object_get(answer, "leader"));
     const char *own = json_string_value(
         json_object_get(json_object_get(answer, "header"), "member_id"));
+    struct store *store = engine_of(q->sentinel)->store;
     (void)why;
+    if (status == HTTP_FORBIDDEN && !q->is_ping && store) {
+        q->is_ping = true;
+        store_ping(store, q->url, TIMEOUT_MS, answered, q);
+        return;
+    }
     if (m) {
         m->known = true;
-        m->up = status == 200 && leader && strcmp(leader, "0") != 0;
-        m->leads = m->up && own && strcmp(leader, own) == 0;
+        m->up = status == 200 && (q->is_ping || (leader && strcmp(leader, "0") != 0));
+        m->leads = m->up && own && leader && strcmp(leader, own) == 0;
         snprintf(m->id, sizeof m->id, "%s", own ? own : "");
         m->bytes = store_number(answer, "dbSize");
     }
@@ -69,13 +76,11 @@ answered(void *arg, long status, const json_t *answer, const char *why)
 static void
 ask(struct sentinel *s, const char *url)
 {
-    const struct engine *e = engine_of(s);
-    char path[MEMBER_URL + 32];
     struct question *q = need(sizeof *q);
     q->sentinel = s;
     snprintf(q->url, sizeof q->url, "%s", url);
-    snprintf(path, sizeof path, "%s/v3/maintenance/status", url);
-    http_post(e->http, path, needed(json_object()), &e->keys, TIMEOUT_MS, answered, q);
+    store_call_member(engine_of(s)->store, url, "/v3/maintenance/status", needed(json_object()),
+        TIMEOUT_MS, answered, q);
 }
 
 const struct members *

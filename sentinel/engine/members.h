@@ -19,7 +19,7 @@ struct engine_member {
     bool up;
     bool leads;    /* the others */
     char id[24];   /* etcd's number for it */
-    int64_t bytes; /* its data; etcd takes no more writes at 2 GB */
+    int64_t bytes; /* its data; etcd takes no more writes at 2 GB. 0: it does not tell */
 };
 
 struct members {

@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "sentinel/engine/engine.h"
+#include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"
 
 #define CHECK_MS 10000
@@ -93,6 +94,20 @@ has_alarm(const json_t *status)
     return false;
 }
 
+/* A member answers nothing while it defragments, and all reach the size together. So each lets as
+ * many checks pass as there are members before it in the record. */
+static bool
+has_turn(struct sentinel *s)
+{
+    struct engine *e = engine_of(s);
+    const json_t *all = grow_members(e);
+    unsigned before = 0;
+    while (before < json_array_size(all) &&
+        strcmp(grow_text(json_array_get(all, before), "id"), s->id) != 0)
+        before++;
+    return e->space_waits++ >= before;
+}
+
 static void
 space_checked(void *s, long status, const json_t *answer, const char *why)
 {
@@ -100,10 +115,11 @@ space_checked(void *s, long status, const json_t *answer, const char *why)
     const json_int_t revision = store_number(json_object_get(answer, "header"), "revision");
     (void)why;
     if (status != STATUS_OK || !store_number(answer, "leader") ||
-        (!has_alarm(answer) && bytes < LARGE_BYTES)) {
+        (!has_alarm(answer) && (bytes < LARGE_BYTES || !has_turn(s)))) {
         space_finish(s);
         return;
     }
+    engine_of(s)->space_waits = 0;
     log_warning("etcd %s, with %" PRId64 " MB of data: compacting and defragmenting it",
         has_alarm(answer) ? "has a NOSPACE alarm" : "is half full", bytes >> 20);
     engine_ask_own(s, "/v3/kv/compaction",

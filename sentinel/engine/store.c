@@ -256,7 +256,8 @@ answered(void *arg, long status, const json_t *answer, const char *why)
 
 struct call {
     struct store *store;
-    unsigned at; /* who was asked */
+    unsigned at; /* who was asked, */
+    char *url;   /* unless the caller has named this member */
     char *path;
     json_t *question;
     long timeout_ms;
@@ -301,7 +302,7 @@ post_call(struct call *c, const char *path, json_t *question, http_done *done)
     const struct store *s = c->store;
     char url[URL_MAX];
     unsigned n = names_count(s->urls);
-    snprintf(url, sizeof url, "%s%s", n ? s->urls[c->at % n] : "http://", path);
+    snprintf(url, sizeof url, "%s%s", c->url ?: n ? s->urls[c->at % n] : "http://", path);
     http_post(s->http, url, json_incref(question), s->keys, c->timeout_ms, done, c);
 }
 
@@ -309,11 +310,12 @@ static void
 end_call(void *call, long status, const json_t *answer, const char *why)
 {
     struct call *c = call;
-    if (status != 200 && c->store->at == c->at)
+    if (status != 200 && !c->url && c->store->at == c->at)
         c->store->at++; /* perhaps another member knows more */
     c->done(c->arg, status, answer, explain(why));
     json_decref(c->question);
     free(c->path);
+    free(c->url);
     free(c);
 }
 
@@ -342,18 +344,33 @@ called(void *call, long status, const json_t *answer, const char *why)
 }
 
 void
-store_call(struct store *s, const char *path, json_t *question, long timeout_ms, http_done *done,
-    void *arg)
+store_call_member(struct store *s, const char *url, const char *path, json_t *question,
+    long timeout_ms, http_done *done, void *arg)
 {
     struct call *c = need(sizeof *c);
     *c = (struct call){.store = s,
         .at = s->at,
+        .url = url ? need_copy(url) : NULL,
         .path = need_copy(path),
         .question = question,
         .timeout_ms = timeout_ms,
         .done = done,
         .arg = arg};
     post_call(c, path, question, called);
+}
+
+void
+store_call(struct store *s, const char *path, json_t *question, long timeout_ms, http_done *done,
+    void *arg)
+{
+    store_call_member(s, NULL, path, question, timeout_ms, done, arg);
+}
+
+void
+store_ping(struct store *s, const char *url, long timeout_ms, http_done *done, void *arg)
+{
+    json_t *question = needed(json_pack("{s:o}", "key", key_of(s, "ping", false)));
+    store_call_member(s, url, "/v3/kv/range", question, timeout_ms, done, arg);
 }
 
 /* etcd answers a transaction without an operation from the member's own copy, also while that

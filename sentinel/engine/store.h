@@ -37,6 +37,15 @@ struct store_answer {
     unsigned count;
 };
 
+/* Does the item replace a version of its key that had the revision `known`? Answers may overtake each
+ * other. But one that is no older than that version is right, also if a restore of etcd has brought an
+ * earlier version back. */
+static inline bool
+store_is_news(const struct store_answer *a, const struct store_item *item, int64_t known)
+{
+    return item->revision != known && a->revision >= known;
+}
+
 /* The answer is valid until the function returns. */
 typedef void store_done(void *arg, const struct store_answer *answer);
 
@@ -66,9 +75,14 @@ void store_read(struct store_txn *t, const char *begin, int64_t from);
 /* The transaction is the store's then. done: NULL: nobody waits. */
 void store_send(struct store_txn *t, long timeout_ms, store_done *done, void *arg);
 
-/* Another call, such as /v3/cluster/member/list. Takes the question over. */
+/* Another call, such as /v3/cluster/member/list. Takes the question over; NULL: sends a GET. */
 void store_call(struct store *s, const char *path, json_t *question, long timeout_ms,
     http_done *done, void *arg);
+/* The same at one member, which does not become the one that gets the other calls. */
+void store_call_member(struct store *s, const char *url, const char *path, json_t *question,
+    long timeout_ms, http_done *done, void *arg);
+/* A read at one member. It succeeds only if that member reaches a majority. */
+void store_ping(struct store *s, const char *url, long timeout_ms, http_done *done, void *arg);
 
 /* A number in an answer: of 64 bits etcd writes them as texts. */
 int64_t store_number(const json_t *object, const char *name);

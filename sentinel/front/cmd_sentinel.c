@@ -117,7 +117,11 @@ cmd_can_change(const struct group *g, char text[CKQUORUM_TEXT])
             alone ? "Not enough available Sentinels to reach the majority and authorize a failover"
                   : "",
             good ? "" : ". ", why); /* sentinels meet at the servers */
-    return !few && !alone && good;
+    bool can = !few && !alone && good;
+    size_t n = strlen(text);
+    if (!can && outlook_servers_elect(g))
+        snprintf(text + n, CKQUORUM_TEXT - n, ". Meanwhile " GROUP_ELECTION);
+    return can;
 }
 
 void

@@ -157,7 +157,7 @@ member_bytes(struct look *l)
 {
     const struct members *all = members_look(l->sentinel);
     for (unsigned i = 0; i < all->n; i++)
-        if (all->member[i].up)
+        if (all->member[i].up && all->member[i].bytes > 0)
             GIVE(l, (double)all->member[i].bytes, {"member", all->member[i].url});
 }
 
@@ -381,7 +381,8 @@ static const struct row rows[] = {
         "1 if the other sentinel is alive (it is writing to etcd)", .each = others},
 
     {"kvstash_sentinel_engine_up", GAUGE, NULL,
-        "1 if etcd answered within 3 s; otherwise no failover is possible", .number = engine_up},
+        "1 if etcd answered within 3 s; otherwise sentinels start no failover",
+        .number = engine_up},
     {"kvstash_sentinel_engine_member_up", GAUGE, NULL, "1 if this etcd member answers",
         .each = member_up},
     {"kvstash_sentinel_engine_member_bytes", GAUGE, "bytes",

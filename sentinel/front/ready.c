@@ -1,25 +1,35 @@
 /* ready.c - see ready.h. */
 #include "sentinel/front/ready.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/fd.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/groups.h"
 
 #define READY "READY=1\n" /* also in replication/agent/program.h */
+
+static const char *
+explain_no_etcd(const struct sentinel *s, const char *cause)
+{
+    static char text[256];
+    snprintf(text, sizeof text, "%s, so %s; see the log", cause, groups_without_etcd(s));
+    return text;
+}
 
 const char *
 ready_why_not(const struct sentinel *s)
 {
     if (!engine_of(s)->store)
-        return "etcd is not set up yet, so no failover is possible; see the log";
+        return explain_no_etcd(s, "etcd is not set up yet");
     if (!agree_is_fresh(s))
-        return "etcd does not answer, so no failover is possible; see the log";
+        return explain_no_etcd(s, "etcd does not answer");
     for (const struct group *g = s->groups; g; g = g->next)
         if (g->record.is_foreign || (s->settings.is_member && !g->record.revision))
-            return "etcd has no record of this group, so no failover is possible; see the log";
+            return explain_no_etcd(s, "etcd has no record of this group");
     if (grow_is_settled(s))
         return NULL;
     return grow_is_member(s, s->id) && engine_of(s)->has_voted

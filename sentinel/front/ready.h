@@ -12,7 +12,8 @@
 
 #include "sentinel/sentinel.h"
 
-/* Why it is not ready; NULL: it is. A server that is away is no reason: outlook.h tells of that. */
+/* Why it is not ready, valid until the next call; NULL: it is. A server that is away is no reason:
+ * outlook.h tells of that. */
 const char *ready_why_not(const struct sentinel *s);
 /* Each turn. */
 void ready_turn(struct sentinel *s);

@@ -17,6 +17,7 @@
 #include "sentinel/groups/hello.h"
 #include "sentinel/groups/lease_time.h"
 #include "sentinel/engine/members.h"
+#include "sentinel/groups/outlook.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/past.h"
 #include "sentinel/groups/told.h"
@@ -237,7 +238,9 @@ look_at_group(const struct group *g, json_t *all)
             "%s: %s belongs to another etcd cluster, so this sentinel does not manage the group",
             g->name, rival->name);
     else if (agree_is_fresh(g->sentinel) && !cmd_can_change(g, said))
-        ring(all, "%s: no failover is possible: %s", g->name, said);
+        ring(all, "%s: %s: %s", g->name,
+            outlook_servers_elect(g) ? "a failover would be slow" : "no failover is possible",
+            said);
 }
 
 static json_t *

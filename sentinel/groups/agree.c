@@ -391,13 +391,15 @@ refuse_record(struct group *g)
 }
 
 static void
-take_group(struct sentinel *s, const char *name, const json_t *value, int64_t revision)
+take_group(struct sentinel *s, const struct store_answer *a, const struct store_item *item)
 {
+    const char *name = item->key + strlen(GROUP_KEY);
+    const json_t *value = item->value;
     struct group *g = group_find(s, name);
     const char *host = json_string_value(json_object_get(value, "host"));
     const char *by = json_string_value(json_object_get(value, "by"));
     const char *group = json_string_value(json_object_get(value, "group")) ?: "";
-    if (!g || !host || !by || revision <= g->record.revision)
+    if (!g || !host || !by || !store_is_news(a, item, g->record.revision))
         return;
     /* an etcd that sentinels run was checked when they offered it */
     if (engine_of(s)->given && !identity_admits_record(g, group)) {
@@ -406,7 +408,7 @@ take_group(struct sentinel *s, const char *name, const json_t *value, int64_t re
     }
     identity_adopt(g, group);
     record_clear(&g->record);
-    g->record = (struct record){.revision = revision,
+    g->record = (struct record){.revision = item->revision,
         .epoch = (uint64_t)json_integer_value(json_object_get(value, "epoch")),
         .changing = json_is_true(json_object_get(value, "changing")),
         .leases = json_is_true(json_object_get(value, "leases")),
@@ -425,11 +427,11 @@ take_group(struct sentinel *s, const char *name, const json_t *value, int64_t re
 }
 
 static void
-take_beat(struct sentinel *s, const char *name, const json_t *value, int64_t revision)
+take_beat(struct sentinel *s, const struct store_answer *a, const struct store_item *item)
 {
-    struct group *g = group_find(s, name);
+    struct group *g = group_find(s, item->key + strlen(BEAT_KEY));
     if (g)
-        lease_beat(g, value, revision);
+        lease_beat(g, a, item);
 }
 
 static void
@@ -442,9 +444,9 @@ take_items(struct sentinel *s, const struct store_answer *a)
             if (pass == 0 && strncmp(x->key, SENTINEL_KEY, strlen(SENTINEL_KEY)) == 0)
                 changed |= take_sentinel(s, x->key + strlen(SENTINEL_KEY), x->value);
             else if (pass == 0 && strncmp(x->key, BEAT_KEY, strlen(BEAT_KEY)) == 0)
-                take_beat(s, x->key + strlen(BEAT_KEY), x->value, x->revision);
+                take_beat(s, a, x);
             if (pass == 1 && strncmp(x->key, GROUP_KEY, strlen(GROUP_KEY)) == 0)
-                take_group(s, x->key + strlen(GROUP_KEY), x->value, x->revision);
+                take_group(s, a, x);
             else if (pass == 1 && strncmp(x->key, PAST_KEY, strlen(PAST_KEY)) == 0)
                 past_take(s, x->key + strlen(PAST_KEY), x->value);
             else if (pass == 1 && strcmp(x->key, ENGINE_KEY) == 0)
@@ -465,7 +467,26 @@ note_trouble(struct sentinel *s, const char *why)
     if (s->agree->troubled || agree_is_fresh(s))
         return;
     s->agree->troubled = true;
-    log_warning("etcd does not answer: %s; no failover is possible until it does", why);
+    log_warning("etcd does not answer: %s; until it does, %s", why, groups_without_etcd(s));
+}
+
+static void
+name_key(const char *id, char key[sizeof SENTINEL_KEY + SENTINEL_ID])
+{
+    snprintf(key, sizeof SENTINEL_KEY + SENTINEL_ID, SENTINEL_KEY "%s", id);
+}
+
+/* A restore may raise etcd's revision, as its manual recommends. It still takes away this sentinel's
+ * previous heartbeat. Nobody restores the built-in etcd. */
+static bool
+has_lost_heartbeat(const struct sentinel *s, const struct store_answer *a)
+{
+    char key[sizeof SENTINEL_KEY + SENTINEL_ID];
+    name_key(s->id, key);
+    for (unsigned i = 0; i < a->count; i++)
+        if (strcmp(a->items[i].key, key) == 0 && a->items[i].revision >= s->agree->revision)
+            return false;
+    return engine_of(s)->given;
 }
 
 /* Another engine, or one that was restored from a copy: what was known of revisions is void, and all
@@ -474,7 +495,8 @@ static bool
 check_identity(struct sentinel *s, const struct store_answer *a)
 {
     struct agree *x = s->agree;
-    bool same = a->cluster == x->cluster, goes_on = same && a->revision >= x->revision;
+    bool same = a->cluster == x->cluster;
+    bool goes_on = same && a->revision >= x->revision && !has_lost_heartbeat(s, a);
     x->cluster = a->cluster;
     if (!x->revision || goes_on)
         return true;
@@ -541,7 +563,7 @@ agree_forget(struct sentinel *s, const char *id)
     if (!agree_is_fresh(s))
         return;
     struct store_txn *t = store_begin(engine_store(s));
-    snprintf(key, sizeof key, SENTINEL_KEY "%s", id);
+    name_key(id, key);
     store_drop(t, key);
     store_send(t, TIMEOUT_MS, NULL, NULL); /* if it fails, SENTINEL RESET can be said again */
 }
@@ -593,7 +615,7 @@ put_own(struct sentinel *s, struct store_txn *t)
     char key[sizeof SENTINEL_KEY + SENTINEL_ID], ip[ENDPOINT_HOST] = "";
     int port;
     hello_own_address(s, ip, &port);
-    snprintf(key, sizeof key, SENTINEL_KEY "%s", s->id);
+    name_key(s->id, key);
     store_put(t, key,
         needed(json_pack("{s:s, s:i, s:o, s:o, s:o, s:o, s:o*}", "ip", ip, "port", port, "watches",
             names_of(s, false), "holds", names_of(s, true), "servers", servers_of(s), "engine",
@@ -604,7 +626,8 @@ static void
 renew(struct sentinel *s, struct store *store)
 {
     struct store_txn *t = store_begin(store);
-    store_read(t, "", s->agree->revision + 1); /* first: another one may have written the own key */
+    /* First, because another one may have written the own key. That alone has the known revision. */
+    store_read(t, "", s->agree->revision + !engine_of(s)->given);
     put_own(s, t);
     s->agree->waits = true;
     s->agree->hurry = false;

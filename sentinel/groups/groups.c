@@ -416,6 +416,19 @@ group_votes(const struct group *g)
     return false;
 }
 
+/* The log has this once, while servers come and go. So it does not count them. */
+const char *
+groups_without_etcd(const struct sentinel *s)
+{
+    unsigned all = 0, voting = 0;
+    for (const struct group *g = s->groups; g; g = g->next, all++)
+        voting += s->settings.is_member || group_votes(g);
+    if (voting == 0)
+        return "no failover is possible";
+    return voting == all ? GROUP_ELECTION ", if most of them run"
+                         : "only groups with quorum-members fail over, by their servers' vote";
+}
+
 const char *
 group_name_for_servers(const struct group *g)
 {

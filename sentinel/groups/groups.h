@@ -29,6 +29,10 @@ const struct endpoint *group_leader(const struct group *g);
 struct member *group_leading(const struct group *g);
 /* Do its servers elect their leader (quorum-members)? */
 bool group_votes(const struct group *g);
+#define GROUP_ELECTION                                                                             \
+    "the servers replace a failed primary by their own vote, after twice down-after-milliseconds"
+/* What happens if a primary fails while etcd does not answer, as a clause; a literal. */
+const char *groups_without_etcd(const struct sentinel *s);
 /* What a command is called at its servers. */
 const char *group_command(const struct group *g, const char *name);
 /* NULL: servers do not take this name, and are not told to which group they belong. */

@@ -92,11 +92,12 @@ extend(struct group *g, const struct renewal *r)
 }
 
 void
-lease_beat(struct group *g, const json_t *value, int64_t revision)
+lease_beat(struct group *g, const struct store_answer *a, const struct store_item *item)
 {
-    if (revision <= g->beat.revision)
+    const json_t *value = item->value;
+    if (!store_is_news(a, item, g->beat.revision))
         return;
-    g->beat.revision = revision;
+    g->beat.revision = item->revision;
     g->beat.seen_ms = clock_ms();
     g->beat.lasts_ms = json_integer_value(json_object_get(value, "ms"));
     g->beat.token = (uint64_t)json_integer_value(json_object_get(value, "token"));
@@ -169,7 +170,7 @@ take_beat(struct group *g, const struct store_answer *a)
     for (unsigned i = 0; i < a->count; i++) {
         if (strcmp(a->items[i].key, key) != 0)
             continue;
-        lease_beat(g, a->items[i].value, a->items[i].revision);
+        lease_beat(g, a, &a->items[i]);
         return;
     }
     if (a->result != STORE_UNKNOWN)

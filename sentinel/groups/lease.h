@@ -29,16 +29,15 @@
 #ifndef KVSTASH_SENTINEL_LEASE_H
 #define KVSTASH_SENTINEL_LEASE_H
 
-#include <jansson.h>
-
+#include "sentinel/engine/store.h"
 #include "sentinel/sentinel.h"
 
 /* Each turn: takes groups over, and renews leases. */
 void lease_turn(struct sentinel *s);
 /* Renews the leader's lease, if that is due: a new leader's as soon as it leads. */
 void lease_renew(struct group *g);
-/* The key beat/NAME has this value. */
-void lease_beat(struct group *g, const json_t *value, int64_t revision);
+/* An answer has this item for the key beat/NAME. */
+void lease_beat(struct group *g, const struct store_answer *a, const struct store_item *item);
 
 /* Is the group so new that no follower has heard its leader's first token? From then on one can tell that it
  * lacks nothing. */

@@ -89,6 +89,16 @@ look_at_voters(const struct group *g, char text[OUTLOOK_TEXT])
                       : "start the other servers in quorum-members"); /* not known here */
 }
 
+bool
+outlook_servers_elect(const struct group *g)
+{
+    char lacks[OUTLOOK_TEXT] = "";
+    if (!g->followers || !group_votes(g))
+        return false;
+    look_at_voters(g, lacks);
+    return !lacks[0];
+}
+
 static void
 look_at_followers(const struct group *g, char text[OUTLOOK_TEXT])
 {
@@ -135,7 +145,7 @@ outlook_is_good(const struct group *g, char text[OUTLOOK_TEXT])
             rival->name, (unsigned long)highest_token(g));
     else if (!g->followers && told_fault(g->leader, fault))
         add(text, "%s %s", g->leader->name, fault);
-    else if (g->leader->down && !agree_is_fresh(g->sentinel))
+    else if (g->leader->down && !agree_is_fresh(g->sentinel) && !outlook_servers_elect(g))
         add(text,
             "Cannot reach %s or enough of the other sentinels: start them. If all addresses have "
             "changed, give one sentinel the servers' addresses: SENTINEL GREET %s HOST:PORT ...",

@@ -15,6 +15,8 @@
 /* Is there a server that could lead next? A group that has one server alone is content with that. text: why not;
  * "": there is. Whether enough sentinels live is another question (cmd_can_change). */
 bool outlook_is_good(const struct group *g, char text[OUTLOOK_TEXT]);
+/* Would the servers elect the next primary without any sentinel's help? */
+bool outlook_servers_elect(const struct group *g);
 /* Each turn: the log tells when the answer or its reason has changed, and stays so. */
 void outlook_turn(struct sentinel *s);
 

@@ -130,32 +130,29 @@ put(struct etcd *e, const char *key, json_t *value)
 }
 
 static void
-put_all(struct etcd *e, const struct store_txn *t)
+read_range(const struct etcd *e, struct store_txn *t, const struct op *o)
+{
+    struct store_answer *a = &t->answer;
+    for (const struct item *x = e->item; x < e->item + e->items; x++)
+        if (x->value && strncmp(x->key, o->key, strlen(o->key)) == 0 &&
+            x->revision >= o->revision && a->count < ITEMS)
+            t->found[a->count++] = (struct store_item){
+                need_copy(x->key), json_incref(x->value), x->revision};
+}
+
+/* In their order: a read before a write gets the previous value. */
+static void
+run_ops(struct etcd *e, struct store_txn *t)
 {
     bool writes = false;
-    for (unsigned i = 0; i < t->ops; i++) {
-        const struct op *o = &t->op[i];
-        if (o->kind != 'p' && o->kind != 'd')
+    for (const struct op *o = t->op; o < t->op + t->ops; o++) {
+        if (o->kind == 'r')
+            read_range(e, t, o);
+        if ((o->kind != 'p' && o->kind != 'd') || t->answer.result != STORE_DONE)
             continue;
         e->revision += !writes; /* one for the whole transaction */
         writes = true;
         put(e, o->key, o->kind == 'p' ? json_incref(o->value) : NULL);
-    }
-}
-
-static void
-read_all(const struct etcd *e, struct store_txn *t)
-{
-    struct store_answer *a = &t->answer;
-    for (unsigned i = 0; i < t->ops; i++) {
-        const struct op *o = &t->op[i];
-        for (unsigned k = 0; k < e->items && o->kind == 'r'; k++) {
-            const struct item *x = &e->item[k];
-            if (x->value && strncmp(x->key, o->key, strlen(o->key)) == 0 &&
-                x->revision >= o->revision && a->count < ITEMS)
-                t->found[a->count++] = (struct store_item){
-                    need_copy(x->key), json_incref(x->value), x->revision};
-        }
     }
 }
 
@@ -217,9 +214,7 @@ transact(void *arg)
     }
     *a = (struct store_answer){.cluster = t->from.which + 1, .items = t->found};
     a->result = is_allowed(e, t) ? STORE_DONE : STORE_REFUSED;
-    if (a->result == STORE_DONE)
-        put_all(e, t);
-    read_all(e, t);
+    run_ops(e, t);
     a->revision = e->revision;
     play_at(play_now + play_between(MS / 2, 6 * MS), finish, t);
 }
@@ -253,6 +248,17 @@ etcd_destroy(struct etcd *e)
     for (unsigned i = 0; e && i < e->items; i++)
         json_decref(e->item[i].value);
     free(e);
+}
+
+void
+etcd_copy(struct etcd *to, const struct etcd *from, int64_t bump)
+{
+    for (unsigned i = 0; i < to->items; i++)
+        json_decref(to->item[i].value);
+    *to = *from;
+    to->revision += bump;
+    for (unsigned i = 0; i < to->items; i++)
+        json_incref(to->item[i].value);
 }
 
 void

@@ -13,6 +13,8 @@
 struct etcd; /* keys, with a revision each */
 struct etcd *etcd_create(void);
 void etcd_destroy(struct etcd *e);
+/* A backup, or its restore. bump: by how much the revision rises. */
+void etcd_copy(struct etcd *to, const struct etcd *from, int64_t bump);
 /* In the play's own name. NULL: there is no such key. */
 void etcd_put(struct etcd *e, const char *key, json_t *value);
 json_t *etcd_get(struct etcd *e, const char *key, int64_t *revision);

@@ -109,7 +109,7 @@ function drawTables(answer) {
         {word: s.own ? 'this one' : s.up ? 'up' : 'silent for ' + duration(s.silent_s)}]), '');
     fill('engine', answer.engine.members.map((m) => [{texts: [m.url]},
         {word: !m.known ? 'checking' : !m.up ? 'does not answer' : m.leads ? 'primary' : 'up'},
-        m.up ? bytes(m.bytes) : '–']), 'there is none yet');
+        m.up && m.bytes ? bytes(m.bytes) : '–']), 'there is none yet');
 }
 
 function draw(answer) {

@@ -5,6 +5,7 @@ Servers of the last release become such a group one after the other.
 
     test_own_sentinels_heal.py [CASE ...]    only the cases of these names
 """
+import glob
 import itertools
 import os
 import shlex
@@ -97,6 +98,41 @@ def a_member_that_cannot_join_is_not_ready():
         wait_for_engine(group)
 
 
+def a_damaged_member_is_replaced():
+    with pods(DOWN_AFTER) as group:
+        begin(group)
+        first, _, last = group
+        last.stop()
+        (log,) = glob.glob(last.dir + "/kvstash-sentinel-*/data/member/wal/*.wal")
+        with open(log, "r+b") as f:
+            f.seek(3000)
+            f.write(b"\xff" * 600)
+        last.start()
+        last.expect_logged("replacing this member")
+        wait_for_engine(group)
+        before = len(last.log())
+        first.kill()
+        harness.wait_for("etcd reports the loss", lambda: "+sdown sentinel" in last.log()[before:])
+
+
+def a_member_on_a_full_disk_keeps_its_data():
+    """They give etcd its majority back when a second member is lost."""
+    with pods(DOWN_AFTER) as group, tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
+        begin(group)
+        first, _, last = group
+        last.stop()
+        with open(folder + "/etcd", "w", encoding="ascii") as f:
+            f.write("#!/bin/sh\necho no space left on device\nexit 1\n")
+        os.chmod(f.name, 0o755)
+        with unittest.mock.patch.dict(os.environ, PATH=folder + ":" + os.environ["PATH"]):
+            last.start()
+        harness.wait_for("five exits", lambda: last.log().count("etcd exited") >= 5)
+        first.kill()
+        os.unlink(f.name)
+        wait_until_ready(last)
+        assert "replacing this member" not in last.log()
+
+
 def rolling_updates():
     with pods(DOWN_AFTER) as group:
         begin(group)
@@ -152,9 +188,13 @@ def the_leader_dies_without_an_engine():
         others = [p for p in group if p is not leader]
         for p in others:
             harness.wait_for("the reason", lambda p=p: "not joined the etcd" in p.ready()[1])
+            harness.wait_for(
+                "the outlook", lambda p=p: "by their own vote" in str(p.sentinel("CKQUORUM", NAME))
+            )
         leader.kill()
         assert leader_of(others).command("GET", "k") == b"1"
         write(others[0], "k", 2)
+        assert not any("no failover is possible. Cannot reach" in p.log() for p in others)
         assert any("electing a new primary themselves" in p.log() for p in others)
 
 
@@ -257,6 +297,8 @@ def main():
         rolling_updates,
         etcd_outlives_a_hasty_update,
         a_member_that_cannot_join_is_not_ready,
+        a_damaged_member_is_replaced,
+        a_member_on_a_full_disk_keeps_its_data,
         two_disks_are_lost,
         the_leader_dies_without_an_engine,
         a_new_password,
