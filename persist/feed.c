@@ -89,7 +89,8 @@ first_ticket(struct feed *f)
     if (shm_ring_used_for(r, SHM_RING_STREAM) && mark != NO_MARK)
         return mark + 1; /* a predecessor's */
     shm_stream_show(&f->stream, NO_MARK);
-    if (!shm_ring_switch(r, f->p->engine.slot, SHM_RING_STREAM, true, &e)) {
+    if (!shm_ring_commit(r, heritage_rings(f->p->heritage), &e) ||
+        !shm_ring_switch(r, f->p->engine.slot, SHM_RING_STREAM, true, &e)) {
         log_warning("cannot serve replicas: %s", e.text);
         return 0;
     }

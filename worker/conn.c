@@ -287,7 +287,7 @@ static void
 give_back(struct conn *c)
 {
     if (c->out.cap > REPLIES_KEPT)
-        rooms_give(&c->worker->replies, &c->out);
+        rooms_give(&c->worker->rooms, &c->out);
     else if (c->record)
         buf_clear(&c->out, 0);
 }
@@ -479,7 +479,7 @@ make_room(struct conn *c, size_t room)
         c->large = buf_pending(&c->in) + c->parser.wanted;
     }
     if (c->in.cap == 0)
-        rooms_take(&c->worker->inputs, &c->in);
+        rooms_take(&c->worker->rooms, &c->in);
     if (c->in.lent || c->in.cap - c->in.len < room)
         move_up(c);
     if (buf_reserve(&c->in, room)) {
@@ -629,7 +629,7 @@ move_out(struct conn *c)
     if (buf_failed(&own))
         return;
     buf_consume(&c->in, buf_pending(&c->in));
-    rooms_give(&c->worker->inputs, &c->in);
+    rooms_give(&c->worker->rooms, &c->in);
     c->in = own;
 }
 
@@ -642,7 +642,7 @@ conn_settle(struct conn *c)
     if (!is_busy(c) && c->burst <= FEW_BYTES && buf_pending(&c->in) == 0 && !c->parked)
         resp_parser_trim(&c->parser);
     if (buf_pending(&c->in) == 0)
-        rooms_give(&w->inputs, &c->in);
+        rooms_give(&w->rooms, &c->in);
     else if (!c->in.lent && c->in.cap > LARGE_ROOM && buf_pending(&c->in) < c->in.cap / 8 && c->parser.wanted < READ_BYTES)
         move_out(c);
 }

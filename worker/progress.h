@@ -106,7 +106,7 @@ progress_replies(struct conn *c)
     if (c->out.len > 0) /* behind what it names already */
         return;
     if (c->out.cap == 0)
-        rooms_take(&c->worker->replies, &c->out);
+        rooms_take(&c->worker->rooms, &c->out);
     if (c->record)
         atomic_store_explicit(&c->record->out, pieces_word(&c->worker->pieces, &c->out, c->went),
             memory_order_release);

@@ -8,6 +8,38 @@
 /* Of all together: the requests that 50 clients have on their way with values of a megabyte. Memory that went back to the system meanwhile has to
  * be paged in again, which can take five times as long as the request. */
 #define KEPT_BYTES (128u << 20)
+#define SPARE_TIMES 16u /* what is needed: a steady client would keep a larger room from being freed */
+
+static struct buf
+pop(struct rooms *r)
+{
+    const struct buf b = r->room[--r->n];
+    r->bytes -= b.cap;
+    r->unused = r->n < r->unused ? r->n : r->unused;
+    return b;
+}
+
+/* A room that does not fit is freed, because the new memory will come back in its place. So there are
+ * never more rooms than buffers that were in use at one time. */
+static char *
+take_spare(void *arg, size_t cap, size_t *has)
+{
+    struct rooms *r = arg;
+    if (r->n == 0)
+        return NULL;
+    struct buf b = pop(r);
+    if (b.cap < cap || b.cap / SPARE_TIMES > cap)
+        buf_destroy(&b);
+    *has = b.cap;
+    return b.data;
+}
+
+void
+rooms_begin(struct rooms *r, struct pieces *pieces)
+{
+    r->pieces = pieces;
+    buf_set_spares(take_spare, r);
+}
 
 void
 rooms_take(struct rooms *r, struct buf *b)
@@ -15,9 +47,7 @@ rooms_take(struct rooms *r, struct buf *b)
     xassert(b->cap == 0);
     if ((r->pieces && pieces_lend(r->pieces, b)) || r->n == 0)
         return;
-    *b = r->room[--r->n];
-    r->bytes -= b->cap;
-    r->unused = r->n < r->unused ? r->n : r->unused;
+    *b = pop(r);
 }
 
 void

@@ -15,7 +15,7 @@
 #include "lib/base/buf.h"
 #include "worker/pieces.h"
 
-#define ROOMS_MAX 64u
+#define ROOMS_MAX 128u
 
 struct rooms {
     struct pieces *pieces;      /* NULL: there are none */
@@ -25,6 +25,8 @@ struct rooms {
     size_t bytes;               /* of those that nobody has */
 };
 
+/* From now on buffers get pieces first, and what outgrows its piece moves into one of these rooms. */
+void rooms_begin(struct rooms *r, struct pieces *pieces);
 /* Gives an untouched buffer a room, if there is one. */
 void rooms_take(struct rooms *r, struct buf *b);
 /* Takes the memory of a buffer without bytes. */

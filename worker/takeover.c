@@ -815,7 +815,7 @@ takeover_finish(struct worker *w)
     t.none |= !subscriptions_begin_resume(&w->engine);
     each(&t, CONN_OPEN, judge);
     pieces_begin(&w->pieces, memory, t.taken);
-    w->inputs.pieces = w->replies.pieces = &w->pieces;
+    rooms_begin(&w->rooms, &w->pieces);
     resume_in_order(&t);
     subscriptions_end_resume(&w->engine);
     SHM_POINT();

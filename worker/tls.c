@@ -350,7 +350,7 @@ tls_input(struct conn *c, size_t *room)
     *room = c->parser.wanted < READ_MAX ? c->parser.wanted : READ_MAX;
     *room = *room > READ_BYTES ? *room : READ_BYTES;
     if (came->cap == 0)
-        rooms_take(&c->worker->inputs, came);
+        rooms_take(&c->worker->rooms, came);
     if (!buf_reserve(came, *room))
         return NULL;
     tls13_input(c);
@@ -380,7 +380,7 @@ static void
 give_back(struct conn *c)
 {
     if (buf_pending(&c->tls->came) == 0)
-        rooms_give(&c->worker->inputs, &c->tls->came);
+        rooms_give(&c->worker->rooms, &c->tls->came);
 }
 
 ssize_t
@@ -435,11 +435,11 @@ tls_seal(struct conn *c)
         return &t->sealed;
     if (n == 0) {
         if (t->sealed.cap > 0)
-            rooms_give(&c->worker->replies, &t->sealed);
+            rooms_give(&c->worker->rooms, &t->sealed);
         return &t->sealed;
     }
     if (t->sealed.cap == 0)
-        rooms_take(&c->worker->replies, &t->sealed);
+        rooms_take(&c->worker->rooms, &t->sealed);
     ERR_clear_error();
     if (t->ssl ? SSL_write(t->ssl, buf_head(&c->out), (int)n) == (int)n : tls13_seal(c, n)) {
         buf_consume(&c->out, n);

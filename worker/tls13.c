@@ -142,7 +142,7 @@ keep_rest(struct conn *c)
 {
     struct buf *came = &c->tls->came;
     if (buf_pending(came) == 0)
-        rooms_give(&c->worker->inputs, came);
+        rooms_give(&c->worker->rooms, came);
     else
         buf_compact(came);
 }

@@ -81,7 +81,7 @@ struct worker {
     struct collect collect;
     uint64_t turn_from;        /* in ticks (base/ticks.h): since when the loop has something to do */
     struct hot_keys hot_keys;
-    struct rooms inputs, replies; /* memory for them that no connection has */
+    struct rooms rooms;        /* memory for requests and replies that no connection has */
     struct pieces pieces;      /* theirs, where it outlives the worker */
     struct conn_slot_sh *shared; /* what a successor knows of this worker (connections/conn_table.h); NULL: nothing */
     struct buf words;          /* progress.c's */

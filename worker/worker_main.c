@@ -148,8 +148,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     if (w->crons++ % USAGE_CRONS == 0)
         usage_publish(&w->engine);
     if (w->crons % ROOMS_CRONS == 0) {
-        rooms_trim(&w->inputs);
-        rooms_trim(&w->replies);
+        rooms_trim(&w->rooms);
         pieces_trim(&w->pieces);
     }
     sweep_cron(w);

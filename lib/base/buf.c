@@ -12,11 +12,22 @@
 #define FIRST_CAP 256u
 
 static void (*take_back)(char *data);
+static struct {
+    char *(*take)(void *arg, size_t cap, size_t *has);
+    void *arg;
+} spares;
 
 void
 buf_set_lender(void (*back)(char *data))
 {
     take_back = back;
+}
+
+void
+buf_set_spares(char *(*take)(void *arg, size_t cap, size_t *has), void *arg)
+{
+    spares.take = take;
+    spares.arg = arg;
 }
 
 void
@@ -35,12 +46,16 @@ buf_destroy(struct buf *b)
     buf_init(b);
 }
 
-/* Moves the bytes out of lent memory. NULL: there is no memory, and they stay there. */
+/* Moves the bytes out of lent memory, and raises *cap if they get more. NULL: there is no memory, and
+ * they stay there. */
 static char *
-move_out(struct buf *b, size_t cap)
+move_out(struct buf *b, size_t *cap)
 {
-    char *own = large_realloc(NULL, cap);
-    if (!own)
+    size_t has = 0;
+    char *own = spares.take ? spares.take(spares.arg, *cap, &has) : NULL;
+    if (own)
+        *cap = has;
+    else if (!(own = large_realloc(NULL, *cap)))
         return NULL;
     memcpy(own, b->data, b->len);
     take_back(b->data);
@@ -69,7 +84,7 @@ buf_reserve(struct buf *b, size_t n)
         cap *= 2;
     char *more = NULL;
     if (cap - b->len >= n)
-        more = b->lent ? move_out(b, cap) : large_realloc(b->data, cap);
+        more = b->lent ? move_out(b, &cap) : large_realloc(b->data, cap);
     if (!more) {
         b->failed = true;
         return false;

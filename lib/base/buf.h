@@ -27,6 +27,9 @@ struct buf {
 /* What the process's one lender does when it gets memory back, whose bytes must stay as they are until
  * it is lent anew. */
 void buf_set_lender(void (*back)(char *data));
+/* Where bytes that outgrow lent memory find used memory, which needs no page faults: take()
+ * returns memory of large_realloc with *has bytes, at least `cap`; or NULL. */
+void buf_set_spares(char *(*take)(void *arg, size_t cap, size_t *has), void *arg);
 
 /* An empty buffer; allocates nothing. */
 void buf_init(struct buf *b);

@@ -27,6 +27,7 @@
 #include "replication/replica/token_file.h"
 #include "runtime/server/control.h"
 #include "shm/log/shm_ring.h"
+#include "shm/log/shm_ring_back.h"
 
 #define POOL_AT_START 4 /* extents committed before anybody serves */
 #define NAMES_MAX 100   /* of regions that were given up in the same second */
@@ -450,6 +451,7 @@ take_region(struct start_data *d, const struct region_wish *w)
         return fail(d, "%s", e.text);
     }
     d->attached = true;
+    shm_ring_back_trim_alone(r);
     /* an older program may have had fewer processes that write */
     if (shm_ring_logging(r) && !shm_ring_commit(r, heritage_rings(d->heritage), &e))
         return fail(d, "%s", e.text);

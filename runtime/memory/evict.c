@@ -304,12 +304,14 @@ enum evict_result
 evict_make_room(struct engine *e, uint64_t bytes, struct session *s)
 {
     enum evict_result result = EVICT_ENOUGH;
-    if (room_holds_write(e, &s->room)) {
+    if (room_holds_write(e, &s->room, bytes)) {
         begin_wait(s);
         result = EVICT_LATER;
     } else if (!(e->evict && has_credit(e, e->evict->groups, bytes)) && !exec_keeps_all(e)) {
         result = evict_state_open(e) ? admit_write(e, e->evict->groups, bytes, s) : EVICT_NOTHING;
     }
+    if (result == EVICT_ENOUGH)
+        room_charge_write(e, bytes);
     s->room.waits = result == EVICT_LATER;
     return result;
 }

@@ -20,7 +20,6 @@ enum mark { MARK_CHARGE = 1, MARK_COMPACT = 2, MARK_SLOW = 3 }; /* percent above
 #define REST_NS 10000000        /* for each REST_BYTES of maxmemory, */
 #define QUIET_REST_NS 500000000 /* or this while the footprint does not grow */
 #define REST_BYTES (256u << 20)
-#define GROWTH_NS 200000000 /* several periods of slowed writes */
 
 static uint64_t
 maxmemory_of(const struct engine *e)
@@ -132,20 +131,10 @@ charge_for(const struct footprint *f, struct engine *e, uint64_t idle)
     return shm_cut_has_leavings(e->region) ? smaller(charge, room_charged_bytes(e)) : charge;
 }
 
-/* Slower writes save nothing unless they make old versions. After a FLUSHDB they make none. */
-static bool
-old_versions_grow(struct footprint *f, uint64_t kept_bytes)
-{
-    if (kept_bytes > f->kept_bytes)
-        f->kept_grown_ns = clock_ns();
-    f->kept_bytes = kept_bytes;
-    return kept_bytes > 0 && clock_ns() - f->kept_grown_ns < GROWTH_NS;
-}
-
 enum room_work
 footprint_turn(struct footprint *f, struct engine *e)
 {
-    uint64_t above = 0, charge = 0;
+    uint64_t above = 0, charge = 0, kept = 0;
     enum room_snapshot snapshot = ROOM_SNAPSHOT_AT_EASE;
     if (maxmemory_of(e) >= ROOM_SMALL_MAXMEMORY) {
         struct usage_memory m;
@@ -153,12 +142,14 @@ footprint_turn(struct footprint *f, struct engine *e)
         const uint64_t idle = m.lent - m.allocated;
         above = less_by(idle, less_by(maxmemory_of(e), usage_counted(e)));
         charge = charge_for(f, e, idle);
-        if (old_versions_grow(f, m.kept) && !exec_keeps_all(e))
+        kept = m.kept;
+        if (kept > 0 && !exec_keeps_all(e))
             snapshot = room_snapshot_pressure(e);
     }
+    room_throttle_turn(e, &f->throttle, snapshot == ROOM_SNAPSHOT_BEHIND, kept);
     const enum room_work work = compact_shards(f, e, above);
     const bool slows = above > allowance(e, MARK_SLOW) && f->hope > 0;
     f->hope -= slows;
-    room_set_pressure(e, charge, slows || snapshot == ROOM_SNAPSHOT_BEHIND);
+    room_set_pressure(e, charge, slows);
     return work == ROOM_WORK_NONE && snapshot >= ROOM_SNAPSHOT_HURRIES ? ROOM_WORK_SOON : work;
 }

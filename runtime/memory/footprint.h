@@ -8,7 +8,7 @@
  *                            maxmemory, so a cache evicts earlier. No write is refused for that.
  *     1.03 times             Writes are slowed down, but only while compaction frees spans.
  *
- * Writes are also slowed down while a snapshot is behind (room.h) and its old versions grow.
+ * Writes are also slowed down while a snapshot is behind (room.h, throttle.h).
  *
  * Process: housekeeper; room.h has its results. Locks: gather.h's. Crash: a successor measures
  * again, and the order to slow down expires.
@@ -17,6 +17,7 @@
 #define KVSTASH_MEMORY_FOOTPRINT_H
 
 #include "runtime/memory/room_make.h"
+#include "runtime/memory/throttle.h"
 
 /* Private; starts as zeros. */
 struct footprint {
@@ -28,8 +29,7 @@ struct footprint {
     unsigned hope;         /* turns for which writes may be slowed down without a further gain */
     int64_t rested_ns;     /* when a fruitless round ended, or 0; */
     uint64_t rested_above; /* the footprint was so many bytes above maxmemory then */
-    uint64_t kept_bytes;   /* old versions in the last turn */
-    int64_t kept_grown_ns; /* when they last grew */
+    struct throttle throttle;
     uint64_t residue[SHM_SHARDS_MAX]; /* idle bytes after the last visit */
 };
 

@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "runtime/memory/evict_policy.h"
+#include "runtime/memory/throttle.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_cut.h"
@@ -27,6 +29,7 @@
 
 #define EXTRA_PART 16u       /* of maxmemory: old versions may take this on top of it, */
 #define EXTRA_MIN (8u << 20) /* or so many bytes */
+#define FULL_PART 16u        /* of maxmemory: a cache that has less left counts as full */
 
 static struct room_sh *
 room_shared(const struct control_sh *c)
@@ -155,8 +158,8 @@ room_charged_bytes(const struct engine *e)
     return bytes < most ? bytes : most;
 }
 
-bool
-room_holds_write(const struct engine *e, struct session_room *client)
+static bool
+compaction_holds_write(const struct engine *e, struct session_room *client)
 {
     const int64_t until_ns = atomic_load(&room_shared(e->control)->slow_until_ns);
     if (until_ns == 0 || e->exec.applies)
@@ -170,10 +173,46 @@ room_holds_write(const struct engine *e, struct session_room *client)
     return now_ns < until_ns && e->tx.grown - client->slow_stored > PERIOD_BYTES;
 }
 
+static bool
+is_throttled(const struct engine *e)
+{
+    const int64_t until_ns = atomic_load(&room_shared(e->control)->throttle_until_ns);
+    return until_ns != 0 && !e->exec.applies && clock_ns() < until_ns;
+}
+
+bool
+room_holds_write(const struct engine *e, struct session_room *client, uint64_t bytes)
+{
+    if (!is_throttled(e))
+        return compaction_holds_write(e, client);
+    const int64_t waited_ms = client->waits ? clock_wall_ms() - client->since_ms : 0;
+    return waited_ms >= 0 && /* else the clock was set back */
+        waited_ms < throttle_wait_ms(atomic_load(&room_shared(e->control)->tokens), bytes);
+}
+
+void
+room_charge_write(const struct engine *e, uint64_t bytes)
+{
+    if (is_throttled(e))
+        atomic_fetch_sub(&room_shared(e->control)->tokens, (int64_t)bytes);
+}
+
 /* ---- snapshots near a limit ---- */
 
+void
+room_throttle_turn(struct engine *e, struct throttle *t, bool is_behind, uint64_t old_bytes)
+{
+    struct room_sh *sh = room_shared(e->control);
+    const int64_t now_ns = clock_ns();
+    const int64_t more = throttle_turn(t, is_behind, old_bytes, atomic_load(&sh->tokens), now_ns);
+    if (more != 0) /* every write reads this cache line */
+        atomic_fetch_add(&sh->tokens, more);
+    if (t->is_on || atomic_load(&sh->throttle_until_ns) != 0)
+        atomic_store(&sh->throttle_until_ns, t->is_on ? now_ns + SLOW_NS : 0);
+}
+
 enum room_snapshot
-room_snapshot_pressure(const struct engine *e)
+room_snapshot_pressure(struct engine *e)
 {
     const struct shm_region *r = e->region;
     if (atomic_load(&e->control->persist.snapshot.keys_total) == 0)
@@ -183,13 +222,16 @@ room_snapshot_pressure(const struct engine *e)
     const uint64_t old = limit > 0 ? shm_keep_bytes(r) : 0;
     const uint64_t data = old > 0 ? usage_counted(e) + room_charged_bytes(e) : 0;
     const uint64_t all = old + (data < limit ? data : limit);
-    if (all > limit + extra)
-        return ROOM_SNAPSHOT_BEHIND;
-    if (all > limit + extra / 4 || room_wanted(e->control) > 0)
-        return ROOM_SNAPSHOT_HURRIES;
     const uint64_t tight_spans = shm_headroom_floor(r, SHM_RANK_CLIENT) + shm_headroom_spans(r);
-    const bool is_near = (old > 0 && all + extra > limit) ||
-        !shm_span_has_more_than(r, tight_spans);
+    const bool is_tight = !shm_span_has_more_than(r, tight_spans);
+    /* A full cache keeps its memory near maxmemory. Other servers use the room that they have. */
+    const bool is_short = is_tight ||
+        (data + limit / FULL_PART >= limit && evict_policy_is_cache(e));
+    if (is_short && all > limit + extra)
+        return ROOM_SNAPSHOT_BEHIND;
+    if ((is_short && all > limit + extra / 4) || room_wanted(e->control) > 0)
+        return ROOM_SNAPSHOT_HURRIES;
+    const bool is_near = is_tight || (old > 0 && all + extra > limit);
     return is_near ? ROOM_SNAPSHOT_OLD_FIRST : ROOM_SNAPSHOT_AT_EASE;
 }
 

@@ -26,6 +26,8 @@ struct room_sh {
     _Atomic int64_t stream_cut_ns;    /* when a write stopped waiting for replicas; 0: answered */
     _Atomic uint64_t charged_bytes;   /* by the housekeeper, see footprint.h */
     _Atomic int64_t slow_until_ns;    /* likewise; 0: writes run freely */
+    _Atomic int64_t throttle_until_ns; /* likewise, for a snapshot that is behind; */
+    _Atomic int64_t tokens;            /* bytes that writes may store meanwhile (throttle.h) */
     /* For maxmemory, then for each database-limit: it is exceeded, and no key may go. Any process
      * that measures writes it. A worker's credit (evict_account.h) does not count meanwhile. */
     _Atomic bool refuses[1 + DATABASE_LIMITS_MAX];
@@ -60,8 +62,11 @@ uint64_t room_used_bytes(const struct shm_region *r);
 void room_set_pressure(struct engine *e, uint64_t charged_bytes, bool slows);
 /* The bytes that a cache adds to the memory in use; at most an eighth of maxmemory. */
 uint64_t room_charged_bytes(const struct engine *e);
-/* Should this client's write come again later? Never true for more than 50 ms in a row. */
-bool room_holds_write(const struct engine *e, struct session_room *client);
+/* Should this client's write of `bytes` come again later? Compaction holds it for at most 50 ms, a
+ * snapshot for THROTTLE_WAIT_MAX_MS. */
+bool room_holds_write(const struct engine *e, struct session_room *client, uint64_t bytes);
+/* Such a write runs now. */
+void room_charge_write(const struct engine *e, uint64_t bytes);
 
 /* ---- snapshots near a limit (README.md) ---- */
 
@@ -73,7 +78,10 @@ enum room_snapshot {
     ROOM_SNAPSHOT_BEHIND,    /* writers are slowed down */
 };
 /* How the running snapshot has to bound its old versions. Reads every shard's counts. */
-enum room_snapshot room_snapshot_pressure(const struct engine *e);
+enum room_snapshot room_snapshot_pressure(struct engine *e);
+struct throttle;
+/* The housekeeper, at each of its turns: refills the writers' tokens. */
+void room_throttle_turn(struct engine *e, struct throttle *t, bool is_behind, uint64_t old_bytes);
 
 /* ---- the replication stream ---- */
 

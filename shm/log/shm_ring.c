@@ -25,13 +25,13 @@ bool
 shm_ring_commit(struct shm_region *r, unsigned slots, struct shm_error *e)
 {
     struct shm_header_sh *h = r->header;
-    uint64_t bytes = (uint64_t)slots * sizeof(struct shm_ring_sh);
     xassert(slots <= r->nslots);
     if (slots <= atomic_load(&h->ring_slots))
         return true;
+    shm_ring_back_watch(r, slots);
     if (!shm_ring_back_all(r, slots)) {
-        snprintf(e->text, sizeof e->text, "cannot get %lu bytes for the log rings in %s: %s", (unsigned long)bytes, r->path,
-            strerror(errno));
+        snprintf(e->text, sizeof e->text, "cannot get %lu KB for the log rings in %s: %s; enlarge its file system",
+            (unsigned long)(shm_ring_back_least_bytes(slots) >> 10), r->path, strerror(errno));
         return false;
     }
     atomic_store(&h->ring_slots, slots);

@@ -9,7 +9,7 @@
 #define WINDOW_UNITS 1024u /* 64 KiB */
 #define SLOW_UNITS 4096u   /* a writer is slow if it fills fewer in REST_NS */
 #define REST_NS 2000000000
-#define ROOM_TIMES 4u /* rings have holes while the region can still grow by so many times theirs */
+#define ROOM_TIMES 4u /* rings have holes while the file system has so many times their size free */
 
 _Static_assert(WINDOW_UNITS >= 4 * SHM_RECORD_UNITS_MAX, "a window's pages pay for a long record");
 
@@ -29,55 +29,86 @@ back(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t from, 
         (first == n || shm_back(r, ring->unit[0], (n - first) * SHM_RING_UNIT));
 }
 
-/* Frees all pages but those of unreleased records and of so many units ahead of the head. */
-static void
-keep_only(struct shm_tx *tx, const struct shm_ring_sh *ring, uint64_t ahead)
+/* Frees all pages but those of unreleased records and of so many units ahead of the head. Returns
+ * the position from which the ring still has memory. */
+static uint64_t
+free_behind(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t ahead)
 {
     /* acquire: the reader is done with what lies before the tail; pairs with move_tail */
     uint64_t tail = atomic_load_explicit(&ring->tail, memory_order_acquire);
     uint64_t end = atomic_load_explicit(&ring->head, memory_order_relaxed) + ahead;
-    if (end - tail >= SHM_RING_UNITS)
-        return;
-    uint64_t n = SHM_RING_UNITS - (end - tail), first = straight(end, n);
-    shm_back_later(tx->region, ring->unit[end % SHM_RING_UNITS], first * SHM_RING_UNIT);
-    shm_back_later(tx->region, ring->unit[0], (n - first) * SHM_RING_UNIT);
-    tx->ring.start = tail;
+    if (end - tail < SHM_RING_UNITS) {
+        uint64_t n = SHM_RING_UNITS - (end - tail), first = straight(end, n);
+        shm_back_later(r, ring->unit[end % SHM_RING_UNITS], first * SHM_RING_UNIT);
+        shm_back_later(r, ring->unit[0], (n - first) * SHM_RING_UNIT);
+    }
+    return tail;
+}
+
+static void
+keep_only(struct shm_tx *tx, const struct shm_ring_sh *ring, uint64_t ahead)
+{
+    uint64_t end = atomic_load_explicit(&ring->head, memory_order_relaxed) + ahead;
+    tx->ring.start = free_behind(tx->region, ring, ahead);
     tx->ring.end = tx->ring.end < end ? tx->ring.end : end;
+}
+
+/* In bytes; UINT64_MAX: it has no limit. */
+static uint64_t
+file_system_room(const struct shm_region *r)
+{
+    struct statvfs v;
+    return fstatvfs(r->fd, &v) == 0 && v.f_blocks != 0 ? (uint64_t)v.f_bavail * v.f_frsize
+                                                       : UINT64_MAX;
 }
 
 void
 shm_ring_back_watch(const struct shm_region *r, unsigned slots)
 {
-    struct statvfs v;
-    if (slots == 0 || fstatvfs(r->fd, &v) != 0)
-        return;
-    uint64_t room = (uint64_t)v.f_bavail * v.f_frsize;
-    bool has_limit = v.f_blocks != 0;
-    atomic_store(&shm_hollow_of(r->header)->crowded,
-        has_limit && room < ROOM_TIMES * slots * sizeof(struct shm_ring_sh));
+    if (slots > 0)
+        atomic_store(&shm_hollow_of(r->header)->crowded,
+            file_system_room(r) < ROOM_TIMES * slots * sizeof(struct shm_ring_sh));
 }
 
 bool
-shm_ring_back_is_sparse(const struct shm_region *r, unsigned slots)
+shm_ring_back_is_sparse(const struct shm_region *r)
 {
     const struct shm_header_sh *h = r->header;
-    uint64_t rings = ROOM_TIMES * slots * sizeof(struct shm_ring_sh) / SHM_EXTENT_BYTES;
-    return h->page_kind != SHM_PAGES_HUGETLB && !atomic_load(&shm_hollow_of(h)->crowded) &&
-        atomic_load(&h->committed_extents) + rings <= atomic_load(&h->committed_limit);
+    return h->page_kind != SHM_PAGES_HUGETLB && !atomic_load(&shm_hollow_of(h)->crowded);
 }
 
+uint64_t
+shm_ring_back_least_bytes(unsigned slots)
+{
+    return slots * (WINDOW_UNITS * SHM_RING_UNIT + 2ull * 4096);
+}
+
+/* A refused fallocate gives back the pages that it got, which a writer may have counted on
+ * meanwhile. So the room is checked first. */
 bool
 shm_ring_back_all(const struct shm_region *r, unsigned slots)
 {
-    if (!shm_ring_back_is_sparse(r, slots))
-        return slots == 0 || shm_back(r, r->rings, slots * sizeof *r->rings);
-    for (unsigned i = 0; i < slots; i++) {
+    const uint64_t whole = slots * sizeof *r->rings;
+    if (r->header->page_kind == SHM_PAGES_HUGETLB)
+        return slots == 0 || shm_back(r, r->rings, whole);
+    if (!shm_ring_back_is_sparse(r) && file_system_room(r) >= whole && shm_back(r, r->rings, whole))
+        return true;
+    for (unsigned i = atomic_load(&r->header->ring_slots); i < slots; i++) {
         const struct shm_ring_sh *ring = &r->rings[i];
         if (!shm_back(r, ring, offsetof(struct shm_ring_sh, unit)) ||
             !back(r, ring, atomic_load(&ring->head), WINDOW_UNITS))
             return false;
     }
     return true;
+}
+
+void
+shm_ring_back_trim_alone(const struct shm_region *r)
+{
+    const unsigned slots = atomic_load(&r->header->ring_slots);
+    shm_ring_back_watch(r, slots);
+    for (unsigned i = 0; i < slots && shm_ring_back_is_sparse(r); i++)
+        free_behind(r, &r->rings[i], WINDOW_UNITS);
 }
 
 bool
@@ -109,6 +140,6 @@ shm_ring_back_rest(struct shm_tx *tx, int64_t now_ns)
     bool is_slow = head - tx->ring.looked_head < SLOW_UNITS;
     tx->ring.looked_ns = now_ns;
     tx->ring.looked_head = head;
-    if (is_slow && shm_ring_back_is_sparse(r, slots))
+    if (is_slow && shm_ring_back_is_sparse(r))
         keep_only(tx, ring, WINDOW_UNITS);
 }

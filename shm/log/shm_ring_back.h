@@ -4,9 +4,9 @@
  * window ahead of its ring's head, and when it is slow it frees what the reader has released. Only
  * the writer frees pages of its ring, so it needs no agreement with others.
  *
- * Near the limit of the region or of its file system all rings are backed whole, before the data or
- * another program can take that memory. If that comes too late, a writer trades released pages for
- * the next ones, and waits if another program takes them first.
+ * If the file system is nearly full, all rings are backed whole, before the data or another program
+ * can take that memory. If that comes too late, a writer trades released pages for the next ones,
+ * and waits if another program takes them first.
  *
  * Process: see each. Locks: none. Crash: what is backed is known in private memory only; a
  * successor backs its window again.
@@ -16,13 +16,18 @@
 
 #include "shm/tx/shm_tx.h"
 
-/* Housekeeper: notes for all processes whether the file system is nearly full. */
+/* Notes for all processes whether the file system is nearly full. */
 void shm_ring_back_watch(const struct shm_region *r, unsigned slots);
-/* May so many rings have holes? If not, they are to be backed whole. */
-bool shm_ring_back_is_sparse(const struct shm_region *r, unsigned slots);
-/* Backs the rings of the first slots: whole, or if they may have holes their heads and a first
- * window. Any process. False, and errno: the file system has no room. */
+/* May rings have holes? If not, they are to be backed whole. */
+bool shm_ring_back_is_sparse(const struct shm_region *r);
+/* Backs the rings of the first slots: whole if they are to be and there is room, else the head and a
+ * first window of each new one. Any process. False, and errno: the file system has no room for that. */
 bool shm_ring_back_all(const struct shm_region *r, unsigned slots);
+/* The bytes that this takes at least. */
+uint64_t shm_ring_back_least_bytes(unsigned slots);
+/* The master, while no other process runs: frees what rings that may have holes do not need. Rings
+ * of slots that stay vacant have no writer who would. */
+void shm_ring_back_trim_alone(const struct shm_region *r);
 /* The writer: moves tx->ring.end far enough for the longest record. False: there is no memory until
  * the reader has released some. */
 bool shm_ring_back_ahead(struct shm_tx *tx);

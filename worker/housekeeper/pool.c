@@ -3,7 +3,6 @@
 
 #include <sys/mman.h>
 #include <sys/param.h>
-#include <sys/statvfs.h>
 
 #include "shm/alloc/shm_back.h"
 #include "shm/tx/shm_gate.h"
@@ -162,20 +161,17 @@ needed(struct pool *p, int64_t now_ns)
     return 2 * p->needed;
 }
 
-/* Near the region's limit the log's rings get all their memory, before the data take it. If the file system lacks
- * the room, their writers go on with windows, which a refused fallocate could take from them. */
+/* In a nearly full file system the log's rings get all their memory, before the data take it. */
 static void
 secure_rings(struct pool *p)
 {
     unsigned slots = atomic_load(&p->region->header->ring_slots);
-    struct statvfs v;
     shm_ring_back_watch(p->region, slots);
-    if (shm_ring_back_is_sparse(p->region, slots)) {
+    if (shm_ring_back_is_sparse(p->region)) {
         p->whole_rings = 0;
     } else if (p->whole_rings < slots) {
         p->whole_rings = slots;
-        if (fstatvfs(p->region->fd, &v) == 0 && (uint64_t)v.f_bavail * v.f_frsize >= slots * sizeof(struct shm_ring_sh))
-            shm_ring_back_all(p->region, slots);
+        shm_ring_back_all(p->region, slots);
     }
 }
 

@@ -2,6 +2,7 @@
 #include "worker/rooms.h"
 
 #include <criterion/criterion.h>
+#include <sys/mman.h>
 
 static struct buf
 with_memory(size_t n)
@@ -89,5 +90,33 @@ Test(rooms, no_more_is_kept_than_has_a_place)
     buf_destroy(&taken);
     rooms_give(&r, &large);
     cr_assert(r.n == ROOMS_MAX - 1 && large.cap == 0, "what is too large is freed");
+    free_all(&r);
+}
+
+Test(rooms, what_outgrows_its_piece_uses_a_room_again)
+{
+    static struct pieces pieces;
+    static const bool taken[CONN_PIECES];
+    struct rooms r = {0};
+    char *memory = mmap(NULL, (size_t)CONN_PIECES * CONN_PIECE_BYTES, PROT_READ | PROT_WRITE,
+        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    cr_assert_neq(memory, MAP_FAILED);
+    pieces_begin(&pieces, memory, taken);
+    rooms_begin(&r, &pieces);
+    const char *last = NULL;
+    const size_t megabytes[] = {3, 3, 9, 3, 9, 100, 3, 3};
+    const bool fits[] = {false, true, false, true, true, false, false, true};
+    for (unsigned i = 0; i < sizeof fits; i++) {
+        struct buf b = {0};
+        rooms_take(&r, &b);
+        buf_append_str(&b, "head");
+        cr_assert(b.lent && buf_reserve(&b, megabytes[i] << 20) && !b.lent);
+        cr_assert(memcmp(b.data, "head", 4) == 0 && b.cap >= megabytes[i] << 20);
+        cr_assert(b.cap < megabytes[i] << 24 && (!fits[i] || b.data == last));
+        last = b.data;
+        buf_consume(&b, 4);
+        rooms_give(&r, &b);
+        cr_assert_eq(r.n, 1, "one client needs one room");
+    }
     free_all(&r);
 }
