@@ -32,6 +32,7 @@
 #include "runtime/server/control.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/config/redis_version.h"
+#include "runtime/memory/reserve_items.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/stats.h"
 #include "runtime/server/usage.h"
@@ -191,6 +192,16 @@ memory_scripts(struct info *i)
 }
 
 static void
+memory_budget(struct info *i, const struct usage_memory *m)
+{
+    struct reserve_item items[RESERVE_ITEMS];
+    reserve_items(i->engine, m, items);
+    FIELD(i, "budget_limit:%lu", (unsigned long)atomic_load(&i->engine->control->budget.limit));
+    for (unsigned n = 0; n < RESERVE_ITEMS; n++)
+        FIELD(i, "budget_%s:%ld", items[n].name, (long)items[n].bytes);
+}
+
+static void
 info_memory(struct info *i)
 {
     const struct shm_header_sh *h = i->engine->region->header;
@@ -208,6 +219,7 @@ info_memory(struct info *i)
     FIELD(i, "mem_fragmentation_ratio:%.2f\r\nmem_fragmentation_bytes:%ld", ratio(m.resident, m.used), (long)(m.resident - m.used));
     FIELD(i, "mem_not_counted_for_evict:%lu", (unsigned long)(m.kept + m.unlinked + m.stream));
     FIELD(i, "mem_fragmentation_counted_for_evict:%lu", (unsigned long)room_charged_bytes(i->engine));
+    FIELD(i, "writes_slowed_for_snapshots:%lu", (unsigned long)room_throttled_writes(i->engine->control));
     FIELD(i, "mem_replication_backlog:%lu\r\nmem_total_replication_buffers:%lu\r\nmem_clients_slaves:0", (unsigned long)m.stream, (unsigned long)m.stream);
     FIELD(i, "mem_clients_normal:%lu\r\nmem_cluster_links:%lu\r\nmem_aof_buffer:%lu\r\nmem_allocator:kv-stash", (unsigned long)m.clients,
         (unsigned long)atomic_load(&publish_shared(i->engine->control)->waits), (unsigned long)atomic_load(&i->engine->control->persist.aof_buffered));
@@ -217,6 +229,7 @@ info_memory(struct info *i)
     FIELD(i, "region_bytes:%lu\r\nregion_committed_bytes:%lu", (unsigned long)shm_region_room(i->engine->region), (unsigned long)m.committed);
     FIELD(i, "region_limit_bytes:%lu\r\nregion_free_bytes:%lu", (unsigned long)(atomic_load(&h->committed_limit) * SHM_EXTENT_BYTES),
         (unsigned long)(atomic_load(&h->free_spans) * SHM_SPAN_BYTES));
+    memory_budget(i, &m);
 }
 
 /* ---- persistence, stats, replication, cpu ------------------------------------------------------------------------------- */

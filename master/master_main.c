@@ -66,6 +66,7 @@
 #include "runtime/connections/descriptors.h"
 #include "runtime/server/errand.h"
 #include "runtime/server/order.h"
+#include "runtime/server/usage.h"
 #include "runtime/config/redis_version.h"
 #include "shm/index/shm_search.h"
 #include "shm/shm_mail.h"
@@ -221,10 +222,11 @@ fill_control(void)
         c->first_slot[kind] = heritage_first(&heritage, kind);
     c->descriptors = limits_own_descriptors(&settings);
     c->ns_per_tick = ticks_measure();
-    c->private_limit = limits_private_bytes();
     bool users_stay = carried_users_begin(c, &settings.values, handover_has_come());
     if (handover_has_come() && !users_stay)
         log_open_access();
+    limits_publish(&region, c);
+    usage_publish_inherited(c);
     /* a region that is found again takes its parameters from the files and options of this start */
     config_copy(&c->config.live, &settings.values);
     atomic_store(&c->config.next_whole, 0);

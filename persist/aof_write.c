@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -19,6 +20,7 @@
 #include "persist/feed.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/server/process.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
@@ -30,7 +32,8 @@
 #define CHECK_NS 1000000000LL        /* from one look whether all files are there to the next */
 #define LATE_NS 2000000000LL         /* writers are parked then (they look themselves) */
 #define HELD_MAX (64u << 20)         /* bytes kept until they are synced, */
-#define HELD_SHARE 4                 /* and at most a quarter of the memory beside the region */
+#define HELD_SHARE 4                 /* and at most a quarter of the memory beside the region, */
+#define HELD_SPARE 8                 /* and this part of what is spare now; their buffers take up to twice as much */
 
 static void on_written(struct file_job *job);
 
@@ -70,7 +73,7 @@ trim(struct aof *a)
 {
     bool never = aof_policy(a) == AOF_FSYNC_NO;
     uint64_t share = a->p->engine.control->private_limit / HELD_SHARE; /* beyond a container's limit the kernel kills */
-    uint64_t most = share < HELD_MAX ? share : HELD_MAX;
+    uint64_t most = MIN(MIN(share, HELD_MAX), reserve_share(a->p->engine.control, a->held_bytes, HELD_SPARE));
     while (a->first && a->first->state == AOF_GROUP_RELEASED) {
         struct log_group *g = a->first;
         bool synced = g->last <= a->durable;

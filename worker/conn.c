@@ -388,7 +388,7 @@ conn_flush(struct conn *c)
     bool pending = buf_pending(out) > 0;
     if (!c->out.lent) /* there the record knows where they are */
         buf_compact(&c->out);
-    if (!pending && !(c->out.lent && is_busy(c) && pieces_are_many(&c->worker->pieces)))
+    if (!pending && !(c->out.lent && is_busy(c) && pieces_are_many(&c->worker->pieces) && !c->worker->memory_is_short))
         give_back(c);
     if ((c->closing && !pending) || (pending && is_over_limit(c)) || is_lost(c)) {
         conn_close(c);

@@ -7,16 +7,22 @@
  */
 #include "worker/memory.h"
 
+#include <malloc.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "runtime/clients/clients.h"
 #include "runtime/exec/multi.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/server/part.h"
 #include "worker/disconnect.h"
 
 #define CLIENTS_LIMIT_MIN (128u << 10) /* less, and nobody could set it back; as in Redis */
 #define GROWTH_LOOK (64u << 10)       /* beyond a limit: more than at the last look, for another one */
+#define CREDIT_MIN (1 << 20)          /* bytes of traffic between two measurements, at least */
+#define REAL_TIMES 2                  /* a large buffer also has a piece or a copy in shared memory */
+#define TIGHT_TIMES 4                 /* the cushion: with less to spare, each regular look measures */
 
 /* maxmemory-clients in bytes; 0: none. A percentage is kept as a negative number. */
 static uint64_t
@@ -105,9 +111,68 @@ look(struct worker *w, uint64_t sum)
         close_largest(w, share, false);
 }
 
+/* ---- the memory limit (runtime/memory/reserve.h) ---- */
+
+/* Buffers grow no faster than this. */
+static uint64_t
+traffic(const struct worker *w)
+{
+    const struct control_slot_sh *own = &w->engine.control->slot[w->engine.slot];
+    return atomic_load_explicit(&own->bytes_in, memory_order_relaxed) +
+        atomic_load_explicit(&own->bytes_out, memory_order_relaxed) + w->private_bytes;
+}
+
+static int64_t
+measure(struct worker *w)
+{
+    usage_publish_memory(&w->engine);
+    return reserve_measure(&w->engine);
+}
+
+static void
+free_unused(struct worker *w)
+{
+    rooms_free(&w->rooms);
+    malloc_trim(0);
+}
+
+/* Clients may always have the cushion, because closing them frees nothing else. */
+static void
+keep_limit(struct worker *w)
+{
+    const int64_t cushion = reserve_cushion(w->engine.control);
+    int64_t spare = measure(w);
+    w->memory_is_short = spare < cushion;
+    if (w->memory_is_short) {
+        free_unused(w);
+        spare = measure(w);
+    }
+    const int64_t sum = spare < 0 ? (int64_t)sum_of_all(w) : 0;
+    if (sum > cushion)
+        close_largest(w, (uint64_t)MAX(sum + spare / REAL_TIMES, cushion), false);
+    const int64_t credit = spare / (2 * REAL_TIMES * (int64_t)w->engine.control->workers);
+    w->memory_due = traffic(w) + (uint64_t)MAX(credit, CREDIT_MIN);
+}
+
+/* Others may have taken what was spare. A worker at rest gives up its buffers early, because a busy
+ * one would not wait for it. */
+static void
+look_at_limit(struct worker *w)
+{
+    const struct control_sh *c = w->engine.control;
+    const bool rests = traffic(w) == w->memory_traffic;
+    if (reserve_spare(c) >= TIGHT_TIMES * reserve_cushion(c) && !w->memory_is_short)
+        return;
+    if (rests)
+        rooms_free(&w->rooms);
+    w->memory_traffic = traffic(w);
+    keep_limit(w);
+}
+
 void
 memory_look(struct worker *w)
 {
+    look_at_limit(w);
     if (is_first(w))
         look(w, sum_of_all(w));
     w->memory_seen = 0;
@@ -172,6 +237,8 @@ memory_forget(struct conn *c)
 void
 memory_turn(struct worker *w)
 {
+    if (__builtin_expect(traffic(w) >= w->memory_due, 0))
+        keep_limit(w);
     /* acquire: the parameters are at least as new; pairs with settle() in config.c */
     uint64_t generation = atomic_load_explicit(&w->engine.control->config.generation, memory_order_acquire);
     if (__builtin_expect(!w->memory_grew && generation == w->memory_config, 1))

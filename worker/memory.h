@@ -5,6 +5,8 @@
  * all of them and marks the largest to be closed, as CLIENT KILL does. A client with CLIENT NO-EVICT is spared
  * maxmemory-clients, not the machine's share. What is left counts for maxmemory, so keys may have to make room for it.
  *
+ * A worker also measures the whole server's memory, the more often the less is spare (runtime/memory/reserve.h).
+ *
  * Process: worker. Locks: none.
  */
 #ifndef KVSTASH_WORKER_MEMORY_H

@@ -62,19 +62,31 @@ pieces_lend(struct pieces *p, struct buf *b)
     return true;
 }
 
+/* False: it had no memory. */
+static bool
+free_piece(struct pieces *p, unsigned n)
+{
+    if (!p->touched[n])
+        return false;
+    madvise(p->memory + (size_t)n * CONN_PIECE_BYTES, CONN_PIECE_BYTES, MADV_REMOVE);
+    p->touched[n] = false;
+    return true;
+}
+
 void
 pieces_trim(struct pieces *p)
 {
     unsigned trimmed = 0;
-    for (unsigned i = 0; i + KEPT < p->unused && trimmed < TRIMMED; i++) {
-        unsigned n = p->piece[i];
-        if (!p->touched[n])
-            continue;
-        madvise(p->memory + (size_t)n * CONN_PIECE_BYTES, CONN_PIECE_BYTES, MADV_REMOVE);
-        p->touched[n] = false;
-        trimmed++;
-    }
+    for (unsigned i = 0; i + KEPT < p->unused && trimmed < TRIMMED; i++)
+        trimmed += free_piece(p, p->piece[i]);
     p->unused = p->free;
+}
+
+void
+pieces_free(struct pieces *p)
+{
+    for (unsigned i = 0; i < p->free; i++)
+        free_piece(p, p->piece[i]);
 }
 
 bool

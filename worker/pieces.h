@@ -36,6 +36,8 @@ pieces_are_many(const struct pieces *p)
 }
 /* Regular work: those that were not lent since the last time hold no memory any more. */
 void pieces_trim(struct pieces *p);
+/* The same for all that nobody has. */
+void pieces_free(struct pieces *p);
 
 /* What a record says of a buffer whose first byte (data[0]) has this position; 0: its memory is
  * private. */

@@ -67,6 +67,15 @@ rooms_give(struct rooms *r, struct buf *b)
 }
 
 void
+rooms_free(struct rooms *r)
+{
+    r->unused = r->n;
+    rooms_trim(r);
+    if (r->pieces)
+        pieces_free(r->pieces);
+}
+
+void
 rooms_trim(struct rooms *r)
 {
     for (unsigned i = 0; i < r->unused; i++) {

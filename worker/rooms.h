@@ -39,5 +39,7 @@ rooms_bytes(const struct buf *b)
 }
 /* Regular work: frees those that were not lent since the last time. */
 void rooms_trim(struct rooms *r);
+/* Frees the memory of all rooms and pieces that nobody has. */
+void rooms_free(struct rooms *r);
 
 #endif

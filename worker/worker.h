@@ -91,9 +91,12 @@ struct worker {
     unsigned rested;           /* crons in a row with nobody to serve, for a worker beyond the number */
     unsigned crons;            /* regular looks so far */
     uint64_t input_max, output_max; /* largest buffers that the sweep has seen in this round */
-    uint64_t private_bytes;    /* of all connections; memory.c's, like the next three */
+    uint64_t private_bytes;    /* of all connections; memory.c's, like the next six */
     uint64_t memory_seen;      /* what all workers' connections had at the last look since the regular one; 0: there was none */
     uint64_t memory_config;    /* generation of the parameters then */
+    uint64_t memory_due;       /* its traffic in bytes at which it measures the server's memory again */
+    uint64_t memory_traffic;   /* its traffic at the last regular look */
+    bool memory_is_short;      /* connections keep no buffer for later */
     bool memory_grew;          /* some connection has more than before this turn */
     bool offloads;             /* it runs others' long commands; offload.c's, like the next four */
     bool offload_came;         /* it was given one since it was free last */

@@ -29,6 +29,18 @@ hugetlb_mount(char *dir, size_t room)
     return found;
 }
 
+bool
+hugetlb_is_accounted(const char *mounts)
+{
+    bool found = false;
+    FILE *f = setmntent(mounts, "re");
+    for (struct mntent *m; f && !found && (m = getmntent(f));)
+        found = strcmp(m->mnt_type, "cgroup2") == 0 && hasmntopt(m, "memory_hugetlb_accounting");
+    if (f)
+        endmntent(f);
+    return found;
+}
+
 static uint64_t
 pool_number(const char *path)
 {

@@ -11,6 +11,8 @@
 
 /* The first mounted hugetlbfs of 2 MiB pages in which this user may make files. False: there is none. */
 bool hugetlb_mount(char *dir, size_t room);
+/* Do the memory limits of control groups count these pages? `mounts`: a file like /proc/self/mounts. */
+bool hugetlb_is_accounted(const char *mounts);
 /* Bytes of 2 MiB pages that nobody uses or has reserved. */
 uint64_t hugetlb_free_bytes(void);
 

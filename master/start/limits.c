@@ -20,6 +20,7 @@
 #include "lib/base/log/log.h"
 #include "master/start/budget.h"
 #include "master/start/hugetlb.h"
+#include "runtime/server/control.h"
 
 #define DESCRIPTORS_FEW 48
 #define DESCRIPTORS_WORKER 10u /* beside its listeners: an eventfd, its waiting clients, two ends of its pair and of its orders', and its own */
@@ -193,10 +194,24 @@ limits_warn_of_page_tables(const struct shm_region *r, uint64_t maxmemory)
             (unsigned long)(tables >> 20), (unsigned long)(bytes >> 20));
 }
 
-uint64_t
-limits_private_bytes(void)
+/* Reserved huge pages are set aside already. Only a control group may count them, by a mount option. */
+static bool
+counts_huge_pages(void)
 {
-    return budget_reserve(&budget);
+    return budget.memory < limits_machine_bytes() && hugetlb_is_accounted("/proc/self/mounts");
+}
+
+void
+limits_publish(const struct shm_region *r, struct control_sh *c)
+{
+    budget.memory = machine_limit();
+    const bool counts = r->header->page_kind != SHM_PAGES_HUGETLB || counts_huge_pages();
+    c->private_limit = budget_reserve(&budget);
+    atomic_store(&c->budget.counts_region, counts);
+    atomic_store(&c->budget.least_extents, counts ? shm_region_extents(r, budget_least_region(&budget)) : r->header->extents);
+    atomic_store(&c->budget.spare, (int64_t)budget_reserve(&budget)); /* until the housekeeper has measured */
+    atomic_store(&c->budget.outside_peak, 0);
+    atomic_store(&c->budget.limit, budget.memory);
 }
 
 uint64_t
@@ -211,10 +226,10 @@ region_bytes(const char *dir, uint64_t has)
 {
     struct statfs fs;
     struct statvfs v;
-    if (statfs(dir, &fs) == 0 && fs.f_type == HUGETLBFS_MAGIC)
-        return limits_hugetlb_bytes(has); /* set aside already, and no memory limit counts them */
     budget.memory = machine_limit();
     uint64_t limit = budget_region(&budget);
+    if (statfs(dir, &fs) == 0 && fs.f_type == HUGETLBFS_MAGIC)
+        return least(limits_hugetlb_bytes(has), counts_huge_pages() ? limit : UINT64_MAX);
     if (statvfs(dir, &v) == 0 && v.f_blocks > 0) /* 0: it has no limit */
         limit = least(limit, (uint64_t)v.f_bavail * v.f_frsize + has);
     return limit;

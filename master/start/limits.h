@@ -22,8 +22,9 @@ uint64_t limits_region_bytes(const char *dir);
 uint64_t limits_region_bytes_with(const char *dir, int region);
 /* All memory that this machine has: a limit of today may be raised up to there. */
 uint64_t limits_machine_bytes(void);
-/* Bytes that the private heaps of all processes may take: the reserve. */
-uint64_t limits_private_bytes(void);
+/* Reads the memory limit again, and gives it to the processes (runtime/memory/reserve.h). */
+struct control_sh;
+void limits_publish(const struct shm_region *r, struct control_sh *c);
 /* Bytes of reserved huge pages that the pool and the hugetlb controller allow a region that `has` so many bytes of them. */
 uint64_t limits_hugetlb_bytes(uint64_t has);
 

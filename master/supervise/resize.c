@@ -64,6 +64,7 @@ resize_begin(
 {
     size = config_value(c, PARAM_REGION_SIZE);
     atomic_store(&control->region_extents, 0);
+    atomic_store(&control->budget.most_extents, atomic_load(&h->region->header->allowed_extents));
     if (found && size)
         set_limit(h->region, control);
 }
@@ -222,6 +223,7 @@ resize_take(const struct heritage *h, struct control_sh *control, const struct c
     if (config_value(live, PARAM_REGION_SIZE) == size)
         return;
     size = config_value(live, PARAM_REGION_SIZE);
+    limits_publish(h->region, control);
     set_limit(h->region, control);
 }
 

@@ -10,9 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "lib/base/log/log.h"
 #include "runtime/lua/function_engine.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 
@@ -73,12 +75,25 @@ bytes_max(const struct engine *e)
 
 static const struct script_ops *const versions[SCRIPT_VERSIONS] = {&script_ops_51, &script_ops_53};
 
+/* In a full container a script gets an error, not a kill. The heap still has what the VM once had. */
+static void
+fit_limit(const struct script_engine *s, struct script_vm *vm)
+{
+    if (reserve_spare(s->control) >= (int64_t)s->bytes_max && vm->bytes_max == s->bytes_max)
+        return;
+    vm->bytes_max = MIN(s->bytes_max, vm->bytes_most + reserve_share(s->control, 0, 1));
+    vm->collect_at = MIN(vm->collect_at, vm->bytes + (vm->bytes_max - vm->bytes) / 2);
+}
+
 /* NULL: no private memory. */
 static struct script_vm *
 vm_of(struct script_engine *s, enum script_version version)
 {
-    if (!s->vm[version])
-        s->vm[version] = versions[version]->create(s, s->bytes_max, s->functions);
+    if (s->vm[version])
+        return s->vm[version];
+    s->vm[version] = versions[version]->create(s, s->bytes_max, s->functions);
+    if (s->vm[version])
+        fit_limit(s, s->vm[version]);
     return s->vm[version];
 }
 
@@ -140,10 +155,12 @@ script_engine_make_room(struct script_engine *s)
     bool room = true;
     for (unsigned i = 0; i < SCRIPT_VERSIONS; i++) {
         struct script_vm *vm = s->vm[i];
-        if (!vm || vm->bytes <= vm->bytes_max / 2)
+        if (vm)
+            fit_limit(s, vm);
+        if (!vm || vm->bytes <= s->bytes_max / 2)
             continue;
         vm->ops->collect(vm);
-        room &= vm->bytes <= vm->bytes_max / 2;
+        room &= vm->bytes <= s->bytes_max / 2;
     }
     return room;
 }

@@ -185,9 +185,19 @@ room_holds_write(const struct engine *e, struct session_room *client, uint64_t b
 {
     if (!is_throttled(e))
         return compaction_holds_write(e, client);
+    struct room_sh *sh = room_shared(e->control);
     const int64_t waited_ms = client->waits ? clock_wall_ms() - client->since_ms : 0;
-    return waited_ms >= 0 && /* else the clock was set back */
-        waited_ms < throttle_wait_ms(atomic_load(&room_shared(e->control)->tokens), bytes);
+    const bool holds = waited_ms >= 0 && /* else the clock was set back */
+        waited_ms < throttle_wait_ms(atomic_load(&sh->tokens), bytes);
+    if (holds && !client->waits)
+        atomic_fetch_add(&sh->throttled_writes, 1);
+    return holds;
+}
+
+uint64_t
+room_throttled_writes(const struct control_sh *c)
+{
+    return atomic_load(&room_shared(c)->throttled_writes);
 }
 
 void

@@ -20,14 +20,15 @@
 struct room_sh {
     _Atomic uint64_t wanted_spans; /* that should be free; the largest request */
     _Atomic int64_t wanted_ns;
-    _Atomic bool spares_keys;         /* eviction could not meet that request */
-    _Atomic int64_t exhausted_ns;     /* when the housekeeper found nothing to gain; 0: it gains */
-    _Atomic uint64_t exhausted_bytes; /* that were in use then */
-    _Atomic int64_t stream_cut_ns;    /* when a write stopped waiting for replicas; 0: answered */
-    _Atomic uint64_t charged_bytes;   /* by the housekeeper, see footprint.h */
-    _Atomic int64_t slow_until_ns;    /* likewise; 0: writes run freely */
+    _Atomic bool spares_keys;          /* eviction could not meet that request */
+    _Atomic int64_t exhausted_ns;      /* when the housekeeper found nothing to gain; 0: it gains */
+    _Atomic uint64_t exhausted_bytes;  /* that were in use then */
+    _Atomic int64_t stream_cut_ns;     /* when a write stopped waiting for replicas; 0: answered */
+    _Atomic uint64_t charged_bytes;    /* by the housekeeper, see footprint.h */
+    _Atomic int64_t slow_until_ns;     /* likewise; 0: writes run freely */
     _Atomic int64_t throttle_until_ns; /* likewise, for a snapshot that is behind; */
     _Atomic int64_t tokens;            /* bytes that writes may store meanwhile (throttle.h) */
+    _Atomic uint64_t throttled_writes; /* total of those that had to wait for that */
     /* For maxmemory, then for each database-limit: it is exceeded, and no key may go. Any process
      * that measures writes it. A worker's credit (evict_account.h) does not count meanwhile. */
     _Atomic bool refuses[1 + DATABASE_LIMITS_MAX];
@@ -79,6 +80,8 @@ enum room_snapshot {
 };
 /* How the running snapshot has to bound its old versions. Reads every shard's counts. */
 enum room_snapshot room_snapshot_pressure(struct engine *e);
+/* How many writes have waited for a snapshot since the start. */
+uint64_t room_throttled_writes(const struct control_sh *c);
 struct throttle;
 /* The housekeeper, at each of its turns: refills the writers' tokens. */
 void room_throttle_turn(struct engine *e, struct throttle *t, bool is_behind, uint64_t old_bytes);

@@ -99,6 +99,21 @@ struct control_slot_sh {
     _Atomic uint64_t dropped_entries; /* that change-stream could not add */
 };
 
+/* The memory budget (memory/reserve.h). Bytes; a stale read is harmless. */
+struct control_budget_sh {
+    /* S of the master: of the machine or the control group; 0: unknown, as in tools */
+    _Atomic uint64_t limit;
+    _Atomic bool counts_region;     /* S of the master: false for most reserved huge pages */
+    _Atomic uint64_t least_extents; /* S of the master: the region never yields these */
+    _Atomic uint64_t most_extents;  /* S of the master: its size at the start */
+    _Atomic uint64_t inherited;     /* S of the master: its heap, which children share */
+    _Atomic int64_t spare;          /* C: what the last measurement has left of the limit */
+    _Atomic uint64_t outside_peak;  /* C: the most that was measured beside the region's extents */
+    _Atomic uint64_t connections;   /* C: of the connection table, with its shared buffers */
+    _Atomic uint64_t rings;         /* S of the housekeeper: of the log rings */
+    _Atomic uint64_t page_tables[SHM_SLOTS_MAX]; /* S: of each slot's private_resident */
+};
+
 struct control_sh {
     struct control_lasts_sh lasts;
     char run_id[CONTROL_RUN_ID + 1];
@@ -157,6 +172,7 @@ struct control_sh {
     } lrfu;
     _Atomic uint64_t
         region_extents; /* S of the master: as many the region may have (master/supervise/resize.h); 0: as when it was made */
+    struct control_budget_sh budget;
 };
 
 /* The owner of a gauge changes it. */

@@ -10,7 +10,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "runtime/connections/conn_table.h"
@@ -20,6 +23,8 @@
 #include "shm/index/shm_timed.h"
 #include "shm/shm_keep.h"
 
+#define COPIED_BYTES (256u << 10) /* of the master's pages that a child changes, as measured */
+
 /* ---- memory ------------------------------------------------------------------------------------------------------------ */
 
 /* What stands in front of the journals: small, fixed, and there for the data's sake. */
@@ -27,6 +32,14 @@ static uint64_t
 startup(const struct shm_region *r)
 {
     return r->header->off_journals;
+}
+
+uint64_t
+usage_of_process(const struct engine *e, unsigned slot)
+{
+    if (atomic_load_explicit(&e->region->slots[slot].state, memory_order_relaxed) == SHM_PROC_VACANT)
+        return 0; /* its last owner's number is still there */
+    return atomic_load_explicit(&e->control->slot[slot].private_resident, memory_order_relaxed);
 }
 
 void
@@ -41,8 +54,10 @@ usage_memory(const struct engine *e, struct usage_memory *m)
     m->unlinked = shm_reclaim_expected(r);
     for (unsigned i = 0; i < r->nslots; i++) {
         m->clients += atomic_load_explicit(&r->header->private_bytes[i], memory_order_relaxed);
-        m->resident += atomic_load_explicit(&e->control->slot[i].private_resident, memory_order_relaxed);
+        m->resident += usage_of_process(e, i);
     }
+    m->resident += atomic_load_explicit(&e->control->budget.connections, memory_order_relaxed);
+    m->resident += atomic_load_explicit(&e->control->budget.inherited, memory_order_relaxed);
     for (unsigned i = 0; i <= shm_region_common(r); i++) /* as shm_region_used, but each counter is read once */
         m->allocated += *(volatile uint64_t *)&r->shards[i].used_bytes;
     m->stream = atomic_load_explicit(&e->control->stream_bytes, memory_order_relaxed);
@@ -83,17 +98,44 @@ status_bytes(const char *status, const char *name)
     return field ? strtoull(field + strlen(name), NULL, 10) << 10 : 0;
 }
 
-/* Private resident pages and page tables, from the kernel's count. */
-static uint64_t
-private_resident(void)
+struct own_memory {
+    uint64_t heap, page_tables;
+};
+
+/* Private resident pages and page tables, from the kernel's count. fd: of /proc/self/status. */
+static struct own_memory
+read_own_memory(int fd)
 {
     char text[8192]; /* the list of the user's groups comes first */
+    ssize_t n = pread(fd, text, sizeof text - 1, 0);
+    text[n > 0 ? n : 0] = '\0';
+    return (struct own_memory){status_bytes(text, "\nRssAnon:"), status_bytes(text, "\nVmPTE:")};
+}
+
+void
+usage_publish_inherited(struct control_sh *c)
+{
+    const int fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC);
+    atomic_store(&c->budget.inherited, read_own_memory(fd).heap);
+    if (fd >= 0)
+        close(fd);
+}
+
+void
+usage_publish_memory(struct engine *e)
+{
+    struct control_budget_sh *b = &e->control->budget;
+    struct stat st;
     static int fd = -1; /* it stays open: a worker may open none later; no process asks that forks others */
     if (fd < 0)
         conn_table_own(fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC));
-    ssize_t n = pread(fd, text, sizeof text - 1, 0);
-    text[n > 0 ? n : 0] = '\0';
-    return status_bytes(text, "\nRssAnon:") + status_bytes(text, "\nVmPTE:");
+    const struct own_memory own = read_own_memory(fd);
+    const uint64_t heap = own.heap - MIN(own.heap, atomic_load(&b->inherited)) + COPIED_BYTES;
+    atomic_store_explicit(&b->page_tables[e->slot], own.page_tables, memory_order_relaxed);
+    atomic_store_explicit(&e->control->slot[e->slot].private_resident, heap + own.page_tables, memory_order_relaxed);
+    /* fstat() makes another system call of it, which sealed workers may not make */
+    if (conn_table_file() >= 0 && syscall(SYS_fstat, conn_table_file(), &st) == 0)
+        atomic_store_explicit(&b->connections, (uint64_t)st.st_blocks * 512, memory_order_relaxed);
 }
 
 static void
@@ -130,7 +172,7 @@ usage_publish(struct engine *e)
     getrusage(RUSAGE_SELF, &u);
     add_since(&s->user_us, &e->user_us, micros(u.ru_utime));
     add_since(&s->system_us, &e->system_us, micros(u.ru_stime));
-    atomic_store_explicit(&s->private_resident, private_resident(), memory_order_relaxed);
+    usage_publish_memory(e);
     note_peak(e);
 }
 

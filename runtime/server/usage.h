@@ -28,7 +28,7 @@ struct usage_memory {
     uint64_t extents;   /* the latter */
     uint64_t lent;      /* of them, what is cut into blocks: the rest is ready for keys to come */
     uint64_t allocated; /* of that, blocks in use and the stream: the rest is fragmentation */
-    uint64_t resident;  /* committed, and private memory of all processes */
+    uint64_t resident;  /* committed, the connection table, and private memory of all processes */
 };
 void usage_memory(const struct engine *e, struct usage_memory *m);
 /* What is compared with maxmemory: used without kept, and without what was deleted and is yet to be freed (shm_reclaim_expected). Sums
@@ -37,10 +37,16 @@ uint64_t usage_counted(const struct engine *e);
 
 /* This process's part; from its regular work, a few times a second. */
 void usage_publish(struct engine *e);
+/* Its memory alone, from the kernel's counts. Takes some 20 us. */
+void usage_publish_memory(struct engine *e);
+/* The private bytes and page tables that a slot's process has published; 0 if it has none. */
+uint64_t usage_of_process(const struct engine *e, unsigned slot);
 
 struct control_sh;
 /* The same for the master, which has no slot. */
 void usage_publish_master(struct control_sh *c);
+/* The master, before it forks: its private pages count once, though all children have them too. */
+void usage_publish_inherited(struct control_sh *c);
 
 struct usage_cpu {
     uint64_t user_us,

@@ -30,6 +30,7 @@ struct shm_hollow_sh {
                              * the region's check knows by it that these claims are no leak */
     _Atomic uint64_t tail_bytes; /* S: what trimmed spans lack (shm_trim.h), as of a second ago */
     _Atomic uint32_t crowded;    /* S: the file system has little room left (shm_ring_back.h) */
+    _Atomic uint64_t ring_limit; /* S: bytes that the memory limit leaves log rings; 0: unknown */
 };
 #define SHM_HOLLOW_OFF (4096u - 64u)
 _Static_assert(sizeof(struct shm_header_sh) <= SHM_HOLLOW_OFF, "it lies behind the header");

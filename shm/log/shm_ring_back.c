@@ -2,12 +2,15 @@
 #include "shm/log/shm_ring_back.h"
 
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "shm/alloc/shm_back.h"
 #include "shm/alloc/shm_hollow.h"
+#include "shm/log/shm_ring.h"
 
 #define WINDOW_UNITS 1024u /* 64 KiB */
 #define SLOW_UNITS 4096u   /* a writer is slow if it fills fewer in REST_NS */
+#define SHORT_UNITS (SHM_RING_WAKE + WINDOW_UNITS) /* that may be filled while memory is short */
 #define REST_NS 2000000000
 #define ROOM_TIMES 4u /* rings have holes while the file system has so many times their size free */
 
@@ -63,11 +66,52 @@ file_system_room(const struct shm_region *r)
 }
 
 void
+shm_ring_back_limit(const struct shm_region *r, int64_t bytes)
+{
+    atomic_store(&shm_hollow_of(r->header)->ring_limit, bytes > 0 ? (uint64_t)bytes : 1);
+}
+
+static uint64_t
+ring_limit(const struct shm_region *r)
+{
+    const uint64_t bytes = atomic_load(&shm_hollow_of(r->header)->ring_limit);
+    return bytes ? bytes : UINT64_MAX;
+}
+
+static bool
+is_short_of_memory(const struct shm_region *r)
+{
+    return shm_ring_back_is_sparse(r) &&
+        ring_limit(r) < atomic_load(&r->header->ring_slots) * sizeof(struct shm_ring_sh);
+}
+
+/* If the memory limit comes before the file system's, whole rings would only waste memory. */
+void
 shm_ring_back_watch(const struct shm_region *r, unsigned slots)
 {
-    if (slots > 0)
-        atomic_store(&shm_hollow_of(r->header)->crowded,
-            file_system_room(r) < ROOM_TIMES * slots * sizeof(struct shm_ring_sh));
+    if (slots == 0)
+        return;
+    const uint64_t room = file_system_room(r);
+    atomic_store(&shm_hollow_of(r->header)->crowded,
+        room < ROOM_TIMES * slots * sizeof(struct shm_ring_sh) && room < ring_limit(r));
+}
+
+/* The file system reports the pages that were written. */
+uint64_t
+shm_ring_back_bytes(const struct shm_region *r)
+{
+    const uint64_t whole = atomic_load(&r->header->ring_slots) * sizeof(struct shm_ring_sh);
+    if (whole == 0 || r->header->page_kind == SHM_PAGES_HUGETLB)
+        return whole;
+    const off_t end = (off_t)(shm_off_of(r, r->rings) + whole);
+    uint64_t bytes = 0;
+    for (off_t at = end - (off_t)whole, hole; (at = lseek(r->fd, at, SEEK_DATA)) >= 0 && at < end;
+         at = hole) {
+        hole = lseek(r->fd, at, SEEK_HOLE);
+        hole = hole <= at || hole > end ? end : hole;
+        bytes += (uint64_t)(hole - at);
+    }
+    return bytes;
 }
 
 bool
@@ -118,6 +162,13 @@ shm_ring_back_ahead(struct shm_tx *tx)
     uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed), ahead = WINDOW_UNITS;
     if (tx->ring.end == 0)
         tx->ring.start = head;
+    if (is_short_of_memory(tx->region)) {
+        const uint64_t filled = shm_ring_filled(ring);
+        if (head - tx->ring.start >= filled + SLOW_UNITS)
+            keep_only(tx, ring, ahead);
+        if (filled >= SHORT_UNITS)
+            return false;
+    }
     if (!back(tx->region, ring, head, ahead)) {
         ahead = SHM_RECORD_UNITS_MAX;
         keep_only(tx, ring, ahead);
@@ -133,9 +184,13 @@ shm_ring_back_rest(struct shm_tx *tx, int64_t now_ns)
 {
     const struct shm_region *r = tx->region;
     unsigned slots = atomic_load(&r->header->ring_slots);
-    if (tx->active || tx->slot >= slots || now_ns - tx->ring.looked_ns < REST_NS)
+    if (tx->active || tx->slot >= slots)
         return;
     const struct shm_ring_sh *ring = &r->rings[tx->slot];
+    if (tx->ring.end == UINT64_MAX && is_short_of_memory(r))
+        keep_only(tx, ring, WINDOW_UNITS);
+    if (now_ns - tx->ring.looked_ns < REST_NS)
+        return;
     uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed);
     bool is_slow = head - tx->ring.looked_head < SLOW_UNITS;
     tx->ring.looked_ns = now_ns;

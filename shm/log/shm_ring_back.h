@@ -8,6 +8,9 @@
  * can take that memory. If that comes too late, a writer trades released pages for the next ones,
  * and waits if another program takes them first.
  *
+ * If the memory limit has no room for whole rings, a writer frees released pages as it goes, and fills
+ * only about 1 MiB. That costs a page fault for each page.
+ *
  * Process: see each. Locks: none. Crash: what is backed is known in private memory only; a
  * successor backs its window again.
  */
@@ -16,6 +19,10 @@
 
 #include "shm/tx/shm_tx.h"
 
+/* Housekeeper: the memory limit leaves all rings together so many bytes. */
+void shm_ring_back_limit(const struct shm_region *r, int64_t bytes);
+/* The bytes of their pages that hold records or did so. Takes time for each of these pages. */
+uint64_t shm_ring_back_bytes(const struct shm_region *r);
 /* Notes for all processes whether the file system is nearly full. */
 void shm_ring_back_watch(const struct shm_region *r, unsigned slots);
 /* May rings have holes? If not, they are to be backed whole. */

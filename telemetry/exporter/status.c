@@ -13,6 +13,7 @@
 #include "lib/base/json_put.h"
 #include "lib/base/version.h"
 #include "runtime/memory/db_usage.h"
+#include "runtime/memory/reserve_items.h"
 #include "telemetry/exporter/alarms.h"
 #include "telemetry/exporter/health.h"
 #include "lib/web/shown.h"
@@ -171,6 +172,21 @@ tell_compression(struct engine *e)
     return all;
 }
 
+static json_t *
+tell_budget(const struct engine *e)
+{
+    struct usage_memory m;
+    struct reserve_item items[RESERVE_ITEMS];
+    json_t *all = json_array();
+    usage_memory(e, &m);
+    reserve_items(e, &m, items);
+    for (unsigned i = 0; i < RESERVE_ITEMS; i++)
+        json_array_append_new(all,
+            json_pack("{s:s, s:I}", "title", items[i].title, "bytes", (json_int_t)items[i].bytes));
+    return json_pack(
+        "{s:I, s:o}", "limit", (json_int_t)atomic_load(&e->control->budget.limit), "items", all);
+}
+
 /* The server that this one follows, and those that follow it. */
 static json_t *
 tell_links(const struct engine *e)
@@ -295,5 +311,6 @@ status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, 
         clients ? large_tell(&n->large) : json_array());
     json_object_set_new(all, "indexes", tell_indexes(e));
     json_object_set_new(all, "compression", tell_compression(e));
+    json_object_set_new(all, "budget", tell_budget(e));
     json_put(out, all, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
 }

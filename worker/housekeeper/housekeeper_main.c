@@ -19,7 +19,8 @@
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/memory/expire.h"
 #include "runtime/memory/footprint.h"
-#include "runtime/memory/room_make.h"
+#include "runtime/memory/reserve.h"
+#include "runtime/memory/room.h"
 #include "worker/housekeeper/age.h"
 #include "worker/housekeeper/compact.h"
 #include "worker/housekeeper/pool.h"
@@ -51,6 +52,8 @@
 #define LOCKS_US 1000u         /* waited for in one turn: who holds them may wait for the memory that is committed here */
 #define SPARE_NS 1000000000     /* from one look for spans that are kept in vain to the next */
 #define USAGE_NS 250000000
+#define AHEAD_CUSHIONS 3        /* stay spare: memory that was committed ahead comes back only slowly */
+#define RINGS_NS 1000000000     /* from one count of the log rings' pages to the next */
 #define BUSY_SLEEP_NS 1000000
 #define WAY_NS 50000           /* for processes that slept while the housekeeper had their lock */
 #define IDLE_SLEEP_NS 500000000 /* a second's half over hz */
@@ -71,6 +74,7 @@ struct housekeeper {
     uint64_t owners;           /* generations of all process slots, when dead clients' observers were last removed */
     int64_t spare_ns;          /* last look for spans that shards keep in vain */
     int64_t usage_ns;          /* last look at processor time and memory */
+    int64_t rings_ns;
     int64_t swept_ns;          /* when the sweep last came round and found nothing */
     uint64_t swept_wanted;     /* commit_wanted at that time */
     int64_t way_ns;            /* what this turn of the sweep slept for others */
@@ -228,6 +232,24 @@ expire_timed(struct housekeeper *k, uint64_t wanted)
     return more;
 }
 
+/* Measures the memory, and tells those below this layer what they may take. */
+static void
+reserve_turn(struct housekeeper *k)
+{
+    const struct shm_region *r = k->engine.region;
+    struct control_budget_sh *b = &k->engine.control->budget;
+    if (clock_ns() - k->rings_ns > RINGS_NS) {
+        k->rings_ns = clock_ns();
+        atomic_store(&b->rings, shm_ring_back_bytes(r));
+    }
+    const int64_t spare = reserve_measure(&k->engine);
+    shm_ring_back_limit(r, spare + (int64_t)atomic_load(&b->rings));
+    const int64_t for_region = atomic_load(&b->counts_region) ? spare : RESERVE_UNLIMITED;
+    k->pool.ahead_bytes = for_region - AHEAD_CUSHIONS * reserve_cushion(k->engine.control);
+    k->pool.is_at_limit = for_region < SHM_EXTENT_BYTES &&
+        atomic_load(&r->header->committed_extents) >= atomic_load(&b->least_extents);
+}
+
 static void
 turn(struct housekeeper *k)
 {
@@ -237,6 +259,7 @@ turn(struct housekeeper *k)
     k->engine.tx.patience_sum_us = LOCKS_US;
     k->pool.maxmemory = (uint64_t)config_number(&k->engine, PARAM_MAXMEMORY);
     shm_mixed_set_limit(r, k->pool.maxmemory);
+    reserve_turn(k);
     bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
     spare_turn(k);
     observers_turn(k);
@@ -252,7 +275,7 @@ turn(struct housekeeper *k)
     hungry |= room == ROOM_WORK_NOW || footprint == ROOM_WORK_NOW;
     age_turn(&k->age, &k->engine, clock_ns());
     busy |= shm_gate_is_open(r) && stream_ids_turn(&k->stream_ids, &k->engine, clock_ns());
-    uint64_t beyond = region_size_turn(r, k->engine.control);
+    uint64_t beyond = region_size_turn(&k->engine);
     if (beyond > 0) /* a region that must shrink keeps nothing for later */
         k->pool.churn = (struct churn){0};
     busy |= shm_gate_is_open(r) && compact_turn(&k->compact, &k->engine, k->pool.stuck, beyond, clock_ns());

@@ -27,7 +27,7 @@
 void
 pool_init(struct pool *p, struct shm_region *r, unsigned slot)
 {
-    *p = (struct pool){.region = r, .slot = slot, .reserve = SPANS(POOL_REST)};
+    *p = (struct pool){.region = r, .slot = slot, .ahead_bytes = POOL_MAX, .reserve = SPANS(POOL_REST)};
     shm_hollow_count(r);
 }
 
@@ -66,10 +66,12 @@ adapt(struct pool *p, uint64_t used, int64_t now_ns)
     p->second_ns = now_ns;
 }
 
-/* So many free spans, or as many as maxmemory allows. */
+/* So many free spans, or as many as maxmemory and the memory limit allow. `spare` are free now. */
 static uint64_t
-limited(const struct pool *p, uint64_t used, uint64_t spans)
+limited(const struct pool *p, uint64_t used, uint64_t spare, uint64_t spans)
 {
+    int64_t ahead = (int64_t)spare + p->ahead_bytes / (int64_t)SHM_SPAN_BYTES;
+    spans = MIN(spans, (uint64_t)MAX(ahead, (int64_t)SHM_SPANS_PER_EXTENT));
     uint64_t limit = SPANS(p->maxmemory + p->maxmemory / BEYOND_PART);
     uint64_t most = limit > used + SHM_SPANS_PER_EXTENT ? limit - used : SHM_SPANS_PER_EXTENT;
     return p->maxmemory != 0 && spans > most ? most : spans;
@@ -115,7 +117,7 @@ commit(struct pool *p, uint64_t lacking, int64_t now_ns)
         step--;
     if (step > 0 && atomic_load(&h->committed_extents) >= atomic_load(&h->allowed_extents))
         return false;
-    while (step > 0 && commit_extent(p))
+    while (step > 0 && !p->is_at_limit && commit_extent(p))
         step--;
     p->refused_ns = step == 0 ? 0 : now_ns;
     atomic_store(&h->committed_limit, atomic_load(step == 0 ? &h->allowed_extents : &h->committed_extents));
@@ -199,8 +201,8 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
         p->grown_ns = now_ns;
     uint64_t used = all > spare ? all - spare : 0;
     adapt(p, used, now_ns);
-    p->reserve = limited(p, used, p->reserve);
-    uint64_t reused = churn_note(&p->churn, used, shm_region_used(p->region), now_ns) ? limited(p, used, SPANS(POOL_CHURN)) : 0;
+    p->reserve = limited(p, used, spare, p->reserve);
+    uint64_t reused = churn_note(&p->churn, used, shm_region_used(p->region), now_ns) ? limited(p, used, spare, SPANS(POOL_CHURN)) : 0;
     uint64_t enough = reclaiming && !missed && p->reserve > SPANS(POOL_MIN) / 2 ? SPANS(POOL_MIN) / 2 : p->reserve;
     uint64_t large = needed(p, now_ns);
     if (!p->has_huge_front && all / SHM_SPANS_PER_EXTENT >= LARGE_EXTENTS) {

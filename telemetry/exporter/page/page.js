@@ -182,6 +182,12 @@ function drawCompression(c) {
     ].map(([word, note]) => [{word}, {note}]), '');
 }
 
+/* A feature that is off has no row. */
+function drawBudget({limit, items}) {
+    const rows = items.filter((i) => i.bytes > 0).concat({title: 'limit', bytes: limit});
+    fill('budget', rows.map((i) => [{word: i.title}, bytes(i.bytes), share(i.bytes / limit)]), '');
+}
+
 /* An argument with blanks in it is told from two. */
 const quoted = (arg) => /^[^\s"]+$/.test(arg) ? arg : '"' + arg.replace(/"/g, '\\"') + '"';
 
@@ -200,6 +206,7 @@ function drawTables(answer) {
         {word: c.command === 'NULL' ? 'none yet' : c.command}, c.db]), 'none');
     fill('errors', answer.errors.sort((a, b) => b.count - a.count).slice(0, 10)
         .map((e) => [{texts: [e.code]}, count(e.count)]), 'none');
+    drawBudget(answer.budget);
     fill('disk', diskRows(answer.disk), '');
     fill('links', answer.links.map((l) => [{word: l.kind}, {texts: [l.host + ':' + l.port]},
         {word: l.state}, bytes(l.behind)]), 'no replicas');

@@ -103,7 +103,7 @@ def slow_snapshot(server, *command):
 
 
 def slow_save_slows_writers():
-    """Old versions take their 8 MB, and then grow by only 128 KB in 50 ms."""
+    """Old versions take their 8 MB, and then grow by only 2.5 MB a second."""
     with full_cache() as (server, writer):
         digest = server.command("DEBUG", "DIGEST")
         with slow_snapshot(server, "BGSAVE"):
@@ -120,6 +120,52 @@ def slow_save_slows_writers():
         shutil.copy(os.path.join(server.dir, "dump.rdb"), loaded.dir)
     with loaded:
         assert loaded.command("DEBUG", "DIGEST") == digest
+
+
+def many_writers_share_the_bound():
+    """The snapshot frees 4 MB a second, and 40 clients would store 16 MB a second even if each
+    could write only once in 50 ms."""
+    with full_cache() as (server, writer), contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(server.connect()) for _ in range(40)]
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 1500)
+        server.command("BGSAVE")
+        for turn in range(30):
+            for n, c in enumerate(clients):
+                c.send("SET", "%d:%d" % (turn, n), NOISE[:20000])
+            assert [c.read() for c in clients] == ["OK"] * len(clients)
+            assert info_mb(server, "mem_not_counted_for_evict") <= 14
+        assert info_mb(server, "writes_slowed_for_snapshots") > 0
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 0)
+
+
+def store_with_room_is_not_slowed():
+    for policy in "noeviction", "volatile-lru", "allkeys-lru":
+        with full_cache() as (server, writer):
+            server.command("CONFIG", "SET", "maxmemory-policy", policy)
+            with slow_snapshot(server, "BGSAVE"):
+                again = Writer(writer.connection)  # the same keys and sizes
+                while again.keys < writer.keys - 200:
+                    assert again.store_megabyte(LARGE), "a write was refused"
+                assert info_mb(server, "mem_not_counted_for_evict") > SMALL / 2
+            assert info_mb(server, "writes_slowed_for_snapshots") == 0
+
+
+def first_replica_takes_little_memory():
+    with harness.Kvstash("--repl-backlog-size", MB, workers=8, region_size=96 * MB) as server:
+        before = real_mb(server)
+        with harness.Kvstash("--replicaof", "127.0.0.1", server.port) as replica:
+            harness.wait_for("the sync", lambda: replica.info()["master_link_status"] == "up")
+            assert real_mb(server) < before + 16
+
+
+def large_values_reuse_their_buffers():
+    with harness.Kvstash() as server, server.connect() as c:
+        before = real_mb(server)
+        for turn in range(40):
+            value = NOISE * (3 + turn % 3)
+            assert c.pipeline([("DEL", "k"), ("RPUSH", "k", value)])[1] == 1
+            assert c.command("LRANGE", "k", 0, 0) == [value]
+            assert real_mb(server) - info_mb(server, "allocator_resident") < before + 32
 
 
 def stream_of_full_sync_displaces_no_key():
@@ -188,6 +234,10 @@ def main():
     else:
         cache_stays_near_maxmemory()
         slow_save_slows_writers()
+        many_writers_share_the_bound()
+        store_with_room_is_not_slowed()
+        first_replica_takes_little_memory()
+        large_values_reuse_their_buffers()
         stream_of_full_sync_displaces_no_key()
         snapshot_costs_no_volatile_key()
         advised_region_holds_maxmemory()

@@ -35,7 +35,7 @@ def number(server, field):
 def the_lower_of_high_and_max():
     for high, most in (256 * MB, "max"), (256 * MB, 900 * MB), (900 * MB, 256 * MB):
         with Mocked({"memory.high": high, "memory.max": most}) as server:
-            assert 180 * MB < number(server, "region_bytes") <= 192 * MB
+            assert 200 * MB < number(server, "region_bytes") <= 216 * MB
 
 
 def huge_pages_beyond_the_controllers_limit_are_not_chosen():
@@ -61,14 +61,13 @@ def page_tables_are_reserved_for():
 
 def page_tables_are_counted():
     def counts_most_tables():
-        sums = {"VmPTE": 0, "RssAnon": 0}
+        tables = 0
         for pid in harness.children_of(server.process.pid):
             with open("/proc/%d/status" % pid) as status, open("/proc/%d/cmdline" % pid) as title:
                 if "standby" not in title.read():
-                    for name, kb in re.findall(r"(VmPTE|RssAnon):\s*(\d+)", status.read()):
-                        sums[name] += int(kb) << 10
+                    tables += int(re.search(r"VmPTE:\s*(\d+)", status.read())[1]) << 10
         private = number(server, "used_memory_rss") - number(server, "region_committed_bytes")
-        return private > sums["RssAnon"] + sums["VmPTE"] / 2
+        return private > number(server, "budget_page_tables") > tables / 2
 
     with harness.Kvstash("--hugepages", "never", workers=8) as server:
         harness.wait_for("used_memory_rss has the page tables", counts_most_tables)

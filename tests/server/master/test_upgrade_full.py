@@ -9,11 +9,12 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import contained  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 import successor  # noqa: E402
 
-V050, V060 = "e5f2332d", "005182ab"
+V050, V060, V070 = "e5f2332d", "005182ab", "96192b10"
 INDEX = "FT.CREATE i SCHEMA t TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 768 DISTANCE_METRIC L2"
 keys = itertools.count()
 
@@ -98,11 +99,40 @@ def full_servers_that_lose_nothing_are_upgraded():
             server.upgrade(harness.KVSTASH)
 
 
+class Container(contained.Contained, successor.Upgradable):
+    """Its program can be replaced, and the kernel limits its memory."""
+
+
+def a_full_container_keeps_its_keys():
+    """Through an upgrade in place, a kill of all processes, and a start from its files."""
+    for limit_mb, log in (128, "yes"), (192, "no"):
+        options = "--appendonly", log, "--rdbcompression", "no", "--auto-aof-rewrite-percentage", 0
+        with Container(limit_mb << 20, *options, program=released.program(V070)) as server:
+            server.fill(4000)
+            digest = server.command("DEBUG", "DIGEST")
+            server.upgrade(harness.KVSTASH)
+            assert server.command("DEBUG", "DIGEST") == digest
+            server.kill_everything()
+            for _ in range(2):  # the second time with what this version has filled
+                server.start()
+                assert server.command("DEBUG", "DIGEST") == digest
+                server.fill(4000)
+                digest = server.command("DEBUG", "DIGEST")
+                assert server.command("SAVE") == "OK"
+                server.stop()
+            server.start()
+            assert server.command("DEBUG", "DIGEST") == digest
+
+
 def main():
     harness.case(the_refusal_names_a_size_that_works)
     harness.case(writers_leave_an_index_its_memory)
     harness.case(full_servers_that_lose_nothing_are_upgraded)
     harness.case(files_of_a_full_release_load)
+    try:
+        harness.case(a_full_container_keeps_its_keys)
+    except harness.Skip as reason:
+        print("skipped: %s" % reason)
 
 
 harness.run(main)

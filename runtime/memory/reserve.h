@@ -1,0 +1,52 @@
+/* reserve.h - keeps all memory of the server within the limit of its machine or control group.
+ *
+ * The master leaves a reserve beside the region (master/start/budget.h). No feature has a fixed part
+ * of it. Instead the server measures what it really takes, and all that can vary lives on the rest,
+ * the spare bytes. So a feature that is off costs nothing, and a full server can switch it on.
+ *
+ *     log rings             give back pages as they go, if whole rings would not fit
+ *     the log's buffer      takes an eighth of the spare bytes
+ *     a script              takes all of them
+ *     spans for new data    are committed ahead only well above the cushion
+ *     unused buffers        are freed below the cushion
+ *     clients               the largest are closed when nothing is spare
+ *     the region            then stops growing, if it has its least size
+ *
+ * A cache is always full. Once the reserve has been too small, its region shrinks towards the least
+ * size, which leaves the large reserve of budget.h.
+ *
+ * Process: the housekeeper measures at each turn, workers as their traffic demands; all may ask.
+ * Locks: none. Crash: the next measurement replaces the last.
+ */
+#ifndef KVSTASH_MEMORY_RESERVE_H
+#define KVSTASH_MEMORY_RESERVE_H
+
+#include "runtime/server/control.h"
+#include "runtime/server/usage.h"
+
+#define RESERVE_UNLIMITED (INT64_MAX / 4)
+
+/* The spare bytes as last measured; negative if the server has too much. */
+static inline int64_t
+reserve_spare(const struct control_sh *c)
+{
+    return atomic_load_explicit(&c->budget.limit, memory_order_relaxed) == 0
+        ? RESERVE_UNLIMITED
+        : atomic_load_explicit(&c->budget.spare, memory_order_relaxed);
+}
+
+/* Bytes that the kernel may charge and the server cannot measure: its own structures, sockets, pages
+ * on their way to the disk. */
+uint64_t reserve_margin(const struct control_sh *c);
+/* Spare bytes that are kept for what clients do between two measurements. */
+int64_t reserve_cushion(const struct control_sh *c);
+/* The spare bytes at this usage. */
+int64_t reserve_spare_at(const struct control_sh *c, const struct usage_memory *m);
+/* Sums what the processes have published, and publishes and returns the spare bytes. */
+int64_t reserve_measure(const struct engine *e);
+/* The most bytes for something that has `own` now and may take 1/part of the rest; at least 4 MB. */
+uint64_t reserve_share(const struct control_sh *c, uint64_t own, unsigned part);
+/* How many of `extents` the region should have: fewer in a cache that has outgrown the reserve. */
+uint64_t reserve_region_extents(struct engine *e, uint64_t extents);
+
+#endif
