@@ -8,6 +8,7 @@ import random
 
 SLOW_MS = 14, 40  # of processor time: enough to be slow, and cheap
 LARGE, SMALL = 12000, 1000  # members: the server takes only the first for a long read
+TROUBLES = "", "kills", "TLS", "", "a crowd"
 
 # The steps of slow work. `speeds` tells how many of each a server does in a millisecond.
 LOOPS = {"computes": "", "writes": "redis.call('HINCRBY', KEYS[1], i % 500, 1)",
@@ -55,7 +56,7 @@ class Mix:
     def __init__(self, number):
         self.number, rng = number, random.Random(number)
         self.workers, self.balance = rng.choice([1, 2, 4]), rng.choice(["load", "load", "even"])
-        self.trouble = rng.choice(["", "", "kills", "TLS", "a crowd"])
+        self.trouble = TROUBLES[number % len(TROUBLES)]
         self.name = "mix %d, %d workers by %s%s" % (
             number, self.workers, self.balance, self.trouble and ", with " + self.trouble)
 

@@ -25,7 +25,8 @@ import waiting
 import workers
 
 ALONE = "alone"
-MIXES, SHORT_MIXES = 200, 3
+MIXES = 200
+SHORT_MIXES = 7, 11, 14  # one with each trouble
 ROUNDS, REDIS_ROUNDS = 16, 2  # of a run; a request that starves is passed by nearly all of them
 ROUND_MIN_NS = 50e6
 PASSED_SLACK = 8  # rounds; work on other keys passes a request that waits for its turn
@@ -43,8 +44,8 @@ Answer = collections.namedtuple("Answer", "sent answered role")
 
 def cases(rng, short):
     del rng
-    first = (seeds.SEED - 1) * MIXES + 1
-    return [mixes.Mix(first + i) for i in range(SHORT_MIXES if short else MIXES)]
+    numbers = SHORT_MIXES if short else range(1, MIXES + 1)
+    return [mixes.Mix((seeds.SEED - 1) * MIXES + number) for number in numbers]
 
 
 class Request:
