@@ -553,6 +553,7 @@ on_retry(struct ev_loop *loop, ev_timer *t, int events)
             continue;
         c->parked->tries++;
         if (is_abandoned_pop(c)) {
+            long_queue_leave(&w->engine, &c->session); /* it is not tried again */
             if (!c->held) /* else hold_release may have to put back what an earlier pop took */
                 conn_close(c);
             continue;

@@ -14,6 +14,7 @@ import workers  # noqa: E402
 ENDLESS = "while true do end"
 UNDECLARED = " for i = 1, 12 do redis.call('INCR', KEYS[1] .. ':' .. i) end "
 SEARCH = " string.find(string.rep('a', %d), 'a-a-b') "  # one call, whose time is cubic
+LONG = "LPOS", "list", "none"
 STATS = "INFO", "commandstats"
 steps_per_ms = 0
 
@@ -35,6 +36,12 @@ def transaction(key, ms):
     return [("MULTI",), *[("EVAL", work(1), 1, key)] * ms, ("INCR", key), ("EXEC",)]
 
 
+def have_offload_worker(server):
+    if not server.command("EXISTS", "list"):
+        server.command("RPUSH", "list", *range(12000))
+    workers.have_offload_worker(server, 1, *LONG)
+
+
 def costs(server):
     """Moves, restarts and microseconds thrown away since the last call."""
     info = server.info("stats")
@@ -45,6 +52,7 @@ def costs(server):
 @contextlib.contextmanager
 def endless_script(server, key):
     """Inside, it holds the key's shard in an offload worker."""
+    have_offload_worker(server)
     with server.connect() as c, server.connect() as other:
         number = c.command("CLIENT", "ID")
         c.send("EVAL", ENDLESS, 1, key)
@@ -60,6 +68,7 @@ def endless_script(server, key):
 
 
 def scripts_keep_the_shards_that_they_learn(server):
+    have_offload_worker(server)
     costs(server)
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(server.connect()) for _ in range(4)]
@@ -73,10 +82,10 @@ def scripts_keep_the_shards_that_they_learn(server):
 
 
 def a_transaction_runs_once_after_watch(server):
-    server.command("RPUSH", "list", *range(12000))
+    have_offload_worker(server)
     costs(server)
     with server.connect() as c:
-        for commands in transaction("watched", 40), [("MULTI",), ("LPOS", "list", "x"), ("EXEC",)]:
+        for commands in transaction("watched", 40), [("MULTI",), LONG, ("EXEC",)]:
             assert c.pipeline([("WATCH", "watched"), *commands])[-1] is not None
     assert costs(server) == (0, 0, 0)
 
@@ -146,7 +155,7 @@ def busy_counts_undone_runs(server):
     """The script runs three times, and each run alone stays below the threshold."""
     with harness.settings({"busy-reply-threshold": 300}, server):
         since = len(server.read_log())
-        assert server.command("EVAL", work(200) + UNDECLARED + "return 1", 1, "busy") == 1
+        assert server.command("EVAL", work(250) + UNDECLARED + "return 1", 1, "busy") == 1
         server.expect_logged("a script has been running for", since)
 
 
