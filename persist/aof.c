@@ -254,10 +254,13 @@ aof_work_check(struct aof *a)
     return a->dir.spoiled ? aof_dir_fail(&a->dir, "find all files that belong to", &a->tail) : 0;
 }
 
+/* The thread stores the shared word: a successor reads it only after this thread has ended. */
 int
 aof_work_sync(struct aof *a, const char *what)
 {
+    atomic_store(&a->p->shared->sync_is_open, 1);
     a->dir.spoiled = fdatasync(a->tail.fd) != 0;
+    atomic_store(&a->p->shared->sync_is_open, a->dir.spoiled);
     return a->dir.spoiled ? aof_dir_fail(&a->dir, what, &a->tail) : aof_work_check(a);
 }
 
@@ -283,8 +286,11 @@ static int
 work_resume(struct aof *a)
 {
     int error = open_dir(a);
-    if (error == 0)
+    if (error == 0) {
+        atomic_store(&a->p->shared->sync_is_open, 1);
         error = aof_end_resume(&a->dir, &a->place, a->trusted, &a->fresh);
+        atomic_store(&a->p->shared->sync_is_open, error != 0);
+    }
     aof_measure(a);
     return error;
 }
@@ -371,15 +377,21 @@ be_running(struct aof *a)
     aof_recovered(a);
 }
 
-/* The last ticket that a predecessor has seen synced. With appendfsync no that is none of a whole increment, which is too much to write again;
- * but then nothing was confirmed, and a failure that no process has seen is still reported. */
+/* The last ticket that a successor need not write again. With appendfsync no a whole increment is unsynced, which is too much for each takeover.
+ * But if no process was syncing it, the kernel has not reported a failure yet, and reports it to us. */
 static uint64_t
 trusted_ticket(const struct aof *a)
 {
-    const uint64_t synced = atomic_load(&a->p->shared->synced); /* 0 after an upgrade */
-    if (aof_policy(a) == AOF_FSYNC_NO)
+    const struct persist_sh *s = a->p->shared;
+    const bool open = atomic_load(&s->sync_is_open) != 0;
+    const uint64_t synced = atomic_load(&s->synced); /* 0 after an upgrade */
+    if (aof_policy(a) == AOF_FSYNC_NO && !open)
         return UINT64_MAX;
-    return synced > 0 ? synced - 1 : atomic_load(&a->p->shared->durable);
+    if (synced > 0)
+        return synced - 1;
+    /* `durable` also counts what these two settings let pass without a sync */
+    const bool lax = aof_policy(a) == AOF_FSYNC_NO || config_yes(&a->p->engine, PARAM_NO_APPENDFSYNC_ON_REWRITE);
+    return open && lax ? 0 : atomic_load(&s->durable);
 }
 
 /* appendonly is yes, and the file has no phase yet. */

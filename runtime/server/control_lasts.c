@@ -27,6 +27,7 @@ static const struct control_last_sh lasting[] = {
     ONE(LAST_SAVED_FILE, persist.save.file),
     ONE(LAST_KNOWN_SNAPSHOT, persist.save.known),
     ONE(LAST_FILED_TICKET, persist.filed_ticket),
+    ONE(LAST_SYNC_IS_OPEN, persist.sync_is_open),
     ONE(LAST_DURABLE, persist.durable),
     ONE(LAST_AOF_STATE, persist.aof_state),
     ONE(LAST_PLACE, persist.place),

@@ -53,6 +53,7 @@ enum control_last {
     LAST_SCRIPTS_CALL_ALL,
     LAST_KNOWN_SNAPSHOT,
     LAST_FILED_TICKET,
+    LAST_SYNC_IS_OPEN,
 };
 
 /* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */

@@ -111,6 +111,7 @@ struct persist_sh {
     _Atomic uint64_t log_ticket;           /* S, at first the master's: while the log is off: its last ticket, if the data contain all of it; else 0 */
     _Atomic uint64_t aof_kept_size;        /* S: bytes of the logs that were moved aside (persist/aof_aside.c) */
     _Atomic uint64_t filed_ticket;         /* S: the last one that the file shows; the place also counts records for replicas alone. 0: not known */
+    _Atomic uint32_t sync_is_open;         /* S: 1: a sync for a rewrite, a takeover or the end has begun, and has not succeeded yet */
 };
 
 /* The place that is whole. Exact for the persister; others may read one that is being overwritten, which is good enough to show. */

@@ -340,6 +340,7 @@ def short_run(judge, rng):
     for successor in SUCCESSORS:  # the second call is the sync; "always" ones are quickest
         judge.run(Case("writes", "everysec" if successor in REPLACED[:2] else "always", 2,
                        successor in REPLACED, successor))
+    judge.run(Case("shutdown", "no", 2, False, "server-unseen"))
     for step, modes in STEPS.items():
         mode = rng.choice(modes)
         nth = rng.randint(1, max(1, judge.count_calls(step, mode)))

@@ -339,7 +339,12 @@ def full_disk():
             except OSError:
                 pass
         server.options = ["--dir", small]
-        refused(server, "No space left on device", "free disk space")
+        server.start()
+        server.expect_logged("No space left on device")
+        assert server.command("DBSIZE") == 0 and isinstance(server.command("SAVE"), harness.Error)
+        os.unlink(os.path.join(small, "filler"))
+        assert server.command("SAVE") == "OK"
+        server.stop()
     finally:
         subprocess.run(["umount", small], check=False)
         server.discard()  # its directory could not be removed with a file system in it
