@@ -94,8 +94,13 @@ read_named(struct token_file *f, const char *dir, const char *name)
     *f = (struct token_file){0};
     snprintf(path, sizeof path, "%s/%s", dir, name);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return errno == ENOENT;
+    if (fd <
+        0) { /* after another error, such as EMFILE, a server without the file would wait for a group */
+        int error = errno;
+        bool absent = error == ENOENT || (access(path, F_OK) != 0 && errno == ENOENT);
+        errno = error;
+        return absent;
+    }
     ssize_t n = read(fd, text, sizeof text - 1);
     close(fd);
     if (n < 0)

@@ -118,7 +118,16 @@ def full_disk(only_snapshot):
         assert server.command("GET", "a") == b"with room"
 
 
+def missing_file_cannot_be_opened():
+    """Only members of a group have kvstash.token, and wait while they cannot read it."""
+    server = Tapped(**SMALL)
+    server.tap.arm(["open"], error=errno.EIO, match="kvstash.token")
+    with server:
+        assert server.tap.failed and server.command("SET", "a", "1") == "OK"
+
+
 def main():
+    missing_file_cannot_be_opened()
     for options in (), ALWAYS:
         for restarts in False, True:
             restored_directory(options, restarts)
