@@ -210,9 +210,9 @@ Test(boot, time_of_a_file)
         boot_decide(&choice, &f);
         cr_assert_str_eq(shown(), cases[i].wanted, "%s: %s", cases[i].name, choice.text);
         /* who wants that snapshot finds it, and how to load it */
-        bool unclear = cases[i].known && cases[i].put_ms > 500;
+        bool unclear = (cases[i].known && cases[i].put_ms > 500) || i == 1;
         cr_assert_eq(strstr(choice.warning, "--restore-from /d/dump.rdb.kept-1") != NULL, unclear);
-        cr_assert_eq(choice.keep_snapshot && shown()[0] == 'R', unclear || i == 1);
+        cr_assert_eq(choice.keep_snapshot && shown()[0] == 'R', unclear);
         f.appendonly = f.region.log_begun = true; /* then it counts only if somebody put it there */
         make_file(&survey.log, OWN, survey.log.path);
         boot_decide(&choice, &f);
