@@ -116,7 +116,10 @@ identity_ended(const char *dir)
     if (!identity_read(&id, dir, &e) || !id.served[0])
         return false;
     id.served[0] = '\0';
-    return replace(&id, dir, &e);
+    if (replace(&id, dir, &e))
+        return true;
+    log_warning("%s. The next start will wrongly report that this shutdown was not clean", e.text);
+    return false;
 }
 
 enum identity_says
