@@ -34,6 +34,7 @@
 #include "runtime/exec/replay.h"
 #include "runtime/call/cmd.h"
 #include "runtime/call/command_keys.h"
+#include "runtime/memory/cold_share.h"
 #include "runtime/server/control.h"
 #include "shm/alloc/shm_alloc.h"
 
@@ -292,7 +293,10 @@ run_command(struct replay *r)
     const struct resp_request *q = &r->now->request;
     struct resp_out out = {.buf = &l->replies, .version = 2};
     struct load_foreign foreign;
+    struct resp_arg dictionary;
     struct cmd c;
+    if (cold_share_is_ping(q, &dictionary))
+        return load_cold_take(l, dictionary, r->now->offset, r->alone) ? LOAD_DONE : LOAD_ANEW;
     if (r->now->multi && (is_word(&q->argv[0], "multi", 5) || is_word(&q->argv[0], "exec", 4)))
         return LOAD_DONE;
     switch (exec_replay_open(&c, l->engine, &l->session, q->argc, q->argv, &out)) {

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "persist/loader.h"
+#include "runtime/memory/cold_share.h"
 #include "runtime/memory/cold_walk.h"
 #include "runtime/value/type_dictionary.h"
 #include "shm/alloc/shm_headroom.h"
@@ -68,7 +69,8 @@ sample_and_train(struct loader *l, bool is_tight)
     _Atomic bool *trains = &cold_shared(e->control)->loader_trains;
     struct cold_train train = {0};
     bool ok = walk_shards(l, &train);
-    if (ok && (!atomic_exchange(trains, true) || l->parts == 1)) {
+    const bool keeps = l->cold.is_given && train.current != COLD_NO_DICTIONARY;
+    if (ok && !keeps && (!atomic_exchange(trains, true) || l->parts == 1)) {
         SHM_POINT();
         if (type_dictionary_current(e->region) == train.current)
             cold_train_judge(&train, e, is_tight);
@@ -118,6 +120,22 @@ load_cold_tend(struct loader *l)
     c->sampled_bytes += e->tx.grown - before; /* that is no growth of the data */
     c->dictionary_id = id;
     c->looked_bytes = e->tx.grown;
+    return true;
+}
+
+bool
+load_cold_take(struct loader *l, struct resp_arg dictionary, uint64_t offset, bool alone)
+{
+    bool mine = l->own == 0;
+    if (l->checks)
+        return true;
+    if (!alone && !loader_meet(l, (uint32_t)((1ull << l->parts) - 1), offset, &mine))
+        return false;
+    if (mine)
+        cold_share_take(l->engine, (uint16_t)l->own, dictionary);
+    if (mine && !alone)
+        loader_met(l, offset);
+    l->cold.is_given = true;
     return true;
 }
 

@@ -25,6 +25,7 @@
 #include "persist/load_foreign.h"
 #include "persist/load_key.h"
 #include "persist/load_search.h"
+#include "runtime/memory/cold_share.h"
 #include "runtime/server/control.h"
 #include "search/store/search_files.h"
 #include "shm/alloc/shm_account.h"
@@ -411,6 +412,15 @@ take_index(struct load *d, const char *commands, size_t n, size_t at)
     return result == LOAD_FAILED ? fail_memory(d) : result;
 }
 
+static enum load_result
+take_dictionary(struct load *d)
+{
+    const struct resp_arg bytes = {.data = rdb_string_bytes(&d->in.value), .len = d->in.value.len};
+    if (d->n && flush(d) != LOAD_DONE)
+        return LOAD_FAILED;
+    return load_cold_take(d->l, bytes, d->in.r.at - 1, false) ? LOAD_DONE : LOAD_ANEW;
+}
+
 static bool
 take_translated(void *arg, const char *commands, size_t n, size_t at)
 {
@@ -496,6 +506,8 @@ take(struct load *d, enum rdb_in_item item)
     case RDB_IN_AUX:
         if (is_named(&d->in.key, SEARCH_FILES_AUX)) /* the loaders meet at the record's last byte */
             return take_index(d, rdb_string_bytes(&d->in.value), d->in.value.len, d->in.r.at - 1);
+        if (is_named(&d->in.key, COLD_SHARE_AUX))
+            return take_dictionary(d);
         take_aux(d);
         return LOAD_DONE;
     case RDB_IN_DATABASE:

@@ -17,6 +17,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "persist/rdb_write.h"
+#include "runtime/memory/cold_share.h"
 #include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/alloc/shm_epoch.h"
@@ -79,6 +80,7 @@ put_header(struct saver *s)
     rdb_out_aux_int(&s->out, "kvstash-ticket", (int64_t)s->cut.ticket - 1);
     struct buf indexes = {0};
     search_files_write(s->region, &indexes); /* nobody else uses the region */
+    cold_share_write_aux(s->region, &indexes);
     buf_append(&s->out, indexes.data, indexes.len);
     s->out.failed |= buf_failed(&indexes);
     buf_destroy(&indexes);

@@ -35,6 +35,8 @@
 #include "persist/rdb_write.h"
 #include "persist/slot_sink.h"
 #include "replication/replica/replica.h"
+#include "runtime/memory/cold.h"
+#include "runtime/memory/cold_share.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
@@ -80,7 +82,7 @@ struct snapshot {
     struct rdb_write write;
     struct slot_sink some; /* between the two, if the order names slots */
     struct buf out;
-    struct buf indexes; /* the definitions of search indexes at the cut */
+    struct buf indexes; /* the definitions of search indexes at the cut, and the dictionary */
     struct file_aside *file;
     bool checksum, aborted, failed;
     uint64_t file_ticket;
@@ -335,12 +337,22 @@ snapshot_free_leavings(struct shm_tx *tx)
     tx->patience_us = patience;
 }
 
+/* Under all locks. A snapshot of some slots goes to a server that has a dictionary of its own. */
+static void
+write_definitions(const struct shm_region *r, void *arg)
+{
+    struct snapshot *s = arg;
+    search_files_write(r, &s->indexes);
+    if (cold_is_on(s->engine) && !s->order.slots)
+        cold_share_write_aux(r, &s->indexes);
+}
+
 static void
 try_cut(struct snapshot *s)
 {
     int64_t patience_ns = cut_patience_ns(s);
     feed_before_cut(s->feed);
-    switch (shm_cut_begin_with(&s->engine->tx, (uint32_t)(patience_ns / 1000), &s->cut, search_files_write, &s->indexes)) {
+    switch (shm_cut_begin_with(&s->engine->tx, (uint32_t)(patience_ns / 1000), &s->cut, write_definitions, s)) {
     case SHM_CUT_DONE:
         begin_walk(s);
         return;

@@ -54,6 +54,13 @@ cold_dictionary_destroy(struct cold_dictionary *d)
     free(d);
 }
 
+size_t
+cold_dictionary_bytes(const struct cold_dictionary *d, const char **bytes)
+{
+    *bytes = d->bytes;
+    return d->n;
+}
+
 void
 cold_codec_destroy(struct cold_codec *c)
 {
@@ -135,6 +142,22 @@ cold_codec_unpack(struct cold_codec *c, struct cold_dictionary *d, const char *r
         c->unpacker, out, head.len, c->frame.data, c->frame.len, d ? d->for_unpacking : NULL);
     return made == head.len && checksum_of(out, made) == head.checksum ? COLD_UNPACKED
                                                                        : COLD_DAMAGED;
+}
+
+bool
+cold_codec_is_dictionary(struct cold_codec *c, const char *bytes, size_t n)
+{
+    char out[COLD_MIN_BYTES];
+    const char *record;
+    if (n < sizeof out || n > COLD_DICTIONARY_MAX_BYTES)
+        return false;
+    struct cold_dictionary *d = cold_dictionary_create(bytes, n, 1);
+    const size_t packed = d ? cold_codec_record(c, d, bytes + n - sizeof out, sizeof out, &record)
+                            : 0;
+    const bool works = packed > 0 &&
+        cold_codec_unpack(c, d, record, packed, out, sizeof out) == COLD_UNPACKED;
+    cold_dictionary_destroy(d);
+    return works;
 }
 
 static const size_t *

@@ -5,7 +5,7 @@
  *   | length of the value:24 | dictionary's number:8 | checksum:32 | zstd frame without its magic |
  *
  * The checksum covers the plain value, so a damaged frame and a wrong dictionary both fail to
- * unpack. Regions hold records and dictionaries; files never do.
+ * unpack. Only regions hold records.
  *
  * Process: any; one thread for each codec. Locks: none. Fails: a lack of memory is returned.
  */
@@ -48,6 +48,8 @@ struct cold_dictionary;
 struct cold_dictionary *cold_dictionary_create(const char *bytes, size_t n, unsigned number);
 /* d may be NULL. */
 void cold_dictionary_destroy(struct cold_dictionary *d);
+/* Returns its length, and points *bytes at what it was created from, which d owns. */
+size_t cold_dictionary_bytes(const struct cold_dictionary *d, const char **bytes);
 
 /* ---- values ---- */
 
@@ -75,6 +77,9 @@ enum cold_unpacked { COLD_UNPACKED, COLD_DAMAGED, COLD_NO_MEMORY };
  * the head names, or NULL. Any bytes are safe as a record. */
 enum cold_unpacked cold_codec_unpack(struct cold_codec *c, struct cold_dictionary *d,
     const char *record, size_t n, char *out, size_t room);
+
+/* Can zstd pack and unpack with n bytes from outside as its dictionary? False without memory. */
+bool cold_codec_is_dictionary(struct cold_codec *c, const char *bytes, size_t n);
 
 /* ---- training ---- */
 

@@ -7,6 +7,7 @@
 
 #include "lib/base/ticks.h"
 #include "lib/base/clock.h"
+#include "replication/replica/votes.h"
 #include "runtime/call/cmd.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/events.h"
@@ -15,6 +16,7 @@
 #include "runtime/exec/multi.h"
 #include "runtime/long/long_queue.h"
 #include "runtime/memory/cold.h"
+#include "runtime/memory/cold_share.h"
 #include "runtime/memory/evict.h"
 #include "runtime/memory/room_command.h"
 #include "runtime/observe/monitor.h"
@@ -25,6 +27,7 @@
 #define REPLIES_KEPT 65536u
 /* For a busy lock. A long read gives its locks only to a process that waits for one. */
 #define PATIENCE_US 1000u
+#define MEMBER_WAIT_MS (VOTES_LEASE_NS / 4 / 1000000)
 
 void
 applier_open(struct applier *a, struct replicator *r)
@@ -44,6 +47,7 @@ void
 applier_yield(struct applier *a)
 {
     long_queue_leave(&a->r->engine, &a->session);
+    a->cooler_wait_ms = 0;
 }
 
 void
@@ -141,7 +145,10 @@ show(struct applier *a, const struct cmd *c)
 
 /* The wait of room_command_ask comes too late for a replica, whose commands fail only when the
  * cooler has no memory left to work with. So the stream waits when half of the headroom is gone. An
- * earlier wait would stop each replica that is merely as full as its primary. */
+ * earlier wait would stop each replica that is merely as full as its primary.
+ *
+ * A group's primary loses its lease if its replicas fall a second behind. So a member waits briefly,
+ * and then runs all that has come. That still slows the writers, who wait for its acknowledgement. */
 static bool
 awaits_cooler(struct applier *a)
 {
@@ -149,7 +156,10 @@ awaits_cooler(struct applier *a)
     const bool is_new = a->cooler_wait_ms == 0;
     if (cold_is_asked(e->control) && !shm_headroom_admits(e->region, SHM_RANK_BORROWER)) {
         a->cooler_wait_ms = is_new ? clock_ms() : a->cooler_wait_ms;
-        if (cold_holds_write(e, COLD_LIMIT_REGION, clock_ms() - a->cooler_wait_ms, is_new))
+        const int64_t waited_ms = clock_ms() - a->cooler_wait_ms;
+        if (votes_on(e) && waited_ms > MEMBER_WAIT_MS) /* until applier_yield */
+            return false;
+        if (cold_holds_write(e, COLD_LIMIT_REGION, waited_ms, is_new))
             return true;
     }
     a->cooler_wait_ms = 0;
@@ -189,6 +199,17 @@ run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end
     return APPLIED;
 }
 
+/* It never waits for the cooler, which may need this dictionary to gain anything. */
+static enum applied
+take_dictionary(struct applier *a, struct resp_arg dictionary, uint64_t end)
+{
+    if (a->session.multi)
+        return APPLIED;
+    cold_share_take(&a->r->engine, 0, dictionary);
+    a->r->sh->leader.applied = end;
+    return APPLIED;
+}
+
 /* Between MULTI and EXEC. */
 static enum applied
 collect(struct applier *a, const struct cmd *c, const struct resp_request *q)
@@ -204,8 +225,11 @@ applier_run(struct applier *a, const struct resp_request *q, uint64_t end)
 {
     struct resp_out out = {.buf = &a->replies, .version = 2};
     struct cmd c;
+    struct resp_arg dictionary;
     const char *why = NULL;
     buf_clear(&a->replies, REPLIES_KEPT);
+    if (cold_share_is_ping(q, &dictionary))
+        return take_dictionary(a, dictionary, end);
     switch (exec_replay_open(&c, &a->r->engine, &a->session, q->argc, q->argv, &out)) {
     case EXEC_REPLAY_UNKNOWN:
         why = "is not a known command in this version";

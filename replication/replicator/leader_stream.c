@@ -247,7 +247,8 @@ static void
 yield_if_caught_up(struct leader *l)
 {
     char byte;
-    if (l->applier.session.ticket && recv(l->link.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0)
+    if ((l->applier.session.ticket || l->applier.cooler_wait_ms) &&
+        recv(l->link.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0)
         applier_yield(&l->applier);
 }
 

@@ -15,11 +15,13 @@
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
+#include "shm/tx/shm_mode.h"
 
 #define WAIT_MS 5000              /* of a write; and for a cooler that gives no sign of life */
 #define FULLER (COLD_FULL / 32)   /* by so much, and the cooler's report is void */
 #define MEASURE_BYTES (32u << 10) /* that a writer stores between two looks at the limits */
 #define MOVED_FIELDS_MAX 256u     /* of a hash whose records are looked at when it moves */
+#define DRAWS_KEPT 64u            /* a value that is drawn twice among so many is busy */
 #define PATIENCE_US 200u
 
 /* What this process's writes know of the limits. */
@@ -49,6 +51,15 @@ cold_is_on(const struct engine *e)
 }
 
 /* ---- limits ---- */
+
+bool
+cold_is_cache(const struct engine *e, unsigned db)
+{
+    const struct database_limit *own = database_limit_of(&e->exec.limits, db);
+    const unsigned policy = own ? own->policy : (unsigned)config_number(e, PARAM_MAXMEMORY_POLICY);
+    return strncmp(database_limit_policy_name(policy), "allkeys-", strlen("allkeys-")) == 0 &&
+        shm_mode_role(e->region) != SHM_FOLLOWS;
+}
 
 unsigned
 cold_limits(const struct engine *e)
@@ -124,25 +135,11 @@ ask_cooler(const struct engine *e, unsigned limit)
     return true;
 }
 
-bool
-cold_lets_evict(const struct engine *e, unsigned limit)
-{
-    return atomic_load(&cold_shared(e->control)->limit[limit].has_evicted);
-}
-
-bool
-cold_comes_first(const struct engine *e, unsigned limit)
-{
-    return !cold_lets_evict(e, limit) && ask_cooler(e, limit);
-}
-
-/* A write also evicts when its wait is over. If the cooler still gains then, others go on waiting. */
 void
-cold_note_eviction(const struct engine *e, unsigned limit)
+cold_withdraw_reports(const struct engine *e)
 {
-    if (cold_is_asked(e->control) && !cold_lets_evict(e, limit) &&
-        !cold_may_gain(e, limit, cold_fullness(e, limit, 0)))
-        atomic_store(&cold_shared(e->control)->limit[limit].has_evicted, true);
+    for (unsigned i = 0; i < COLD_LIMITS; i++)
+        atomic_store(&cold_shared(e->control)->limit[i].exhausted, 0);
 }
 
 bool
@@ -238,17 +235,40 @@ find_field(
         shm_table_find(&fields, shm_table_field_position(r, name, n), name, n, place);
 }
 
+/* One draw says little: a scan, or even reads of all keys, would evict most of a full cache. Busy
+ * values become plain and are drawn no more, so the next busiest ones then stand out. */
 static bool
-has_room_to_warm(const struct engine *e, unsigned db, size_t bytes)
+is_drawn_again(const struct shm_entry_sh *entry)
+{
+    static const struct shm_entry_sh *drawn[DRAWS_KEPT];
+    static unsigned next;
+    for (unsigned i = 0; i < DRAWS_KEPT; i++) {
+        if (drawn[i] == entry) {
+            drawn[i] = NULL;
+            return true;
+        }
+    }
+    drawn[next++ % DRAWS_KEPT] = entry;
+    return false;
+}
+
+/* A cache evicts for a busy value. Any other database has the allowance. */
+static bool
+has_room_to_warm(const struct engine *e, unsigned db, const struct shm_entry_sh *entry, size_t n)
 {
     _Atomic int64_t *allowance = &cold_shared(e->control)->allowance_bytes;
-    const unsigned fullness = fullness_for(e, db, bytes);
+    const unsigned fullness = fullness_for(e, db, n);
     if (fullness <= COLD_TIGHT)
         return true;
-    if (fullness >= COLD_FULL || atomic_load(allowance) < (int64_t)bytes)
-        return false;
-    atomic_fetch_sub(allowance, (int64_t)bytes);
-    atomic_fetch_add(&cold_shared(e->control)->warmed_bytes, bytes);
+    if (cold_is_cache(e, db)) {
+        if (!is_drawn_again(entry))
+            return false;
+    } else {
+        if (fullness >= COLD_FULL || atomic_load(allowance) < (int64_t)n)
+            return false;
+        atomic_fetch_sub(allowance, (int64_t)n);
+    }
+    atomic_fetch_add(&cold_shared(e->control)->warmed_bytes, n);
     return true;
 }
 
@@ -260,11 +280,15 @@ make_plain(struct engine *e, unsigned db, unsigned shard, struct shm_place *plac
     if (!type_cold_is(place->entry))
         return false;
     type_string_view(&value, e->region, place->entry);
-    if (!has_room_to_warm(e, db, value.len))
+    if (!has_room_to_warm(e, db, place->entry, value.len))
         return false;
     type_string_plan_splice(&plan, &value, value.len, "", 0, shm_entry_klen(place->entry));
     shm_account_pay(&e->tx, shm_payer_of_db(db));
+    /* A cache borrows from the headroom, which the housekeeper refills. */
+    const enum shm_rank rank = shm_headroom_set_rank(
+        cold_is_cache(e, db) ? SHM_RANK_BORROWER : SHM_RANK_CLIENT);
     const bool swapped = type_cold_swap(&e->tx, shard, place, &plan);
+    shm_headroom_set_rank(rank);
     type_cold.news &= ~(unsigned)TYPE_COLD_DRAWN;
     return type_cold_take_failure() == COLD_UNPACKED && swapped;
 }

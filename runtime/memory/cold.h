@@ -1,19 +1,16 @@
-/* cold.h - when values are compressed (cold-compression), and how that comes before eviction.
+/* cold.h - when values are compressed (cold-compression), and how that comes before -OOM.
  *
  * Three kinds of limit count: maxmemory, the region, and each database-limit.
  *
  *     below 3/4 of each   the cooler compresses idle values; values that are read become plain
- *     above 3/4 of one    writers compress what they store; busy values get a small allowance
- *     above 7/8           the cooler compresses all other values too, at full speed while it gains
- *     at the limit        writes wait while it gains, and nothing is evicted or refused meanwhile
+ *     above 3/4 of one    writers compress what they store; only busy values become plain
+ *     above 7/8           the cooler compresses all but busy values, at full speed while it gains
+ *     at the limit        a write evicts; if no key may go, it waits while the cooler gains
+ *
+ * In a cache all busy values stay plain. Elsewhere they get a small allowance.
  *
  * The cooler reports how full each limit was when it last found nothing to gain. That report holds
  * until the limit has become noticeably fuller.
- *
- * A full cache would void that report again and again: it refills what has expired, and the cooler
- * gains a little now and then. So after the first eviction under such a report, keys go without a
- * wait until the limit is below 3/4 again, or until one pass saves a quarter of the data: then
- * writers outrun the cooler. A write that would be refused waits in any case.
  *
  * Process: all with an engine. Locks: none, except where a function says so. Crash: the shared words
  * are hints, which their writers repeat.
@@ -31,7 +28,7 @@ enum { COLD_LIMIT_MAXMEMORY, COLD_LIMIT_REGION, COLD_LIMIT_DATABASES };
 /* How full a limit is. */
 enum { COLD_FULL = 1024, COLD_TIGHT = COLD_FULL / 4 * 3, COLD_PRESSED = COLD_FULL / 8 * 7 };
 
-/* Busy values may stay plain in this part of all data, however short memory is. */
+/* Outside of caches, busy values may stay plain in this part of all data. */
 #define COLD_BUSY_PART 32u
 
 /* What the last training saw (cold_train.h). */
@@ -52,7 +49,7 @@ struct cold_sh {
     /* counted by all */
     _Atomic uint64_t warmed, write_waits, errors;
     _Atomic int64_t allowance_bytes; /* that may yet become plain in short memory */
-    _Atomic uint64_t warmed_bytes; /* that have used it since the cooler's stretch of work began */
+    _Atomic uint64_t warmed_bytes;   /* that became plain there in the cooler's stretch of work */
     /* Dictionaries whose records have changed their key, and so may have escaped the cooler's pass.
      * Added to under the key's lock. */
     _Atomic uint32_t moved;
@@ -60,7 +57,6 @@ struct cold_sh {
     struct {
         _Atomic int64_t asked_ns;   /* when a process last waited for it */
         _Atomic uint32_t exhausted; /* how full it was when the cooler gained nothing; or 0 */
-        _Atomic bool has_evicted;   /* under that report; the cooler clears it */
     } limit[COLD_LIMITS];
     _Atomic bool loader_trains;   /* the other loaders wait meanwhile */
     struct cold_profile profile;  /* by the process that trains */
@@ -77,19 +73,16 @@ bool cold_is_on(const struct engine *e);
 
 /* ---- limits ---- */
 
+/* May this server evict every key of the database? A replica may not. */
+bool cold_is_cache(const struct engine *e, unsigned db);
 /* How many limits there are, by the process's copy of database-limit. */
 unsigned cold_limits(const struct engine *e);
 /* How full a limit would be with so many bytes more; 0 if it is not set. Reads all shards' counts. */
 unsigned cold_fullness(const struct engine *e, unsigned limit, uint64_t more_bytes);
 /* Might the cooler gain memory for a limit that is so full? */
 bool cold_may_gain(const struct engine *e, unsigned limit, unsigned fullness);
-/* The caller is about to evict for this limit. True: it has to wait instead, and the cooler
- * hurries. */
-bool cold_comes_first(const struct engine *e, unsigned limit);
-/* The caller has evicted for this limit. */
-void cold_note_eviction(const struct engine *e, unsigned limit);
-/* Do keys go without a wait? Then a write that can evict does not call cold_holds_write. */
-bool cold_lets_evict(const struct engine *e, unsigned limit);
+/* The cooler may gain again, whatever it has reported. */
+void cold_withdraw_reports(const struct engine *e);
 /* Does a write that has waited so long at this limit have to wait for the cooler? It waits 5
  * seconds at most. is_new: for the first time, so it is counted. */
 bool cold_holds_write(const struct engine *e, unsigned limit, int64_t waited_ms, bool is_new);

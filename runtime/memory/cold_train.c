@@ -112,16 +112,10 @@ bool
 cold_train_store(struct cold_train *t, struct engine *e, uint16_t shard)
 {
     struct shm_tx *tx = &e->tx;
-    if (!shm_tx_begin(tx))
+    if (!type_dictionary_begin(tx, shard, PATIENCE_US))
         return false;
-    tx->patience_us = PATIENCE_US;
-    if (tx->bare) /* the other shards are other loaders' */
-        shm_tx_enter(tx, &shard, 1);
-    else
-        shm_tx_enter_all(tx);
-    tx->patience_us = SHM_LOCK_PATIENT;
-    const bool added = tx->want == SHM_WANT_NOTHING &&
-        e->region->header->cold.flushes == t->flushes &&
+    const bool added = e->region->header->cold.flushes == t->flushes &&
+        type_dictionary_current(e->region) == t->current &&
         type_dictionary_add(tx, shard, t->dictionary, t->dictionary_bytes);
     if (tx->want != SHM_WANT_NOTHING) {
         shm_tx_abort(tx);

@@ -103,6 +103,8 @@ is_plain_due(struct look *l, const struct shm_entry_sh *e, size_t len)
         return w->retries;
     if (w->takes_all || l->is_idle)
         return true;
+    if (l->is_busy && cold_is_cache(w->engine, w->at.db))
+        return false;
     if (w->is_pressed[w->at.db] && (!l->is_busy || w->tally.busy_bytes + len > w->allowance))
         return true;
     w->tally.busy_bytes += l->is_busy ? len : 0;

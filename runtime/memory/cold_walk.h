@@ -19,7 +19,7 @@ struct cold_tally {
     uint64_t values, plain_bytes, memory_bytes; /* of compressed values */
     uint64_t incompressible;
     uint64_t sample_bytes; /* that a sample of all values would have */
-    uint64_t busy_bytes;   /* of plain values that are in use */
+    uint64_t busy_bytes;   /* of plain values that are in use, outside of caches */
     uint64_t saved_bytes;  /* by this walk */
     uint32_t dictionaries; /* the set of those that records used before the walk's changes */
     bool has_skipped;      /* it could not try a value that was due */
@@ -33,7 +33,7 @@ struct cold_walk {
     bool retries;       /* incompressible values too */
     bool guesses;       /* it goes by eviction's rank where clocks tell no idle time */
     uint32_t after_s;   /* a value is idle after so long */
-    uint64_t allowance; /* bytes of busy values that stay plain in short memory */
+    uint64_t allowance; /* of busy_bytes, which stay plain in short memory */
     bool is_pressed[SHM_DATABASES_MAX]; /* the database's memory is short */
     struct cold_train *train;           /* gets a sample; NULL: none is drawn */
     uint32_t sample_one_in;             /* at least 1 */

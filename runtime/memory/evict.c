@@ -152,8 +152,6 @@ free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
         j->has_evicted |= j->freed > before;
         j->misses = j->freed > before ? 0 : j->misses + 1;
     } while (j->freed < goal && j->misses < MISSES_MAX && !evict_is_late(e, j->until_ns));
-    cold_note_eviction(
-        e, e->evict->reason == EVICT_FOR_REGION ? COLD_LIMIT_REGION : cold_limit_of(e, g));
     return true;
 }
 
@@ -198,14 +196,6 @@ run_job(struct engine *e, struct evict_job *j)
     evict_account_grant(&g->account, &j->usage, stored_in(e, g), j->has_evicted);
     set_refuses(e, g, false);
     return EVICT_ENOUGH;
-}
-
-/* For a job that no write waits for. */
-static bool
-awaits_cooler(const struct engine *e, const struct evict_job *j)
-{
-    return evict_account_goal(&j->usage, j->room) > 0 &&
-        cold_comes_first(e, cold_limit_of(e, j->group));
 }
 
 /* A worker's jobs share the time of its turn. */
@@ -271,8 +261,7 @@ static bool
 write_awaits_cooler(struct engine *e, const struct evict_group *g, const struct session *s)
 {
     const unsigned limit = cold_limit_of(e, g);
-    if (!cold_is_asked(e->control) ||
-        (cold_lets_evict(e, limit) && (g->of ? evict_sample_any(e, g) : evict_may(e))))
+    if (!cold_is_asked(e->control) || (g->of ? evict_sample_any(e, g) : evict_may(e)))
         return false;
     return cold_holds_write(e, limit, clock_wall_ms() - s->room.since_ms, !s->room.waits);
 }
@@ -329,8 +318,7 @@ evict_for_buffers(struct engine *e, uint64_t bytes)
         return;
     v->buffer_bytes = bytes;
     struct evict_job j = {.group = v->groups, .usage = measure_limit(e, v->groups)};
-    if (!awaits_cooler(e, &j))
-        run_job_in_turn(e, &j);
+    run_job_in_turn(e, &j);
 }
 
 /* ---- databases ---- */
@@ -410,7 +398,7 @@ evict_may(struct engine *e)
 uint64_t
 evict_for_region(struct engine *e, uint64_t bytes, int64_t until_ns)
 {
-    if (!may_evict(e) || cold_comes_first(e, COLD_LIMIT_REGION))
+    if (!may_evict(e))
         return 0;
     struct evict_job j = {.group = e->evict->groups, .until_ns = until_ns};
     e->evict->reason = EVICT_FOR_REGION;
@@ -430,7 +418,7 @@ evict_ahead(struct engine *e)
             continue;
         j.usage = measure_limit(e, j.group);
         j.room = evict_account_reserve(&j.usage);
-        more |= awaits_cooler(e, &j) || run_job(e, &j) == EVICT_LATER;
+        more |= run_job(e, &j) == EVICT_LATER;
     }
     return more;
 }

@@ -169,7 +169,7 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
 static bool
 may_pass_cooler(struct engine *e, uint64_t bytes)
 {
-    return (cold_lets_evict(e, COLD_LIMIT_REGION) && evict_may(e)) ||
+    return evict_may(e) ||
         (is_displaced_by_snapshot(e->region) && fits_rank(e->region, SHM_RANK_BORROWER, bytes));
 }
 

@@ -14,6 +14,7 @@
 #include "shm/shm_crash.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_upgrade.h"
+#include "shm/tx/shm_lock.h"
 
 static struct {
     uint64_t removals; /* as in the region when it was made */
@@ -122,6 +123,23 @@ type_dictionary_copy(const struct shm_region *r, unsigned number)
 }
 
 /* ---- changes ---- */
+
+bool
+type_dictionary_begin(struct shm_tx *tx, uint16_t shard, uint32_t patience_us)
+{
+    if (!shm_tx_begin(tx))
+        return false;
+    tx->patience_us = patience_us;
+    if (tx->bare) /* the other shards are other loaders' */
+        shm_tx_enter(tx, &shard, 1);
+    else
+        shm_tx_enter_all(tx);
+    tx->patience_us = SHM_LOCK_PATIENT;
+    if (tx->want == SHM_WANT_NOTHING)
+        return true;
+    shm_tx_abort(tx);
+    return false;
+}
 
 static bool
 make_table(struct shm_tx *tx, unsigned shard)

@@ -43,6 +43,9 @@ void type_dictionary_forget(const struct shm_region *r);
 
 /* ---- changes ---- */
 
+/* Begins a transaction that may add one to this shard, and waits patience_us for each lock. False:
+ * nothing was begun (tx->want). */
+bool type_dictionary_begin(struct shm_tx *tx, uint16_t shard, uint32_t patience_us);
 /* Stores a dictionary in the shard, and makes it the current one. False: tx->want, or, if that is
  * SHM_WANT_NOTHING, the table is full. */
 bool type_dictionary_add(struct shm_tx *tx, unsigned shard, const char *bytes, size_t n);

@@ -111,7 +111,7 @@ def suspend(pid):
     os.kill(pid, signal.SIGSTOP)
 
 
-def stop_at_rest(pid):
+def stop_at_rest(pid, waits=EPOLL_WAITS):
     """SIGSTOP between two turns of its loop, where it has no lock and no epoch that others would
     wait for. A process whose reply has just come may still be in its turn."""
 
@@ -120,7 +120,7 @@ def stop_at_rest(pid):
         wait_for("process %d stands still" % pid, lambda: state_of(pid) == "T")
         try:
             with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
-                if f.read().split()[0] in EPOLL_WAITS[os.uname().machine]:
+                if f.read().split()[0] in waits[os.uname().machine]:
                     return True
         except (FileNotFoundError, PermissionError, KeyError):  # it cannot be known here
             return True

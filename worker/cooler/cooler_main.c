@@ -41,7 +41,6 @@
 #define STRETCH_PASSES 3u
 #define GAIN_BYTES (256u << 10) /* that a stretch has to save, */
 #define GAIN_PART 256u          /* or this part of all data */
-#define BEHIND_PART 4u          /* of all data: a pass that saves more has writers wait again */
 
 struct cooler {
     struct engine engine;
@@ -81,8 +80,6 @@ look_at_limits(struct cooler *c, int64_t now_ns)
         const unsigned most = c->is_pressed[i] ? c->fullness[i] : 0;
         if (atomic_load(&sh->limit[i].exhausted) > most)
             atomic_store(&sh->limit[i].exhausted, most);
-        if (c->fullness[i] <= COLD_TIGHT)
-            atomic_store(&sh->limit[i].has_evicted, false);
         hurries |= c->is_pressed[i] && cold_may_gain(e, i, c->fullness[i]);
     }
     memset(is_db_pressed, c->is_pressed[COLD_LIMIT_MAXMEMORY] || c->is_pressed[COLD_LIMIT_REGION],
@@ -90,16 +87,6 @@ look_at_limits(struct cooler *c, int64_t now_ns)
     for (unsigned i = COLD_LIMIT_DATABASES; i < cold_limits(e); i++)
         is_db_pressed[e->exec.limits.at[i - COLD_LIMIT_DATABASES].db] |= c->is_pressed[i];
     return hurries;
-}
-
-static void
-withdraw_reports(struct cooler *c)
-{
-    struct cold_sh *sh = cold_shared(c->engine.control);
-    for (unsigned i = 0; i < COLD_LIMITS; i++) {
-        atomic_store(&sh->limit[i].exhausted, 0);
-        atomic_store(&sh->limit[i].has_evicted, false);
-    }
 }
 
 static void
@@ -157,8 +144,6 @@ cooler_work(struct cooler *c, int64_t begin_ns)
     } while ((step == COOLER_MORE || step == COOLER_SHARD) && clock_ns() - begin_ns < TURN_NS);
     if (step >= COOLER_PASS)
         begin_rest(c, step == COOLER_PASS_REST);
-    if (step >= COOLER_PASS && *saved > room_used_bytes(c->engine.region) / BEHIND_PART)
-        withdraw_reports(c);
     if (step == COOLER_LATER && c->engine.tx.want == SHM_WANT_LIMIT)
         room_ask_sparing_keys(&c->engine, 0);
     const int64_t cpu_ns = cpu_time_ns() - c->cpu_ns; /* a training is long, and tells nothing */
@@ -234,7 +219,7 @@ cooler_main(const struct heritage *h, unsigned slot)
     process_up(h, slot);
     while (process_orders(h) == PROCESS_GO_ON && cold_is_on(&c.engine))
         cooler_turn(&c);
-    withdraw_reports(&c);
+    cold_withdraw_reports(&c.engine);
     atomic_store(&cold_shared(c.engine.control)->alive_ns, 0);
     engine_close(&c.engine);
     process_end(h, slot);

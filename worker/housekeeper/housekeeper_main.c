@@ -15,6 +15,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/slice.h"
 #include "runtime/memory/cold.h"
+#include "runtime/memory/cold_share.h"
 #include "runtime/memory/evict.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/memory/expire.h"
@@ -290,6 +291,7 @@ turn(struct housekeeper *k)
         shm_ring_back_rest(&k->engine.tx, k->usage_ns);
         refusal_log_look(&k->refusals, &k->engine);
         cold_collect(&k->engine);
+        cold_share_log(&k->engine);
     }
     if (!hungry)
         sleep_ns(r, wanted, busy ? BUSY_SLEEP_NS : idle_sleep_ns(k));

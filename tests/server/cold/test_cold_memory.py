@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Compression saves real memory, comes before eviction and -OOM, and follows the data. What a
+"""Compression saves real memory, comes before -OOM, and follows the data. What a
 server has held, it loads again, and its replica holds. Arguments name cases."""
 import os
 import random
@@ -29,13 +29,13 @@ def the_saving_is_real_memory():
         verify(server, "a", numbers)
 
 
-def a_burst_loses_no_key():
-    """At each kind of limit, twice as much as it takes of plain values."""
+def a_burst_is_not_refused():
+    """At each kind of limit, twice as much as it takes of plain values. No key may be evicted."""
     for options, region_mb, data_mb in (
             (("--maxmemory", "8mb"), 128, 16),
-            (("--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lfu"), 128, 16),
-            (("--database-limit", "0 8mb allkeys-lrfu"), 128, 16),
-            (("--maxmemory-policy", "allkeys-lru"), 32, 40)):
+            (("--maxmemory", "8mb", "--maxmemory-policy", "volatile-lfu"), 128, 16),
+            (("--database-limit", "0 8mb noeviction"), 128, 16),
+            ((), 32, 40)):
         with harness.Kvstash(*LATE, *options, region_size=region_mb * MB) as server:
             store(server, "a", range(data_mb * PER_MB))
             assert figure(server, "evicted_keys") == 0, options
@@ -47,9 +47,6 @@ def a_full_cache_evicts_and_keeps_busy_values_plain():
     with harness.Kvstash(*LATE, *cache) as server:
         send(server, (("SET", n, random.randbytes(2000)) for n in range(4000)))
         assert figure(server, "evicted_keys") > 1000
-        waits = figure(server, "cold_write_waits")
-        send(server, (("SET", n, random.randbytes(2000)) for n in range(4000, 8000)))
-        assert figure(server, "cold_write_waits") - waits < 100, "writes wait for nothing"
         text = b"a line that repeats\n" * 50
         write = ("MULTI",), ("SET", "long", text * 80), ("MEMORY", "USAGE", "long"), ("EXEC",)
         assert send(server, write)[-1][1] < len(text), "it is left to the cooler"
@@ -62,27 +59,38 @@ def a_full_cache_evicts_and_keeps_busy_values_plain():
         harness.wait_for("the busy value is plain", is_plain)
 
 
-def a_cache_that_has_evicted_waits_no_more():
-    """Each refill, and each SETRANGE, gives the cooler new work."""
-    def store_noise(numbers):
-        send(server, (("SET", n, random.randbytes(2000)) for n in numbers))
+CACHES = ((("--maxmemory", "16mb"), 128), ((), 32),
+          (("--database-limit", "0 16mb allkeys-lru"), 128))
 
-    for options, region_mb in ((("--maxmemory", "16mb"), 128), ((), 32),
-                               (("--database-limit", "0 16mb allkeys-lru"), 128)):
+
+def no_write_of_a_cache_waits():
+    """Not when it first fills, nor when SETRANGE gives the cooler new work. It still gains."""
+    for options, region_mb in CACHES:
         with harness.Kvstash(*LATE, "--maxmemory-policy", "allkeys-lru", *options,
                              region_size=region_mb * MB) as server:
-            store_noise(range(16000))
+            send(server, (("SET", n, random.randbytes(2000)) for n in range(16000)))
             assert figure(server, "evicted_keys") > 0
-            waits = figure(server, "cold_write_waits")
-            send(server, [("DEL", *range(15200, 16000)), *long_values([0])])
-            wait_passes(server, 1)
-            store_noise(range(16000, 18000))
-            assert figure(server, "cold_write_waits") == waits, options
-            send(server, [("FLUSHALL",)])
-            wait_passes(server)
-            evicted = figure(server, "evicted_keys")
             send(server, long_values(range(400)))
-            assert figure(server, "evicted_keys") == evicted, "an emptied cache waits again"
+            assert figure(server, "cold_write_waits") == 0, options
+            wait_ratio(server, 0.5, 5)
+
+
+def a_cache_evicts_for_busy_values_only():
+    """Four of them take a quarter of it. Reads of all other values evict next to nothing."""
+    def read_bitmaps():
+        reads = [("GETBIT", "bits:%d" % (n % 4), n) for n in range(100)]
+        return send(server, reads + [("MEMORY", "USAGE", "bits:%d" % n) for n in range(4)])[-4:]
+
+    for options, region_mb in CACHES:
+        with harness.Kvstash(*LATE, "--maxmemory-policy", "allkeys-lru", *options,
+                             region_size=region_mb * MB) as server:
+            send(server, (("SET", n, random.randbytes(20000)) for n in range(1600)))
+            send(server, (("SET", "text:%d" % n, b"%d " % n * 500) for n in range(4000)))
+            evicted = figure(server, "evicted_keys")
+            send(server, (("GET", "text:%d" % (n % 4000)) for n in range(20000)))
+            assert figure(server, "evicted_keys") - evicted < 20, options
+            send(server, (("SET", "bits:%d" % n, b"\1\0\0\0" * 250000) for n in range(4)))
+            harness.wait_for("they are plain", lambda: min(read_bitmaps()) > 1000000)
 
 
 def long_values(numbers):
@@ -218,9 +226,10 @@ def flushall_leaves_dictionaries_only_to_a_snapshot():
 
 
 def main():
-    for case in (the_saving_is_real_memory, a_burst_loses_no_key,
+    for case in (the_saving_is_real_memory, a_burst_is_not_refused,
                  a_full_cache_evicts_and_keeps_busy_values_plain,
-                 a_cache_that_has_evicted_waits_no_more, a_full_region_compresses_during_a_save,
+                 no_write_of_a_cache_waits, a_cache_evicts_for_busy_values_only,
+                 a_full_region_compresses_during_a_save,
                  what_it_held_is_loaded_and_replicated, dictionaries_follow_the_data,
                  flushall_leaves_dictionaries_only_to_a_snapshot):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:

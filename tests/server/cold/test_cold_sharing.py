@@ -1,0 +1,137 @@
+#!/usr/bin/python3
+"""What a full compressed server holds, it loads and replicates with the same settings, because its
+files and its stream have its dictionary. Arguments name cases."""
+import os
+import random
+import sys
+
+sys.dont_write_bytecode = True
+sys.path.append(os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import released  # noqa: E402
+import replica_pair  # noqa: E402
+from cold_values import ON, send, store, verify, wait_ratio  # noqa: E402
+
+MB = 1 << 20
+NAME = b"kvstash-dictionary"
+LOG = "--appendonly", "yes", "--auto-aof-rewrite-percentage", 0
+
+
+def fill_two_databases(server):
+    """Each has its own texts, so a dictionary for the first one is useless for the second. All
+    texts barely fit one dictionary, so no two trainings give the same result."""
+    texts = [[random.randbytes(1400) for _ in range(count)] for count in (30, 40)]
+    with server.connect() as c:
+        for first in range(0, 10 ** 6, 200):
+            commands = []
+            for db, own in enumerate(texts):
+                commands += [("SELECT", db)]
+                commands += [("SET", n, b"%d %s" % (n, own[n % len(own)]))
+                             for n in range(first, first + 200)]
+            commands += [("WAIT", 1, 0)]  # a full primary has no room for a long backlog
+            if errors := [r for r in c.pipeline(commands) if isinstance(r, harness.Error)]:
+                assert errors[0].text.startswith("OOM"), errors[0]
+                return
+    raise AssertionError("it never became full")
+
+
+def start_from_files(server, *options):
+    server.kill_everything()
+    os.unlink(server.region)
+    server.options += map(str, options)
+    server.start()
+
+
+def a_full_server_is_loaded_and_replicated():
+    def full_server(*options):
+        return harness.Kvstash("--cold-compression", "yes", "--shards", 8, *options,
+                               region_size=24 * MB)
+
+    def catches_up(replica):
+        harness.wait_for("the replica has all", lambda: (
+            replica.info("replication")["master_link_status"] == "up" and
+            replica.info("replication")["master_repl_offset"] ==
+            server.info("replication")["master_repl_offset"]))
+        assert replica.command("DEBUG", "DIGEST") == digest
+
+    with full_server(*LOG) as server:
+        with full_server(*LOG) as replica:
+            replica_pair.follow(replica, server)
+            fill_two_databases(server)
+            digest = server.command("DEBUG", "DIGEST")
+            catches_up(replica)
+            assert replica_pair.full_copies(server) == 1
+            replica.stop()
+            replica.start()
+            assert replica.command("DEBUG", "DIGEST") == digest, "from the replica's log"
+        with full_server() as replica:
+            send(replica, [("REPLICAOF", "127.0.0.1", server.port)])
+            catches_up(replica)
+        start_from_files(server)
+        assert server.command("DEBUG", "DIGEST") == digest, "from the log"
+        send(server, [("CONFIG", "SET", "appendonly", "no"), ("SAVE",)])
+        start_from_files(server, "--appendonly", "no")
+        assert server.command("DEBUG", "DIGEST") == digest, "from the snapshot"
+
+
+def file_bytes(server, name):
+    with open(os.path.join(server.dir, name), "rb") as f:
+        return f.read()
+
+
+def others_ignore_the_dictionary():
+    numbers, increment = range(1500), "appendonlydir/appendonly.aof.1.incr.aof"
+    old = harness.Kvstash(*ON, check=False)
+    old.program = released.program("96192b10")
+    with harness.Kvstash(*ON, *LOG) as server, harness.Redis() as redis, old:
+        for replica in redis, old:
+            replica_pair.follow(replica, server)
+        store(server, "a", numbers)
+        harness.wait_for("the log has it", lambda: NAME in file_bytes(server, increment))
+        send(server, [("SAVE",)])
+        assert NAME in file_bytes(server, "dump.rdb")
+        for other in redis, old:
+            replica_pair.wait_for_all(other, server)
+            verify(other, "a", numbers)
+            other.stop()
+            os.link(os.path.join(server.dir, "dump.rdb"), os.path.join(other.dir, "theirs.rdb"))
+            other.options += ["--dbfilename", "theirs.rdb"]
+            other.start()
+            verify(other, "a", numbers)
+            other.stop()
+            os.mkdir(os.path.join(other.dir, "appendonlydir"))
+            for name in os.listdir(os.path.join(server.dir, "appendonlydir")):
+                with open(os.path.join(other.dir, "appendonlydir", name), "wb") as f:
+                    f.write(file_bytes(server, "appendonlydir/" + name))
+            os.unlink(os.path.join(other.dir, "theirs.rdb"))
+            other.options += ["--appendonly", "yes"]
+            other.start()
+            verify(other, "a", numbers)
+        assert replica_pair.full_copies(server) == 2
+        send(server, [("CONFIG", "SET", "cold-compression", "no"), ("SAVE",)])
+        assert NAME not in file_bytes(server, "dump.rdb"), "fragments of values reach the disk"
+
+
+def any_bytes_are_safe_as_a_dictionary():
+    magic, numbers = b"\x37\xa4\x30\xec", range(300)
+    sizes = 1, 95, 96, 5000, 112 << 10, (112 << 10) + 1
+    with harness.Kvstash(*ON, "--appendonly", "yes") as server:
+        store(server, "a", numbers)
+        server.stop()
+        for size in sizes:
+            with open(server.dir + "/appendonlydir/appendonly.aof.1.incr.aof", "ab") as f:
+                for head in b"", magic:
+                    f.write(harness.encode("PING", NAME + b":" + head + random.randbytes(size)))
+        server.start()
+        wait_ratio(server, 0.9, len(numbers))
+        verify(server, "a", numbers)
+
+
+def main():
+    for case in (a_full_server_is_loaded_and_replicated, others_ignore_the_dictionary,
+                 any_bytes_are_safe_as_a_dictionary):
+        if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
+            harness.case(case)
+
+
+harness.run(main)
