@@ -10,6 +10,7 @@
 
 #include "command/metrics.h"
 #include "master/settings/directives.h"
+#include "runtime/call/command_absent.h"
 #include "runtime/call/command_table.h"
 #include "runtime/config/param.h"
 
@@ -82,6 +83,23 @@ put_command(const struct command_row *row)
     man_put_description(row, put_text);
 }
 
+static void
+put_absent_commands(void)
+{
+    puts("\n## Missing commands\n\nRedis 8 or Valkey 9 has these. ACL rules may name them.\n\n"
+         "| area | commands |\n|---|---|");
+    for (const struct command_absent *row = commands_absent; row->area; row++) {
+        printf("| %s | %s", row->area, row->names[0] ? "`" : "all");
+        for (const char *at = row->names; *at; at++) {
+            if (*at == ' ')
+                fputs("`, `", stdout);
+            else
+                putchar(*at == '|' ? ' ' : toupper((unsigned char)*at));
+        }
+        puts(row->names[0] ? "` |" : " |");
+    }
+}
+
 void
 man_reference_commands(void)
 {
@@ -90,7 +108,7 @@ man_reference_commands(void)
          "keyword in any case, `[this]` is optional, `one|other` are alternatives, and the part\n"
          "before `...` may be repeated. Versions are those of Redis, Valkey or the module that\n"
          "introduced the command. See also the [differences from Redis](../compatibility.md) and\n"
-         "the [missing commands](../limits.md#missing-features). Like COMMAND, this page leaves\n"
+         "the [missing commands](#missing-commands). Like COMMAND, this page leaves\n"
          "out [kv-stash's own subcommands](../compatibility.md#administration) of CLIENT.\n");
     for (const struct command_row *const *group = command_groups; *group; group++)
         if (man_group_is_served(*group))
@@ -101,6 +119,7 @@ man_reference_commands(void)
         printf("\n## %s\n", title_of((*group)->group));
         man_group_each(*group, put_command);
     }
+    put_absent_commands();
 }
 
 /* ---- parameters ------------------------------------------------------------------------------ */

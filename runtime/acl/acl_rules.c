@@ -11,7 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "runtime/acl/acl_absent.h"
+#include "runtime/call/command_absent.h"
 
 const char *
 acl_wrong_text(enum acl_wrong w)
@@ -294,7 +294,7 @@ static enum acl_wrong
 put_rule(struct acl_selector *s, const char *rule, size_t len)
 {
     bool allow = rule[0] == '+';
-    if (acl_commands_find(rule + 1, len - 1) < 0 && acl_absent_has(rule + 1, len - 1))
+    if (acl_commands_find(rule + 1, len - 1) < 0 && command_absent_is_rule(rule + 1, len - 1))
         return ACL_RIGHT;
     if (len > 1 && rule[1] == '@')
         return put_category(s, rule + 2, len - 2, allow);

@@ -6,6 +6,7 @@
  *
  * Process: workers. Locks: none. Fails: error replies.
  */
+#include "runtime/call/command_absent.h"
 #include "runtime/exec/exec_refuse.h"
 
 #include <ctype.h>
@@ -32,19 +33,6 @@ static int
 shown(const struct resp_arg *a, size_t max)
 {
     return (int)strnlen(a->data, a->len < max ? a->len : max);
-}
-
-/* Is it a command of Redis that is left out? These have no row, so COMMAND does not list them. */
-static bool
-is_unsupported(const struct resp_arg *name)
-{
-    static const char *const names[] = {"ft.add", "ft.aliaslist", "ft.debug", "ft.del", "ft.get",
-        "ft.mget", "ft.safeadd", "ft.setpayload", "ft.synadd", "ft._dropifx", "ft._restoreifnx",
-        "_ft.debug", "ts.read"};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (name->len == strlen(names[i]) && strncasecmp(name->data, names[i], name->len) == 0)
-            return true;
-    return false;
 }
 
 static void
@@ -86,8 +74,9 @@ row_of(const struct command_row *row, int argc, const struct resp_arg *argv, str
 {
     if (!row && is_http(&argv[0])) {
         s->end = SESSION_END_HTTP;
-        s->flags |= SESSION_CLOSE_NOW;             /* without what its first line was answered */
-    } else if (!row && is_unsupported(&argv[0])) { /* clients look for the first words */
+        s->flags |= SESSION_CLOSE_NOW; /* without what its first line was answered */
+    } else if (!row && command_absent_is(argv[0].data, argv[0].len)) {
+        /* clients look for the first words */
         resp_out_errorf(out, "ERR unknown command '%.*s': it is not supported by kv-stash",
             (int)argv[0].len, argv[0].data);
     } else if (!row) {

@@ -53,6 +53,7 @@ def migrations(node):
 def refusals(one, two, three):
     """What Valkey 9.1 answers to the same."""
     to, own = two.id(), one.id()
+    assert one.command("CLUSTER", "GETSLOTMIGRATIONS") == []
     for words, expected in (
         (("0",), "ERR No end slot for final slot range"),
         (("0", "1"), SYNTAX),

@@ -60,14 +60,19 @@ def socket_group(folder):
 
 
 def rules_name_missing_commands():
-    with open(harness.TOP + "/docs/limits.md", encoding="utf-8") as f:
-        section = f.read().split("## Missing features")[1].split("\n## ")[0]
-    names = set(re.findall(r"`([A-Z][A-Z. -]+)`", section)) - {"TEMPORARY"}  # an option
-    assert len(names) > 35, names
+    """The manual's list is true: none is served, and each command's error says so."""
+    with open(harness.TOP + "/docs/reference/commands.md", encoding="utf-8") as f:
+        names = re.findall(r"`([^`]+)`", f.read().split("## Missing commands")[1])
+    assert len(names) > 50, names
     with harness.Kvstash() as server, server.connect() as c:
+        served = c.command("COMMAND", "LIST")
         for name in names:
             rule = name.lower().replace(" ", "|")
+            assert rule.encode() not in served, name
             assert c.command("ACL", "SETUSER", "u", "+" + rule, "-" + rule) == "OK", rule
+            expected = "ERR unknown subcommand" if " " in name else (
+                "ERR unknown command '%s': it is not supported" % name)
+            assert c.command(*name.split()).text.startswith(expected), name
 
 
 def main():
