@@ -25,7 +25,6 @@
 #include "runtime/watch/serve.h"
 #include "runtime/watch/wait.h"
 #include "shm/alloc/shm_back.h"
-#include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
 
 #define HINTS 1021u /* keys for which restore_place remembers an observer */
@@ -163,15 +162,6 @@ put_words(struct buf *b, const struct cmd_words *words, int resp)
     }
 }
 
-static int64_t
-start_of_observer(const struct shm_region *r, const struct shm_observer_sh *o)
-{
-    int64_t start_ns;
-    xassert(o->what.len >= sizeof start_ns);
-    shm_blob_read(r, &o->what, o->what.len - sizeof start_ns, (char *)&start_ns, sizeof start_ns);
-    return start_ns;
-}
-
 /* How often a load has wiped the shards, with their observers. */
 static _Atomic uint64_t *
 wipes_of(const struct engine *e)
@@ -194,7 +184,7 @@ restore_place(struct engine *e, const struct waiting *w, const struct observed_k
     bool holds = h->position == key->position && h->wipes == wipes &&
         waiting_in_cell(e, e->slot, h->wait % WAIT_MOST) == h->wait;
     struct shm_observer_sh *o = shm_observe_sort_last(&e->tx,
-        shm_region_shard(e->region, key->position), key->position, start_of_observer,
+        shm_region_shard(e->region, key->position), key->position, wait_start_ns,
         holds ? h->observer : NULL);
     *h = (struct hint){o, key->position, wait_name(w->number, w->cell), wipes};
 }

@@ -12,6 +12,8 @@ struct ready_entry {
     struct hashed_node node;
     struct ready_key key;
     struct ready_entry *next, *next_ungrouped;
+    const struct shm_observer_sh *grouped; /* the last one so far, */
+    size_t waits;                          /* and how many waits those were */
     bool is_queued;
 };
 
@@ -31,7 +33,8 @@ find_or_add_key(struct ready *r, const struct ready_key *key)
     struct ready_entry *entry;
     for (struct hashed_node *n = hashed_find(&r->keys, hash); n; n = hashed_again(n)) {
         entry = HASHED_OWNER(n, struct ready_entry, node);
-        if (entry->key.position == key->position && entry->key.db == key->db)
+        if (entry->key.position == key->position && entry->key.db == key->db &&
+            entry->key.wait == key->wait)
             return entry;
     }
     entry = malloc(sizeof *entry);
@@ -43,6 +46,7 @@ find_or_add_key(struct ready *r, const struct ready_key *key)
         return NULL;
     }
     r->ungrouped = entry;
+    r->grouped_ns = INT64_MIN;
     return entry;
 }
 
@@ -52,10 +56,7 @@ ready_add(struct ready *r, const struct ready_key *key)
     struct ready_entry *entry = find_or_add_key(r, key);
     if (!entry)
         return false;
-    const bool is_for_more = entry->key.wait != 0 && entry->key.wait != key->wait;
-    if (is_for_more)
-        entry->key.wait = 0;
-    if (entry->is_queued || (entry == r->current && !is_for_more))
+    if (entry->is_queued || entry == r->current)
         return true;
     entry->is_queued = true;
     entry->next = NULL;
@@ -128,15 +129,45 @@ add_wait(struct ready *r, const struct shm_observer_sh *o)
     return false;
 }
 
+/* Doubles the number of the key's grouped waits. *next_ns: when the first living one of the others
+ * began; INT64_MAX: there is none. */
 static bool
-group_waits(struct ready *r, const struct shm_region *region)
+group_key(
+    struct ready *r, const struct shm_region *region, struct ready_entry *entry, int64_t *next_ns)
 {
-    for (; r->ungrouped; r->ungrouped = r->ungrouped->next_ungrouped) {
-        const struct ready_key *k = &r->ungrouped->key;
-        const struct shm_observer_sh *o = NULL;
-        while ((o = shm_observe_next(region, k->shard, k->db, k->position, o)))
-            if (o->kind == SHM_OBSERVER_WAITS && !add_wait(r, o))
-                return false;
+    const struct ready_key *k = &entry->key;
+    const struct shm_observer_sh *o;
+    const size_t most = 2 * entry->waits + FIRST_WAITS;
+    *next_ns = INT64_MAX;
+    for (; (o = shm_observe_next(region, k->shard, k->db, k->position, entry->grouped));
+         entry->grouped = o) {
+        if (o->kind != SHM_OBSERVER_WAITS || (k->wait && o->id != k->wait))
+            continue;
+        if (entry->waits >= most && shm_observe_lives(region, o)) {
+            *next_ns = wait_start_ns(region, o);
+            break;
+        }
+        if (!add_wait(r, o))
+            return false;
+        entry->waits++;
+    }
+    return true;
+}
+
+static bool
+group_more(struct ready *r, const struct shm_region *region)
+{
+    int64_t next_ns;
+    r->grouped_ns = INT64_MAX;
+    for (struct ready_entry **link = &r->ungrouped; *link;) {
+        if (!group_key(r, region, *link, &next_ns))
+            return false;
+        if (next_ns < r->grouped_ns)
+            r->grouped_ns = next_ns;
+        if (next_ns == INT64_MAX)
+            *link = (*link)->next_ungrouped;
+        else
+            link = &(*link)->next_ungrouped;
     }
     return true;
 }
@@ -151,8 +182,10 @@ by_place_in_command(const void *a, const void *b)
 struct ready_client *
 ready_client_of(struct ready *r, const struct shm_region *region, const struct shm_observer_sh *o)
 {
-    if (!group_waits(r, region))
-        return NULL;
+    const int64_t start_ns = wait_start_ns(region, o);
+    while (r->ungrouped && (start_ns >= r->grouped_ns || !find_client(r, o)))
+        if (!group_more(r, region))
+            return NULL;
     struct ready_client *client = find_client(r, o);
     xassert(client);
     if (!client->is_sorted)

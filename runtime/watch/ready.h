@@ -3,7 +3,8 @@
  *
  * Keys stand in a queue, each at most once at a time. A client may wait for many of them. One pass
  * over the keys' observers groups these by client, so nobody searches the keys for each client.
- * That pass is made only when somebody asks for a client.
+ * That pass goes only as far as the client that somebody asks for: most transactions serve a few of
+ * the oldest clients, and must not pay for thousands behind them.
  *
  * Process: workers, housekeeper. Locks: needs the keys' shards. Crash: private memory only.
  */
@@ -32,7 +33,8 @@ struct ready_client {
 struct ready { /* all zero: empty */
     struct hashed keys, clients;
     struct ready_entry *first, *last, *current; /* the queue, and the key taken from it last */
-    struct ready_entry *ungrouped;              /* keys whose observers are not in `clients` yet */
+    struct ready_entry *ungrouped; /* keys with observers that are not in `clients` yet */
+    int64_t grouped_ns;            /* `clients` has all waits that began before this time */
 };
 
 /* Queues the key, unless it is in the queue or is the current one. False: no private memory. */

@@ -145,17 +145,19 @@ run(struct cmd *outer, const struct shm_observer_sh *o, const struct wait_words 
     return !c.found_nothing && c.tx->want == SHM_WANT_NOTHING;
 }
 
-/* The same for the command of one wait, unless it is known to be in vain. */
+/* The same for n waits of one client, unless it is known to be in vain. Several are those of a
+ * reader of streams. */
 static bool
-run_or_skip(
-    struct serving *s, const struct shm_observer_sh *o, struct resp_out *out, uint32_t *popped)
+run_or_skip(struct serving *s, const struct shm_observer_sh *const *wait, size_t n,
+    struct resp_out *out, uint32_t *popped)
 {
+    const struct shm_region *r = s->cmd->engine->region;
     struct wait_words w;
-    bool for_group = o->state & WAIT_FOR_GROUP, served = false;
-    if (!wait_words_read(s->cmd->engine->region, o, &w))
+    bool for_group = wait[0]->state & WAIT_FOR_GROUP, served = false;
+    if (!(n > 1 ? wait_words_join_streams(r, wait, n, &w) : wait_words_read(r, wait[0], &w)))
         s->cmd->tx->want = SHM_WANT_HEAP;
     else if (!for_group || !wait_words_ask_the_same(&s->in_vain, &w))
-        served = run(s->cmd, o, &w, out, popped);
+        served = run(s->cmd, wait[0], &w, out, popped);
     if (served || for_group)
         wait_words_free(&s->in_vain);
     if (served || !for_group)
@@ -165,31 +167,12 @@ run_or_skip(
     return served;
 }
 
-/* Reads all the client's changed streams with one command. Serving others adds nothing to them, so
- * one try is enough. */
-static bool
-run_streams(struct serving *s, struct ready_client *client, struct resp_out *out, uint32_t *popped)
-{
-    struct wait_words w;
-    bool served = false;
-    if (client->has_run)
-        return false;
-    client->has_run = true;
-    if (!wait_words_join_streams(s->cmd->engine->region, client->wait, client->waits, &w))
-        s->cmd->tx->want = SHM_WANT_HEAP;
-    else
-        served = run(s->cmd, client->wait[0], &w, out, popped);
-    wait_words_free(&w);
-    if (served)
-        wait_words_free(&s->in_vain);
-    return served;
-}
-
 /* The first of the client's waits, up to `o`, whose key exists. */
 static const struct shm_observer_sh *
 first_with_key(struct cmd *c, const struct ready_client *client, const struct shm_observer_sh *o)
 {
-    for (const struct shm_observer_sh *const *p = client->wait; *p != o; p++) {
+    const struct shm_observer_sh *const *end = client->wait + client->waits;
+    for (const struct shm_observer_sh *const *p = client->wait; p < end && *p != o; p++) {
         const struct ready_key k = {.position = (*p)->position,
             .shard = shm_region_shard(c->engine->region, (*p)->position),
             .db = (*p)->db};
@@ -214,15 +197,20 @@ run_whole(
     const bool reads = awaited_type(o) == SHM_TYPE_STREAM;
     if (!ready_has_several(&s->ready) || (!reads && wait_named(o->state) == 0) ||
         !redis_is(s->cmd->engine, REDIS_7_2))
-        return run_or_skip(s, o, out, popped);
+        return run_or_skip(s, &o, 1, out, popped);
     struct ready_client *client = ready_client_of(&s->ready, s->cmd->engine->region, o);
     if (!client) {
         s->cmd->tx->want = SHM_WANT_HEAP;
         return false;
     }
-    if (reads && client->waits > 1)
-        return run_streams(s, client, out, popped);
-    return run_or_skip(s, first_with_key(s->cmd, client, o), out, popped);
+    if (!reads) {
+        o = first_with_key(s->cmd, client, o);
+        return run_or_skip(s, &o, 1, out, popped);
+    }
+    if (client->has_run) /* to serve others adds nothing to its streams */
+        return false;
+    client->has_run = true;
+    return run_or_skip(s, client->wait, client->waits, out, popped);
 }
 
 /* Before Redis 7.2 a client that waited for a consumer group was told in other words that it has gone. */

@@ -2,6 +2,16 @@
 #include "runtime/watch/wait.h"
 
 #include "runtime/server/mail.h"
+#include "shm/index/shm_blob.h"
+
+int64_t
+wait_start_ns(const struct shm_region *r, const struct shm_observer_sh *o)
+{
+    int64_t start_ns;
+    xassert(o->what.len >= sizeof start_ns);
+    shm_blob_read(r, &o->what, o->what.len - sizeof start_ns, (char *)&start_ns, sizeof start_ns);
+    return start_ns;
+}
 
 void
 wait_send(struct engine *e, struct shm_mail_address to, const struct wait_letter *letter,

@@ -83,6 +83,9 @@ struct wait_what {
     uint32_t resp; /* the client's protocol */
 };
 
+/* When the observer's wait began (clock_ns). A key's living observers wait in this order. */
+int64_t wait_start_ns(const struct shm_region *r, const struct shm_observer_sh *o);
+
 /* ---- letters ---- */
 
 struct wait_letter {

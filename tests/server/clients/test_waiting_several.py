@@ -52,6 +52,13 @@ def a_read_gets_all_streams(server, c):
             [("c", ["2-0"]), ("a", ["2-0"])]]
 
 
+def late_clients_take_from_their_first_key(server, c):
+    """The server groups the waits of a key by client only as far as it must."""
+    with waiting(server, *["BZPOPMIN a 0"] * 20, *["BLPOP a b 0"] * 3) as clients:
+        execute(c, "RPUSH b 1 2", "RPUSH a 3")
+        assert [late.read() for late in clients[20:]] == [[b"a", b"3"], [b"b", b"1"], [b"b", b"2"]]
+
+
 def an_error_delivers_nothing(server, c):
     c.pipeline([("XGROUP", "CREATE", key, "g", "$", "MKSTREAM") for key in "ab"])
     with waiting(server, "XREADGROUP GROUP g ann BLOCK 0 STREAMS a b > >") as (reader,):
@@ -139,7 +146,7 @@ def outcome(server, waits, writes):
 
 def random_cases_as_in_redis(server, redis, rounds):
     for _ in range(rounds):
-        waits = [draw_wait(random, n) for n in range(random.randint(1, 6))]
+        waits = [draw_wait(random, n) for n in range(random.choice([1, 2, 4, 6, 40]))]
         writes = [draw_write(random, n + 1) for n in range(random.randint(2, 10))]
         ours, theirs = outcome(server, waits, writes), outcome(redis, waits, writes)
         assert ours == theirs, "%s\n%s\nhere:  %s\nRedis: %s" % (waits, writes, ours, theirs)
@@ -152,6 +159,7 @@ def main():
         server.spread_clients()
         for case in (a_read_gets_all_streams, an_error_delivers_nothing,
                      an_element_comes_back_to_a_served_key, nobody_runs_in_vain,
+                     late_clients_take_from_their_first_key,
                      watchers_behind_waiting_clients_are_marked):
             with server.connect(timeout=30) as c:
                 c.command("FLUSHALL")
