@@ -22,6 +22,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/base/test_record.h"
+#include "lib/base/xassert.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/heritage.h"
 #include "shm/shm_page.h"
@@ -67,10 +68,11 @@ static struct {
     char **environment;           /* the variable comes last */
     size_t variables;             /* before it */
     void (*stop_children)(void);
-    volatile pid_t other; /* that is in no table of children; 0: none */
-    volatile int signal;  /* that asked for the server's end; 0: none did */
-    char too_late[64];    /* the reason that the alarm gives */
-} back = {.program = -1};
+    volatile pid_t other;        /* that is in no table of children; 0: none */
+    volatile int signal;         /* that asked for the server's end; 0: none did */
+    char too_late[64];           /* the reason that the alarm gives */
+    const char *_Atomic warning; /* follows each reason */
+} back = {.program = -1, .warning = ""};
 
 /* What an older program needs of a region that gets another format. */
 static struct {
@@ -262,7 +264,8 @@ put_format_back(void)
 static void
 return_now(const char *why)
 {
-    size_t n = strnlen(why, WHY_MAX);
+    const char *warning = atomic_load(&back.warning);
+    size_t n = strnlen(why, WHY_MAX - strlen(warning));
     int program = back.program;
     back.program = -1;
     if (program < 0 || getpid() != back.master)
@@ -273,7 +276,7 @@ return_now(const char *why)
     struct way_text *way = atomic_load(&back.way);
     char *reason = way->text + way->length;
     memcpy(reason, why, n);
-    reason[n] = '\0';
+    strcpy(reason + n, warning);
     back.environment[back.variables] = way->text;
     for (char *p = reason; *p; p++)
         if (*p == '\n')
@@ -284,6 +287,13 @@ return_now(const char *why)
     if (back.signal)
         kill(back.master, back.signal); /* it is blocked, and waits for the old program */
     start_anew(program, back.environment);
+}
+
+void
+handover_warn_on_return(const char *warning)
+{
+    xassert(strlen(warning) < WHY_MAX);
+    atomic_store(&back.warning, warning);
 }
 
 void

@@ -114,6 +114,8 @@ void handover_keep_end(void);
 /* In a child: it has no use for the old program's file. */
 void handover_forget(void);
 
+/* The old program is to log this constant text after the reason, if it gets the process back. */
+void handover_warn_on_return(const char *warning);
 /* The server was asked to end by this signal: the old program gets it anew, if that goes on. */
 void handover_end_asked(int signal);
 /* Gives the process back. Returns if there is no way back. */

@@ -70,6 +70,12 @@ carried_users_take(const char *lines)
 }
 
 bool
+carried_users_have_come(void)
+{
+    return buf_pending(&before) > 0;
+}
+
+bool
 carried_users_compare(void)
 {
     struct acl_file old;
@@ -79,7 +85,7 @@ carried_users_compare(void)
         append_line(&said, acl_start_at(i));
     if (buf_failed(&said) || buf_failed(&before))
         return false;
-    if (buf_pending(&before) == 0 || is_same_text(&before, &said))
+    if (!carried_users_have_come() || is_same_text(&before, &said))
         return true;
     acl_file_read_known(&old, buf_head(&before), buf_pending(&before), "", false);
     const bool ok = !buf_failed(&old.errors) && mark_differences(&old);
@@ -91,7 +97,7 @@ static void
 log_kept(unsigned edits)
 {
     const struct acl_user *start = acl_start_find(ACL_DEFAULT, strlen(ACL_DEFAULT));
-    if (buf_pending(&before) == 0)
+    if (!carried_users_have_come())
         log_notice("commands have changed the users, so all users stay as they are: if you have "
                    "edited users in the configuration, apply that with ACL LOAD or ACL SETUSER");
     else

@@ -21,6 +21,8 @@ struct control_sh;
 
 /* The lines that the program before has handed over. Before carried_users_compare. */
 void carried_users_take(const char *lines);
+/* Were there any? Otherwise that program does not keep users, if it comes back. */
+bool carried_users_have_come(void);
 /* Notes the users of the start (acl_start.h) as what the configuration says, and marks the edited
  * ones there. False: no memory. */
 bool carried_users_compare(void);

@@ -88,6 +88,7 @@ static const struct unlisted {
     {6276736, {{LAST_USERS, 1, 8, 0, 5188992}, {LAST_REQUIREPASS, 1, 1024, 0, 82024}}}, /* 0.6.0 */
     {6266368, {{LAST_USERS, 1, 8, 0, 5184576}, {LAST_REQUIREPASS, 1, 1024, 0, 81896}}}, /* 0.5.0 */
     {6205504, {{LAST_USERS, 1, 8, 0, 5141184}, {LAST_REQUIREPASS, 1, 1024, 0, 81232}}}, /* 0.4.0 */
+    {4988864, {{LAST_USERS, 1, 8, 0, 3936000}, {LAST_REQUIREPASS, 1, 1024, 0, 73336}}}, /* 0.3.0 */
 };
 
 static const struct released *

@@ -195,6 +195,7 @@ def failed_upgrade_goes_back(program):
         server.process.send_signal(signal.SIGSEGV)
         server.says("Ready to accept connections", 2)
         assert successor.TOOK_OVER not in server.read_log()
+        server.expect_logged("the old binary has only the users of its files")
         assert server.command("DEBUG", "DIGEST") == digest
         server.check_region()
         server.upgrade(harness.KVSTASH)
