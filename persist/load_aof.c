@@ -3,9 +3,9 @@
  * A command is run by the loader that owns the shard of its keys; keys of several owners, or a command over everything, bring the loaders
  * together. MULTI and EXEC do not: the reader hands out only transactions whose end is there, and nobody looks on meanwhile, so
  * each loader runs what is its own of them. SELECT is each loader's own. As in Redis nothing expires while the log is run
- * again, what a command answers is thrown away, and a command that fails (exec/replay.h), is unknown or has a wrong number of
- * arguments ends nothing. It is counted, and its file gets a second name, so that no rewriting deletes the only record of it.
- * But an unknown command that a kv-stash wrote ends the load, and so does a value of another server that would be lost (load_foreign.h).
+ * again, and what a command answers is thrown away. A command of another server that fails (exec/replay.h), is unknown or has a wrong
+ * number of arguments ends the load if a write is lost with it (load_foreign.h), and so does an unknown command that a kv-stash wrote.
+ * A command that is skipped is counted, and its file gets a second name, so that no rewriting deletes the only record of it.
  *
  * Meeting costs more than most commands, so a log in which many bring the loaders together is one loader's, until it has fewer of them again.
  * Nobody gives that order: each loader counts the same commands, and comes to the same answer at the same place.
@@ -147,13 +147,13 @@ keep_file(struct replay *r)
 
 /* Counts a command that is left out, and tells of the first ones. */
 static void
-leave_out(struct replay *r, const char *what, const char *detail)
+leave_out(struct replay *r, const char *what)
 {
     struct loader *l = r->l;
     const struct resp_arg *name = &r->now->request.argv[0];
     if (l->errors++ < ERRORS_TOLD)
-        log_warning("%s: byte %lu: '%.*s' %s%s%s", r->f->path, (unsigned long)r->now->offset,
-            (int)(name->len < NAME_SHOWN ? name->len : NAME_SHOWN), name->data, what, detail,
+        log_warning("%s: byte %lu: '%.*s' %s%s", r->f->path, (unsigned long)r->now->offset,
+            (int)(name->len < NAME_SHOWN ? name->len : NAME_SHOWN), name->data, what,
             l->errors == ERRORS_TOLD ? "; further errors are not logged" : "");
     if (!r->kept && !l->sh->restore.read_only)
         keep_file(r);
@@ -179,24 +179,28 @@ refuse_damaged(struct replay *r)
     return LOAD_FAILED;
 }
 
-/* The command has a value that cannot be loaded. As in a snapshot, a setting must allow the loss. What a kv-stash wrote needs none,
- * because earlier releases started with such a file. `counts`: this loader reports the loss. */
+/* The command's write is lost; `what` says why. As in a snapshot, a setting must allow that. A file that a kv-stash wrote or has
+ * served with needs none, because it is the only copy of later writes. `counts`: this loader reports the loss. */
 static enum load_result
-lose_value(struct replay *r, const struct load_foreign *f, bool counts)
+lose_write(struct replay *r, const struct load_foreign *f, const char *what, bool counts)
 {
     struct engine *e = r->l->engine;
     char modules[PARAM_TEXT_MAX], remedy[256];
     struct buf text = {0};
     config_read_text(e, PARAM_RDB_SKIP_MODULES, modules);
-    bool skips = r->now->grouped || config_yes(e, PARAM_RDB_SKIP_UNKNOWN) || load_foreign_is_named(f, modules);
-    buf_printf(&text, "%s: %s (", skips ? "is left out" : "cannot be loaded", f->why);
-    print_command_key(r, &text);
-    buf_printf(&text, ", type %s)%c", f->type, 0);
-    const char *what = buf_failed(&text) ? f->why : buf_head(&text);
-    snprintf(remedy, sizeof remedy, LOAD_FOREIGN_REMEDY, f->module);
+    bool skips = r->now->grouped || r->l->served || config_yes(e, PARAM_RDB_SKIP_UNKNOWN) || load_foreign_is_named(f, modules);
+    buf_printf(&text, "%s%s", f->why[0] ? "cannot be loaded: " : what, f->why);
+    if (f->type[0]) {
+        buf_append_str(&text, " (");
+        print_command_key(r, &text);
+        buf_printf(&text, ", type %s)", f->type);
+    }
+    buf_append(&text, "", 1);
+    const char *whole = buf_failed(&text) ? what : buf_head(&text);
+    snprintf(remedy, sizeof remedy, f->why[0] ? LOAD_FOREIGN_REMEDY : LOAD_FOREIGN_COMMAND_REMEDY, f->module);
     if (skips && counts)
-        leave_out(r, what, "");
-    enum load_result result = skips ? LOAD_DONE : refuse_for(r, what, remedy);
+        leave_out(r, whole);
+    enum load_result result = skips ? LOAD_DONE : refuse_for(r, whole, remedy);
     buf_destroy(&text);
     return result;
 }
@@ -206,18 +210,18 @@ lose_value(struct replay *r, const struct load_foreign *f, bool counts)
 static enum load_result
 pass_over(struct replay *r, const char *what)
 {
+    struct load_foreign foreign;
     if (r->l->checks || is_word(&r->now->request.argv[0], "select", 6))
         return refuse(r, what);
-    if (r->l->own == 0)
-        leave_out(r, what, "");
-    return LOAD_DONE;
+    load_foreign_command(&r->now->request, NULL, &foreign);
+    return lose_write(r, &foreign, what, r->l->own == 0);
 }
 
-/* A failure is told, and the log goes on, as in Redis; but for MOVE, COPY and SWAPDB to where nothing can be. */
+/* After a failure that loses no write the log goes on, as in Redis. No setting helps MOVE, COPY and SWAPDB to where nothing can be. */
 static enum load_result
 look_at_reply(struct replay *r, const struct cmd *c)
 {
-    char error[REPLAY_ERROR_MAX];
+    char error[REPLAY_ERROR_MAX], what[REPLAY_ERROR_MAX + 32];
     struct load_foreign foreign;
     if (!replay_failed(c->row, &r->l->replies, error))
         return LOAD_DONE;
@@ -226,9 +230,10 @@ look_at_reply(struct replay *r, const struct cmd *c)
     if (strstr(error, "not allowed in cluster mode")) /* SWAPDB would spoil the counts of keys in slots */
         return refuse_for(r, "needs several databases, and a cluster has only database 0",
             "start without cluster-enabled, run BGREWRITEAOF, then enable it again");
+    snprintf(what, sizeof what, "failed with an error, %s", error);
     if (load_foreign_command(&r->now->request, error, &foreign))
-        return lose_value(r, &foreign, true);
-    leave_out(r, "failed with an error, ", error);
+        return lose_write(r, &foreign, what, true);
+    leave_out(r, what);
     return LOAD_DONE;
 }
 
@@ -304,8 +309,6 @@ run_command(struct replay *r)
         if (r->now->grouped) /* a kv-stash has run it, so a start with its settings loses nothing */
             return refuse_for(r, "is a command that this server does not have",
                 "start with the version, the modules and the rename-command lines of the server that wrote the file");
-        if (!l->checks && load_foreign_command(q, NULL, &foreign))
-            return lose_value(r, &foreign, l->own == 0);
         return pass_over(r, "is a command that this version does not have");
     case EXEC_REPLAY_ARITY:
         return pass_over(r, "has a wrong number of arguments");
@@ -317,7 +320,7 @@ run_command(struct replay *r)
     if (selects_nothing(r))
         return refuse_database(r);
     if (l->checks)
-        return load_foreign_restore(q, &foreign) ? lose_value(r, &foreign, false) : LOAD_DONE;
+        return load_foreign_restore(q, &foreign) ? lose_write(r, &foreign, foreign.why, false) : LOAD_DONE;
     uint32_t parts = parts_of(r, &c);
     if (!(parts & 1u << l->own))
         return LOAD_DONE;

@@ -70,12 +70,17 @@ is_command(const struct resp_request *q, const char *name)
     return q->argv[0].len == strlen(name) && strncasecmp(q->argv[0].data, name, strlen(name)) == 0;
 }
 
+static bool
+is_restore(const struct resp_request *q)
+{
+    return q->argc >= 4 && (is_command(q, "restore") || is_command(q, "restore-asking"));
+}
+
 bool
 load_foreign_restore(const struct resp_request *q, struct load_foreign *f)
 {
     struct type_rdb d;
-    if (q->argc < 4 || !(is_command(q, "restore") || is_command(q, "restore-asking")) ||
-        !type_rdb_verify(q->argv[3].data, q->argv[3].len, true))
+    if (!is_restore(q) || !type_rdb_verify(q->argv[3].data, q->argv[3].len, true))
         return false;
     const enum type_rdb_result got = type_rdb_open(&d, q->argv[3].data, q->argv[3].len, true);
     struct rdb_in in = {.r = d.r, .type = d.form, .from = d.r.at, .to = d.r.n};
@@ -91,30 +96,67 @@ load_foreign_restore(const struct resp_request *q, struct load_foreign *f)
         describe_value(f, "unknown", type, d.limit ? d.limit : "a value that cannot be read");
 }
 
+static bool
+begins_with(const char *text, size_t len, const char *prefix)
+{
+    return len >= strlen(prefix) && strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Does the error come from what the keys hold? All commands before this one have run, or a setting
+ * has allowed their loss, so the log's writer would get the same error from its own file. */
+static bool
+fails_everywhere(const struct resp_request *q, const char *error)
+{
+    static const char *const errors[] = {"WRONGTYPE Operation against", "BUSYKEY", "BUSYGROUP",
+        "NOGROUP", "ERR no such key", "ERR index out of range", "ERR hash value is not",
+        "ERR increment or decrement would overflow", "ERR The XGROUP subcommand requires the key",
+        "ERR The ID specified in XADD is equal or smaller"};
+    static const char *const counters[] = {"incr", "decr", "incrby", "decrby"};
+    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
+        if (begins_with(error, strlen(error), errors[i]))
+            return true;
+    for (size_t i = 0; i < sizeof counters / sizeof counters[0]; i++)
+        if (is_command(q, counters[i]))
+            return begins_with(error, strlen(error), "ERR value is not an integer");
+    return is_restore(q) && !type_rdb_verify(q->argv[3].data, q->argv[3].len, true);
+}
+
+/* The module for rdb-skip-modules, and the type of the key in argv[1], if that is known. */
+static bool
+describe_command(const struct resp_request *q, struct load_foreign *f)
+{
+    static const struct {
+        const char *prefix, *module, *type;
+    } families[] = {
+        {"ar", "array", "array"},
+        {"saddex", "unknown", "set with expiring members"},
+        {"ph", "unknown", "path hash"},
+        {"graph.", "graphdata", "graph"},
+        {"vadd", "vectorset", "vectorset"},
+        {"vrem", "vectorset", "vectorset"},
+        {"vsetattr", "vectorset", "vectorset"},
+        {"bf.", "bf", "Bloom filter"},
+        {"cf.", "bf", "cuckoo filter"},
+        {"cms.", "bf", "count-min sketch"},
+        {"topk.", "bf", "top-k"},
+        {"tdigest.", "bf", "t-digest"},
+        {"ts.", "timeseries", "time series"},
+        {"json.", "ReJSON", "JSON"},
+        {"ft.", "search", ""},
+        {"_ft.", "search", ""},
+    };
+    for (size_t i = 0; q->argc > 1 && i < sizeof families / sizeof families[0]; i++)
+        if (begins_with(q->argv[0].data, q->argv[0].len, families[i].prefix))
+            return describe_value(f, families[i].module, families[i].type, "");
+    return describe_value(f, "unknown", "", "");
+}
+
 bool
 load_foreign_command(const struct resp_request *q, const char *error, struct load_foreign *f)
 {
-    /* These store values of types that are missing here, or that have lower limits. */
-    static const struct {
-        const char *command, *module, *type;
-    } writers[] = {
-        {"arset", "array", "array"},
-        {"armset", "array", "array"},
-        {"arinsert", "array", "array"},
-        {"arring", "array", "array"},
-        {"saddex", "unknown", "set with expiring members"},
-        {"phset", "unknown", "path hash"},
-        {"phmset", "unknown", "path hash"},
-        {"graph.query", "graphdata", "graph"},
-        {"vadd", "vectorset", "vectorset"},
-        {"bf.loadchunk", "bf", "Bloom filter"},
-        {"cf.loadchunk", "bf", "cuckoo filter"},
-    };
-    for (size_t i = 0; q->argc > 1 && i < sizeof writers / sizeof writers[0]; i++)
-        if (is_command(q, writers[i].command))
-            return describe_value(
-                f, writers[i].module, writers[i].type, error ? error : missing_type);
-    return error && load_foreign_restore(q, f);
+    if (error && fails_everywhere(q, error))
+        return false;
+    return load_foreign_restore(q, f) || describe_command(q, f);
 }
 
 bool

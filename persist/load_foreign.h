@@ -1,5 +1,5 @@
 /* load_foreign.h - what a sound snapshot or log may have and kv-stash cannot hold: keys and other
- * data of missing modules, arrays, and values beyond a limit.
+ * data of missing modules, arrays, values beyond a limit, and commands that it cannot run.
  *
  * Each stops the load, unless rdb-skip-unknown or rdb-skip-modules lets the loader leave it out.
  *
@@ -15,6 +15,10 @@
 #define LOAD_FOREIGN_REMEDY                                                                        \
     "load it with redis-server, or skip this module's data with rdb-skip-modules %s, or that of "  \
     "all modules with rdb-skip-unknown yes"
+/* The same for a command. */
+#define LOAD_FOREIGN_COMMAND_REMEDY                                                                \
+    "run BGREWRITEAOF on the server that wrote the file and start with the result, or accept the " \
+    "loss with rdb-skip-modules %s, or of all such commands with rdb-skip-unknown yes"
 
 struct load_foreign {
     char module[16]; /* its name for rdb-skip-modules */
@@ -26,9 +30,10 @@ struct load_foreign {
 bool load_foreign_key(const struct rdb_in *in, struct load_foreign *f);
 /* The same for a module's record beside the keys. An empty one is not: nothing is lost with it. */
 bool load_foreign_aux(const struct rdb_in *in, struct load_foreign *f);
-/* Is a value lost with this command of a log, which is unknown (error is NULL) or has failed? Then
- * *f describes the value, and argv[1] is its key. A RESTORE with a wrong checksum does not count:
- * no server can read its value, and Redis starts with such a log. */
+/* Is a write lost with this command of a log, which has failed, or could not be run (error is NULL)?
+ * Then *f describes it. If f->type is not empty, argv[1] is the key; f->why is empty unless it says
+ * more than the error. A command that fails on every server does not count, such as a RESTORE with a
+ * wrong checksum or a write to a key of another type: Redis starts with such a log. */
 bool load_foreign_command(const struct resp_request *q, const char *error, struct load_foreign *f);
 /* Does the command, which has not run, restore a value that cannot be read? */
 bool load_foreign_restore(const struct resp_request *q, struct load_foreign *f);

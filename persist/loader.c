@@ -17,6 +17,7 @@
 #include "lib/base/pause.h"
 #include "runtime/memory/evict.h"
 #include "lib/format/aof_manifest.h"
+#include "lib/format/aof_group.h"
 #include "persist/load_aof.h"
 #include "persist/load_file.h"
 #include "persist/load_rdb.h"
@@ -170,6 +171,29 @@ loader_cut_torn(struct loader *l)
     return true;
 }
 
+/* ---- files ------------------------------------------------------------------------------------------------------------------ */
+
+/* The first error counts, and a reader would report the zeros as damage in the file. */
+static void
+fail_for_read_error(void *sh, const char *why)
+{
+    loading_fail(sh, "%s", why);
+}
+
+/* A loader has one file open at a time. False: the load has failed. */
+static bool
+open_file(struct loader *l, struct load_file *f, const char *path)
+{
+    static char why[LOADING_PATH_MAX + 256];
+    if (!load_file_open(f, path, why, sizeof why)) {
+        loading_fail(l->sh, "%s", why);
+        return false;
+    }
+    f->on_error = fail_for_read_error;
+    f->arg = l->sh;
+    return true;
+}
+
 /* ---- the files of a log --------------------------------------------------------------------------------------------------- */
 
 /* The files to load, in their order. Returns how many. */
@@ -189,15 +213,13 @@ static bool
 read_manifest(struct loader *l, struct aof_manifest *m)
 {
     struct load_file f;
-    struct aof_error error;
-    char why[LOADING_PATH_MAX + 256];
+    struct aof_error error = {0};
     aof_manifest_init(m);
-    if (!load_file_open(&f, l->sh->path, why, sizeof why)) {
-        loading_fail(l->sh, "%s", why);
+    if (!open_file(l, &f, l->sh->path))
         return false;
-    }
     enum aof_manifest_result got = aof_manifest_parse(m, f.bytes, f.n, &error);
-    load_file_close(&f);
+    if (!load_file_close(&f))
+        got = AOF_MANIFEST_BAD;
     if (got == AOF_MANIFEST_BAD)
         loading_fail(l->sh, "%s: line %u: %s; correct the manifest, or move the directory away", l->sh->path, error.line, error.text);
     else if (got == AOF_MANIFEST_NO_MEMORY)
@@ -209,18 +231,29 @@ static enum load_result
 load_one(struct loader *l, const char *path, bool last)
 {
     struct load_file f;
-    char why[LOADING_PATH_MAX + 256];
-    if (!load_file_open(&f, path, why, sizeof why)) {
-        loading_fail(l->sh, "%s", why);
+    if (!open_file(l, &f, path))
         return LOAD_FAILED;
-    }
     load_file_all(&f);
     enum load_result result = load_aof(l, &f, last);
     l->base += f.n;
+    if (!load_file_close(&f))
+        return LOAD_FAILED;
     if (result == LOAD_DONE) /* else its shards are half changed, and no other part may enter them */
         loader_at(l, 0);
-    load_file_close(&f);
     return result;
+}
+
+/* Has a kv-stash begun this increment? Then it has loaded the files before it, and served. */
+static bool
+is_own_increment(struct loader *l, const char *name)
+{
+    struct load_file f;
+    struct aof_line line;
+    char path[LOADING_PATH_MAX], why[LOADING_PATH_MAX + 256];
+    if (!load_file_beside(l->sh->path, name, path) || !load_file_open(&f, path, why, sizeof why))
+        return false; /* its load reports that */
+    aof_line_read(&line, f.bytes, f.n, NULL);
+    return load_file_close(&f) && line.kind == AOF_LINE_HEAD;
 }
 
 static enum load_result
@@ -239,7 +272,9 @@ load_log(struct loader *l)
         loading_fail(l->sh, "%s: a running server has just rewritten this append-only file; start again", l->sh->path);
     else
         result = LOAD_DONE;
+    const bool continued = n > 1 && is_own_increment(l, file[n - 1]->name);
     for (size_t i = 0; i < n && result == LOAD_DONE && !loader_is_past_stop(l, 0); i++) {
+        l->served = continued && i + 1 < n;
         if (load_file_beside(l->sh->path, file[i]->name, path)) {
             result = load_one(l, path, i + 1 == n);
             continue;
@@ -256,16 +291,12 @@ static enum load_result
 load_snapshot(struct loader *l)
 {
     struct load_file f;
-    char why[LOADING_PATH_MAX + 256];
     size_t end;
-    if (!load_file_open(&f, l->sh->path, why, sizeof why)) {
-        loading_fail(l->sh, "%s", why);
+    if (!open_file(l, &f, l->sh->path))
         return LOAD_FAILED;
-    }
     load_file_all(&f);
     enum load_result result = load_rdb(l, &f, false, &end);
-    load_file_close(&f);
-    return result;
+    return load_file_close(&f) ? result : LOAD_FAILED;
 }
 
 enum load_result
@@ -273,7 +304,7 @@ loader_run(struct loader *l)
 {
     enum load_result result = LOAD_DONE;
     l->base = l->met = 0;
-    l->torn = false;
+    l->torn = l->served = false;
     l->keys = l->expired = l->commands = l->errors = 0;
     l->session.db = 0;
     l->room = (struct room_loader){0};

@@ -32,6 +32,7 @@ struct loader {
     bool keeps;             /* what is in memory stays: a check finds the keys that are there */
     bool replace;           /* keys of an RDB file that are there already give way (DEBUG RELOAD MERGE); else they are damage */
     bool expires_nothing;   /* keys of an RDB file whose time has passed are loaded: the leader will delete them */
+    bool served;            /* a kv-stash has served with the current file of the log before, and continued it in its own */
     struct room_loader room;
     struct load_cold cold;
     struct session session; /* on whose behalf commands run */

@@ -60,7 +60,8 @@ prove_file(const struct proof *p, enum loading_source source, const char *path, 
     bool ok = !rdb_in_is_rdb(f.bytes, f.n) || prove_rdb(p, &f, &end);
     if (ok && source != LOADING_RDB)
         aof_check_run(&check, f.bytes, f.n, end, NULL, NULL);
-    load_file_close(&f);
+    if (!load_file_close(&f))
+        return false;
     if (check.result == AOF_IN_END || (last && check.result == AOF_IN_TORN))
         return ok;
     return fail(p, path,
@@ -80,7 +81,7 @@ prove_manifest(const struct proof *p, const char *path)
     aof_manifest_init(&m);
     bool ok = aof_manifest_parse(&m, f.bytes, f.n, &error) == AOF_MANIFEST_OK ||
         fail(p, path, error.text);
-    load_file_close(&f);
+    ok = load_file_close(&f) && ok;
     for (size_t i = 0; ok && i < m.files; i++)
         if (m.file[i].type == AOF_FILE_INCREMENT)
             last = i;

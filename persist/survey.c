@@ -389,7 +389,8 @@ survey_named(struct survey_file *f, const char *path, const struct survey_names 
     if (rdb && !ends_with(f->path, ".aof"))
         look_at_rdb(f, &file);
     f->bytes = file.n;
-    load_file_close(&file);
+    if (!load_file_close(&file))
+        return LOADING_NOTHING;
     if (ends_with(f->path, ".manifest")) {
         survey_log(f, NULL);
         return f->why[0] ? LOADING_NOTHING : LOADING_AOF;

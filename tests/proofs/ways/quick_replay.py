@@ -110,7 +110,8 @@ def failed_commands_are_counted_and_kept():
     large = "SET large " + "x" * (1 << 20)  # so that several processes load the file
     log = encoded(["SET text%d x" % i for i in range(25)] + failing + ["SET end 1"])
     log = harness.encode(*large.split()) + log
-    with with_log(exporting.Exporting("--appendonly", "yes"), log) as server:
+    allowed = exporting.Exporting("--appendonly", "yes", "--rdb-skip-unknown", "yes")
+    with with_log(allowed, log) as server:
         assert server.command("GET", "end") == b"1"
         assert server.info("persistence")["aof_load_skipped_commands"] == "25"
         assert server.metrics()[0]["kvstash_aof_load_skipped_commands", ()] == 25
@@ -121,6 +122,7 @@ def failed_commands_are_counted_and_kept():
         first = server.dir + "/appendonlydir/appendonly.aof.1.incr.aof"
         server.stop()
         os.utime(first, (1e9, 1e9))  # its second name tells another time now
+        server.options[-1] = "no"  # the server has served with this log, as earlier versions did
         server.start()
         assert server.info("persistence")["aof_load_skipped_commands"] == "25"
         server.command("BGREWRITEAOF")

@@ -150,6 +150,28 @@ def unreadable_values_in_logs():
             server.expect_logged('key "lost"')
 
 
+def commands_that_cannot_be_run():
+    """A write that another server has made is never lost without a setting."""
+    def encoded(*lines):
+        return b"".join(harness.encode(*line.split()) for line in lines)
+
+    lost = [("bf", "BF.INSERT k TIGHTENING 0.5 SEED 7 ITEMS a"), ("ReJSON", "JSON.DEL j $[?"),
+            ("timeseries", "TS.ADD k 1 1 ENCODING NEWER"), ("search", "FT.NEWER index"),
+            ("unknown", "NO.SUCH k"), ("unknown", "SET k"), ("unknown", "SET k v NEWER"),
+            ("unknown", "EVAL redis.call('NEWER') 0")]
+    first = encoded("JSON.SET j $ [1]", "SET text x")
+    for module, line in lost:
+        said = refusal("appendonly.aof", first + encoded("MULTI", line, "EXEC"))
+        assert "'%s'" % line.split()[0] in said and "rdb-skip-modules " + module in said, said
+    log = first + encoded(*(line for _, line in lost))
+    with with_file("appendonly.aof", log, "--rdb-skip-modules", *dict(lost)) as server:
+        assert server.info("persistence")["aof_load_skipped_commands"] == str(len(lost))
+    # These fail in Redis too, which starts all the same.
+    failing = "INCR text", "LPUSH text a", "RENAME none other", "XCLAIM none g c 0 1-1"
+    with with_file("appendonly.aof", first + encoded(*failing)) as server:
+        assert server.info("persistence")["aof_load_skipped_commands"] == str(len(failing))
+
+
 def wrong_checksums_in_logs():
     """Redis starts with such a log too."""
     log = b"".join(harness.encode("RESTORE", key, 0, b"\x00\x01v\x0e\x00" + checksum)
@@ -180,7 +202,7 @@ def each_replica_gets_its_format():
 
 def main():
     for case in (payloads, compact_hashes, unreadable_snapshots, unreadable_values_in_logs,
-                 wrong_checksums_in_logs, each_replica_gets_its_format):
+                 commands_that_cannot_be_run, wrong_checksums_in_logs, each_replica_gets_its_format):
         harness.case(case)
 
 
