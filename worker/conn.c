@@ -95,7 +95,7 @@ make(struct worker *w, int fd, uint32_t session_flags, uint64_t id, int64_t crea
         free(c);
         return NULL;
     }
-    c->active = c->opened = ev_now(w->loop);
+    c->active = c->opened = worker_now(w);
     buf_init(&c->in);
     buf_init(&c->out);
     resp_parser_init(&c->parser);
@@ -260,7 +260,7 @@ is_over_limit(struct conn *c)
 {
     struct config_output_limit limit = limit_of(c);
     uint64_t bytes = conn_unsent(c);
-    ev_tstamp now = ev_now(c->worker->loop);
+    ev_tstamp now = worker_now(c->worker);
     bool soft = limit.soft && bytes > limit.soft;
     if (!soft)
         c->soft_since = 0;
@@ -305,7 +305,7 @@ static void
 sent(struct conn *c, struct buf *out, size_t n)
 {
     consume(c, out, n);
-    c->active = ev_now(c->worker->loop);
+    c->active = worker_now(c->worker);
     count(&slot_of(c)->writes, 1);
     count(&slot_of(c)->bytes_out, n);
     c->session.record->net_out += n;
@@ -521,8 +521,9 @@ was_read(struct conn *c, ssize_t n)
         c->came += (uint32_t)n;
         progress_moves(c, false);
         note_input(c);
-        collect_note(&c->worker->collect, ev_now(c->worker->loop), ev_now(c->worker->loop) - c->active);
-        c->active = ev_now(c->worker->loop);
+        ev_tstamp now = worker_now(c->worker);
+        collect_note(&c->worker->collect, now, now - c->active);
+        c->active = now;
         count(&slot_of(c)->reads, 1);
         count(&slot_of(c)->bytes_in, (uint64_t)n);
         c->session.record->net_in += (uint64_t)n;
@@ -715,11 +716,20 @@ conn_rests(const struct conn *c, ev_tstamp now)
     return now - c->active > IDLE_TRIM_S && conn_unsent(c) == 0 && !c->parked && !c->held && !c->unheard && (!c->tls || tls_is_up(c));
 }
 
+/* Has the client done something that this worker has yet to see, as after a freeze? */
+static bool
+is_ahead_of_worker(struct conn *c)
+{
+    char byte;
+    return ev_is_pending(&c->io) || ((c->events & EV_READ) && recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1);
+}
+
 bool
 conn_cron(struct conn *c, ev_tstamp now, ev_tstamp timeout)
 {
     struct session *s = &c->session;
-    bool idle = timeout > 0 && now - c->active > timeout && !c->parked && !c->held && !(s->flags & (SESSION_MONITOR | SESSION_WAITS)) && !session_listens(s);
+    bool idle = timeout > 0 && now - c->active > timeout && !c->parked && !c->held && !(s->flags & (SESSION_MONITOR | SESSION_WAITS)) && !session_listens(s) &&
+        !is_ahead_of_worker(c);
     if (idle && !clients_killed(s))
         disconnect_idle(c, (int64_t)(now - c->active), (int64_t)timeout);
     if (clients_killed(s) || idle || has_left(c) || (conn_unsent(c) > 0 && is_over_limit(c)) ||

@@ -63,8 +63,8 @@ struct conn {
     uint64_t held_led;          /* exec.led when their commands ran */
     struct conn *held_next, *held_prev;
     ev_tstamp soft_since;       /* its replies are over the soft limit since then; 0: they are not */
-    ev_tstamp opened;           /* loop time of its beginning */
-    ev_tstamp active;           /* loop time of its last bytes in or out */
+    ev_tstamp opened;           /* worker_now of its beginning */
+    ev_tstamp active;           /* worker_now of its last bytes in or out */
 };
 
 /* Takes over an accepted socket (non-blocking, close-on-exec), whose client will speak TLS or not. False if memory is short or the peer gone: it

@@ -101,7 +101,7 @@ hold_replies(struct conn *c)
     c->held = true;
     if (c->session.confirmed != 0)
         quorum_ask(&c->worker->engine);
-    c->held_at = ev_now(c->worker->loop);
+    c->held_at = worker_now(c->worker);
     c->held_next = NULL;
     c->held_prev = l->last;
     if (l->last)
@@ -137,7 +137,7 @@ is_lost(const struct conn *c)
     const struct engine *e = &c->worker->engine;
     return c->session.confirmed != 0 &&
         (shm_mode_role(e->region) == SHM_FOLLOWS || leads_anew(c->worker, c->held_led) ||
-            ev_now(c->worker->loop) - c->held_at > (ev_tstamp)config_number(e, PARAM_REPL_TIMEOUT));
+            worker_now(c->worker) - c->held_at > (ev_tstamp)config_number(e, PARAM_REPL_TIMEOUT));
 }
 
 void

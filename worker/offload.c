@@ -79,7 +79,7 @@ static bool
 is_stuck(const struct conn *c)
 {
     return clock_ms() - c->offload_since > STUCK_MS &&
-        ev_now(c->worker->loop) - c->active > STUCK_MS / 1e3;
+        worker_now(c->worker) - c->active > STUCK_MS / 1e3;
 }
 
 /* The place in which the command is to run: an offload worker's, or from there an ordinary one's.

@@ -12,7 +12,7 @@
 static void
 look_at_first(struct worker *w, struct sweep_queue *queue, size_t most, ev_tstamp timeout)
 {
-    const ev_tstamp now = ev_now(w->loop);
+    const ev_tstamp now = worker_now(w);
     for (size_t n = MIN(most, queue->count); n > 0 && queue->count > 0; n--) {
         char *entry = (char *)TAILQ_FIRST(&queue->entries);
         struct conn *c = (struct conn *)(void *)(entry - offsetof(struct conn, swept));

@@ -388,7 +388,7 @@ tls_read(struct conn *c, ssize_t n)
 {
     struct tls_conn *t = c->tls;
     if (n > 0) {
-        c->active = ev_now(c->worker->loop);
+        c->active = worker_now(c->worker);
         if (!t->ended) { /* else nothing that comes counts: it would only take memory */
             t->came.len += (size_t)n;
             t->read += (uint32_t)n;

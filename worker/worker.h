@@ -5,6 +5,7 @@
 #include <ev.h>
 #include <stdbool.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/log/log_quota.h"
 #include "lib/base/transfer.h"
 #include "runtime/observe/hot_keys.h"
@@ -74,6 +75,7 @@ struct worker {
     size_t pushed;             /* bytes that clients got unasked and that were not sent yet */
     struct conn_list held;     /* those whose replies wait for the disk (hold.h) */
     struct sweep sweep;
+    ev_tstamp now, now_wall;   /* worker_now, and the loop's time when it was read */
     ev_tstamp accept_told;     /* last message about a failed accept; 0: none */
     struct log_quota disconnects[DISCONNECT_KINDS]; /* lines about each kind in the log */
     struct rates rates;
@@ -113,5 +115,17 @@ struct worker {
     ev_prepare before_wait;
     ev_check after_wait;
 };
+
+/* Seconds of the monotonic clock, read once in a turn of the loop. ev_now is the wall clock, whose
+ * steps would count as time that has passed. */
+static inline ev_tstamp
+worker_now(struct worker *w)
+{
+    if (w->now_wall != ev_now(w->loop)) {
+        w->now_wall = ev_now(w->loop);
+        w->now = (ev_tstamp)clock_ns() / 1e9;
+    }
+    return w->now;
+}
 
 #endif

@@ -90,7 +90,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     search_upkeep(&w->engine);
     if (inbox_waits(w))
         ev_idle_start(w->loop, &w->more);
-    ev_set_io_collect_interval(loop, collect_interval(&w->collect, ev_now(loop)));
+    ev_set_io_collect_interval(loop, collect_interval(&w->collect, worker_now(w)));
     count_turn(w);
     shm_epoch_leave(w->engine.region, w->engine.slot);
 }
