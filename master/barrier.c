@@ -107,11 +107,13 @@ barrier_hold_start(struct children *c)
 void
 barrier_release_start(struct children *c)
 {
-    unsigned done = 0;
+    unsigned done = 0, workers = 0;
     if (!c->holds_start)
         return;
     for (unsigned i = 0; i < CHILDREN_MAX; i++)
         done += worker_slot(c, i) >= 0 && atomic_load(&c->report[i].step_done) == c->step;
-    if (done >= heritage_workers(c->heritage) || clock_ms() - c->step_ms > STEP_MS)
+    for (unsigned slot = 0; slot < heritage_workers(c->heritage); slot++)
+        workers += atomic_load(&c->heritage->region->slots[slot].state) != SHM_PROC_VACANT;
+    if (done >= workers || clock_ms() - c->step_ms > STEP_MS)
         barrier_cancel(c);
 }

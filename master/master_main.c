@@ -327,8 +327,9 @@ open_directory(int *lock_fd)
     settle_directory(data.nameless && access(dir, X_OK) != 0 ? "." : dir);
 }
 
-/* Is there to be a process from the start on? An offload worker comes when it is needed, but what a killed worker had yet to read in that place
- * holds data that were taken for clients: whoever fills the place puts them back. */
+/* Is there to be a process from the start on? A worker beyond `workers`, such as an offload worker, comes when it is needed, but what a killed
+ * worker had yet to read in that place holds data that were taken for clients: whoever fills the place puts them back. After an upgrade the place
+ * may have clients, too, if it ever had a process. */
 static bool
 is_filled_at_start(unsigned slot)
 {
@@ -336,7 +337,26 @@ is_filled_at_start(unsigned slot)
         return shm_search_is_used(&region);
     if (heritage_kind(&heritage, slot) == SHM_PROC_LOADER || heritage_kind(&heritage, slot) == SHM_PROC_COOLER)
         return false; /* see vacant_loaders and vacant_cooler */
-    return slot < heritage_slots(&heritage) && (handover_has_come() || !heritage_is_offload(&heritage, slot) || shm_mail_is_left(&region, slot));
+    bool may_have_clients = handover_has_come() && atomic_load(&region.slots[slot].generation) > 0;
+    bool spare = slot < heritage_workers(&heritage) && slot >= settings_number(&settings, PARAM_WORKERS);
+    return slot < heritage_slots(&heritage) && (!spare || may_have_clients || shm_mail_is_left(&region, slot));
+}
+
+/* Every slot of ours waits for an owner; the rest is nobody's. The server can start without an indexer, which vacant_indexers adds later. */
+static void
+fill_slots(void)
+{
+    char why[512];
+    for (unsigned s = 0; s < region.nslots; s++) {
+        bool planned = handover_has_come() || atomic_load(&region.slots[s].state) == SHM_PROC_VACANT, wanted = is_filled_at_start(s);
+        if (wanted && shm_proc_fill(&region, s, planned))
+            continue;
+        if (wanted && heritage_kind(&heritage, s) != SHM_PROC_INDEXER) {
+            snprintf(why, sizeof why, "the region %s has no memory for another process: %s; free space in its file system", region.path, strerror(errno));
+            abandon(why);
+        }
+        atomic_store(&region.slots[s].state, SHM_PROC_VACANT);
+    }
 }
 
 static void
@@ -347,19 +367,14 @@ open_region(int *lock_fd)
     data.restore_until = options.restore_until;
     if (!start_data_choose(&data))
         refuse(data.why);
-    handover_has_places(heritage_workers(&heritage));
     if (data.choice.what != BOOT_ATTACH && handover_may_return())
         leave("cannot find the region that the server used before the upgrade");
     open_listeners(); /* a port that is taken is the commonest refusal: it must come before anything is changed */
     if (!start_data_take(&data))
         refuse(data.why);
     shm_mixed_set_limit(&region, (uint64_t)settings_number(&settings, PARAM_MAXMEMORY)); /* loaders may run before the housekeeper */
-    /* every slot of ours waits for an owner; the rest is nobody's */
-    for (unsigned s = 0; s < region.nslots; s++)
-        if (is_filled_at_start(s))
-            shm_proc_fill(&region, s, handover_has_come() || atomic_load(&region.slots[s].state) == SHM_PROC_VACANT);
-        else
-            atomic_store(&region.slots[s].state, SHM_PROC_VACANT);
+    fill_slots();
+    handover_has_places(heritage_workers(&heritage)); /* only now: the old program would need memory for them, too */
     notices_region(&region, data.attached);
     limits_expect_pages(&region);
     limits_warn_of_page_tables(&region, (uint64_t)settings_number(&settings, PARAM_MAXMEMORY));

@@ -244,7 +244,9 @@ find_worker(const struct heritage *h, const struct control_sh *control, unsigned
     for (unsigned i = 0; i < resize_workers(h, control); i++) {
         unsigned waiting = handed_waiting(h, i);
         uint64_t clients = atomic_load(&control->slot[i].clients) + waiting;
-        if (waiting >= WAITING_MAX || clients >= fewest)
+        /* a place stays vacant while the region has no memory for its first worker */
+        if (waiting >= WAITING_MAX || clients >= fewest ||
+            atomic_load(&h->region->slots[i].state) == SHM_PROC_VACANT)
             continue;
         fewest = clients;
         *slot = i;

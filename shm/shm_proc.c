@@ -20,7 +20,6 @@
 #include "shm/shm_mail.h"
 #include "shm/tx/shm_recover.h"
 
-#define BACK_AGAIN_NS 100000000
 #define ENDED 2u /* a slot's fault_counted: its owner did not die at all, so its successor is no restart */
 
 #ifndef SYS_futex_waitv
@@ -102,10 +101,8 @@ shm_proc_take(struct shm_region *r, unsigned slot, enum shm_proc_kind kind)
 {
     struct shm_slot_sh *s = &r->slots[slot];
     xassert(slot < r->nslots);
-    if (!shm_back_slot(r, slot)) { /* the first owner of a slot, and no memory for its journal: later */
-        nanosleep(&(struct timespec){.tv_nsec = BACK_AGAIN_NS}, NULL);
+    if (!shm_back_slot(r, slot)) /* only a tool takes a slot that shm_proc_fill has not prepared */
         return false;
-    }
     int rc = pthread_mutex_trylock(&s->life);
     if (rc == EBUSY)
         return false;
@@ -134,12 +131,15 @@ shm_proc_ends(struct shm_region *r, unsigned slot)
     atomic_store(&r->slots[slot].fault_counted, ENDED);
 }
 
-void
+bool
 shm_proc_fill(struct shm_region *r, unsigned slot, bool planned)
 {
+    if (!shm_back_slot(r, slot))
+        return false;
     if (planned)
         shm_proc_ends(r, slot);
     atomic_store(&r->slots[slot].state, SHM_PROC_DEAD);
+    return true;
 }
 
 void

@@ -29,8 +29,10 @@ bool shm_proc_take(struct shm_region *r, unsigned slot, enum shm_proc_kind kind)
 void shm_proc_up(struct shm_region *r, unsigned slot);
 /* Master: the slot's owner is about to be ended, which is no death: its successor does not count as a restart. */
 void shm_proc_ends(struct shm_region *r, unsigned slot);
-/* Master: a standby is to fill the slot, which nobody owns. planned: its last owner did not die, but was ended. */
-void shm_proc_fill(struct shm_region *r, unsigned slot, bool planned);
+/* Master: a standby is to fill the slot, which nobody owns. planned: its last owner did not die, but was ended.
+ * False, with errno: the slot never had an owner, and the file system has no memory for it. It stays as it is then, because
+ * standbys would try it again and again, and never reach the slots behind it. */
+bool shm_proc_fill(struct shm_region *r, unsigned slot, bool planned);
 /* An orderly end: the slot is VACANT and its life lock free; nobody takes it over. */
 void shm_proc_leave(struct shm_region *r, unsigned slot);
 

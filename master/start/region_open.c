@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -35,6 +36,7 @@
 #define SHARDS_LEAST 4u
 #define SHARDS_A_WORKER 8u
 #define SMALL_BYTES (256ull << 20)
+#define FUTURE_NS 1000000000 /* a start itself sets a heartbeat slightly ahead (start_data.c) */
 #define SPARE_SLOTS_SHARE 256 /* slots for more workers may take such a part of a region */
 
 __attribute__((format(printf, 2, 3))) static bool
@@ -147,16 +149,54 @@ workers_for(const struct region_wish *w, uint64_t bytes)
     return workers > before ? workers : before;
 }
 
+static size_t
+page_bytes_for(const struct shm_region *r, const struct region_wish *w)
+{
+    unsigned most = region_open_workers(r), workers = workers_for(w, shm_region_room(r));
+    return control_bytes(workers < most ? workers : most);
+}
+
+/* A death in the middle of an upgrade leaves the old number and this program's page. */
+static bool
+is_foreign(const struct shm_region *r)
+{
+    return r->header->core_version < SHM_CORE_CONVERTED || control_lasts_is_foreign(r);
+}
+
+/* Was the monotonic clock of the last server ahead of this one's, as in another time namespace? Then its times in the control page lie in the
+ * future, and work that waits for them would stand still. */
+static bool
+has_future_times(const struct shm_region *r)
+{
+    for (unsigned slot = 0; slot < r->nslots; slot++)
+        if ((int64_t)atomic_load(&r->slots[slot].heartbeat_ns) > clock_ns() + FUTURE_NS)
+            return true;
+    return false;
+}
+
+static void
+clear_future_heartbeats(struct shm_region *r)
+{
+    const uint64_t now = (uint64_t)clock_ns();
+    for (unsigned slot = 0; slot < r->nslots; slot++)
+        if (atomic_load(&r->slots[slot].heartbeat_ns) > now + FUTURE_NS)
+            atomic_store(&r->slots[slot].heartbeat_ns, now);
+}
+
+static bool
+needs_new_page(const struct shm_region *r, const struct region_wish *w)
+{
+    return is_foreign(r) || shm_page_place(r->header).bytes < page_bytes_for(r, w) || has_future_times(r);
+}
+
 /* A region that another program has served becomes one of this program, and one that had fewer workers gets room in its control page. */
 static bool
 upgrade(struct shm_region *r, const struct region_wish *w, struct shm_error *e)
 {
     uint32_t from = r->header->core_version;
-    unsigned most = region_open_workers(r), workers = workers_for(w, shm_region_room(r));
-    size_t bytes = control_bytes(workers < most ? workers : most);
-    /* a death in the middle of an upgrade leaves the old number and this program's page */
-    bool foreign = from < SHM_CORE_CONVERTED || control_lasts_is_foreign(r);
-    if (!foreign && shm_page_place(r->header).bytes >= bytes)
+    size_t bytes = page_bytes_for(r, w);
+    bool foreign = is_foreign(r);
+    if (!needs_new_page(r, w))
         return true;
     if (!region_open_attach(r, REGION_OPEN_TRIES, e))
         return false;
@@ -166,6 +206,8 @@ upgrade(struct shm_region *r, const struct region_wish *w, struct shm_error *e)
         shm_mail_reset(r);
     bool done = from < SHM_CORE_COMMON ? shm_upgrade(r, bytes, control_lasts_take, e)
                                        : shm_page_renew(r, bytes, control_lasts_take, e);
+    if (done)
+        clear_future_heartbeats(r);
     if (done && from < SHM_CORE_CONVERTED)
         log_notice("the region %s was converted from format %u to format %u; its data are unchanged", r->path, from, SHM_CORE_CONVERTED);
     return done;
@@ -348,6 +390,17 @@ region_open_look(struct shm_region *r, const struct region_wish *w, struct regio
     return true;
 }
 
+/* The new control page needs its memory while the old one still has its own. A file system without a size tells no blocks. */
+static bool
+has_room_for_page(const struct shm_region *r, const struct region_wish *w, struct shm_error *e)
+{
+    struct statvfs fs;
+    size_t bytes = page_bytes_for(r, w);
+    if (!needs_new_page(r, w) || fstatvfs(r->fd, &fs) != 0 || fs.f_blocks == 0 || (uint64_t)fs.f_bfree * fs.f_frsize >= bytes)
+        return true;
+    return fail(e, "the file system of the region %s is full: free %lu MB there, then try again", r->path, (unsigned long)(bytes >> 20) + 1);
+}
+
 bool
 region_open_rehearse(const struct region_wish *w, const struct config_sh *c, struct shm_error *e)
 {
@@ -358,7 +411,7 @@ region_open_rehearse(const struct region_wish *w, const struct config_sh *c, str
     bool can = region_open_holds_nothing(&r) ? fail(e, "the region %s is incomplete", p.path)
         : handover_has_come() && !handover_lock(r.fd)
         ? fail(e, "the configuration selects the region %s, but the server uses another one: changing it requires a restart", p.path)
-        : is_servable(&r, w, e) && resize_rehearse(&r, c, e);
+        : is_servable(&r, w, e) && resize_rehearse(&r, c, e) && has_room_for_page(&r, w, e);
     shm_region_close(&r, false);
     return can;
 }

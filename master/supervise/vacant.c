@@ -65,8 +65,7 @@ is_vacant(
     bool wanted = heritage_is_offload(h, slot) ? offload_is_wanted(control, slot) : slot < workers;
     if (!wanted && handed_waiting(h, slot) == 0)
         return true;
-    shm_proc_fill(h->region, slot, true);
-    return false;
+    return !shm_proc_fill(h->region, slot, true); /* no memory: the next turn tries again */
 }
 
 unsigned
@@ -95,10 +94,7 @@ fill_first(const struct heritage *h, enum shm_proc_kind kind, unsigned wanted)
     for (unsigned i = 0; i < h->count[kind]; i++) {
         if (atomic_load(&h->region->slots[first + i].state) != SHM_PROC_VACANT)
             continue;
-        if (i < wanted)
-            shm_proc_fill(h->region, first + i, true);
-        else
-            n++;
+        n += i >= wanted || !shm_proc_fill(h->region, first + i, true);
     }
     return n;
 }

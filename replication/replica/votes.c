@@ -265,6 +265,8 @@ start(struct control_sh *c)
     atomic_store(&v->ancestry_since, read ? f.ancestry_since : 0);
     atomic_store(&v->next_ancestry, read ? f.ancestry : 0);
     atomic_store(&v->sentinel_waits, votes_runs_sentinel(c));
+    if (atomic_load(&v->acked_ns) > clock_boot_ns()) /* the last server's clock was ahead */
+        atomic_store(&v->acked_ns, clock_boot_ns());
 }
 
 static const struct part_last lasts[] = {
