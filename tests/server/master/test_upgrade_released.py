@@ -150,6 +150,7 @@ def users_stay(program):
             return c.command("AUTH", "shop", password) == "OK"
 
     server = successor.Upgradable("--requirepass", "old", program=program, check=False)
+    server.announced = None
     with server:
         connect_as_default(server, "old", "ACL SETUSER shop on >earlier").close()
         server.kill_everything()
