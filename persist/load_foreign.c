@@ -102,7 +102,7 @@ begins_with(const char *text, size_t len, const char *prefix)
     return len >= strlen(prefix) && strncasecmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Does the error come from what the keys hold? All commands before this one have run, or a setting
+/* Does the error come from the keys and their values? All earlier commands have run, or a setting
  * has allowed their loss, so the log's writer would get the same error from its own file. */
 static bool
 fails_everywhere(const struct resp_request *q, const char *error)
@@ -110,7 +110,8 @@ fails_everywhere(const struct resp_request *q, const char *error)
     static const char *const errors[] = {"WRONGTYPE Operation against", "BUSYKEY", "BUSYGROUP",
         "NOGROUP", "ERR no such key", "ERR index out of range", "ERR hash value is not",
         "ERR increment or decrement would overflow", "ERR The XGROUP subcommand requires the key",
-        "ERR The ID specified in XADD is equal or smaller"};
+        "ERR The ID specified in XADD is equal or smaller",
+        "ERR source and destination objects are the same"};
     static const char *const counters[] = {"incr", "decr", "incrby", "decrby"};
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
         if (begins_with(error, strlen(error), errors[i]))
