@@ -64,7 +64,8 @@ def endless_script(server, key):
         other.command("CONFIG", "SET", "busy-reply-threshold", 1)  # its reply may be BUSY
         assert other.command("SCRIPT", "KILL") == "OK"
         assert "killed by user" in c.read().text
-        assert other.command("CONFIG", "SET", "busy-reply-threshold", 600000) == "OK"
+        harness.wait_for("the end of other scripts, which are busy too now", lambda: other.command(
+            "CONFIG", "SET", "busy-reply-threshold", 600000) == "OK")
 
 
 def scripts_keep_the_shards_that_they_learn(server):
