@@ -365,6 +365,7 @@ open_region(int *lock_fd)
     open_directory(lock_fd);
     data.restore_from = handover_has_come() ? NULL : options.restore_from; /* the start before this one took it */
     data.restore_until = options.restore_until;
+    data.argument = options.restore_until ? 0 : restored_checksum_argument(options.restore_from);
     if (!start_data_choose(&data))
         refuse(data.why);
     if (data.choice.what != BOOT_ATTACH && handover_may_return())
@@ -597,7 +598,7 @@ start(struct serve *s)
     if (!handover_may_return()) /* else it is for the way back that signals are watched */
         deaths_watch_master(&heritage);
     s->load = (struct start_load){.heritage = &heritage, .dir = settings_text(&settings, PARAM_DIR),
-        .nameless = data.nameless, .backup = data.backup};
+        .nameless = data.nameless, .backup = data.backup, .argument = data.argument};
     if (data.choice.what == BOOT_LOAD)
         start_load_begin(&s->load, &data.choice);
 }

@@ -13,6 +13,7 @@
 #include "lib/base/kept.h"
 
 #define LINE_BYTES 51                     /* three numbers, each with what follows it */
+#define ARGUMENT_BYTES 19                 /* the second line: a number and a digit */
 #define FNV_PRIME UINT64_C(0x100000001b3) /* of the hash FNV-1a with 64 bits */
 
 uint64_t
@@ -38,6 +39,12 @@ restored_checksum_until(const char *from, const struct restore_until *until)
 {
     const int64_t wanted[] = {until->kind, until->second};
     return crc64(crc64(0, from, strlen(from)), wanted, sizeof wanted) | 1;
+}
+
+uint64_t
+restored_checksum_argument(const char *from)
+{
+    return from ? crc64(0, from, strlen(from)) | 1 : 0;
 }
 
 static int
@@ -71,16 +78,47 @@ restored_note_keys(const char *dir)
     return fd >= 0 && close(fd) == 0;
 }
 
+static bool
+write_line(const char *dir, int flags, const char *line, size_t n, off_t at)
+{
+    int fd = open_note(dir, O_WRONLY | O_CREAT | flags);
+    if (fd < 0)
+        return false;
+    bool written = lseek(fd, at, SEEK_SET) == at && fd_write_all(fd, line, n) && fsync(fd) == 0;
+    close(fd);
+    return written && fd_sync_directory(dir);
+}
+
 bool
 restored_note(const char *dir, const struct restored *r)
 {
     char line[LINE_BYTES + 1];
-    int n = snprintf(line, sizeof line, "%016" PRIx64 " %016" PRIx64 " %016" PRIx64 "\n",
-        r->checksum, r->ticket, UINT64_MAX);
-    int fd = open_note(dir, O_WRONLY | O_CREAT | O_TRUNC);
+    snprintf(line, sizeof line, "%016" PRIx64 " %016" PRIx64 " %016" PRIx64 "\n", r->checksum,
+        r->ticket, UINT64_MAX);
+    return write_line(dir, O_TRUNC, line, LINE_BYTES, 0);
+}
+
+struct restored_argument
+restored_read_argument(const char *dir)
+{
+    char line[ARGUMENT_BYTES + 1] = "";
+    struct restored_argument a = {.known = true};
+    int fd = open_note(dir, O_RDONLY);
     if (fd < 0)
-        return false;
-    bool written = fd_write_all(fd, line, (size_t)n) && fsync(fd) == 0;
+        return (struct restored_argument){0};
+    bool whole = pread(fd, line, ARGUMENT_BYTES, LINE_BYTES) == ARGUMENT_BYTES &&
+        sscanf(line, "%" SCNx64, &a.checksum) == 1;
     close(fd);
-    return written && fd_sync_directory(dir);
+    a.replicated = line[ARGUMENT_BYTES - 2] == '1';
+    return whole ? a : (struct restored_argument){0};
+}
+
+bool
+restored_note_argument(const char *dir, const struct restored_argument *a)
+{
+    char line[ARGUMENT_BYTES + 1];
+    if (restored_read(dir).checksum == 0 && !restored_note(dir, &(struct restored){0}))
+        return false;
+    snprintf(line, sizeof line, "%016" PRIx64 " %d\n", a->checksum, a->replicated);
+    return write_line(dir, 0, line, ARGUMENT_BYTES, LINE_BYTES);
 }

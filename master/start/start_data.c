@@ -180,11 +180,65 @@ has_outlived(const struct boot_choice *c, const struct restored *last)
     return c->what != BOOT_EMPTY;
 }
 
-static void
+static bool
+is_member(const struct start_data *d)
+{
+    return settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0];
+}
+
+static bool
+has_own_lineage(const struct survey_file *f, const char *dir)
+{
+    struct identity id;
+    struct shm_error e;
+    uint8_t lineage[sizeof f->lineage];
+    return f->ours && identity_read(&id, dir, &e) && identity_lineage(&id, lineage) &&
+        memcmp(lineage, f->lineage, sizeof lineage) == 0;
+}
+
+/* Has the server run with this argument, and may the file be a backup of its data? Servers that
+ * replicate have different lineages, so for them any file may be. `last`: the noted restore. */
+static bool
+is_forgotten(const struct start_data *d, const char *dir, const struct restored *last)
+{
+    const struct restored_argument noted = restored_read_argument(dir);
+    if (noted.known ? noted.checksum != d->argument : last->checksum == 0)
+        return false;
+    if (last->checksum == 0) /* this member lacked the file, which may only have come late */
+        return d->named.stamp.argument == d->argument;
+    return noted.replicated || is_member(d) ||
+        settings_number(d->settings, PARAM_CLUSTER_ENABLED) || has_own_lineage(&d->named, dir);
+}
+
+/* Sentinels would prefer a backup to the newer data of this server's replicas. */
+static bool
+has_managed_replicas(const struct start_data *d, const char *dir)
+{
+    struct token_file f;
+    return !is_member(d) && restored_read_argument(dir).replicated && token_file_read(&f, dir) &&
+        f.managed;
+}
+
+/* Returns whether the argument is forgotten and has no effect. If the restored data were lost, a
+ * later backup counts as the same restore again, which a voting group recognizes by its checksum. */
+static bool
 name_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
 {
+    const struct restored last = restored_read(names->dir);
+    const struct restore_stamp *stamp = &d->named.stamp;
     facts->forced = survey_named(&d->named, d->restore_from, names);
-    d->backup.checksum = facts->forced == LOADING_NOTHING ? 0 : restored_checksum(&d->named);
+    if (is_forgotten(d, names->dir, &last)) {
+        d->backup.checksum = last.checksum;
+        return last.checksum == 0 || has_outlived(&d->choice, &last) ||
+            has_managed_replicas(d, names->dir);
+    }
+    if (facts->forced == LOADING_NOTHING)
+        return false;
+    bool is_stamped = stamp->argument == d->argument && stamp->backup != 0;
+    d->backup.checksum = is_member(d) && last.checksum == 0 && is_stamped
+        ? stamp->backup
+        : restored_checksum(&d->named);
+    return false;
 }
 
 /* `done` is the restore that the present data come from. False: d->until.why. */
@@ -209,8 +263,8 @@ name_log(struct start_data *d, struct boot_facts *facts, const struct survey_nam
 static bool
 choose_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
 {
-    bool is_member = settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0];
-    if (is_member && !d->restore_until && access(d->restore_from, F_OK) != 0 && errno == ENOENT) {
+    if (is_member(d) && !d->restore_until && access(d->restore_from, F_OK) != 0 &&
+        errno == ENOENT) {
         log_warning("--restore-from has no effect: there is no %s here. This member gets the "
                     "backup's data from the one that has restored it",
             d->restore_from);
@@ -220,13 +274,13 @@ choose_backup(struct start_data *d, struct boot_facts *facts, const struct surve
     struct restored done = restored_read(names->dir);
     if (!has_outlived(&d->choice, &done))
         done = (struct restored){0};
-    if (!d->restore_until)
-        name_backup(d, facts, names);
-    else if (!name_log(d, facts, names, &done))
+    bool forgotten = !d->restore_until && name_backup(d, facts, names);
+    if (d->restore_until && !name_log(d, facts, names, &done))
         return fail(d, "%s. Nothing is changed", d->until.why);
-    if (done.checksum != 0 && done.checksum == d->backup.checksum) {
+    if (forgotten || (done.checksum != 0 && done.checksum == d->backup.checksum)) {
         log_warning("--restore-from has no effect: %s was restored here already, and the newer "
-                    "data are used. To restore it again delete %s/" RESTORED_NAME,
+                    "data are used. To restore that file now, run kvstash-cli restore, or delete "
+                    "%s/" RESTORED_NAME " and start again",
             d->restore_from, names->dir);
         if (d->restore_until && d->until.kind == RESTORE_UNTIL_LAST_FLUSH)
             log_warning("last-flush counts once; to undo a later flush, use --restore-until "
@@ -255,8 +309,7 @@ start_data_choose(struct start_data *d)
         .goes_on = handover_has_come(),
         .appendonly = settings_number(d->settings, PARAM_APPENDONLY) != 0,
         /* a member that has lost its append-only file must not vote with older data */
-        .in_former_dir = d->settings->in_former_dir &&
-            !settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0] &&
+        .in_former_dir = d->settings->in_former_dir && !is_member(d) &&
             !settings_number(d->settings, PARAM_CLUSTER_ENABLED),
         .files = &d->files};
     boot_decide(&d->choice, &facts);
@@ -564,6 +617,8 @@ start_data_take(struct start_data *d)
     /* only now: a start that finds the old region must not take it for the backup */
     if (restores && !store_backup_token(d, w.dir))
         return abandon(d, TOKEN_FAULT);
+    restore_stamp_set((struct restore_stamp){.argument = d->argument,
+        .backup = restores ? d->backup.checksum : restored_read(w.dir).checksum});
     fit_loaders(d);
     fit_indexers(d);
     fit_cooler(d);

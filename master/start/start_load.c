@@ -18,6 +18,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
 #include "shm/tx/shm_gate.h"
+#include "shm/tx/shm_mode.h"
 
 #define TELL_NS 1000000000LL
 #define MEGA 1048576.0
@@ -164,16 +165,32 @@ loads_copy(const struct start_load *s)
     return order_is_open(o) && (order_last(o).what & LOADING_RELOAD_COPY);
 }
 
+/* Keeps the note's second line current, so that the next start recognizes a forgotten argument. */
+static void
+note_argument(struct start_load *s)
+{
+    const struct shm_region *r = s->heritage->region;
+    bool replicates = s->argument != 0 &&
+        (shm_mode_role(r) == SHM_FOLLOWS || replica_count(replica_shared(r->shared), REPLICA_IS_ONLINE, 0) > 0);
+    if (s->nameless || (s->noted.known && (s->noted.replicated || !replicates)))
+        return;
+    const struct restored_argument was = restored_read_argument(s->dir);
+    bool same = was.checksum == s->argument && (was.known || restored_read(s->dir).checksum == 0);
+    s->noted = (struct restored_argument){.known = true, .checksum = s->argument, .replicated = replicates || (same && was.replicated)};
+    if ((!same || s->noted.replicated != was.replicated) && !restored_note_argument(s->dir, &s->noted))
+        log_warning("%s/" RESTORED_NAME " cannot be written: %s; remove --restore-from before the next start", s->dir, strerror(errno));
+}
+
 const char *
 start_load_watch(struct start_load *s)
 {
     struct loading_sh *l = words_of(s);
     if (atomic_load(&l->phase) == LOADING_FAILED && !loads_copy(s))
         return l->error;
-    if (!s->runs)
-        return NULL;
-    if (all_finished(l))
-        return end(s);
-    tell_progress(s);
-    return NULL;
+    const char *failed = s->runs && all_finished(l) ? end(s) : NULL;
+    if (s->runs)
+        tell_progress(s);
+    else if (!failed)
+        note_argument(s);
+    return failed;
 }

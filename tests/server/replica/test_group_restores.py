@@ -85,6 +85,32 @@ def a_new_disk_restores_each_backup_once():
         assert OUTVOTED not in a.log()
 
 
+def a_later_backup_in_the_same_file_is_no_order():
+    """Each member keeps the argument: one that has restored the file, one that lacked it then, and
+    one that gets a new disk."""
+    with group_of_three() as group, tempfile.TemporaryDirectory() as folder:
+        paths = [os.path.join(folder, name) for name in ("latest", "latest", "late")]
+        shutil.copy(back_up(group[0]), paths[0])
+        for member in group:
+            end(member)
+        for member, path in zip(group, paths):
+            member.start(None, "--restore-from", path)
+        expect_value(b"old", *group)
+        for wiped in [], group[:1]:
+            write(elected(*group), "nightly", 2)
+            shutil.copy(back_up(group[1]), paths[0])
+            shutil.copy(back_up(group[2]), paths[2])
+            write(elected(*group), "new", 2)
+            for member in group:
+                end(member)
+            wait_for_later_token(*group)
+            for member in wiped:
+                wipe(member)
+            for member, path in zip(group, paths):
+                member.start(None, "--restore-from", path)
+            expect_value(b"new", *group)
+
+
 def count_refusals(member):
     return int(member.info("stats")["acl_access_denied_cmd"])
 
@@ -272,6 +298,7 @@ def main():
     for case in (
         a_killed_restore_leaves_the_former_token,
         a_new_disk_restores_each_backup_once,
+        a_later_backup_in_the_same_file_is_no_order,
         an_outvoted_backup_is_logged,
         members_with_the_same_backup_have_not_diverged,
         an_abandoned_restore_does_not_replace_a_later_one,

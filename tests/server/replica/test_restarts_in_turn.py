@@ -288,7 +288,7 @@ def a_backup_counts_once():
         assert value_after_restart() == b"since"
         a.expect_logged("--restore-from has no effect")
         back_up("two")
-        assert value_after_restart() == b"two"
+        assert value_after_restart() == b"since", "its own later backup is no new order"
         os.unlink(os.path.join(a.dir, "kvstash.restored"))
         assert value_after_restart() == b"two"
 

@@ -1,0 +1,56 @@
+"""restoring.py - runs kvstash-cli restore, and stops it in the middle."""
+import contextlib
+import os
+import signal
+import subprocess
+import time
+
+import harness
+
+CLI = os.path.join(os.path.dirname(os.path.abspath(harness.KVSTASH)), "kvstash-cli")
+KEYS = 8000  # sent one by one, so many take far longer than a step of stopped_midway
+
+
+def tool(name, server, *words, status=0, **more):
+    """Returns what it has printed."""
+    line = [CLI, "-p", str(server.port), name, *map(str, words)]
+    done = subprocess.run(
+        line, capture_output=True, text=True, timeout=harness.WAIT_S, check=False, **more
+    )
+    assert done.returncode == status, done
+    return done.stdout + done.stderr
+
+
+def is_loading(reply):
+    return isinstance(reply, harness.Error) and reply.text.startswith("LOADING ")
+
+
+def keys_of(server):
+    """Of database 0, also while DBSIZE is refused."""
+    return int(server.info("keyspace").get("db0", "keys=0").split(",")[0][len("keys="):])
+
+
+def make_backup(folder, keys=KEYS):
+    """A file with the keys new:0, new:1, ..."""
+    path = os.path.join(folder, "backup.rdb")
+    with harness.Kvstash(workers=1) as source:
+        assert source.command("DEBUG", "POPULATE", keys, "new") == "OK"
+        tool("snapshot", source, path)
+    return path
+
+
+@contextlib.contextmanager
+def stopped_midway(server, *words):
+    """The tool stands still when the server, which had less than 100 keys, has more. It is killed
+    at the end of the block."""
+    line = [CLI, "restore", "-p", str(server.port), "--pipeline", "1", *map(str, words)]
+    with subprocess.Popen(line, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            while keys_of(server) < 100:
+                assert process.poll() is None, process.stderr.read()
+                process.send_signal(signal.SIGCONT)
+                time.sleep(0.005)
+                process.send_signal(signal.SIGSTOP)
+            yield process
+        finally:
+            process.kill()
