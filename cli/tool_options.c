@@ -90,6 +90,18 @@ static const struct flag import_rows[] = {
     COMMON_ROWS,
 };
 
+static const struct flag restore_rows[] = {
+    { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Replace the data of all primaries of the server's cluster" },
+    { "keep", 0, FLAG_TEXT, FIELD(keep), "file", NULL, 0, 0,
+      "New file that gets the former data; by default dump.rdb.kept-DATE in the backup's directory" },
+    { "no-keep", 0, FLAG_ON, FIELD(no_keep), NULL, NULL, 0, 0, "Do not save the former data" },
+    { "ignore-memory", 0, FLAG_ON, FIELD(ignore_memory), NULL, NULL, 0, 0, "Restore even if the file seems too large for the server" },
+    { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands" },
+    CONNECTION_ROWS,
+    LINK_TLS_ROWS(at.tls),
+    COMMON_ROWS,
+};
+
 static const struct flag snapshot_rows[] = {
     { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Merge the snapshots of all primaries of the server's cluster" },
     CONNECTION_ROWS,
@@ -139,6 +151,15 @@ const struct flag_table import_flags = {
     .summary = "load the contents of a file into a server",
     .row = import_rows,
     .rows = sizeof import_rows / sizeof import_rows[0],
+};
+
+const struct flag_table restore_flags = {
+    .program = "kvstash-cli restore",
+    .anywhere = true,
+    .operands = "file",
+    .summary = "replace all data of a running server, group or cluster with those of a backup",
+    .row = restore_rows,
+    .rows = sizeof restore_rows / sizeof restore_rows[0],
 };
 
 const struct flag_table snapshot_flags = {

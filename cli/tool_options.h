@@ -1,4 +1,4 @@
-/* tool_options.h - what the tools of kvstash-cli are told to do: check, estimate, export, import, snapshot.
+/* tool_options.h - what the tools of kvstash-cli are told to do: check, estimate, export, import, restore, snapshot.
  *
  * Each tool has a table of flags of its own, read from the words behind its name. The connection may be told before or behind
  * the name. Process: kvstash-cli.
@@ -15,15 +15,17 @@ struct tool_options {
     bool fix, yes, lose_rest;                                 /* check */
     const char *server;                                       /* check, estimate: instead of files */
     const char *match, *no_match, *type, *no_type, *db, *no_db; /* export and import */
-    bool cluster;                                             /* export, import, snapshot: all primaries */
+    bool cluster;                                             /* export, import, restore, snapshot: all primaries */
     const char *format, *from, *state, *rejects;
     const char *file; /* named by a flag instead of an operand */
     int64_t scan_count, pipeline, sample;
     bool replace, skip_existing, resume, commands;
+    const char *keep;            /* restore: the file for the former data */
+    bool no_keep, ignore_memory; /* restore */
     /* take-slots: brings also keys whose time is over */
     bool keeps_expired;
 };
 
-extern const struct flag_table check_flags, estimate_flags, export_flags, import_flags, snapshot_flags, take_slots_flags;
+extern const struct flag_table check_flags, estimate_flags, export_flags, import_flags, restore_flags, snapshot_flags, take_slots_flags;
 
 #endif

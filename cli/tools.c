@@ -10,11 +10,13 @@
 
 #include "cli/check/check.h"
 #include "cli/estimate/estimate.h"
+#include "cli/restore/restore.h"
 #include "cli/transfer/export.h"
 #include "cli/transfer/import.h"
 #include "cli/transfer/snapshot.h"
 #include "cli/transfer/take_slots.h"
 #include "cli/tool_options.h"
+#include "lib/base/decimal.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -28,6 +30,7 @@ static const struct tool {
     { "estimate", &estimate_flags, 1, estimate_main },
     { "export", &export_flags, 1, export_main },
     { "import", &import_flags, 1, import_main },
+    { "restore", &restore_flags, 1, restore_main },
     { "snapshot", &snapshot_flags, 1, snapshot_main },
     { "take-slots", &take_slots_flags, 1, take_slots_main },
 };
@@ -66,9 +69,26 @@ run(const struct tool *t, const struct cli_options *at, int count, char **words)
     return status;
 }
 
+/* RESTORE KEY TTL PAYLOAD is a command of the server, and -x takes its payload from standard input. The tool has one operand. */
+static bool
+is_restore_command(const struct cli_options *at, int count, char **words)
+{
+    int64_t ttl;
+    if (count < 3 || strcmp(words[0], "restore") != 0)
+        return false;
+    if (words[1][0] != '-')
+        return words[2][0] != '-' || decimal_read(words[2], strlen(words[2]), &ttl);
+    /* a key that begins with a dash, unless it is a flag of the tool that takes a number */
+    struct tool_options o = { .at = *at };
+    char error[FLAG_ERROR_MAX];
+    return decimal_read(words[2], strlen(words[2]), &ttl) && flag_parse(&restore_flags, &o, 3, (char *[]){ words[0], words[1], words[2] }, error) < 0;
+}
+
 bool
 tools_run(const struct cli_options *at, int count, char **operands, int *status)
 {
+    if (is_restore_command(at, count, operands))
+        return false;
     for (size_t i = 0; count > 0 && i < sizeof tools / sizeof tools[0]; i++) {
         if (strcmp(operands[0], tools[i].name) == 0) {
             *status = run(&tools[i], at, count, operands);

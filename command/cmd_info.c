@@ -305,6 +305,7 @@ info_persistence(struct info *i)
     if (config_yes(i->engine, PARAM_APPENDONLY))
         fields(i, "aof_current_size aof_base_size aof_pending_rewrite aof_buffer_length aof_pending_bio_fsync aof_delayed_fsync");
     persistence_log(i);
+    fields(i, "restoring");
     if (loading_is_partial(&c->loading))
         persistence_loading(i);
 }

@@ -26,6 +26,7 @@
 #include "runtime/server/offload.h"
 #include "runtime/server/order.h"
 #include "runtime/pubsub/publish.h"
+#include "runtime/server/restoring.h"
 #include "runtime/server/stats.h"
 #include "runtime/value/type_dictionary.h"
 #include "search/store/search_shared.h"
@@ -321,6 +322,11 @@ NUMBER(refused_writes)
 NUMBER(skipped_commands)
 {
     return (double)loading_skipped(&r->engine->control->loading);
+}
+
+NUMBER(restores)
+{
+    return restoring_is_on(r->engine->control);
 }
 
 NUMBER(loads)

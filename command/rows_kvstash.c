@@ -1,5 +1,6 @@
 /* rows_kvstash.c - KVSTASH, with which kvstash-sentinel speaks to servers; redis-server has no such
  * command. How rows are written: call/command_row.h. */
+#include "command/cmd_restore.h"
 #include "replication/cluster/fanout_part.h"
 #include "runtime/clients/cmd_pubsub.h"
 #include "replication/cluster/cluster_tasks.h"
@@ -179,6 +180,20 @@ const struct command_row command_rows_kvstash[] = {
         .summary = "Reports whether all replicas that may take over have the imported keys.",
         ARGS(ARG("offset", INTEGER, .flags = ARG_OPTIONAL),
             ARG("waited-ms", INTEGER, .flags = ARG_OPTIONAL))},
+    {.name = "kvstash|restore",
+        .run = cmd_kvstash_restore,
+        .arity = -3,
+        .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_WRITE | CMD_LOGGED,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(N) for N clients",
+        .summary = "Runs one step of kvstash-cli restore, which replaces all data.",
+        ARGS(ARG("step", ONEOF,
+            ARGS(ARG("run", INTEGER, .token = "BEGIN"), ARG("same-run", INTEGER, .token = "JOIN"),
+                TOKEN("mark", "MARK"), TOKEN("clear", "CLEAR"),
+                ARG("end", BLOCK,
+                    ARGS(TOKEN("end", "END"), TOKEN("force", "FORCE", .flags = ARG_OPTIONAL))),
+                TOKEN("leave", "LEAVE"))))},
     {.name = "kvstash|role",
         .run = cmd_kvstash_role,
         .arity = -4,

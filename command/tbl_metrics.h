@@ -106,6 +106,8 @@ GAUGE("redis_up", NULL, NULL, "1 if the server is reachable.", .number = one),
     /* persistence */
     GAUGE("redis_loading_dump_file", "loading", NULL, "1 while data are loaded from files.",
         .number = loads),
+    GAUGE("kvstash_restoring", "restoring", NULL,
+        "1 while kvstash-cli restore runs, or has left the data incomplete.", .number = restores),
     GAUGE("redis_rdb_last_load_loaded_keys", "rdb_last_load_keys_loaded", NULL,
         "Keys loaded by the last snapshot load.", WORD(loading.keys)),
     GAUGE("redis_rdb_last_load_expired_keys", "rdb_last_load_keys_expired", NULL,

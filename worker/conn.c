@@ -21,6 +21,7 @@
 #include "runtime/exec/write_hold.h"
 #include "runtime/server/part.h"
 #include "runtime/server/report.h"
+#include "runtime/server/restoring.h"
 #include "worker/accept.h"
 #include "worker/beside.h"
 #include "worker/disconnect.h"
@@ -192,6 +193,7 @@ conn_close(struct conn *c)
     }
     wait_for(c, 0);
     progress_close(c); /* before its socket may go to another process */
+    restoring_forget(w->engine.control, c->session.id);
     parts_session_end(&w->engine, &c->session);
     clients_remove(&w->engine, &c->session);
     tls_end(c);
@@ -729,7 +731,8 @@ conn_cron(struct conn *c, ev_tstamp now, ev_tstamp timeout)
 {
     struct session *s = &c->session;
     bool idle = timeout > 0 && now - c->active > timeout && !c->parked && !c->held && !(s->flags & (SESSION_MONITOR | SESSION_WAITS)) && !session_listens(s) &&
-        !is_ahead_of_worker(c);
+        !is_ahead_of_worker(c) &&
+        !restoring_admits(c->worker->engine.control, s->id);
     if (idle && !clients_killed(s))
         disconnect_idle(c, (int64_t)(now - c->active), (int64_t)timeout);
     if (clients_killed(s) || idle || has_left(c) || (conn_unsent(c) > 0 && is_over_limit(c)) ||

@@ -53,9 +53,8 @@ is_late(const struct item *item)
     return at > 0 && decimal_read(item->argv[at].data, item->argv[at].len, &ms) && ms <= clock_wall_ms();
 }
 
-/* Is it the destination of a compaction rule whose source is in another slot? Each rule has a destination of its own. */
-static bool
-has_source_elsewhere(const struct item *item)
+bool
+import_splits_rule(const struct item *item)
 {
     struct rdb_scratch scratch = { 0 };
     struct rdb_string source;
@@ -111,7 +110,7 @@ take(struct import *m, struct item *item, const char **why)
     }
     if (filter_cuts(&m->filter, item))
         return import_pipe_reject(&m->pipe, item, FILTER_CUTS);
-    m->split_rules += m->o->cluster && has_source_elsewhere(item);
+    m->split_rules += m->o->cluster && import_splits_rule(item);
     if (item->kind != ITEM_COMMAND)
         return import_pipe_put(&m->pipe, item);
     m->late += is_late(item);

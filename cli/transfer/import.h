@@ -10,7 +10,11 @@
 #define KVSTASH_CLI_IMPORT_H
 
 #include "cli/tool_options.h"
+#include "cli/transfer/item.h"
 
 int import_main(const struct tool_options *o, int count, char **paths);
+/* Is it the destination of a compaction rule whose source is in another slot? Each rule has a
+ * destination of its own. */
+bool import_splits_rule(const struct item *item);
 
 #endif

@@ -13,6 +13,7 @@
 #include "cli/transfer/import_log.h"
 #include "cli/transfer/import_request.h"
 #include "cli/json.h"
+#include "cli/plain.h"
 #include "cli/transfer/value_commands.h"
 #include "lib/format/aof_check.h"
 
@@ -36,6 +37,10 @@ write_reject(struct import_pipe *p, bool key, uint64_t db, const char *name, siz
     struct buf line;
     p->counts.rejected++;
     p->state->rejected++;
+    if (p->rejects_path == NULL) {
+        plain_printf(stderr, "rejected: '%.*s' in database %" PRIu64 ": %s\n", (int)(n < TEXT_MAX ? n : TEXT_MAX), name, db, why);
+        return true;
+    }
     if (p->rejects == NULL)
         p->rejects = fopen(p->rejects_path, p->o->resume ? "ae" : "we");
     buf_init(&line);

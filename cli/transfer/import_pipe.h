@@ -63,7 +63,7 @@ struct import_pipe {
     struct import_link *link; /* that the request is for which is written */
     const struct tool_options *o;
     struct import_state *state;
-    const char *rejects_path;
+    const char *rejects_path; /* NULL: they go to standard error */
     FILE *rejects;            /* NULL until the first */
     struct import_counts counts;
     /* own */

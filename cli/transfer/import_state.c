@@ -21,6 +21,8 @@ bool
 import_state_write(const struct import_state *s)
 {
     char text[TEXT_MAX];
+    if (s->path == NULL)
+        return true;
     int n = snprintf(text, sizeof text, FORM, s->fingerprint, s->done, s->sent, s->keys, s->rejected);
     return pwrite(s->fd, text, (size_t)n, 0) == n;
 }

@@ -14,7 +14,7 @@
 
 struct import_state {
     int fd;
-    char *path;           /* owned */
+    char *path;           /* owned; NULL: the state is in no file, and nobody can go on */
     uint64_t fingerprint; /* of the source */
     uint64_t done;        /* place up to which everything is answered */
     uint64_t sent;        /* place up to which something may have been sent */

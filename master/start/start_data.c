@@ -543,9 +543,9 @@ tell_of_restore(const struct start_data *d, const char *dir)
         return;
     if (d->choice.what == BOOT_EMPTY || restored_checksum(d->choice.file) != last.checksum)
         log_warning("the server does NOT have the data of the last --restore-from: they were never "
-                    "saved to disk. To repeat that restore, start with the same options; to "
-                    "silence this warning, delete %s/" RESTORED_NAME,
-            dir);
+                    "saved to disk. To repeat that restore, start with the same options%s "
+                    "delete %s/" RESTORED_NAME,
+            d->argument != 0 ? ", but first" : "; to silence this warning,", dir);
 }
 
 static void

@@ -17,6 +17,7 @@
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
+#include "runtime/server/restoring.h"
 #include "shm/tx/shm_gate.h"
 #include "shm/tx/shm_mode.h"
 
@@ -154,6 +155,7 @@ end(struct start_load *s)
     log_notice("%s loaded in %.3f seconds by %u processes: %lu keys from snapshots, %lu commands; %lu keys had expired", l->path,
         loading_progress(l).passed_s, atomic_load(&l->parts), SUM(l, keys), SUM(l, commands), SUM(l, expired));
     loading_tell_skipped(l);
+    restoring_warn(control);
     return NULL;
 }
 

@@ -11,6 +11,7 @@
 #include "runtime/call/command_table.h"
 #include "runtime/exec/departure.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/server/restoring.h"
 
 #define WORDS (CLUSTER_SLOTS / 64)
 #define COMMAND_AT 4 /* among the arguments of KVSTASH PART */
@@ -257,6 +258,8 @@ cmd_kvstash_part(struct cmd *c)
         c->tx->want = SHM_WANT_HEAP;
     } else if (!row) {
         cmd_error(c, FANOUT_DAMAGED);
+    } else if (restoring_is_on(c->engine->control)) {
+        cmd_error(c, RESTORING_TEXT);
     } else {
         own->is_link = true;
         answer_coordinator(c, row);

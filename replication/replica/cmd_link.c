@@ -18,6 +18,7 @@
 #include "runtime/call/cmd.h"
 #include "runtime/server/order.h"
 #include "runtime/config/param_check.h"
+#include "runtime/server/restoring.h"
 
 #define PORT_MAX 65535
 
@@ -372,6 +373,11 @@ cmd_psync(struct cmd *c)
 void
 cmd_sync(struct cmd *c)
 {
+    /* Backup tools send SYNC, and would replace a good file with incomplete data. */
+    if (restoring_refuses(c->engine->control, c->session->id)) {
+        cmd_error(c, RESTORING_TEXT);
+        return;
+    }
     struct link *l = link_of(c);
     if (!l || !has_stream(c, l))
         return;

@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "replication/replica/votes.h"
 #include "runtime/call/cmd.h"
+#include "runtime/clients/waiting_kept.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/events.h"
 #include "runtime/exec/exec.h"
@@ -20,6 +21,7 @@
 #include "runtime/memory/evict.h"
 #include "runtime/memory/room_command.h"
 #include "runtime/observe/monitor.h"
+#include "runtime/server/restoring.h"
 #include "runtime/server/stats.h"
 #include "shm/alloc/shm_epoch.h"
 #include "shm/alloc/shm_headroom.h"
@@ -166,6 +168,27 @@ awaits_cooler(struct applier *a)
     return false;
 }
 
+/* After the mark of a restore the keys go. Workers must have seen the mark before that, and blocked
+ * clients must not be served with a part of the new data. */
+static bool
+awaits_readers(struct applier *a)
+{
+    struct engine *e = &a->r->engine;
+    const bool marked = restoring_is_marked(e->control);
+    if (marked == a->marked)
+        return false;
+    if (marked && a->mark_epoch == 0)
+        a->mark_epoch = shm_epoch_raise(e->region);
+    if (marked && !shm_epoch_passed(e->region, a->mark_epoch, e->slot))
+        return true;
+    if (marked)
+        waiting_end_all(e);
+    a->marked = marked;
+    a->mark_epoch = 0;
+    events_look(e);
+    return false;
+}
+
 /* The next commit stores how far the stream has run; what changes nothing is noted at once. */
 static enum applied
 run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end)
@@ -173,7 +196,7 @@ run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end
     struct engine *e = &a->r->engine;
     struct leader_sh *l = &a->r->sh->leader;
     struct commit_note note = {.words = &l->applied, .value = {end}, .may = has_no_error, .arg = a};
-    if (awaits_cooler(a))
+    if (awaits_cooler(a) || awaits_readers(a))
         return APPLIED_LATER;
     a->error[0] = '\0';
     begin_call(a, c->row);

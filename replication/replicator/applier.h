@@ -38,6 +38,8 @@ struct applier {
     char error[REPLAY_ERROR_MAX]; /* that the command has failed with; "": none */
     char why[320];
     int64_t cooler_wait_ms; /* since when the next command waits for compression; 0: it does not */
+    bool marked;            /* all workers have seen the mark of a restore (restoring.h) */
+    uint64_t mark_epoch;    /* which they have when this epoch has passed; 0: it does not wait */
 };
 
 void applier_open(struct applier *a, struct replicator *r);

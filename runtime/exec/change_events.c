@@ -8,6 +8,7 @@
 #include "lib/base/glob.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/server/part.h"
+#include "runtime/server/restoring.h"
 #include "runtime/watch/serve.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/tx/shm_mode.h"
@@ -145,7 +146,8 @@ change_events_must_wait(
 bool
 change_events_are_own(const struct engine *e)
 {
-    return !e->tx.bare && !e->exec.applies && shm_mode_role_of(e->tx.mode) != SHM_FOLLOWS;
+    return !e->tx.bare && !e->exec.applies && shm_mode_role_of(e->tx.mode) != SHM_FOLLOWS &&
+        !restoring_is_marked(e->control);
 }
 
 void

@@ -7,6 +7,7 @@
 #include "runtime/exec/change_events.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/control.h"
+#include "runtime/server/restoring.h"
 #include "runtime/watch/interest.h"
 
 #define CHANNEL_HEAD_MAX 32
@@ -19,7 +20,8 @@ events_look(struct engine *e)
 {
     int64_t events = config_number(e, PARAM_NOTIFY_KEYSPACE_EVENTS);
     e->exec.events = e->exec.events_always;
-    if (__builtin_expect(events & (EVENTS_BY_KEY | EVENTS_BY_EVENT | EVENTS_FIELDS), 0))
+    if (__builtin_expect(events & (EVENTS_BY_KEY | EVENTS_BY_EVENT | EVENTS_FIELDS), 0) &&
+        !restoring_is_marked(e->control))
         e->exec.events |= (uint32_t)events;
     change_events_look(e);
     if (interest_any(e->control))

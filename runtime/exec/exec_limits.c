@@ -1,10 +1,11 @@
-/* exec_limits.c - see exec_limits.h: the checks `database`, `memory`, `saves` and `log`. */
+/* exec_limits.c - see exec_limits.h: the checks `database`, `memory`, `saves`, `log` and `restore`. */
 #include "runtime/exec/exec_limits.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "runtime/call/command_databases.h"
+#include "runtime/call/command_table.h"
 #include "runtime/config/redis_version.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/multi.h"
@@ -13,6 +14,7 @@
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
+#include "runtime/server/restoring.h"
 
 static const char saves_text[] =
     "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to "
@@ -83,7 +85,7 @@ check_database(const struct check_request *q)
     const struct command_request r = {q->row, q->argc, q->argv, q->db, e->region->databases};
     bool is_exec = s->multi && q->row->in_multi == IN_MULTI_EXEC;
     e->exec.database_waits = false;
-    if (e->exec.busy || e->exec.gated)
+    if (e->exec.busy || e->exec.gated || restoring_is_on(e->control))
         return false;
     return is_exec ? lacks_room_for_multi(q) : lacks_room(q, &r);
 }
@@ -116,7 +118,7 @@ check_memory(const struct check_request *q)
         return false;
     }
     if (e->exec.busy || (!takes && !(q->row->acl & ACL_SCRIPTING)) ||
-        config_number(e, PARAM_MAXMEMORY) == 0) {
+        config_number(e, PARAM_MAXMEMORY) == 0 || restoring_is_on(e->control)) {
         q->session->room.waits = false;
         return false;
     }
@@ -152,6 +154,26 @@ check_log(const struct check_request *q)
 {
     refusals_count(q->engine->region, REFUSAL_LOG);
     resp_out_errorf(q->out, LOG_TEXT, strerror((int)q->engine->exec.log_errno));
+    return true;
+}
+
+/* Administrators' commands go on, so that sentinels and replicas can do their work. EXEC has the
+ * flags of the commands that it will run. */
+static bool
+needs_data(const struct check_request *q)
+{
+    if ((q->flags & CMD_LOADING) || (q->row->flags & (CMD_ADMIN | CMD_ALLOW_BUSY)))
+        return false;
+    return (q->flags & (CMD_WRITE | CMD_READONLY | CMD_MAY_REPLICATE)) ||
+        (command_acl(q->row) & (ACL_READ | ACL_WRITE | ACL_KEYSPACE | ACL_SCRIPTING));
+}
+
+bool
+check_restore(const struct check_request *q)
+{
+    if (!needs_data(q) || !restoring_refuses(q->engine->control, q->session->id))
+        return false;
+    resp_out_error(q->out, RESTORING_TEXT);
     return true;
 }
 

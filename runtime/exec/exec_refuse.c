@@ -24,6 +24,7 @@
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
+#include "runtime/server/restoring.h"
 #include "shm/tx/shm_mode.h"
 
 #define UNKNOWN_ARGS_MAX 128

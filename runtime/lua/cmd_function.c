@@ -14,6 +14,7 @@
 
 #include "lib/base/glob.h"
 #include "lib/format/rdb_function.h"
+#include "lib/format/restore_mark.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "runtime/lua/script_run.h"
@@ -96,6 +97,18 @@ put(struct cmd *c, const struct function_library *l)
     return function_store_put(c, l->name, strlen(l->name), l->code, l->len);
 }
 
+/* A client that loaded the mark would keep all others from the data. True: an error was replied. */
+static bool
+refuses_name(struct cmd *c, const struct function_library *l)
+{
+    if (c->tx->bare || c->engine->exec.applies || !restore_mark_is_name(l->name, strlen(l->name)))
+        return false;
+    cmd_error(c,
+        "ERR The library name " RESTORE_MARK_NAME " is reserved: it marks data that kvstash-cli "
+        "restore has left incomplete");
+    return true;
+}
+
 /* The place of the text, behind the options; 0: an error was replied. */
 static int
 read_options(struct cmd *c, bool *replace)
@@ -128,7 +141,7 @@ cmd_function_load(struct cmd *c)
         reply_error(c, &error);
     } else {
         f->version = 0; /* the store has yet to get it */
-        if (enter(c, version) && put(c, l)) {
+        if (!refuses_name(c, l) && enter(c, version) && put(c, l)) {
             functions_keep_up(c->engine);
             c->dirty++;
             resp_out_bulk_str(c->out, l->name);
@@ -245,6 +258,9 @@ load_next(struct rdb_read *r, struct function_set *set, const struct function_lo
 static void
 restore(struct cmd *c, const struct function_set *set, enum policy policy, uint64_t version)
 {
+    for (const struct function_library *l = set->first; l; l = l->next)
+        if (refuses_name(c, l))
+            return;
     if (!enter(c, version) || (policy == FLUSH && !function_store_flush(c)))
         return;
     for (const struct function_library *l = set->first; l; l = l->next)

@@ -6,6 +6,7 @@
 
 #include "runtime/lua/function_store.h"
 #include "runtime/server/part.h"
+#include "runtime/server/restoring.h"
 
 static void
 tell_functions(struct engine *e)
@@ -37,11 +38,14 @@ db_flushed(struct engine *e, unsigned shard, unsigned db)
 {
     (void)db;
     if (shard == PART_ALL)
-        function_store_changed(e);
+        function_store_wiped(e);
     return true;
 }
 
 const struct part part_functions = {.name = "functions",
+    .shared = sizeof(struct restoring_sh),
+    .start = restoring_start,
+    .inherit = function_store_find_mark,
     .turn = tell_functions,
     .regular = tidy_functions,
     .close = functions_close,

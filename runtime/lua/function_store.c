@@ -1,11 +1,13 @@
 /* function_store.c - see function_store.h. A library is an entry like a string key's: its name and its text. */
 #include "runtime/lua/function_store.h"
 
+#include "lib/format/restore_mark.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
+#include "runtime/server/restoring.h"
 
 uint64_t
 function_store_version(const struct engine *e)
@@ -13,10 +15,30 @@ function_store_version(const struct engine *e)
     return atomic_load_explicit(&e->control->functions_changed, memory_order_acquire) + 1;
 }
 
-void
+static void
 function_store_changed(struct engine *e)
 {
     atomic_fetch_add_explicit(&e->control->functions_changed, 1, memory_order_release);
+}
+
+void
+function_store_wiped(struct engine *e)
+{
+    function_store_changed(e);
+    restoring_shared(e->control)->marked = 0;
+}
+
+/* The library of this name has come or gone. */
+static bool
+note_mark(struct cmd *c, const char *name, size_t len, bool is_there)
+{
+    uint64_t *marked = &restoring_shared(c->engine->control)->marked;
+    if (!restore_mark_is_name(name, len))
+        return true;
+    if (!c->tx->bare)
+        return shm_tx_set64(c->tx, marked, is_there);
+    *marked = is_there; /* a loader has no CHANNELS, and undoes nothing */
+    return true;
 }
 
 bool
@@ -45,7 +67,14 @@ function_store_put(struct cmd *c, const char *name, size_t len, const char *code
     type_string_plan_raw(&plan, code, code_len, type_string_key_part(len));
     bool ok = c->tx->want == SHM_WANT_NOTHING && keyspace_put_string(c, &ref, &plan, -1);
     c->engine->exec.events = events;
-    return ok;
+    return ok && note_mark(c, name, len, true);
+}
+
+bool
+function_store_put_mark(struct cmd *c)
+{
+    return function_store_put(c, RESTORE_MARK_NAME, strlen(RESTORE_MARK_NAME), RESTORE_MARK_CODE,
+        strlen(RESTORE_MARK_CODE));
 }
 
 bool
@@ -56,7 +85,7 @@ function_store_delete(struct cmd *c, const char *name, size_t len, bool *found)
     *found = keyspace_found(&ref);
     bool ok = c->tx->want == SHM_WANT_NOTHING && (!*found || keyspace_delete(c, &ref));
     c->engine->exec.events = events;
-    return ok;
+    return ok && note_mark(c, name, len, false);
 }
 
 bool
@@ -67,7 +96,50 @@ function_store_flush(struct cmd *c)
     for (unsigned shard = 0; shard < r->nshards; shard++)
         if (!keyspace_flush(c, shard, shm_region_functions(r)))
             return false;
-    return true;
+    return !restoring_is_marked(c->engine->control) || function_store_put_mark(c);
+}
+
+/* Needs CHANNELS. */
+static void
+visit_all(struct shm_region *r, void (*visit)(void *, uint64_t, struct shm_place *), void *arg)
+{
+    for (unsigned shard = 0; shard < r->nshards; shard++) {
+        struct shm_tree t = shm_tree_of_db(r, shard, shm_region_functions(r));
+        uint64_t cursor = 0;
+        while (t.sh->root && shm_table_scan(&t, &cursor, visit, arg))
+            shm_region_progress(r);
+    }
+}
+
+static void
+look_for_mark(void *arg, uint64_t position, struct shm_place *place)
+{
+    struct engine *e = arg;
+    struct string_view v;
+    char code[sizeof RESTORE_MARK_CODE];
+    (void)position;
+    type_string_view(&v, e->region, place->entry);
+    if (v.len >= sizeof code)
+        return;
+    type_string_copy(&v, 0, code, v.len);
+    if (restore_mark_is_code(code, v.len))
+        restoring_shared(e->control)->marked = 1;
+}
+
+void
+function_store_find_mark(struct engine *e)
+{
+    struct restoring_sh *r = restoring_shared(e->control);
+    if (atomic_load(&r->looked))
+        return;
+    /* Loaders take no locks, and note the mark themselves. */
+    if (atomic_load(&e->region->header->state) != SHM_REGION_LOADING) {
+        channels_lock(e);
+        visit_all(e->region, look_for_mark, e);
+        channels_unlock(e);
+        restoring_warn(e->control);
+    }
+    atomic_store(&r->looked, 1);
 }
 
 struct copy {
@@ -92,15 +164,9 @@ copy_one(void *arg, uint64_t position, struct shm_place *place)
 bool
 function_store_copy(struct engine *e, struct buf *texts)
 {
-    struct shm_region *r = e->region;
-    struct copy copy = {r, texts};
+    struct copy copy = {e->region, texts};
     channels_lock(e);
-    for (unsigned shard = 0; shard < r->nshards; shard++) {
-        struct shm_tree t = shm_tree_of_db(r, shard, shm_region_functions(r));
-        uint64_t cursor = 0;
-        while (t.sh->root && shm_table_scan(&t, &cursor, copy_one, &copy))
-            shm_region_progress(r);
-    }
+    visit_all(e->region, copy_one, &copy);
     channels_unlock(e);
     return !buf_failed(texts);
 }

@@ -17,8 +17,8 @@
 /* Raised by each change, before it is committed: who has read the libraries under a version reads them
  * again under another one. Never 0. */
 uint64_t function_store_version(const struct engine *e);
-/* Libraries came or went in another way: the region was wiped and loaded anew. */
-void function_store_changed(struct engine *e);
+/* The region was wiped, with all libraries. */
+void function_store_wiped(struct engine *e);
 
 /* Takes what the calls below need, for the rest of the command's transaction. */
 bool function_store_enter(struct cmd *c);
@@ -27,7 +27,12 @@ bool function_store_put(
     struct cmd *c, const char *name, size_t len, const char *code, size_t code_len);
 /* *found: it was there. */
 bool function_store_delete(struct cmd *c, const char *name, size_t len, bool *found);
+/* Leaves the mark of a restore, which is a library too (restore_mark.h). */
 bool function_store_flush(struct cmd *c);
+bool function_store_put_mark(struct cmd *c);
+/* A worker calls it before it serves: a control page that another program has left does not tell
+ * whether the store has the mark. Takes CHANNELS. */
+void function_store_find_mark(struct engine *e);
 
 /* Appends all texts, each behind its length (a size_t). False: no private memory. */
 bool function_store_copy(struct engine *e, struct buf *texts);

@@ -17,6 +17,7 @@
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
+#include "runtime/server/restoring.h"
 #include "runtime/server/usage.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_reclaim.h"
@@ -381,7 +382,8 @@ evict_is_stuck(struct engine *e, unsigned db)
 static bool
 may_evict(struct engine *e)
 {
-    return evict_has_policy(e) && !exec_keeps_all(e) && evict_state_open(e);
+    return evict_has_policy(e) && !exec_keeps_all(e) && !restoring_is_on(e->control) &&
+        evict_state_open(e);
 }
 
 bool

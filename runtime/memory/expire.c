@@ -8,6 +8,7 @@
 #include "runtime/memory/expire_keys.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/part.h"
+#include "runtime/server/restoring.h"
 #include "shm/index/shm_timed.h"
 #include "shm/tx/shm_awaited.h"
 #include "shm/tx/shm_mode.h"
@@ -223,7 +224,8 @@ expire_begin(
     sweep->before_ms = before_ms;
     sweep->shards_done = 0;
     sweep->skipped = sweep->starved = false;
-    if (atomic_load(&c->active_expire_off) || e->exec.applies || e->exec.busy || e->exec.gated)
+    if (atomic_load(&c->active_expire_off) || e->exec.applies || e->exec.busy || e->exec.gated ||
+        restoring_is_marked(c))
         return false;
     return atomic_load(&c->expires_own) ? !exec_rests(e) : !exec_keeps_all(e);
 }

@@ -9,6 +9,7 @@
 #include "runtime/memory/evict_survey.h"
 #include "runtime/memory/expire.h"
 #include "runtime/memory/room.h"
+#include "runtime/server/restoring.h"
 #include "shm/alloc/shm_alloc.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_cut_abort.h"
@@ -59,7 +60,9 @@ is_displaced_by_snapshot(const struct shm_region *r)
 bool
 room_command_may_borrow(struct engine *e)
 {
-    return !e->exec.applies && (evict_may(e) || is_displaced_by_snapshot(e->region));
+    /* The backup of a full region may need a few spans more in another order of keys. */
+    return !e->exec.applies &&
+        (evict_may(e) || is_displaced_by_snapshot(e->region) || restoring_is_marked(e->control));
 }
 
 static enum room_answer

@@ -42,6 +42,7 @@ CHECK(masterdown,
     q->engine->exec.stale && !(q->flags & CMD_STALE) && !(q->engine->map && role_holds(q)))
 CHECK(lease, q->engine->exec.quorum) /* of a group whose members vote */
 CHECK(loading, q->engine->exec.gated && !(q->flags & CMD_LOADING))
+CHECK(restore, restoring_is_on(q->engine->control))
 CHECK(busy,
     !(q->row->flags & CMD_ALLOW_BUSY) &&
         (q->engine->exec.busy || config_number(q->engine, PARAM_BUSY_SCOPE) != 0))

@@ -63,6 +63,11 @@ def a_backup(machines):
     assert write(machines, "good")
     said = administrator.commands("backups.md", "Back up and restore a cluster")
     administrator.type_all(machines, said[:1])
+    assert write(machines, "bad")
+    administrator.type_all(machines, said[1:])
+    assert has(machines, "good")
+    said = administrator.commands("backups.md", "Start a cluster from a backup")
+    administrator.type_all(machines, said[:1])
     for m in machines.values():
         if m is not any_one(machines):
             file = any_one(machines).run(

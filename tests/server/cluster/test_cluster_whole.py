@@ -18,6 +18,7 @@ import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
 import exporting  # noqa: E402
 import harness  # noqa: E402
+import restoring  # noqa: E402
 
 CLI = os.path.join(os.path.dirname(os.path.abspath(harness.KVSTASH)), "kvstash-cli")
 SLOT = cluster.slot_of("{t}")
@@ -219,6 +220,24 @@ def one_file_of_all_primaries(alone, nodes):
         compare(alone, owner, restored)
 
 
+def one_command_restores_all_primaries(alone, nodes):
+    """A first run is killed, and the second one brings back what the first has kept."""
+    first, _, owner = nodes
+    large, kept = restoring.make_backup(alone.dir, 3 * restoring.KEYS), alone.dir + "/kept"
+    assert "add --cluster" in tool("restore", first, large, status=1)
+    with restoring.stopped_midway(first, "--cluster", large, "--keep", kept):
+        pass
+    for node in first, owner:
+        assert restoring.is_loading(node.command("DBSIZE"))
+    assert first.command("CLUSTER", "INFO").startswith(b"cluster_state:ok")
+    tool("restore", owner, "--cluster", large)
+    assert first.command("DBSIZE") + owner.command("DBSIZE") == 3 * restoring.KEYS
+    assert owner.command("FT._LIST") == owner.command("FUNCTION", "LIST") == []
+    tool("restore", first, "--cluster", kept, "--no-keep")
+    assert first.command("DBSIZE") == 0
+    compare(alone, owner)
+
+
 def expect_backups_to_report_a_stray(node, file):
     for name in "snapshot", "export":
         said = tool(name, node, "--cluster", file, status=1)
@@ -272,6 +291,8 @@ def rules_across_slots_are_counted(alone, nodes):
     tool("snapshot", alone, alone.dir + "/one.rdb")
     said = tool("import", nodes[0], "--cluster", "--replace", alone.dir + "/one.rdb", status=1)
     assert " 1 compaction rules" in said, said
+    said = tool("restore", nodes[0], "--cluster", "--no-keep", alone.dir + "/one.rdb")
+    assert "rule into 'b' joins different slots" in said, said
 
 
 def a_backup_on_a_node_that_became_a_replica(alone, nodes):
@@ -298,6 +319,7 @@ def main():
             at_once_to_a_new_shard,
             key_by_key_to_a_new_shard,
             one_file_of_all_primaries,
+            one_command_restores_all_primaries,
             a_backup_from_before_a_move,
             rules_across_slots_are_counted,
             a_backup_on_a_node_that_became_a_replica,

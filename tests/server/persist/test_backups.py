@@ -66,7 +66,8 @@ def main():
     cron = [line for line in lines if line.startswith("30 3 * * * ")]
     restore = [line for line in lines if "--restore-from" in line]
     ends = [line for line in lines if line.endswith(" shutdown")]
-    assert len(cron) == len(restore) == len(ends) == 1, lines
+    live = [line for line in lines if line.startswith("kvstash-cli restore")]
+    assert len(cron) == len(restore) == len(ends) == len(live) == 1, lines
     with harness.Kvstash("--appendonly", "yes") as server, server.connect() as c:
         c.pipeline([("SET", "k:%d" % i, "value %d" % i) for i in range(KEYS)])
         c.command("HSET", "h", "f", "v")
@@ -78,7 +79,7 @@ def main():
             assert told == "", "cron would mail this: " + told
             (nightly,) = os.listdir(backups)
             for line in lines:
-                if line not in cron + restore + ends:
+                if line not in cron + restore + ends + live:
                     shell.run(line)
         copies = sorted(os.listdir(backups))
         assert copies == sorted([nightly, "dump.rdb", "appendonlydir"]), copies
@@ -87,6 +88,9 @@ def main():
             options = shell.translated(restore[0]).replace("dump.rdb", name).split()[2:]
             with harness.Kvstash(*options) as restored:
                 expect_data(restored)
+        c.command("FLUSHALL")
+        shell.run(live[0])
+        expect_data(server)
         shell.run(ends[0])
         assert server.wait_end() == 0
 

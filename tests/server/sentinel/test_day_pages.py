@@ -199,11 +199,12 @@ def the_right_data(group):
     copy = group["db2"].run("base64 /var/backups/kvstash/dump.rdb")
     group["db1"].write("/tmp/copy", copy)
     group["db1"].run("base64 -d /tmp/copy >/var/backups/kvstash/dump.rdb; rm /tmp/copy")
-    group.leader().run("redis-cli flushall")
-    group.type("backups.md", "Restore a group")
-    group.writes = saved
-    group.wait()
-    assert group.writes <= saved + 30, "the data are newer than the backup"
+    for section in "Restore a group", "Start a group from a backup":
+        group.leader().run("redis-cli flushall")
+        group.type("backups.md", section)
+        group.writes = saved
+        group.wait()
+        assert group.writes <= saved + 30, "the data are newer than the backup"
 
 
 def a_new_version(group):

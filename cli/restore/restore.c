@@ -1,0 +1,240 @@
+/* restore.c - see restore.h. */
+#include "cli/restore/restore.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "cli/interrupt.h"
+#include "cli/plain.h"
+#include "cli/restore/restore_check.h"
+#include "cli/restore/restore_keep.h"
+#include "cli/transfer/import_pipe.h"
+#include "lib/base/xassert.h"
+
+enum { EXIT_USAGE = 2 };
+
+struct restore {
+    const char *path;
+    struct source *checked, *loaded; /* the same file, once for each pass */
+    struct restore_servers servers;
+    char run[24];
+    const char *join[5];
+    struct tool_options joined; /* for connections that reach the data during the run */
+    bool has_marked;
+    struct import_counts counts;
+};
+
+/* ---- steps on all primaries ------------------------------------------------------------------ */
+
+static bool
+step_on_all(struct restore *r, const char *step)
+{
+    struct restore_servers *s = &r->servers;
+    for (unsigned i = 0; i < s->count; i++)
+        if (!restore_servers_tell(s, &s->all[i], RESTORE_WORDS("KVSTASH", "RESTORE", step)))
+            return false;
+    return true;
+}
+
+/* A group that votes confirms each write by a majority, and in a cluster BEGIN has asked for the
+ * shard's replicas. Elsewhere any replica may take over. */
+static bool
+ask_for_confirmations(struct restore_servers *s, struct restore_server *server)
+{
+    struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "replication"));
+    bool ok = info && info->type != RESP_ERROR;
+    bool confirms = s->primaries || restore_servers_field(info, "quorum_members")[0];
+    resp_value_destroy(info);
+    return ok &&
+        (confirms ||
+            restore_servers_tell(s, server, RESTORE_WORDS("CLIENT", "WRITE-QUORUM", "CONNECTED")));
+}
+
+static bool
+begin_on(struct restore *r, struct restore_server *server)
+{
+    struct restore_servers *s = &r->servers;
+    struct resp_value *reply = restore_servers_ask(
+        s, server, RESTORE_WORDS("KVSTASH", "RESTORE", "BEGIN", r->run));
+    bool ok = reply && reply->type == RESP_INT;
+    server->marked = ok && reply->integer != 0;
+    resp_value_destroy(reply);
+    return ok && restore_check_rights(s, server) && ask_for_confirmations(s, server);
+}
+
+static bool
+begin_on_all(struct restore *r, const struct tool_options *o)
+{
+    struct restore_servers *s = &r->servers;
+    uint64_t random;
+    if (getrandom(&random, sizeof random, 0) != sizeof random)
+        return restore_servers_fail(s, "cannot get random bytes from the kernel");
+    snprintf(r->run, sizeof r->run, "%" PRIu64, random >> 1 | 1);
+    memcpy(r->join, RESTORE_WORDS("KVSTASH", "RESTORE", "JOIN", r->run), sizeof r->join);
+    r->joined = restore_servers_options(o, s->all);
+    r->joined.at.first = r->join;
+    for (unsigned i = 0; i < s->count; i++)
+        if (!begin_on(r, &s->all[i]))
+            return false;
+    return true;
+}
+
+static bool
+mark_all(struct restore *r)
+{
+    if (interrupt_seen())
+        return restore_servers_fail(&r->servers, "interrupted");
+    r->has_marked = true;
+    return step_on_all(r, "MARK");
+}
+
+/* A cluster keeps the definitions of its search indexes when a shard is flushed. A server without
+ * the search commands has none. */
+static bool
+drop_indexes(struct restore_servers *s)
+{
+    if (!s->primaries)
+        return true;
+    struct resp_value *list = restore_servers_ask(s, s->all, RESTORE_WORDS("FT._LIST"));
+    bool ok = list && (list->type != RESP_ERROR || strstr(list->text, "unknown command"));
+    for (size_t i = 0; ok && list->type == RESP_ARRAY && i < list->count; i++)
+        ok = restore_servers_tell(s, s->all, RESTORE_WORDS("FT.DROPINDEX", list->child[i].text));
+    resp_value_destroy(list);
+    return ok;
+}
+
+/* Without an append-only file, a power cut would bring the former data back. */
+static void
+save_on(struct restore_servers *s, struct restore_server *server)
+{
+    struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "persistence"));
+    struct resp_value *save = restore_servers_ask(
+        s, server, RESTORE_WORDS("CONFIG", "GET", "save"));
+    bool saves = save && save->type == RESP_ARRAY && save->count == 2 && save->child[1].len > 0;
+    if (saves && restore_servers_field(info, "aof_enabled")[0] == '0' &&
+        !restore_servers_tell(s, server, RESTORE_WORDS("SAVE")))
+        plain_printf(
+            stderr, "kvstash-cli: the restored data are not on the disk yet: %s\n", s->error);
+    resp_value_destroy(info);
+    resp_value_destroy(save);
+}
+
+/* ---- the import ------------------------------------------------------------------------------ */
+
+static bool
+send_items(struct restore *r, struct import_pipe *pipe)
+{
+    struct restore_servers *s = &r->servers;
+    struct progress progress;
+    struct item item = {0};
+    enum source_result got = SOURCE_END;
+    char keys[64];
+    bool ok = true;
+    progress_begin(&progress, "restore", PROGRESS_BYTES, 0, r->loaded->total, r->joined.quiet);
+    while (ok && !interrupt_seen() && (got = r->loaded->next(r->loaded, &item)) == SOURCE_ITEM) {
+        ok = import_pipe_put(pipe, &item);
+        snprintf(keys, sizeof keys, "%" PRIu64 " keys", pipe->counts.keys);
+        progress_at(&progress, item.place, keys);
+    }
+    progress_end(&progress);
+    if (!ok || !import_pipe_drain(pipe))
+        return restore_servers_fail(s, "%s", pipe->error);
+    if (interrupt_seen())
+        return restore_servers_fail(s, "interrupted");
+    return got == SOURCE_END || restore_servers_fail(s, "%s", r->loaded->error);
+}
+
+static bool
+import_file(struct restore *r)
+{
+    struct restore_servers *s = &r->servers;
+    struct import_state state = {.fingerprint = r->loaded->fingerprint};
+    struct import_pipe pipe;
+    bool ok = import_pipe_begin(&pipe, &r->joined, &state, NULL) ||
+        restore_servers_fail(s, "%s", pipe.error);
+    ok = ok && send_items(r, &pipe);
+    r->counts = pipe.counts;
+    import_pipe_end(&pipe);
+    if (!ok || r->counts.rejected == 0)
+        return ok;
+    return restore_servers_fail(s,
+        "the server has rejected the %" PRIu64 " items above; to serve the others, send KVSTASH "
+        "RESTORE END FORCE to each primary",
+        r->counts.rejected);
+}
+
+/* ---- the whole ------------------------------------------------------------------------------- */
+
+/* Both passes open the file now, because a new backup may take its name meanwhile. */
+static bool
+open_file(struct restore *r)
+{
+    char *error = r->servers.error;
+    const char *file = r->path;
+    if (strcmp(file, "-") == 0) {
+        r->path = "standard input";
+        file = file_of_input(error);
+    }
+    if (!file || !(r->checked = source_open(file, false, error)) ||
+        !(r->loaded = source_open(file, false, error)))
+        return false;
+    return r->checked->fingerprint == r->loaded->fingerprint ||
+        restore_servers_fail(&r->servers, "%s is changing: try again", r->path);
+}
+
+static bool
+replace_data(struct restore *r, const struct tool_options *o)
+{
+    struct restore_servers *s = &r->servers;
+    return open_file(r) && restore_servers_open(s, o) && restore_check(s, o, r->checked, r->path) &&
+        begin_on_all(r, o) && (o->no_keep || restore_keep(s, &r->joined, r->path)) &&
+        restore_servers_are_current(s) && mark_all(r) && step_on_all(r, "CLEAR") &&
+        drop_indexes(s) && import_file(r) && restore_servers_are_current(s) &&
+        step_on_all(r, "END");
+}
+
+static void
+finish(struct restore *r)
+{
+    struct restore_servers *s = &r->servers;
+    xassert(r->has_marked && r->counts.rejected == 0);
+    for (unsigned i = 0; i < s->count; i++) /* a server that fails has lost this connection */
+        restore_servers_tell(s, &s->all[i], RESTORE_WORDS("KVSTASH", "RESTORE", "LEAVE"));
+    for (unsigned i = 0; i < s->count; i++)
+        save_on(s, &s->all[i]);
+    plain_printf(stderr,
+        "%s is restored: %" PRIu64 " keys, %" PRIu64 " function libraries, %" PRIu64
+        " search indexes; %" PRIu64 " keys had expired\n",
+        r->path, r->counts.keys, r->counts.functions, r->counts.indexes, r->counts.expired);
+    if (r->loaded->note[0])
+        plain_printf(stderr, "kvstash-cli: %s\n", r->loaded->note);
+}
+
+int
+restore_main(const struct tool_options *o, int count, char **paths)
+{
+    struct restore r = {.path = paths[0]};
+    xassert(count == 1);
+    if (o->keep && o->no_keep) {
+        plain_printf(stderr, "kvstash-cli restore: --keep and --no-keep cannot be used together\n");
+        return EXIT_USAGE;
+    }
+    signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL */
+    interrupt_catch();
+    bool ok = replace_data(&r, o);
+    if (ok)
+        finish(&r);
+    else
+        plain_printf(stderr, "kvstash-cli: %s\nkvstash-cli: %s\n", r.servers.error,
+            r.has_marked ? "the restore is not complete, and clients may get LOADING: run it "
+                           "again, with this file or with the one that has kept the former data"
+                         : "nothing was changed");
+    restore_servers_close(&r.servers);
+    source_close(r.checked);
+    source_close(r.loaded);
+    return ok ? EXIT_SUCCESS : EXIT_FAILURE;
+}

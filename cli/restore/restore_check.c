@@ -1,0 +1,245 @@
+/* restore_check.c - see restore_check.h. */
+#include "cli/restore/restore_check.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+
+#include "cli/interrupt.h"
+#include "cli/plain.h"
+#include "cli/transfer/import.h"
+#include "lib/base/keyslot.h"
+#include "lib/format/restore_mark.h"
+
+#define KEY_BYTES 16u           /* that the smallest key takes beside its name and value */
+#define NAME_SHOWN 100u         /* bytes of a key in a message */
+#define REPLICA_SILENCE_MS 5000 /* a replica may be behind a firewall */
+
+struct contents {
+    uint64_t *bytes; /* for each primary */
+    uint64_t last_db;
+    struct rdb_scratch scratch;
+};
+
+/* ---- the file -------------------------------------------------------------------------------- */
+
+static uint64_t
+bytes_of(struct contents *c, const struct item *key)
+{
+    struct rdb_read r = rdb_read_of(key->value.data, 0, key->value.len);
+    struct rdb_string text;
+    bool is_text = key->form == RDB_FORM_STRING && rdb_read_string(&r, &text, &c->scratch);
+    return KEY_BYTES + key->key.len + (is_text ? text.len : key->value.len);
+}
+
+static bool
+count_item(struct restore_servers *s, struct contents *c, const struct item *item, const char *path)
+{
+    if (item->kind == ITEM_COMMAND)
+        return restore_servers_fail(s,
+            "%s has commands of an append-only file: start a temporary server with --restore-from "
+            "that file, copy it with kvstash-cli snapshot, and restore the copy",
+            path);
+    if (item->kind == ITEM_FUNCTION && restore_mark_is_code(item->value.data, item->value.len))
+        return restore_servers_fail(
+            s, "%s was saved during another restore and is incomplete: use another backup", path);
+    if (item->kind != ITEM_FUNCTION && item->db > c->last_db)
+        c->last_db = item->db;
+    if (item->kind != ITEM_KEY)
+        return true;
+    if (s->primaries && import_splits_rule(item))
+        plain_printf(stderr,
+            "kvstash-cli: the compaction rule into '%.*s' joins different slots, and ends when "
+            "these are on different nodes\n",
+            (int)MIN(item->key.len, NAME_SHOWN), item->key.data);
+    const unsigned primary = s->primaries
+        ? s->primaries->of_slot[keyslot_of(item->key.data, item->key.len)]
+        : 0;
+    c->bytes[primary] += bytes_of(c, item);
+    return true;
+}
+
+static bool
+read_file(struct restore_servers *s, struct contents *c, struct source *file, const char *path,
+    bool quiet)
+{
+    struct progress progress;
+    struct item item = {0};
+    enum source_result got = SOURCE_END;
+    bool ok = true;
+    progress_begin(&progress, "check", PROGRESS_BYTES, 0, file->total, quiet);
+    while (ok && (got = file->next(file, &item)) == SOURCE_ITEM) {
+        progress_at(&progress, item.place, NULL);
+        ok = interrupt_seen() ? restore_servers_fail(s, "interrupted")
+                              : count_item(s, c, &item, path);
+    }
+    progress_end(&progress);
+    if (ok && got != SOURCE_END)
+        return restore_servers_fail(s, "%s", file->error);
+    return ok && (!file->warning[0] || restore_servers_fail(s, "%s", file->warning));
+}
+
+/* ---- the servers ----------------------------------------------------------------------------- */
+
+static bool
+knows_restore(const struct resp_value *info)
+{
+    return restore_servers_field(info, "restoring")[0];
+}
+
+/* `line` is "ip=HOST,port=PORT,...". False: the replica would serve incomplete data. */
+static bool
+check_replica(struct restore_servers *s, const struct restore_server *primary, const char *line)
+{
+    struct restore_server replica = {0};
+    struct link_address address = primary->link.address;
+    char host[LINK_HOST_MAX];
+    const char *port = strstr(line, ",port=");
+    if (!port || sscanf(line, "ip=%255[^,]", host) != 1)
+        return true;
+    address.host = host;
+    address.port = strtol(port + strlen(",port="), NULL, 10);
+    address.path = NULL;
+    address.silence_ms = REPLICA_SILENCE_MS;
+    link_name(&address, replica.name, sizeof replica.name);
+    struct resp_value *info = link_open(&replica.link, &address)
+        ? restore_servers_ask(s, &replica, RESTORE_WORDS("INFO", "persistence"))
+        : NULL;
+    const bool answers = info && info->type == RESP_BULK, ok = !answers || knows_restore(info);
+    resp_value_destroy(info);
+    link_close(&replica.link);
+    if (!answers)
+        plain_printf(stderr,
+            "kvstash-cli: cannot ask the replica %s for its version; if it is older than 0.8.0, "
+            "it serves incomplete data during the restore\n",
+            replica.name);
+    return ok ||
+        restore_servers_fail(s,
+            "the replica %s would serve incomplete data during the restore: upgrade it to kv-stash "
+            "0.8.0 or later, or stop it meanwhile",
+            replica.name);
+}
+
+static bool
+check_replicas(
+    struct restore_servers *s, const struct restore_server *server, const struct resp_value *info)
+{
+    char name[24];
+    for (unsigned i = 0;; i++) {
+        snprintf(name, sizeof name, "slave%u", i);
+        const char *line = restore_servers_field(info, name);
+        if (!line[0])
+            return true;
+        if (!check_replica(s, server, line))
+            return false;
+    }
+}
+
+/* The value of a parameter; "" if this user may not ask. */
+static void
+ask_parameter(struct restore_servers *s, struct restore_server *server, const char *name,
+    char value[PATH_MAX])
+{
+    struct resp_value *reply = restore_servers_ask(s, server, RESTORE_WORDS("CONFIG", "GET", name));
+    bool has = reply && reply->type == RESP_ARRAY && reply->count == 2 && reply->child[1].text;
+    snprintf(value, PATH_MAX, "%s", has ? reply->child[1].text : "");
+    resp_value_destroy(reply);
+}
+
+static bool
+check_memory(struct restore_servers *s, struct restore_server *server,
+    const struct resp_value *info, uint64_t bytes)
+{
+    const uint64_t maxmemory = strtoull(restore_servers_field(info, "maxmemory"), NULL, 10);
+    const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
+    const bool by_maxmemory = maxmemory != 0 && maxmemory < region;
+    const uint64_t limit = by_maxmemory ? maxmemory : region;
+    char needs[24], has[24];
+    if (bytes <= limit)
+        return true;
+    progress_bytes(needs, (double)bytes);
+    progress_bytes(has, (double)limit);
+    return restore_servers_fail(s,
+        "the keys need at least %s on %s, which has %s: raise %s, or use --ignore-memory if "
+        "cold-compression makes them fit",
+        needs, server->name, has, by_maxmemory ? "maxmemory" : "region-size");
+}
+
+static bool
+check_databases(struct restore_servers *s, struct restore_server *server, uint64_t last_db)
+{
+    char number[24];
+    if (last_db == 0)
+        return true;
+    snprintf(number, sizeof number, "%" PRIu64, last_db);
+    return restore_servers_tell(s, server, RESTORE_WORDS("SELECT", number)) ||
+        restore_servers_fail(
+            s, "the file has keys in database %s, which %s does not offer", number, server->name);
+}
+
+/* A save in the middle of the restore would replace the backup with incomplete data. */
+static bool
+check_not_own_file(struct restore_servers *s, struct restore_server *server, const char *path)
+{
+    char dir[PATH_MAX], name[PATH_MAX], own[2 * PATH_MAX];
+    struct stat a, b;
+    if (!link_is_local(&server->link.address))
+        return true;
+    ask_parameter(s, server, "dir", dir);
+    ask_parameter(s, server, "dbfilename", name);
+    snprintf(own, sizeof own, "%s/%s", dir, name);
+    if (stat(path, &a) != 0 || stat(own, &b) != 0 || a.st_dev != b.st_dev || a.st_ino != b.st_ino ||
+        a.st_nlink > 1)
+        return true;
+    return restore_servers_fail(s,
+        "%s may overwrite %s with its next save: restore a copy of the file", server->name, path);
+}
+
+static bool
+check_server(struct restore_servers *s, const struct tool_options *o, unsigned primary,
+    const struct contents *c, const char *path)
+{
+    struct restore_server *server = &s->all[primary];
+    struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO"));
+    bool ok = info && info->type != RESP_ERROR;
+    if (ok && !knows_restore(info))
+        ok = restore_servers_fail(s,
+            "%s is not kv-stash 0.8.0 or later: upgrade it, or use kvstash-cli import",
+            server->name);
+    ok = ok && (o->ignore_memory || check_memory(s, server, info, c->bytes[primary])) &&
+        check_databases(s, server, c->last_db) && check_not_own_file(s, server, path) &&
+        check_replicas(s, server, info);
+    resp_value_destroy(info);
+    return ok;
+}
+
+bool
+restore_check(
+    struct restore_servers *s, const struct tool_options *o, struct source *file, const char *path)
+{
+    struct contents c = {.bytes = calloc(s->count, sizeof *c.bytes)};
+    if (!c.bytes)
+        return restore_servers_fail(s, "out of memory");
+    bool ok = read_file(s, &c, file, path, o->quiet);
+    for (unsigned i = 0; i < s->count && ok; i++)
+        ok = check_server(s, o, i, &c, path);
+    rdb_scratch_free(&c.scratch);
+    free(c.bytes);
+    return ok;
+}
+
+/* The server looks at the user's rights before it looks at the payload, which is no valid one. */
+bool
+restore_check_rights(struct restore_servers *s, struct restore_server *server)
+{
+    struct resp_value *reply = restore_servers_ask(
+        s, server, RESTORE_WORDS("RESTORE", "\x01 any key", "0", "no payload", "REPLACE"));
+    bool ok = reply && reply->type == RESP_ERROR &&
+        (strstr(reply->text, "payload version") || strncmp(reply->text, "MOVED ", 6) == 0);
+    resp_value_destroy(reply);
+    return ok;
+}

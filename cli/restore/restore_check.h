@@ -1,0 +1,21 @@
+/* restore_check.h - what can be known before a restore changes anything.
+ *
+ * The file is read to its end. Each primary must know the restore's commands, let this user write
+ * any key, and have the file's databases and the memory for its keys. The memory is a low estimate,
+ * so that a full server accepts its own backup. Replicas that answer must know the mark.
+ *
+ * Process: kvstash-cli. Fails: false, with a sentence in s->error.
+ */
+#ifndef KVSTASH_CLI_RESTORE_CHECK_H
+#define KVSTASH_CLI_RESTORE_CHECK_H
+
+#include "cli/restore/restore_servers.h"
+#include "cli/transfer/source.h"
+
+/* Reads `file`, whose name is `path`, to its end. */
+bool restore_check(
+    struct restore_servers *s, const struct tool_options *o, struct source *file, const char *path);
+/* May this user restore keys of any name? Call it after KVSTASH RESTORE BEGIN. */
+bool restore_check_rights(struct restore_servers *s, struct restore_server *server);
+
+#endif

@@ -1,0 +1,75 @@
+/* restore_keep.c - see restore_keep.h. */
+#include "cli/restore/restore_keep.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/plain.h"
+#include "cli/transfer/snapshot.h"
+
+#define NAMES_MAX 100 /* of restores in the same second */
+
+/* dump.rdb.kept-20261220-094226, as a server names the data that it does not load. */
+static void
+name_beside(char path[PATH_MAX], const char *backup)
+{
+    const time_t now = time(NULL);
+    const char *slash = strrchr(backup, '/');
+    char when[32], more[16] = "";
+    struct tm tm;
+    strftime(when, sizeof when, "%Y%m%d-%H%M%S", gmtime_r(&now, &tm));
+    for (unsigned n = 2; n <= NAMES_MAX; n++) {
+        snprintf(path, PATH_MAX, "%.*sdump.rdb.kept-%s%s", slash ? (int)(slash - backup) + 1 : 0,
+            backup, when, more);
+        if (access(path, F_OK) != 0)
+            return;
+        snprintf(more, sizeof more, "-%u", n);
+    }
+}
+
+static bool
+save(struct restore_servers *s, const struct tool_options *o, char *path)
+{
+    if (access(path, F_OK) == 0)
+        return restore_servers_fail(s, "%s exists: name a new file with --keep", path);
+    if (snapshot_main(o, 1, &path) != EXIT_SUCCESS)
+        return restore_servers_fail(
+            s, "the former data cannot be kept: name another file with --keep, or use --no-keep");
+    plain_printf(stderr, "the former data are kept as %s\n", path);
+    return true;
+}
+
+static bool
+save_shard(struct restore_servers *s, const struct tool_options *o,
+    const struct restore_server *server, const char *path)
+{
+    struct tool_options there = restore_servers_options(o, server);
+    char own[PATH_MAX + sizeof server->name + 1];
+    there.cluster = false;
+    snprintf(own, sizeof own, "%s-%s", path, server->name);
+    return save(s, &there, own);
+}
+
+bool
+restore_keep(struct restore_servers *s, const struct tool_options *o, const char *backup)
+{
+    char path[PATH_MAX];
+    unsigned marked = 0;
+    if (o->keep)
+        snprintf(path, sizeof path, "%s", o->keep);
+    else
+        name_beside(path, backup);
+    for (unsigned i = 0; i < s->count; i++)
+        marked += s->all[i].marked;
+    if (marked == 0)
+        return save(s, o, path);
+    plain_printf(stderr, "an earlier restore was interrupted; its incomplete data are not kept\n");
+    for (unsigned i = 0; i < s->count; i++)
+        if (!s->all[i].marked && !save_shard(s, o, &s->all[i], path))
+            return false;
+    return true;
+}

@@ -1,0 +1,153 @@
+/* restore_servers.c - see restore_servers.h. */
+#include "cli/restore/restore_servers.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/xassert.h"
+
+#define WORDS_MAX 8
+#define HOPS_MAX 8       /* from a replica to its primary, which may be a replica too */
+#define SILENCE_MS 60000 /* a lost machine closes no connection */
+
+bool
+restore_servers_fail(struct restore_servers *s, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(s->error, sizeof s->error, format, ap);
+    va_end(ap);
+    return false;
+}
+
+struct resp_value *
+restore_servers_ask(struct restore_servers *s, struct restore_server *to, const char *const *words)
+{
+    struct resp_arg argv[WORDS_MAX];
+    int argc = 0;
+    for (; words[argc]; argc++) {
+        xassert(argc < WORDS_MAX);
+        argv[argc] = (struct resp_arg){.data = words[argc], .len = strlen(words[argc])};
+    }
+    struct resp_value *reply = link_command(&to->link, argc, argv);
+    if (!reply)
+        restore_servers_fail(s, "%s", to->link.error);
+    else if (reply->type == RESP_ERROR)
+        restore_servers_fail(s, "%s has refused %s: %.1000s", to->name, words[0], reply->text);
+    return reply;
+}
+
+bool
+restore_servers_tell(struct restore_servers *s, struct restore_server *to, const char *const *words)
+{
+    struct resp_value *reply = restore_servers_ask(s, to, words);
+    bool ok = reply && reply->type != RESP_ERROR;
+    resp_value_destroy(reply);
+    return ok;
+}
+
+const char *
+restore_servers_field(const struct resp_value *info, const char *name)
+{
+    char key[64];
+    snprintf(key, sizeof key, "\n%s:", name);
+    const char *at = info && info->type == RESP_BULK ? strstr(info->text, key) : NULL;
+    return at ? at + strlen(key) : "";
+}
+
+struct tool_options
+restore_servers_options(const struct tool_options *o, const struct restore_server *server)
+{
+    struct tool_options there = *o;
+    there.at.host = server->link.address.host;
+    there.at.port = server->link.address.port;
+    there.at.path = server->link.address.path;
+    return there;
+}
+
+static bool
+connect_to(struct restore_servers *s, struct restore_server *server, struct link_address address)
+{
+    address.silence_ms = SILENCE_MS;
+    link_name(&address, server->name, sizeof server->name);
+    return link_open(&server->link, &address) || restore_servers_fail(s, "%s", server->link.error);
+}
+
+/* Stores the address of the server's primary in *next, or leaves it if the server is one. */
+static bool
+ask_role(struct restore_servers *s, struct link_address *next, bool *is_primary)
+{
+    struct resp_value *info = restore_servers_ask(s, s->all, RESTORE_WORDS("INFO"));
+    const char *host = restore_servers_field(info, "master_host");
+    bool ok = info && info->type != RESP_ERROR;
+    *is_primary = !host[0];
+    if (ok && restore_servers_field(info, "cluster_enabled")[0] == '1')
+        ok = restore_servers_fail(s, "%s is a node of a cluster: add --cluster", s->all->name);
+    else if (ok && host[0] == '?')
+        ok = restore_servers_fail(s, "the group of %s has no primary now: try again", s->all->name);
+    if (ok && host[0]) {
+        snprintf(s->host, sizeof s->host, "%.*s", (int)strcspn(host, "\r\n"), host);
+        next->host = s->host;
+        next->port = strtol(restore_servers_field(info, "master_port"), NULL, 10);
+        next->path = NULL;
+    }
+    resp_value_destroy(info);
+    return ok;
+}
+
+static bool
+find_primary(struct restore_servers *s, struct link_address address)
+{
+    bool is_primary;
+    s->count = 1;
+    for (unsigned hop = 0; hop < HOPS_MAX; hop++) {
+        if (!connect_to(s, s->all, address) || !ask_role(s, &address, &is_primary))
+            return false;
+        if (is_primary)
+            return true;
+        link_close(&s->all->link);
+    }
+    return restore_servers_fail(s, "the replicas lead to no primary: name it with -h and -p");
+}
+
+bool
+restore_servers_open(struct restore_servers *s, const struct tool_options *o)
+{
+    const struct link_address address = cli_address(&o->at);
+    if (o->cluster && !(s->primaries = primaries_ask(&address, s->error)))
+        return false;
+    if (!(s->all = calloc(o->cluster ? s->primaries->count : 1, sizeof *s->all)))
+        return restore_servers_fail(s, "out of memory");
+    if (!o->cluster)
+        return find_primary(s, address);
+    while (s->count < s->primaries->count) {
+        const unsigned i = s->count++;
+        if (!connect_to(s, &s->all[i], primaries_address(s->primaries, i)))
+            return false;
+    }
+    return true;
+}
+
+void
+restore_servers_close(struct restore_servers *s)
+{
+    for (unsigned i = 0; i < s->count; i++)
+        link_close(&s->all[i].link);
+    free(s->all);
+    free(s->primaries);
+}
+
+bool
+restore_servers_are_current(struct restore_servers *s)
+{
+    if (!s->primaries)
+        return true;
+    struct primaries *now = primaries_ask(&s->all->link.address, s->error);
+    bool same = now &&
+        (primaries_are_same(now, s->primaries) ||
+            restore_servers_fail(s, "slots have got another primary during the restore"));
+    free(now);
+    return same;
+}

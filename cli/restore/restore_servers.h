@@ -1,0 +1,52 @@
+/* restore_servers.h - the primaries whose data a restore replaces, and a connection to each.
+ *
+ * Process: kvstash-cli. Fails: false or NULL, with a sentence in `error`.
+ */
+#ifndef KVSTASH_CLI_RESTORE_SERVERS_H
+#define KVSTASH_CLI_RESTORE_SERVERS_H
+
+#include "cli/tool_options.h"
+#include "cli/transfer/primaries.h"
+
+#define RESTORE_ERROR_MAX (3 * LINK_ERROR_MAX)
+
+struct restore_server {
+    struct link link;
+    char name[LINK_HOST_MAX + 8]; /* "host:port", or a socket's path */
+    bool marked;                  /* an earlier run has left its data incomplete */
+};
+
+struct restore_servers {
+    struct primaries *primaries; /* NULL: there is no cluster */
+    struct restore_server *all;
+    unsigned count;
+    char host[LINK_HOST_MAX]; /* of the primary that a replica has named */
+    char error[RESTORE_ERROR_MAX];
+};
+
+/* Connects to all primaries of the cluster; without --cluster to the server, or to its primary if
+ * it is a replica. `s` is zeroed. Call restore_servers_close in either case. */
+bool restore_servers_open(struct restore_servers *s, const struct tool_options *o);
+void restore_servers_close(struct restore_servers *s);
+/* Does each slot still have the same primary? */
+bool restore_servers_are_current(struct restore_servers *s);
+
+/* Sends the words, which end with NULL. The caller destroys the reply, which may be an error. NULL:
+ * the connection is lost. Either failure is also put into s->error. */
+struct resp_value *restore_servers_ask(
+    struct restore_servers *s, struct restore_server *to, const char *const *words);
+/* The same for a command that must succeed, and whose reply says no more. */
+bool restore_servers_tell(
+    struct restore_servers *s, struct restore_server *to, const char *const *words);
+#define RESTORE_WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+/* The value of a field in a reply to INFO, up to the reply's end; "": it has none. */
+const char *restore_servers_field(const struct resp_value *info, const char *name);
+/* The options with which another tool reaches this server. They borrow from `o` and `server`. */
+struct tool_options restore_servers_options(
+    const struct tool_options *o, const struct restore_server *server);
+/* Sets s->error, and returns false. */
+__attribute__((format(printf, 2, 3))) bool restore_servers_fail(
+    struct restore_servers *s, const char *format, ...);
+
+#endif

@@ -1,0 +1,216 @@
+/* cmd_restore.c - see cmd_restore.h. */
+#include "command/cmd_restore.h"
+
+#include <stdlib.h>
+
+#include "lib/base/log/log.h"
+#include "lib/base/xassert.h"
+#include "lib/format/restore_mark.h"
+#include "runtime/clients/clients.h"
+#include "runtime/clients/cmd_self.h"
+#include "runtime/clients/waiting_kept.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/events.h"
+#include "runtime/exec/keyspace_flush.h"
+#include "runtime/lua/function_store.h"
+#include "runtime/server/restoring.h"
+#include "runtime/value/type_dictionary.h"
+#include "runtime/watch/interest.h"
+
+/* ---- connections ----------------------------------------------------------------------------- */
+
+static bool
+read_run(struct cmd *c, uint64_t *run)
+{
+    int64_t n;
+    if (!cmd_arg_int_range(c, 3, 1, INT64_MAX, &n, "ERR The run must be a positive integer"))
+        return false;
+    *run = (uint64_t)n;
+    return true;
+}
+
+/* A tool that has stood still must not go on writing when the next run has ended. False: there is
+ * no private memory. */
+static bool
+close_earlier_run(struct cmd *c)
+{
+    size_t n;
+    struct client_view *all = clients_all(c->engine, &n);
+    if (!all)
+        return false;
+    for (size_t i = 0; i < n; i++)
+        if (all[i].copy.id != c->session->id &&
+            restoring_admits(c->engine->control, all[i].copy.id))
+            clients_kill(c->engine, &all[i]);
+    free(all);
+    return true;
+}
+
+static void
+take_run(struct cmd *c, uint64_t run)
+{
+    struct restoring_sh *r = restoring_shared(c->engine->control);
+    config_enter(c->engine);
+    r->run = run;
+    for (unsigned i = 0; i < RESTORING_CLIENTS; i++)
+        atomic_store(&r->client[i], i == 0 ? c->session->id : 0);
+    config_leave(c->engine);
+}
+
+static void
+restore_begin(struct cmd *c)
+{
+    uint64_t run;
+    if (!c->session->awaits) {
+        if (!read_run(c, &run) || !cmd_others_answer(c))
+            return;
+        if (!close_earlier_run(c)) {
+            cmd_error(c, "ERR out of process memory");
+            return;
+        }
+        take_run(c, run);
+        if (c->engine->cluster) /* a replica without the mark would bring old data back */
+            cmd_self_await_replicas(c);
+        log_notice("a restore begins: other clients get LOADING");
+    }
+    if (!cmd_await_others(c))
+        return;
+    waiting_end_all(c->engine);
+    resp_out_int(c->out, restoring_is_marked(c->engine->control));
+}
+
+static void
+refuse_stranger(struct cmd *c)
+{
+    cmd_error(c,
+        "ERR This connection belongs to no running restore: another one has begun, or the server "
+        "has restarted");
+}
+
+static void
+restore_join(struct cmd *c)
+{
+    struct restoring_sh *r = restoring_shared(c->engine->control);
+    uint64_t run;
+    unsigned i = 1;
+    if (!read_run(c, &run))
+        return;
+    config_enter(c->engine);
+    bool is_current = r->run == run && atomic_load(&r->client[0]) != 0;
+    while (i < RESTORING_CLIENTS && atomic_load(&r->client[i]) != 0)
+        i++;
+    if (is_current && i < RESTORING_CLIENTS)
+        atomic_store(&r->client[i], c->session->id);
+    config_leave(c->engine);
+    if (!is_current)
+        refuse_stranger(c);
+    else if (i == RESTORING_CLIENTS)
+        cmd_error(c, "ERR A restore can have at most %u connections", RESTORING_CLIENTS);
+    else
+        resp_out_ok(c->out);
+}
+
+/* ---- data ------------------------------------------------------------------------------------ */
+
+/* Takes all locks for the connection that has begun the run. False: return at once. */
+static bool
+enter_as_owner(struct cmd *c)
+{
+    if (atomic_load(&restoring_shared(c->engine->control)->client[0]) == c->session->id)
+        return function_store_enter(c);
+    refuse_stranger(c);
+    return false;
+}
+
+static void
+log_mark(struct cmd *c)
+{
+    cmd_effectf(c, "FUNCTION LOAD REPLACE %s", RESTORE_MARK_CODE);
+}
+
+static void
+restore_mark(struct cmd *c)
+{
+    if (!enter_as_owner(c) || !function_store_put_mark(c))
+        return;
+    log_mark(c);
+    c->dirty++;
+    resp_out_ok(c->out);
+}
+
+static bool
+flush_keys(struct cmd *c)
+{
+    const struct shm_region *r = c->engine->region;
+    for (unsigned shard = 0; shard < r->nshards; shard++)
+        for (unsigned db = 0; db < r->databases; db++)
+            if (!keyspace_flush(c, shard, db))
+                return false;
+    if (c->engine->exec.events & EVENTS_TRACKED)
+        interest_tell_all(c->engine, c->session->id);
+    return type_dictionary_flush(c->tx);
+}
+
+static void
+restore_clear(struct cmd *c)
+{
+    if (!enter_as_owner(c))
+        return;
+    if (!restoring_is_marked(c->engine->control)) {
+        cmd_error(c, "ERR KVSTASH RESTORE MARK must come before CLEAR");
+        return;
+    }
+    if (!flush_keys(c) || !function_store_flush(c))
+        return;
+    xassert(restoring_is_marked(c->engine->control));
+    cmd_effectf(c, "FLUSHALL");
+    cmd_effectf(c, "FUNCTION FLUSH");
+    log_mark(c); /* Redis and earlier versions have flushed it */
+    c->dirty++;
+    resp_out_ok(c->out);
+}
+
+/* Other clients stay out until LEAVE, which the tool sends when all shards have confirmed this. */
+static void
+restore_end(struct cmd *c, bool force)
+{
+    bool found;
+    if (!(force ? function_store_enter(c) : enter_as_owner(c)) ||
+        !function_store_delete(c, RESTORE_MARK_NAME, strlen(RESTORE_MARK_NAME), &found))
+        return;
+    if (!found) {
+        cmd_error(c, "ERR No restore is unfinished");
+        return;
+    }
+    cmd_effectf(c, "FUNCTION DELETE %s", RESTORE_MARK_NAME);
+    c->dirty++;
+    resp_out_ok(c->out);
+}
+
+static void
+restore_leave(struct cmd *c)
+{
+    restoring_forget(c->engine->control, c->session->id);
+    resp_out_ok(c->out);
+}
+
+void
+cmd_kvstash_restore(struct cmd *c)
+{
+    if (c->argc == 4 && cmd_arg_is(c, 2, "begin"))
+        restore_begin(c);
+    else if (c->argc == 4 && cmd_arg_is(c, 2, "join"))
+        restore_join(c);
+    else if (c->argc == 3 && cmd_arg_is(c, 2, "mark"))
+        restore_mark(c);
+    else if (c->argc == 3 && cmd_arg_is(c, 2, "clear"))
+        restore_clear(c);
+    else if (c->argc == 3 && cmd_arg_is(c, 2, "end"))
+        restore_end(c, false);
+    else if (c->argc == 4 && cmd_arg_is(c, 2, "end") && cmd_arg_is(c, 3, "force"))
+        restore_end(c, true);
+    else if (c->argc == 3 && cmd_arg_is(c, 2, "leave"))
+        restore_leave(c);
+    else
+        cmd_error_syntax(c);
+}

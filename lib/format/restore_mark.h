@@ -1,0 +1,30 @@
+/* restore_mark.h - the mark of data that `kvstash-cli restore` has not finished replacing.
+ *
+ * The mark is a library of functions. So snapshots, append-only files and replication streams carry
+ * it in order with the keys, and Redis and earlier versions load it and pass it on.
+ */
+#ifndef KVSTASH_FORMAT_RESTORE_MARK_H
+#define KVSTASH_FORMAT_RESTORE_MARK_H
+
+#include <stdbool.h>
+#include <string.h>
+
+/* Files hold these two texts, so they never change. */
+#define RESTORE_MARK_NAME "kvstash_unfinished_restore"
+#define RESTORE_MARK_CODE                                                                          \
+    "#!lua name=" RESTORE_MARK_NAME "\n"                                                           \
+    "redis.register_function('" RESTORE_MARK_NAME "', function() return 1 end)"
+
+static inline bool
+restore_mark_is_name(const char *name, size_t len)
+{
+    return len == strlen(RESTORE_MARK_NAME) && memcmp(name, RESTORE_MARK_NAME, len) == 0;
+}
+
+static inline bool
+restore_mark_is_code(const char *code, size_t len)
+{
+    return len == strlen(RESTORE_MARK_CODE) && memcmp(code, RESTORE_MARK_CODE, len) == 0;
+}
+
+#endif

@@ -1,0 +1,52 @@
+/* restoring.c - see restoring.h. */
+#include "runtime/server/restoring.h"
+
+#include "lib/base/log/log.h"
+
+bool
+restoring_admits(const struct control_sh *c, uint64_t client)
+{
+    const struct restoring_sh *r = restoring_shared(c);
+    for (unsigned i = 0; i < RESTORING_CLIENTS && client != 0; i++)
+        if (atomic_load(&r->client[i]) == client)
+            return true;
+    return false;
+}
+
+bool
+restoring_refuses(const struct control_sh *c, uint64_t client)
+{
+    return restoring_is_on(c) && !restoring_admits(c, client);
+}
+
+void
+restoring_forget(const struct control_sh *c, uint64_t client)
+{
+    struct restoring_sh *r = restoring_shared(c);
+    for (unsigned i = 0; i < RESTORING_CLIENTS && restoring_is_on(c); i++) {
+        uint64_t expected = client;
+        if (!atomic_compare_exchange_strong(&r->client[i], &expected, 0) || i != 0 || client == 0)
+            continue;
+        if (restoring_is_marked(c))
+            restoring_warn(c);
+        else
+            log_notice("the restore has ended: clients are served again");
+    }
+}
+
+void
+restoring_start(struct control_sh *c)
+{
+    struct restoring_sh *r = restoring_shared(c);
+    for (unsigned i = 0; i < RESTORING_CLIENTS; i++)
+        atomic_store(&r->client[i], 0);
+    restoring_warn(c);
+}
+
+void
+restoring_warn(const struct control_sh *c)
+{
+    if (restoring_is_marked(c))
+        log_warning("a restore has not finished, so clients get LOADING: run kvstash-cli restore "
+                    "again, with the backup or with the file that has kept the former data");
+}

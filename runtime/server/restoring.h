@@ -1,0 +1,66 @@
+/* restoring.h - is `kvstash-cli restore` replacing the data? Then other clients get -LOADING.
+ *
+ * Two things keep clients from the data. A connection that has begun a restore does so on this
+ * server alone, until it ends; the data are still the old ones then. The mark (restore_mark.h) does
+ * so wherever the data go: to replicas, to files, and to the next primary. command/cmd_restore.h
+ * has the steps.
+ *
+ * Process: any. Locks: readers need none. Crash: the mark is the transaction's; a start forgets
+ * the connections.
+ */
+#ifndef KVSTASH_SERVER_RESTORING_H
+#define KVSTASH_SERVER_RESTORING_H
+
+#include "runtime/server/control.h"
+
+#define RESTORING_CLIENTS                                                                          \
+    32u /* the tool has one connection for each of 16 databases, and its own */
+#define RESTORING_TEXT                                                                             \
+    "LOADING A restore is replacing the dataset; if it was interrupted, run kvstash-cli restore "  \
+    "again"
+
+/* The shared piece of the part `functions`, whose store holds the mark. */
+struct restoring_sh {
+    /* T, under CHANNELS: 1 while the store has the mark. A stale 0 is harmless, because no key
+     * changes until every reader has seen the 1. */
+    uint64_t marked;
+    _Atomic uint32_t looked; /* C: 0 in a new page, until a worker has searched the store */
+    uint64_t run;            /* under CONFIG: the number that the tool has chosen for its run */
+    /* IDs of the tool's connections, 0: none. The first has begun the run. Filled under CONFIG,
+     * and cleared by the worker that closes the connection. */
+    _Atomic uint64_t client[RESTORING_CLIENTS];
+};
+
+static inline struct restoring_sh *
+restoring_shared(const struct control_sh *c)
+{
+    return part_shared(c, PART_functions);
+}
+
+/* May the data be incomplete? Then nothing is evicted, and changes cause no events. */
+static inline bool
+restoring_is_marked(const struct control_sh *c)
+{
+    return __builtin_expect(*(const volatile uint64_t *)&restoring_shared(c)->marked != 0, 0);
+}
+
+/* Are other clients than the tool's kept from the data? */
+static inline bool
+restoring_is_on(const struct control_sh *c)
+{
+    const struct restoring_sh *r = restoring_shared(c);
+    return atomic_load_explicit(&r->client[0], memory_order_acquire) != 0 || restoring_is_marked(c);
+}
+
+/* Does the client with this ID belong to the current run? */
+bool restoring_admits(const struct control_sh *c, uint64_t client);
+/* Is this client kept from the data? */
+bool restoring_refuses(const struct control_sh *c, uint64_t client);
+/* The client leaves its run, if it has one, or its connection has ended. */
+void restoring_forget(const struct control_sh *c, uint64_t client);
+/* The master, before it forks: no connection belongs to a run. */
+void restoring_start(struct control_sh *c);
+/* Logs what to do, if a start has found the mark. */
+void restoring_warn(const struct control_sh *c);
+
+#endif

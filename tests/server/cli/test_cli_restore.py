@@ -1,0 +1,310 @@
+#!/usr/bin/python3
+"""test_cli_restore.py - kvstash-cli restore: clients see the old data, then LOADING, then all new
+data, whichever process dies. A restore that cannot succeed changes nothing.
+
+    test_cli_restore.py [CASE ...]    only the cases of these names
+"""
+import contextlib
+import glob
+import os
+import pathlib
+import shutil
+import signal
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import released  # noqa: E402
+from replica_group import elected, follows, make_group  # noqa: E402
+from restoring import KEYS, is_loading, keys_of, make_backup, stopped_midway, tool  # noqa: E402
+
+LIBRARY = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)"
+MARK = "kvstash_unfinished_restore"
+LAST_RELEASE = "96192b10"
+
+
+def digest(server):
+    return server.command("DEBUG", "DIGEST")
+
+
+def kept_in(folder):
+    return glob.glob(folder + "/dump.rdb.kept-*")
+
+
+def follow(primary, replica):
+    assert primary.command("CONFIG", "SET", "repl-diskless-sync-delay", 0) == "OK"
+    assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+    harness.wait_for("a copy", lambda: replica.info("replication")["master_link_status"] == "up")
+    harness.wait_for("it is online", lambda: "online" in primary.info("replication")["slave0"])
+
+
+def fill(server, name):
+    with server.connect() as c:
+        c.command("FUNCTION", "LOAD", LIBRARY % (name, name))
+        c.command("FT.CREATE", name, "SCHEMA", "f", "TEXT")
+        for db in range(0, 16, len(name)):
+            c.command("SELECT", db)
+            c.command("HSET", name, "f", "v")
+            c.command("RPUSH", "queue", name)
+            c.command("SET", "expires", name, "PXAT", 9999999999999)
+
+
+def contents(server):
+    libraries = [library[1] for library in server.command("FUNCTION", "LIST")]
+    return digest(server), libraries, server.command("FT._LIST")
+
+
+def all_is_replaced_and_kept(folder):
+    options = "--notify-keyspace-events", "KA", "--rename-command", "FLUSHALL", ""
+    with harness.Kvstash() as source, harness.Kvstash(*options, saves=True) as server:
+        fill(source, "new")
+        fill(server, "former")
+        former = contents(server)
+        tool("snapshot", source, folder + "/b.rdb")
+        with harness.Kvstash() as replica, server.connect() as waits, server.connect() as hears:
+            follow(server, replica)
+            hears.command("PSUBSCRIBE", "*")
+            waits.send("BLPOP", "new", "absent", 0)
+            harness.wait_for("it waits", lambda: server.info("clients")["blocked_clients"] == "1")
+            assert "1 function libraries, 1 search indexes" in tool(
+                "restore", replica, folder + "/b.rdb"
+            )
+            assert waits.read().text.startswith("UNBLOCKED")
+            assert hears.command("PING") == [b"pong", b""], "restored keys cause no events"
+            assert contents(server) == contents(replica) == contents(source)
+            assert server.info("stats")["sync_full"] == "2", "the replica's, and the kept file"
+        assert server.info("persistence")["rdb_changes_since_last_save"] == "0"
+        with open(*kept_in(folder), "rb") as file:
+            tool("restore", server, "-", stdin=file, cwd=folder)
+        assert contents(server) == former and len(kept_in(folder)) == 2
+
+
+def expect_closed(server):
+    with server.connect() as c:
+        for command in "GET new:1|SET a b|DBSIZE|SCAN 0|EVAL return 0|FT._LIST|SYNC".split("|"):
+            reply = c.command(*command.split())
+            assert is_loading(reply) or reply.text.startswith("READONLY"), (command, reply)
+        assert c.command("PING") == "PONG"
+    assert server.info("persistence")["restoring"] == "1"
+
+
+def an_interrupted_restore_serves_nothing(folder):
+    backup = make_backup(folder)
+    with harness.Kvstash("--appendonly", "yes") as server, harness.Kvstash() as replica:
+        follow(server, replica)
+        server.command("SET", "old", 1)
+        with server.connect() as queued, replica.connect() as waits:
+            waits.send("XREAD", "BLOCK", 0, "STREAMS", "stream", "$")
+            harness.wait_for("it waits", lambda: replica.info("clients")["blocked_clients"] == "1")
+            queued.pipeline([("MULTI",), ("EVAL", "return redis.call('DBSIZE')", 0)])
+            with stopped_midway(server, backup):
+                assert "LOADING" in queued.command("EXEC").text
+                assert waits.read().text.startswith("UNBLOCKED")
+        for one in server, replica:
+            expect_closed(one)
+        with harness.Kvstash() as late:
+            assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+            follow(server, late)
+            expect_closed(late)
+        expect_closed(replica)
+        assert server.command("SAVE") == "OK"
+        partial = shutil.copy(server.dir + "/dump.rdb", folder + "/partial")
+        assert "saved during another restore" in tool("restore", server, partial, status=1)
+        assert "LOADING" in tool("snapshot", server, folder + "/nightly", status=1)
+        for end in server.kill_everything, server.stop:  # from the region; from the log
+            end()
+            server.start()
+            expect_closed(server)
+            server.expect_logged("run kvstash-cli restore again", since=server.begun)
+        with harness.Kvstash("--restore-from", partial) as loaded:
+            expect_closed(loaded)
+            assert loaded.command("KVSTASH", "RESTORE", "END", "FORCE") == "OK"
+            assert 100 <= loaded.command("DBSIZE") < KEYS
+        assert "are not kept" in tool("restore", server, backup)
+        server.stop()
+        server.start()
+        assert server.command("DBSIZE") == KEYS and server.command("FUNCTION", "LIST") == []
+        tool("restore", server, *kept_in(folder), "--no-keep")
+        assert server.command("KEYS", "*") == [b"old"]
+
+
+def the_log_ends_anywhere(folder):
+    """As after a power cut: each beginning of the log has the old data, none, or the new data."""
+    backup = make_backup(folder, 2)
+    with harness.Kvstash("--appendonly", "yes", "--appendfsync", "always") as server:
+        server.command("SET", "old", 1)
+        (log,) = pathlib.Path(server.dir).glob("appendonlydir/*.incr.aof")
+        before = log.stat().st_size
+        tool("restore", server, backup)
+        text = log.read_bytes()
+    seen = []
+    ends = [at + 1 for at in range(before - 1, len(text)) if text[at:at + 2] in (b"\n*", b"\n")]
+    for end in ends:
+        pathlib.Path(folder, "cut.aof").write_bytes(text[:end])
+        with harness.Kvstash("--restore-from", folder + "/cut.aof", workers=1) as loaded:
+            keys = loaded.command("KEYS", "*")
+            seen.append("closed" if is_loading(keys) else sorted(keys))
+    states = [state for i, state in enumerate(seen) if seen[i - 1:i] != [state]]
+    assert states == [[b"old"], "closed", [b"new:0", b"new:1"]], seen
+
+
+def a_later_run_ends_an_earlier_one(folder):
+    backup = make_backup(folder)
+    with harness.Kvstash() as server:
+        with stopped_midway(server, backup) as earlier:
+            tool("restore", server, *kept_in(folder))
+            earlier.send_signal(signal.SIGCONT)
+            assert earlier.wait(harness.WAIT_S) == 1
+        assert server.command("DBSIZE") == 0
+
+
+def a_run_outlives_the_idle_timeout(folder):
+    backup = make_backup(folder)
+    with harness.Kvstash("--timeout", "1") as server, stopped_midway(server, backup) as run:
+        with server.connect() as idle:
+            idle.read_to_end()
+        run.send_signal(signal.SIGCONT)
+        assert run.wait(harness.WAIT_S) == 0, run.stderr.read()
+        assert server.command("DBSIZE") == KEYS
+
+
+def a_tool_that_dies_before_the_mark_changes_nothing(_):
+    with harness.Kvstash() as server:
+        server.command("SET", "k", "old")
+        with server.connect() as c:
+            assert c.command("KVSTASH", "RESTORE", "BEGIN", 7) == 0
+            expect_closed(server)
+            assert "must come before" in c.command("KVSTASH", "RESTORE", "CLEAR").text
+            for step in ("JOIN", 8), ("MARK",), ("CLEAR",), ("END",):
+                assert "no running restore" in server.command("KVSTASH", "RESTORE", *step).text
+        harness.wait_for("the old data", lambda: server.command("GET", "k") == b"old")
+        assert "reserved" in server.command("FUNCTION", "LOAD", LIBRARY % (MARK, MARK)).text
+
+
+def refusals_change_nothing(folder):
+    def refused(words, *arguments):
+        said = tool("restore", server, *arguments, status=1)
+        assert words in said and "nothing was changed" in said, said
+        harness.wait_for("the old data", lambda: server.command("KEYS", "*") == [b"old"])
+
+    def file_with(content):
+        pathlib.Path(folder, "file").write_bytes(content)
+        return folder + "/file"
+
+    backup = make_backup(folder, 100)
+    whole = pathlib.Path(backup).read_bytes()
+    with harness.Kvstash("--databases", "2", "--maxmemory", "20mb") as server:
+        server.command("SET", "old", 1)
+        refused("No such file", folder + "/absent")
+        refused("file", file_with(whole[:-20]))
+        refused("checksum", file_with(whole.replace(b"new:17", b"new:!7")))
+        refused("temporary server", file_with(harness.encode("SET", "k", "v")))
+        refused("database 2", file_with(b'{"db":2,"key":"k","type":"string","value":"v"}\n'))
+        large = b'{"key":"k","type":"string","value":"%s"}\n' % (b"x" * (21 << 20))
+        refused("raise maxmemory", file_with(large))
+        refused("cannot be kept", backup, "--keep", folder + "/absent/kept")
+        refused("exists", backup, "--keep", backup)
+        refused("cluster", backup, "--cluster")
+        server.command("SAVE")
+        refused("restore a copy", server.dir + "/dump.rdb")
+        for rights in ("~*", "+@all", "-@admin"), ("~new*", "+@all"), ("~*", "+@all", "-restore"):
+            assert server.command("ACL", "SETUSER", "u", "reset", "on", ">p", *rights) == "OK"
+            refused("NOPERM", backup, "--user", "u", "--pass", "p")
+        assert not kept_in(folder)
+
+
+def a_full_server_takes_its_own_backup(folder):
+    for policy in "noeviction", "allkeys-lru":
+        options = "--maxmemory", "12mb", "--maxmemory-policy", policy
+        with harness.Kvstash(*options) as server, server.connect() as c:
+            c.pipeline([("SET", n, "%04000d" % n) for n in range(4000)])
+            tool("snapshot", server, folder + "/full.rdb")
+            keys = int(tool("check", server, folder + "/full.rdb").split(" keys")[0].split()[-1])
+            assert 1000 < keys < 4000
+            assert "restored: %d keys" % keys in tool("restore", server, folder + "/full.rdb")
+            assert c.command("DBSIZE") >= (keys if policy == "noeviction" else keys * 0.9)
+
+
+def a_full_region_takes_its_own_backup(folder):
+    """The stream of the restore needs memory too, which the former keys had."""
+    with harness.Kvstash(region_size=64 << 20) as server, server.connect() as c:
+        keys = 0
+        while set(c.pipeline([("SET", keys + n, "%02000d" % n) for n in range(200)])) == {"OK"}:
+            keys += 200
+        keys = c.command("DBSIZE")
+        tool("snapshot", server, folder + "/full.rdb")
+        tool("restore", server, folder + "/full.rdb")
+        assert c.command("DBSIZE") == keys
+
+
+def the_command_keeps_its_name(_):
+    with harness.Kvstash() as server:
+        for words in ("k", 0, "bad"), ("-k", 0, "bad", "replace"), ("k", "-1", "bad"):
+            said = tool("restore", server, *words)
+            assert "payload" in said or "TTL" in said, said
+
+
+def a_group_loses_its_primary(folder):
+    backup = make_backup(folder)
+    with contextlib.ExitStack() as stack:
+        a, b, c = group = make_group(3, "appendonly yes")
+        for member in group:
+            stack.callback(member.end)
+        with stopped_midway(a, backup) as run:
+            a.kill()
+            run.send_signal(signal.SIGCONT)
+            assert run.wait(harness.WAIT_S) == 1 and "not complete" in run.stderr.read()
+        harness.wait_for("the order", lambda: b.command("REPLICAOF", "NO", "ONE") == "OK")
+        assert elected(b, c) is b and 0 < keys_of(b) < KEYS
+        harness.wait_for("its replica", lambda: follows(c, b))
+        for member in b, c:
+            expect_closed(member)
+        token = b.info()["quorum_token"]
+        tool("restore", c, backup)
+        assert b.command("DBSIZE") == KEYS and b.info()["quorum_token"] == token
+        a.start(b)
+        harness.wait_for("equal data", lambda: digest(a) == digest(b) == digest(c))
+        assert a.command("DBSIZE") == KEYS
+
+
+def the_last_release_keeps_the_mark(folder):
+    backup = make_backup(folder)
+    old = harness.Kvstash()
+    old.program = released.program(LAST_RELEASE)
+    with harness.Kvstash() as server, old:
+        assert "not kv-stash 0.8.0" in tool("restore", old, backup, status=1)
+        follow(server, old)
+        assert "would serve incomplete data" in tool("restore", server, backup, status=1)
+        old.command("REPLICAOF", "NO", "ONE")
+        harness.wait_for("it has gone", lambda: "slave0" not in server.info("replication"))
+        with stopped_midway(server, backup):
+            follow(server, old)
+        old.command("REPLICAOF", "NO", "ONE")
+        old.kill_everything()
+        old.program = None
+        old.start()  # with that version's region
+        expect_closed(old)
+
+
+def main():
+    for case in (
+        all_is_replaced_and_kept,
+        an_interrupted_restore_serves_nothing,
+        the_log_ends_anywhere,
+        a_later_run_ends_an_earlier_one,
+        a_run_outlives_the_idle_timeout,
+        a_tool_that_dies_before_the_mark_changes_nothing,
+        refusals_change_nothing,
+        a_full_server_takes_its_own_backup,
+        a_full_region_takes_its_own_backup,
+        the_command_keeps_its_name,
+        a_group_loses_its_primary,
+        the_last_release_keeps_the_mark,
+    ):
+        if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
+            with tempfile.TemporaryDirectory() as folder:
+                harness.case(case, folder)
+
+
+harness.run(main)
