@@ -103,6 +103,14 @@ own_address(const struct take *t)
     return address;
 }
 
+/* A node with `timeout` may have closed a connection that was idle during the copy. */
+static bool
+reopen(struct take *t, struct link *l, const struct link_address *address)
+{
+    link_close(l);
+    return link_open(l, address) || fail(t, "%s", l->error);
+}
+
 /* KVSTASH WORD slots last. Its number, 0 of another answer; -1 with t->why. slots, last: NULL: without. */
 static int64_t
 say(struct take *t, struct link *to, const char *word, const char *slots, const char *last)
@@ -299,11 +307,11 @@ await_replicas(struct take *t)
     const struct link_address own = own_address(t);
     const int64_t since_ms = clock_ms();
     char offset[24], waited[24];
+    uint64_t end;
     if (t->pipe.counts.keys + t->pipe.counts.commands == 0)
         return true;
-    link_close(&t->here); /* it has written, and has been idle for long */
-    if (!link_open(&t->here, &own))
-        return fail(t, "%s", t->here.error);
+    if (!reopen(t, &t->here, &own)) /* also because the old one has written */
+        return false;
     int64_t answer = say(t, &t->here, "REPLICATED", NULL, NULL);
     if (answer < 0 && !strstr(t->why, "unknown subcommand"))
         return false;
@@ -317,7 +325,8 @@ await_replicas(struct take *t)
             return answer > 0;
         if (interrupt_seen())
             return fail(t, "interrupted");
-        if (!follow(t, UINT64_MAX, clock_ns() + ACKS_NS))
+        /* the question keeps that connection from being idle */
+        if (!ask_end(t, &end) || !follow(t, UINT64_MAX, clock_ns() + ACKS_NS))
             return false;
     }
 }
@@ -369,7 +378,8 @@ take(struct take *t)
         return false;
     drop(&t->copy);
     tell("copied", t->pipe.counts.keys);
-    return catch_up(t) && await_replicas(t) && catch_up(t) && hand_over(t);
+    return reopen(t, &t->there, &t->node) && catch_up(t) && await_replicas(t) && catch_up(t) &&
+        hand_over(t);
 }
 
 /* ---- beginning and end ----------------------------------------------------------------------- */

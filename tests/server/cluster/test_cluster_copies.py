@@ -32,6 +32,13 @@ def lagging(replica):
             os.kill(pid, signal.SIGCONT)
 
 
+@contextlib.contextmanager
+def closing_idle_clients(*nodes):
+    assert all(n.command("CONFIG", "SET", "timeout", 3) == "OK" for n in nodes)
+    yield
+    assert all(n.command("CONFIG", "SET", "timeout", 0) == "OK" for n in nodes)
+
+
 def copies(key, *nodes):
     return [n.ask("CLUSTER", "COUNTKEYSINSLOT", cluster.slot_of(key)) for n in nodes]
 
@@ -43,10 +50,13 @@ def expect_source_keeps(key, source, target):
 
 
 def whole_slots(source, target, replica):
+    """The wait outlasts the nodes' limit for idle connections."""
     slot = cluster.slot_of("a")
-    with lagging(replica):
+    with lagging(replica), closing_idle_clients(source, target):
         target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
         expect_source_keeps("a", source, target)
+        with source.connect() as idle:
+            assert idle.sock.recv(1) == b""
         assert source.command("SET", "{a}2", "new") == "OK"
         harness.wait_for("the move follows writes", lambda: copies("a", target) == [2])
     harness.wait_for("the source deletes", lambda: copies("a", source) == [0])
