@@ -284,11 +284,9 @@ make_plain(struct engine *e, unsigned db, unsigned shard, struct shm_place *plac
         return false;
     type_string_plan_splice(&plan, &value, value.len, "", 0, shm_entry_klen(place->entry));
     shm_account_pay(&e->tx, shm_payer_of_db(db));
-    /* A cache borrows from the headroom, which the housekeeper refills. */
-    const enum shm_rank rank = shm_headroom_set_rank(
-        cold_is_cache(e, db) ? SHM_RANK_BORROWER : SHM_RANK_CLIENT);
     const bool swapped = type_cold_swap(&e->tx, shard, place, &plan);
-    shm_headroom_set_rank(rank);
+    if (e->tx.want == SHM_WANT_LIMIT && cold_is_cache(e, db))
+        atomic_store(&cold_shared(e->control)->lacked_bytes, value.len);
     type_cold.news &= ~(unsigned)TYPE_COLD_DRAWN;
     return type_cold_take_failure() == COLD_UNPACKED && swapped;
 }

@@ -50,6 +50,8 @@ struct cold_sh {
     _Atomic uint64_t warmed, write_waits, errors;
     _Atomic int64_t allowance_bytes; /* that may yet become plain in short memory */
     _Atomic uint64_t warmed_bytes;   /* that became plain there in the cooler's stretch of work */
+    /* Of a busy value that a cache's full region had no room for. The cooler asks for that room. */
+    _Atomic uint64_t lacked_bytes;
     /* Dictionaries whose records have changed their key, and so may have escaped the cooler's pass.
      * Added to under the key's lock. */
     _Atomic uint32_t moved;

@@ -187,6 +187,9 @@ cooler_turn(struct cooler *c)
     process_turned(&e->region->slots[e->slot]);
     atomic_store(&cold_shared(e->control)->alive_ns, now_ns);
     evict_look(e, (uint32_t)(clock_wall_ms() / 1000));
+    const uint64_t lacked_bytes = atomic_exchange(&cold_shared(e->control)->lacked_bytes, 0);
+    if (lacked_bytes > 0)
+        room_ask(e, lacked_bytes);
     const bool hurries = look_at_limits(c, now_ns);
     if (hurries && !c->hurries) /* work at ease tells nothing about what it can gain now */
         begin_stretch(c);
