@@ -167,14 +167,15 @@ refuse_journal(struct cmd *c)
         "fewer keys or elements at once");
 }
 
+/* It begins with the usual text, by which clients know a full server. */
 static void
 refuse_large_block(struct cmd *c, uint64_t spans)
 {
     refusals_count(c->engine->region, refusals_of(c->tx));
     cmd_error(c,
-        "OOM the transaction or script does not fit in the region: it was undone after it had "
-        "taken %lu MB. Split it, delete keys or raise region-size",
-        (unsigned long)(spans * SHM_SPAN_BYTES >> 20));
+        "%s The transaction or script does not fit in the region: it was undone after it had "
+        "taken %lu MB. Split it, delete keys or raise region-size.",
+        EXEC_OOM_TEXT, (unsigned long)(spans * SHM_SPAN_BYTES >> 20));
 }
 
 /* It cannot come again, whatever the transaction wanted. */

@@ -168,7 +168,8 @@ def what_does_not_fit_says_so(server, c):
     before = c.command("DEBUG", "DIGEST")
     for way in WAYS[:2]:
         reply = c.pipeline(way([copies(25)]))[-1]
-        assert reply.text.startswith("OOM the transaction or script does not fit"), reply
+        assert reply.text.startswith("OOM command not allowed when used memory > 'maxmemory'. "
+                                     "The transaction or script does not fit"), reply
     assert c.command("DEBUG", "DIGEST") == before
 
 
