@@ -67,6 +67,15 @@ def an_error_delivers_nothing(server, c):
     assert c.command("XPENDING", "a", "g")[0] == 0
 
 
+def an_earlier_key_of_another_type_is_an_error(server, c):
+    """As in Redis, whose pop runs again from its first key. A later key does not matter."""
+    with waiting(server, "BLPOP a b 0", "BLPOP b a 0") as (early, late):
+        execute(c, "SET a text", "RPUSH b 1 2")
+        assert early.read().text.startswith("WRONGTYPE")
+        assert late.read() == [b"b", b"1"]
+    assert c.command("LRANGE", "b", 0, -1) == [b"2"]
+
+
 def an_element_comes_back_to_a_served_key(server, c):
     with waiting(server, "BLMOVE a b LEFT LEFT 0", "BLMOVE b a LEFT LEFT 0", "BLPOP a 0") as all3:
         c.command("RPUSH", "a", "x")
@@ -128,7 +137,8 @@ def draw_write(rng, number):
     usual = ["RPUSH l%d a%d b%d" % (i, number, number), "LPUSH l%d c%d" % (i, number),
              "ZADD z%d %d m%d" % (i, number, number), *["XADD s%d %d-0 f v" % (i, number)] * 2]
     rare = ["LPOP l%d" % i, "DEL l%d z%d" % (i, j), "LMOVE l%d l%d LEFT LEFT" % (i, j),
-            "DEL s%d" % i, "XGROUP DESTROY s%d g%d" % (i, j % 2), "EXPIRE s%d 1000" % i]
+            "DEL s%d" % i, "XGROUP DESTROY s%d g%d" % (i, j % 2), "EXPIRE s%d 1000" % i,
+            "SET l%d text" % i, "SET z%d text" % i, "SET s%d text" % i]
     return rng.choice(rare if rng.random() < 0.1 else usual)
 
 
@@ -160,6 +170,7 @@ def main():
         for case in (a_read_gets_all_streams, an_error_delivers_nothing,
                      an_element_comes_back_to_a_served_key, nobody_runs_in_vain,
                      late_clients_take_from_their_first_key,
+                     an_earlier_key_of_another_type_is_an_error,
                      watchers_behind_waiting_clients_are_marked):
             with server.connect(timeout=30) as c:
                 c.command("FLUSHALL")
