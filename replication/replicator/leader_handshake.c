@@ -19,7 +19,6 @@
 #include "replication/replicator/say.h"
 #include "runtime/config/config.h"
 #include "runtime/memory/cold.h"
-#include "runtime/memory/room.h"
 #include "shm/alloc/shm_headroom.h"
 
 static void
@@ -116,14 +115,21 @@ take_size(struct leader *l, const char *line)
         return;
     const uint64_t spans = shm_headroom_region_spans(e->region),
                    floor = shm_headroom_floor(e->region, SHM_RANK_CLIENT);
-    const struct starved_room room = {.used = room_used_bytes(e->region),
+    const struct starved_room room = {
         .capacity = spans > floor ? (spans - floor) * SHM_SPAN_BYTES : 0,
-        .compresses = cold_is_asked(e->control)};
+        .compresses = cold_is_asked(e->control),
+        .follows_redis = atomic_load(&l->sh->from_redis)};
     const bool fits = starved_data_fit(&l->starved, &room);
     if (fits)
         log_warning("the stream has found no memory twice at offset %lu, but the primary's data "
                     "fit here; requesting a full sync",
             (unsigned long)l->sh->applied);
+    else if (starved_is_news(&l->starved))
+        log_warning("the stream has found no memory twice at offset %lu; this replica keeps its "
+                    "old data, because %s",
+            (unsigned long)l->sh->applied,
+            l->starved.used ? "the primary's may not fit: raise region-size"
+                            : "the primary does not tell its size: allow INFO for masteruser");
     ask_for_stream(l, !fits);
 }
 

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #define STUCK_FAILURES 2u
-#define MARGIN_PART 8u /* of the capacity: the primary's layout differs from this server's */
 
 void
 starved_note(struct starved *s, uint64_t offset)
@@ -17,6 +16,12 @@ bool
 starved_is_stuck(const struct starved *s, uint64_t offset)
 {
     return s->offset == offset && s->failures >= STUCK_FAILURES;
+}
+
+bool
+starved_is_news(const struct starved *s)
+{
+    return s->failures == STUCK_FAILURES;
 }
 
 static void
@@ -45,9 +50,8 @@ less_by(uint64_t a, uint64_t b)
 bool
 starved_data_fit(const struct starved *s, const struct starved_room *room)
 {
-    if (s->used == 0)
-        return room->used <= room->capacity / 2;
-    const uint64_t most = room->capacity - room->capacity / MARGIN_PART;
+    /* used_memory leaves out the free part of spans, and Redis has another layout altogether. */
+    const uint64_t most = room->follows_redis ? room->capacity / 2 : room->capacity / 4 * 3;
     const uint64_t expands = room->compresses ? 0 : less_by(s->cold_plain, s->cold_stored);
-    return expands <= most && less_by(s->used, s->buffers) <= most - expands;
+    return s->used > 0 && expands <= most && less_by(s->used, s->buffers) <= most - expands;
 }

@@ -182,21 +182,32 @@ def a_replica_passes_what_it_cannot_run():
         harness.wait_for("the replica has caught up",
                          lambda: replica.command("GET", "last") == value)
 
-    with harness.Kvstash("--repl-diskless-sync-delay", 0) as primary, primary.connect() as c, \
-            harness.Kvstash("--replicaof", "127.0.0.1", primary.port,
-                            region_size=REGION) as replica:
-        fill(c)
-        catches_up(b"copied")
-        assert not errors(c.pipeline(multi(flat(draw_rounds()))))
-        catches_up(b"the stream has run")
-        assert (count("sync_full"), count("sync_partial_ok")) == (1, 0)
-        assert not errors(c.pipeline(multi(copies(25))))
-        harness.wait_for("two more tries", lambda: count("sync_partial_ok") >= 2)
+    def keeps_its_data():
+        """The first of these tries may have begun before the primary's last change."""
+        tries = count("sync_partial_ok") + 2
+        harness.wait_for("two more tries",
+                         lambda: count("sync_partial_ok") >= tries or count("sync_full") > 1)
         assert count("sync_full") == 1 and replica.command("EXISTS", "large") == 1
-        c.command("DEL", *(command[2] for command in copies(25)))
-        catches_up(b"the data fit again")
-        assert count("sync_full") == 2
-        assert replica.command("DEBUG", "DIGEST") == c.command("DEBUG", "DIGEST")
+
+    login = "--masteruser", "replica", "--masterauth", "secret"
+    with harness.Kvstash("--repl-diskless-sync-delay", 0) as primary, primary.connect() as c:
+        c.command("ACL", "SETUSER", "replica", "on", ">secret", "+@all", "-info")
+        with harness.Kvstash("--replicaof", "127.0.0.1", primary.port, *login,
+                             region_size=REGION) as replica:
+            fill(c)
+            catches_up(b"copied")
+            assert not errors(c.pipeline(multi(flat(draw_rounds()))))
+            catches_up(b"the stream has run")
+            assert (count("sync_full"), count("sync_partial_ok")) == (1, 0)
+            assert not errors(c.pipeline(multi(copies(25))))
+            keeps_its_data()
+            replica.expect_logged("allow INFO for masteruser", 0)
+            c.command("ACL", "SETUSER", "replica", "+info")
+            keeps_its_data()
+            c.command("DEL", *(command[2] for command in copies(25)))
+            catches_up(b"the data fit again")
+            assert count("sync_full") == 2
+            assert replica.command("DEBUG", "DIGEST") == c.command("DEBUG", "DIGEST")
 
 
 def main():
