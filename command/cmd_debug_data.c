@@ -16,6 +16,7 @@
 #include "runtime/server/refusals.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_check.h"
+#include "shm/shm_damage.h"
 #include "runtime/value/type_value.h"
 
 #define LRU_CLOCK_MAX ((1u << 24) - 1) /* as Redis shows its access clock */
@@ -320,6 +321,8 @@ cmd_debug_data_check_region(struct cmd *c)
     shm_tx_enter_read(c->tx, &(uint16_t){(uint16_t)shm_region_common(c->engine->region)}, 1);
     bool ok = shm_check_region_online(c->engine->region, type_value_check, &result);
     shm_tx_leave_read(c->tx);
+    for (unsigned shard = 0; !ok && shard < c->engine->region->nshards; shard++)
+        shm_damage_suspect(c->engine->region, shard, SHM_SUSPECT_EVIDENCE);
     if (ok)
         resp_out_ok(c->out);
     else

@@ -26,6 +26,7 @@
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "runtime/lua/script_store.h"
+#include "replication/replica/remedy.h"
 #include "replication/replica/replica_info.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/call/cmd.h"
@@ -122,6 +123,10 @@ info_server(struct info *i)
     config_read_text(i->engine, PARAM_AVAILABILITY_ZONE, zone);
     FIELD(i, "availability_zone:%s", zone);
     FIELD(i, "region_file:%s\r\nregion_file_gone:%u", i->engine->region->path, atomic_load(&c->region_file_gone));
+    char damage[REMEDY_TEXT];
+    fields(i, "region_damaged region_repairs");
+    if (remedy_describe(i->engine->region, damage))
+        FIELD(i, "region_damage:%s", damage);
     FIELD(i, "region_pages:%s", shm_region_pages(i->engine->region));
     FIELD(i, "io_uring_active:%d", i->engine->transfers && i->engine->transfers->together);
     FIELD(i, "built_with_geos:%d\r\nbuilt_with_icu:%d\r\nbuilt_with_liburing:%d", BUILT_WITH_GEOS, BUILT_WITH_ICU, BUILT_WITH_LIBURING);

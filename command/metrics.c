@@ -33,6 +33,7 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_hollow.h"
 #include "shm/index/shm_observe.h"
+#include "shm/shm_damage.h"
 
 /* ---- members of structs ---------------------------------------------------------------------- */
 
@@ -304,6 +305,16 @@ NUMBER(region_free)
 NUMBER(region_limit)
 {
     return (double)(atomic_load(&r->engine->region->header->committed_limit) * SHM_EXTENT_BYTES);
+}
+
+NUMBER(region_damaged)
+{
+    return shm_damage_is_known(r->engine->region);
+}
+
+NUMBER(region_repairs)
+{
+    return (double)shm_damage_repairs(r->engine->region);
 }
 
 /* With the headroom, so that an alert at a share of the limit comes before writes are refused. */

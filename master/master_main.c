@@ -69,6 +69,7 @@
 #include "runtime/server/usage.h"
 #include "runtime/config/redis_version.h"
 #include "shm/index/shm_search.h"
+#include "shm/shm_damage.h"
 #include "shm/shm_mail.h"
 #include "shm/shm_proc.h"
 #include "runtime/value/type_value.h"
@@ -625,6 +626,16 @@ next_ticket(void)
     return control_changes(control) == atomic_load(&p->save.changes) ? atomic_load(&region.header->ticket) : 0;
 }
 
+/* A damaged region cannot be saved, and /dev/shm may end with the server. False: the region must stay. */
+static bool
+salvage(void)
+{
+    if (start_data_salvage(&data))
+        return true;
+    log_warning("%s", data.why);
+    return false;
+}
+
 /* The orderly end; a second SIGINT or SIGTERM ends at once. Returns the exit status. What the append-only file lacks is only in the region,
  * which then stays, as after a crash. */
 static int
@@ -653,6 +664,10 @@ finish(const struct serve *s)
         log_warning("the data were not saved: %s", shm_region_fate(&region));
     else if (!whole)
         log_warning("some acknowledged writes are missing from the append-only file: %s", shm_region_fate(&region));
+    const bool damaged = !partial && s->ending.keeps_data && shm_damage_is_known(&region);
+    const bool unsaved = damaged && atomic_load(&control->persist.aof_state) != PERSIST_AOF_ON;
+    if (damaged && !keep && !data.nameless)
+        whole = salvage() && whole;
     log_follow_level(NULL); /* the words go with the region */
     log_follow_form(NULL);
     if (whole && !data.nameless && !partial && !votes_ended(control, next_ticket(), region.header->hash_seed))
@@ -665,7 +680,7 @@ finish(const struct serve *s)
     daemon_pid_file_remove();
     log_notice("bye");
     close(s->upgrade.lock); /* before the clients who said SHUTDOWN see their connection close: they may start the next server at once */
-    return whole ? 0 : 1;
+    return whole && !unsaved ? 0 : 1;
 }
 
 /* The start failed, or a load: then what there is of data is worth nothing. A region that is whole stays for the next start: clients

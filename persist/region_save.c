@@ -2,7 +2,7 @@
  *
  * The walk is the one of a server's snapshots. Nobody else is there: so it need not rest, writes
  * itself, and does the housekeeper's part, which is to free what an earlier snapshot left and to commit
- * memory.
+ * memory. A damaged region cannot be walked so: salvage.h reads it, without a cut.
  */
 #include "persist/region_save.h"
 
@@ -18,8 +18,10 @@
 #include "lib/base/log/log.h"
 #include "persist/rdb_write.h"
 #include "runtime/memory/cold_share.h"
+#include "persist/salvage.h"
 #include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
+#include "shm/shm_damage.h"
 #include "shm/alloc/shm_epoch.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_hollow.h"
@@ -40,6 +42,7 @@ struct saver {
     struct shm_hollow hollow; /* of a region at its limit, the free memory that it had given back */
     struct buf out;
     int fd;
+    bool is_damaged;
     uint64_t crc, bytes;
     int64_t told_ns;
 };
@@ -79,8 +82,12 @@ put_header(struct saver *s)
     rdb_out_aux(&s->out, "kvstash-lineage", lineage);
     rdb_out_aux_int(&s->out, "kvstash-ticket", (int64_t)s->cut.ticket - 1);
     struct buf indexes = {0};
-    search_files_write(s->region, &indexes); /* nobody else uses the region */
-    cold_share_write_aux(s->region, &indexes);
+    if (s->is_damaged) {
+        salvage_indexes(s->region, &indexes);
+    } else {
+        search_files_write(s->region, &indexes); /* nobody else uses the region */
+        cold_share_write_aux(s->region, &indexes);
+    }
     buf_append(&s->out, indexes.data, indexes.len);
     s->out.failed |= buf_failed(&indexes);
     buf_destroy(&indexes);
@@ -107,6 +114,26 @@ tell_progress(struct saver *s)
         (unsigned long)(s->bytes >> 20));
 }
 
+/* After some keys were rendered. False with errno. */
+static bool
+send_if_due(struct saver *s)
+{
+    if (rdb_write_failed(&s->write))
+        errno = ENOMEM;
+    if (rdb_write_failed(&s->write) || (buf_pending(&s->out) >= CHUNK_BYTES && !send(s)))
+        return false;
+    tell_progress(s);
+    return true;
+}
+
+static bool
+on_salvaged(void *arg)
+{
+    struct saver *s = arg;
+    s->walk.keys++;
+    return send_if_due(s);
+}
+
 /* Every key. False with errno, 0: the region's data cannot be read. */
 static bool
 walk(struct saver *s)
@@ -116,11 +143,8 @@ walk(struct saver *s)
     errno = 0;
     while ((got = type_walk_step(&s->walk, &sink, TYPE_WALK_BUDGET)) == TYPE_WALK_MORE) {
         rdb_write_settle(&s->write);
-        if (rdb_write_failed(&s->write))
-            errno = ENOMEM;
-        if (rdb_write_failed(&s->write) || (buf_pending(&s->out) >= CHUNK_BYTES && !send(s)))
+        if (!send_if_due(s))
             return false;
-        tell_progress(s);
     }
     return got == TYPE_WALK_DONE;
 }
@@ -131,7 +155,7 @@ write_all(struct saver *s)
     put_header(s);
     rdb_write_begin(&s->write, &s->out, s->region, &s->cut, RDB_COMPRESS_FAST);
     type_walk_begin(&s->walk, &s->tx, &s->cut);
-    bool ok = walk(s);
+    bool ok = s->is_damaged ? salvage_keys(s->region, &s->write, on_salvaged, s) : walk(s);
     if (ok) {
         rdb_out_end(&s->out);
         ok = send(s);
@@ -166,7 +190,7 @@ write_file(struct saver *s, int dir, const char *name)
 }
 
 bool
-region_save(struct shm_region *r, int dir, const char *name, char *why, size_t room)
+region_save(struct shm_region *r, int dir, const char *name, uint64_t *keys, char *why, size_t room)
 {
     static struct saver s; /* too large for the stack */
     s = (struct saver){.region = r, .told_ns = clock_ns()};
@@ -178,13 +202,19 @@ region_save(struct shm_region *r, int dir, const char *name, char *why, size_t r
     shm_headroom_set_rank(SHM_RANK_SERVER);
     s.tx.urgent = true; /* a full region can be saved, too */
     shm_epoch_enter(r, SLOT);
-    bool made = cut(&s);
+    s.is_damaged = shm_damage_is_known(r);
+    if (s.is_damaged)
+        salvage_begin(r, &s.cut);
+    bool made = s.is_damaged || cut(&s);
     bool ok = made && write_file(&s, dir, name);
+    *keys = s.walk.keys;
     if (!ok)
         snprintf(why, room, "%s",
-            !made       ? "the region has no free memory for a snapshot, or a shard is switched off"
+            !made       ? "the region has no free memory for a snapshot"
                 : errno ? strerror(errno)
-                        : "a shard is switched off");
+                        : "the data are damaged");
+    if (s.walk.check.result.faults > 0) /* the next try salvages */
+        shm_damage_switch_off(r, s.walk.check.shard, SHM_DAMAGE_CHECK);
     shm_cut_abort_any(r);
     shm_epoch_leave(r, SLOT);
     shm_tx_close(&s.tx);

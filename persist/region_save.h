@@ -12,7 +12,9 @@
 
 #include "shm/shm_region.h"
 
-/* Writes the file `name` into the directory, on the disk when it returns. False: why is a sentence. */
-bool region_save(struct shm_region *r, int dir, const char *name, char *why, size_t room);
+/* Writes the file `name` into the directory, on the disk when it returns. Of a damaged region it
+ * writes the keys that are still sound. *keys: how many the file has. False: why is a sentence. */
+bool region_save(
+    struct shm_region *r, int dir, const char *name, uint64_t *keys, char *why, size_t room);
 
 #endif

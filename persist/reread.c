@@ -33,6 +33,7 @@
 #include "runtime/server/order.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_cut.h"
+#include "shm/shm_damage.h"
 #include "shm/alloc/shm_epoch.h"
 #include "shm/tx/shm_gate.h"
 #include "shm/alloc/shm_span.h"
@@ -53,6 +54,7 @@ struct reread {
     bool save_failed;
     bool had_snapshot; /* before that save */
     bool keeps;        /* that save is of data that a full copy replaces, and is to be kept */
+    bool repairs;      /* the data were damaged when it began */
 };
 
 struct reread *
@@ -90,6 +92,8 @@ wants(const struct reread *r, unsigned option)
 static const char *
 name(const struct reread *r)
 {
+    if (r->repairs && wants(r, LOADING_RELOAD_LOG))
+        return "repair from the append-only file";
     return wants(r, LOADING_RELOAD_COPY) ? "full sync" : wants(r, LOADING_RELOAD_LOG) ? "DEBUG LOADAOF" : "DEBUG RELOAD";
 }
 
@@ -420,9 +424,15 @@ begin(struct reread *r)
     r->p->engine.tx.gate = SHM_TX_INSIDE;
     r->since_ns = clock_ns();
     r->keeps = wants(r, LOADING_RELOAD_COPY) && !wants(r, LOADING_RELOAD_NOSAVE);
+    r->repairs = shm_damage_is_known(region);
+    const bool cannot_keep = r->keeps && r->repairs && !is_only_copy(r);
+    if (cannot_keep) {
+        log_warning("this server may have writes that its primary lacks, but its data are damaged and cannot be saved: the full sync replaces them");
+        r->keeps = false;
+    }
     if (wants(r, LOADING_RELOAD_LOG))
         r->step = WRITING;
-    else if (wants(r, LOADING_RELOAD_NOSAVE))
+    else if (wants(r, LOADING_RELOAD_NOSAVE) || cannot_keep)
         r->step = SAVED;
     else
         begin_save(r);
@@ -431,7 +441,9 @@ begin(struct reread *r)
 static void
 wait_for_log(struct reread *r)
 {
-    if (aof_is_written(r->p->aof)) {
+    if (r->repairs && atomic_load(&r->p->shared->aof_state) != PERSIST_AOF_ON) {
+        refuse(r, "the append-only file is off, or incomplete");
+    } else if (aof_is_written(r->p->aof)) {
         begin_load(r);
     } else if (clock_ns() - r->since_ns > WRITTEN_NS) {
         refuse(r, "cannot finish writing the append-only file");

@@ -7,6 +7,8 @@
  * error (redis-server ends). What fails only when the data are gone, such as want of memory or a key that stands twice, leaves
  * nothing to serve: the log tells it, and the master ends the server with status 1.
  *
+ * The master orders a LOADAOF to repair a damaged region (master/supervise/repair.h).
+ *
  * A leader's full copy is loaded in the same way. If it is ordered without LOADING_RELOAD_NOSAVE, the data that it replaces may have
  * writes that no other server has: they are saved, and the snapshot gets a second name (replaced.h). If the disk is full
  * they are given up with a warning; after any other failure they stay.

@@ -43,6 +43,7 @@
 #include "runtime/server/usage.h"
 #include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
+#include "shm/shm_damage.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/log/shm_ring.h"
 
@@ -219,6 +220,18 @@ fail(struct snapshot *s, const char *format, ...)
     drop(s);
 }
 
+/* A damaged region's data must not take the place of a sound file, nor of a replica's data. True: the snapshot has failed. */
+static bool
+fails_for_damage(struct snapshot *s)
+{
+    char reason[SHM_DAMAGE_TEXT];
+    if (!shm_damage_is_known(s->engine->region))
+        return false;
+    shm_damage_reason(s->engine->region, reason);
+    fail(s, "the data in memory are damaged (%s)", reason);
+    return true;
+}
+
 /* After a transaction has failed. True: it lacked memory that may yet come, and is tried again. */
 static bool
 awaits_room(struct snapshot *s)
@@ -353,6 +366,8 @@ static void
 try_cut(struct snapshot *s)
 {
     int64_t patience_ns = cut_patience_ns(s);
+    if (fails_for_damage(s)) /* also: nobody frees the last snapshot's leavings in a shard that is off */
+        return;
     feed_before_cut(s->feed);
     switch (shm_cut_begin_with(&s->engine->tx, (uint32_t)(patience_ns / 1000), &s->cut, write_definitions, s)) {
     case SHM_CUT_DONE:
@@ -404,6 +419,8 @@ static void
 complete(struct snapshot *s)
 {
     s->walked = true;
+    if (fails_for_damage(s))
+        return;
     if (!put_stream(s)) {
         rest_for(s, AGAIN_S);
         return;
@@ -442,10 +459,12 @@ walk_step(struct snapshot *s, size_t budget)
     s->engine->tx.patience_us = PATIENCE_US;
     enum type_walk_result got = type_walk_step(&s->walk, &sink, budget);
     s->engine->tx.patience_us = patience;
+    shm_damage_set_rendered(s->engine->region, s->walk.check.shard);
     if (got == TYPE_WALK_MORE)
         rdb_write_settle(&s->write);
     else
         rdb_write_undo(&s->write);
+    shm_damage_set_rendered(s->engine->region, SHM_DAMAGE_NO_SHARD);
     switch (got) {
     case TYPE_WALK_MORE:
         s->short_ns = 0;
@@ -460,6 +479,9 @@ walk_step(struct snapshot *s, size_t budget)
         return false;
     case TYPE_WALK_BROKEN:
         fail(s, "no memory for old versions of keys changed during the snapshot, or the data were reloaded");
+        return false;
+    case TYPE_WALK_DAMAGED:
+        fail(s, "the data in memory seem damaged (%s)", s->walk.check.result.first);
         return false;
     case TYPE_WALK_FAILED:
         if (awaits_room(s))
@@ -606,6 +628,7 @@ void
 snapshot_clear(struct snapshot *s)
 {
     shm_cut_abort_any(s->engine->region);
+    shm_damage_set_rendered(s->engine->region, SHM_DAMAGE_NO_SHARD);
     atomic_store(&s->shared->keys_total, 0);
     atomic_store(&s->shared->keys, 0);
     atomic_store(&s->shared->bytes, 0);

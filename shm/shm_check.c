@@ -1,4 +1,4 @@
-/* shm_check.c - the walk over the whole region (see shm_check.h).
+/* shm_check.c - the walk over the whole region (see shm_check.h), or over a part (shm_check_part.h).
  *
  * Process: any, with all shard locks held. Locks: none taken. Crash: reads only.
  */
@@ -11,6 +11,7 @@
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_bitmap.h"
 #include "shm/index/shm_blob.h"
+#include "shm/shm_check_part.h"
 #include "shm/shm_check_seq.h"
 #include "shm/shm_check_slots.h"
 #include "shm/alloc/shm_class.h"
@@ -35,15 +36,18 @@ struct walk {
     struct shm_region *r;
     shm_check_entry_fn *entry;
     struct shm_check_result *result;
-    struct seen *seen;    /* by span; NULL: the walk only adds up bytes */
+    struct seen *seen;    /* by span; NULL: the walk does not notice blocks that it reaches twice */
     uint64_t spans;       /* committed */
     unsigned shard;
     uint64_t bytes;       /* of the shard's blocks reached */
     unsigned account;     /* that has what is reached now (shm_account.h); 0: none */
-    uint64_t of_account[SHM_DATABASES_MAX + 1]; /* bytes reached, by account */
+    uint64_t *of_account; /* bytes reached, by account; NULL: the walk ignores leaks and counts of bytes */
     uint64_t counted, expiring, expiry_sum, timed;
     uint64_t kept, keeps; /* the shard's roots that say they have a keep, and keeps that say they have a root */
     bool search_is_sound;
+    const struct shm_check_part *piece; /* the walk is of a piece: it stays out of large values; else NULL */
+    shm_check_key_fn *sound;            /* gets each key that has no fault; may be NULL */
+    void *sound_arg;
 };
 
 void
@@ -76,7 +80,7 @@ is_own_span(const struct walk *w, uint64_t span)
 
 /* Marks a block as reached; NULL if the reference is not one to a block in use of this shard, or reached before. */
 static void *
-reach(struct walk *w, shm_off off, const char *what)
+reach_quietly(struct walk *w, shm_off off, const char *what)
 {
     struct shm_region *r = w->r;
     if (off < r->header->off_extents || off % 8 || shm_span_of(r, off) >= w->spans) {
@@ -106,9 +110,20 @@ reach(struct walk *w, shm_off off, const char *what)
             w->seen[span].blocks[last / 64] |= 1ull << (last % 64);
     }
     w->bytes += size;
-    w->of_account[w->account] += size;
+    if (w->of_account)
+        w->of_account[w->account] += size;
     w->result->blocks++;
     return shm_at(r, off);
+}
+
+/* The same, and the caller of a piece's check learns of the block. */
+static void *
+reach(struct walk *w, shm_off off, const char *what)
+{
+    void *p = reach_quietly(w, off, what);
+    if (p && w->piece && w->piece->reached)
+        w->piece->reached(w->piece->arg, off);
+    return p;
 }
 
 static size_t
@@ -247,6 +262,8 @@ check_ref(void *arg, enum shm_ref kind, shm_off block, const void *what)
     const struct shm_check_seq s = sequences(w);
     const struct shm_blob_sh *b = what;
     uint64_t faults = w->result->faults;
+    if (w->piece && (kind == SHM_REF_TREE || kind == SHM_REF_SEQ))
+        return false;
     if (kind == SHM_REF_BLOCK)
         reach(w, block, "block of a value");
     else if (kind == SHM_REF_TREE)
@@ -270,13 +287,33 @@ struct part {
     unsigned depth;
 };
 
-/* Does a lookup of the entry's key come by this slot? */
+/* Do two slots with one tag have the same key? A write makes that of a key that its lookup has missed. */
 static bool
-is_found(const struct shm_tree *t, const struct shm_segment_sh *s, unsigned bucket, uint64_t slot)
+is_twin(const struct shm_region *r, uint64_t slot, uint64_t other)
 {
-    uint64_t position = t->position_of(t->region, shm_at(t->region, slot << 16 >> 16));
-    unsigned home = shm_table_home(position, s->depth, s->buckets), behind = (bucket + s->buckets - home) % s->buckets;
-    return slot >> 48 == (position & 0xFFFF) && (s->depth == 0 || (position ^ s->prefix) >> (64 - s->depth) == 0) && behind <= s->bucket[home].reach;
+    const struct walk w = {.r = (struct shm_region *)(uintptr_t)r, .spans = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT};
+    if (!is_inside(&w, other << 16 >> 16, SHM_BLOCK_MAX))
+        return false;
+    const struct shm_entry_sh *a = shm_at(r, slot << 16 >> 16), *b = shm_at(r, other << 16 >> 16);
+    return shm_entry_klen(a) == shm_entry_klen(b) && !((a->flags | b->flags) & SHM_ENTRY_KEYBLOB) &&
+        memcmp(shm_entry_key(a), shm_entry_key(b), shm_entry_klen(a)) == 0;
+}
+
+bool
+shm_check_is_found(const struct shm_region *r, const struct shm_segment_sh *s, unsigned bucket, uint64_t slot, uint64_t position)
+{
+    const unsigned home = shm_table_home(position, s->depth, s->buckets), behind = bucket >= home ? bucket - home : bucket + s->buckets - home;
+    if (slot >> 48 != (position & 0xFFFF) || (s->depth > 0 && (position ^ s->prefix) >> (64 - s->depth) != 0) || behind > s->bucket[home].reach)
+        return false;
+    for (unsigned d = 0; d <= s->bucket[home].reach && d < s->buckets; d++) {
+        const struct shm_bucket_sh *b = &s->bucket[shm_table_behind_home(home, d, s->buckets)];
+        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
+            const uint64_t other = atomic_load_explicit(&b->slot[i], memory_order_relaxed);
+            if ((other ^ slot) >> 48 == 0 && other != slot && is_twin(r, slot, other))
+                return false;
+        }
+    }
+    return true;
 }
 
 static void
@@ -289,8 +326,12 @@ check_entry(struct walk *w, const struct shm_tree *t, const struct shm_segment_s
         return;
     bool misplaced = t && (shm_entry_type(e) == SHM_TYPE_FIELD) != (t->position_of == shm_table_entry_field_position);
     const char *wrong = misplaced ? "it is of a type that does not belong here" : w->entry(w->r, e, room_of(w, off), check_ref, w);
-    if (!wrong && t && w->result->faults == faults && !is_found(t, s, bucket, slot))
+    if (!wrong && t && w->result->faults == faults && !shm_check_is_found(w->r, s, bucket, slot, t->position_of(w->r, e)))
         wrong = "it is in the wrong bucket for its key";
+    if (!wrong && t && w->shard < w->r->nshards && shm_entry_age(e, (uint32_t)atomic_load(&w->r->header->snapshot_epoch)) < 0)
+        wrong = "it was born after the last snapshot epoch, so snapshots would leave it out";
+    if (w->sound && !wrong && w->result->faults == faults && !shm_entry_is(e, SHM_TYPE_FIELD))
+        w->sound(w->sound_arg, e);
     if (wrong)
         fault(w, "shard %u: entry at %lx: %s", w->shard, (unsigned long)off, wrong);
     if (e->flags & SHM_ENTRY_EXPIRES) {
@@ -325,6 +366,8 @@ check_segment(struct walk *w, const struct part *p, const struct shm_segment_sh 
     }
     fetch_entries(w->r, s);
     for (unsigned b = 0; b < s->buckets; b++) {
+        if (s->bucket[b].reach >= s->buckets)
+            fault(w, "shard %u: a bucket of the segment at %lx reaches beyond it", w->shard, (unsigned long)shm_off_of(w->r, s));
         for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
             if (s->bucket[b].slot[i] == 0)
                 continue;
@@ -677,7 +720,8 @@ check_shard(struct walk *w, unsigned shard)
     uint64_t faults = w->result->faults;
     w->shard = shard;
     w->bytes = w->kept = w->keeps = w->account = 0;
-    memset(w->of_account, 0, sizeof w->of_account);
+    if (w->of_account)
+        memset(w->of_account, 0, (SHM_DATABASES_MAX + 1) * sizeof *w->of_account);
     if (!reach_accounts(w))
         return;
     if (s->timed && !reach_whole(w, s->timed, w->r->databases * sizeof(uint64_t), "counts of keys whose members expire"))
@@ -707,7 +751,8 @@ check_shard(struct walk *w, unsigned shard)
     enter_account(w, 0);
     shm_observe_check(w->r, shard,
         &(struct shm_observe_check){.reach = reach_for_others, .ref = check_ref, .arg = w, .result = w->result});
-    check_search(w);
+    if (w->of_account) /* it needs other shards' locks */
+        check_search(w);
     check_dictionaries(w);
     check_reclaim(w);
     enter_account(w, 0);
@@ -719,6 +764,8 @@ check_shard(struct walk *w, unsigned shard)
         check_room(w, class, &s->room[class]);
     for (unsigned list = 0; list < SHM_MIXED_LISTS; list++)
         check_room(w, SHM_CLASS_MIXED, shm_mixed_head(s, list));
+    if (!w->of_account)
+        return;
     if (w->bytes != s->used_bytes)
         fault(w, "shard %u: used_bytes is %lu, its blocks are %lu", shard, (unsigned long)s->used_bytes, (unsigned long)w->bytes);
     check_accounts(w);
@@ -738,7 +785,7 @@ compare_bits(struct walk *w, uint64_t span, const struct shm_span_meta_sh *m)
         used += (unsigned)__builtin_popcountll(bits & ~behind);
         if (~bits & behind)
             fault(w, "shard %u: span %lu has free blocks past its last block", m->owner, (unsigned long)span);
-        for (; lost; lost &= lost - 1)
+        for (; lost && w->of_account; lost &= lost - 1)
             fault(w, "shard %u: span %lu block %u of class %u is in use but nothing refers to it", m->owner, (unsigned long)span,
                 i * 64 + (unsigned)__builtin_ctzll(lost), m->class);
     }
@@ -798,17 +845,29 @@ shm_check_db_bytes(struct shm_region *r, unsigned shard, unsigned db, shm_check_
     return w.bytes;
 }
 
+/* Straight from the system: only the pages of spans in use are ever touched. False: no memory. */
+static bool
+map_seen(struct walk *w)
+{
+    w->seen = mmap(NULL, (w->spans + 1) * sizeof *w->seen, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return w->seen != MAP_FAILED;
+}
+
+static void
+unmap_seen(struct walk *w)
+{
+    munmap(w->seen, (w->spans + 1) * sizeof *w->seen);
+}
+
 static bool
 check_region(struct shm_region *r, shm_check_entry_fn *entry, bool online, struct shm_check_result *result)
 {
     memset(result, 0, sizeof *result);
-    struct walk w = {.r = r, .entry = entry, .result = result};
+    uint64_t of_account[SHM_DATABASES_MAX + 1];
+    struct walk w = {.r = r, .entry = entry, .result = result, .of_account = of_account};
     w.spans = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
-    const size_t seen_bytes = (w.spans + 1) * sizeof *w.seen;
-    /* straight from the system: only the pages of spans in use are ever touched */
-    w.seen = mmap(NULL, seen_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (w.seen == MAP_FAILED) {
-        fault(&w, "out of process memory for the check: %lu bytes", (unsigned long)seen_bytes);
+    if (!map_seen(&w)) {
+        fault(&w, "out of process memory for the check: %lu bytes", (unsigned long)((w.spans + 1) * sizeof *w.seen));
         return false;
     }
     for (unsigned shard = 0; shard <= shm_region_common(r); shard++) {
@@ -818,7 +877,7 @@ check_region(struct shm_region *r, shm_check_entry_fn *entry, bool online, struc
             check_shard(&w, shard);
     }
     check_spans(&w);
-    munmap(w.seen, seen_bytes);
+    unmap_seen(&w);
     shm_check_slots(r, result);
     shm_check_slots_spans(r, online, result);
     return result->faults == 0;
@@ -834,4 +893,94 @@ bool
 shm_check_region_online(struct shm_region *r, shm_check_entry_fn *entry, struct shm_check_result *result)
 {
     return check_region(r, entry, true, result);
+}
+
+/* ---- parts ------------------------------------------------------------------------------------------------------------ */
+
+static struct walk
+walk_of_part(struct shm_check_part *p, bool is_piece)
+{
+    return (struct walk){.r = p->region, .entry = p->entry, .result = &p->result, .shard = p->shard, .piece = is_piece ? p : NULL,
+        .spans = atomic_load_explicit(&p->region->header->committed_extents, memory_order_relaxed) * SHM_SPANS_PER_EXTENT};
+}
+
+bool
+shm_check_shard(struct shm_check_part *p)
+{
+    struct walk w = walk_of_part(p, false);
+    if (!map_seen(&w))
+        return false;
+    check_shard(&w, p->shard);
+    for (uint64_t s = 0; s < w.spans; s++) {
+        uint64_t word = atomic_load(&w.r->span_words[s]);
+        if (shm_span_word_state(word) == SHM_SPAN_USED && shm_span_word_owner(word) == p->shard)
+            check_span(&w, s, p->shard);
+    }
+    unmap_seen(&w);
+    return true;
+}
+
+void
+shm_check_sound_keys(struct shm_check_part *p, unsigned db, shm_check_key_fn *fn)
+{
+    struct walk w = walk_of_part(p, false);
+    const struct shm_tree t = shm_tree_of_db(p->region, p->shard, db);
+    w.sound = fn;
+    w.sound_arg = p->arg;
+    check_tree(&w, &t);
+}
+
+bool
+shm_check_entry(struct shm_check_part *p, const struct shm_entry_sh *e)
+{
+    struct walk w = walk_of_part(p, true);
+    const shm_off off = shm_off_of(w.r, e);
+    const char *wrong = reach_quietly(&w, off, "entry") ? w.entry(w.r, e, room_of(&w, off), check_ref, &w) : NULL;
+    if (wrong)
+        fault(&w, "shard %u: entry at %lx: %s", w.shard, (unsigned long)off, wrong);
+    return p->result.faults == 0;
+}
+
+bool
+shm_check_blob(struct shm_check_part *p, const struct shm_blob_sh *b)
+{
+    struct walk w = walk_of_part(p, true);
+    if (b->root)
+        check_ref(&w, SHM_REF_BLOB, 0, b);
+    return p->result.faults == 0;
+}
+
+bool
+shm_check_segment(struct shm_check_part *p, const struct shm_tree *t, uint64_t position)
+{
+    struct walk w = walk_of_part(p, true);
+    uint64_t word = t->sh->root;
+    unsigned depth = t->skip_bits;
+    if (word == 0)
+        return true;
+    for (; !shm_table_is_segment(word); depth += SHM_NODE_BITS) {
+        const struct shm_node_sh *n = reach_quietly(&w, word, "node");
+        if (!n || n->magic != SHM_NODE_MAGIC || n->level != depth || depth + SHM_NODE_BITS > 64) {
+            fault(&w, "shard %u: node at %lx is out of place", w.shard, (unsigned long)word);
+            return false;
+        }
+        word = n->child[position << depth >> (64 - SHM_NODE_BITS)];
+    }
+    const shm_off off = shm_table_off(word);
+    const struct shm_segment_sh *s = reach_quietly(&w, off, "segment");
+    if (s && (s->magic != SHM_SEGMENT_MAGIC || word != shm_table_segment_word(off, s->buckets, s->depth) || s->buckets < 1 ||
+            sizeof *s + s->buckets * sizeof s->bucket[0] > room_of(&w, off) || s->depth > depth ||
+            (s->depth > 0 && (position ^ s->prefix) >> (64 - s->depth) != 0)))
+        fault(&w, "shard %u: segment at %lx is damaged, or out of place", w.shard, (unsigned long)off);
+    return p->result.faults == 0;
+}
+
+/* The check of each leaf comes by the nodes above it. */
+bool
+shm_check_leaf(struct shm_check_part *p, const struct shm_seq_sh *sh, uint64_t *index)
+{
+    struct walk nodes = walk_of_part(p, false), leaves = walk_of_part(p, true);
+    const struct shm_check_seq of_nodes = sequences(&nodes), of_leaves = sequences(&leaves);
+    *index += shm_check_seq_leaf(&of_nodes, &of_leaves, sh, *index);
+    return p->result.faults == 0;
 }

@@ -142,3 +142,46 @@ shm_check_seq_part(const struct shm_check_seq *c, shm_off off, unsigned part)
     else
         c->reach(c->arg, off, 1, "part of a sequence");
 }
+
+/* A node of this level with so many elements below it; NULL: it is none, which was noted. */
+static const struct shm_seq_node_sh *
+node_of(const struct shm_check_seq *c, shm_off off, unsigned level, uint64_t count)
+{
+    const struct shm_seq_node_sh *n = block(c, WHOLE, off, sizeof *n, "node");
+    if (!n)
+        return NULL;
+    bool sound = is_node(n, level, shm_block_size(c->region, off), WHOLE);
+    for (unsigned i = 0; sound && i < n->n; i++) {
+        sound = shm_seq_counts(n)[i] <= count;
+        count -= shm_seq_counts(n)[i];
+    }
+    if (sound && count == 0)
+        return n;
+    fault(c, "shard %u: a sequence's node at %lx is damaged or out of place", c->shard,
+        (unsigned long)off);
+    return NULL;
+}
+
+uint64_t
+shm_check_seq_leaf(const struct shm_check_seq *nodes, const struct shm_check_seq *leaves,
+    const struct shm_seq_sh *sh, uint64_t index)
+{
+    shm_off off = shm_seq_root(sh);
+    uint64_t count = sh->count;
+    if (sh->root == 0 && count == 0)
+        return 0;
+    for (unsigned level = shm_seq_levels(sh); level > 0; level--) {
+        const struct shm_seq_node_sh *n = node_of(nodes, off, level, count);
+        if (!n)
+            return 0;
+        unsigned i = 0;
+        for (; i + 1 < n->n && index >= shm_seq_counts(n)[i]; i++)
+            index -= shm_seq_counts(n)[i];
+        off = shm_seq_children(n)[i];
+        count = shm_seq_counts(n)[i];
+    }
+    if (check_leaf(leaves, WHOLE, off) != count)
+        fault(leaves, "shard %u: the leaf at %lx has not the %lu elements that its sequence counts",
+            leaves->shard, (unsigned long)off, (unsigned long)count);
+    return count;
+}

@@ -22,5 +22,9 @@ void shm_check_seq(const struct shm_check_seq *c, const struct shm_seq_sh *sh);
 void shm_check_seq_part(const struct shm_check_seq *c, shm_off off, unsigned part);
 /* A frozen sequence: all its blocks must have been reached as somebody else's. */
 void shm_check_seq_frozen(const struct shm_check_seq *c, const struct shm_seq_sh *sh);
+/* The nodes on the way to element `index` by one check, and the leaf that begins with it by the other. Returns the leaf's
+ * elements. An empty sequence may be asked for element 0. */
+uint64_t shm_check_seq_leaf(const struct shm_check_seq *nodes, const struct shm_check_seq *leaves,
+    const struct shm_seq_sh *sh, uint64_t index);
 
 #endif

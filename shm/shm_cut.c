@@ -101,7 +101,7 @@ keep_database(struct shm_tx *tx, unsigned shard, unsigned db, uint64_t epoch)
     struct shm_shard_sh *s = &tx->region->shards[shard];
     struct shm_dbroot_sh *root = shm_region_dbroot(tx->region, shard, db);
     xassert(root->tree.keep == 0);
-    if (root->tree.count == 0)
+    if (root->tree.count == 0 && root->tree.root == 0) /* a count of 0 alone may be damage, which the walk finds */
         return true;
     unsigned account = shm_account_number(tx->region, shard, shm_payer_of_db(db));
     shm_account_pay(tx, shm_payer_of_remains(account));

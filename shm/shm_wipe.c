@@ -3,13 +3,17 @@
 
 #include <string.h>
 
+#include "shm/alloc/shm_class.h"
 #include "shm/shm_cut_abort.h"
+#include "shm/shm_damage.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/shm_upgrade.h"
 
 static void
 free_span(struct shm_region *r, uint64_t span, uint64_t word)
 {
+    if (r->span_metas[span].class > SHM_CLASS_MIXED) /* damage, on which the next call would assert */
+        r->span_metas[span].class = shm_span_word_class(word);
     bool waits = shm_span_needs_quarantine(r, span, word);
     if (waits)
         shm_span_retire(r, span);
@@ -50,6 +54,7 @@ void
 shm_wipe(struct shm_region *r)
 {
     shm_cut_abort_any(r); /* what a snapshot still needs goes too */
+    shm_damage_forget(r);
     for (unsigned i = 0; i < r->nshards; i++)
         empty_shard(r, i);
     memset(r->dbroots, 0, (size_t)r->nshards * r->trees * sizeof *r->dbroots);

@@ -300,12 +300,19 @@ attach(struct boot_choice *c, const struct boot_facts *f)
             "instead, start once with --restore-from %s", file->path, file->kept[0] ? file->kept : file->path);
 }
 
+/* Must the files take a damaged region's place? Not if it has a log: the last writes may be in its rings only, and the server repairs it. */
+static bool
+is_beyond_repair(const struct boot_facts *f)
+{
+    return f->region.damaged && !(f->appendonly && f->region.log_on && f->files->log.there);
+}
+
 /* Where the region's data are if the chosen file cannot be used, and how to go on with them. */
 static void
 tell_way_back(struct boot_choice *c, const struct boot_facts *f)
 {
     const struct boot_region *r = &f->region;
-    bool attaches = r->whose == BOOT_OWN || (r->whose == BOOT_OLDER && !f->ended);
+    bool attaches = !r->damaged && (r->whose == BOOT_OWN || (r->whose == BOOT_OLDER && !f->ended));
     snprintf(c->way_back, sizeof c->way_back, "Nothing is changed: the data are still in the region %s. %s", r->path,
         f->named ? "To use them, start without --restore-from"
         : attaches ? "To use them, move the file away"
@@ -333,6 +340,8 @@ from_newest(struct boot_choice *c, const struct boot_facts *f)
         from_snapshot(c, f, came);
     else if (f->region.whose == BOOT_OLDER && f->ended)
         from_files(c, f, "a server with another region has used the directory since, and shut down cleanly");
+    else if (is_beyond_repair(f))
+        from_files(c, f, "the data in the region are damaged");
     else
         attach(c, f);
     size_t n = strlen(c->text);

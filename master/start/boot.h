@@ -89,7 +89,9 @@ struct boot_region {
     /* Its server may have left a snapshot with the first ticket, or with one from the second on.
      * Both are 0 if it does not know the file of that name. */
     uint64_t known_ticket, known_floor;
+    bool damaged; /* shm/shm_damage.h */
     /* its append-only file */
+    bool log_on;      /* its server was writing one */
     bool log_begun;   /* it has one of its own, with all changes up to log_ticket */
     bool log_follows; /* it has none yet, and what is there is its to go on with or to replace */
     uint64_t log_ticket;

@@ -28,6 +28,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/control_lasts.h"
 #include "runtime/server/part.h"
+#include "shm/shm_damage.h"
 #include "shm/shm_mail.h"
 #include "shm/shm_page.h"
 #include "shm/shm_upgrade.h"
@@ -329,6 +330,8 @@ describe(struct boot_region *found, const struct shm_region *r, const struct reg
     found->ticket = atomic_load(&r->header->ticket) - 1;
     found->keys = keys_of(r);
     found->file = p->save.file;
+    found->damaged = shm_damage_is_known(r);
+    found->log_on = atomic_load(&p->aof_state) == PERSIST_AOF_ON;
     found->log_begun = persist_place(p).increment > 0;
     found->log_follows = log_follows(r);
     const uint64_t filed = atomic_load(&p->filed_ticket), written = persist_place(p).ticket;

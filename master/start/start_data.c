@@ -28,6 +28,7 @@
 #include "runtime/server/control.h"
 #include "shm/log/shm_ring.h"
 #include "shm/log/shm_ring_back.h"
+#include "shm/shm_damage.h"
 
 #define POOL_AT_START 4 /* extents committed before anybody serves */
 #define NAMES_MAX 100   /* of regions that were given up in the same second */
@@ -366,18 +367,24 @@ name_for_region(const struct start_data *d, char name[PARAM_TEXT_MAX])
     return false;
 }
 
+/* What the process that saves the region tells the master. */
+struct saved {
+    uint64_t keys;
+    char why[SHM_ERROR_BYTES];
+};
+
 /* In a process of its own, because the master follows no offset. */
 static bool
-save_region(struct start_data *d, const char *name)
+save_region(struct start_data *d, const char *name, uint64_t *keys)
 {
     int status = -1,
         dir = open(settings_text(d->settings, PARAM_DIR), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    char *why = mmap(
-        NULL, SHM_ERROR_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    pid_t pid = dir < 0 || why == MAP_FAILED ? -1 : fork();
+    struct saved *saved = mmap(
+        NULL, sizeof *saved, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    pid_t pid = dir < 0 || saved == MAP_FAILED ? -1 : fork();
     if (pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        _exit(region_save(d->region, dir, name, why, SHM_ERROR_BYTES) ? 0 : 1);
+        _exit(!region_save(d->region, dir, name, &saved->keys, saved->why, sizeof saved->why));
     }
     while (pid > 0 && waitpid(pid, &status, WNOHANG) == 0) {
         supervise_extend("Saving the region's data before replacing them");
@@ -385,38 +392,58 @@ save_region(struct start_data *d, const char *name)
     }
     if (status != 0)
         fail(d, "%s; to start without these data, remove the region %s. Nothing is changed",
-            pid < 0                           ? strerror(errno)
-                : WIFEXITED(status) && why[0] ? why
-                                              : "the process that reads them died",
+            pid < 0                                  ? strerror(errno)
+                : WIFEXITED(status) && saved->why[0] ? saved->why
+                                                     : "the process that reads them died",
             d->found.path);
-    if (why != MAP_FAILED)
-        munmap(why, SHM_ERROR_BYTES);
+    *keys = status == 0 ? saved->keys : 0;
+    if (saved != MAP_FAILED)
+        munmap(saved, sizeof *saved);
     if (dir >= 0)
         close(dir);
     return status == 0;
+}
+
+static bool
+save_beside_files(struct start_data *d)
+{
+    struct shm_error e;
+    uint64_t keys;
+    char name[PARAM_TEXT_MAX], why[1024];
+    const char *dir = settings_text(d->settings, PARAM_DIR);
+    if (!region_open_attach(d->region, REGION_OPEN_TRIES, &e))
+        return fail(d, "%s", e.text);
+    if (!name_for_region(d, name))
+        return fail(d, "%s has too many files named %s; move some away", dir, name);
+    const bool was_damaged = shm_damage_is_known(d->region);
+    bool saved = save_region(d, name, &keys);
+    if (!saved && !was_damaged && shm_damage_is_known(d->region))
+        saved = save_region(d, name, &keys);
+    if (!saved) {
+        snprintf(why, sizeof why, "%.1000s", d->why);
+        return fail(d, "cannot save the unused region's data to %s/%s: %s", dir, name, why);
+    }
+    const bool damaged = shm_damage_is_known(d->region);
+    log_warning("the %lu %s region %s are kept as %s/%s; to restore them, start once with "
+                "--restore-from that file",
+        (unsigned long)(damaged ? keys : d->found.keys),
+        damaged ? "readable keys in the damaged" : "keys in the", d->found.path, dir, name);
+    return true;
 }
 
 /* What a start does not go on with stays beside the files. */
 static bool
 keep_region(struct start_data *d)
 {
-    struct shm_error e;
-    char name[PARAM_TEXT_MAX], why[1024];
-    const char *dir = settings_text(d->settings, PARAM_DIR);
-    if (!d->choice.keep_region || d->nameless)
-        return true;
-    if (!region_open_attach(d->region, REGION_OPEN_TRIES, &e))
-        return fail(d, "%s", e.text);
-    if (!name_for_region(d, name))
-        return fail(d, "%s has too many files named %s; move some away", dir, name);
-    if (!save_region(d, name)) {
-        snprintf(why, sizeof why, "%.1000s", d->why);
-        return fail(d, "cannot save the unused region's data to %s/%s: %s", dir, name, why);
-    }
-    log_warning("the %lu keys in the region %s are kept as %s/%s; to restore them, start once with "
-                "--restore-from that file",
-        (unsigned long)d->found.keys, d->found.path, dir, name);
-    return true;
+    return !d->choice.keep_region || d->nameless || save_beside_files(d);
+}
+
+bool
+start_data_salvage(struct start_data *d)
+{
+    snprintf(d->found.path, sizeof d->found.path, "%s", d->region->path);
+    d->found.alive_ns = clock_wall_ms() * 1000000;
+    return save_beside_files(d);
 }
 
 /* An append-only file of the old form becomes the base of a log. */
@@ -556,6 +583,8 @@ tell(const struct start_data *d)
     log_notice("%s", d->choice.text);
     tell_of_restore(d, names.dir);
     tell_of_lost_writes(names.dir);
+    if (d->found.damaged && d->choice.what != BOOT_ATTACH)
+        log_warning("the region %s is not used, because its data are damaged", d->found.path);
     if (d->choice.warning[0])
         log_warning("%s", d->choice.warning);
     if (d->choice.what == BOOT_EMPTY && survey_others(&names, others, sizeof others))

@@ -50,5 +50,8 @@ bool start_data_take(struct start_data *d);
 /* Call it if the start's load did not finish, after all children have ended. The next start would
  * undo the restore too, but not if it is of an older version. A failure is logged. */
 void start_data_undo_restore(const struct start_data *d);
+/* At the server's end, after all children have ended: writes the readable keys of a damaged region
+ * into a file of their own, and logs its name. False: d->why. */
+bool start_data_salvage(struct start_data *d);
 
 #endif

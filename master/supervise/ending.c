@@ -11,6 +11,7 @@
 #include "runtime/server/order.h"
 #include "runtime/server/process.h"
 #include "shm/alloc/shm_epoch.h"
+#include "shm/shm_damage.h"
 #include "shm/shm_proc.h"
 
 #define STUCK_NS 60000000000LL    /* a disk may take so long for what it has in its memory */
@@ -158,6 +159,7 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
         e->step = ENDING_LEAVES;
         e->began_ns = clock_ns();
     }
+    e->keeps_data = !(flags & CONTROL_END_NOSAVE) && (e->saves || atomic_load(&c->persist.aof_state) != PERSIST_AOF_OFF);
     if (e->saves && (flags & CONTROL_END_NOSAVE))
         return true; /* a second SHUTDOWN does not want to wait */
     if (e->step == ENDING_LEAVES && !may_leave(e, c, flags))
@@ -183,8 +185,11 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
     }
     if (e->step != ENDING_SAVES || !order_is_done(order_of(c, ORDER_SAVE), e->save, &failed))
         return false;
-    if (!failed || (flags & CONTROL_END_FORCE))
-        return true;
+    const bool awaits_verdict = shm_damage_awaits_check(h->region); /* before the look at the verdict */
+    if (!failed || (flags & CONTROL_END_FORCE) || shm_damage_is_known(h->region))
+        return true; /* no save of a damaged region will ever succeed: the master salvages its keys */
+    if (awaits_verdict)
+        return false;
     return refuse(e, c, "the data could not be saved before shutdown");
 }
 

@@ -26,6 +26,7 @@ struct ending {
     struct away away; /* LEAVES */
     uint64_t epoch;   /* HOLDS: when it has passed, no writer is under way any more */
     bool saves;       /* a last save is due */
+    bool keeps_data;  /* files are to have the data: by that save, or by the append-only file */
     uint64_t offset;  /* FOLLOWED: what followers are to have; UINT64_MAX: not known yet */
     int64_t until_ns; /* and by when */
     uint64_t save;    /* SAVES: number of the save that is waited for */

@@ -243,6 +243,7 @@ serve_run(struct serve *s)
         else
             upgrade_suspend(&s->upgrade);
         look_at_file(s);
+        repair_look(&s->repair, s->heritage, s->ending.step != ENDING_NOT);
         if (s->reload_waits && reload(s->asked, s->options, control_of(s))) {
             s->reload_waits = false;
             bool refused = atomic_load(&control_of(s)->config.reload_refused) != 0;

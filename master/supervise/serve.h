@@ -7,6 +7,7 @@
 
 #include "master/supervise/children.h"
 #include "master/supervise/ending.h"
+#include "master/supervise/repair.h"
 #include "master/settings/settings.h"
 #include "master/start/start_load.h"
 #include "master/upgrade.h"
@@ -23,6 +24,7 @@ struct serve {
     int64_t looked_ns;           /* at the region's file */
     int64_t told_ns;             /* the supervisor, that something goes on */
     struct ending ending;
+    struct repair repair;
     int end_signal;              /* that asked for the end; 0: none did */
     bool ready, file_gone, reload_waits;
     struct start_load load;

@@ -20,6 +20,7 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_hollow.h"
 #include "shm/tx/shm_lock.h"
+#include "shm/shm_damage.h"
 #include "shm/shm_proc.h"
 #include "shm/log/shm_ring.h"
 
@@ -62,6 +63,15 @@ holds_lock(const struct shm_region *r, uint32_t tid)
         if (holder(&shm_region_journal(r, i)->recover) == tid)
             return true;
     return false;
+}
+
+/* Damage can send a process round in circles. */
+static void
+suspect_shards(struct shm_region *r, uint32_t tid)
+{
+    for (unsigned shard = 0; shard < r->nshards; shard++)
+        if (holder(&r->locks[shard].mutex) == tid)
+            shm_damage_suspect(r, shard, SHM_SUSPECT_CRASH);
 }
 
 static bool
@@ -180,6 +190,7 @@ watchdog_look(struct watchdog *w, int64_t timeout_ms)
             had_no_turn(seen, timeout_ms))
             continue;
         seen->since_ns = now; /* and one at a time */
+        suspect_shards(w->heritage->region, seen->owner);
         return (pid_t)seen->owner;
     }
     return 0;
@@ -243,9 +254,10 @@ watchdog_shards(struct watchdog *w)
         if (state == w->shard_state[i])
             continue;
         w->shard_state[i] = (uint8_t)state;
-        log_warning(
-            "shard %u is %s: processes crashed repeatedly while using it; the other shards remain "
-            "available. See the crashes above in this log, and run DEBUG CHECK-REGION",
-            i, state == SHM_SHARD_OFF ? "switched off" : "read-only");
+        if (state == SHM_SHARD_READONLY)
+            log_warning("shard %u is read-only until a restart: processes crashed repeatedly while "
+                        "using it; the other shards remain available. See the crashes above in "
+                        "this log",
+                i);
     }
 }

@@ -40,7 +40,7 @@ bool watchdog_orphan(struct watchdog *w, int64_t timeout_ms);
 void watchdog_queues(const struct watchdog *w);
 /* Does a process own (or take over) a slot? */
 bool watchdog_owns_slot(const struct watchdog *w, pid_t pid);
-/* Logs shards that recoveries have made read-only or switched off since the last call. */
+/* Logs shards that recoveries have made read-only since the last call. */
 void watchdog_shards(struct watchdog *w);
 
 #endif

@@ -18,6 +18,7 @@
 #include "lib/topology/lease_rules.h"
 #include "lib/topology/data_token.h"
 #include "shm/index/shm_search.h"
+#include "shm/shm_damage.h"
 
 #define DIGITS 20 /* of the largest token */
 #define WAIT_MS                                                                                    \
@@ -230,7 +231,8 @@ votes_priority(const struct engine *e)
 {
     bool listed = !votes_on(e) || atomic_load(&votes_shared(e->control)->unlisted) == 0;
     bool ends = order_is_open(order_of(e->control, ORDER_SHUTDOWN));
-    return listed && !ends ? config_number(e, PARAM_REPLICA_PRIORITY) : 0;
+    const bool is_fit = listed && !ends && !shm_damage_is_known(e->region);
+    return is_fit ? config_number(e, PARAM_REPLICA_PRIORITY) : 0;
 }
 
 unsigned

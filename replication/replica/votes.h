@@ -116,8 +116,8 @@ bool votes_is_own_group(struct engine *e, const struct group_id *peer);
 #define VOTES_OTHER_GROUP "ERR This server belongs to another group"
 /* Could a follower that announces this address be in the list? Workers look no names up. */
 bool votes_may_name(const char *text, const char *ip, uint32_t port);
-/* What sentinels are told: replica-priority, or 0 if this server is about to end, or quorum-members
- * does not name it. It could not lead, and they would wait for it. */
+/* What sentinels are told: replica-priority, or 0 if this server is damaged or about to end, or
+ * quorum-members does not name it. It could not lead, and they would wait for it. */
 int64_t votes_priority(const struct engine *e);
 /* So many servers must have a write under a list of that size, the leader included. */
 unsigned votes_quorum(const struct engine *e, unsigned members);

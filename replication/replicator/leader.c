@@ -380,6 +380,8 @@ leader_watch(struct leader *l)
     replica_trim(
         l->r->sh, &l->r->stream, (uint64_t)config_number(&l->r->engine, PARAM_REPL_BACKLOG_SIZE));
     bool settled = leader_settle(l);
+    if (settled && state_of(l) == LEADER_CONNECTED && !l->copies)
+        leader_stream_look_at_damage(l);
     enum leader_state state = state_of(l);
     if (!settled && !l->loads)
         return; /* a load that was asked for before this process began */

@@ -37,6 +37,7 @@ struct leader {
     uint64_t copies_token, copies_end;    /* then: what that member had when it was asked */
     uint64_t at;                          /* offset behind what was taken from `in` */
     int64_t tried_ns, acked_ns, pause_ns; /* pause: before the next try */
+    int64_t damage_looked_ns;             /* the last look whether the region is damaged */
     int64_t copy_pause_ns;                /* before the last full copy for a divergence */
     struct synced synced;                 /* what this server's disk has of the stream */
     char why[LEADER_FAULT];               /* the link broke last; "": it has worked since */
@@ -90,5 +91,7 @@ void leader_stream_run(struct leader *l);
 void leader_stream_acknowledge(struct leader *l);
 /* True: the disk has more of the stream than at the last call. */
 bool leader_stream_look_at_disk(struct leader *l);
+/* Ends the link and asks for a full sync, if the region is damaged. */
+void leader_stream_look_at_damage(struct leader *l);
 
 #endif

@@ -18,8 +18,10 @@
 #include "replication/replicator/say.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/write_hold.h"
+#include "shm/shm_damage.h"
 #include "runtime/memory/cold.h"
 
+#define DAMAGE_LOOK_NS 100000000
 #define TURN_BYTES (4u << 20) /* of the stream, before other followers have their turn */
 
 /* ---- acknowledgements ------------------------------------------------------------------------ */
@@ -150,6 +152,26 @@ asks_for_ack(const struct resp_request *q)
         strncasecmp(q->argv[1].data, "getack", 6) == 0;
 }
 
+static void
+ask_for_copy(struct leader *l, const char *what, const char *why)
+{
+    atomic_store(&l->sh->begins_anew, 1);
+    l->pause_ns = l->copy_pause_ns;
+    leader_refuse(l, "%s %s; requesting a full sync to recover", what, why);
+    l->copy_pause_ns = l->pause_ns;
+}
+
+void
+leader_stream_look_at_damage(struct leader *l)
+{
+    const int64_t now = clock_ns();
+    if (now - l->damage_looked_ns < DAMAGE_LOOK_NS)
+        return;
+    l->damage_looked_ns = now;
+    if (shm_damage_is_known(l->r->engine.region))
+        ask_for_copy(l, "the data in memory", "are damaged");
+}
+
 /* The stream cannot go on: this server's data differ from the leader's, mostly because somebody
  * wrote here. A full copy mends that. Each costs the leader much, so the pause before it doubles
  * while divergences follow each other. */
@@ -160,10 +182,7 @@ begin_anew(struct leader *l, const char *why)
     if (last_ms == 0 || clock_ms() - last_ms > LEADER_DIVERGED_MS)
         l->copy_pause_ns = 0;
     atomic_fetch_add(&l->sh->divergences, 1);
-    atomic_store(&l->sh->begins_anew, 1);
-    l->pause_ns = l->copy_pause_ns;
-    leader_refuse(l, "a replicated command %s; requesting a full sync to recover", why);
-    l->copy_pause_ns = l->pause_ns;
+    ask_for_copy(l, "a replicated command", why);
 }
 
 static void

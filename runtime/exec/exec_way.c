@@ -52,11 +52,11 @@ static void
 refuse_shard(struct cmd *c, unsigned shard)
 {
     bool off = atomic_load(&c->engine->region->locks[shard].state) == SHM_SHARD_OFF;
-    cmd_error(c,
-        "ERR shard %u is %s: processes crashed in it repeatedly. Other shards are not affected; "
-        "this one %s.",
-        shard, off ? "switched off" : "read-only",
-        off ? "is unavailable until the data is reloaded" : "accepts writes again after a restart");
+    cmd_error(c, "ERR shard %u is %s. Other shards are not affected; this one %s.", shard,
+        off ? "switched off: its data are damaged"
+            : "read-only: processes crashed in it repeatedly",
+        off ? "is unavailable until the data is reloaded: see region_damage in INFO"
+            : "accepts writes again after a restart");
 }
 
 /* Apart, because its array would cost every command with one key a guarded stack. */

@@ -14,9 +14,12 @@
 #include "runtime/value/type_cold.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/shm_cut_abort.h"
+#include "shm/shm_damage.h"
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_keep.h"
+#include "runtime/value/type_root.h"
+#include "runtime/value/type_value.h"
 
 #define CACHE_LINE 64
 #define LINES_AT_ONCE 2 /* of an entry that its bucket names */
@@ -26,6 +29,7 @@
 #define ENTRY_COST 64u      /* bytes that an entry counts besides its own */
 #define LARGE_COST 1024u    /* the making of a keep */
 #define PART_COST 2048u     /* a part of a sequence, about */
+#define CHECK_COST 1024u    /* the check of one of its leaves */
 #define PIECE_MAX SHM_BLOB_LEAF
 #define RENEW_AGE (1 << (SHM_BIRTH_BITS - 2)) /* half of what births can tell apart */
 
@@ -40,6 +44,10 @@ struct step {
     size_t left;       /* of the budget */
     bool refused;      /* by the sink */
     bool done;         /* the shard has nothing more of this database */
+    struct type_walk_value value; /* as in struct type_walk */
+    int64_t missing;   /* what the step adds to the shard's */
+    bool has_noted;    /* blocks in w->recent */
+    bool met_twice;    /* one of them was there already */
 };
 
 static void
@@ -91,6 +99,90 @@ static void
 count_key(struct step *s)
 {
     s->w->fresh += s->db != shm_region_functions(s->region);
+    s->missing--;
+}
+
+/* ---- checks --------------------------------------------------------------------------------------------------------- */
+
+/* A changed offset may lead to a sound block of another value, which only a second meeting with that block shows. The table forgets
+ * a block when another one has its hash. */
+static void
+note_block(void *arg, shm_off block)
+{
+    struct step *s = arg;
+    uint32_t *at = &s->w->recent[block * 0x9E3779B97F4A7C15ull >> (64 - TYPE_WALK_RECENT_BITS)];
+    s->met_twice |= *at == (uint32_t)(block >> 3);
+    s->has_noted = true;
+    *at = (uint32_t)(block >> 3);
+}
+
+/* from_before_cut: the blocks are no copies, which may lie where the walk has been. */
+static struct shm_check_part *
+checker(struct step *s, bool from_before_cut)
+{
+    s->w->check.reached = from_before_cut ? note_block : NULL;
+    return &s->w->check;
+}
+
+/* Returns false. */
+static bool
+damaged(struct step *s, const char *what)
+{
+    shm_check_fault(&s->w->check.result, "shard %u: %s", s->shard, what);
+    return false;
+}
+
+static bool
+is_sound_entry(struct step *s, const struct shm_entry_sh *e, bool from_before_cut)
+{
+    if (shm_entry_is(e, SHM_TYPE_FIELD) == (s->work.keep->kind == SHM_KEEP_DB))
+        return damaged(s, "an entry is of a type that does not belong in its tree");
+    return shm_check_entry(checker(s, from_before_cut), e) && !s->met_twice;
+}
+
+/* One more leaf of the frozen sequences. */
+static bool
+check_next_leaf(struct step *s)
+{
+    const struct shm_seq_sh *sh = &s->work.keep->frozen[s->value.sequence];
+    spend(s, sh->root ? CHECK_COST : 0);
+    if (!shm_check_leaf(checker(s, true), sh, &s->value.element) || s->met_twice)
+        return false;
+    if (s->value.element >= sh->count)
+        s->value = (struct type_walk_value){.sequence = s->value.sequence + 1};
+    return true;
+}
+
+/* A file has no use for a sorted set's order, but this is where damage in it is found. The order is not frozen: it may change between
+ * two steps, and it ends with its key. */
+static bool
+awaits_order_check(const struct step *s)
+{
+    const struct shm_keep_sh *k = s->work.keep;
+    return k->kind == SHM_KEEP_HASH && !k->orphan && shm_entry_is(shell_of(s), SHM_TYPE_ZSET) && type_root_sequence_count(shell_of(s)) > 0 &&
+        s->value.element < k->count;
+}
+
+static bool
+check_order_leaf(struct step *s)
+{
+    const struct shm_seq_sh *order = type_root_sequences(shm_at(s->region, s->work.keep->home));
+    spend(s, CHECK_COST);
+    if (!shm_check_leaf(checker(s, false), order, &s->value.element))
+        return false;
+    if (s->value.element >= order->count)
+        s->value.element = UINT64_MAX;
+    return true;
+}
+
+/* The keep is about to end: were as many given out as it counted at the cut? */
+static bool
+is_complete(struct step *s)
+{
+    const struct shm_keep_sh *k = s->work.keep;
+    if (k->kind == SHM_KEEP_DB)
+        s->missing += (int64_t)k->count;
+    return k->kind != SHM_KEEP_HASH || s->value.members == k->count || damaged(s, "a value has other members than it counts");
 }
 
 /* ---- giving out ---------------------------------------------------------------------------------------------------- */
@@ -104,6 +196,7 @@ give_entry(struct step *s, const struct shm_entry_sh *e)
         count_key(s);
         return told(s, s->sink->entry(s->sink->arg, s->work.keep->db, e));
     }
+    s->value.members++;
     return told(s, s->sink->member(s->sink->arg, e));
 }
 
@@ -115,11 +208,14 @@ give_head(struct step *s)
     if (k->kind == SHM_KEEP_DB || k->begun)
         return true;
     spend(s, ENTRY_COST + shm_entry_bytes(shell_of(s)));
-    if (!set_bytes(s, &k->begun, 1))
+    if ((k->kind == SHM_KEEP_BLOB && !shm_check_blob(checker(s, false), &k->blob)) || !set_bytes(s, &k->begun, 1))
         return false;
     s->in_value = true;
-    if (s->work.parent->kind == SHM_KEEP_DB)
+    if (s->work.parent->kind == SHM_KEEP_DB) {
+        s->value = (struct type_walk_value){0};
         return told(s, s->sink->begin(s->sink->arg, k->db, shell_of(s), k->count));
+    }
+    s->value.members++;
     return told(s, s->sink->field_begin(s->sink->arg, shell_of(s), k->count));
 }
 
@@ -149,7 +245,7 @@ static bool
 step_old(struct step *s)
 {
     struct shm_entry_sh *e = shm_keep_last_old(s->region, s->work.keep);
-    if (!shm_keep_take_old(s->tx, s->shard, s->work.keep, goes_in_pieces(s, e)))
+    if (!is_sound_entry(s, e, false) || !shm_keep_take_old(s->tx, s->shard, s->work.keep, goes_in_pieces(s, e)))
         return false;
     if (goes_in_pieces(s, e)) {
         spend(s, LARGE_COST);
@@ -208,19 +304,23 @@ entry_prefetch_rest(const struct shm_entry_sh *e)
 }
 
 /* Finds what the snapshot needs of the window's homes, and what each home costs. */
-static void
-window_look(const struct step *s, const struct shm_tree *t, uint64_t from, struct window *w)
+static bool
+window_look(struct step *s, const struct shm_tree *t, uint64_t from, struct window *w)
 {
     unsigned buckets = window_reach(w);
     window_prefetch(s, w, buckets);
     for (unsigned d = 0; d < buckets; d++) {
         const struct shm_bucket_sh *b = &w->segment->bucket[shm_table_behind_home(w->first, d, w->segment->buckets)];
+        if (b->reach >= w->segment->buckets)
+            return damaged(s, "a bucket reaches beyond its segment");
         for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
             struct shm_entry_sh *e = b->slot[i] ? shm_at(s->region, b->slot[i] << 16 >> 16) : NULL;
             if (!e || shm_entry_age(e, s->work.keep->epoch) <= 0)
                 continue;
             uint64_t position = t->position_of(s->region, e);
             unsigned home = shm_table_home(position, w->segment->depth, w->segment->buckets) - w->first;
+            if (!shm_check_is_found(s->region, w->segment, (unsigned)(b - w->segment->bucket), b->slot[i], position))
+                return damaged(s, "an entry is in the wrong bucket for its key");
             if (position < from || home >= w->homes)
                 continue;
             w->found[w->n].entry = e;
@@ -230,6 +330,7 @@ window_look(const struct step *s, const struct shm_tree *t, uint64_t from, struc
             entry_prefetch_rest(e);
         }
     }
+    return true;
 }
 
 /* Leaves out the homes that the budget does not reach to; the first one stays. */
@@ -258,6 +359,10 @@ window_give(struct step *s, const struct shm_tree *t, const struct window *w)
         struct shm_entry_sh *e = w->found[i].entry;
         if (w->found[i].home >= w->homes)
             continue;
+        if (i == 0 && s->work.keep->kind == SHM_KEEP_HASH && w->segment->depth == 0) /* another value may have the same segment */
+            note_block(s, shm_off_of(s->region, e));
+        if (!is_sound_entry(s, e, true))
+            return false;
         if (goes_in_pieces(s, e)) {
             spend(s, cost_of(s, e));
             if (!type_keep_copy(s->tx, t, e))
@@ -289,6 +394,8 @@ step_window(struct step *s)
     struct shm_tree t = tree_of(s);
     struct window w;
     uint64_t next = k->saved_to;
+    if (!shm_check_segment(&s->w->check, &t, k->saved_to))
+        return false;
     w.segment = shm_table_segment(&t, k->saved_to);
     if (!w.segment)
         return set_bytes(s, &k->walked, 1);
@@ -297,7 +404,8 @@ step_window(struct step *s)
     w.n = 0;
     memset(w.cost, 0, sizeof w.cost);
     spend(s, ENTRY_COST);
-    window_look(s, &t, k->saved_to, &w);
+    if (!window_look(s, &t, k->saved_to, &w))
+        return false;
     window_cut(s, &w);
     if (!window_give(s, &t, &w))
         return false;
@@ -333,6 +441,8 @@ step_sequences(struct step *s)
     struct shm_keep_sh *k = s->work.keep;
     struct type_at v;
     uint64_t place = k->saved_to;
+    if (!k->walked && s->value.sequence < SHM_KEEP_SEQUENCES)
+        return check_next_leaf(s);
     spend(s, PART_COST);
     if (k->walked)
         return shm_keep_drop_part(s->tx, s->shard, k);
@@ -357,12 +467,14 @@ step_piece(struct step *s)
     } else if (k->kind == SHM_KEEP_SEQ) {
         if (!k->walked || k->limbo)
             return step_sequences(s);
+    } else if (awaits_order_check(s)) {
+        return check_order_leaf(s);
     } else if (k->limbo) {
         return step_old(s);
     } else if (!k->walked) {
         return step_window(s);
     }
-    return give_end(s) && shm_keep_end(s->tx, s->shard, &s->work);
+    return is_complete(s) && give_end(s) && shm_keep_end(s->tx, s->shard, &s->work);
 }
 
 static bool
@@ -429,10 +541,52 @@ give_way(struct type_walk *w, bool refused)
     return TYPE_WALK_BUSY;
 }
 
+static enum type_walk_result
+report_damage(struct type_walk *w)
+{
+    shm_damage_suspect(w->tx->region, w->check.shard, SHM_SUSPECT_EVIDENCE);
+    return TYPE_WALK_DAMAGED;
+}
+
+/* The housekeeper may have moved a value into a block that the walk has passed. Only the check of the whole shard can tell that from
+ * two values with one block. False: not now. */
+static bool
+check_whole_shard(struct type_walk *w)
+{
+    shm_tx_enter_read(w->tx, &(uint16_t){(uint16_t)w->check.shard}, 1);
+    bool checked = w->tx->want == SHM_WANT_NOTHING && shm_check_shard(&w->check);
+    shm_tx_leave_read(w->tx);
+    return checked;
+}
+
+static enum type_walk_result
+fail_step(struct step *s)
+{
+    struct type_walk *w = s->w;
+    enum type_walk_result result = give_way(w, s->refused);
+    bool doubts = s->met_twice && result == TYPE_WALK_BUSY && w->check.result.faults == 0;
+    if (s->has_noted && (!doubts || check_whole_shard(w)))
+        memset(w->recent, 0, sizeof w->recent); /* the next try meets the same blocks */
+    return w->check.result.faults > 0 && result != TYPE_WALK_BROKEN ? report_damage(w) : result;
+}
+
+static enum type_walk_result
+finish_walk(struct type_walk *w)
+{
+    for (unsigned shard = 0; shard < w->tx->region->nshards; shard++) {
+        if (w->missing[shard] == 0)
+            continue;
+        w->check.shard = shard;
+        shm_check_fault(&w->check.result, "shard %u: it has other keys than it counts", shard);
+        return report_damage(w);
+    }
+    return TYPE_WALK_DONE;
+}
+
 void
 type_walk_begin(struct type_walk *w, struct shm_tx *tx, const struct shm_cut *cut)
 {
-    *w = (struct type_walk){.tx = tx, .epoch = cut->epoch};
+    *w = (struct type_walk){.tx = tx, .epoch = cut->epoch, .check = {.region = tx->region, .entry = type_value_check}};
 }
 
 enum type_walk_result
@@ -443,17 +597,22 @@ type_walk_step(struct type_walk *w, const struct type_walk_sink *sink, size_t bu
     if (shm_cut_is_broken(s.region, w->epoch))
         return TYPE_WALK_BROKEN;
     if (!find_work(w))
-        return shm_cut_is_broken(s.region, w->epoch) ? TYPE_WALK_BROKEN : TYPE_WALK_DONE;
+        return shm_cut_is_broken(s.region, w->epoch) ? TYPE_WALK_BROKEN : finish_walk(w);
     if (!w->in_value)
         w->detour = find_detour(w);
     w->drained = true; /* if the step fails */
     s.in_value = w->in_value;
     s.shard = w->detour ? w->old_shard : w->shard;
     s.db = w->detour ? w->old_db : w->db;
+    s.value = w->value;
+    w->check.shard = s.shard;
+    w->check.arg = &s;
     if (!shm_tx_begin(s.tx))
         return give_way(w, false);
     if (!shm_cut_enter(s.tx, s.shard) || shm_cut_is_broken(s.region, w->epoch) || !step_shard(&s) || !shm_tx_commit(s.tx))
-        return give_way(w, s.refused);
+        return fail_step(&s);
+    w->missing[s.shard] += s.missing;
+    w->value = s.value;
     w->keys += w->fresh;
     w->in_value = s.in_value;
     w->drained = s.done;

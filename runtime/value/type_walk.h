@@ -10,11 +10,15 @@
  *         case TYPE_WALK_DONE: the image is complete (this call gave out nothing)
  *         case TYPE_WALK_BROKEN: truncate; the snapshot was given up: shm_cut_is_broken; it cannot go on
  *         case TYPE_WALK_FAILED: truncate; the sink said false or a shard was switched off; the caller aborts the cut
+ *         case TYPE_WALK_DAMAGED: likewise; the image would be wrong (check.result.first), and the shard is suspect now
  *
  * A step takes one shard's lock within tx->patience_us, gives out entries of about `budget` bytes (a single small value
  * may be more), drops it. Order: by database at the cut, then by shard, then by no order that matters. Large values come in
  * pieces over several steps, nothing else between their begin and end; the last piece of a large string ends its step.
  * With `old_first`, the old versions of all shards and databases come before that order, so that their memory is freed soon.
+ *
+ * The walk checks each piece before it gives it out (shm/shm_check_part.h), and compares the numbers of keys and members with
+ * those at the cut.
  *
  * The sink's functions run under the shard's lock: they copy or render into private memory and do nothing else. A sink that
  * returns false stops the walk. Views are valid during the call only.
@@ -25,6 +29,7 @@
 #ifndef KVSTASH_TYPES_TYPE_WALK_H
 #define KVSTASH_TYPES_TYPE_WALK_H
 
+#include "shm/shm_check_part.h"
 #include "shm/shm_cut.h"
 #include "runtime/value/type_row.h"
 
@@ -51,7 +56,16 @@ struct type_walk_sink {
     bool (*end)(void *arg);
 };
 
-enum type_walk_result { TYPE_WALK_MORE, TYPE_WALK_DONE, TYPE_WALK_BUSY, TYPE_WALK_BROKEN, TYPE_WALK_FAILED };
+enum type_walk_result { TYPE_WALK_MORE, TYPE_WALK_DONE, TYPE_WALK_BUSY, TYPE_WALK_BROKEN, TYPE_WALK_FAILED, TYPE_WALK_DAMAGED };
+
+#define TYPE_WALK_RECENT_BITS 14u
+
+/* How far the large value is that has begun. */
+struct type_walk_value {
+    uint64_t members;  /* given out */
+    unsigned sequence; /* the first one that is not checked to its end, */
+    uint64_t element;  /* and where its check goes on */
+};
 
 struct type_walk {
     struct shm_tx *tx;
@@ -65,6 +79,10 @@ struct type_walk {
     uint64_t keys;       /* given out so far, large ones when they are complete */
     uint64_t steps, busy; /* statistics */
     uint64_t fresh;      /* own: keys of the step under way */
+    struct shm_check_part check; /* of the last step: its shard, and the first fault */
+    struct type_walk_value value;                 /* own */
+    int64_t missing[SHM_SHARDS_MAX];              /* own: keys of a shard's finished databases, less those given out */
+    uint32_t recent[1u << TYPE_WALK_RECENT_BITS]; /* own: blocks that values referred to, by a hash of their offsets */
 };
 
 void type_walk_begin(struct type_walk *w, struct shm_tx *tx, const struct shm_cut *cut);

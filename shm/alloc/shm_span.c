@@ -16,7 +16,7 @@
 #include "lib/base/clock.h"
 #include "shm/alloc/shm_class.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_home.h"
+#include "shm/shm_damage.h"
 #include "shm/alloc/shm_hollow.h"
 
 #define RESERVE_SPANS 32u /* beside one for each shard, which a snapshot begins with */
@@ -28,7 +28,7 @@
 #define GROUPS 112u
 #define GROUP_EXTENTS_MIN 64u
 #define GROUPS_OFF (SHM_HOLLOW_OFF - GROUPS * sizeof(int32_t))
-_Static_assert(SHM_HOME_AT + sizeof(struct shm_home_sh) <= GROUPS_OFF, "the sums have room");
+_Static_assert(SHM_DAMAGE_AT + sizeof(struct shm_damage_sh) <= GROUPS_OFF, "the sums have room");
 
 static uint64_t
 group_extents(const struct shm_region *r)

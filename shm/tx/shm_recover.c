@@ -13,6 +13,7 @@
 
 #include "lib/base/clock.h"
 #include "shm/shm_crash.h"
+#include "shm/shm_damage.h"
 #include "shm/shm_heads.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/shm_mail.h"
@@ -128,10 +129,10 @@ settle_tickets(struct shm_region *r, const struct shm_journal_sh *j)
 /* ---- quarantine ------------------------------------------------------------------------------------------ */
 
 static void
-switch_to(struct shm_region *r, unsigned shard, enum shm_shard_state state)
+check_heads(struct shm_region *r, unsigned shard)
 {
-    if (atomic_load(&r->locks[shard].state) < state)
-        atomic_store(&r->locks[shard].state, state);
+    if (!shm_heads_check(r, shard))
+        shm_damage_switch_off(r, shard, SHM_DAMAGE_CHECK);
 }
 
 /* One more holder of this shard's lock, which the caller has or knows to be dead, died of a fault. */
@@ -145,8 +146,11 @@ note_fault(struct shm_region *r, unsigned shard)
         atomic_store(&l->faults, 0);
     }
     uint32_t faults = atomic_fetch_add(&l->faults, 1) + 1;
-    if (faults >= SHM_FAULTS_READONLY)
-        switch_to(r, shard, faults >= SHM_FAULTS_OFF ? SHM_SHARD_OFF : SHM_SHARD_READONLY);
+    shm_damage_suspect(r, shard, SHM_SUSPECT_CRASH);
+    if (faults >= SHM_FAULTS_OFF)
+        shm_damage_switch_off(r, shard, SHM_DAMAGE_CRASHES);
+    else if (faults >= SHM_FAULTS_READONLY && atomic_load(&l->state) == SHM_SHARD_ON)
+        atomic_store(&l->state, SHM_SHARD_READONLY);
 }
 
 /* Calls fn for each shard whose lock the journal's owner held. */
@@ -159,9 +163,9 @@ each_held(struct shm_region *r, const struct shm_journal_sh *j, void (*fn)(struc
 }
 
 static void
-switch_off(struct shm_region *r, unsigned shard)
+give_up_journal(struct shm_region *r, unsigned shard)
 {
-    switch_to(r, shard, SHM_SHARD_OFF);
+    shm_damage_switch_off(r, shard, SHM_DAMAGE_JOURNAL);
 }
 
 /* Did a process whose slot has no heir yet leave last words (a fatal signal, a broken assertion), other than one whose journal told which
@@ -176,6 +180,23 @@ some_died_of_fault(const struct shm_region *r)
     return false;
 }
 
+/* The slot's owner has crashed outside of a transaction: it may have been reading, under locks that nobody has taken since. Other
+ * processes repeat their work, so their crashes count. A client's read that crashes workers must not cost a sound shard. */
+static void
+note_crashed_reader(struct shm_region *r, unsigned slot)
+{
+    const uint32_t kind = atomic_load(&r->slots[slot].kind);
+    const unsigned rendered = kind == SHM_PROC_PERSISTER ? shm_damage_rendered(r) : SHM_DAMAGE_NO_SHARD;
+    for (unsigned shard = 0; shard < r->nshards; shard++) {
+        if (shard != rendered && !((uint32_t)r->locks[shard].mutex.__data.__lock & FUTEX_OWNER_DIED))
+            continue;
+        if (kind == SHM_PROC_WORKER)
+            shm_damage_suspect(r, shard, SHM_SUSPECT_CRASH);
+        else
+            note_fault(r, shard);
+    }
+}
+
 /* ---- one journal ----------------------------------------------------------------------------------------- */
 
 /* Needs the journal's recover lock. */
@@ -185,7 +206,7 @@ finish(struct shm_region *r, unsigned slot, struct shm_journal_sh *j)
     if (r->slots[slot].panic[0] && !atomic_exchange(&r->slots[slot].fault_counted, 1))
         each_held(r, j, note_fault);
     if (atomic_fetch_add(&j->follows, 1) >= SHM_FOLLOWS_MAX) {
-        each_held(r, j, switch_off);
+        each_held(r, j, give_up_journal);
         atomic_store(&j->undone, (uint32_t)j->transactions); /* nobody is told that it was done */
     } else if (committed(r, slot, j)) {
         settle_tickets(r, j);
@@ -236,8 +257,7 @@ shm_recover_lock(struct shm_region *r, unsigned slot, unsigned id)
         return;
     if (!any && some_died_of_fault(r)) /* while reading: no journal tells */
         note_fault(r, id);
-    if (!shm_heads_check(r, id))
-        switch_off(r, id);
+    check_heads(r, id);
 }
 
 /* The journal of a dead process, under its recover lock. */
@@ -247,6 +267,8 @@ finish_slot(struct shm_region *r, unsigned slot)
     struct shm_journal_sh *j = shm_region_journal(r, slot);
     if (atomic_load_explicit(&j->state, memory_order_acquire) != SHM_JOURNAL_IDLE)
         finish(r, slot, j);
+    else if (r->slots[slot].panic[0] && !atomic_exchange(&r->slots[slot].fault_counted, 1))
+        note_crashed_reader(r, slot);
 }
 
 /* Words of its own that others look at. */
@@ -284,9 +306,8 @@ shm_recover_data(struct shm_region *r)
     for (unsigned shard = 0; shard < r->nshards; shard++) {
         struct shm_lock_sh *l = &r->locks[shard];
         atomic_store(&l->faults, 0);
-        if (!shm_heads_check(r, shard))
-            switch_off(r, shard);
-        else if (atomic_load(&l->state) == SHM_SHARD_READONLY)
+        check_heads(r, shard);
+        if (atomic_load(&l->state) == SHM_SHARD_READONLY)
             atomic_store(&l->state, SHM_SHARD_ON); /* another try; what is OFF stays so, its structure is unknown */
     }
 }

@@ -5,6 +5,7 @@
 #include "runtime/memory/evict.h"
 #include "telemetry/exporter/refused.h"
 #include "command/metrics.h"
+#include "replication/replica/remedy.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
 
@@ -90,8 +91,12 @@ alarms_tell(struct engine *e, bool *refuses)
     struct metrics r = {.engine = e};
     json_t *all = json_array();
     metrics_look(&r);
+    char damage[REMEDY_TEXT];
+    const bool damaged = remedy_describe(e->region, damage);
+    if (damaged)
+        json_array_append_new(all, json_string(damage));
     unsigned refused = refused_tell(all, e);
-    *refuses = refused != 0;
+    *refuses = damaged || refused != 0;
     for (size_t i = 0; i < sizeof alarms / sizeof alarms[0]; i++) {
         double number = 0;
         if (!(alarms[i].warns_of & refused) && rings(&r, &alarms[i], &number))

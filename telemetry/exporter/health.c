@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
+#include "replication/replica/remedy.h"
 #include "replication/replica/votes.h"
 #include "runtime/server/control.h"
 
@@ -112,6 +113,10 @@ health_is_ready(const struct engine *e, struct buf *why)
     unsigned up = 0;
     for (unsigned w = 0; w < c->workers; w++)
         up += atomic_load(&e->region->slots[w].state) == SHM_PROC_UP;
+    char damage[REMEDY_TEXT];
+    const bool damaged = remedy_describe(e->region, damage);
+    if (damaged)
+        buf_printf(why, "%s\n", damage);
     if (loads)
         buf_printf(why, "loading data: %.1f %% so far\n", loading_progress(&c->loading).percent);
     if (ends)
@@ -124,5 +129,5 @@ health_is_ready(const struct engine *e, struct buf *why)
     votes_read_why(e, fault);
     if (waits && fault[0])
         buf_printf(why, "%s\n", fault);
-    return finish(why, !loads && !ends && up > 0 && !waits);
+    return finish(why, !damaged && !loads && !ends && up > 0 && !waits);
 }

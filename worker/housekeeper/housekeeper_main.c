@@ -29,6 +29,7 @@
 #include "worker/housekeeper/region_size.h"
 #include "worker/housekeeper/reloaded.h"
 #include "worker/housekeeper/stream_ids.h"
+#include "worker/housekeeper/suspects.h"
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
 #include "runtime/server/process.h"
@@ -261,10 +262,11 @@ turn(struct housekeeper *k)
     k->pool.maxmemory = (uint64_t)config_number(&k->engine, PARAM_MAXMEMORY);
     shm_mixed_set_limit(r, k->pool.maxmemory);
     reserve_turn(k);
+    bool checks = shm_gate_is_open(r) && suspects_turn(&k->engine.tx); /* first: all that follows may crash on the damage */
     bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
     spare_turn(k);
     observers_turn(k);
-    bool busy = reclaiming | (shm_gate_is_open(r) && expire_timed(k, wanted));
+    bool busy = checks | reclaiming | (shm_gate_is_open(r) && expire_timed(k, wanted));
     evict_look(&k->engine, (uint32_t)(clock_wall_ms() / 1000));
     busy |= shm_gate_is_open(r) && evict_ahead(&k->engine);
     /* Spans on their way back to the system do not count as free, so an empty region would be reported as exhausted. A request for

@@ -384,6 +384,30 @@ Test(boot, snapshot_is_left_alone_with_appendonly)
 
 /* ---- refusals ---------------------------------------------------------------------------------- */
 
+Test(boot, a_damaged_region_is_taken_only_with_its_log)
+{
+    static const struct {
+        bool appendonly, log_on, goes_on;
+        enum file log, rdb;
+        const char *wanted;
+    } rows[] = {
+        {false, false, false, ABSENT, OWN, "F+"},
+        {false, false, false, ABSENT, ABSENT, "E+"},
+        {false, false, true, ABSENT, OWN, "R"},
+        {true, true, false, OWN, OWN, "R"},
+        {true, false, false, OWN, ABSENT, "L+"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct boot_facts f =
+            region_facts(BOOT_OWN, false, rows[i].log, rows[i].rdb, rows[i].appendonly);
+        f.region.damaged = true;
+        f.region.log_on = rows[i].log_on;
+        f.goes_on = rows[i].goes_on;
+        boot_decide(&choice, &f);
+        cr_assert_str_eq(shown(), rows[i].wanted, "row %zu: %s", i, choice.text);
+    }
+}
+
 /* The log was switched off, and later changes are in the snapshot alone: both are told, and what to do. */
 Test(boot, stale_log)
 {

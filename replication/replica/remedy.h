@@ -1,0 +1,29 @@
+/* remedy.h - how a server with a damaged region (shm/shm_damage.h) gets sound data again.
+ *
+ * The master carries the remedy out (master/supervise/repair.h). The log, INFO, /ready and the
+ * status page name it in the same words.
+ *
+ * Process: any. Locks: none.
+ */
+#ifndef KVSTASH_REPLICA_REMEDY_H
+#define KVSTASH_REPLICA_REMEDY_H
+
+#include "runtime/server/control.h"
+
+enum remedy {
+    REMEDY_FULL_SYNC, /* a replica copies its primary */
+    REMEDY_HAND_OVER, /* the primary of a group or a cluster's shard becomes a replica first */
+    REMEDY_RELOAD,    /* the server loads its append-only file */
+    REMEDY_FAILOVER,  /* the operator promotes a replica */
+    REMEDY_RESTART,   /* the operator restarts the server, which loads its snapshot */
+};
+
+#define REMEDY_TEXT 320u
+
+enum remedy remedy_choose(const struct control_sh *c);
+/* Has the append-only file, with the log's rings, all that was ever written? */
+bool remedy_has_log(const struct control_sh *c);
+/* Is the region damaged? Then `text` gets one line with the damage and its remedy. */
+bool remedy_describe(const struct shm_region *r, char text[REMEDY_TEXT]);
+
+#endif

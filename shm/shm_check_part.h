@@ -1,0 +1,48 @@
+/* shm_check_part.h - the region check (shm_check.h) for one shard, or for a piece of one.
+ *
+ * Process: any. Locks: the shard's, needed. Crash: reads only. Fails: in `result`.
+ */
+#ifndef KVSTASH_SHM_CHECK_PART_H
+#define KVSTASH_SHM_CHECK_PART_H
+
+#include "shm/index/shm_table.h"
+#include "shm/shm_check.h"
+
+struct shm_check_part {
+    struct shm_region *region;
+    unsigned shard;
+    shm_check_entry_fn *entry;
+    /* Gets each block that a checked value refers to, but no entry and no node. May be NULL. */
+    void (*reached)(void *arg, shm_off block);
+    void *arg;
+    struct shm_check_result result; /* zeros at first; the functions add to it */
+};
+
+/* ---- a shard ---- */
+
+/* Looks for faults that endanger the shard's keys; the caller has no transaction. It ignores leaked
+ * blocks, counts of bytes, and search indexes. Cost: O(shard). False: no private memory, and so no
+ * result. */
+bool shm_check_shard(struct shm_check_part *p);
+
+/* Calls fn for each key of the database that has no fault, nor has its value. */
+typedef void shm_check_key_fn(void *arg, const struct shm_entry_sh *key);
+void shm_check_sound_keys(struct shm_check_part *p, unsigned db, shm_check_key_fn *fn);
+
+/* ---- pieces, for a snapshot's steps: no private memory, and true if p->result has no fault ---- */
+
+/* An entry and what it refers to, except for the members and sequences of a large value. */
+bool shm_check_entry(struct shm_check_part *p, const struct shm_entry_sh *e);
+/* The indexes and leaves of a blob. Cost: O(leaves). */
+bool shm_check_blob(struct shm_check_part *p, const struct shm_blob_sh *b);
+/* The nodes on the way to this position, and the head of its segment. */
+bool shm_check_segment(struct shm_check_part *p, const struct shm_tree *t, uint64_t position);
+/* The leaf that begins with element *index, and the nodes above it. *index moves past the leaf. */
+bool shm_check_leaf(struct shm_check_part *p, const struct shm_seq_sh *sh, uint64_t *index);
+
+/* Does a lookup of the key at `position` come by this slot of a bucket, and by no other slot with
+ * that key? The segment's head is sound. */
+bool shm_check_is_found(const struct shm_region *r, const struct shm_segment_sh *s, unsigned bucket,
+    uint64_t slot, uint64_t position);
+
+#endif

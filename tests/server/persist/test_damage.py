@@ -1,0 +1,225 @@
+#!/usr/bin/python3
+"""test_damage.py - a server finds damage in its region, names it, keeps its sound files, and gets
+sound data again. Crashes and saves in a sound region raise no alarm."""
+import contextlib
+import glob
+import json
+import os
+import pathlib
+import random
+import signal
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
+import exporting  # noqa: E402
+import harness  # noqa: E402
+import region_bits  # noqa: E402
+import replica_group  # noqa: E402
+
+KEYS, FIELDS = 500, 300
+OUT_OF_REGION = 43  # a bit of an offset
+
+
+def fill(server):
+    with server.connect() as c:
+        c.pipeline([("SET", "key%d" % i, i) for i in range(KEYS)])
+        c.command("HSET", "hash", *(w for i in range(FIELDS) for w in (i, "v" * 100)))
+        return c.command("DEBUG", "DIGEST")
+
+
+def break_reference(path):
+    with region_bits.Region(path) as region:
+        region.flip(region.value_of(b"hash", 0), OUT_OF_REGION)
+
+
+def break_count(path):
+    """Nothing crashes on this."""
+    with region_bits.Region(path) as region:
+        region.flip(region.word(region.value_of(b"hash", 0)) + 8, 0)
+
+
+def crash_on(server, *command):
+    crashes.expect("SIGSEGV|SIGBUS|ASSERTION FAILED")
+    with contextlib.suppress(EOFError, ConnectionError):
+        raise AssertionError("no crash: %r" % server.command(*command))
+
+
+def wait_for_info(server, **values):
+    harness.wait_for(str(values), lambda: values.items() <= server.info("everything").items())
+
+
+def wait_for_repair(server, digest):
+    wait_for_info(server, region_repairs="1", region_damaged="0", loading="0")
+    harness.wait_for("the data", lambda: server.command("DEBUG", "DIGEST") == digest)
+
+
+def kept_files(server):
+    return glob.glob(os.path.join(server.dir, "dump.rdb.kept-*"))
+
+
+def repairs_itself_from_its_log():
+    with harness.Kvstash("--appendonly", "yes") as server, server.connect() as c:
+        digest = fill(server)
+        assert c.command("ACL", "SETUSER", "added") == "OK"
+        break_reference(server.region)
+        crash_on(server, "HGET", "hash", 1)
+        wait_for_repair(server, digest)
+        assert c.command("ACL", "USERS") == [b"added", b"default"], "connections and users stay"
+        server.expect_logged("loading its append-only file")
+        server.expect_logged("the damaged data in memory were replaced")
+
+
+def repairs_what_no_file_needs():
+    """The order of a sorted set, and the size class of a span, which the wipe reads."""
+    with harness.Kvstash("--appendonly", "yes") as server:
+        server.command("ZADD", "zset", *(w for i in range(FIELDS) for w in (i, i)))
+        digest = fill(server)
+        with region_bits.Region(server.region) as region:
+            region.flip(region.meta_of(region.value_of(b"zset", 0)) + 20, 9)
+        assert isinstance(server.command("SAVE"), harness.Error)
+        wait_for_repair(server, digest)
+        with region_bits.Region(server.region) as region:
+            region.flip(region.word(region.value_of(b"zset", 0)) + 32, 0)
+        assert isinstance(server.command("SAVE"), harness.Error)
+        wait_for_info(server, region_repairs="2", loading="0")
+
+
+def stays_damaged_if_its_log_is_unreadable():
+    with harness.Kvstash("--appendonly", "yes", check=False) as server:
+        fill(server)
+        with server.connect() as c:
+            assert c.pipeline([("SET", "last", 1), ("WAITAOF", 1, 0, 0)])[1] == [1, 0]
+        (increment,) = glob.glob(os.path.join(server.dir, "appendonlydir", "*.incr.aof"))
+        with open(increment, "r+b") as f:
+            f.seek(f.read().index(b"key77"))
+            f.write(b"KEY")
+        break_count(server.region)
+        assert isinstance(server.command("SAVE"), harness.Error)
+        server.expect_logged("; nothing was changed")
+        assert server.info()["region_damaged"] == "1"
+        server.stop()
+        assert len(kept_files(server)) == 1, "the region had the last copy"
+
+
+def expect_alarms(server):
+    wait_for_info(server, region_damaged="1")
+    text = server.info()["region_damage"]
+    assert "has failed its check" in text and "Restart the server" in text, text
+    server.expect_logged(text)
+    status, _, page = server.ask("/ready")
+    assert status == 503 and text in page, page
+    assert text in json.loads(server.ask("/status")[2])["alarms"]
+
+
+def a_restart_cures_it_with_snapshots(kills):
+    with exporting.Exporting(saves=True) as server:
+        digest = fill(server)
+        assert server.command("SAVE") == "OK"
+        snapshot = pathlib.Path(server.dir, "dump.rdb")
+        sound = snapshot.read_bytes()
+        assert server.command("SET", "later", 1) == "OK"
+        break_count(server.region)
+        if kills:
+            assert isinstance(server.command("SAVE"), harness.Error)
+            expect_alarms(server)
+            assert isinstance(server.command("SAVE"), harness.Error)
+            server.kill_everything()
+        else:  # only the last save finds the damage
+            server.process.terminate()
+            assert server.wait_end() == 1 and not os.path.exists(server.region)
+        server.start()
+        assert snapshot.read_bytes() == sound and server.command("DEBUG", "DIGEST") == digest
+        assert server.ask("/ready")[0] == 200
+        (kept,) = kept_files(server)
+        server.expect_logged("the %d readable keys" % (KEYS + 1))
+        with harness.Kvstash("--restore-from", kept) as other:
+            wait_for_info(other, loading="0")
+            assert other.command("DBSIZE") == KEYS + 1 and other.command("GET", "later") == b"1"
+
+
+def a_replica_copies_its_primary():
+    with harness.Kvstash() as primary, \
+            harness.Kvstash("--replicaof", "127.0.0.1", primary.port) as replica:
+        digest = fill(primary)
+        harness.wait_for("the copy", lambda: replica.command("DEBUG", "DIGEST") == digest)
+        break_count(replica.region)
+        assert isinstance(replica.command("DEBUG", "CHECK-REGION"), harness.Error)
+        wait_for_repair(replica, digest)
+
+        break_count(primary.region)
+        assert isinstance(primary.command("SAVE"), harness.Error)
+        primary.expect_logged("Send FAILOVER")
+        wait_for_info(replica, master_link_status="up")
+        assert primary.command("PUBLISH", "channel", "the stream goes on") == 0
+        assert primary.command("FAILOVER") == "OK"
+        wait_for_repair(primary, digest)
+
+
+def a_primary_of_a_group_hands_over():
+    group = replica_group.make_group(3)
+    try:
+        first = group[0]
+        digest = fill(first)
+        break_count(first.server.region)
+        assert isinstance(first.command("SAVE"), harness.Error)
+        wait_for_repair(first, digest)
+        assert replica_group.led(group)[0] is not first
+    finally:
+        for member in group:
+            member.end()
+
+
+def churn(c, turn):
+    key, other = "key%d" % random.randrange(KEYS), "key%d" % random.randrange(KEYS)
+    large = "large%d" % random.randrange(6)
+    c.pipeline([
+        ("SELECT", turn % 3), ("SET", key, "word " * random.randrange(400), "PX", 1 + turn % 300),
+        ("SET", other, "word " * 300), ("RENAME", other, key), ("MOVE", key, 3),
+        ("HSET", large + "h", *(w for i in range(40) for w in (random.randrange(600), "v" * 70))),
+        ("ZADD", large + "z", *(random.randrange(900) for _ in range(80))),
+        ("ZPOPMIN", large + "z", 10),
+        ("RPUSH", large + "l", *["e" * 300] * 30), ("LPOP", large + "l", 20),
+        ("XADD", large + "x", "MAXLEN", 300, "*", "f", "v" * 500),
+        ("APPEND", large + "s", "s" * 5000), ("SETRANGE", large + "s", turn % 40 * 1000, "r"),
+        random.choice([("FLUSHDB", "ASYNC"), ("SWAPDB", 0, 1), *[("UNLINK", large + "s")] * 3,
+                       *[("RENAME", large + kind, "renamed") for kind in "hlxsz"],
+                       *[("PING",)] * 30])])
+
+
+def a_sound_region_raises_no_alarm():
+    options = ("--maxmemory", "6mb", "--maxmemory-policy", "allkeys-lru", "--shards", 4,
+               "--cold-compression", "yes", "--cold-after", 0)
+    with exporting.Exporting(*options) as server:
+        fill(server)
+        with harness.Beside(server, churn), region_bits.Region(server.region) as region:
+            for turn in range(harness.number(6)):
+                with harness.settings({"rdb-key-save-delay": 1000}, server):
+                    assert server.command("BGSAVE") == "Background saving started"
+                    with server.connect() as c:
+                        for step in range(30):
+                            churn(c, step)
+                            region.suspect_all()
+                if turn % 3 == 0:  # in a shard, if it is there just now
+                    victim = server.process_id(("persister", "housekeeper")[turn % 2])
+                    crashes.expect("SIGSEGV from outside", victim)
+                    os.kill(victim, signal.SIGSEGV)
+                wait_for_info(server, rdb_bgsave_in_progress="0")
+                assert server.command("SAVE") == "OK"
+        info = server.info()
+        assert info["region_damaged"] == info["region_repairs"] == "0"
+        assert "damaged" not in server.read_log()
+
+
+def main():
+    harness.case(repairs_itself_from_its_log)
+    harness.case(repairs_what_no_file_needs)
+    harness.case(stays_damaged_if_its_log_is_unreadable)
+    harness.case(a_restart_cures_it_with_snapshots, True)
+    harness.case(a_restart_cures_it_with_snapshots, False)
+    harness.case(a_replica_copies_its_primary)
+    harness.case(a_primary_of_a_group_hands_over)
+    harness.case(a_sound_region_raises_no_alarm)
+
+
+harness.run(main)
