@@ -462,7 +462,7 @@ read_settings(void)
     carried_take(handover_settings(), &settings);
     if (!carried_users_have_come())
         handover_warn_on_return("; the old binary has only the users of its files: repeat each ACL SETUSER and ACL DELUSER that was not saved");
-    if (!whole || !settings_check(&settings, error) || !users_begin(&settings, error) ||
+    if (!whole || !settings_check(&settings, error) || !users_begin(&settings, users_all_channels(&asked), error) ||
         (!options.given[OPTION_CHECK_REGION] && !options.given[OPTION_REGIONS] && !tls_keeper_check(&settings, error)))
         refuse(error);
     rename_commands();

@@ -93,26 +93,38 @@ carried_users_compare(void)
     return ok;
 }
 
+static bool
+is_default_edited(void)
+{
+    const struct acl_items *names = acl_start_edited();
+    for (unsigned i = 0; i < names->n; i++)
+        if (names->at[i]->len == strlen(ACL_DEFAULT) &&
+            memcmp(names->at[i]->text, ACL_DEFAULT, strlen(ACL_DEFAULT)) == 0)
+            return true;
+    return false;
+}
+
 static void
 log_kept(unsigned edits)
 {
     const struct acl_user *start = acl_start_find(ACL_DEFAULT, strlen(ACL_DEFAULT));
-    if (!carried_users_have_come())
-        log_notice("commands have changed the users, so all users stay as they are: if you have "
-                   "edited users in the configuration, apply that with ACL LOAD or ACL SETUSER");
-    else
+    if (carried_users_have_come())
         log_notice("the users stay as commands have left them; edited in the configuration, and "
                    "read from there: %u",
             acl_start_edited()->n);
     if ((edits & ACL_EDITED_PASSWORD) && (start->flags & ACL_USER_NOPASS))
         log_warning("requirepass was removed from the configuration: the default user needs no "
                     "password");
+    else if (is_default_edited() && (start->flags & ACL_USER_NOPASS))
+        log_warning("the default user was edited in the configuration, and now needs no password");
 }
 
 bool
 carried_users_begin(struct control_sh *c, const struct config_sh *next, bool upgraded)
 {
     unsigned edits = acl_start_edited()->n > 0 ? ACL_EDITED_USERS : 0;
+    if (!carried_users_have_come())
+        edits |= ACL_EDITED_UNKNOWN;
     if (strncmp(c->config.live.text[PARAM_TEXT_REQUIREPASS], next->text[PARAM_TEXT_REQUIREPASS],
             PARAM_TEXT_MAX) != 0)
         edits |= ACL_EDITED_PASSWORD;

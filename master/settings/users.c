@@ -87,7 +87,7 @@ take_known(struct acl_file *f, const struct buf *text, const char *path, bool ch
 }
 
 static bool
-take_file(const struct settings *s, char error[SETTINGS_ERROR_MAX])
+take_file(const struct settings *s, bool channels, char error[SETTINGS_ERROR_MAX])
 {
     char path[USERS_PATH_MAX];
     struct acl_file f;
@@ -98,10 +98,8 @@ take_file(const struct settings *s, char error[SETTINGS_ERROR_MAX])
     if (why == 0)
         users_look(path, &text);
     bool ok = why == 0 &&
-        (s->patient
-                ? take_known(&f, &text, path, users_all_channels(s))
-                : acl_file_read(
-                      &f, buf_head(&text), buf_pending(&text), path, users_all_channels(s)));
+        (s->patient ? take_known(&f, &text, path, channels)
+                    : acl_file_read(&f, buf_head(&text), buf_pending(&text), path, channels));
     if (why)
         settings_fail(
             error, "%s: aclfile: cannot read %s: %s", s->where[PARAM_ACLFILE], path, strerror(why));
@@ -197,7 +195,7 @@ users_repeated(const struct settings *s)
 }
 
 static bool
-take_lines(const struct settings *s, char error[SETTINGS_ERROR_MAX])
+take_lines(const struct settings *s, bool channels, char error[SETTINGS_ERROR_MAX])
 {
     char text[CONF_TEXT_MAX];
     const char *repeated = users_repeated(s);
@@ -210,7 +208,7 @@ take_lines(const struct settings *s, char error[SETTINGS_ERROR_MAX])
          where = line + strlen(line) + 1) {
         line = where + strlen(where) + 1;
         snprintf(text, sizeof text, "%s", line);
-        if (!take_line(where, text, users_all_channels(s), s->patient, error))
+        if (!take_line(where, text, channels, s->patient, error))
             return false;
     }
     return true;
@@ -219,7 +217,7 @@ take_lines(const struct settings *s, char error[SETTINGS_ERROR_MAX])
 /* ---- all ---- */
 
 bool
-users_begin(const struct settings *s, char error[SETTINGS_ERROR_MAX])
+users_begin(const struct settings *s, bool all_channels, char error[SETTINGS_ERROR_MAX])
 {
     const char *password = settings_text(s, PARAM_REQUIREPASS);
     bool file = settings_text(s, PARAM_ACLFILE)[0] != '\0';
@@ -231,7 +229,7 @@ users_begin(const struct settings *s, char error[SETTINGS_ERROR_MAX])
             "%s: aclfile and `user` lines (%s) cannot be combined: move all users into the file, "
             "or remove aclfile",
             s->where[PARAM_ACLFILE], s->users);
-    if (file ? !take_file(s, error) : !take_lines(s, error))
+    if (file ? !take_file(s, all_channels, error) : !take_lines(s, all_channels, error))
         return false;
     if (!carried_users_compare())
         return settings_fail(error, "no memory for the users");

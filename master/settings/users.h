@@ -14,8 +14,9 @@
 
 #define USERS_PATH_MAX (2 * PARAM_TEXT_MAX + 2)
 
-/* Makes them the users of this start. */
-bool users_begin(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
+/* Makes them the users of this start. all_channels: as the files and options say; a value of
+ * CONFIG SET, which an upgrade carries along, is for new users only. */
+bool users_begin(const struct settings *s, bool all_channels, char error[SETTINGS_ERROR_MAX]);
 /* Is everybody let in without a password? */
 bool users_are_open(void);
 /* May new users use all channels? */

@@ -25,6 +25,8 @@
 enum acl_edits {
     ACL_EDITED_USERS = 1 << 0,    /* acl_start_edited names them */
     ACL_EDITED_PASSWORD = 1 << 1, /* requirepass */
+    ACL_EDITED_UNKNOWN =
+        1 << 2, /* an old version does not say what it has read: nothing is applied */
 };
 
 /* The part of the control page. */

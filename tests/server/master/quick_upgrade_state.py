@@ -170,6 +170,25 @@ def edits_count(good):
         assert logins(server, "added new", "default two", "default three") == ["default three"]
 
 
+def default_of_channels_is_no_edit(good):
+    """CONFIG SET changes it only for new users."""
+    with configured(ADMIN, "user bob on >b +@all", "user deleted on >x") as server:
+        admin = log_in(server, "admin", "a")
+        must(admin, "CONFIG SET acl-pubsub-default allchannels")
+        for program, command in (good, "PING"), (harness.KVSTASH, "ACL DELUSER deleted"):
+            users = must(admin, command, "ACL LIST")[1]
+            server.upgrade(program)
+            assert log_in(server, "admin", "a").command("ACL", "LIST") == users
+
+
+def edit_that_opens_the_server_is_logged(good):
+    with configured("user default on nopass ~* +@all") as server:
+        must(server.connect(), "ACL SETUSER default >d")
+        edit(server.conf, "+@all", "+@all -keys")
+        server.upgrade(good)
+        server.says("default user was edited in the configuration, and now needs no password")
+
+
 def rewriting_is_no_edit(good):
     """Commands take back what CONFIG REWRITE has written."""
     with configured(ADMIN, "timeout 100") as server:
@@ -215,7 +234,8 @@ def main():
         successor.make(good)
         successor.make(failing, CHECK, children_init="no")
         harness.case(commands_stay, good, failing)
-        for case in edits_count, rewriting_is_no_edit, reloading_is_no_edit:
+        edits = edits_count, default_of_channels_is_no_edit, edit_that_opens_the_server_is_logged
+        for case in *edits, rewriting_is_no_edit, reloading_is_no_edit:
             harness.case(case, good)
 
 

@@ -166,7 +166,24 @@ def users_stay(program):
             assert shop.command("AUTH", "shop", "s") == "OK"
             server.upgrade(harness.KVSTASH)
             assert shop.command("PING") == "PONG" and log_in("s")
+        server.says("2 differ from the configuration: shop default.")
         connect_as_default(server, "new").close()
+
+
+def ignored_edits_are_logged(program):
+    """The old version does not say what it has read, so an edit looks like an unsaved command."""
+    server = successor.Upgradable(program=program, check=False)
+    server.announced = None
+    users = os.path.join(server.dir, "users")
+    server.options = ["--aclfile", users]
+    with open(users, "w", encoding="utf-8") as f:
+        f.write("user same on >s ~a* &b +@read -keys\nuser removed on >r\n")
+    with server:
+        assert server.command("ACL", "LOAD") == "OK"
+        with open(users, "w", encoding="utf-8") as f:
+            f.write("user same on >s ~a* &b +@read -keys\nuser added on >a\n")
+        server.upgrade(harness.KVSTASH)
+        server.says("2 differ from the configuration: removed added.")
 
 
 def failed_upgrade_goes_back(program):
@@ -239,6 +256,7 @@ def a_member_goes_back_and_forth(old):
 def main():
     harness.case(a_member_goes_back_and_forth, released.program("005182ab"))
     harness.case(failed_upgrade_goes_back, released.program("e5f2332d"))
+    harness.case(ignored_edits_are_logged, released.program("96192b10"))
     for commit in RELEASED:
         harness.case(upgrade_from, released.program(commit))
         harness.case(users_stay, released.program(commit))
