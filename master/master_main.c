@@ -204,6 +204,15 @@ begin_saves(struct control_sh *c)
     atomic_store(&save->scheduled, scheduled);
 }
 
+/* A snapshot that this start cannot see may come back, so a region that was found keeps what it knew of it. */
+static void
+note_snapshot(struct control_sh *c)
+{
+    const struct survey_file *rdb = &data.files.rdb;
+    if (!data.attached || (rdb->there && !rdb->why[0]))
+        last_save_note(&c->persist.save.known, settings_text(&settings, PARAM_DBFILENAME), rdb->ticket, atomic_load(&region.header->ticket) - 1);
+}
+
 static void
 fill_control(void)
 {
@@ -242,7 +251,7 @@ fill_control(void)
     atomic_store(&c->pause_all, handover_work().pause_all);
     begin_saves(c);
     c->persist.save.file = data.may_replace;
-    last_save_note(&c->persist.save.known, settings_text(&settings, PARAM_DBFILENAME), data.files.rdb.ticket, data.choice.ticket);
+    note_snapshot(c);
     if (data.choice.keep_log) /* a region that is found may know so already */
         atomic_store(&c->persist.other_log, 1);
     atomic_store(&c->persist.log_ticket, data.choice.contains_log ? data.files.log.ticket : 0);

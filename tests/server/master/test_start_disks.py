@@ -67,6 +67,19 @@ def older_snapshots_that_are_no_restore():
         takes_region(server, b"after the backup was loaded by a command")
 
 
+def own_snapshot_is_away_during_a_start():
+    """The append-only file draws log sequence numbers, so the snapshot is older than the region."""
+    with harness.Kvstash(saves=True, **SMALL) as server:
+        dump, away = server.dir + "/dump.rdb", server.dir + "/away"
+        assert server.command("SET", "a", "saved") == server.command("SAVE") == "OK"
+        assert server.command("CONFIG", "SET", "appendonly", "yes") == "OK"
+        wait_for("a log", lambda: server.info("persistence")["aof_rewrite_in_progress"] == "0")
+        os.rename(dump, away)
+        takes_region(server, b"without the snapshot")
+        os.rename(away, dump)
+        takes_region(server, b"with the snapshot again")
+
+
 def messages_are_not_in_the_log():
     """They draw log sequence numbers for the replica, so the log only seems to be an older one."""
     with harness.Kvstash(*ALWAYS, "--repl-diskless-sync-delay", "0", **SMALL) as server:
@@ -132,6 +145,7 @@ def main():
         for restarts in False, True:
             restored_directory(options, restarts)
     older_snapshots_that_are_no_restore()
+    own_snapshot_is_away_during_a_start()
     messages_are_not_in_the_log()
     share()
     for only_snapshot in False, True:
