@@ -651,7 +651,9 @@ aof_needs_rings(const struct aof *a)
 bool
 aof_is_written(const struct aof *a)
 {
-    return a->phase == AOF_OFF || (a->phase == AOF_RUNNING && a->published && is_drained(a));
+    if (a->phase == AOF_OFF) /* a successor that has not resumed the log yet has its last writes in the rings */
+        return atomic_load(&a->p->shared->aof_state) != PERSIST_AOF_ON;
+    return a->phase == AOF_RUNNING && a->published && is_drained(a);
 }
 
 static void
@@ -704,7 +706,10 @@ static void
 follow_parameter(struct aof *a)
 {
     bool wanted = config_yes(&a->p->engine, PARAM_APPENDONLY), logging = shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
-    if (a->p->draining || a->closing || atomic_load(&a->p->engine.region->header->state) != SHM_REGION_READY)
+    const uint32_t state = atomic_load(&a->p->engine.region->header->state);
+    /* a load of the log waits for it behind the closed gate */
+    const bool resumes = state == SHM_REGION_GATED && wanted && logging && persist_place(a->p->shared).increment > 0;
+    if (a->p->draining || a->closing || (state != SHM_REGION_READY && !resumes))
         return; /* at a load: how the file begins is known behind it */
     if (wanted && a->phase == AOF_OFF)
         begin(a);

@@ -10,7 +10,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import crashes  # noqa: E402
 import harness  # noqa: E402
-from aof_server import ON, loads_alone, rewritten  # noqa: E402
+from aof_server import ON, loads_alone, persister_pid, rewritten, written  # noqa: E402
 from harness import wait_for  # noqa: E402
 
 SMALL = {"workers": 1, "region_size": 64 << 20}
@@ -111,11 +111,26 @@ def no_new_log_can_be_made():
         files_have(server, n)
 
 
+def successor_writes_the_log_before_it_loads_it():
+    """The last write is only in a ring. A repair of damaged data loads the log in the same way."""
+    with harness.Kvstash(*ON, "--appendfsync", "no", **SMALL) as server, server.connect() as c:
+        assert c.command("SET", "a", "1") == "OK"
+        wait_for("the first write", lambda: written(server))
+        persister = persister_pid(server)
+        os.kill(persister, signal.SIGSTOP)
+        assert c.command("SET", "a", "2") == "OK"
+        c.send("DEBUG", "LOADAOF")
+        assert server.command("PING") == "PONG"
+        os.kill(persister, signal.SIGKILL)
+        assert c.read() == "OK" and c.command("GET", "a") == b"2"
+
+
 def main():
     confirmed_writes_are_in_files()
     idle_server_and_shutdown()
     rewrite_with_the_log_off()
     no_new_log_can_be_made()
+    successor_writes_the_log_before_it_loads_it()
 
 
 harness.run(main)
