@@ -27,6 +27,7 @@
 
 #define GROUP_BYTES (256u << 10)
 #define FLYING_MAX 16u
+#define FLYING_BYTES (2u << 20)      /* beyond what is held, if memory is short */
 #define LOOK_NS 90000000LL           /* a little less than the loop's own interval */
 #define SYNC_NS 900000000LL          /* from the begin of one sync to the next: with a look at the rings a second */
 #define CHECK_NS 1000000000LL        /* from one look whether all files are there to the next */
@@ -340,6 +341,14 @@ rings_have(const struct aof *a)
     return m->reader.expected < m->until && atomic_load(&a->p->engine.region->header->ticket) > m->reader.expected;
 }
 
+/* Groups of large values are large, so their bytes count too. The rest waits in the region. */
+static bool
+may_fly(const struct aof *a, unsigned most)
+{
+    return a->flying == 0 ||
+        (a->flying < most && a->held_bytes < reserve_share(a->p->engine.control, a->held_bytes, HELD_SPARE) + FLYING_BYTES);
+}
+
 bool
 aof_wants_groups(const struct aof *a)
 {
@@ -347,7 +356,7 @@ aof_wants_groups(const struct aof *a)
         return false;
     if (aof_policy(a) == AOF_FSYNC_ALWAYS)
         return a->flying == 0 && !a->syncing && rings_have(a); /* of two syncs at a time only one would learn of a failure */
-    if (a->flying >= FLYING_MAX)
+    if (!may_fly(a, FLYING_MAX))
         return false;
     bool due = a->closing || a->merge.until != UINT64_MAX || clock_ns() - a->looked_ns >= LOOK_NS;
     return due ? rings_have(a) : log_merge_waiting(&a->merge) >= SHM_RING_WAKE;
@@ -387,7 +396,7 @@ aof_take_groups(struct aof *a)
     unsigned most = aof_policy(a) == AOF_FSYNC_ALWAYS ? 1 : FLYING_MAX;
     enum shm_ring_result got = SHM_RING_RECORD;
     a->looked_ns = clock_ns();
-    while (got == SHM_RING_RECORD && a->flying < most) {
+    while (got == SHM_RING_RECORD && may_fly(a, most)) {
         struct log_group *g = log_merge_group(&a->merge);
         if (!g)
             return true; /* private memory is short: the rings keep it */

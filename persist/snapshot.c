@@ -499,7 +499,7 @@ static void
 walk_slowly(struct snapshot *s, int64_t delay_us)
 {
     uint64_t before = s->walk.keys;
-    if (walk_step(s, SLOW_BUDGET) && s->walk.keys > before)
+    if (file_thread_bytes(s->thread) < BEHIND_BYTES && walk_step(s, SLOW_BUDGET) && s->walk.keys > before)
         rest_for(s, (double)(s->walk.keys - before) * (double)delay_us / 1e6);
 }
 

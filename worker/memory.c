@@ -142,6 +142,8 @@ keep_limit(struct worker *w)
 {
     const int64_t cushion = reserve_cushion(w->engine.control);
     int64_t spare = measure(w);
+    /* The next large reply may be built in another process, which cannot use these rooms. */
+    rooms_limit(&w->rooms, (size_t)MAX((spare + (int64_t)w->rooms.bytes - cushion) / 3, 0));
     w->memory_is_short = spare < cushion;
     if (w->memory_is_short) {
         free_unused(w);

@@ -12,6 +12,7 @@
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/multi.h"
 #include "replication/replica/cmd_link.h"
+#include "runtime/memory/reserve.h"
 #include "shm/shm_crash.h"
 #include "worker/early.h"
 #include "worker/tls13.h"
@@ -424,6 +425,10 @@ copy(struct conn *c, size_t n)
 {
     uint32_t from = first_missing(c);
     ssize_t written = 0;
+    const struct control_sh *control = c->worker->engine.control;
+    /* Without the copy the client is lost only if its worker dies, and the copy could cause that. */
+    if (n > AT_ONCE && reserve_spare(control) - reserve_cushion(control) < (int64_t)n)
+        n = 0;
     n = in_one_run(from, n);
     xassert(from - c->went + n <= buf_pending(&c->out));
     if (!c->spilled)

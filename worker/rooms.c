@@ -8,7 +8,8 @@
 /* Of all together: the requests that 50 clients have on their way with values of a megabyte. Memory that went back to the system meanwhile has to
  * be paged in again, which can take five times as long as the request. */
 #define KEPT_BYTES (128u << 20)
-#define SPARE_TIMES 16u /* what is needed: a steady client would keep a larger room from being freed */
+#define SPARE_TIMES                                                                                \
+    16u /* what is needed: a steady client would keep a larger room from being freed */
 
 static struct buf
 pop(struct rooms *r)
@@ -58,12 +59,22 @@ rooms_give(struct rooms *r, struct buf *b)
         buf_destroy(b);
         return;
     }
-    buf_clear(b, r->n < ROOMS_MAX && r->bytes + b->cap <= KEPT_BYTES ? b->cap : 0);
+    buf_clear(b, r->n < ROOMS_MAX && r->bytes + b->cap <= KEPT_BYTES - r->less ? b->cap : 0);
     if (b->cap == 0)
         return;
     r->room[r->n++] = *b;
     r->bytes += b->cap;
     buf_init(b);
+}
+
+void
+rooms_limit(struct rooms *r, size_t bytes)
+{
+    r->less = bytes < KEPT_BYTES ? KEPT_BYTES - bytes : 0;
+    while (r->bytes > KEPT_BYTES - r->less) {
+        struct buf b = pop(r);
+        buf_destroy(&b);
+    }
 }
 
 void

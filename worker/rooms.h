@@ -21,8 +21,9 @@ struct rooms {
     struct pieces *pieces;      /* NULL: there are none */
     struct buf room[ROOMS_MAX]; /* those that nobody has; the last one is lent first */
     unsigned n;
-    unsigned unused;            /* the least that n was since the last rooms_trim */
-    size_t bytes;               /* of those that nobody has */
+    unsigned unused; /* the least that n was since the last rooms_trim */
+    size_t bytes;    /* of those that nobody has */
+    size_t less;     /* so many bytes fewer than usual may be kept (rooms_limit) */
 };
 
 /* From now on buffers get pieces first, and what outgrows its piece moves into one of these rooms. */
@@ -39,6 +40,8 @@ rooms_bytes(const struct buf *b)
 }
 /* Regular work: frees those that were not lent since the last time. */
 void rooms_trim(struct rooms *r);
+/* Keeps at most so many bytes from now on, and frees the rest. */
+void rooms_limit(struct rooms *r, size_t bytes);
 /* Frees the memory of all rooms and pieces that nobody has. */
 void rooms_free(struct rooms *r);
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "runtime/memory/reserve.h"
 #include "runtime/value/type_cold.h"
 #include "runtime/value/type_dictionary.h"
 #include "shm/shm_crash.h"
@@ -13,6 +14,7 @@
 #define GAIN_PART_TIGHT 64u /* likewise */
 #define PROFILE_BYTES (64u << 10)
 #define PATIENCE_US 1000u
+#define TRAINING_BYTES (12 << 20) /* of libzstd's tables; without them a later sample has to do */
 
 void
 cold_train_destroy(struct cold_train *t)
@@ -99,7 +101,8 @@ cold_train_judge(struct cold_train *t, const struct engine *e, bool is_tight)
         .with_dictionary = cost_with(t, type_dictionary_private(t->current)),
         .without_dictionary = cost_with(t, NULL),
         .was_tight = is_tight};
-    if (!is_due(last, &t->profile))
+    if (!is_due(last, &t->profile) ||
+        reserve_spare(e->control) - reserve_cushion(e->control) < TRAINING_BYTES)
         return;
     shm_region_progress(e->region);
     train_dictionary(t);

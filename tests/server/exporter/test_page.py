@@ -230,6 +230,14 @@ def draws_compression():
     assert ">1.02 k compressed, 1 did not shrink<" in page
 
 
+def draws_the_budget(server):
+    budget = ask_status(server)["budget"]
+    limit = int(server.info("memory")["budget_limit"])
+    assert sum(item["bytes"] for item in budget["items"]) == budget["limit"] == limit
+    table = browse(server).split('<table id="budget">')[1].split("</table>")[0]
+    assert ">page tables<" in table and ">limit<" in table and ">compression<" not in table
+
+
 def names(server):
     """A page of another site, whose name leads here, reads nothing."""
     port = server.metrics_port
@@ -304,6 +312,7 @@ def main():
             raise harness.Skip("chromium is not installed")
         alarms(server)
         draws(server)
+        draws_the_budget(server)
         draws_for_a_name_in_the_address(server)
         links(server)
     draws_compression()

@@ -87,9 +87,32 @@ def a_full_container_survives():
             assert server.command("SAVE") == "OK"
 
 
+def a_full_cache_serves_values_of_a_sixteenth_of_its_limit():
+    value = os.urandom(15 * MB)
+    with contained.Contained(256 * MB, "--maxmemory-policy", "allkeys-lru") as server:
+        with server.connect() as c:
+            for key in range(1000):
+                assert c.command("SET", key, value[:200000]) == "OK"
+            for key in range(4):
+                assert c.command("SET", key, value) == "OK"
+                assert c.command("GET", key) == value
+
+
+def a_script_gets_an_error_before_the_kernel_kills():
+    script = "local t = {} for i = 1, 60000 do t[i] = ('x'):rep(1000) .. i end return #t"
+    with contained.Contained(128 * MB) as server:
+        assert server.command("EVAL", script, 0) == 60000
+        server.command("SCRIPT", "FLUSH")
+        harness.wait_for("the script's memory is free", lambda: number(server, "budget_lua") == 0)
+        server.fill(4000)
+        assert "not enough memory" in server.command("EVAL", script, 0).text
+
+
 def main():
     for case in (the_lower_of_high_and_max, huge_pages_beyond_the_controllers_limit_are_not_chosen,
-                 page_tables_are_reserved_for, page_tables_are_counted, a_full_container_survives):
+                 page_tables_are_reserved_for, page_tables_are_counted, a_full_container_survives,
+                 a_full_cache_serves_values_of_a_sixteenth_of_its_limit,
+                 a_script_gets_an_error_before_the_kernel_kills):
         try:
             harness.case(case)
         except harness.Skip as reason:

@@ -120,3 +120,16 @@ Test(rooms, what_outgrows_its_piece_uses_a_room_again)
     }
     free_all(&r);
 }
+
+Test(rooms, a_limit_frees_rooms_and_refuses_more)
+{
+    struct rooms r = {0};
+    for (unsigned i = 0; i < 8; i++) {
+        struct buf b = with_memory(1u << 20);
+        rooms_give(&r, &b);
+        if (i == 5)
+            rooms_limit(&r, 2u << 20);
+        cr_assert_eq(r.n, i < 5 ? i + 1 : 2);
+    }
+    free_all(&r);
+}
