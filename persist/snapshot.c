@@ -362,6 +362,17 @@ write_definitions(const struct shm_region *r, void *arg)
         cold_share_write_aux(r, &s->indexes);
 }
 
+/* A snapshot that was completed leaves nothing. If a shard says otherwise, nobody frees that, and the cut would wait for ever. */
+static void
+suspect_leavings(struct shm_region *r)
+{
+    if (shm_cut_is_broken(r, atomic_load(&r->header->snapshot_epoch)))
+        return;
+    for (unsigned shard = 0; shard < r->nshards; shard++)
+        if (*(volatile uint64_t *)&r->shards[shard].keeps)
+            shm_damage_suspect(r, shard, SHM_SUSPECT_EVIDENCE);
+}
+
 static void
 try_cut(struct snapshot *s)
 {
@@ -374,6 +385,7 @@ try_cut(struct snapshot *s)
         begin_walk(s);
         return;
     case SHM_CUT_BUSY:
+        suspect_leavings(s->engine->region);
         snapshot_free_leavings(&s->engine->tx);
         rest_for(s, AGAIN_S + CUT_REST * (double)patience_ns / 1e9);
         return;

@@ -71,7 +71,7 @@ def repairs_itself_from_its_log():
 
 
 def repairs_what_no_file_needs():
-    """The order of a sorted set, and the size class of a span, which the wipe reads."""
+    """A span's size class, a sorted set's order, and a shard's list for snapshots."""
     with harness.Kvstash("--appendonly", "yes") as server:
         server.command("ZADD", "zset", *(w for i in range(FIELDS) for w in (i, i)))
         digest = fill(server)
@@ -83,6 +83,11 @@ def repairs_what_no_file_needs():
             region.flip(region.word(region.value_of(b"zset", 0)) + 32, 0)
         assert isinstance(server.command("SAVE"), harness.Error)
         wait_for_info(server, region_repairs="2", loading="0")
+        harness.wait_for("a save", lambda: server.command("SAVE") == "OK")
+        with region_bits.Region(server.region) as region:
+            region.flip(region.at["shards"] + 24, OUT_OF_REGION)
+        server.command("SAVE")  # it fails, or has its snapshot point after the repair
+        wait_for_info(server, region_repairs="3", loading="0")
 
 
 def stays_damaged_if_its_log_is_unreadable():
