@@ -14,11 +14,40 @@
 static struct {
     uint64_t block; /* exec_state's `blocks` then; 0: it was undone */
     uint64_t began_ticks;
+    uint32_t scripts; /* that it has begun */
 } last_run;
+
+static struct rerun_past *
+running_past(const struct engine *e)
+{
+    struct session *s = long_queue_session(e);
+    return s ? long_queue_past(s) : NULL;
+}
+
+/* The same, but it makes no ticket. */
+static struct rerun_past *
+kept_past(const struct engine *e)
+{
+    struct session *s = long_queue_session(e);
+    return s && s->ticket ? long_queue_past(s) : NULL;
+}
+
+/* In an offload worker: what the request has brought along (rerun_move). */
+static void
+take_given(const struct cmd *c)
+{
+    const struct offload_script given = offload_take_script(c->engine, c->session->id);
+    struct rerun_past *past = given.ran_ms || given.killed ? running_past(c->engine) : NULL;
+    if (past)
+        past->script = given;
+}
 
 void
 rerun_begin(const struct cmd *c)
 {
+    if (c->engine->exec.reads_long)
+        take_given(c);
+    last_run.scripts = 0;
     last_run.block = c->engine->exec.blocks;
     last_run.began_ticks = ticks_now(c->engine->control->ns_per_tick);
 }
@@ -31,13 +60,6 @@ run_ns(const struct engine *e)
     if (last_run.block != e->exec.blocks)
         return 0;
     return ticks_to_ns(ns_per_tick, ticks_now(ns_per_tick) - last_run.began_ticks);
-}
-
-static struct rerun_past *
-running_past(const struct engine *e)
-{
-    struct session *s = long_queue_session(e);
-    return s ? long_queue_past(s) : NULL;
 }
 
 bool
@@ -78,27 +100,43 @@ rerun_recall(struct cmd *c)
 }
 
 void
-rerun_keep_script(struct engine *e, struct offload_script script)
+rerun_begin_script(void)
+{
+    last_run.scripts++;
+}
+
+void
+rerun_keep_ms(struct engine *e, uint32_t ran_ms)
 {
     struct rerun_past *past = running_past(e);
     if (past)
-        past->script = script;
+        past->script.ran_ms = ran_ms;
 }
 
-struct offload_script
-rerun_take_script(struct engine *e)
+uint32_t
+rerun_take_ms(const struct engine *e)
 {
-    struct session *s = long_queue_session(e);
-    if (!s)
-        return (struct offload_script){0};
-    struct offload_script script = offload_take_script(e, s->id);
-    if (s->ticket) {
-        struct offload_script *kept = &long_queue_past(s)->script;
-        script.ran_ms += kept->ran_ms;
-        script.is_killed |= kept->is_killed;
-        *kept = (struct offload_script){0};
-    }
-    return script;
+    struct rerun_past *past = kept_past(e);
+    if (!past)
+        return 0;
+    const uint32_t ran_ms = past->script.ran_ms;
+    past->script.ran_ms = 0;
+    return ran_ms;
+}
+
+void
+rerun_keep_kill(struct engine *e)
+{
+    struct rerun_past *past = running_past(e);
+    if (past)
+        past->script.killed = last_run.scripts;
+}
+
+bool
+rerun_is_killed(const struct engine *e)
+{
+    const struct rerun_past *past = kept_past(e);
+    return past && past->script.killed != 0 && past->script.killed == last_run.scripts;
 }
 
 void

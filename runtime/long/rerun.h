@@ -2,8 +2,8 @@
  *
  * A request may be undone and run again (exec/README.md). If each run began from nothing, two
  * scripts could take each other's undeclared shards for ever, and nobody would see it. So a request
- * keeps the shards that it has learned of, the time that its script has run, and a SCRIPT KILL that
- * came too late for one run. The last two also go along to an offload worker.
+ * keeps the shards that it has learned of, the time that its script has run, and which of its
+ * scripts SCRIPT KILL has hit. The last two also go along to an offload worker.
  *
  * The request's ticket holds all this (long_queue.h), so a request that runs once pays nothing.
  *
@@ -31,10 +31,16 @@ void rerun_undone(struct cmd *c);
 /* Before the next try of request c, whose session has a ticket: sets the engine's more_shards. */
 void rerun_recall(struct cmd *c);
 
-/* The running request's script was stopped, and will run again. */
-void rerun_keep_script(struct engine *e, struct offload_script script);
-/* Returns what that has kept, once; else zeros. */
-struct offload_script rerun_take_script(struct engine *e);
+/* The run begins a script; a transaction may have several. */
+void rerun_begin_script(void);
+/* That script was stopped after so long, and will run again. */
+void rerun_keep_ms(struct engine *e, uint32_t ran_ms);
+/* Returns what that has kept, once; else 0. */
+uint32_t rerun_take_ms(const struct engine *e);
+/* That script was killed. It stays so if the request runs again, also for a later command. */
+void rerun_keep_kill(struct engine *e);
+/* Was it killed in an earlier run? */
+bool rerun_is_killed(const struct engine *e);
 /* The session's request moves to the offload worker of this slot, which the caller has claimed. */
 void rerun_move(struct engine *e, struct session *s, unsigned slot);
 

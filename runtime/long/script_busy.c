@@ -115,10 +115,9 @@ script_busy_look(const struct cmd *call, uint32_t state, bool first, const char 
     struct engine *e = call->engine;
     struct script_busy_sh *b = busy_of(e, e->slot);
     if (first) {
-        const struct offload_script before = rerun_take_script(e);
-        atomic_store(&b->since_ms, clock_ms() - before.ran_ms);
+        atomic_store(&b->since_ms, clock_ms() - rerun_take_ms(e));
         tell_call(b, call, name);
-        if (before.is_killed)
+        if (rerun_is_killed(e))
             atomic_store(&b->kill, atomic_load(&b->told));
     }
     atomic_store(&b->state, SCRIPT_RUNS | state);
@@ -133,9 +132,9 @@ script_busy_end(struct engine *e, bool runs_again)
     e->exec.slow_script = false;
     atomic_store(&b->state, SCRIPT_IDLE); /* before the last look at `kill` */
     if (runs_again)
-        rerun_keep_script(e,
-            (struct offload_script){.ran_ms = (uint32_t)(clock_ms() - atomic_load(&b->since_ms)),
-                .is_killed = atomic_load(&b->kill) == atomic_load(&b->told)});
+        rerun_keep_ms(e, (uint32_t)(clock_ms() - atomic_load(&b->since_ms)));
+    if (atomic_load(&b->kill) == atomic_load(&b->told))
+        rerun_keep_kill(e);
 }
 
 /* ---- the others' side --------------------------------------------------------------------------------- */

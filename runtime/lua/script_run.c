@@ -258,6 +258,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
         return false;
     if (is_outdated(c, what) || exec_offload_begin(c))
         return false;
+    rerun_begin_script();
     exec_savepoint_set(&begin, c);
     struct script_run *outer =
         s->run; /* DEBUG can let scripts call EVAL: that one writes into its reply */

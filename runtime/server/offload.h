@@ -28,10 +28,10 @@
 
 enum offload_state { OFFLOAD_NONE, OFFLOAD_WANTED, OFFLOAD_IDLE, OFFLOAD_TAKEN };
 
-/* What the undone runs of a script leave to its next run (long/rerun.h). */
+/* What the undone runs of a request leave to the scripts of its next run (long/rerun.h). */
 struct offload_script {
     uint32_t ran_ms;
-    bool is_killed;
+    uint32_t killed; /* the place of a killed one among the request's scripts, from 1; 0: none */
 };
 
 /* Returns the place of a free one, which then waits for the caller's connection; -1: none is free.

@@ -171,6 +171,21 @@ def kill_outlasts_a_long_call(server):
                 assert "killed by user" in c.read().text
 
 
+def kill_outlasts_a_restart_of_the_transaction(server):
+    """The last script makes all run again. The one kill holds for its own script, and no other."""
+    have_offload_worker(server)
+    with harness.settings({"busy-reply-threshold": 1000}, server), server.connect() as c:
+        c.pipeline([("MULTI",), ("EVAL", work(1) + "return 1", 1, "kill"),
+                    ("EVAL", ENDLESS, 1, "kill"), ("EVAL", UNDECLARED + "return 3", 1, "kill")])
+        since = len(server.read_log())
+        c.send("EXEC")
+        server.expect_logged("a script has been running for", since)
+        assert server.command("SCRIPT", "KILL") == "OK"
+        first, killed, last = c.read()
+        assert (first, last) == (1, 3) and "killed by user" in killed.text
+    assert server.command("GET", "kill:12") == b"1"
+
+
 def kill_works_without_a_threshold(server):
     with harness.settings({"busy-reply-threshold": 0}, server), server.connect() as c:
         c.send("EVAL", ENDLESS, 0)
@@ -185,7 +200,8 @@ def main():
         for case in (scripts_keep_the_shards_that_they_learn, a_transaction_runs_once_after_watch,
                      a_few_long_calls_run_once, many_keys_wait_for_one_round,
                      a_waiting_request_stops_no_other_keys, kill_spares_scripts_that_are_not_busy,
-                     busy_counts_undone_runs, kill_works_without_a_threshold):
+                     busy_counts_undone_runs, kill_outlasts_a_restart_of_the_transaction,
+                     kill_works_without_a_threshold):
             harness.case(case, server)
     with harness.Kvstash(*options, "--offload-workers", 1, workers=1) as server:
         harness.case(short_work_passes_stuck_offload_workers, server)
