@@ -10,6 +10,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/resp/resp_parse.h"
+#include "replication/replica/quorum.h"
 #include "runtime/call/session.h"
 #include "worker/worker.h"
 
@@ -59,7 +60,8 @@ struct conn {
     struct conn *next_monitor;  /* monitors.c's */
     bool monitors;              /* it is in the worker's list of monitors */
     ev_tstamp held_at;          /* since when they do */
-    bool held;                  /* its replies wait for the disk, or for followers; hold.c's, like the next three */
+    bool held;                  /* its replies wait for the disk, or for followers; hold.c's, like the next four */
+    struct quorum_goal goal;    /* of those that wait for followers */
     uint64_t held_led;          /* exec.led when their commands ran */
     struct conn *held_next, *held_prev;
     ev_tstamp soft_since;       /* its replies are over the soft limit since then; 0: they are not */

@@ -32,13 +32,15 @@ is_durable(const struct conn *c)
 }
 
 static bool
-may_leave(const struct conn *c)
+may_leave(struct conn *c)
 {
     const struct session *s = &c->session;
     unsigned own = s->quorum > s->quorum_before ? s->quorum : s->quorum_before;
     const struct engine *e = &c->worker->engine;
+    if (!c->held || c->goal.ticket != s->confirmed)
+        c->goal = (struct quorum_goal){.ticket = s->confirmed, .offset = UINT64_MAX};
     return (s->durable == 0 || is_durable(c)) &&
-        (s->confirmed == 0 || (own == QUORUM_SHARD ? shard_acks_has(e, s->confirmed) : quorum_has(e, s->confirmed, own)));
+        (s->confirmed == 0 || (own == QUORUM_SHARD ? shard_acks_has(e, &c->goal) : quorum_has(e, &c->goal, own)));
 }
 
 static void

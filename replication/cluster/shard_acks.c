@@ -7,7 +7,6 @@
 #include "lib/base/xassert.h"
 #include "replication/cluster/cluster.h"
 #include "replication/replica/managed.h"
-#include "replication/replica/quorum.h"
 #include "runtime/clients/cmd_self.h"
 #include "runtime/config/config.h"
 
@@ -37,12 +36,12 @@ may_take_over(const struct cluster_node_sh *n, const struct managed_others *name
 }
 
 bool
-shard_acks_has(const struct engine *e, uint64_t ticket)
+shard_acks_has(const struct engine *e, struct quorum_goal *goal)
 {
     unsigned servers = 1;
     for (const struct cluster_node_sh *n = NULL; (n = next_replica(e->map, n));)
         servers += !(n->flags & CLUSTER_FAIL);
-    return quorum_has(e, ticket, QUORUM_CONNECTED) && quorum_has(e, ticket, servers);
+    return quorum_has(e, goal, QUORUM_CONNECTED) && quorum_has(e, goal, servers);
 }
 
 /* ---- KVSTASH REPLICATED ---------------------------------------------------------------------- */

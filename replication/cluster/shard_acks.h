@@ -16,14 +16,15 @@
 #ifndef KVSTASH_CLUSTER_SHARD_ACKS_H
 #define KVSTASH_CLUSTER_SHARD_ACKS_H
 
+#include "replication/replica/quorum.h"
 #include "runtime/call/command_row.h"
 #include "runtime/server/engine.h"
 
 command_fn cmd_kvstash_replicated;
 
 /* For keys that come by MIGRATE: do all connected replicas, and all that have not failed, have the
- * writes up to this log sequence number? A failed one does not count, because an interrupted move
- * must be completed after a failover too. Takes no lock. */
-bool shard_acks_has(const struct engine *e, uint64_t ticket);
+ * writes up to the goal? A failed one does not count, because an interrupted move must be
+ * completed after a failover too. Takes no lock. */
+bool shard_acks_has(const struct engine *e, struct quorum_goal *goal);
 
 #endif

@@ -17,8 +17,21 @@ quorum_count_connected(const struct replica_sh *r)
     return n;
 }
 
+/* The stream remembers the offsets of its last groups only. A goal that was looked up anew each
+ * time would move on with the other clients' writes, and a replica that lags would never reach it. */
+static uint64_t
+offset_of(const struct engine *e, struct quorum_goal *goal)
+{
+    uint64_t drawn = atomic_load(&e->region->header->ticket) - 1;
+    /* what nobody has written yet is of no transaction, and is behind all of them */
+    if (goal->offset == UINT64_MAX)
+        goal->offset = tickets_offset(
+            &replica_shared(e->control)->tickets, goal->ticket < drawn ? goal->ticket : drawn);
+    return goal->offset;
+}
+
 bool
-quorum_has(const struct engine *e, uint64_t ticket, unsigned own)
+quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own)
 {
     const struct replica_sh *r = replica_shared(e->control);
     unsigned all = votes_on(e) ? votes_others(e) + 1 : persist_quorum(e);
@@ -35,10 +48,7 @@ quorum_has(const struct engine *e, uint64_t ticket, unsigned own)
         return false;
     if (others == 0)
         return true;
-    uint64_t drawn = atomic_load(&e->region->header->ticket) - 1;
-    /* what nobody has written yet is of no transaction, and is behind all of them */
-    uint64_t offset = tickets_offset(&r->tickets, ticket < drawn ? ticket : drawn),
-             promoted = atomic_load(&r->leader.promoted);
+    uint64_t offset = offset_of(e, goal), promoted = atomic_load(&r->leader.promoted);
     if (offset == UINT64_MAX)
         return false;
     offset = offset > promoted ? offset : promoted;

@@ -18,9 +18,15 @@
 #include "replication/replica/replica.h"
 #include "runtime/server/engine.h"
 
-/* Do enough servers have all up to this ticket? own: as many as the client has chosen; 0: it has
- * not. In a group that votes the majority counts, if that is more. */
-bool quorum_has(const struct engine *e, uint64_t ticket, unsigned own);
+/* What replies wait for. It is valid while this server leads without a break. */
+struct quorum_goal {
+    uint64_t ticket;
+    uint64_t offset; /* behind that transaction; UINT64_MAX until quorum_has has found it */
+};
+
+/* Do enough servers have all up to the goal? own: as many as the client has chosen; 0: it has not.
+ * In a group that votes the majority counts, if that is more. */
+bool quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own);
 /* Replicas with a link to this server, also during their full sync. */
 unsigned quorum_count_connected(const struct replica_sh *r);
 /* Replies begin to wait: followers are asked, unless they always are. */

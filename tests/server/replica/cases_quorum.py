@@ -1,6 +1,7 @@
 """cases_quorum.py - with write-quorum a reply leaves only when enough servers have what it tells:
 not without followers, not while they stand still, and not at a leader that has become a follower
 meanwhile. With CLIENT WRITE-QUORUM one connection chooses that for itself."""
+import select
 import signal
 import time
 
@@ -107,4 +108,26 @@ def held_until_another_has_it(s):
         reader.close()
 
 
-CASES = held_until_another_has_it, who_waits, one_chooses
+def a_replica_that_is_always_behind_confirms(_):
+    """Meanwhile another client writes more groups than the stream remembers offsets for."""
+
+    def offset(c):
+        return int(c.command("INFO", "replication").split(b"master_repl_offset:")[1].split()[0])
+
+    with harness.Kvstash("--repl-diskless-sync-delay", "0", workers=1) as server:
+        with server.connect() as replica, server.connect() as waits, server.connect() as other:
+            replica.send("PSYNC", "?", -1)
+            harness.wait_for("the copy", lambda: "online" in server.info().get("slave0", ""))
+            assert waits.command("CLIENT", "WRITE-QUORUM", 2) == "OK"
+            waits.send("SET", "k", "v")
+            harness.wait_for("the write", lambda: other.command("GET", "k") == b"v")
+            offsets = []
+            for n in range(700):
+                other.command("SET", "n", n)
+                offsets.append(offset(other))
+            assert not select.select([waits.sock], [], [], 0)[0]
+            replica.send("REPLCONF", "ACK", offsets[50])
+            assert waits.read() == "OK"
+
+
+CASES = held_until_another_has_it, who_waits, one_chooses, a_replica_that_is_always_behind_confirms
