@@ -49,7 +49,8 @@ struct take {
     struct command_filter places;
     struct import_state state;
     struct import_pipe pipe;
-    bool hands; /* clients of the other node wait */
+    const char *fill[4]; /* KVSTASH FILL, with NOWAIT if this node knows that */
+    bool hands;          /* clients of the other node wait */
     char why[WHY_MAX];
 };
 
@@ -131,6 +132,18 @@ say(struct take *t, struct link *to, const char *word, const char *slots, const 
     return n;
 }
 
+/* A server of 0.7.0 refuses NOWAIT, and delays each reply until its replicas have the key. */
+static int64_t
+ask_to_fill(struct take *t)
+{
+    int64_t number = say(t, &t->here, "FILL", "NOWAIT", NULL);
+    t->fill[0] = "KVSTASH";
+    t->fill[1] = "FILL";
+    t->fill[2] = number >= 0 ? "NOWAIT" : NULL;
+    t->why[0] = '\0';
+    return number >= 0 ? number : say(t, &t->here, "FILL", NULL, NULL);
+}
+
 /* Deletes what this node has in the slots, though they are not its own. From now on nothing that is late
  * writes there, or deletes (cluster/handover.h). */
 static bool
@@ -138,7 +151,7 @@ clear(struct take *t)
 {
     int64_t left, least = INT64_MAX, since_ns = clock_ns(), fills;
     char number[24];
-    if ((fills = say(t, &t->here, "FILL", NULL, NULL)) < 0)
+    if ((fills = ask_to_fill(t)) < 0)
         return false;
     snprintf(number, sizeof number, "%" PRId64, fills);
     while ((left = say(t, &t->here, "CLEAR", t->ranges, number)) > 0) {
@@ -308,16 +321,13 @@ await_replicas(struct take *t)
     const int64_t since_ms = clock_ms();
     char offset[24], waited[24];
     uint64_t end;
-    if (t->pipe.counts.keys + t->pipe.counts.commands == 0)
+    if (!t->fill[2] || t->pipe.counts.keys + t->pipe.counts.commands == 0)
         return true;
     if (!reopen(t, &t->here, &own)) /* also because the old one has written */
         return false;
     int64_t answer = say(t, &t->here, "REPLICATED", NULL, NULL);
-    if (answer < 0 && !strstr(t->why, "unknown subcommand"))
+    if (answer < 0)
         return false;
-    t->why[0] = '\0';
-    if (answer < 0) /* a server of 0.7.0 has delayed each reply until its replicas had the key */
-        return true;
     snprintf(offset, sizeof offset, "%" PRId64, answer);
     for (;;) {
         snprintf(waited, sizeof waited, "%" PRId64, clock_ms() - since_ms);
@@ -387,7 +397,6 @@ take(struct take *t)
 static bool
 open_all(struct take *t)
 {
-    static const char *const fills[] = {"KVSTASH", "FILL", NULL};
     const struct link_address own = own_address(t);
     char error[FILE_MAP_ERROR_MAX];
     t->o.replace = true;
@@ -404,7 +413,7 @@ open_all(struct take *t)
         return fail(t, "%s", error);
     if (!clear(t))
         return false;
-    t->o.at.first = fills;
+    t->o.at.first = t->fill;
     return import_pipe_begin(&t->pipe, &t->o, &t->state, t->rejects.path) ||
         fail(t, "%s", t->pipe.error);
 }

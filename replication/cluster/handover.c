@@ -6,9 +6,11 @@
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_change.h"
 #include "replication/cluster/cluster_route.h"
+#include "runtime/clients/cmd_self.h"
 #include "runtime/exec/departure.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/check.h"
+#include "runtime/server/restoring.h"
 #include "runtime/config/config.h"
 
 static bool
@@ -78,6 +80,10 @@ hand(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
     struct slot_set s;
     if (!read_map(c, old, &s) || read_node(c, m) == CLUSTER_NOBODY)
         return false;
+    if (restoring_is_on(c->engine->control)) { /* the mark would not go with the keys */
+        cmd_error(c, RESTORING_TEXT);
+        return false;
+    }
     for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++) {
         if (!slot_set_has(&s, slot))
             continue;
@@ -263,6 +269,10 @@ cmd_kvstash_fill(struct cmd *c)
 {
     if (!cluster_is_on(c))
         return;
+    if (c->argc > 3 || (c->argc == 3 && !cmd_arg_is(c, 2, "nowait"))) {
+        cmd_error_syntax(c);
+        return;
+    }
     if (!c->session->awaits) {
         if (!take_right(c->engine, c->session)) {
             cmd_error(c, "ERR Another client is copying slots to this node");
@@ -270,7 +280,9 @@ cmd_kvstash_fill(struct cmd *c)
         }
         c->session->flags |= SESSION_FILLS;
         c->session->flags &= ~SESSION_ROLLS_BACK; /* it repeats what has committed elsewhere */
-        c->engine->exec.fills = c->session->id;   /* this worker is in the middle of a turn */
+        if (c->argc == 2)
+            cmd_self_await_replicas(c);
+        c->engine->exec.fills = c->session->id; /* this worker is in the middle of a turn */
         cluster_change_await(c);
     }
     if (cluster_change(c, NULL))

@@ -10,8 +10,9 @@
  *     KVSTASH HAND               slots whose clients have waited in vain: their node's agent keeps them
  *     KVSTASH HANDED slots id    the node with this id has them: waiting clients are sent there
  *     KVSTASH KEEP slots         they stay: waiting clients go on
- *     KVSTASH FILL               this connection writes into slots that other nodes serve. The answer is
- *                                its number
+ *     KVSTASH FILL [NOWAIT]      this connection writes into slots that other nodes serve. The answer is
+ *                                its number. Its replies wait for the replicas, as 0.7.0's tool expects,
+ *                                unless it says NOWAIT, and asks for them itself (shard_acks.h)
  *     KVSTASH CLEAR              the number of the last connection that said so, and how many keys lie
  *                                here in such slots
  *     KVSTASH CLEAR slots n      deletes them, unless another connection than number n fills slots now.

@@ -229,6 +229,8 @@ def one_command_restores_all_primaries(alone, nodes):
         pass
     for node in first, owner:
         assert restoring.is_loading(node.command("DBSIZE"))
+    for step in "HAND", "RELEASE":  # a node without the mark would serve the incomplete slot
+        assert restoring.is_loading(owner.command("KVSTASH", step, SLOT, nodes[1].id()))
     assert first.command("CLUSTER", "INFO").startswith(b"cluster_state:ok")
     tool("restore", owner, "--cluster", large)
     assert first.command("DBSIZE") + owner.command("DBSIZE") == 3 * restoring.KEYS
