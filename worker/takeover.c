@@ -32,6 +32,7 @@
 #include "runtime/server/part.h"
 #include "runtime/server/persist.h"
 #include "runtime/server/remote.h"
+#include "runtime/server/restoring.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_mail.h"
 #include "worker/accept.h"
@@ -533,6 +534,7 @@ give_up(struct takeover *t, int fd)
     session_of(fd)->ends = true; /* for the next successor, which would miss the copy */
     progress_spill_discard(fd);
     transit_end(fd);
+    restoring_forget(t->worker->engine.control, session_of(fd)->id);
     conn_table_close(fd);
     count_out(t->worker);
     t->closed++;
@@ -773,6 +775,7 @@ takeover_one(struct worker *w, int fd)
     }
     if (in_transit(fd))
         drop_transit(fd);
+    restoring_forget(w->engine.control, session_of(fd)->id);
     conn_table_close(fd);
     count_out(w);
 }

@@ -8,11 +8,14 @@
 #include "cli/progress.h"
 #include "lib/format/rdb_in.h"
 #include "lib/format/rdb_value.h"
+#include "lib/format/restore_mark.h"
 
 #define DAMAGES_TOLD 10u /* values, in words; more are only counted */
 
 struct counts {
     uint64_t keys, expires, functions, damaged;
+    bool marked;  /* it has the mark of an unfinished restore */
+    bool is_base; /* of an append-only file, whose commands may finish that restore */
 };
 
 /* Looks into the value of the current key. */
@@ -58,6 +61,10 @@ read_records(struct check *c, const char *path, struct rdb_in *in, struct counts
         n->keys += item == RDB_IN_KEY;
         n->expires += item == RDB_IN_KEY && in->expires_ms >= 0;
         n->functions += item == RDB_IN_FUNCTION;
+        if (item == RDB_IN_FUNCTION)
+            n->marked |= restore_mark_is_code(rdb_string_bytes(&in->value), in->value.len);
+        if (item == RDB_IN_AUX && rdb_in_aux_is(in, "aof-base"))
+            n->is_base = in->value.len == 1 && rdb_string_bytes(&in->value)[0] == '1';
         progress_at(p, in->r.at, NULL);
     }
     rdb_value_free(&v);
@@ -91,6 +98,8 @@ check_rdb(struct check *c, const char *path, const struct file_map *m, size_t *e
     progress_end(&p);
     if (n.damaged > 0)
         check_wrong(c, path, "%llu values are damaged; the others can be recovered: kvstash-cli export --from", (unsigned long long)n.damaged);
+    if (n.marked && !n.is_base)
+        check_wrong(c, path, "was saved during a restore and is incomplete: use another backup");
     if (item == RDB_IN_WRONG)
         say_damage(c, path, &in, &n);
     else

@@ -16,6 +16,7 @@ import tempfile
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import released  # noqa: E402
+import workers  # noqa: E402
 from replica_group import elected, follows, make_group  # noqa: E402
 from restoring import KEYS, is_loading, keys_of, make_backup, stopped_midway, tool  # noqa: E402
 
@@ -110,8 +111,12 @@ def an_interrupted_restore_serves_nothing(folder):
         expect_closed(replica)
         assert server.command("SAVE") == "OK"
         partial = shutil.copy(server.dir + "/dump.rdb", folder + "/partial")
+        assert "saved during a restore" in tool("check", server, partial, status=1)
         assert "saved during another restore" in tool("restore", server, partial, status=1)
         assert "LOADING" in tool("snapshot", server, folder + "/nightly", status=1)
+        server.command("BGREWRITEAOF")
+        rewrites = "aof_rewrite_in_progress", "aof_rewrite_scheduled"
+        harness.wait_for("a base", lambda: {server.info()[f] for f in rewrites} == {"0"})
         for end in server.kill_everything, server.stop:  # from the region; from the log
             end()
             server.start()
@@ -123,6 +128,7 @@ def an_interrupted_restore_serves_nothing(folder):
             assert 100 <= loaded.command("DBSIZE") < KEYS
         assert "are not kept" in tool("restore", server, backup)
         server.stop()
+        tool("check", server, server.dir + "/appendonlydir")  # its base has the mark
         server.start()
         assert server.command("DBSIZE") == KEYS and server.command("FUNCTION", "LIST") == []
         tool("restore", server, *kept_in(folder), "--no-keep")
@@ -180,6 +186,16 @@ def a_tool_that_dies_before_the_mark_changes_nothing(_):
                 assert "no running restore" in server.command("KVSTASH", "RESTORE", *step).text
         harness.wait_for("the old data", lambda: server.command("GET", "k") == b"old")
         assert "reserved" in server.command("FUNCTION", "LOAD", LIBRARY % (MARK, MARK)).text
+
+
+def a_connection_that_ends_with_its_worker_lets_clients_in(_):
+    with harness.Kvstash(workers=1) as server, server.connect() as c, server.connect() as asker:
+        server.command("SET", "k", "old")
+        assert c.command("KVSTASH", "RESTORE", "BEGIN", 7) == 0
+        assert c.command("MONITOR") == "OK"  # no successor goes on with it, as with TLS 1.2
+        workers.end(asker, 0)
+        c.read_to_end()
+        assert server.command("GET", "k") == b"old"
 
 
 def refusals_change_nothing(folder):
@@ -295,6 +311,7 @@ def main():
         a_later_run_ends_an_earlier_one,
         a_run_outlives_the_idle_timeout,
         a_tool_that_dies_before_the_mark_changes_nothing,
+        a_connection_that_ends_with_its_worker_lets_clients_in,
         refusals_change_nothing,
         a_full_server_takes_its_own_backup,
         a_full_region_takes_its_own_backup,
