@@ -173,12 +173,13 @@ become(const struct etcd *e, char **argv, pid_t parent)
     _exit(127);
 }
 
-/* Does its log name a cause that lies in the machine? Its data may be sound then. */
+/* Does its log name a cause that lies in the machine or the program? Its data may be sound then. */
 static bool
 blames_machine(const struct etcd *e)
 {
     static const char *const causes[] = {"no space left", "quota exceeded", "read-only file system",
-        "permission denied", "too many open files", "out of memory", "downgrade"};
+        "permission denied", "too many open files", "out of memory", "cannot allocate memory",
+        "new OS thread", "pthread_create", "downgrade", "flag provided but not defined"};
     char path[PATH_MAX + 16], line[4096];
     bool is_empty = true, blames = false; /* on a full disk it can log nothing */
     snprintf(path, sizeof path, "%s/etcd.log", e->dir);

@@ -115,14 +115,14 @@ def a_damaged_member_is_replaced():
         harness.wait_for("etcd reports the loss", lambda: "+sdown sentinel" in last.log()[before:])
 
 
-def a_member_on_a_full_disk_keeps_its_data():
+def keeps_its_data(cause):
     """They give etcd its majority back when a second member is lost."""
     with pods(DOWN_AFTER) as group, tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
         begin(group)
         first, _, last = group
         last.stop()
         with open(folder + "/etcd", "w", encoding="ascii") as f:
-            f.write("#!/bin/sh\necho no space left on device\nexit 1\n")
+            f.write("#!/bin/sh\necho %s\nexit 1\n" % cause)
         os.chmod(f.name, 0o755)
         with unittest.mock.patch.dict(os.environ, PATH=folder + ":" + os.environ["PATH"]):
             last.start()
@@ -131,6 +131,14 @@ def a_member_on_a_full_disk_keeps_its_data():
         os.unlink(f.name)
         wait_until_ready(last)
         assert "replacing this member" not in last.log()
+
+
+def a_member_on_a_full_disk_keeps_its_data():
+    keeps_its_data("no space left on device")
+
+
+def a_member_with_a_wrong_program_keeps_its_data():
+    keeps_its_data("flag provided but not defined: -pre-vote")
 
 
 def rolling_updates():
@@ -299,6 +307,7 @@ def main():
         a_member_that_cannot_join_is_not_ready,
         a_damaged_member_is_replaced,
         a_member_on_a_full_disk_keeps_its_data,
+        a_member_with_a_wrong_program_keeps_its_data,
         two_disks_are_lost,
         the_leader_dies_without_an_engine,
         a_new_password,
