@@ -28,6 +28,7 @@
 #include "persist/loader.h"
 #include "persist/persister.h"
 #include "persist/replaced.h"
+#include "replication/replica/remedy.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
 #include "runtime/server/order.h"
@@ -441,7 +442,7 @@ begin(struct reread *r)
 static void
 wait_for_log(struct reread *r)
 {
-    if (r->repairs && atomic_load(&r->p->shared->aof_state) != PERSIST_AOF_ON) {
+    if (r->repairs && !remedy_has_log(r->p->engine.control)) {
         refuse(r, "the append-only file is off, or incomplete");
     } else if (aof_is_written(r->p->aof)) {
         begin_load(r);

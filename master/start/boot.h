@@ -91,7 +91,7 @@ struct boot_region {
     uint64_t known_ticket, known_floor;
     bool damaged; /* shm/shm_damage.h */
     /* its append-only file */
-    bool log_on;      /* its server was writing one */
+    bool log_on;      /* its server was writing one that needs no new base */
     bool log_begun;   /* it has one of its own, with all changes up to log_ticket */
     bool log_follows; /* it has none yet, and what is there is its to go on with or to replace */
     uint64_t log_ticket;

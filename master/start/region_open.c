@@ -24,6 +24,7 @@
 #include "master/start/limits.h"
 #include "master/supervise/resize.h"
 #include "persist/last_save.h"
+#include "replication/replica/remedy.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/control_lasts.h"
@@ -331,7 +332,7 @@ describe(struct boot_region *found, const struct shm_region *r, const struct reg
     found->keys = keys_of(r);
     found->file = p->save.file;
     found->damaged = shm_damage_is_known(r);
-    found->log_on = atomic_load(&p->aof_state) == PERSIST_AOF_ON;
+    found->log_on = remedy_has_log(r->shared);
     found->log_begun = persist_place(p).increment > 0;
     found->log_follows = log_follows(r);
     const uint64_t filed = atomic_load(&p->filed_ticket), written = persist_place(p).ticket;

@@ -9,7 +9,11 @@
 bool
 remedy_has_log(const struct control_sh *c)
 {
-    return atomic_load(&c->persist.aof_state) == PERSIST_AOF_ON;
+    const struct persist_sh *p = &c->persist;
+    /* after a failed sync, a lost file or a full sync; damaged data never become a base */
+    const bool needs_base = persist_place(p).increment == 0 &&
+        atomic_load(&p->start) == PERSIST_START_BASE;
+    return atomic_load(&p->aof_state) == PERSIST_AOF_ON && !needs_base;
 }
 
 static bool

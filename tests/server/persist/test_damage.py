@@ -2,6 +2,7 @@
 """test_damage.py - a server finds damage in its region, names it, keeps its sound files, and gets
 sound data again. Crashes and saves in a sound region raise no alarm."""
 import contextlib
+import errno
 import glob
 import json
 import os
@@ -16,6 +17,7 @@ import exporting  # noqa: E402
 import harness  # noqa: E402
 import region_bits  # noqa: E402
 import replica_group  # noqa: E402
+from aof_server import Tapped  # noqa: E402
 
 KEYS, FIELDS = 500, 300
 OUT_OF_REGION = 43  # a bit of an offset
@@ -105,6 +107,27 @@ def stays_damaged_if_its_log_is_unreadable():
         assert server.info()["region_damaged"] == "1"
         server.stop()
         assert len(kept_files(server)) == 1, "the region had the last copy"
+
+
+def a_restart_cures_it_if_the_log_needs_a_base():
+    """After a failed sync the log cannot go on, and damaged data never become its new base."""
+    with Tapped("--appendonly", "yes", "--appendfsync", "always") as server:
+        digest = fill(server)
+        break_count(server.region)
+        server.tap.arm(["sync"], error=errno.EIO, match="*.incr.aof")
+        with server.connect() as c:
+            c.send("DEL", "key0")
+            server.expect_logged("cannot sync")
+            server.kill_everything()
+        server.tap.disarm()
+        server.start()
+        wait_for_info(server, region_damaged="1")
+        assert "Restart the server" in server.info()["region_damage"]
+        server.kill_everything()
+        server.start()
+        wait_for_info(server, region_damaged="0", loading="0")
+        assert server.command("SET", "key0", 0) == "OK"
+        assert server.command("DEBUG", "DIGEST") == digest
 
 
 def expect_alarms(server):
@@ -220,6 +243,7 @@ def main():
     harness.case(repairs_itself_from_its_log)
     harness.case(repairs_what_no_file_needs)
     harness.case(stays_damaged_if_its_log_is_unreadable)
+    harness.case(a_restart_cures_it_if_the_log_needs_a_base)
     harness.case(a_restart_cures_it_with_snapshots, True)
     harness.case(a_restart_cures_it_with_snapshots, False)
     harness.case(a_replica_copies_its_primary)
