@@ -300,6 +300,8 @@ look_for_saved(struct survey_file *rdb, const char *dir)
 {
     struct kept_file saved = {0};
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 && errno != ENOENT && errno != EACCES) /* a server that saves nothing needs no directory */
+        log_notice("cannot open the data directory %s: %s", dir, strerror(errno));
     bool told = fd >= 0 && last_save_read(fd, &saved);
     saved.device = rdb->file.device;
     rdb->saved = told && kept_is_same(&rdb->file, &saved);

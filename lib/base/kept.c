@@ -16,6 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/log/log.h"
+
 #define NAMES_MAX 100 /* of files that were written in the same second */
 
 struct kept_file
@@ -48,6 +50,8 @@ find_kept(int dir, const char *name, const struct kept_file *f, char *kept, size
     snprintf(folder, sizeof folder, "%.*s.", (int)(own - name), name);
     int fd = openat(dir, folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *entries = fd < 0 ? NULL : fdopendir(fd);
+    if (!entries)
+        log_notice("cannot look for a second name of %s: %s", name, strerror(errno));
     for (const struct dirent *e; entries && !found && (e = readdir(entries)) != NULL;) {
         int end = 0;
         if (strncmp(e->d_name, own, n) == 0)

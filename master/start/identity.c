@@ -113,10 +113,11 @@ identity_ended(const char *dir)
 {
     struct identity id;
     struct shm_error e;
-    if (!identity_read(&id, dir, &e) || !id.served[0])
+    const bool known = identity_read(&id, dir, &e);
+    if (known && !id.served[0])
         return false;
     id.served[0] = '\0';
-    if (replace(&id, dir, &e))
+    if (known && replace(&id, dir, &e))
         return true;
     log_warning("%s. The next start will wrongly report that this shutdown was not clean", e.text);
     return false;

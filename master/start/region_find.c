@@ -257,4 +257,6 @@ region_find_sweep(const struct region_wish *w)
     struct shm_error e;
     if (describe(&seeker, place, w, &e))
         regions_each(w->path, sweep, &seeker);
+    else
+        log_notice("abandoned regions are not removed: %s", e.text);
 }

@@ -1,6 +1,7 @@
 /* restored.c - see restored.h. */
 #include "master/start/restored.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -10,6 +11,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
+#include "lib/base/log/log.h"
 #include "lib/base/kept.h"
 
 #define LINE_BYTES 51                     /* three numbers, each with what follows it */
@@ -55,17 +57,37 @@ open_note(const char *dir, int flags)
     return open(path, flags | O_CLOEXEC | O_NOFOLLOW, 0644);
 }
 
+static int read_error; /* see restored_read_error */
+
+/* False: the note does not have these bytes, or cannot be read. */
+static bool
+read_line(const char *dir, char *line, size_t n, off_t at)
+{
+    const int fd = open_note(dir, O_RDONLY);
+    const ssize_t got = fd < 0 ? -1 : pread(fd, line, n, at);
+    const int error = errno;
+    if (got < 0 && error != ENOENT && access(dir, X_OK) == 0) {
+        read_error = error;
+        log_warning("cannot read %s/" RESTORED_NAME ": %s", dir, strerror(error));
+    }
+    if (fd >= 0)
+        close(fd);
+    return got == (ssize_t)n;
+}
+
+int
+restored_read_error(void)
+{
+    return read_error;
+}
+
 struct restored
 restored_read(const char *dir)
 {
     char line[LINE_BYTES + 1] = "";
     struct restored r;
-    int fd = open_note(dir, O_RDONLY);
-    if (fd < 0)
-        return (struct restored){0};
-    bool whole = read(fd, line, LINE_BYTES) == LINE_BYTES &&
+    bool whole = read_line(dir, line, LINE_BYTES, 0) &&
         sscanf(line, "%" SCNx64 " %" SCNx64, &r.checksum, &r.ticket) == 2;
-    close(fd);
     return whole ? r : (struct restored){0};
 }
 
@@ -103,12 +125,8 @@ restored_read_argument(const char *dir)
 {
     char line[ARGUMENT_BYTES + 1] = "";
     struct restored_argument a = {.known = true};
-    int fd = open_note(dir, O_RDONLY);
-    if (fd < 0)
-        return (struct restored_argument){0};
-    bool whole = pread(fd, line, ARGUMENT_BYTES, LINE_BYTES) == ARGUMENT_BYTES &&
+    bool whole = read_line(dir, line, ARGUMENT_BYTES, LINE_BYTES) &&
         sscanf(line, "%" SCNx64, &a.checksum) == 1;
-    close(fd);
     a.replicated = line[ARGUMENT_BYTES - 2] == '1';
     return whole ? a : (struct restored_argument){0};
 }
@@ -117,7 +135,10 @@ bool
 restored_note_argument(const char *dir, const struct restored_argument *a)
 {
     char line[ARGUMENT_BYTES + 1];
-    if (restored_read(dir).checksum == 0 && !restored_note(dir, &(struct restored){0}))
+    read_error = 0;
+    const bool is_empty = restored_read(dir).checksum == 0;
+    errno = read_error;
+    if (read_error != 0 || (is_empty && !restored_note(dir, &(struct restored){0})))
         return false;
     snprintf(line, sizeof line, "%016" PRIx64 " %d\n", a->checksum, a->replicated);
     return write_line(dir, 0, line, ARGUMENT_BYTES, LINE_BYTES);

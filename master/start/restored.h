@@ -40,6 +40,9 @@ uint64_t restored_checksum_until(const char *from, const struct restore_until *u
 uint64_t restored_checksum_argument(const char *from);
 /* All 0: the directory has had no backup. */
 struct restored restored_read(const char *dir);
+/* The errno of a failed read of the note by this process, or 0. That read has returned zeros, so the
+ * directory may have had a backup after all. */
+int restored_read_error(void);
 /* Creates KEPT_RESTORED_KEYS, which restored_note then makes durable. False: errno. */
 bool restored_note_keys(const char *dir);
 /* Removes the second line. Durable when this returns. False: errno. */

@@ -291,6 +291,11 @@ choose_backup(struct start_data *d, struct boot_facts *facts, const struct surve
         d->backup = (struct restored){0};
         return true;
     }
+    if (restored_read_error() != 0)
+        return fail(d,
+            "cannot read %s/" RESTORED_NAME ", which says whether %s was restored here already: "
+            "%s; make it readable, or start without --restore-from. Nothing is changed",
+            names->dir, d->restore_from, strerror(restored_read_error()));
     facts->named = &d->named;
     boot_decide(&d->choice, facts);
     return true;
@@ -606,8 +611,9 @@ check_end(const char *dir)
 {
     struct identity id;
     struct shm_error e;
-    if (identity_read(&id, dir, &e) && id.region[0] &&
-        !token_file_check_end(dir, strtoull(id.region, NULL, 16)))
+    if (!identity_read(&id, dir, &e))
+        log_warning("%s", e.text);
+    else if (id.region[0] && !token_file_check_end(dir, strtoull(id.region, NULL, 16)))
         log_warning("%s/kvstash.token cannot be written: %s; check permissions and free disk space",
             dir, strerror(errno));
 }

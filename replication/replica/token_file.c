@@ -93,14 +93,12 @@ read_named(struct token_file *f, const char *dir, const char *name)
     char path[PATH_MAX], text[TEXT_MAX] = "";
     *f = (struct token_file){0};
     snprintf(path, sizeof path, "%s/%s", dir, name);
+    /* an open may fail with EMFILE, and a server without the file would then wait for a group */
+    if (access(path, F_OK) != 0 && errno == ENOENT)
+        return true;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd <
-        0) { /* after another error, such as EMFILE, a server without the file would wait for a group */
-        int error = errno;
-        bool absent = error == ENOENT || (access(path, F_OK) != 0 && errno == ENOENT);
-        errno = error;
-        return absent;
-    }
+    if (fd < 0)
+        return errno == ENOENT;
     ssize_t n = read(fd, text, sizeof text - 1);
     close(fd);
     if (n < 0)

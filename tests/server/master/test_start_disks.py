@@ -136,11 +136,32 @@ def missing_file_cannot_be_opened():
     server = Tapped(**SMALL)
     server.tap.arm(["open"], error=errno.EIO, match="kvstash.token")
     with server:
-        assert server.tap.failed and server.command("SET", "a", "1") == "OK"
+        assert server.command("SET", "a", "1") == "OK"
+
+
+def unreadable_note_repeats_no_restore():
+    with Tapped(saves=True, **SMALL) as server:
+        backup = server.dir + "/backup.rdb"
+        assert server.command("SET", "a", "old") == server.command("SAVE") == "OK"
+        server.stop()
+        shutil.copy(server.dir + "/dump.rdb", backup)
+        server.options += ["--restore-from", backup]
+        server.start()
+        assert server.command("SET", "a", "new") == "OK"
+        server.stop()
+        server.tap.arm(["open"], error=errno.EIO, match="kvstash.restored")
+        done = subprocess.run(server.arguments() + server.options, capture_output=True, text=True,
+                              env=server.tap.environment(server.dir), timeout=harness.START_S,
+                              check=False)
+        assert done.returncode == 1 and "was restored here already: Input" in done.stderr, done
+        server.tap.disarm()
+        server.start()
+        assert server.command("GET", "a") == b"new"
 
 
 def main():
     missing_file_cannot_be_opened()
+    unreadable_note_repeats_no_restore()
     for options in (), ALWAYS:
         for restarts in False, True:
             restored_directory(options, restarts)
