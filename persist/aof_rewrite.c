@@ -16,6 +16,7 @@
 #include "lib/base/log/log.h"
 #include "persist/feed.h"
 #include "runtime/server/order.h"
+#include "shm/shm_damage.h"
 
 #define AGAIN_NS 200000000LL         /* after a failure of a base that is needed */
 #define PATIENCE_NS 2000000000LL     /* replies wait so long for a base that replaces a lost file */
@@ -137,6 +138,8 @@ on_done(void *arg, const struct snapshot_result *r)
         a->base_ready = true;
     else if (!r->ok && !r->aborted && r->error != 0 && r->error != ENOMEM)
         failed_on_disk(a, r->error, r->why);
+    else if (!r->ok && !r->aborted && shm_damage_is_known(a->p->engine.region))
+        failed_on_disk(a, EIO, r->why); /* no later try will succeed */
     else
         failed(a, r->ok || r->aborted ? "it was cancelled" : r->why);
 }

@@ -111,7 +111,7 @@ def stays_damaged_if_its_log_is_unreadable():
 
 def a_restart_cures_it_if_the_log_needs_a_base():
     """After a failed sync the log cannot go on, and damaged data never become its new base."""
-    with Tapped("--appendonly", "yes", "--appendfsync", "always") as server:
+    with Tapped("--appendonly", "yes", "--appendfsync", "everysec") as server:
         digest = fill(server)
         break_count(server.region)
         server.tap.arm(["sync"], error=errno.EIO, match="*.incr.aof")
@@ -123,6 +123,8 @@ def a_restart_cures_it_if_the_log_needs_a_base():
         server.start()
         wait_for_info(server, region_damaged="1")
         assert "Restart the server" in server.info()["region_damage"]
+        wait_for_info(server, aof_last_write_status="err")
+        assert server.command("SET", "key0", 0).text.startswith("MISCONF")
         server.kill_everything()
         server.start()
         wait_for_info(server, region_damaged="0", loading="0")
