@@ -20,7 +20,8 @@ void
 copies_open(struct persister *p)
 {
     struct replica_copy_sh *c = &replica_shared(p->engine.control)->copy;
-    unlinkat(p->dir, COPY_NAME, 0);
+    if (faccessat(p->dir, COPY_NAME, F_OK, 0) == 0 && unlinkat(p->dir, COPY_NAME, 0) != 0)
+        log_notice("cannot remove %s/" COPY_NAME ": %s", p->dir_path, strerror(errno));
     p->memory = -1;
     if (atomic_load(&c->ended) >> 1 != atomic_load(&c->asked))
         atomic_store(&c->cut, 0); /* the predecessor's is worth nothing */
