@@ -708,7 +708,7 @@ follow_parameter(struct aof *a)
     bool wanted = config_yes(&a->p->engine, PARAM_APPENDONLY), logging = shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
     const uint32_t state = atomic_load(&a->p->engine.region->header->state);
     /* a load of the log waits for it behind the closed gate */
-    const bool resumes = state == SHM_REGION_GATED && wanted && logging && persist_place(a->p->shared).increment > 0;
+    const bool resumes = state == SHM_REGION_GATED && wanted && logging && atomic_load(&a->p->shared->aof_state) == PERSIST_AOF_ON;
     if (a->p->draining || a->closing || (state != SHM_REGION_READY && !resumes))
         return; /* at a load: how the file begins is known behind it */
     if (wanted && a->phase == AOF_OFF)
