@@ -491,6 +491,8 @@ run_with_more(struct cmd *c)
     enum exec_result result = EXEC_AGAIN;
     while (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS) {
         x->restarts++;
+        if (c->runs_others)
+            rerun_missed(c->engine);
         result = run_anew(c);
     }
     return result;

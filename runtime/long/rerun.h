@@ -24,8 +24,9 @@ struct rerun_past {
 
 /* Request c, a script or a transaction, has its locks and begins a run. */
 void rerun_begin(const struct cmd *c);
-/* That run ends at an undeclared shard. True: it is the second long one that does. */
-bool rerun_misses_again(struct engine *e);
+/* That run has ended at a shard that it did not hold. It could do so once for each shard, so after
+ * a few, or after two long runs, the next run gets all shards. */
+void rerun_missed(struct engine *e);
 /* A run of any request c was undone, for the reason in tx->want. */
 void rerun_undone(struct cmd *c);
 /* Before the next try of request c, whose session has a ticket: sets the engine's more_shards. */

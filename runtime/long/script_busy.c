@@ -17,6 +17,7 @@
 #define SCOPE_SERVER 1     /* the second word of busy-scope */
 #define KILL_WAIT_MS 2000  /* longer than a script waits for an offload worker to start */
 #define KILL_AFTER_MS 5000 /* in the place of a busy-reply-threshold of 0 */
+#define SPARED_RUNS 3      /* a healthy script may move once and miss shards twice (README.md) */
 
 /* A session's SCRIPT KILL that waits. Times are monotonic; 0: none waits. */
 struct kill_wait {
@@ -109,13 +110,32 @@ tell_call(struct script_busy_sh *b, const struct cmd *call, const char *name)
     atomic_store(&b->told, told + 1);
 }
 
+/* From this time on a script can be killed. */
+static int64_t
+kill_after_ms(const struct engine *e)
+{
+    const int64_t threshold_ms = config_number(e, PARAM_BUSY_REPLY_THRESHOLD);
+    return threshold_ms > 0 ? threshold_ms : KILL_AFTER_MS;
+}
+
+/* Redis would not call a script busy because it runs a few times here. But one that starts again
+ * for ever must become so. */
+static void
+start_clocks(const struct engine *e, struct script_busy_sh *b)
+{
+    const int64_t now_ms = clock_ms(), undone_ms = rerun_take_ms(e), most_ms = kill_after_ms(e);
+    const int64_t spared_ms = undone_ms / SPARED_RUNS < most_ms ? undone_ms : SPARED_RUNS * most_ms;
+    atomic_store(&b->began_ms, now_ms - undone_ms);
+    atomic_store(&b->since_ms, now_ms - undone_ms + spared_ms);
+}
+
 bool
 script_busy_look(const struct cmd *call, uint32_t state, bool first, const char *name)
 {
     struct engine *e = call->engine;
     struct script_busy_sh *b = busy_of(e, e->slot);
     if (first) {
-        atomic_store(&b->since_ms, clock_ms() - rerun_take_ms(e));
+        start_clocks(e, b);
         tell_call(b, call, name);
         if (rerun_is_killed(e))
             atomic_store(&b->kill, atomic_load(&b->told));
@@ -132,7 +152,7 @@ script_busy_end(struct engine *e, bool runs_again)
     e->exec.slow_script = false;
     atomic_store(&b->state, SCRIPT_IDLE); /* before the last look at `kill` */
     if (runs_again)
-        rerun_keep_ms(e, (uint32_t)(clock_ms() - atomic_load(&b->since_ms)));
+        rerun_keep_ms(e, (uint32_t)(clock_ms() - atomic_load(&b->began_ms)));
     if (atomic_load(&b->kill) == atomic_load(&b->told))
         rerun_keep_kill(e);
 }
@@ -253,10 +273,9 @@ unkillable(const struct engine *e, unsigned slot, bool eval)
 
 /* Does a script run there that began by this time? */
 static bool
-runs_since(const struct engine *e, unsigned slot, int64_t latest_ms)
+has_begun_by(const struct script_busy_sh *b, int64_t latest_ms)
 {
-    const struct script_busy_sh *b = busy_of(e, slot);
-    return atomic_load(&b->state) != SCRIPT_IDLE && atomic_load(&b->since_ms) <= latest_ms;
+    return atomic_load(&b->state) != SCRIPT_IDLE && atomic_load(&b->began_ms) <= latest_ms;
 }
 
 /* SCRIPT KILL has found nothing to stop. True: it tries again, because a script may yet become busy.
@@ -274,7 +293,7 @@ kill_waits(struct cmd *c)
         wait->since_ms = wait->seen_ms = now_ms;
     c->session->returns = true;
     for (unsigned slot = 0; slot < e->control->workers; slot++)
-        if (runs_since(e, slot, wait->since_ms + KILL_WAIT_MS)) {
+        if (has_begun_by(busy_of(e, slot), wait->since_ms + KILL_WAIT_MS)) {
             wait->seen_ms = now_ms;
             return true;
         }
@@ -296,14 +315,13 @@ void
 script_kill(struct cmd *c, bool eval)
 {
     const struct engine *e = c->engine;
-    const int64_t threshold_ms = config_number(e, PARAM_BUSY_REPLY_THRESHOLD);
-    const int64_t latest_ms = clock_ms() - (threshold_ms > 0 ? threshold_ms : KILL_AFTER_MS);
+    const int64_t latest_ms = clock_ms() - kill_after_ms(e);
     const char *error = NULL;
     bool killed = false;
     for (unsigned slot = 0; slot < e->region->nslots; slot++) {
         struct script_busy_sh *b = busy_of(e, slot);
         uint32_t script = atomic_load(&b->told); /* first: the next script has another number */
-        if (!runs_since(e, slot, latest_ms))
+        if (atomic_load(&b->state) == SCRIPT_IDLE || atomic_load(&b->since_ms) > latest_ms)
             continue;
         const char *why = unkillable(e, slot, eval);
         if (why)

@@ -23,7 +23,8 @@
 struct script_busy_sh {
     _Atomic uint32_t state;   /* S: enum script_busy_state in script_run.h */
     _Atomic uint32_t kill;    /* C: `told` of the one that is to end */
-    _Atomic int64_t since_ms; /* S: monotonic; earlier by the time of its undone runs */
+    _Atomic int64_t began_ms; /* S: monotonic; earlier by the time of its undone runs */
+    _Atomic int64_t since_ms; /* S: the same, by the part of that which counts for the threshold */
     _Atomic uint32_t told;    /* S: raised before and behind each change of what follows */
     uint32_t len;
     char call

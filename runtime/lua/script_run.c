@@ -20,8 +20,6 @@
 #include "runtime/lua/script_random.h"
 #include "runtime/server/refusals.h"
 
-#define UNNAMED_SHARDS_MAX 4
-
 /* ---- looking at a script while it runs ------------------------------------------------------------ */
 
 void
@@ -147,19 +145,12 @@ script_read_keys(struct cmd *c, struct script_what *what, const char *no_number)
     return n >= 0 && n <= c->argc - 3;
 }
 
-/* Has the script run again with these. One that has named few of its keys would begin anew for each shard, so from some on
- * it gets all; a slow one gets them sooner. */
+/* Has the script run again with these. */
 static void
 need_shards(struct engine *e, const uint16_t *ids, unsigned n)
 {
-    unsigned more = 0;
     for (unsigned i = 0; i < n; i++)
         exec_tx_need_shard(e, ids[i]);
-    for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++)
-        more += (unsigned)__builtin_popcountll(e->exec.more_shards[i]);
-    bool needs_all = more > UNNAMED_SHARDS_MAX || rerun_misses_again(e);
-    for (unsigned i = 0; i < e->region->nshards && needs_all; i++)
-        exec_tx_need_shard(e, i);
 }
 
 bool

@@ -101,13 +101,20 @@ struct serving {
     bool is_asked[SHM_SLOTS_MAX]; /* the kernel has told which clients of this worker have left */
 };
 
-/* Takes the shards of its keys. False: the whole transaction runs again with them. */
+/* Takes the shards of its keys. False: the whole transaction runs again with them.
+ *
+ * A late shard needs a current clock (exec_tx.h). The outer command has ended, so its clock may
+ * move on. Else a long transaction would run again for the destination of each BLMOVE. */
 static bool
-reach_keys(struct cmd *c)
+reach_keys(struct cmd *outer, struct cmd *c)
 {
     bool all = true;
-    for (unsigned i = 0; i < c->nkeys; i++)
-        all &= exec_tx_reach_shard(c, c->keys[i].shard);
+    for (unsigned i = 0; i < c->nkeys; i++) {
+        const unsigned shard = c->keys[i].shard;
+        if (!shm_tx_holds(c->tx, shard) && shm_tx_try_enter(c->tx, shard))
+            c->time_ms = outer->time_ms = c->engine->exec.wall_ms = cmd_read_clock(c->engine);
+        all &= exec_tx_reach_shard(c, shard);
+    }
     return all;
 }
 
@@ -135,7 +142,7 @@ run(struct cmd *outer, const struct shm_observer_sh *o, const struct wait_words 
     xassert(c.row);
     if (!exec_find_keys(&c, 0))
         c.tx->want = SHM_WANT_HEAP;
-    else if (reach_keys(&c))
+    else if (reach_keys(outer, &c))
         c.row->run(&c);
     if (c.tx->want == SHM_WANT_NOTHING)
         exec_tx_effect(&c);

@@ -16,6 +16,9 @@ UNDECLARED = " for i = 1, 12 do redis.call('INCR', KEYS[1] .. ':' .. i) end "
 SEARCH = " string.find(string.rep('a', %d), 'a-a-b') "  # one call, whose time is cubic
 LONG = "LPOS", "list", "none"
 STATS = "INFO", "commandstats"
+LASTS = """redis.call('EXISTS', KEYS[1])
+    local function now() return redis.call('INFO', 'server'):match('time_usec:(%%d+)') / 1000 end
+    local began = now() repeat for i = 1, 1e4 do end until now() > began + %d """  # milliseconds
 steps_per_ms = 0
 
 
@@ -152,12 +155,60 @@ def kill_spares_scripts_that_are_not_busy(server):
             assert server.command("SCRIPT", "KILL").text.startswith("NOTBUSY")
 
 
-def busy_counts_undone_runs(server):
-    """The script runs three times, and each run alone stays below the threshold."""
-    with harness.settings({"busy-reply-threshold": 300}, server):
-        since = len(server.read_log())
-        assert server.command("EVAL", work(250) + UNDECLARED + "return 1", 1, "busy") == 1
-        server.expect_logged("a script has been running for", since)
+def busy_spares_a_few_undone_runs(server):
+    """Only the third run counts. The kill waits for it, although it begins over 2 s later."""
+    have_offload_worker(server)
+    with harness.settings({"busy-reply-threshold": 3000}, server), server.connect() as c:
+        costs(server)
+        began = time.monotonic()
+        c.send("EVAL", LASTS % 1100 + UNDECLARED.replace("INCR", "GET") + ENDLESS, 1, "busy")
+        harness.wait_for("its move", lambda: server.info("stats")["command_moves"] == "1")
+        assert server.command("SCRIPT", "KILL") == "OK"
+        assert time.monotonic() - began > 2 * 1.1 + 3 - 0.1
+        assert "killed by user" in c.read().text
+
+
+def busy_counts_many_undone_runs(server):
+    """Keys are evicted between the runs, and each run alone stays below the threshold."""
+    fill = "local v = string.rep('x', 1e5) for i = 1, 100 do redis.call('RPUSH', KEYS[1], v) end"
+    with server.connect() as c:
+        for i in range(700):
+            assert c.command("SET", i, "x" * 100000) == "OK"
+        with harness.settings({"busy-reply-threshold": 150}, server):
+            c.command("EVAL", LASTS % 100 + fill, 1, "report")
+            server.expect_logged("a script has been running for")
+
+
+def run_in_place(c, *commands):
+    """They end a slow transaction. It does not move, so its worker has counted its restarts."""
+    *slow, end = transaction("slow", 30)
+    assert c.pipeline([("WATCH", "slow"), *slow, *commands, end])[-1] is not None
+
+
+def served_clients_restart_nothing(server):
+    """Each BLMOVE needs another shard. The housekeeper may hold one by chance."""
+    with contextlib.ExitStack() as stack:
+        c, *consumers = [stack.enter_context(server.connect()) for _ in range(21)]
+        for i, consumer in enumerate(consumers):
+            consumer.send("BLMOVE", "queue", "taken%d" % i, "LEFT", "LEFT", 0)
+        harness.wait_for("they wait", lambda: server.info("clients")["blocked_clients"] == "20")
+        costs(server)
+        run_in_place(c, ("RPUSH", "queue", *range(20)))
+        assert sorted(int(consumer.read()) for consumer in consumers) == list(range(20))
+    assert costs(server)[1] <= 1
+
+
+def links_restart_a_transaction_twice(server):
+    """The compaction of each series needs another shard."""
+    with server.connect() as c:
+        for i in range(20):
+            c.pipeline([("TS.CREATE", "raw%d" % i), ("TS.CREATE", "sum%d" % i),
+                        ("TS.CREATERULE", "raw%d" % i, "sum%d" % i, "AGGREGATION", "sum", 10)])
+        adds = [("TS.ADD", "raw%d" % i, at, 1) for i in range(20) for at in (1, 11)]
+        costs(server)
+        run_in_place(c, *adds)
+        assert 0 < costs(server)[1] <= 2
+        assert all(c.command("TS.GET", "sum%d" % i)[0] == 0 for i in range(20))
 
 
 def kill_outlasts_a_long_call(server):
@@ -200,13 +251,16 @@ def main():
         for case in (scripts_keep_the_shards_that_they_learn, a_transaction_runs_once_after_watch,
                      a_few_long_calls_run_once, many_keys_wait_for_one_round,
                      a_waiting_request_stops_no_other_keys, kill_spares_scripts_that_are_not_busy,
-                     busy_counts_undone_runs, kill_outlasts_a_restart_of_the_transaction,
+                     busy_spares_a_few_undone_runs, served_clients_restart_nothing,
+                     links_restart_a_transaction_twice, kill_outlasts_a_restart_of_the_transaction,
                      kill_works_without_a_threshold):
             harness.case(case, server)
     with harness.Kvstash(*options, "--offload-workers", 1, workers=1) as server:
         harness.case(short_work_passes_stuck_offload_workers, server)
     with harness.Kvstash(*options, workers=2) as server:
         harness.case(kill_outlasts_a_long_call, server)
+    with harness.Kvstash("--maxmemory-policy", "allkeys-lru", region_size=64 << 20) as server:
+        harness.case(busy_counts_many_undone_runs, server)
 
 
 harness.run(main)
