@@ -30,6 +30,7 @@
 #define LARGE_COST 1024u    /* the making of a keep */
 #define PART_COST 2048u     /* a part of a sequence, about */
 #define CHECK_COST 1024u    /* the check of one of its leaves */
+#define HOME_COST_MAX (4 * TYPE_WALK_BUDGET) /* a home that costs more is given out entry by entry */
 #define PIECE_MAX SHM_BLOB_LEAF
 #define RENEW_AGE (1 << (SHM_BIRTH_BITS - 2)) /* half of what births can tell apart */
 
@@ -258,9 +259,11 @@ step_old(struct step *s)
 struct window {
     struct shm_segment_sh *segment;
     unsigned first, homes; /* buckets */
+    uint64_t end;          /* 0, or a position in the first home: only what lies before it is given out */
     unsigned n;
     struct {
         struct shm_entry_sh *entry;
+        uint64_t position;
         unsigned home;
         uint16_t clock;
     } found[WINDOW_ENTRIES];
@@ -324,6 +327,7 @@ window_look(struct step *s, const struct shm_tree *t, uint64_t from, struct wind
             if (position < from || home >= w->homes)
                 continue;
             w->found[w->n].entry = e;
+            w->found[w->n].position = position;
             w->found[w->n].clock = atomic_load_explicit(&b->clock[i], memory_order_relaxed);
             w->found[w->n++].home = home;
             w->cost[home] += cost_of(s, e);
@@ -333,7 +337,22 @@ window_look(struct step *s, const struct shm_tree *t, uint64_t from, struct wind
     return true;
 }
 
-/* Leaves out the homes that the budget does not reach to; the first one stays. */
+/* The second lowest position in the first home; 0 if it has only one. */
+static uint64_t
+second_position(const struct window *w)
+{
+    uint64_t first = UINT64_MAX, second = 0;
+    for (unsigned i = 0; i < w->n; i++)
+        if (w->found[i].home == 0 && w->found[i].position < first)
+            first = w->found[i].position;
+    for (unsigned i = 0; i < w->n; i++)
+        if (w->found[i].home == 0 && w->found[i].position > first && (second == 0 || w->found[i].position < second))
+            second = w->found[i].position;
+    return second;
+}
+
+/* Leaves out the homes that the budget does not reach to. The first one stays, or its first entry: a home may hold a dozen
+ * compressed values of a megabyte each. */
 static void
 window_cut(const struct step *s, struct window *w)
 {
@@ -341,7 +360,8 @@ window_cut(const struct step *s, struct window *w)
     unsigned homes = 1;
     while (homes < w->homes && cost + w->cost[homes] <= s->left)
         cost += w->cost[homes++];
-    w->homes = homes;
+    w->end = w->cost[0] > HOME_COST_MAX ? second_position(w) : 0;
+    w->homes = w->end ? 1 : homes;
 }
 
 /* An entry so old that its birth would be taken for a later one some day is made one of this snapshot's, which has it now. */
@@ -357,7 +377,7 @@ window_give(struct step *s, const struct shm_tree *t, const struct window *w)
 {
     for (unsigned i = 0; i < w->n; i++) {
         struct shm_entry_sh *e = w->found[i].entry;
-        if (w->found[i].home >= w->homes)
+        if (w->found[i].home >= w->homes || (w->end && w->found[i].position >= w->end))
             continue;
         if (i == 0 && s->work.keep->kind == SHM_KEEP_HASH && w->segment->depth == 0) /* another value may have the same segment */
             note_block(s, shm_off_of(s->region, e));
@@ -409,7 +429,9 @@ step_window(struct step *s)
     window_cut(s, &w);
     if (!window_give(s, &t, &w))
         return false;
-    if (!shm_table_behind(&t, w.segment, w.first + w.homes - 1, &next))
+    if (w.end)
+        next = w.end;
+    else if (!shm_table_behind(&t, w.segment, w.first + w.homes - 1, &next))
         return set_bytes(s, &k->walked, 1);
     return shm_tx_set64(s->tx, &k->saved_to, next);
 }

@@ -3,6 +3,7 @@
 server has held, it loads again, and its replica holds. Arguments name cases."""
 import os
 import random
+import re
 import sys
 
 sys.dont_write_bytecode = True
@@ -225,11 +226,34 @@ def flushall_leaves_dictionaries_only_to_a_snapshot():
         assert figure(server, "cold_dictionaries") == 0
 
 
+def a_save_unpacks_one_large_value_at_a_time():
+    """Also while clients replace these values, the file has each of them once."""
+    def peak_bytes():
+        pid = server.info("processes")["persister"].split(",")[0][len("pid="):]
+        with open("/proc/%s/status" % pid, encoding="ascii") as f:
+            return int(re.search(r"VmHWM:\s*(\d+)", f.read())[1]) << 10
+
+    keys = range(100)
+    with harness.Kvstash(*ON, "--shards", 1, "--hugepages", "never") as server:
+        send(server, [("SAVE",)])
+        send(server, (("SETRANGE", key, 900000, key) for key in keys))
+        wait_ratio(server, 0.01, len(keys))
+        before, digest = peak_bytes(), server.command("DEBUG", "DIGEST")
+        send(server, [("CONFIG", "SET", "rdb-key-save-delay", 20000), ("BGSAVE",)])
+        harness.wait_for("the first key", lambda: figure(server, "current_save_keys_processed"))
+        send(server, (("SET", key, "new") for key in keys[::2]))
+        send(server, [("CONFIG", "SET", "rdb-key-save-delay", 0)])
+        harness.wait_for("the save", lambda: not figure(server, "rdb_bgsave_in_progress"))
+        assert peak_bytes() - before < 8 * MB, peak_bytes() - before
+        with harness.Kvstash("--restore-from", server.dir + "/dump.rdb") as loaded:
+            assert loaded.command("DEBUG", "DIGEST") == digest
+
+
 def main():
     for case in (the_saving_is_real_memory, a_burst_is_not_refused,
                  a_full_cache_evicts_and_keeps_busy_values_plain,
                  no_write_of_a_cache_waits, a_cache_evicts_for_busy_values_only,
-                 a_full_region_compresses_during_a_save,
+                 a_full_region_compresses_during_a_save, a_save_unpacks_one_large_value_at_a_time,
                  what_it_held_is_loaded_and_replicated, dictionaries_follow_the_data,
                  flushall_leaves_dictionaries_only_to_a_snapshot):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
