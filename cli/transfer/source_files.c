@@ -260,7 +260,9 @@ next_of_commands(struct files *f, struct item *item)
         item->argc = f->aof.argc;
         item->argv = f->aof.argv;
         item->place = f->part[f->at].before + f->aof.end;
-        return SOURCE_ITEM;
+        /* Such a PING holds a dictionary, with fragments of all databases and of deleted values. */
+        if (item->multi || !item_word_is(&item->argv[0], "ping"))
+            return SOURCE_ITEM;
     }
     return end_commands(f, result);
 }

@@ -3,6 +3,7 @@
 files and its stream have its dictionary. Arguments name cases."""
 import os
 import random
+import subprocess
 import sys
 
 sys.dont_write_bytecode = True
@@ -10,7 +11,7 @@ sys.path.append(os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import released  # noqa: E402
 import replica_pair  # noqa: E402
-from cold_values import ON, send, store, verify, wait_ratio  # noqa: E402
+from cold_values import ON, document, send, store, verify, wait_ratio  # noqa: E402
 
 MB = 1 << 20
 NAME = b"kvstash-dictionary"
@@ -112,6 +113,19 @@ def others_ignore_the_dictionary():
         assert NAME not in file_bytes(server, "dump.rdb"), "fragments of values reach the disk"
 
 
+def an_export_leaves_the_dictionary_out():
+    """It has fragments of all databases, and RDB files and clusters take no commands."""
+    increment = "appendonlydir/appendonly.aof.1.incr.aof"
+    with harness.Kvstash(*ON, *LOG) as server:
+        store(server, "a", range(1500))
+        harness.wait_for("the log has it", lambda: NAME in file_bytes(server, increment))
+        server.stop()
+        subprocess.run([harness.KVSTASH + "-cli", "export", "--from", server.dir + "/appendonlydir",
+                        "--format", "resp", "--db", "0", server.dir + "/out"], check=True)
+        assert document("a", 1499) in file_bytes(server, "out")
+        assert NAME not in file_bytes(server, "out")
+
+
 def any_bytes_are_safe_as_a_dictionary():
     magic, numbers = b"\x37\xa4\x30\xec", range(300)
     sizes = 1, 95, 96, 5000, 112 << 10, (112 << 10) + 1
@@ -129,7 +143,7 @@ def any_bytes_are_safe_as_a_dictionary():
 
 def main():
     for case in (a_full_server_is_loaded_and_replicated, others_ignore_the_dictionary,
-                 any_bytes_are_safe_as_a_dictionary):
+                 an_export_leaves_the_dictionary_out, any_bytes_are_safe_as_a_dictionary):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)
 
