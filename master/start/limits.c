@@ -208,9 +208,7 @@ limits_publish(const struct shm_region *r, struct control_sh *c)
     const bool counts = r->header->page_kind != SHM_PAGES_HUGETLB || counts_huge_pages();
     c->private_limit = budget_reserve(&budget);
     atomic_store(&c->budget.counts_region, counts);
-    atomic_store(&c->budget.least_extents, counts ? shm_region_extents(r, budget_least_region(&budget)) : r->header->extents);
     atomic_store(&c->budget.spare, (int64_t)budget_reserve(&budget)); /* until the housekeeper has measured */
-    atomic_store(&c->budget.outside_peak, 0);
     atomic_store(&c->budget.limit, budget.memory);
 }
 

@@ -64,7 +64,6 @@ resize_begin(
 {
     size = config_value(c, PARAM_REGION_SIZE);
     atomic_store(&control->region_extents, 0);
-    atomic_store(&control->budget.most_extents, atomic_load(&h->region->header->allowed_extents));
     if (found && size)
         set_limit(h->region, control);
 }

@@ -11,10 +11,6 @@
  *     spans for new data    are committed ahead only well above the cushion
  *     unused buffers        are freed below the cushion
  *     clients               the largest are closed when nothing is spare
- *     the region            then stops growing, if it has its least size
- *
- * A cache is always full. Once the reserve has been too small, its region shrinks towards the least
- * size, which leaves the large reserve of budget.h.
  *
  * Process: the housekeeper measures at each turn, workers as their traffic demands; all may ask.
  * Locks: none. Crash: the next measurement replaces the last.
@@ -47,7 +43,5 @@ int64_t reserve_spare_at(const struct control_sh *c, const struct usage_memory *
 int64_t reserve_measure(const struct engine *e);
 /* The most bytes for something that has `own` now and may take 1/part of the rest; at least 4 MB. */
 uint64_t reserve_share(const struct control_sh *c, uint64_t own, unsigned part);
-/* How many of `extents` the region should have: fewer in a cache that has outgrown the reserve. */
-uint64_t reserve_region_extents(struct engine *e, uint64_t extents);
 
 #endif

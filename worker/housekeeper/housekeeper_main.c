@@ -248,8 +248,6 @@ reserve_turn(struct housekeeper *k)
     shm_ring_back_limit(r, spare + (int64_t)atomic_load(&b->rings));
     const int64_t for_region = atomic_load(&b->counts_region) ? spare : RESERVE_UNLIMITED;
     k->pool.ahead_bytes = for_region - AHEAD_CUSHIONS * reserve_cushion(k->engine.control);
-    k->pool.is_at_limit = for_region < SHM_EXTENT_BYTES &&
-        atomic_load(&r->header->committed_extents) >= atomic_load(&b->least_extents);
 }
 
 static void
@@ -278,7 +276,7 @@ turn(struct housekeeper *k)
     hungry |= room == ROOM_WORK_NOW || footprint == ROOM_WORK_NOW;
     age_turn(&k->age, &k->engine, clock_ns());
     busy |= shm_gate_is_open(r) && stream_ids_turn(&k->stream_ids, &k->engine, clock_ns());
-    uint64_t beyond = region_size_turn(&k->engine);
+    uint64_t beyond = region_size_turn(r, k->engine.control);
     if (beyond > 0) /* a region that must shrink keeps nothing for later */
         k->pool.churn = (struct churn){0};
     busy |= shm_gate_is_open(r) && compact_turn(&k->compact, &k->engine, k->pool.stuck, beyond, clock_ns());

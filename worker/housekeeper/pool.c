@@ -117,7 +117,7 @@ commit(struct pool *p, uint64_t lacking, int64_t now_ns)
         step--;
     if (step > 0 && atomic_load(&h->committed_extents) >= atomic_load(&h->allowed_extents))
         return false;
-    while (step > 0 && !p->is_at_limit && commit_extent(p))
+    while (step > 0 && commit_extent(p))
         step--;
     p->refused_ns = step == 0 ? 0 : now_ns;
     atomic_store(&h->committed_limit, atomic_load(step == 0 ? &h->allowed_extents : &h->committed_extents));

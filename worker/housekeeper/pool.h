@@ -10,7 +10,7 @@
  *
  * With maxmemory the reserve is no more than what is left below 1.04 times that limit, but at least one extent while the data grow.
  *
- * When the file system or the memory limit has no more, the limit of the region is set to what is committed: writers then get -OOM instead
+ * When the file system has no more, the limit of the region is set to what is committed: writers then get -OOM instead
  * of waiting for memory that will not come; the limit is tried again each second.
  *
  * Process: housekeeper. Locks: none. Crash: see shm_region_commit and shm_return.h.
@@ -28,8 +28,7 @@ struct pool {
     struct shm_region *region;
     unsigned slot;
     uint64_t maxmemory;        /* bytes, 0: none; the caller's to set */
-    int64_t ahead_bytes;       /* likewise: so many more may be committed before they are needed, */
-    bool is_at_limit;          /* and the memory limit allows no further extent at all */
+    int64_t ahead_bytes;       /* likewise: so many more may be committed before they are needed */
     uint64_t reserve;          /* spans to keep free */
     uint64_t wanted_before;    /* commit_wanted at the last step: somebody who found nothing counts more than counts do */
     uint64_t used_before;      /* spans in use at the beginning of this second */

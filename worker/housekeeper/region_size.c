@@ -2,7 +2,6 @@
 #include "worker/housekeeper/region_size.h"
 
 #include "lib/base/log/log.h"
-#include "runtime/memory/reserve.h"
 
 static unsigned long
 mb(const struct shm_region *r, uint64_t extents)
@@ -22,22 +21,14 @@ limit(struct shm_region *r, uint64_t extents)
 }
 
 uint64_t
-region_size_turn(struct engine *e)
+region_size_turn(struct shm_region *r, const struct control_sh *c)
 {
-    struct shm_region *r = e->region;
-    uint64_t size = atomic_load(&e->control->region_extents);
-    size = size ? size : atomic_load(&e->control->budget.most_extents);
-    uint64_t wanted = reserve_region_extents(e, size);
+    uint64_t wanted = atomic_load(&c->region_extents);
     uint64_t has = atomic_load(&r->header->committed_extents);
     uint64_t now = wanted > has ? wanted : has;
     if (wanted == 0)
         return 0;
-    static uint64_t told, told_less;
-    if (wanted < size && told_less != wanted)
-        log_notice("clients' buffers, scripts and logs have needed %lu MB of the memory limit, so "
-                   "this cache leaves them more and keeps %lu MB for its region",
-            (unsigned long)(atomic_load(&e->control->budget.outside_peak) >> 20), mb(r, wanted));
-    told_less = wanted;
+    static uint64_t told;
     if (now > wanted && told != wanted)
         log_notice("the region uses %lu MB, above its limit of %lu MB; memory is released as it "
                    "becomes free",

@@ -1,17 +1,17 @@
 /* region_size.h - the region takes no more memory than region-size says, also when that changes.
  *
  * A larger size counts at once. For a smaller one, data move out of the last extents (compact.h),
- * and these go back to the system (pool.h); until then what the region has is the limit. A cache
- * shrinks in the same way if it has outgrown its reserve (runtime/memory/reserve.h).
+ * and these go back to the system (pool.h); until then what the region has is the limit.
  *
  * Process: housekeeper. Locks: none. Crash: its successor goes on.
  */
 #ifndef KVSTASH_HOUSEKEEPER_REGION_SIZE_H
 #define KVSTASH_HOUSEKEEPER_REGION_SIZE_H
 
-#include "runtime/server/engine.h"
+#include "runtime/server/control.h"
+#include "shm/shm_region.h"
 
 /* Returns how many extents the region has beyond what it may. */
-uint64_t region_size_turn(struct engine *e);
+uint64_t region_size_turn(struct shm_region *r, const struct control_sh *c);
 
 #endif

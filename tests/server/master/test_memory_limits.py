@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The region obeys each limit of a control group, and leaves the processes what they need."""
+import contextlib
 import os
 import re
 import subprocess
@@ -10,6 +11,7 @@ import contained  # noqa: E402
 import harness  # noqa: E402
 
 MB = 1 << 20
+SCRIPT_OF_60_MB = "local t = {} for i = 1, 60000 do t[i] = ('x'):rep(1000) .. i end return #t"
 POOL = "/sys/kernel/mm/hugepages"
 
 
@@ -35,7 +37,7 @@ def number(server, field):
 def the_lower_of_high_and_max():
     for high, most in (256 * MB, "max"), (256 * MB, 900 * MB), (900 * MB, 256 * MB):
         with Mocked({"memory.high": high, "memory.max": most}) as server:
-            assert 200 * MB < number(server, "region_bytes") <= 216 * MB
+            assert 180 * MB < number(server, "region_bytes") <= 192 * MB
 
 
 def huge_pages_beyond_the_controllers_limit_are_not_chosen():
@@ -98,20 +100,39 @@ def a_full_cache_serves_values_of_a_sixteenth_of_its_limit():
                 assert c.command("GET", key) == value
 
 
+def a_full_container_has_room_for_a_large_script_and_many_uploads():
+    with contained.Contained(512 * MB, check=False) as server:
+        server.fill(MB // 4)
+        assert server.command("EVAL", SCRIPT_OF_60_MB, 0) == 60000
+        server.command("SCRIPT", "FLUSH")
+        harness.wait_for("the script's memory is free", lambda: number(server, "budget_lua") == 0)
+        request = harness.encode("SET", "new", bytes(1000000))
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(server.connect()) for _ in range(60)]
+            for c in clients:
+                c.send_raw(request[:-100])
+            harness.wait_for("the requests are in buffers",
+                             lambda: number(server, "mem_clients_normal") > 55 * MB)
+            for c in clients:
+                c.send_raw(request[-100:])
+                reply = c.read()
+                assert reply == "OK" or reply.text.startswith("OOM"), reply
+
+
 def a_script_gets_an_error_before_the_kernel_kills():
-    script = "local t = {} for i = 1, 60000 do t[i] = ('x'):rep(1000) .. i end return #t"
     with contained.Contained(128 * MB) as server:
-        assert server.command("EVAL", script, 0) == 60000
+        assert server.command("EVAL", SCRIPT_OF_60_MB, 0) == 60000
         server.command("SCRIPT", "FLUSH")
         harness.wait_for("the script's memory is free", lambda: number(server, "budget_lua") == 0)
         server.fill(4000)
-        assert "not enough memory" in server.command("EVAL", script, 0).text
+        assert "not enough memory" in server.command("EVAL", SCRIPT_OF_60_MB, 0).text
 
 
 def main():
     for case in (the_lower_of_high_and_max, huge_pages_beyond_the_controllers_limit_are_not_chosen,
                  page_tables_are_reserved_for, page_tables_are_counted, a_full_container_survives,
                  a_full_cache_serves_values_of_a_sixteenth_of_its_limit,
+                 a_full_container_has_room_for_a_large_script_and_many_uploads,
                  a_script_gets_an_error_before_the_kernel_kills):
         try:
             harness.case(case)

@@ -20,8 +20,7 @@ Test(budget, holds_what_releases_held)
     for (uint64_t memory = 32 * MB; memory < MB * MB; memory += memory / 7)
         for (unsigned workers = 1; workers <= 100; workers++) {
             struct budget b = {.memory = memory, .workers = workers, .small_pages = workers <= 24};
-            cr_assert_geq(budget_least_region(&b), memory - released_reserve(memory));
-            cr_assert_geq(budget_region(&b), budget_least_region(&b));
+            cr_assert_geq(budget_region(&b), memory - released_reserve(memory));
             cr_assert_eq(budget_reserve(&b), released_reserve(memory));
         }
 }
@@ -44,7 +43,7 @@ Test(budget, more_memory_never_gives_a_smaller_region)
             const struct budget b = {.memory = memory, .workers = workers, .small_pages = true};
             cr_assert_geq(budget_region(&b), before);
             before = budget_region(&b);
-            cr_assert_leq(before + MIN(memory / 4, 40 * MB), memory);
+            cr_assert_leq(before + released_reserve(memory), memory);
         }
     }
 }
