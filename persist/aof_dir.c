@@ -76,9 +76,9 @@ is_missing(const struct aof_dir *d, const char *name)
 
 /* A share may renumber a file that nobody has open, and `touch` changes its time: neither alone makes it another one. */
 static bool
-has_other_manifest(const struct aof_dir *d, const char *name)
+is_other_manifest(const struct aof_dir *d, struct kept_file now)
 {
-    const struct kept_file now = kept_look(d->fd, name), *was = &d->manifest_file;
+    const struct kept_file *was = &d->manifest_file;
     return now.inode != 0 && (now.bytes != was->bytes || (now.inode != was->inode && now.changed_ns / 1000000000 != was->changed_ns / 1000000000));
 }
 
@@ -86,40 +86,52 @@ bool
 aof_dir_is_replaced(const struct aof_dir *d)
 {
     char name[AOF_NAME_MAX + 1];
-    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && has_other_manifest(d, name));
+    return !leads_to(d, d->data_dir, d->name, d->fd) || (aof_name_manifest(name, d->prefix) && is_other_manifest(d, kept_look(d->fd, name)));
+}
+
+/* The file's path from the data directory. False: it is too long. */
+static bool
+path_of(const struct aof_dir *d, const char *name, char path[PATH_MAX])
+{
+    return snprintf(path, PATH_MAX, "%s/%s", d->name, name) < PATH_MAX;
 }
 
 bool
 aof_dir_finds_manifest(const struct aof_dir *d)
 {
     char name[AOF_NAME_MAX + 1], path[PATH_MAX];
-    return aof_name_manifest(name, d->prefix) && snprintf(path, sizeof path, "%s/%s", d->name, name) < (int)sizeof path &&
-        faccessat(d->data_dir, path, F_OK, 0) == 0;
+    return aof_name_manifest(name, d->prefix) && path_of(d, name, path) && faccessat(d->data_dir, path, F_OK, 0) == 0;
 }
 
 static bool
 has_all_parts(const struct aof_dir *d, bool all)
 {
-    char name[AOF_NAME_MAX + 1];
-    const struct aof_file *base = aof_manifest_base(&d->manifest);
-    if ((aof_name_manifest(name, d->prefix) && is_missing(d, name)) || (base && is_missing(d, base->name)))
-        return false;
-    for (size_t i = 0; all && i < d->manifest.files; i++)
-        if (d->manifest.file[i].type == AOF_FILE_INCREMENT && is_missing(d, d->manifest.file[i].name))
+    for (size_t i = 0; i < d->manifest.files; i++) {
+        const struct aof_file *f = &d->manifest.file[i];
+        if ((f->type == AOF_FILE_BASE || (all && f->type == AOF_FILE_INCREMENT)) && is_missing(d, f->name))
             return false;
+    }
     return true;
 }
 
+/* With appendfsync always this follows each sync, so one path covers the names of the directory and of the increment. */
 bool
 aof_dir_is_intact(const struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all)
 {
-    char name[AOF_NAME_MAX + 1];
+    char name[AOF_NAME_MAX + 1], path[PATH_MAX];
+    if (aof_name_increment(name, d->prefix, sequence) && path_of(d, name, path) && !leads_to(d, d->data_dir, path, fd))
+        return false;
+    if (all && (!leads_to(d, d->data_dir, d->name, d->fd) || is_cut(fd, bytes)))
+        return false;
+    if (!aof_name_manifest(name, d->prefix))
+        return true;
+    const struct kept_file manifest = kept_look(d->fd, name);
     const struct aof_file *last = aof_manifest_last_increment(&d->manifest);
-    if (aof_dir_is_replaced(d) || (aof_name_increment(name, d->prefix, sequence) && !leads_to(d, d->fd, name, fd)))
+    if (is_other_manifest(d, manifest))
         return false;
-    if (all && is_cut(fd, bytes))
-        return false;
-    return !last || last->sequence != sequence || has_all_parts(d, all); /* an increment that is not named yet needs no other part */
+    if (!last || last->sequence != sequence)
+        return true; /* an increment that is not named yet needs no other part */
+    return (manifest.inode != 0 || !is_missing(d, name)) && has_all_parts(d, all);
 }
 
 /* ---- the manifest ---------------------------------------------------------------------------------------------------------- */
