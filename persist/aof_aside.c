@@ -1,8 +1,12 @@
 /* aof_aside.c - logs that a start did not load, and that may have writes which the data lack.
  *
- * Such a log is renamed to APPENDDIRNAME.kept-SECONDS before a new one begins. Only an
- * administrator deletes it, so INFO shows how much room all of them take. A log that the data are
- * known to contain never comes here (master/start/boot.c): the next base replaces it, as in a rewrite.
+ * Such a log is renamed to APPENDDIRNAME.kept-SECONDS before a new one begins. If its directory is
+ * a link or a mount point, the new log belongs on that disk too: then the files move into a
+ * subdirectory of that name.
+ *
+ * Only an administrator deletes a kept log, so INFO shows how much room all of them take. A log
+ * that the data are known to contain never comes here (master/start/boot.c): the next base replaces
+ * it, as in a rewrite.
  *
  * Process: persister; the file threads do all that touches the disk. Locks: none.
  * Fails: a failed rename is returned; files that cannot be read are not counted.
@@ -14,29 +18,99 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "persist/aof_parts.h"
 
 #define KEPT ".kept-"
 #define MEASURE_EVERY_NS 3000000000LL
+#define KEPT_MAX (2 * PARAM_TEXT_MAX + 64)
+
+/* A free name in the data directory, or `inside` the log's own. */
+static void
+choose_name(const struct persister *p, bool inside, char kept[KEPT_MAX])
+{
+    struct stat st;
+    int64_t second = clock_wall_s();
+    do /* an earlier start may have been in the same second */
+        snprintf(kept, KEPT_MAX, "%s%s%s" KEPT "%ld", inside ? p->append_dir : "",
+            inside ? "/" : "", p->append_dir, (long)second++);
+    while (fstatat(p->dir, kept, &st, AT_SYMLINK_NOFOLLOW) == 0);
+}
+
+static int
+move_file(int from, const char *name, int to)
+{
+    return renameat(from, name, to, name) == 0 || errno == ENOENT ? 0 : errno;
+}
+
+/* The manifest goes first, so that a crash leaves none that names missing files. Files with other
+ * names may be another server's. */
+static int
+move_files(DIR *from, const char *prefix, int to)
+{
+    char manifest[AOF_NAME_MAX + 1];
+    struct stat st;
+    const size_t n = strlen(prefix);
+    int error = aof_name_manifest(manifest, prefix) ? move_file(dirfd(from), manifest, to) : 0;
+    for (const struct dirent *e; error == 0 && (e = readdir(from)) != NULL;) {
+        bool ours = strncmp(e->d_name, prefix, n) == 0 &&
+            (e->d_name[n] == '.' || e->d_name[n] == '\0') &&
+            fstatat(dirfd(from), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISDIR(st.st_mode);
+        error = ours ? move_file(dirfd(from), e->d_name, to) : 0;
+    }
+    return error == 0 && !fd_sync_names(to) ? errno : error;
+}
+
+static int
+move_inside(const struct persister *p, char kept[KEPT_MAX])
+{
+    char path[KEPT_MAX];
+    choose_name(p, true, kept);
+    snprintf(path, sizeof path, "%s/%s", p->dir_path, p->append_dir);
+    if (mkdirat(p->dir, kept, 0755) != 0)
+        return errno;
+    int to = openat(p->dir, kept, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *from = to < 0 ? NULL : opendir(path);
+    int error = from ? move_files(from, p->append_name, to) : errno;
+    if (from)
+        closedir(from);
+    if (to >= 0)
+        close(to);
+    if (error)
+        unlinkat(p->dir, kept, AT_REMOVEDIR); /* only if it is empty */
+    return error;
+}
+
+/* A link to a directory that takes no new files, such as a backup, is renamed itself. */
+static int
+move_log(const struct persister *p, char kept[KEPT_MAX])
+{
+    struct stat st;
+    bool link = fstatat(p->dir, p->append_dir, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+        S_ISLNK(st.st_mode);
+    if (link && faccessat(p->dir, p->append_dir, W_OK, 0) == 0)
+        return move_inside(p, kept);
+    choose_name(p, false, kept);
+    if (renameat(p->dir, p->append_dir, p->dir, kept) == 0 || errno == ENOENT)
+        return 0;
+    /* EXDEV: overlayfs renames no directory of a container's image */
+    return errno == EBUSY || errno == EXDEV ? move_inside(p, kept) : errno;
+}
 
 /* The flag is cleared on the thread: a successor reads it only after this thread has ended. */
 int
 aof_aside_move(struct aof *a)
 {
     const struct persister *p = a->p;
-    char kept[PARAM_TEXT_MAX + 64];
-    struct stat st;
+    char kept[KEPT_MAX];
     if (!atomic_load(&p->shared->other_log))
         return 0;
-    int64_t second = clock_wall_s();
-    do /* an earlier start may have been in the same second */
-        snprintf(kept, sizeof kept, "%s" KEPT "%ld", p->append_dir, (long)second++);
-    while (fstatat(p->dir, kept, &st, AT_SYMLINK_NOFOLLOW) == 0);
-    if (renameat(p->dir, p->append_dir, p->dir, kept) != 0 && errno != ENOENT) {
-        int error = errno;
+    int error = move_log(p, kept);
+    if (error) {
         snprintf(a->dir.why, sizeof a->dir.why,
             "cannot rename the unused append-only directory %.200s to %.200s: %s", p->append_dir,
             kept, strerror(error));
@@ -52,7 +126,7 @@ aof_aside_move(struct aof *a)
 static uint64_t
 directory_bytes(const char *parent, const char *name)
 {
-    char path[PARAM_TEXT_MAX + NAME_MAX + 2];
+    char path[KEPT_MAX + NAME_MAX + 2];
     struct stat st;
     uint64_t bytes = 0;
     snprintf(path, sizeof path, "%s/%s", parent, name);
@@ -67,19 +141,28 @@ directory_bytes(const char *parent, const char *name)
 }
 
 static int
-aof_aside_measure(struct file_job *job)
+measure_in(struct aof_aside *s, const char *parent)
 {
-    struct aof_aside *s = (struct aof_aside *)job;
     const size_t n = strlen(s->p->append_dir);
-    DIR *dir = opendir(s->p->dir_path);
+    DIR *dir = opendir(parent);
     if (!dir)
         return errno;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;)
         if (strncmp(e->d_name, s->p->append_dir, n) == 0 &&
             strncmp(e->d_name + n, KEPT, strlen(KEPT)) == 0)
-            s->bytes += directory_bytes(s->p->dir_path, e->d_name);
+            s->bytes += directory_bytes(parent, e->d_name);
     closedir(dir);
     return 0;
+}
+
+static int
+aof_aside_measure(struct file_job *job)
+{
+    struct aof_aside *s = (struct aof_aside *)job;
+    char inside[KEPT_MAX];
+    snprintf(inside, sizeof inside, "%s/%s", s->p->dir_path, s->p->append_dir);
+    measure_in(s, inside); /* it need not exist */
+    return measure_in(s, s->p->dir_path);
 }
 
 static void

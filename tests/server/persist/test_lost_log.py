@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Somebody deletes, moves, empties or replaces files of the append-only file while the server runs.
 The server writes the log again before it confirms a write, and before it gives up its region."""
+import errno
 import glob
 import os
 import shutil
@@ -10,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import crashes  # noqa: E402
 import harness  # noqa: E402
-from aof_server import ON, loads_alone, persister_pid, rewritten, written  # noqa: E402
+from aof_server import ON, Tapped, loads_alone, persister_pid, rewritten, written  # noqa: E402
 from harness import wait_for  # noqa: E402
 
 SMALL = {"workers": 1, "region_size": 64 << 20}
@@ -64,6 +65,33 @@ def confirmed_writes_are_in_files():
         n = count(server)
         assert server.command("WAITAOF", 1, 0, 0) == [1, 0]
         files_have(server, n)
+
+
+def directory_on_another_disk(error):
+    """It is a link, or cannot be renamed: a mount point, or a part of a container's image. Somebody
+    copies a backup into it. The log stays on its disk, and the backup is kept there."""
+    server = Tapped(*ON, "--appendfsync", "always", **SMALL)
+    log, backup = log_of(server), server.dir + "/backup"
+    if error:
+        server.tap.arm(["rename"], error=error, match="appendonlydir.kept-*")
+    else:
+        os.mkdir(server.dir + "/disk")
+        os.symlink("disk", log)
+    with server:
+        saved = count(server)
+        shutil.copytree(log, backup)
+        count(server)
+        server.command("BGREWRITEAOF")
+        wait_for("a rewrite", lambda: server.info("persistence")["aof_rewrites"] == "1")
+        open(log + "/another.aof.manifest", "w").close()
+        for name in sorted(os.listdir(backup)):  # the manifest comes last
+            os.rename(os.path.join(backup, name), os.path.join(log, name))
+        files_have(server, count(server))
+        assert os.path.islink(log) == (not error) and os.path.exists(log + "/another.aof.manifest")
+        wait_for("the kept log's size", lambda: server.info("persistence")["aof_kept_size"] != "0")
+        (kept,) = glob.glob(log + "/appendonlydir.kept-*")
+        with harness.Kvstash("--restore-from", kept, **SMALL) as other:
+            assert other.command("GET", "n") == saved
 
 
 def idle_server_and_shutdown():
@@ -127,6 +155,8 @@ def successor_writes_the_log_before_it_loads_it():
 
 def main():
     confirmed_writes_are_in_files()
+    for error in 0, errno.EBUSY, errno.EXDEV:
+        directory_on_another_disk(error)
     idle_server_and_shutdown()
     rewrite_with_the_log_off()
     no_new_log_can_be_made()
