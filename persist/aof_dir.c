@@ -59,13 +59,18 @@ leads_to(const struct aof_dir *d, int dir, const char *name, int fd)
     return d->renumbers || (named.stx_ino == own.stx_ino && named.stx_dev_major == own.stx_dev_major && named.stx_dev_minor == own.stx_dev_minor);
 }
 
-/* Has somebody cut the increment? Later writes leave a hole in its place. */
+/* Has somebody cut the increment, or copied an earlier state over it? Later writes leave zeros where it ended at the last check. */
 static bool
-is_cut(int fd, uint64_t bytes)
+is_cut(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes)
 {
     struct statx st;
-    char first;
-    return (statx(fd, "", AT_EMPTY_PATH, STATX_SIZE, &st) == 0 && st.stx_size < bytes) || (pread(fd, &first, 1, 0) == 1 && first != '#');
+    char last;
+    const uint64_t end = d->checked_sequence == sequence && d->checked_end >= AOF_HEAD_LINE ? d->checked_end : AOF_HEAD_LINE;
+    if ((statx(fd, "", AT_EMPTY_PATH, STATX_SIZE, &st) == 0 && st.stx_size < bytes) || (pread(fd, &last, 1, (off_t)end - 1) == 1 && last == '\0'))
+        return true;
+    d->checked_sequence = sequence;
+    d->checked_end = bytes;
+    return false;
 }
 
 static bool
@@ -116,12 +121,12 @@ has_all_parts(const struct aof_dir *d, bool all)
 
 /* With appendfsync always this follows each sync, so one path covers the names of the directory and of the increment. */
 bool
-aof_dir_is_intact(const struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all)
+aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all)
 {
     char name[AOF_NAME_MAX + 1], path[PATH_MAX];
     if (aof_name_increment(name, d->prefix, sequence) && path_of(d, name, path) && !leads_to(d, d->data_dir, path, fd))
         return false;
-    if (all && (!leads_to(d, d->data_dir, d->name, d->fd) || is_cut(fd, bytes)))
+    if (all && (!leads_to(d, d->data_dir, d->name, d->fd) || is_cut(d, fd, sequence, bytes)))
         return false;
     if (!aof_name_manifest(name, d->prefix))
         return true;
@@ -239,6 +244,7 @@ aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *pref
     d->fd = -1;
     d->data_dir = data_dir;
     d->name = name;
+    d->checked_end = 0;
     if (mkdirat(data_dir, name, 0755) != 0 && errno != EEXIST)
         return fail(d, "create the directory", name);
     d->fd = openat(data_dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* may be a link: to another disk */
@@ -285,6 +291,7 @@ aof_dir_increment(struct aof_dir *d, const struct aof_head *head, struct aof_tai
     char name[AOF_NAME_MAX + 1], line[AOF_HEAD_LINE];
     *tail = (struct aof_tail){.fd = -1, .sequence = next_sequence(d, AOF_FILE_INCREMENT), .head = *head, .offset = AOF_HEAD_LINE,
         .last = head->first_ticket - 1, .filed = head->first_ticket - 1};
+    d->checked_end = 0; /* an increment that was dropped may have had this number */
     errno = ENAMETOOLONG;
     if (!aof_name_increment(name, d->prefix, tail->sequence))
         return fail(d, "build the next file name for", d->prefix);

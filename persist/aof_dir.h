@@ -29,6 +29,8 @@ struct aof_dir {
     char prefix[AOF_NAME_MAX + 1]; /* appendfilename */
     struct aof_manifest manifest; /* as it is on the disk */
     struct kept_file manifest_file; /* the file that has it */
+    int64_t checked_sequence;     /* the increment whose content was checked last, */
+    uint64_t checked_end;         /* and where its last group ended then; 0: none */
     struct aof_keep keep;         /* which history stays */
     bool unsure;                  /* the last call failed so late that its manifest stands; after a power failure, maybe not */
     bool spoiled;                 /* the last call failed so that nothing may be added to the last increment */
@@ -50,8 +52,8 @@ int aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *
 void aof_dir_close(struct aof_dir *d);
 
 /* Would a start find what is written to this open increment? Not if somebody has deleted, renamed, emptied or replaced a part of the log.
- * `bytes` were written to it. Only with `all` are its content and the earlier increments looked at. Changes nothing, not even `why`. */
-bool aof_dir_is_intact(const struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all);
+ * `bytes` were written to it. Only with `all` are its content and the earlier increments looked at. Does not change `why`. */
+bool aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, bool all);
 /* Does the directory's name lead to another directory now, or to none, or has the directory another manifest? */
 bool aof_dir_is_replaced(const struct aof_dir *d);
 /* Does the directory's name lead to a manifest? */

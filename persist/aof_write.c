@@ -427,7 +427,7 @@ owner_of_sync(struct file_job *job)
 static int
 check_work(struct file_job *job)
 {
-    const struct aof *a = owner_of_sync(job);
+    struct aof *a = owner_of_sync(job);
     const struct aof_tail *t = &a->sync_tail;
     if (atomic_load(&a->broken))
         return ECANCELED;

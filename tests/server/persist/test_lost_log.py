@@ -67,6 +67,22 @@ def confirmed_writes_are_in_files():
         files_have(server, n)
 
 
+def earlier_state_copied_over():
+    """cp leaves the same file, but shorter, and the next write makes it long again, with a hole."""
+    with harness.Kvstash(*ON, **SMALL) as server:
+        sizes = []
+        for _ in range(2):
+            count(server)
+            assert server.command("WAITAOF", 1, 0, 0) == [1, 0]
+            sizes.append(os.path.getsize(part(log_of(server), "*.incr.aof")))
+        with open(part(log_of(server), "*.incr.aof"), "r+b") as f:
+            f.seek(sizes[0])
+            f.write(bytes(sizes[1] - sizes[0]))  # the hole, without the moment of a shorter file
+        n = count(server)
+        assert server.command("WAITAOF", 1, 0, 0) == [1, 0]
+        files_have(server, n)
+
+
 def directory_on_another_disk(error):
     """It is a link, or cannot be renamed: a mount point, or a part of a container's image. Somebody
     copies a backup into it. The log stays on its disk, and the backup is kept there."""
@@ -155,6 +171,7 @@ def successor_writes_the_log_before_it_loads_it():
 
 def main():
     confirmed_writes_are_in_files()
+    earlier_state_copied_over()
     for error in 0, errno.EBUSY, errno.EXDEV:
         directory_on_another_disk(error)
     idle_server_and_shutdown()
