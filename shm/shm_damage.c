@@ -3,7 +3,10 @@
 
 #include <stdio.h>
 
+#include "lib/base/clock.h"
+
 #define FOUND 0x44414D4700000000ull /* no flipped bit makes this of zeros */
+#define TRUST_MAX_NS 3600000000000LL
 
 static struct shm_damage_sh *
 damage_of(const struct shm_region *r)
@@ -21,12 +24,29 @@ suspicion_of(const struct shm_region *r, unsigned shard)
     return (_Atomic uint64_t *)&r->locks[shard].pad[0];
 }
 
+/* Until when crashes are no evidence, in the second one. */
+static _Atomic int64_t *
+trust_of(const struct shm_region *r, unsigned shard)
+{
+    return (_Atomic int64_t *)&r->locks[shard].pad[1];
+}
+
+/* A time that is too far ahead comes from another clock. */
+static bool
+is_trusted(const struct shm_region *r, unsigned shard)
+{
+    const int64_t until_ns = atomic_load(trust_of(r, shard)), now = clock_ns();
+    return now < until_ns && until_ns <= now + TRUST_MAX_NS;
+}
+
 void
 shm_damage_suspect(struct shm_region *r, unsigned shard, enum shm_suspicion why)
 {
     uint64_t none = SHM_SUSPECT_NOT;
     xassert(why != SHM_SUSPECT_NOT);
-    if (!atomic_compare_exchange_strong(suspicion_of(r, shard), &none, why))
+    if (atomic_compare_exchange_strong(suspicion_of(r, shard), &none, why))
+        return;
+    if (why == SHM_SUSPECT_EVIDENCE || !is_trusted(r, shard))
         atomic_store(suspicion_of(r, shard), SHM_SUSPECT_EVIDENCE);
 }
 
@@ -47,8 +67,10 @@ shm_damage_awaits_check(const struct shm_region *r)
 }
 
 void
-shm_damage_checked(struct shm_region *r, unsigned shard)
+shm_damage_checked(struct shm_region *r, unsigned shard, int64_t trust_ns)
 {
+    atomic_store(
+        trust_of(r, shard), clock_ns() + (trust_ns < TRUST_MAX_NS ? trust_ns : TRUST_MAX_NS));
     atomic_store(suspicion_of(r, shard), SHM_SUSPECT_NOT);
 }
 
@@ -121,7 +143,7 @@ shm_damage_forget(struct shm_region *r)
     atomic_fetch_add(&damage_of(r)->repairs, shm_damage_is_known(r));
     atomic_store(&damage_of(r)->verdict, 0);
     for (unsigned shard = 0; shard < r->nshards; shard++)
-        shm_damage_checked(r, shard);
+        shm_damage_checked(r, shard, 0);
 }
 
 uint64_t

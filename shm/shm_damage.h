@@ -40,13 +40,14 @@ enum shm_suspicion {
     SHM_SUSPECT_EVIDENCE, /* a second one has, or a process has seen a fault in it */
 };
 
-/* Raises the shard's suspicion. A second crash is evidence. */
+/* Raises the shard's suspicion. A second crash is evidence, unless the shard is trusted. */
 void shm_damage_suspect(struct shm_region *r, unsigned shard, enum shm_suspicion why);
 enum shm_suspicion shm_damage_suspicion(const struct shm_region *r, unsigned shard);
 /* Is there evidence against any shard? A verdict is stored before the suspicion ends. */
 bool shm_damage_awaits_check(const struct shm_region *r);
-/* Ends the suspicion. The caller has checked the shard, and still holds its lock. */
-void shm_damage_checked(struct shm_region *r, unsigned shard);
+/* Ends the suspicion. The caller has checked the shard, and still holds its lock. The shard is
+ * trusted for so long, an hour at most. */
+void shm_damage_checked(struct shm_region *r, unsigned shard, int64_t trust_ns);
 
 /* The verdict. The caller holds the shard's lock, or knows that its holder is dead. */
 void shm_damage_switch_off(struct shm_region *r, unsigned shard, enum shm_damage_cause cause);

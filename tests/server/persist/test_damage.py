@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import signal
 import sys
 
@@ -241,6 +242,27 @@ def a_sound_region_raises_no_alarm():
         assert "damaged" not in server.read_log()
 
 
+def crashes_in_a_large_sound_shard():
+    """Its clients wait for one check, not for one at every second crash."""
+    with harness.Kvstash("--shards", 4, "--busy-reply-threshold", 10) as server:
+        assert server.command("DEBUG", "POPULATE", 500000) == "OK"
+
+        def runners():
+            return re.findall(r"^(\d+):.* a script has been running", server.read_log(), re.M)
+
+        for crash in range(6):
+            with server.connect() as c:
+                c.send("EVAL", "redis.call('INCR', KEYS[1]) while true do end", 1, "n")
+                harness.wait_for("the script", lambda n=crash: len(runners()) > n)
+                victim = int(runners()[-1])
+                crashes.expect("SIGSEGV from outside", victim)
+                os.kill(victim, signal.SIGSEGV)
+                harness.wait_for("the rollback", lambda: server.command("GET", "n") is None)
+            if crash == 1:
+                server.expect_logged("has passed its check")
+        assert server.read_log().count("has passed its check") == 1
+
+
 def main():
     harness.case(repairs_itself_from_its_log)
     harness.case(repairs_what_no_file_needs)
@@ -251,6 +273,7 @@ def main():
     harness.case(a_replica_copies_its_primary)
     harness.case(a_primary_of_a_group_hands_over)
     harness.case(a_sound_region_raises_no_alarm)
+    harness.case(crashes_in_a_large_sound_shard)
 
 
 harness.run(main)
