@@ -117,6 +117,7 @@ aof_aside_move(struct aof *a)
         return error;
     }
     atomic_store(&p->shared->other_log, 0);
+    atomic_store(&a->has_moved_log, true);
     log_warning("the append-only file in %s was not loaded: it is kept as %s; to load it, start "
                 "once with --restore-from that directory",
         p->append_dir, kept);
@@ -179,12 +180,9 @@ void
 aof_aside_turn(struct aof *a)
 {
     struct aof_aside *s = &a->aside;
-    const bool other_log = atomic_load(&a->p->shared->other_log) != 0;
-    if (s->runs || (other_log == s->other_log && clock_ns() < s->next_ns))
+    if (s->runs || (!atomic_exchange(&a->has_moved_log, false) && clock_ns() < s->next_ns))
         return;
-    *s = (struct aof_aside){.job = {.work = aof_aside_measure, .done = aof_aside_measured},
-        .p = a->p,
-        .runs = true,
-        .other_log = other_log};
+    *s = (struct aof_aside){
+        .job = {.work = aof_aside_measure, .done = aof_aside_measured}, .p = a->p, .runs = true};
     file_thread_add(a->syncer, &s->job);
 }

@@ -41,7 +41,6 @@ struct aof_aside {
     struct file_job job; /* first */
     const struct persister *p;
     bool runs;
-    bool other_log;  /* the shared flag when the job began: it falls when a log is moved */
     uint64_t bytes;  /* the job's result */
     int64_t next_ns; /* when to measure again */
 };
@@ -53,6 +52,7 @@ struct aof {
     enum aof_phase phase;
     struct aof_task task;
     struct aof_aside aside;
+    _Atomic bool has_moved_log;     /* the writer thread has kept a log since they were measured */
     struct aof_dir dir;             /* the task's while one runs */
     struct aof_tail tail;           /* offset and last: what is written */
     struct aof_tail fresh;          /* of a task: the increment to be */
