@@ -10,7 +10,6 @@
 
 /* With only one, a script that ends with a single computed key would lock all shards. */
 #define LONG_MISSES_MAX 2u
-#define UNNAMED_SHARDS_MAX 4u
 
 /* The last run that has begun in this process. */
 static struct {
@@ -64,20 +63,11 @@ run_ns(const struct engine *e)
     return ticks_to_ns(ns_per_tick, ticks_now(ns_per_tick) - last_run.began_ticks);
 }
 
-static bool
-misses_again(struct engine *e)
-{
-    struct rerun_past *past = run_ns(e) > EXEC_LONG_MS * 1000000ull ? running_past(e) : NULL;
-    return past && ++past->long_misses >= LONG_MISSES_MAX;
-}
-
 void
 rerun_missed(struct engine *e)
 {
-    unsigned more = 0;
-    for (unsigned w = 0; w < EXEC_SHARD_WORDS; w++)
-        more += (unsigned)__builtin_popcountll(e->exec.more_shards[w]);
-    if (more > UNNAMED_SHARDS_MAX || misses_again(e))
+    struct rerun_past *past = run_ns(e) > EXEC_LONG_MS * 1000000ull ? running_past(e) : NULL;
+    if (past && ++past->long_misses >= LONG_MISSES_MAX)
         for (unsigned shard = 0; shard < e->region->nshards; shard++)
             exec_tx_need_shard(e, shard);
 }

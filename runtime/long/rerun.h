@@ -25,7 +25,8 @@ struct rerun_past {
 /* Request c, a script or a transaction, has its locks and begins a run. */
 void rerun_begin(const struct cmd *c);
 /* That run has ended at a shard that it did not hold. It could do so once for each shard, so after
- * a few, or after two long runs, the next run gets all shards. */
+ * two long runs the next run gets all shards. Short work does not: it would wait for every slow
+ * script on other keys. */
 void rerun_missed(struct engine *e);
 /* A run of any request c was undone, for the reason in tx->want. */
 void rerun_undone(struct cmd *c);

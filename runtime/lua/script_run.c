@@ -20,6 +20,8 @@
 #include "runtime/lua/script_random.h"
 #include "runtime/server/refusals.h"
 
+#define UNNAMED_SHARDS_MAX 4
+
 /* ---- looking at a script while it runs ------------------------------------------------------------ */
 
 void
@@ -145,12 +147,18 @@ script_read_keys(struct cmd *c, struct script_what *what, const char *no_number)
     return n >= 0 && n <= c->argc - 3;
 }
 
-/* Has the script run again with these. */
+/* Has the script run again with these. One that has named few of its keys would begin anew for each shard, so from some on
+ * it gets all. */
 static void
 need_shards(struct engine *e, const uint16_t *ids, unsigned n)
 {
+    unsigned more = 0;
     for (unsigned i = 0; i < n; i++)
         exec_tx_need_shard(e, ids[i]);
+    for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++)
+        more += (unsigned)__builtin_popcountll(e->exec.more_shards[i]);
+    for (unsigned i = 0; i < e->region->nshards && more > UNNAMED_SHARDS_MAX; i++)
+        exec_tx_need_shard(e, i);
 }
 
 bool

@@ -211,6 +211,29 @@ def links_restart_a_transaction_twice(server):
         assert all(c.command("TS.GET", "sum%d" % i)[0] == 0 for i in range(20))
 
 
+def short_work_takes_only_the_shards_that_it_needs(server):
+    """SORT learns of eight keys at once. A few clients may need the script's shard by chance."""
+    def transaction_of(key):
+        return ("MULTI",), ("SORT", key, "BY", "weight*"), ("EXEC",)
+
+    def script_of(key):
+        return ("EVAL", "return redis.call('SORT', KEYS[1], 'BY', 'weight*')", 1, key),
+
+    for i in range(10):
+        server.command("RPUSH", "ids%d" % i, *range(8 * i, 8 * i + 8))
+    for request_of in transaction_of, script_of:
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(server.connect()) for _ in range(10)]
+            with endless_script(server, "held"):
+                for i, c in enumerate(clients):
+                    *first, last = request_of("ids%d" % i)
+                    for command in first:
+                        c.command(*command)
+                    c.send(*last)
+                harness.wait_for("a sort", lambda: any(map(workers.has_answer, clients)))
+            assert all(isinstance(c.read(), list) for c in clients)
+
+
 def kill_outlasts_a_long_call(server):
     """After the call, the script would move or restart."""
     for after in ENDLESS, "for i = 1, 12 do redis.call('GET', i) end " + ENDLESS:
@@ -252,8 +275,9 @@ def main():
                      a_few_long_calls_run_once, many_keys_wait_for_one_round,
                      a_waiting_request_stops_no_other_keys, kill_spares_scripts_that_are_not_busy,
                      busy_spares_a_few_undone_runs, served_clients_restart_nothing,
-                     links_restart_a_transaction_twice, kill_outlasts_a_restart_of_the_transaction,
-                     kill_works_without_a_threshold):
+                     links_restart_a_transaction_twice,
+                     short_work_takes_only_the_shards_that_it_needs,
+                     kill_outlasts_a_restart_of_the_transaction, kill_works_without_a_threshold):
             harness.case(case, server)
     with harness.Kvstash(*options, "--offload-workers", 1, workers=1) as server:
         harness.case(short_work_passes_stuck_offload_workers, server)
