@@ -19,6 +19,7 @@
 #include "persist/last_save.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
+#include "runtime/server/process.h"
 
 #define RETRY_S 5 /* after a failure, before a save that nobody asked for; as in Redis */
 
@@ -65,6 +66,9 @@ on_done(void *arg, const struct snapshot_result *r)
     s->runs = false;
     s->disk_full = r->error == ENOSPC || r->error == EDQUOT;
     if (r->ok) {
+        /* From now on a start judges the snapshot under the former dbfilename by its times. They must be earlier than the last sign of life. */
+        if (atomic_load(&s->shared->known.name) != last_save_name(s->name))
+            process_turned(&s->engine->region->slots[s->engine->slot]);
         s->shared->file = r->file;
         last_save_note(&s->shared->known, s->name, r->file_ticket, r->file_ticket);
         note_success(s, now_ms / 1000);

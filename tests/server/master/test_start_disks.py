@@ -57,7 +57,6 @@ def older_snapshots_that_are_no_restore():
         shutil.copy(dump, backup)
         assert server.command("CONFIG", "SET", "dbfilename", "other.rdb") == "OK"
         assert server.command("SET", "a", "2") == server.command("SAVE") == "OK"
-        time.sleep(0.5)  # the server's last sign of life is later than the first save
         takes_region(server, b"after a save under another name")
         takes_region(server, b"after a start that passed the file over")
         assert server.command("SAVE") == "OK"
