@@ -68,8 +68,9 @@ successor(const struct engine *e, unsigned excluded)
         const struct follower_sh *f = &r->follower[i];
         if (excluded & (1u << atomic_load(&f->member) >> 1))
             continue;
-        if (atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->acked) >= end &&
-            (!to->host[0] || f == find(r, to)))
+        /* if the stream is empty, only an acknowledgement shows that it has loaded its copy */
+        if (atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->says) &&
+            atomic_load(&f->acked) >= end && (!to->host[0] || f == find(r, to)))
             return f;
     }
     return NULL;
@@ -155,11 +156,14 @@ rests(struct engine *e, struct failover_sh *f)
         f->end = 0;
         f->epoch = shm_epoch_raise(e->region);
     }
-    if (f->end == 0 && shm_epoch_passed(e->region, f->epoch, e->slot) &&
+    if (f->end != 0)
+        return true;
+    if (!shm_epoch_passed(e->region, f->epoch, e->slot) ||
         tickets_offset(&replica_shared(e->control)->tickets,
-            atomic_load(&e->region->header->ticket) - 1) != UINT64_MAX)
-        f->end = replica_offset(replica_shared(e->control));
-    return f->end != 0;
+            atomic_load(&e->region->header->ticket) - 1) == UINT64_MAX)
+        return false;
+    f->end = replica_offset(replica_shared(e->control)); /* still 0 if the stream is empty */
+    return true;
 }
 
 /* Is it time that another one leads, or that this server leads on? */

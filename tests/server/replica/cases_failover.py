@@ -148,4 +148,22 @@ def places_are_changed(s):
     successor_dies(ours, redis, other)
 
 
-CASES = (places_are_changed,)
+def stream_is_empty(_):
+    """All keys are in the full copy, and the follower is still loading it."""
+    quiet = ("--repl-ping-replica-period", 3600, "--repl-diskless-sync-delay", 0)
+    with harness.Kvstash(*quiet) as leader, \
+            harness.Kvstash(*quiet, "--key-load-delay", 100000) as follower:
+        assert leader.command("DEBUG", "POPULATE", 10) == "OK"
+        assert follower.command("REPLICAOF", "127.0.0.1", leader.port) == "OK"
+        harness.wait_for(
+            "the copy", lambda: "state=online" in leader.info("replication").get("slave0", "")
+        )
+        assert leader.info("replication")["master_repl_offset"] == "0"
+        assert leader.command("FAILOVER") == "OK"
+        harness.wait_for("its end", lambda: state(leader) == "no-failover")
+        assert follower.info("replication")["role"] == "master"
+        assert follower.command("SET", "new", 1) == "OK"
+        harness.wait_for("all keys", lambda: leader.command("DBSIZE") == 11)
+
+
+CASES = (places_are_changed, stream_is_empty)
