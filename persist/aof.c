@@ -691,8 +691,9 @@ aof_finish(struct aof *a)
     }
     if (a->phase == AOF_OFF)
         return true;
+    /* Without its first base the file has nothing, and a start with appendonly yes would begin empty. But damaged data never become one. */
     if (!a->published)
-        return false; /* without its first base the file has nothing, and a start with appendonly yes would begin empty */
+        return aof_awaits_repair(a) && !a->task.runs && !a->base_runs && a->flying == 0 && !a->syncing;
     if (a->phase != AOF_CLOSING && !a->closing) {
         aof_rewrite_abort(a);
         a->closing = true;

@@ -176,6 +176,8 @@ void aof_rewrite_open(struct aof *a);
 /* Begins, goes on with, or ends a rewriting, as far as that is possible now. */
 void aof_rewrite_turn(struct aof *a);
 void aof_rewrite_abort(struct aof *a);
+/* Are writes refused for want of a base that cannot succeed, because the region is damaged? */
+bool aof_awaits_repair(const struct aof *a);
 /* no-appendfsync-on-rewrite, and a snapshot runs. */
 bool aof_sync_is_put_off(const struct aof *a);
 

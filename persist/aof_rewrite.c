@@ -282,6 +282,12 @@ save_is_awaited(const struct aof *a)
     return order_is_open(order_of(control(a), ORDER_SAVE));
 }
 
+bool
+aof_awaits_repair(const struct aof *a)
+{
+    return a->phase == AOF_NEEDS_BASE && atomic_load(&shared(a)->aof_errno) != 0 && shm_damage_is_known(a->p->engine.region);
+}
+
 /* Is a base wanted, and can it begin? */
 static bool
 is_wanted(struct aof *a)
@@ -289,7 +295,7 @@ is_wanted(struct aof *a)
     bool asked = order_is_open(order_of(control(a), ORDER_REWRITE));
     a->base_asked = order_last(order_of(control(a), ORDER_REWRITE)).number;
     if (a->phase == AOF_NEEDS_BASE)
-        return clock_ns() >= a->base_again_ns && a->flying == 0 && !a->syncing;
+        return clock_ns() >= a->base_again_ns && a->flying == 0 && !a->syncing && (asked || !aof_awaits_repair(a));
     if (save_is_awaited(a))
         return false;
     if (a->phase == AOF_RUNNING)

@@ -36,7 +36,9 @@ remedy_choose(const struct control_sh *c)
         return REMEDY_HAND_OVER;
     if (remedy_has_log(c))
         return REMEDY_RELOAD;
-    return has_replica ? REMEDY_FAILOVER : REMEDY_RESTART;
+    if (has_replica)
+        return REMEDY_FAILOVER;
+    return config_value(&c->config.live, PARAM_APPENDONLY) ? REMEDY_RESTORE : REMEDY_RESTART;
 }
 
 bool
@@ -48,9 +50,12 @@ remedy_describe(const struct shm_region *r, char text[REMEDY_TEXT])
         [REMEDY_RELOAD] = "The server repairs it by loading its append-only file; if the log says "
                           "that this fails, restart the server",
         [REMEDY_FAILOVER] = "Saves fail. Send FAILOVER or promote a replica: this server then "
-                            "copies its data. A restart would go back to the last snapshot",
+                            "copies its data. A restart would lose the writes that no file has",
         [REMEDY_RESTART] = "Saves fail. Restart the server: it loads the last snapshot, and keeps "
                            "the keys that are still readable in a file next to it",
+        [REMEDY_RESTORE] = "Saves fail, and the append-only file is incomplete. Restart the "
+                           "server: it loads what is left of that file, or starts empty. It keeps "
+                           "the readable keys in a file, which --restore-from loads",
     };
     char reason[SHM_DAMAGE_TEXT];
     if (!shm_damage_is_known(r))

@@ -16,6 +16,7 @@ enum remedy {
     REMEDY_RELOAD,    /* the server loads its append-only file */
     REMEDY_FAILOVER,  /* the operator promotes a replica */
     REMEDY_RESTART,   /* the operator restarts the server, which loads its snapshot */
+    REMEDY_RESTORE,   /* the same with an incomplete append-only file: no snapshot is loaded */
 };
 
 #define REMEDY_TEXT 320u

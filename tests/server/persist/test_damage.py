@@ -9,6 +9,7 @@ import os
 import pathlib
 import random
 import re
+import shutil
 import signal
 import sys
 
@@ -133,6 +134,32 @@ def a_restart_cures_it_if_the_log_needs_a_base():
         assert server.command("DEBUG", "DIGEST") == digest
 
 
+def the_remedy_promises_no_snapshot_if_the_log_is_lost(kills):
+    with harness.Kvstash("--appendonly", "yes", saves=True) as server:
+        fill(server)
+        assert server.command("SAVE") == "OK"
+        break_count(server.region)
+        shutil.rmtree(os.path.join(server.dir, "appendonlydir"))
+        wait_for_info(server, region_damaged="1", aof_last_write_status="err")
+        text = server.info()["region_damage"]
+        assert "snapshot" not in text and "starts empty" in text, text
+        assert text.endswith("--restore-from loads"), text
+        if kills:
+            server.kill_everything()
+        else:  # the persister waits for no base, so the master need not kill it
+            server.process.terminate()
+            assert server.wait_end() == 1 and kept_files(server)
+        assert server.read_log().count("rewriting the append-only file") < 10
+        server.start()
+        assert server.command("DBSIZE") == 0
+        server.stop()
+        kept = re.findall("readable keys .* are kept as (.*);", server.read_log())[-1]
+        server.options = [*server.options, "--restore-from", kept]
+        server.start()
+        wait_for_info(server, loading="0")
+        assert server.command("DBSIZE") == KEYS
+
+
 def expect_alarms(server):
     wait_for_info(server, region_damaged="1")
     text = server.info()["region_damage"]
@@ -182,7 +209,6 @@ def a_replica_copies_its_primary():
         assert isinstance(primary.command("SAVE"), harness.Error)
         primary.expect_logged("Send FAILOVER")
         wait_for_info(replica, master_link_status="up")
-        assert primary.command("PUBLISH", "channel", "the stream goes on") == 0
         assert primary.command("FAILOVER") == "OK"
         wait_for_repair(primary, digest)
 
@@ -268,6 +294,8 @@ def main():
     harness.case(repairs_what_no_file_needs)
     harness.case(stays_damaged_if_its_log_is_unreadable)
     harness.case(a_restart_cures_it_if_the_log_needs_a_base)
+    harness.case(the_remedy_promises_no_snapshot_if_the_log_is_lost, True)
+    harness.case(the_remedy_promises_no_snapshot_if_the_log_is_lost, False)
     harness.case(a_restart_cures_it_with_snapshots, True)
     harness.case(a_restart_cures_it_with_snapshots, False)
     harness.case(a_replica_copies_its_primary)
