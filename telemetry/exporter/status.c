@@ -21,6 +21,7 @@
 #include "runtime/observe/slowlog.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
+#include "runtime/server/offload.h"
 #include "runtime/server/usage.h"
 #include "search/store/search_report.h"
 #include "shm/index/shm_search.h"
@@ -49,6 +50,10 @@ tell_server(const struct engine *e)
         (json_int_t)shm_region_room(e->region), "maxclients",
         (json_int_t)config_number(e, PARAM_MAXCLIENTS), "peak", (json_int_t)m.peak);
     buf_destroy(&why);
+    json_object_update_new(server,
+        json_pack("{s:s, s:s}", "role",
+            replica_role(replica_shared(c)).host[0] ? "replica" : "primary", "policy",
+            database_limit_policy_name((unsigned)config_number(e, PARAM_MAXMEMORY_POLICY))));
     return server;
 }
 
@@ -110,8 +115,9 @@ tell_processes(const struct engine *e)
             (json_int_t)atomic_load(&slot->restarts));
         if (atomic_load(&slot->kind) == SHM_PROC_WORKER)
             json_object_update_new(one,
-                json_pack("{s:I, s:f}", "clients", (json_int_t)atomic_load(&numbers->clients),
-                    "load", fmin((double)atomic_load(&numbers->turn_ns_a_second) / 1e9, 1)));
+                json_pack("{s:I, s:f, s:b}", "clients", (json_int_t)atomic_load(&numbers->clients),
+                    "load", fmin((double)atomic_load(&numbers->turn_ns_a_second) / 1e9, 1),
+                    "offload", offload_is_wanted(e->control, s)));
         json_array_append_new(all, one);
     }
     return all;

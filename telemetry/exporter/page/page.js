@@ -231,7 +231,8 @@ function drawProcesses(processes) {
         const tile = document.createElement('li');
         const name = document.createElement('b');
         const restarts = p.restarts === 1 ? '1 restart' : count(p.restarts) + ' restarts';
-        name.textContent = p.process === 'worker' ? 'worker ' + p.slot : p.process;
+        name.textContent = p.offload ? 'offload worker'
+            : p.process === 'worker' ? 'worker ' + p.slot : p.process;
         tile.className = !p.up ? 'down' : p.restarts ? 'restarted' : '';
         tile.append(name, (p.up ? 'up' : 'starting') + (p.restarts ? ', ' + restarts : ''));
         if (p.up && 'load' in p)
@@ -269,9 +270,9 @@ function draw(answer) {
     tellState(!server.ready ? 'not serving: ' + server.why
         : answer.refuses ? 'serving, but writes are refused' : 'serving',
     server.ready && !answer.refuses);
-    document.getElementById('about').textContent = 'version ' + server.version + ', port ' +
-        server.port + ', up ' + duration(server.uptime_s) + ', memory limit ' +
-        bytes(server.maxmemory || server.region);
+    document.getElementById('about').textContent = server.role + ', version ' + server.version +
+        ', port ' + server.port + ', up ' + duration(server.uptime_s) + ', memory limit ' +
+        bytes(server.maxmemory || server.region) + ', policy ' + server.policy;
     document.title = (answer.alarms.length || !server.ready ? '(!) ' : '') +
         'kv-stash ' + location.hostname + ':' + server.port;
     tellAlarms(answer.alarms);

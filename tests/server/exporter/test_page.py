@@ -9,6 +9,7 @@ import random
 import re
 import shutil
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import exporting  # noqa: E402
@@ -238,6 +239,24 @@ def draws_the_budget(server):
     assert ">page tables<" in table and ">limit<" in table and ">compression<" not in table
 
 
+def draws_role_policy_and_offload_worker():
+    def read_all_keys(connection, _):
+        """An offload worker exits when it has had no long command for a while."""
+        connection.command("KEYS", "none*")
+        time.sleep(0.2)
+
+    with exporting.Exporting("--maxmemory-policy", "allkeys-lfu") as server:
+        server.command("DEBUG", "POPULATE", 20000)
+        with harness.Beside(server, read_all_keys):
+            harness.wait_for("an offload worker", lambda: any(
+                p.get("offload") for p in ask_status(server)["processes"]))
+            page = browse(server)
+        assert re.search('id="about"[^>]*>primary, version [^<]*, policy allkeys-lfu<', page)
+        assert "<b>offload worker</b>" in page
+        count = int(server.command("CONFIG", "GET", "workers")[1])
+        assert re.findall(r"<b>worker (\d+)</b>", page) == [str(n) for n in range(count)]
+
+
 def names(server):
     """A page of another site, whose name leads here, reads nothing."""
     port = server.metrics_port
@@ -279,6 +298,7 @@ def links(server):
         server.command("REPLICAOF", "127.0.0.1", master.port)
         harness.wait_for("the link", lambda: of(server) == [("master", master.port, "connected")])
         assert not alarm()
+        assert ask_status(server)["server"]["role"] == "replica"
     harness.wait_for("the alarm", alarm)
     server.command("REPLICAOF", "NO", "ONE")
     assert not alarm()
@@ -316,6 +336,7 @@ def main():
         draws_for_a_name_in_the_address(server)
         links(server)
     draws_compression()
+    draws_role_policy_and_offload_worker()
 
 
 harness.run(main)
