@@ -13,22 +13,23 @@ CLEANFILES =
 dist_doc_DATA = LICENSE kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
 docpagesdir = $(docdir)/docs
 dist_docpages_DATA = \
-	docs/backups.md docs/clients.md docs/cluster.md docs/cluster-queries.md docs/compatibility.md docs/concepts.md docs/etcd.md \
-	docs/cache-sizing.md docs/cache.md docs/compression.md docs/change-stream.md docs/configuration.md docs/containers.md docs/databases.md \
-	docs/group.md docs/high-availability.md docs/json.md \
-	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
-	docs/building.md docs/workers.md docs/large-servers.md \
-	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
-	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md docs/rollback.md \
-	docs/search.md docs/search-details.md docs/search-differences.md docs/search-queries.md \
-	docs/scripting.md docs/security.md docs/sketches.md docs/start.md docs/tracing.md \
-	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
-dist_docpages_DATA += docs/README.md
+	docs/README.md docs/backups.md docs/building.md docs/cache.md docs/change-stream.md docs/clients.md \
+	docs/cluster.md docs/compatibility.md docs/concepts.md docs/configuration.md docs/containers.md \
+	docs/data-types.md docs/group.md docs/high-availability.md docs/kubernetes.md docs/limits.md docs/memory.md \
+	docs/migration.md docs/monitoring.md docs/newer-commands.md docs/performance.md docs/persistence.md \
+	docs/replication.md docs/scripting.md docs/search-queries.md docs/search.md docs/security.md docs/start.md \
+	docs/troubleshooting.md docs/upgrades.md
+# The manual links to these for rare cases.
+nobase_dist_doc_DATA = \
+	cli/README.md command/README.md master/README.md persist/README.md replication/README.md \
+	runtime/config/README.md runtime/exec/README.md runtime/long/README.md runtime/lua/README.md \
+	runtime/memory/README.md search/README.md sentinel/README.md telemetry/README.md tests/bench/README.md \
+	types/json/README.md types/series/README.md types/sketch/README.md types/vector/README.md worker/README.md
 docreferencedir = $(docpagesdir)/reference
 dist_docreference_DATA = docs/reference/commands.md docs/reference/metrics.md docs/reference/parameters.md
 docpicturesdir = $(docpagesdir)/pictures
 dist_docpictures_DATA = docs/pictures/cache-misses.svg docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
-EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm packaging/m4 shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/cold.txt tests/libraries.txt tests/moving.txt tests/optimized.txt tests/releases.txt tests/short.txt tests/skips.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
+EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm packaging/m4 shm/README.md runtime/clients/README.md scripts .ci tests/README.md tests/cold.txt tests/libraries.txt tests/moving.txt tests/optimized.txt tests/releases.txt tests/short.txt tests/skips.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 EXTRA_DIST += .github
 
@@ -118,6 +119,7 @@ install-data-hook:
 # folders that only this program has
 uninstall-hook:
 	cd $(DESTDIR)$(completionsdir) 2>/dev/null && rm -f kvstash-cli kvstash-benchmark || true
+	cd $(DESTDIR)$(docdir) 2>/dev/null && for f in $(nobase_dist_doc_DATA); do rmdir -p $${f%/*} 2>/dev/null; done || true
 	rmdir $(DESTDIR)$(docreferencedir) $(DESTDIR)$(docpicturesdir) $(DESTDIR)$(docpagesdir) $(DESTDIR)$(docdir) 2>/dev/null || true
 
 # Folders of EXTRA_DIST come with what builds and test programs have left in them, also in the folder of this build.

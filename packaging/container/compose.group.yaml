@@ -6,7 +6,7 @@
 #   docker kill NAME-OF-THE-LEADER           # another one leads in some seconds, and has every write
 #
 # http://172.30.77.21:9122/ draws the group (user default). The servers vote (quorum-members), so no acknowledged write
-# is lost. For real machines take the same settings, with their addresses: docs/high-availability.md.
+# is lost. For real machines take the same settings, with their addresses: docs/group.md.
 x-server: &server
   build:
     context: ../..

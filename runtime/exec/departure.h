@@ -21,7 +21,7 @@
  * next owner of the process's place runs the client's MIGRATE again, which takes them over: it knows that
  * the other server may have their copies. If nobody does so for a while, because the client has gone too,
  * they are forgotten. Then the copies stay, and clients find the old value of a key that they delete here
- * (docs/cluster.md). Nobody takes a key over until the other server has read all that the dead process
+ * (replication/README.md). Nobody takes a key over until the other server has read all that the dead process
  * had sent (server/remote.h).
  */
 #ifndef KVSTASH_EXEC_DEPARTURE_H

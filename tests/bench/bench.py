@@ -37,9 +37,8 @@ def arguments():
     parser.add_argument("--peer", metavar="PROGRAM", action="append",
                         help="compare with this server, which takes redis-server's options; `cache` and `compression` take several")
     parser.add_argument("--manual", metavar="PROGRAM", nargs="+",
-                        help="run `summary` beside each of these servers, and write the table of docs/performance.md; "
-                             "after `cache`, the figures of docs/cache.md; after `applications`, those of docs/workers.md; "
-                             "after `compression`, those of docs/compression.md")
+                        help="run `summary` beside each of these servers, and write its table into docs/performance.md; "
+                             "after `cache`, `applications` or `compression`, the tables of that section")
     parser.add_argument("--values", metavar="DIR", type=pathlib.Path,
                         help="`compression` uses the SET or HSET commands of this folder's files KIND.resp or KIND.resp.xz")
     parser.add_argument("--traces", metavar="DIR", type=pathlib.Path, help="`cache` also replays the traces of this folder")

@@ -1,4 +1,4 @@
-"""cache.py - scripts/bench cache: misses at equal real memory, and the figures of docs/cache.md.
+"""cache.py - scripts/bench cache: misses at equal real memory, and their figures in the manual.
 
 A peer runs with several values of maxmemory. Its misses are then interpolated at the real memory
 that kv-stash took, because the same maxmemory costs each server another amount."""
@@ -101,7 +101,7 @@ def write_manual(results: dict[cache_loads.Load, Curves]) -> None:
             cells = " | ".join(f"{percent:.1f}" for percent in misses)
             ratio = misses[0] / max(min(misses[1:]), LEAST_RATIO)
             lines.append(f"| {name} | {real_mb:.0f} | {cells} | {ratio:.2f} |")
-    manual.replace_figures(DOCS / "cache.md", lines)
+    manual.replace_section("cache", lines)
     panels = {load.name: {f"{names[program]}, {policy}": curve
                           for (program, policy), curve in curves.items()}
               for load, curves in results.items() if len(load.limits_mb) > 1}

@@ -1,5 +1,5 @@
 """compression.py - scripts/bench compression: what cold-compression gains and costs, beside other
-servers; and the figures of docs/compression.md."""
+servers; and their figures in docs/performance.md."""
 import dataclasses
 import pathlib
 import random
@@ -14,7 +14,8 @@ import manual
 import report
 import sample_values
 
-PAGE = pathlib.Path(report.TOP, "docs", "compression.md")
+# The manual has the times that compression raises by more than the noise of a short run.
+COSTS = "GET of an idle key", "SET into a full cache", "load, elapsed"
 GOAL = 0.4  # of the memory without compression
 HAS_GOAL = re.compile("api|json|page|model")  # in the name of a kind
 GENERATED_BYTES = 1500000
@@ -73,9 +74,10 @@ def cache(all_of: list[shared.Contender], halves: shared.Halves,
 def times(all_of: list[shared.Contender], halves: shared.Halves, kind: str,
           total: int) -> list[str]:
     us = {c: compression_times.measure(c, halves, kind, total) for c in all_of}
+    shown = COSTS if OPTIONS.writes_manual else sorted(us[shared.COLD])
     return table(f"Microseconds for a key of {kind} ({mean_bytes(halves.measured[kind])} bytes):",
                  ["", *(c.name for c in all_of)],
-                 [[what, *(us[c].get(what) for c in all_of)] for what in sorted(us[shared.COLD])])
+                 [[what, *(us[c].get(what) for c in all_of)] for what in shown])
 
 
 def run(out: report.Report, short: bool) -> None:
@@ -100,4 +102,4 @@ def run(out: report.Report, short: bool) -> None:
     out.compared_with("without compression")
     if OPTIONS.writes_manual:
         facts = f"{report.machine()}; commit {report.commit()}{'; --short' * short}."
-        manual.replace_figures(PAGE, ["", facts, *lines])
+        manual.replace_section("compression", ["", facts, *lines])

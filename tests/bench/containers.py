@@ -1,4 +1,4 @@
-"""containers.py - how much data a memory limit holds: the table of docs/containers.md."""
+"""containers.py - how much data a memory limit holds: a table of docs/performance.md."""
 import contained
 import harness
 

@@ -8,7 +8,7 @@ import summary
 PAGE = os.path.join(report.TOP, "docs", "performance.md")
 BEGIN, END = "<!-- scripts/bench --manual writes from here -->\n", "<!-- to here -->\n"
 README = os.path.join(report.TOP, "README.md")
-# README has these rows, and every row that loses.
+# README has these rows, and the worst one.
 HEADLINES = ("a job of BullMQ", "GET by redis-benchmark, no pipeline", "GET, pipelines of 16",
              "GET by redis-benchmark, no pipeline, without io_uring",
              "a snapshot under writes: extra memory", "memory of a key with a value of 32 bytes")
@@ -23,23 +23,18 @@ def rows_beside(peer):
     return [dict(row, peer=report.version(peer).replace(" server v=", " ")) for row in out.rows]
 
 
-def loses(row):
-    return (row["ratio"] or 0) > 1
-
-
-def ratio_of(row):
-    return ("**%s**" if loses(row) else "%s") % report.number(row["ratio"])
-
-
 def line_of(row):
-    ours, theirs = report.number(row["kvstash"]), report.number(row["redis"])
-    cells = row["what"], row["unit"], ours, theirs, row["peer"], ratio_of(row)
+    """Rows without io_uring are measured later, so their times do not compare with the others'."""
+    figures = [report.number(row[side]) for side in ("kvstash", "redis")]
+    if row["what"].endswith("without io_uring"):
+        figures = "", ""
+    cells = row["what"], row["unit"], *figures, row["peer"], report.number(row["ratio"])
     return "| %s |" % " | ".join(cells)
 
 
 def headline_of(row):
     what = row["what"] + (": processor time" if row["unit"] == "us CPU" else "")
-    return "| %s | %s | %s |" % (what, row["peer"], ratio_of(row))
+    return "| %s | %s | %s |" % (what, row["peer"], report.number(row["ratio"]))
 
 
 def write_table(peers):
@@ -48,13 +43,19 @@ def write_table(peers):
     replace_figures(PAGE, ["", "%s; commit %s." % (report.machine(), report.commit()), "",
                            "| what | unit | kv-stash | peer | the better peer | ratio |",
                            "|---" * 6 + "|", *map(line_of, rows)])
-    shown = (row for row in rows if row["what"] in HEADLINES or loses(row))
+    worst = max(rows, key=lambda r: r["ratio"] or 0)
+    shown = (row for row in rows if row["what"] in HEADLINES or row is worst)
     replace_figures(README, ["", "| what | the better peer | ratio |", "|---" * 3 + "|",
                              *map(headline_of, shown)])
 
 
-def replace_figures(page: str | os.PathLike[str], lines: list[str], begin: str = BEGIN) -> None:
+def replace_section(section: str, lines: list[str]) -> None:
+    """Replaces the figures that `scripts/bench SECTION --manual` has in docs/performance.md."""
+    replace_figures(PAGE, lines, "<!-- scripts/bench %s writes from here -->\n" % section)
+
+
+def replace_figures(page: str, lines: list[str], begin: str = BEGIN) -> None:
     with open(page, encoding="utf-8") as f:
         before, rest = f.read().split(begin)
     with open(page, "w", encoding="utf-8") as f:
-        f.write(before + begin + "\n".join(lines) + "\n\n" + END + rest.split(END)[1])
+        f.write(before + begin + "\n".join(lines) + "\n\n" + END + rest.split(END, 1)[1])

@@ -40,21 +40,24 @@ exec sleep infinity
 """
 
 
-def commands(page, section):
-    """The section's command lines: (machine, command), in order."""
+def text_of(page, section=None):
+    """A page of docs/, or one of its sections up to the next heading."""
     with open(os.path.join(harness.TOP, "docs", page), encoding="utf-8") as f:
         text = f.read()
     parts = re.split(r"^##+ (.+)$", text, flags=re.M)
-    sections = dict(zip(parts[1::2], parts[2::2]))
-    found = re.findall(r"^    (\w+)\$ (.+)$", sections[section], re.M)
+    return dict(zip(parts[1::2], parts[2::2]))[section] if section else text
+
+
+def commands(page, section):
+    """The section's command lines: (machine, command), in order."""
+    found = re.findall(r"^    (\w+)\$ (.+)$", text_of(page, section), re.M)
     assert found, "%s has no commands in '%s'" % (page, section)
     return found
 
 
-def file_in(page, path):
+def file_in(page, path, section=None):
     """The text that the page gives to a file: the lines behind the paragraph that names it."""
-    with open(os.path.join(harness.TOP, "docs", page), encoding="utf-8") as f:
-        text = f.read()
+    text = text_of(page, section)
     found = re.search(r"`%s`.*(?:\n.+)*\n\n((?:    .*\n)+)" % re.escape(path), text)
     return re.sub(r"^    ", "", found.group(1), flags=re.M)
 

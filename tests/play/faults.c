@@ -227,7 +227,7 @@ faults_play(void)
 
 /* ---- backups --------------------------------------------------------------------------------- */
 
-/* docs/backups.md: a member that has missed the last restore or takeover needs a later clock. */
+/* master/README.md: a member that has missed the last restore or takeover needs a later clock. */
 static bool
 outranks_all(uint64_t promised)
 {
@@ -260,7 +260,7 @@ static void
 repeat_restore(struct history backup, uint64_t checksum)
 {
     int leader = play_leader();
-    /* docs/backups.md: the other voters must remember the first restore */
+    /* master/README.md: the other voters must remember the first restore */
     if (leader < 0 || ancestry_last(group.server[leader].v.ancestry) != ancestry_last(checksum))
         return;
     for (int k = 0; k < group.n; k++)

@@ -375,7 +375,7 @@ have_diverged(void)
     return false;
 }
 
-/* docs/backups.md: it has restored a backup on a new disk, or one from which the group has gone on,
+/* master/README.md: it has restored a backup on a new disk, or one from which the group has gone on,
  * and has not copied a primary since. */
 static bool
 counts_as_new_disk(int i)
@@ -569,7 +569,7 @@ empty_former_members(int64_t waited)
     }
 }
 
-/* docs/maintenance.md: some members have founded a new group, and others have followed a removed
+/* replication/README.md: some members have founded a new group, and others have followed a removed
  * primary. The operator empties the side that does not serve, or else the old one. */
 static void
 empty_split_members(void)
@@ -780,7 +780,7 @@ change_list(void)
     tell("the members are to be %x", next);
     group.former = group.members;
     group.members = next;
-    group.joins = (group.former & ~next) != 0; /* as docs/maintenance.md says */
+    group.joins = (group.former & ~next) != 0; /* as docs/group.md says */
     for (int i = 0; i < group.n; i++)
         if (((next & ~group.former) >> i & 1) && are_foreign(i, leader))
             returning_id = group.server[i].v.list.id;

@@ -4,7 +4,7 @@ all nodes get their program anew; each is restarted; all are killed and come bac
 as after a power cut. Clients write after each step.
 
 In the end two of the three etcds are lost for good, and with them a master. What is left becomes a
-cluster again, as docs/recovery.md describes: nothing is lost of which a node has a copy."""
+cluster again, as docs/cluster.md describes: nothing is lost of which a node has a copy."""
 import contextlib
 import os
 import shutil

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""test_cluster_pages.py - the commands for clusters in docs/backups.md, docs/upgrades.md,
-docs/maintenance.md and docs/recovery.md: a backup is restored; all nodes are upgraded and
+"""test_cluster_pages.py - the commands for clusters in docs/backups.md, docs/upgrades.md
+and docs/cluster.md: a backup is restored; all nodes are upgraded and
 restarted, one after the other; nodes that all get new addresses find each other. Needs root.
 
     EARLIER=FOLDER test_cluster_pages.py     from the programs of an earlier version
@@ -126,7 +126,7 @@ def a_new_version(machines, earlier):
 
 def restarts(machines):
     administrator.type_all(
-        machines, administrator.commands("maintenance.md", "Restart the nodes of a cluster")
+        machines, administrator.commands("cluster.md", "Restart the nodes of a cluster")
     )
     harness.wait_for("the cluster's data", lambda: has(machines, "new"))
 
@@ -206,7 +206,7 @@ def new_addresses(machines):
         for port in PORTS:
             harness.wait_for("the hint", lambda m=m, p=port: m.answers(hint % p))
     stays_in_its_cluster(any_one(machines))
-    ((name, command),) = administrator.commands("recovery.md", "A cluster has new addresses")
+    ((name, command),) = administrator.commands("cluster.md", "A cluster has new addresses")
     answers = machines[name].run(command)
     assert answers.split() == ["OK"] * 6, answers
     serves_again(machines, "new", "met")

@@ -6,7 +6,7 @@ and the region's size are replaced. `kvstash -t` checks command lines, and lines
 at the end of the Debian package's file.
 
 Pages whose examples need more than a server have tests of their own: backups, change-stream,
-migration, rewind and rollback. `test_examples.py PAGE...` runs only the pages named.
+cluster, group, high-availability and migration. `test_examples.py PAGE...` runs only those named.
 """
 import os
 import re
@@ -18,12 +18,11 @@ import examples  # noqa: E402
 import harness  # noqa: E402
 import tls_parts  # noqa: E402
 
-PAGES = """cache cache-sizing clients compression configuration databases json memory monitoring
-    newer-commands persistence scripting search search-queries security sketches start time-series
-    tracing vectors""".split()
+PAGES = """cache clients configuration data-types memory monitoring newer-commands persistence
+    scripting search search-queries security start""".split()
 PROGRAMS = "kvstash", "kvstash-cli", "redis-cli"
-# Examples that need a build, containers or Prometheus.
-NOT_RUN = "./scripts/", "scripts/", "KVSTASH_PASSWORD=... docker", "rule_files:"
+# Examples that need a build, containers or Prometheus, and the one of test_rollback_page.py.
+NOT_RUN = "./scripts/", "scripts/", "KVSTASH_PASSWORD=... docker", "rule_files:", "SET bob "
 
 
 def blocks(page):

@@ -2,8 +2,8 @@
 """test_pages.py - README, CHANGELOG and the pages of docs/ keep their form.
 
 Links, anchors and pictures resolve, also in an installed copy. Every page can be reached from
-docs/README.md and keeps its size. Sources name only pages that exist. All files name the same
-version.
+docs/README.md. The manual and README keep their size. Sources name only pages that exist. All files
+name the same version.
 """
 import glob
 import os
@@ -14,7 +14,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
-MAX_LINES, MAX_COLUMNS = 200, 120
+MAX_PAGES, MAX_WORDS, MAX_README_WORDS, MAX_COLUMNS = 30, 35000, 750, 120
 INDEX = "docs/README.md"
 
 
@@ -41,7 +41,8 @@ def anchors(page):
 
 def installed_files():
     """The files that `make install` puts into the directory of the documentation."""
-    lists = re.findall(r"^dist_doc\w*_DATA \+?=(.*)", read("Makefile.am").replace("\\\n", ""), re.M)
+    text = read("Makefile.am").replace("\\\n", "")
+    lists = re.findall(r"^\w*dist_doc\w*_DATA \+?=(.*)", text, re.M)
     return set(" ".join(lists).split())
 
 
@@ -57,12 +58,22 @@ def broken_links(pages):
                 yield "%s: %s has no heading #%s" % (page, file, anchor)
 
 
-def oversized(pages):
+def oversized(manual):
+    """Words are counted as by `wc -w`, so the bars of tables count too."""
+    words = sum(len(read(page).split()) for page in manual)
+    for what, count, most in (
+        ("pages in docs/", len(manual), MAX_PAGES),
+        ("words in docs/", words, MAX_WORDS),
+        ("words in README.md", len(read("README.md").split()), MAX_README_WORDS),
+    ):
+        print("%d %s" % (count, what))
+        if count > most:
+            yield "%d %s, more than %d" % (count, what, most)
+
+
+def long_lines(pages):
     for page in pages:
-        lines = read(page).splitlines()
-        if len(lines) > MAX_LINES and page != "CHANGELOG.md":  # it grows with each release
-            yield "%s: %d lines, more than %d" % (page, len(lines), MAX_LINES)
-        for number, line in enumerate(lines, 1):
+        for number, line in enumerate(read(page).splitlines(), 1):
             if len(line) > MAX_COLUMNS:
                 yield "%s:%d: %d columns, more than %d" % (page, number, len(line), MAX_COLUMNS)
 
@@ -106,8 +117,9 @@ def main():
     assert manual, "docs/ has no pages"
     pages = ["README.md", "CHANGELOG.md", "SECURITY.md", *manual]
     generated = glob.glob("docs/reference/*.md", root_dir=harness.TOP)
-    faults = [*broken_links(pages + generated), *oversized(pages), *unlisted(manual + generated)]
-    faults += [*stale_references(), *other_versions()]
+    details = sorted(file for file in installed_files() - {INDEX} if file.endswith("/README.md"))
+    faults = [*broken_links(pages + generated + details), *oversized(manual), *long_lines(pages)]
+    faults += [*unlisted(manual + generated), *stale_references(), *other_versions()]
     assert not faults, "\n" + "\n".join(faults)
 
 

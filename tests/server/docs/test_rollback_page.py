@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The transfer in docs/rollback.md gives the replies that the page shows."""
+"""The transfer in docs/scripting.md gives the replies that the page shows."""
 import os
 import re
 import sys
@@ -10,7 +10,7 @@ import harness  # noqa: E402
 
 
 def main():
-    page = examples.read("rollback.md")
+    page = examples.read("scripting.md")
     script = re.search(r"```lua\n(.*?)```", page, re.S)[1]
     with harness.Kvstash() as server, server.connect() as c:
         examples.run(c, page, 12, {"$(cat transfer.lua)": script})

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The rules of eviction in docs/cache-sizing.md hold, at maxmemory and in a full region.
+"""The rules of eviction in docs/cache.md hold, at maxmemory and in a full region.
 Arguments select cases."""
 import contextlib
 import itertools

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The advice of docs/cache-sizing.md holds: real memory follows maxmemory, for values of any size.
+"""The advice of docs/cache.md holds: real memory follows maxmemory, for values of any size.
 
 With --soak it runs one long test instead: a cache with `maxmemory 400mb`, the default region and
 the default save points serves shifting sizes within 512 MB.

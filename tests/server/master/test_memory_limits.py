@@ -78,7 +78,7 @@ def page_tables_are_counted():
 def a_full_container_survives():
     """It holds what the manual says, beside the log or a large script; the reserve is too small for
     both. Contained fails if the kernel kills a process."""
-    with open(harness.TOP + "/docs/containers.md", encoding="utf-8") as f:
+    with open(harness.TOP + "/docs/performance.md", encoding="utf-8") as f:
         promised = int(re.search(r"^\| 512 \| \d+ \| (\d+) \|", f.read(), re.M)[1])
     script = "local t = {} for i = 1, ARGV[1] do t[i] = ('x'):rep(1000) .. i end return #t"
     for log, script_kb in ("yes", 1), ("no", 40000):

@@ -55,8 +55,9 @@ def start_with(one, *options):
 
 
 def the_manual():
-    with open(os.path.join(harness.TOP, "docs", "rewind.md"), encoding="utf-8") as f:
-        lines = re.findall(r"^    ((?:kvstash|redis-cli).+)$", f.read(), re.M)
+    with open(os.path.join(harness.TOP, "docs", "backups.md"), encoding="utf-8") as f:
+        section = f.read().split("## Undo a flush\n")[1]
+    lines = re.findall(r"^    ((?:kvstash|redis-cli).+)$", section, re.M)
     with server(*ON) as one:
         one.command("SET", "k", "before")
         one.command("FLUSHALL")

@@ -1,12 +1,14 @@
 #!/usr/bin/python3
-"""test_day_pages.py - the commands for groups in docs/recovery.md, docs/maintenance.md,
-docs/backups.md and docs/upgrades.md: three machines are set up as docs/high-availability.md says,
-then lose what these pages name. Their commands bring the group back with every write. Needs root.
+"""test_day_pages.py - the commands for groups in docs/group.md, docs/backups.md and
+docs/upgrades.md: three machines are set up as the first page says, then lose what these pages name.
+Their commands bring the group back with every write. A second group does the same with the separate
+sentinels of docs/high-availability.md. Needs root.
 
     test_day_pages.py [SECTION ...]    only these sections, in this order
     EARLIER=FOLDER test_day_pages.py a_new_version    from the programs of an earlier version
 """
 import os
+import re
 import sys
 import tempfile
 import threading
@@ -18,7 +20,7 @@ import harness  # noqa: E402
 import tls_parts  # noqa: E402
 from administrator import commands, file_in, type_all  # noqa: E402
 
-SET_UP = "high-availability.md"
+GROUP, SEPARATE = "group.md", "high-availability.md"
 FILES = "/etc/kvstash/kvstash.conf", "/etc/kvstash/sentinel.conf"
 EVERYSEC_S = 2
 TLS = """tls-port 6390
@@ -30,6 +32,7 @@ cd /etc/kvstash
 exec /usr/bin/redis-cli --tls --cacert ca.crt --cert server.crt --key server.key "$@"
 """
 SENTINEL = "redis-cli -p 26379 sentinel %s mymaster"
+QUORUM_LIST = "redis-cli info replication | grep quorum_list || true"
 FACTS = "%s; redis-cli role; %s; %s" % (
     SENTINEL % "ckquorum",
     "tail -n 15 /var/log/kvstash/sentinel.log",
@@ -40,28 +43,42 @@ FACTS = "%s; redis-cli role; %s; %s" % (
 class Group:
     """The three machines, and how many writes were acknowledged."""
 
-    def __init__(self, machines):
-        self.machines, self.writes = machines, 0
+    def __init__(self, machines, separate):
+        self.machines, self.separate, self.writes = machines, separate, 0
         for m in machines.values():
             self.set_up(m)
-            m.environment["REDISCLI_AUTH"] = "PASSWORD"
 
     def __getitem__(self, name):
         return self.machines[name]
 
     def set_up(self, machine):
         """Its files are as they were at first."""
-        for path in FILES:
-            text = file_in(SET_UP, path)
-            machine.write(path, text.replace("bind 10.0.0.1", "bind " + machine.address))
+        text = file_in(GROUP, FILES[0]).replace("bind 10.0.0.1", "bind " + machine.address)
+        if self.separate:
+            text = re.sub(r"(?m)^(group|leader-port) .*\n", "", text)
+            machine.write(FILES[1], file_in(SEPARATE, FILES[1]))
+        machine.write(FILES[0], text)
 
     def type(self, page, section):
         """All commands of a section."""
         type_all(self.machines, commands(page, section))
 
     def start_sentinels(self, *names):
-        said = commands("recovery.md", "Separate sentinels")
-        type_all(self.machines, [line for line in said if line[0] in names])
+        """A server with `group` starts its own."""
+        if self.separate:
+            ((_, command),) = commands(SEPARATE, "Lost sentinels")
+            type_all(self.machines, [(name, command) for name in names])
+
+    def restart(self, name):
+        if self.separate:
+            said = commands(SEPARATE, "Stop, start and upgrade")
+            stop, start = said[:2], said[2:4]
+        else:
+            said = commands(GROUP, "Take a machine down")
+            stop, start = said[:1], said[1:]
+        type_all(self.machines, [(name, command) for _, command in stop])
+        harness.wait_for("nothing runs on " + name, lambda: not self[name].processes())
+        type_all(self.machines, [(name, command) for _, command in start])
 
     def leader(self):
         """As a client finds it; None: not now."""
@@ -131,7 +148,7 @@ class Client(threading.Thread):
 
 
 def what_is_missing(group):
-    group.type("recovery.md", "Find out what is down")
+    group.type(GROUP, "Find out what is down")
 
 
 def one_server(group):
@@ -141,7 +158,7 @@ def one_server(group):
         if new_disk:
             group.set_up(group["db3"])
         harness.wait_for("the others serve", group.serves)
-        group.type("recovery.md", "One server is down")
+        group.type(GROUP, "One server is down")
         group.start_sentinels("db3")
         group.wait()
 
@@ -151,19 +168,21 @@ def most_servers(group):
     away = group["db2"], group["db3"]
     for m in away:
         m.lose_power()
-    type_all(group.machines, commands("recovery.md", "Most servers are down")[:2])
-    for m in away:
-        m.run("kvstash-sentinel /etc/kvstash/sentinel.conf")
+    type_all(group.machines, commands(GROUP, "Most servers are down")[:2])
+    group.start_sentinels("db2", "db3")
     group.wait()
     for m in away:
         m.lose_power(disk_too=True)
         group.set_up(m)
-    said = commands("recovery.md", "Most servers are down")[2:]
+    said = commands(GROUP, "Most servers are down")[2:]
     type_all(group.machines, said[:4])
     for m in away:
         harness.wait_for("it has the data", lambda m=m: "connected" in m.run("redis-cli role"))
     type_all(group.machines, said[4:])
     group.start_sentinels("db2", "db3")
+    for name in () if group.separate else ("db2", "db3"):
+        harness.wait_for("it is a member", lambda n=name: "10.0.0.3" in group[n].run(QUORUM_LIST))
+        group.restart(name)
     group.wait()
 
 
@@ -171,8 +190,8 @@ def the_sentinels(group):
     for m in group.machines.values():
         m.end_programs("kvstash-sentinel", "etcd")
         m.run("rm -r /var/lib/kvstash-sentinel")
-        m.write(FILES[1], file_in(SET_UP, FILES[1]))
-    group.type("recovery.md", "Separate sentinels")
+        m.write(FILES[1], file_in(SEPARATE, FILES[1]))
+    group.type(SEPARATE, "Lost sentinels")
     group.wait()
 
 
@@ -181,7 +200,7 @@ def power_everywhere(group):
     time.sleep(EVERYSEC_S)
     for m in group.machines.values():
         m.lose_power()
-    group.type("recovery.md", "All machines lost power")
+    group.type(GROUP, "All machines lost power")
     group.start_sentinels(*group.machines)
     group.wait()
 
@@ -214,6 +233,8 @@ def a_new_version(group):
     for name, m in group.machines.items():
         m.install(administrator.PROGRAMS)
         said = commands("upgrades.md", "Upgrade a group")
+        if group.separate:
+            said.insert(1, commands(SEPARATE, "Stop, start and upgrade")[-1])
         type_all(group.machines, [(name, command) for _, command in said])
     client.end()
     assert group.leader() is before, "another server leads"
@@ -221,15 +242,12 @@ def a_new_version(group):
 
 
 def another_leader(group):
-    said = commands("maintenance.md", "Take a machine down")
-    type_all(group.machines, said[:2])
-    harness.wait_for("nothing runs on db1", lambda: not group["db1"].processes())
-    type_all(group.machines, said[2:])
+    group.restart("db1")
     group.wait()
 
 
 def a_new_password(group):
-    group.type("maintenance.md", "Change the password")
+    group.type(SEPARATE if group.separate else GROUP, "Change the password")
     group.wait()
     old = group["db1"].run("redis-cli -a PASSWORD --no-auth-warning ping", may_fail=True)
     assert "WRONGPASS" in old, old
@@ -250,7 +268,9 @@ def new_certificates(group):
                     m.run("cat >>/etc/kvstash/kvstash.conf <<E\n%s\nE" % TLS)
                     m.run("kill -USR2 $(cat /var/lib/kvstash/kvstash.pid)")
             else:
-                group.type("maintenance.md", "Replace certificates")
+                group.type(GROUP, "Replace certificates")
+                if group.separate:
+                    type_all(group.machines, commands(SEPARATE, "TLS and certificates")[2:])
             for m in group.machines.values():
                 ask = "openssl s_client -connect %s:6390 -CAfile %s -verify_return_error"
                 ask %= m.address, authority.path("ca.crt")
@@ -266,11 +286,14 @@ def tls_for_a_running_group(group):
         for m in group.machines.values():
             for name in "server.crt", "server.key", "ca.crt":
                 m.run("cp %s /etc/kvstash" % authority.path(name))
-    lines = file_in("maintenance.md", FILES[0])
+    lines = file_in(GROUP, FILES[0], "Switch a group to TLS")
     for m in group.machines.values():
         m.run("cat >>%s <<E\n%s\nE" % (FILES[0], lines))
-        m.run("cat >>%s <<E\n%s\nE" % (FILES[1], lines.replace("6379", "26379")))
-    stop, start = commands("maintenance.md", "Switch a group to TLS")
+    stop, start = commands(GROUP, "Switch a group to TLS")
+    if group.separate:
+        for m in group.machines.values():
+            m.run("cat >>%s <<E\n%s\nE" % (FILES[1], lines.replace("6379", "26379")))
+        stop, start = commands(SEPARATE, "TLS and certificates")[:2]
     type_all(group.machines, [stop])
     for m in group.machines.values():
         m.write("/usr/local/bin/redis-cli", REDIS_CLI)
@@ -281,13 +304,15 @@ def tls_for_a_running_group(group):
 
 
 def a_new_address(group):
-    """The sections before this one know the old one."""
+    """The sections before this one know the old one. In the first group db3 loses its disk too."""
     moved = group["db3"]
     moved.lose_power()
+    if not group.separate:
+        moved.run("rm -r /var/lib/kvstash/*")
     harness.wait_for("the others serve", group.serves)
     moved.place.move("10.0.0.4")
     moved.address = moved.place.address
-    said = commands("recovery.md", "A machine has a new address")
+    said = commands(GROUP, "Replace a member")
     type_all(group.machines, said[:6])
     group.start_sentinels("db3")
     type_all(group.machines, said[6:])
@@ -295,7 +320,8 @@ def a_new_address(group):
     leader = group.leader()
     leader.lose_power()
     harness.wait_for("another one leads", lambda: group.leader() is not leader and group.serves())
-    leader.run("kvstash /etc/kvstash/kvstash.conf; kvstash-sentinel /etc/kvstash/sentinel.conf")
+    leader.run("kvstash /etc/kvstash/kvstash.conf")
+    group.start_sentinels(*(name for name, m in group.machines.items() if m is leader))
     group.wait()  # its files have the new address
 
 
@@ -307,17 +333,27 @@ SECTIONS = {
 }  # fmt: skip
 
 
-def main():
+def run(separate):
     with administrator.machines() as machines:
         for m in machines.values() if "EARLIER" in os.environ else ():
             m.install(os.environ["EARLIER"])
             m.run("mkdir /var/lib/kvstash-sentinel")  # 6b70a199 does not make it
-        group = Group(machines)
-        group.type(SET_UP, "On three machines")
+        group = Group(machines, separate)
+        if separate:
+            group.type(SEPARATE, "Set up the sentinels")
+        else:
+            group.type(GROUP, "Set up a group")
         group.wait()
         for name in sys.argv[1:] or SECTIONS:
-            print("---- %s" % name, flush=True)
-            harness.case(SECTIONS[name], group)
+            if separate or name != "the_sentinels":
+                print("---- %s%s" % (name, ", separate sentinels" * separate), flush=True)
+                harness.case(SECTIONS[name], group)
+
+
+def main():
+    if "EARLIER" not in os.environ:  # the oldest versions have no `group`
+        run(separate=False)
+    run(separate=True)
 
 
 harness.run(main)

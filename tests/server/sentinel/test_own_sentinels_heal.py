@@ -214,7 +214,7 @@ def a_new_password():
         leader = leader_of(group)
         programs = [process_of(p, "kvstash-sentinel") for p in group]
         terms = [p.log().count(LEADS) for p in group]
-        for _, line in administrator.commands("maintenance.md", "Change the password with `group`"):
+        for _, line in administrator.commands("group.md", "Change the password"):
             program, *words = shlex.split(line)
             if program == "export":
                 continue
