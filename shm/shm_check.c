@@ -414,6 +414,8 @@ check_child(struct walk *w, const struct part *p, uint64_t word, unsigned above)
     } else if (t->magic != SHM_NODE_MAGIC) {
         fault(w, "shard %u: tree block at %lx has magic %x", w->shard, (unsigned long)word, t->magic);
     } else if (reach_rest(w, off, sizeof(struct shm_node_sh), "node")) {
+        if (p->t && word != off) /* a lookup takes the whole word for the offset */
+            fault(w, "shard %u: node at %lx does not match its reference %lx", w->shard, (unsigned long)off, (unsigned long)word);
         check_node(w, p, (const struct shm_node_sh *)(const void *)t, above);
     }
 }

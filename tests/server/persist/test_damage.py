@@ -94,6 +94,22 @@ def repairs_what_no_file_needs():
         wait_for_info(server, region_repairs="3", loading="0")
 
 
+def finds_stray_bits_in_the_reference_to_a_node():
+    """Only the reference to a segment has a use for them."""
+    with harness.Kvstash("--appendonly", "yes") as server:
+        server.command("HSET", "wide", *(w for i in range(5000) for w in (i, i)))
+        digest = fill(server)
+        for repairs, bit in enumerate((0, 48, 59), 1):
+            with region_bits.Region(server.region) as region:
+                root = region.word(region.value_of(b"wide", 0))
+                assert region.word(root) % 2 == 0, "the root is no node"
+                region.flip(root, bit)
+            assert isinstance(server.command("SAVE"), harness.Error)
+            wait_for_info(server, region_repairs=str(repairs), region_damaged="0", loading="0")
+            harness.wait_for("the data", lambda: server.command("DEBUG", "DIGEST") == digest)
+            harness.wait_for("a save", lambda: server.command("SAVE") == "OK")
+
+
 def stays_damaged_if_its_log_is_unreadable():
     with harness.Kvstash("--appendonly", "yes", check=False) as server:
         fill(server)
@@ -292,6 +308,7 @@ def crashes_in_a_large_sound_shard():
 def main():
     harness.case(repairs_itself_from_its_log)
     harness.case(repairs_what_no_file_needs)
+    harness.case(finds_stray_bits_in_the_reference_to_a_node)
     harness.case(stays_damaged_if_its_log_is_unreadable)
     harness.case(a_restart_cures_it_if_the_log_needs_a_base)
     harness.case(the_remedy_promises_no_snapshot_if_the_log_is_lost, True)
