@@ -113,8 +113,8 @@ def odd_logs():
         write_log(folder, [0, "SET k a"], ["SET k untimed", 20, "SET k b", 30, "SET k c"])
         gap = "22:13:20Z to 2023-11-14T22:13:20Z, and 2023-11-14T22:13:41Z to"
         assert gap in refusal(restored(folder, T + 20))
-        write_log(folder, [0, "SET k a", "NO.SUCH", 5, "SET k b", "MULTI", "SET k c", "FLUSHALL",
-                           "EXEC", "SELECT 3", "FLUSHDB", 9, "FLUSHALL"])
+        write_log(folder, [0, "SET k a", "LPUSH k x", 5, "SET k b", "MULTI", "SET k c",
+                           "FLUSHALL", "EXEC", "SELECT 3", "FLUSHDB", 9, "FLUSHALL"])
         before = files_of(folder)
         assert value_at(folder, "flush@%d" % (T + 5), said="1 commands failed") == b"b"
         assert files_of(folder) == before
