@@ -108,7 +108,10 @@ def a_full_container_keeps_its_keys():
     for limit_mb, log in (128, "yes"), (192, "no"):
         options = "--appendonly", log, "--rdbcompression", "no", "--auto-aof-rewrite-percentage", 0
         with Container(limit_mb << 20, *options, program=released.program(V070)) as server:
+            # The persister of 0.7.0 outgrows such a container if the disk falls behind.
+            assert server.command("CONFIG", "SET", "appendfsync", "always") == "OK"
             server.fill(4000)
+            assert server.command("CONFIG", "SET", "appendfsync", "everysec") == "OK"
             digest = server.command("DEBUG", "DIGEST")
             server.upgrade(harness.KVSTASH)
             assert server.command("DEBUG", "DIGEST") == digest
