@@ -623,6 +623,7 @@ worker_dies(uint64_t n, const char *line)
     int status;
     struct rig_line l = {0};
     rig_line_parse(&k, &l, line);
+    shm_span_sweep(&k.region, RIG_VICTIM); /* a worker that lived has left its journal's spans */
     pid_t pid = fork();
     if (pid == 0) {
         rig_child(&k, RIG_VICTIM);
@@ -682,8 +683,6 @@ stores_whole(const char *line, const char *undo)
     for (uint64_t n = 1; n <= points; n += n < last ? (last - n < few ? last - n : few) : 5) {
         rig_do(&k, undo, NULL);
         rig_do(&k, "!reclaim-all", NULL);
-        shm_span_sweep(
-            &k.region, RIG_VICTIM);  /* a worker that lived has left its journal's spans */
         if (!worker_dies(n, line)) { /* it rested less often */
             cr_assert(rig_check(&k, line) == new);
             continue;
