@@ -90,6 +90,8 @@ def a_cache_evicts_for_busy_values_only():
             evicted = figure(server, "evicted_keys")
             send(server, (("GET", "text:%d" % (n % 4000)) for n in range(20000)))
             assert figure(server, "evicted_keys") - evicted < 20, options
+            send(server, [("SET", "last", 1)])  # LRU cannot rank keys of the same second
+            harness.wait_for("older keys", lambda: server.command("OBJECT", "IDLETIME", "last") > 1)
             send(server, (("SET", "bits:%d" % n, b"\1\0\0\0" * 250000) for n in range(4)))
             harness.wait_for("they are plain", lambda: min(read_bitmaps()) > 1000000)
 
