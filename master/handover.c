@@ -276,7 +276,7 @@ return_now(const char *why)
     struct way_text *way = atomic_load(&back.way);
     char *reason = way->text + way->length;
     memcpy(reason, why, n);
-    strcpy(reason + n, warning);
+    memcpy(reason + n, warning, strlen(warning) + 1);
     back.environment[back.variables] = way->text;
     for (char *p = reason; *p; p++)
         if (*p == '\n')

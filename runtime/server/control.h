@@ -103,11 +103,11 @@ struct control_slot_sh {
 struct control_budget_sh {
     /* S of the master: of the machine or the control group; 0: unknown, as in tools */
     _Atomic uint64_t limit;
-    _Atomic bool counts_region;     /* S of the master: false for most reserved huge pages */
-    _Atomic uint64_t inherited;     /* S of the master: its heap, which children share */
-    _Atomic int64_t spare;          /* C: what the last measurement has left of the limit */
-    _Atomic uint64_t connections;   /* C: of the connection table, with its shared buffers */
-    _Atomic uint64_t rings;         /* S of the housekeeper: of the log rings */
+    _Atomic bool counts_region;   /* S of the master: false for most reserved huge pages */
+    _Atomic uint64_t inherited;   /* S of the master: its heap, which children share */
+    _Atomic int64_t spare;        /* C: what the last measurement has left of the limit */
+    _Atomic uint64_t connections; /* C: of the connection table, with its shared buffers */
+    _Atomic uint64_t rings;       /* S of the housekeeper: of the log rings */
     _Atomic uint64_t page_tables[SHM_SLOTS_MAX]; /* S: of each slot's private_resident */
 };
 

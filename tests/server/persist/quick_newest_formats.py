@@ -202,7 +202,8 @@ def each_replica_gets_its_format():
 
 def main():
     for case in (payloads, compact_hashes, unreadable_snapshots, unreadable_values_in_logs,
-                 commands_that_cannot_be_run, wrong_checksums_in_logs, each_replica_gets_its_format):
+                 commands_that_cannot_be_run, wrong_checksums_in_logs,
+                 each_replica_gets_its_format):
         harness.case(case)
 
 
