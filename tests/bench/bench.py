@@ -11,6 +11,7 @@ import argparse
 import json
 import os
 import pathlib
+import shutil
 import signal
 import sys
 
@@ -19,6 +20,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
 import application_table  # noqa: E402
 import cache  # noqa: E402
+import commands  # noqa: E402
 import compression  # noqa: E402
 import harness  # noqa: E402
 import manual  # noqa: E402
@@ -35,27 +37,30 @@ def arguments():
     parser.add_argument("--short", action="store_true", help="fewer and shorter rounds: a look, not a measurement")
     parser.add_argument("--json", metavar="FILE", help="write the rows there as well")
     parser.add_argument("--peer", metavar="PROGRAM", action="append",
-                        help="compare with this server, which takes redis-server's options; `cache` and `compression` take several")
+                        help="compare with this server, which takes redis-server's options; `cache`, `commands` and `compression` take "
+                             "several; `commands` takes $REDIS88 and $VALKEY91 by default")
     parser.add_argument("--manual", metavar="PROGRAM", nargs="+",
                         help="run `summary` beside each of these servers, and write its table into docs/performance.md; "
-                             "after `cache`, `applications` or `compression`, the tables of that section")
+                             "after `commands`, `cache`, `applications` or `compression`, the tables of that section")
     parser.add_argument("--values", metavar="DIR", type=pathlib.Path,
                         help="`compression` uses the SET or HSET commands of this folder's files KIND.resp or KIND.resp.xz")
     parser.add_argument("--traces", metavar="DIR", type=pathlib.Path, help="`cache` also replays the traces of this folder")
     parser.add_argument("--peer-results", metavar="FILE", type=pathlib.Path,
                         help="`cache` saves the peers' results there, and reuses them")
+    parser.add_argument("--results", metavar="FILE", type=pathlib.Path,
+                        help="`commands` saves its figures there; if the file exists, it prints those and measures nothing")
     parser.add_argument("--minutes", type=float, default=30, help="how long `applications --manual` measures (default 30)")
     parser.add_argument("section", nargs="*", help="run only these; behind `long`, words in capitals name the rows: long SORT MULTI")
     options = parser.parse_args()
     options.words = [word for word in options.section if word.isupper()]
     options.section = [word for word in options.section if not word.isupper()]
-    if options.words and options.section not in (["long"], ["long-10m"], ["applications"], ["cache"], ["compression"]):
-        parser.error("only `long`, `long-10m`, `applications`, `cache` and `compression` have rows to be named")
+    if options.words and options.section not in (["long"], ["long-10m"], ["applications"], ["cache"], ["commands"], ["compression"]):
+        parser.error("only `long`, `long-10m`, `applications`, `cache`, `commands` and `compression` have rows to be named")
     if options.manual and options.section == ["compression"]:
         if options.words or not options.values:
             parser.error("`compression --manual` needs --values, and takes no rows")
-    elif options.manual and (options.short or options.words or options.section not in ([], ["cache"], ["applications"])):
-        parser.error("--manual takes no section but `compression`, or `cache` or `applications` without --short and rows")
+    elif options.manual and (options.short or options.words or options.section not in ([], ["cache"], ["commands"], ["applications"])):
+        parser.error("--manual takes no section but `compression`, or `cache`, `commands` or `applications` without --short and rows")
     known = {s.name for s in sections.SECTIONS}
     for name in options.section:
         if name not in known:
@@ -70,6 +75,13 @@ def main():
         manual.write_table(options.manual)
         return
     peers = options.manual or options.peer or ["redis-server"]
+    newest = [os.environ[name] for name in ("REDIS88", "VALKEY91") if os.environ.get(name)]
+    commands.OPTIONS = commands.Options(options.manual or options.peer or newest or peers, options.results, bool(options.manual))
+    if options.section == ["commands"]:
+        peers = commands.OPTIONS.peers
+    for program in peers:
+        if not shutil.which(program):
+            sys.exit("scripts/bench: there is no program %s; `eval \"$(scripts/peers)\"` installs the peers" % program)
     options.peer = peers[0]
     cache.OPTIONS = cache.Options(peers, options.traces, options.peer_results, bool(options.manual))
     compression.OPTIONS = compression.Options(peers, options.values, bool(options.manual))
@@ -89,8 +101,8 @@ def main():
             json.dump(out.as_dict(), f, indent=1)
             f.write("\n")
     missed = [r for r in out.rows if r["verdict"] == "missed"]
-    print("\n%d of %d goals met" % (sum(r["verdict"] == "met" for r in out.rows),
-                                    sum(r["verdict"] != "" for r in out.rows)))
+    if goals := sum(r["verdict"] != "" for r in out.rows):
+        print("\n%d of %d goals met" % (goals - len(missed), goals))
     sys.exit(1 if missed and not options.short else 0)
 
 

@@ -8,9 +8,11 @@ import summary
 PAGE = os.path.join(report.TOP, "docs", "performance.md")
 BEGIN, END = "<!-- scripts/bench --manual writes from here -->\n", "<!-- to here -->\n"
 README = os.path.join(report.TOP, "README.md")
-# README has these rows, and the worst one.
-HEADLINES = ("a job of BullMQ", "GET by redis-benchmark, no pipeline", "GET, pipelines of 16",
-             "GET by redis-benchmark, no pipeline, without io_uring",
+COLUMNS = 120
+ALL_COMMANDS, WORST_COMMAND = "all commands", "the worst command"
+# README repeats the rows of the page that have these names.
+HEADLINES = (ALL_COMMANDS, WORST_COMMAND, "a job of BullMQ", "GET by redis-benchmark, no pipeline",
+             "GET, pipelines of 16", "GET by redis-benchmark, no pipeline, without io_uring",
              "a snapshot under writes: extra memory", "memory of a key with a value of 32 bytes")
 
 
@@ -20,7 +22,7 @@ def rows_beside(peer):
     out.heading()
     summary.run(out, short=False)
     out.flush()
-    return [dict(row, peer=report.version(peer).replace(" server v=", " ")) for row in out.rows]
+    return [dict(row, peer=report.name_of(peer)) for row in out.rows]
 
 
 def line_of(row):
@@ -28,13 +30,8 @@ def line_of(row):
     figures = [report.number(row[side]) for side in ("kvstash", "redis")]
     if row["what"].endswith("without io_uring"):
         figures = "", ""
-    cells = row["what"], row["unit"], *figures, row["peer"], report.number(row["ratio"])
+    cells = row["what"], row["unit"], *figures, row["peer"], str(row["spread"])
     return "| %s |" % " | ".join(cells)
-
-
-def headline_of(row):
-    what = row["what"] + (": processor time" if row["unit"] == "us CPU" else "")
-    return "| %s | %s | %s |" % (what, row["peer"], report.number(row["ratio"]))
 
 
 def write_table(peers):
@@ -43,10 +40,17 @@ def write_table(peers):
     replace_figures(PAGE, ["", "%s; commit %s." % (report.machine(), report.commit()), "",
                            "| what | unit | kv-stash | peer | the better peer | ratio |",
                            "|---" * 6 + "|", *map(line_of, rows)])
-    worst = max(rows, key=lambda r: r["ratio"] or 0)
-    shown = (row for row in rows if row["what"] in HEADLINES or row is worst)
-    replace_figures(README, ["", "| what | the better peer | ratio |", "|---" * 3 + "|",
-                             *map(headline_of, shown)])
+    write_readme()
+
+
+def write_readme() -> None:
+    """Copies rows from the page, so that README follows whichever table was measured last."""
+    with open(PAGE, encoding="utf-8") as f:
+        rows = [line.strip("| \n").split(" | ") for line in f if line.startswith("| ")]
+    lines = ["| %s%s | %s | %s |" % (what, ": processor time" * ("us CPU" in cells), *cells[-2:])
+             for name in HEADLINES for what, *cells in rows
+             if name in (what, what.partition(":")[0])]
+    replace_figures(README, ["", "| what | the better peer | ratio |", "|---" * 3 + "|", *lines])
 
 
 def replace_section(section: str, lines: list[str]) -> None:

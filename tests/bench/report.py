@@ -1,8 +1,11 @@
 """report.py - the rows of a benchmark as Markdown and JSON, with the machine, the commit and the date above them."""
 import os
 import platform
+import statistics
 import subprocess
 import time
+
+import spread
 
 TOP = os.path.abspath(__file__ + "/../../..")
 
@@ -34,6 +37,11 @@ def commit(folder=TOP):
 def version(program):
     """As the program itself tells it: its name and version."""
     return run(program, "--version").split(" sha=")[0]
+
+
+def name_of(program):
+    """Such as "Redis 8.8.0"."""
+    return version(program).replace(" server v=", " ")
 
 
 def number(value):
@@ -111,10 +119,20 @@ class Report:
         """A row from kvstash-benchmark's JSON of a pair; the ratio is the median of the rounds'."""
         m = pair[metric]
         self.row(what, unit, m["first"], m["second"], ratio_goal=ratio_goal)
+        self._judge_by(m["ratio"])
+
+    def rounds(self, what, unit, pairs, ratio_goal=None):
+        """A row from (ours, theirs) of each round. Its ratio has a spread, unless the peer had nothing to divide by."""
+        self.row(what, unit, *map(statistics.median, zip(*pairs)), ratio_goal=ratio_goal)
+        if ratios := [ours / theirs for ours, theirs in pairs if theirs > 0]:
+            self.rows[-1]["spread"] = spread.Ratio.of(ratios)
+            self._judge_by(statistics.median(ratios))
+
+    def _judge_by(self, ratio):
         row = self.rows[-1]
-        row["ratio"] = m["ratio"]
-        if ratio_goal is not None and m["ratio"] is not None:
-            row["verdict"] = "met" if m["ratio"] <= ratio_goal else "missed"
+        row["ratio"] = ratio
+        if row["goal"] is not None and ratio is not None:
+            row["verdict"] = "met" if ratio <= row["goal"] else "missed"
 
     def table(self, names, rows):
         """Figures that have no goal and no other server beside them."""
@@ -131,7 +149,8 @@ class Report:
             self._tell("|---" * len(names) + "|")
             self._has_head = True
         for r in self._pending:
-            cells = [r["what"], r["unit"]] + [number(r[c]) for c in ("kvstash", "redis", "ratio", "goal")] + [r["verdict"]]
+            ratio = str(r["spread"]) if "spread" in r else r["ratio"]
+            cells = [r["what"], r["unit"], *map(number, (r["kvstash"], r["redis"], ratio, r["goal"])), r["verdict"]]
             self._tell("| %s |" % " | ".join(cells + [number(r.get(c)) for c in self._more]))
         self._pending = []
 

@@ -14,6 +14,7 @@ import churn
 import cluster_search
 import clustered
 import collection_memory
+import commands
 import compression
 import containers
 import cores
@@ -271,6 +272,7 @@ def lock_death(out, short):
 
 SECTIONS = [
     Section("summary", "The table of docs/performance.md", summary.run),
+    Section("commands", "CPU of every data command at three sizes", commands.run),
     Section("applications", "Real libraries with their defaults", applications.run),
     Section("builds", "Another build beside the tuned one", builds.run),
     Section("get-set", "CPU per GET and SET", get_set),

@@ -32,17 +32,24 @@ def output(*command):
     return subprocess.check_output(command, cwd=harness.TOP, text=True).strip()
 
 
-def measure(wanted, everyone):
+def programs_of(name, everyone):
+    """This program of tests/bench, by contender: ours, and that of the last release."""
     ours, release = everyone[0], next((who for who in everyone if who.commit), None)
     build = os.path.dirname(ours.program)
     status = os.path.join(build, "config.status")
     # In a tuned build the compiler lays out the code differently after each change.
     if not release or not os.path.exists(status) or "profile=use" in output(status, "--config"):
         print("skipped: instructions need a release, and the folder of a build that is not tuned")
+        return {}
+    output("env", "GOALS=tests/bench/" + name, "scripts/build", build)
+    theirs = output("scripts/released", "--like", build, release.commit)
+    return {ours: os.path.join(build, "tests", "bench", name), release: os.path.join(theirs, name)}
+
+
+def measure(wanted, everyone):
+    if not (programs := programs_of("exec_cost", everyone)):
         return
-    output("env", "GOALS=" + instructions.PROGRAM, "scripts/build", build)
-    programs = {ours: os.path.join(build, instructions.PROGRAM),
-                release: output("scripts/released", "--like", build, release.commit) + "/exec_cost"}
+    _, release = programs
     known = kinds_in(output("git", "show", "%s:%s.c" % (release.commit, instructions.PROGRAM)))
     for kind in (case.name for case in wanted if case.name in known):
         counts = contenders.each(programs, lambda who: instructions.count(programs[who], kind))

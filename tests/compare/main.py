@@ -12,6 +12,7 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path += [HERE + "/../lib", HERE + "/../bench"]
+import command_costs  # noqa: E402
 import contenders  # noqa: E402
 import costs  # noqa: E402
 import harness  # noqa: E402
@@ -23,8 +24,8 @@ import turns  # noqa: E402
 import verdicts  # noqa: E402
 import waiting  # noqa: E402
 
-SECTIONS = {"memory": sizes, "eviction": survivors, "instructions": costs, "waiting": waiting,
-            "turns": turns, "products": products}
+SECTIONS = {"memory": sizes, "eviction": survivors, "instructions": costs,
+            "commands": command_costs, "waiting": waiting, "turns": turns, "products": products}
 
 
 def arguments():
