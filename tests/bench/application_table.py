@@ -21,8 +21,7 @@ def save(heading, ratios):
 
 def write(minutes):
     heading = "%s; commit %s.\nThe peer is %s. Measured for %g minutes." % (
-        report.machine(), report.commit(),
-        report.version(servers.PEER["program"]).replace(" server v=", " "), minutes)
+        report.machine(), report.commit(), report.name_of(servers.PEER["program"]), minutes)
     loads, ratios = applications.WARM_UP_UNITS, {}
     for name in loads:
         ratios[name] = {what: [] for what in FIGURES}

@@ -91,8 +91,9 @@ def combined(runs):
                [ms for some in latencies for ms in some])
 
 
-def compare(name, each, seconds, turn_s):
-    """A Run for each of these servers. Each works for about `seconds`, in turns of `turn_s`."""
+def turns(name, each, seconds, turn_s):
+    """Rounds, each with a Run for each of these servers. Each server works for about `seconds`, in
+    turns of `turn_s`."""
     with running(name, each) as pairs:
         for pair in pairs:
             timed(*pair, WARM_UP_UNITS[name])
@@ -100,7 +101,12 @@ def compare(name, each, seconds, turn_s):
         end, rounds = time.monotonic() + seconds * len(each), []
         while time.monotonic() < end:
             rounds.append([timed(*pair, units) for pair in pairs])
-    return [combined(runs) for runs in zip(*rounds)]
+    return rounds
+
+
+def compare(name, each, seconds, turn_s):
+    """One Run for each server, over all its turns."""
+    return [combined(runs) for runs in zip(*turns(name, each, seconds, turn_s))]
 
 
 def p99(found):

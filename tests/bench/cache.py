@@ -14,6 +14,7 @@ import cache_loads
 import cache_replay
 import manual
 import report
+import spread
 from cache_replay import OURS, Point, Run
 
 LRU, LFU, LRFU = "allkeys-lru", "allkeys-lfu", "allkeys-lrfu"
@@ -95,12 +96,15 @@ def write_manual(results: dict[cache_loads.Load, Curves]) -> None:
     lines = ["", f"{report.machine()}; commit {report.commit()}."]
     for policy, rival in (LRFU, "each peer's better policy"), (LRU, "the same policy"):
         lines += ["", f"Misses in percent with `{policy}`, beside {rival}:", "",
-                  f"| load | real MB | {' | '.join(names.values())} | ratio to the better peer |",
-                  "|---" * (len(names) + 3) + "|"]
-        for name, (real_mb, *misses) in rows_of(results, policy).items():
+                  f"| load | real MB | {' | '.join(names.values())} |",
+                  "|---" * (len(names) + 2) + "|"]
+        rows = rows_of(results, policy)
+        for name, (real_mb, *misses) in rows.items():
             cells = " | ".join(f"{percent:.1f}" for percent in misses)
-            ratio = misses[0] / max(min(misses[1:]), LEAST_RATIO)
-            lines.append(f"| {name} | {real_mb:.0f} | {cells} | {ratio:.2f} |")
+            lines.append(f"| {name} | {real_mb:.0f} | {cells} |")
+        ratio = spread.Ratio.of(ours / max(min(peers), LEAST_RATIO)
+                                for _, ours, *peers in (rows[load.name] for load in results))
+        lines += ["", f"Over these loads, the ratio to the better peer is {ratio}."]
     manual.replace_section("cache", lines)
     panels = {load.name: {f"{names[program]}, {policy}": curve
                           for (program, policy), curve in curves.items()}

@@ -53,12 +53,12 @@ def memory(out: report.Report, all_of: list[shared.Contender], halves: shared.Ha
     for kind, commands in halves.measured.items():
         plain, cold = results[shared.PLAIN][kind], results[shared.COLD][kind]
         rows.append([kind, mean_bytes(commands),
-                     *(2**30 / 1e3 / results[c][kind].key_bytes for c in all_of),
-                     cold.key_bytes / plain.key_bytes, cold.once_bytes / plain.once_bytes])
+                     *(2**30 / 1e3 / results[c][kind].key_bytes for c in all_of)])
+        out.row(f"{kind}: MEMORY USAGE of a key", "bytes", cold.once_bytes, plain.once_bytes)
         out.row(f"{kind}: real memory of a key", "bytes", cold.key_bytes, plain.key_bytes,
                 ratio_goal=GOAL if HAS_GOAL.search(kind) else None)
     return table(f"Thousands of keys for each GB of real memory, with {total // MB} MB of values:",
-                 ["values", "bytes", *(c.name for c in all_of), "ratio", "once"], rows)
+                 ["values", "bytes", *(c.name for c in all_of)], rows)
 
 
 def cache(all_of: list[shared.Contender], halves: shared.Halves,
@@ -73,6 +73,8 @@ def cache(all_of: list[shared.Contender], halves: shared.Halves,
 
 def times(all_of: list[shared.Contender], halves: shared.Halves, kind: str,
           total: int) -> list[str]:
+    if OPTIONS.writes_manual:  # the peers' times differ from ours by less than the noise
+        all_of = [shared.PLAIN, shared.COLD]
     us = {c: compression_times.measure(c, halves, kind, total) for c in all_of}
     shown = COSTS if OPTIONS.writes_manual else sorted(us[shared.COLD])
     return table(f"Microseconds for a key of {kind} ({mean_bytes(halves.measured[kind])} bytes):",

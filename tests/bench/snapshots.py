@@ -1,7 +1,6 @@
 """snapshots.py - what a snapshot costs under writes, and how long the writers wait."""
 import itertools
 import os
-import statistics
 import time
 
 import filled
@@ -36,8 +35,8 @@ def report_costs(out, both, rounds, *load):
     found = [[cost_of(server, *load) for server in both] for _ in range(rounds)]
     rows = ("processor time", "s", 0.25), ("duration", "s", 0.35), ("extra memory", "MB", 0.1)
     for i, (what, unit, goal) in enumerate(rows):
-        medians = (statistics.median(cost[i] for cost in costs) for costs in zip(*found))
-        out.row("a snapshot under writes: " + what, unit, *medians, ratio_goal=goal)
+        pairs = [(ours[i], theirs[i]) for ours, theirs in found]
+        out.rounds("a snapshot under writes: " + what, unit, pairs, ratio_goal=goal)
 
 
 def p999_us(server, saves, seconds, *load):

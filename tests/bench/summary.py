@@ -1,19 +1,23 @@
 """summary.py - the table of docs/performance.md: a few rows of each subject, in some minutes."""
-import statistics
+import concurrent.futures
 import subprocess
 
 import applications
 import filled
 import servers
 import snapshots
+import spread
 import values
 
-ROUNDS = ("--rounds", 3, "--seconds", 0.4)
+ROUNDS = ("--rounds", spread.ROUNDS, "--seconds", 0.4)
 
 
 def commands(out, both, tests, what, *options):
-    for pair in servers.pairs(*both, "-t", tests, *options, *ROUNDS):
-        out.pair("%s%s" % (pair["test"].upper(), what), pair)
+    against = "127.0.0.1:%d" % both[1].port
+    lines = servers.load(both[0], "--against", against, "-t", tests, *options, *ROUNDS)
+    for test in tests.split(","):
+        us = [line["cpu_us"] for line in lines if "round" in line and line["test"] == test]
+        out.rounds(test.upper() + what, "us CPU", list(zip(us[::2], us[1::2])))
 
 
 def plain_get_us(server, keys):
@@ -26,8 +30,8 @@ def plain_get_us(server, keys):
 
 
 def plain_get(out, both, keys, what):
-    plain = [[plain_get_us(server, keys) for server in both] for _ in range(3)]
-    out.row("GET by redis-benchmark, " + what, "us CPU", *map(statistics.median, zip(*plain)))
+    pairs = [[plain_get_us(server, keys) for server in both] for _ in range(spread.ROUNDS)]
+    out.rounds("GET by redis-benchmark, " + what, "us CPU", pairs)
 
 
 def strings(out, keys):
@@ -37,7 +41,7 @@ def strings(out, keys):
         plain_get(out, both, keys, "no pipeline")
         commands(out, both, "get,set", ", no pipeline", "-k", keys)
         commands(out, both, "get,set", ", pipelines of 16", "-k", keys, "-P", 16)
-        snapshots.report_costs(out, both, 1, "-t", "set", "-k", keys, "--rate", 10000)
+        snapshots.report_costs(out, both, spread.ROUNDS, "-t", "set", "-k", keys, "--rate", 10000)
 
 
 def without_io_uring(out, keys):
@@ -59,22 +63,35 @@ def large_values(out):
             commands(out, (ours, theirs), "get,set", what, "-k", keys, "-P", pipeline, "-d", size)
 
 
+def bytes_an_element(keys, test, shape):
+    both = (servers.Kvstash(), filled.RESTED_S), (servers.Redis(), filled.SETTLE_S)
+    return [filled.bytes_a_key(*server, keys, test, **shape)[0] for server in both]
+
+
 def memory(out, keys):
+    """The rounds run at the same time, because they mostly wait for the servers to rest."""
     small = {"fields": values.SMALL, "data": values.DATA}
     for what, test, shape in (("a key with a value of 32 bytes", "fill", {"data": 32}),
                               ("a field in hashes of 50", "hfill", small),
                               ("a member in sorted sets of 50", "zfill", small)):
-        both = (servers.Kvstash(), filled.RESTED_S), (servers.Redis(), filled.SETTLE_S)
-        out.row("memory of " + what, "bytes",
-                *(filled.bytes_a_key(*server, keys, test, **shape)[0] for server in both))
+        with concurrent.futures.ThreadPoolExecutor(spread.ROUNDS) as pool:
+            runs = [pool.submit(bytes_an_element, keys, test, shape) for _ in range(spread.ROUNDS)]
+        out.rounds("memory of " + what, "bytes", [done.result() for done in runs])
+
+
+def jobs(out, name, what, seconds):
+    """A round is every fifth turn: a single turn is too short for a queue's periodic work."""
+    turns = applications.turns(name, applications.contenders((1,), ()), seconds,
+                               applications.SHORT_TURN_S)
+    rounds = [[applications.combined(runs).cpu_us for runs in zip(*turns[first::spread.ROUNDS])]
+              for first in range(min(spread.ROUNDS, len(turns)))]
+    out.rounds(what, "us CPU", [(ours, theirs) for theirs, ours in rounds])
 
 
 def run(out, short):
     keys = 100000 if short else 1000000
     for name, what in ("bullmq", "a job of BullMQ"), ("bull", "a job of Bull"):
-        theirs, ours = applications.compare(name, applications.contenders((1,), ()),
-                                            1 if short else 8, applications.SHORT_TURN_S)
-        out.row(what, "us CPU", ours.cpu_us, theirs.cpu_us)
+        jobs(out, name, what, 1 if short else 8)
     strings(out, keys)
     without_io_uring(out, keys)
     large_values(out)
