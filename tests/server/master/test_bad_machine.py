@@ -83,9 +83,9 @@ def freeze():
     with harness.Kvstash(workers=1) as server:
         clients = [server.connect() for _ in range(200)]
         silent = server.connect()
-        server.command("CONFIG", "SET", "timeout", 3)
         for c in clients:
             c.send("PING")
+        server.command("CONFIG", "SET", "timeout", 3)
         assert [c.read() for c in clients] == ["PONG"] * len(clients)
         with frozen.frozen(server.process.pid):
             for c in clients:

@@ -228,6 +228,9 @@ def the_right_data(group):
 
 def a_new_version(group):
     """The page has the commands for one machine after the other."""
+    def upgrades(machine):
+        return machine.run("grep -c 'took over from' /var/log/kvstash/kvstash.log", may_fail=True)
+
     before = group.leader()
     client = Client(before)
     for name, m in group.machines.items():
@@ -235,7 +238,10 @@ def a_new_version(group):
         said = commands("upgrades.md", "Upgrade a group")
         if group.separate:
             said.insert(1, commands(SEPARATE, "Stop, start and upgrade")[-1])
-        type_all(group.machines, [(name, command) for _, command in said])
+        earlier = upgrades(m)
+        type_all(group.machines, [(name, said[0][1])])
+        harness.wait_for("the upgrade", lambda m=m, earlier=earlier: upgrades(m) != earlier)
+        type_all(group.machines, [(name, command) for _, command in said[1:]])
     client.end()
     assert group.leader() is before, "another server leads"
     group.wait()

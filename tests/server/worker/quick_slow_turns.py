@@ -72,12 +72,14 @@ def endless_script(server, key):
 
 
 def scripts_keep_the_shards_that_they_learn(server):
+    """The first call reads the clock. Within that millisecond a script needs no restart."""
+    script = "redis.call('EXISTS', KEYS[1])" + work(60) + UNDECLARED + "return 1"
     have_offload_worker(server)
     costs(server)
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(server.connect()) for _ in range(4)]
         for i, c in enumerate(clients):
-            c.send("EVAL", work(60) + UNDECLARED + "return 1", 1, "learns%d" % i)
+            c.send("EVAL", script, 1, "learns%d" % i)
         assert [c.read() for c in clients] == [1] * 4
     assert server.command("MGET", *("learns%d:12" % i for i in range(4))) == [b"1"] * 4
     moves, restarts, undone_us = costs(server)
