@@ -23,6 +23,7 @@
 #define PAUSE_MAX_MS 30000 /* if it ends again and again */
 #define END_MS 2000        /* it hands its lead over; it need not, so it is killed then */
 #define LOG_LINES_MAX 1000u
+#define EXIT_NOT_RUN 126 /* and higher: from the loader or a wrapper script, and not from etcd */
 
 extern char **environ;
 
@@ -205,7 +206,7 @@ ended(struct ev_loop *loop, ev_child *child, int events)
     if (e->ended_ms - e->began_ms > PAUSE_MAX_MS)
         e->pause_ms = e->failures = 0;
     e->failures = WIFEXITED(child->rstatus) ? e->failures + 1 : 0;
-    e->lacks_means = blames_machine(e);
+    e->lacks_means = WEXITSTATUS(child->rstatus) >= EXIT_NOT_RUN || blames_machine(e);
     e->pause_ms = e->pause_ms ? 2 * e->pause_ms : PAUSE_MIN_MS;
     if (e->pause_ms > PAUSE_MAX_MS)
         e->pause_ms = PAUSE_MAX_MS;

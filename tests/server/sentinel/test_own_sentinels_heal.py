@@ -115,18 +115,18 @@ def a_damaged_member_is_replaced():
         harness.wait_for("etcd reports the loss", lambda: "+sdown sentinel" in last.log()[before:])
 
 
-def keeps_its_data(cause):
+def keeps_its_data(cause, status=1, logged="etcd exited"):
     """They give etcd its majority back when a second member is lost."""
     with pods(DOWN_AFTER) as group, tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
         begin(group)
         first, _, last = group
         last.stop()
         with open(folder + "/etcd", "w", encoding="ascii") as f:
-            f.write("#!/bin/sh\necho %s\nexit 1\n" % cause)
+            f.write("#!/bin/sh\necho %s\nexit %d\n" % (cause, status))
         os.chmod(f.name, 0o755)
         with unittest.mock.patch.dict(os.environ, PATH=folder + ":" + os.environ["PATH"]):
             last.start()
-        harness.wait_for("five exits", lambda: last.log().count("etcd exited") >= 5)
+        harness.wait_for("five exits", lambda: last.log().count(logged) >= 5)
         first.kill()
         os.unlink(f.name)
         wait_until_ready(last)
@@ -139,6 +139,10 @@ def a_member_on_a_full_disk_keeps_its_data():
 
 def a_member_with_a_wrong_program_keeps_its_data():
     keeps_its_data("flag provided but not defined: -pre-vote")
+
+
+def a_member_whose_program_cannot_run_keeps_its_data():
+    keeps_its_data("error while loading shared libraries", 127, "etcd was not found")
 
 
 def rolling_updates():
@@ -308,6 +312,7 @@ def main():
         a_damaged_member_is_replaced,
         a_member_on_a_full_disk_keeps_its_data,
         a_member_with_a_wrong_program_keeps_its_data,
+        a_member_whose_program_cannot_run_keeps_its_data,
         two_disks_are_lost,
         the_leader_dies_without_an_engine,
         a_new_password,
