@@ -214,6 +214,18 @@ finish(struct restore *r)
         plain_printf(stderr, "kvstash-cli: %s\n", r->loaded->note);
 }
 
+/* The check knows only a lower bound of the memory. The former data have fitted. */
+static void
+bring_former_back(const struct tool_options *o, char *kept)
+{
+    struct tool_options again = *o;
+    again.keep = NULL;
+    again.no_keep = again.ignore_memory = true;
+    plain_printf(
+        stderr, "kvstash-cli: the keys do not fit: raise region-size; restoring %s\n", kept);
+    restore_main(&again, 1, &kept);
+}
+
 int
 restore_main(const struct tool_options *o, int count, char **paths)
 {
@@ -236,5 +248,7 @@ restore_main(const struct tool_options *o, int count, char **paths)
     restore_servers_close(&r.servers);
     source_close(r.checked);
     source_close(r.loaded);
+    if (!ok && r.has_marked && r.servers.kept[0] && strstr(r.servers.error, "': OOM "))
+        bring_former_back(o, r.servers.kept);
     return ok ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -66,7 +66,7 @@ restore_keep(struct restore_servers *s, const struct tool_options *o, const char
     for (unsigned i = 0; i < s->count; i++)
         marked += s->all[i].marked;
     if (marked == 0)
-        return save(s, o, path);
+        return save(s, o, memcpy(s->kept, path, sizeof path));
     plain_printf(stderr, "an earlier restore was interrupted; its incomplete data are not kept\n");
     for (unsigned i = 0; i < s->count; i++)
         if (!s->all[i].marked && !save_shard(s, o, &s->all[i], path))

@@ -11,7 +11,8 @@
 
 #include "cli/restore/restore_servers.h"
 
-/* Call it between BEGIN and MARK. o->at.first joins the run. `backup` is the restored file. */
+/* Call it between BEGIN and MARK. o->at.first joins the run. `backup` is the restored file.
+ * If one file has all former data, s->kept names it afterwards. */
 bool restore_keep(struct restore_servers *s, const struct tool_options *o, const char *backup);
 
 #endif

@@ -5,6 +5,8 @@
 #ifndef KVSTASH_CLI_RESTORE_SERVERS_H
 #define KVSTASH_CLI_RESTORE_SERVERS_H
 
+#include <limits.h>
+
 #include "cli/tool_options.h"
 #include "cli/transfer/primaries.h"
 
@@ -21,6 +23,7 @@ struct restore_servers {
     struct restore_server *all;
     unsigned count;
     char host[LINK_HOST_MAX]; /* of the primary that a replica has named */
+    char kept[PATH_MAX];      /* the file with the former data; "": there is none */
     char error[RESTORE_ERROR_MAX];
 };
 

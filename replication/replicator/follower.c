@@ -25,6 +25,7 @@
 #include "runtime/config/config.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/process.h"
+#include "runtime/server/restoring.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/shm_proc.h"
 
@@ -401,11 +402,24 @@ begin_copy(struct follower *f, uint64_t offset, off_t length)
     serve(f);
 }
 
+/* A restore has begun while a backup tool waits, so its copy may have incomplete data. */
+static void
+refuse_if_restoring(struct follower *f)
+{
+    if (f->gone || state_of(f) != FOLLOWER_WAITS || !(f->asked.options & PASSAGE_SYNC) ||
+        !restoring_is_marked(f->r->engine.control))
+        return;
+    buf_append_str(&f->out, "-" RESTORING_TEXT "\r\n");
+    flush(f);
+    drop(f, "a restore has begun");
+}
+
 void
 follower_copy(struct replicator *r, const struct passage *p, int fd)
 {
     const off_t length = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1;
     for (struct follower *f = r->followers; f; f = f->next) {
+        refuse_if_restoring(f);
         if (f->gone || f->copy != p->number || f->file >= 0)
             continue;
         if (length < 0 || (f->file = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0)
@@ -807,9 +821,11 @@ void
 follower_watch_all(struct replicator *r)
 {
     int64_t now = clock_ns();
-    for (struct follower *f = r->followers; f; f = f->next)
+    for (struct follower *f = r->followers; f; f = f->next) {
+        refuse_if_restoring(f);
         if (!f->gone)
             watch(f, now);
+    }
     tell_needed(r);
     sweep(r);
     keep_stream(r, now);

@@ -14,6 +14,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import aof_server  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 import workers  # noqa: E402
@@ -254,6 +255,35 @@ def a_full_region_takes_its_own_backup(folder):
         assert c.command("DBSIZE") == keys
 
 
+def keys_that_do_not_fit_after_all_leave_the_former_data(folder):
+    """The file compresses the lists, so the check lets them pass."""
+    with harness.Kvstash(workers=1) as source, source.connect() as c:
+        for n in range(80):
+            c.command("RPUSH", n, *["x" * 1000] * 1000)
+        tool("snapshot", source, folder + "/lists.rdb")
+    with harness.Kvstash(region_size=64 << 20) as server:
+        fill(server, "former")
+        former = contents(server)
+        assert "do not fit" in tool("restore", server, folder + "/lists.rdb", status=1)
+        assert contents(server) == former and len(kept_in(folder)) == 1
+
+
+def a_backup_that_a_restore_overtakes_fails(_):
+    with harness.Kvstash() as server, server.connect() as backup, server.connect() as c:
+        persister = aof_server.persister_pid(server)
+        harness.stop_at_rest(persister)
+        try:
+            backup.send("SYNC")
+            harness.wait_for("it waits", lambda: "slave0" in server.info("replication"))
+            assert c.command("KVSTASH", "RESTORE", "BEGIN", 7) == 0
+            assert c.command("KVSTASH", "RESTORE", "MARK") == "OK"
+        finally:
+            os.kill(persister, signal.SIGCONT)
+        with backup.sock.makefile("rb") as lines:
+            assert next(line for line in lines if line.strip()).startswith(b"-LOADING ")
+        assert c.command("KVSTASH", "RESTORE", "END") == "OK"
+
+
 def the_command_keeps_its_name(_):
     with harness.Kvstash() as server:
         for words in ("k", 0, "bad"), ("-k", 0, "bad", "replace"), ("k", "-1", "bad"):
@@ -315,6 +345,8 @@ def main():
         refusals_change_nothing,
         a_full_server_takes_its_own_backup,
         a_full_region_takes_its_own_backup,
+        keys_that_do_not_fit_after_all_leave_the_former_data,
+        a_backup_that_a_restore_overtakes_fails,
         the_command_keeps_its_name,
         a_group_loses_its_primary,
         the_last_release_keeps_the_mark,
