@@ -22,6 +22,8 @@
 #define QUIET_MS 10
 #define LOOK_NS 100000000LL    /* from one look at how far this node is behind to the next */
 #define ACKS_NS 10000000LL     /* likewise at what its replicas have */
+#define LAST_ACKS_MS 20        /* clients wait for so long for these, */
+#define LAST_LOOK_US 500       /* with this time between two looks */
 #define NEAR_BYTES (1u << 20)  /* so little is left when clients are to wait for the rest */
 #define STUCK_NS 10000000000LL /* without a key less */
 #define SILENCE_MS 15000       /* then the other machine is lost: others can begin to move slots */
@@ -50,6 +52,7 @@ struct take {
     struct import_state state;
     struct import_pipe pipe;
     const char *fill[4]; /* KVSTASH FILL, with NOWAIT if this node knows that */
+    char stream[41];     /* this node's replication ID; "": the other node would keep no copy */
     bool hands;          /* clients of the other node wait */
     char why[WHY_MAX];
 };
@@ -312,8 +315,15 @@ catch_up(struct take *t)
     }
 }
 
-/* Until all replicas that may take over here have the keys so far (cluster/shard_acks.h). Clients do
- * not wait for this. Later writes are as safe as any others that a primary has just got. */
+/* Is it this program's job to ask for the replicas? */
+static bool
+asks_replicas(const struct take *t)
+{
+    return t->fill[2] && t->pipe.counts.keys + t->pipe.counts.commands > 0;
+}
+
+/* Until the running replicas have the keys so far (cluster/shard_acks.h). Clients do not wait
+ * for this. */
 static bool
 await_replicas(struct take *t)
 {
@@ -321,7 +331,7 @@ await_replicas(struct take *t)
     const int64_t since_ms = clock_ms();
     char offset[24], waited[24];
     uint64_t end;
-    if (!t->fill[2] || t->pipe.counts.keys + t->pipe.counts.commands == 0)
+    if (!asks_replicas(t))
         return true;
     if (!reopen(t, &t->here, &own)) /* also because the old one has written */
         return false;
@@ -358,15 +368,55 @@ ask_agent(const char *how, const char *word)
     return strcmp(line, word) == 0 ? GO_ON : STOP;
 }
 
+/* A node of 0.7.0 does not know KVSTASH REPLICATED, and deletes its copy at once. */
+static bool
+ask_stream(struct take *t)
+{
+    static const char field[] = "\nmaster_replid:";
+    const struct link_address own = own_address(t);
+    const bool keeps_copy = say(t, &t->there, "REPLICATED", "0", NULL) >= 0;
+    t->why[0] = '\0';
+    if (!reopen(t, &t->here, &own)) /* REPLICATED tells each connection one offset */
+        return false;
+    struct resp_value *v = link_command(&t->here, 2,
+        (struct resp_arg[]){{.data = "INFO", .len = 4}, {.data = "replication", .len = 11}});
+    const char *at = v && v->type == RESP_BULK ? strstr(v->text, field) : NULL;
+    if (at && keeps_copy)
+        snprintf(t->stream, sizeof t->stream, "%.40s", at + strlen(field));
+    resp_value_destroy(v);
+    return true;
+}
+
+/* Clients wait now, so a replica gets only a moment for the last writes. */
+static bool
+confirm_last_writes(struct take *t)
+{
+    char offset[24];
+    if (!asks_replicas(t))
+        return true;
+    int64_t answer = say(t, &t->here, "REPLICATED", NULL, NULL);
+    if (answer < 0)
+        return false;
+    snprintf(offset, sizeof offset, "%" PRId64, answer);
+    const int64_t end_ms = clock_ms() + LAST_ACKS_MS;
+    while ((answer = say(t, &t->here, "REPLICATED", offset, NULL)) == 0 && clock_ms() < end_ms)
+        usleep(LAST_LOOK_US);
+    if (answer == 0 && t->stream[0])
+        printf("unconfirmed %s %s\n", t->stream, offset);
+    return answer >= 0;
+}
+
 /* The agent says whose the slots are. */
 static bool
 hand_over(struct take *t)
 {
+    if (!ask_stream(t))
+        return false;
     if (ask_agent("near", "go") != GO_ON)
         return fail(t, "migration cancelled: the slots stay where they are");
     int64_t end = say(t, &t->there, "HAND", t->ranges, t->id);
     t->hands = end >= 0;
-    if (end < 0 || !follow(t, (uint64_t)end, INT64_MAX))
+    if (end < 0 || !follow(t, (uint64_t)end, INT64_MAX) || !confirm_last_writes(t))
         return false;
     enum answer answer = ask_agent("ready", "done");
     if (answer == STOP)

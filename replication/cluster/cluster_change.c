@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/xassert.h"
 #include "shm/alloc/shm_epoch.h"
 
-/* In session->awaits_reply: step 3; above it stands the map's number in step 1. */
+/* A bit of session->awaits_reply: step 3. Above it stands the map's number in step 1, and after step 3
+ * the next log sequence number. */
 #define COUNTS 1
 
 /* Have all workers ended the turns that they had begun before this epoch? Nobody else goes by a map. */
@@ -79,11 +81,20 @@ cluster_change(struct cmd *c, cluster_change_fn *change)
     if (!s->awaits)
         await_turns(c, (int64_t)(atomic_load(&cluster_shared(c->engine->control)->now) << 1));
     bool passed = have_passed(c->engine, s->awaits);
-    if (passed && s->awaits_reply != COUNTS) {
+    if (passed && !(s->awaits_reply & COUNTS)) {
         if (!write_map(c, change))
             return false;
         passed = have_passed(c->engine, s->awaits);
     }
+    if (passed && s->awaits_reply == COUNTS)
+        c->session->awaits_reply |= (int64_t)(atomic_load(&c->engine->region->header->ticket) << 1);
     c->again = !passed;
     return passed;
+}
+
+uint64_t
+cluster_change_ticket(const struct cmd *c)
+{
+    xassert(c->session->awaits_reply & COUNTS);
+    return ((uint64_t)c->session->awaits_reply >> 1) - 1;
 }

@@ -21,6 +21,9 @@ typedef bool cluster_change_fn(
 /* Only in a cluster; else an error is replied. True: it is done, and stays so if the command comes again. False: it comes again, or an error was
  * replied. */
 bool cluster_change(struct cmd *c, cluster_change_fn *change);
+/* After cluster_change has returned true: no commit by the old map has a higher log sequence number.
+ * It stays the same if the command comes again. */
+uint64_t cluster_change_ticket(const struct cmd *c);
 /* The map counts already: cluster_change has step 3 left. */
 void cluster_change_await(struct cmd *c);
 

@@ -161,12 +161,12 @@ settle(struct cmd *c)
     resp_out_ok(c->out);
 }
 
-/* Has the stream all that was committed? */
+/* Has the stream the slots' last writes? On a busy server it never has those of all other slots. */
 static bool
-is_through(const struct engine *e)
+is_through(const struct cmd *c)
 {
-    return tickets_offset(&replica_shared(e->control)->tickets,
-               atomic_load(&e->region->header->ticket) - 1) != UINT64_MAX;
+    return tickets_offset(&replica_shared(c->engine->control)->tickets, cluster_change_ticket(c)) !=
+        UINT64_MAX;
 }
 
 /* Slots whose clients have waited for too long, for the agent; an empty text: none. Those that were handed
@@ -229,7 +229,7 @@ cmd_kvstash_hand(struct cmd *c)
         cmd_error_syntax(c);
     if (c->argc != 4 || !has_handed(c))
         return;
-    if (is_through(c->engine))
+    if (is_through(c))
         resp_out_int(c->out, (int64_t)replica_offset(replica_shared(c->engine->control)));
     else
         c->again = true;

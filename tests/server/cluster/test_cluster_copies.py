@@ -9,9 +9,11 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import aof_server  # noqa: E402
 import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
+import workers  # noqa: E402
 
 LAG_S = 1
 
@@ -130,21 +132,134 @@ def key_by_key(key, has_link, source, target, replica):
     assert copies(key, source, target, replica) == [0, 1, 1]
 
 
-def a_failed_replica_stops_only_moves_of_whole_slots(source, target, replica):
-    assert target.command("CONFIG", "SET", "cluster-node-timeout", 1000) == "OK"
+def cut_link(target):
+    """Both servers and their agents go on."""
+    assert target.command("ACL", "SETUSER", "default", "-psync") == "OK"
+
+    def is_cut():
+        target.command("CLIENT", "KILL", "TYPE", "replica")
+        return target.info("replication")["connected_slaves"] == "0"
+
+    harness.wait_for("no link", is_cut)
+
+
+def mend_link(target):
+    assert target.command("ACL", "SETUSER", "default", "+psync") == "OK"
+
+
+def move_with_a_late_write(key, source, target):
+    """The replica gets the copy, but not the last write before the hand-over."""
+    slot, agent = cluster.slot_of(key), cluster_nodes.process_of(target, "kvstash-sentinel")
+    cut_link(target)
+    target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+    harness.wait_for("the copy", lambda: copies(key, target) == [1])
+    harness.suspend(agent)  # only the agent lets the hand-over begin
+    try:
+        mend_link(target)
+        asked = b"cmd=kvstash|replicated"
+        harness.wait_for("the wait ends", lambda: asked in source.command("CLIENT", "LIST"))
+        cut_link(target)
+        assert source.command("SET", key, "late") == "OK"
+    finally:
+        os.kill(agent, signal.SIGCONT)
+    harness.wait_for("the hand-over", lambda: slot in target.slots() - source.slots())
+    assert target.command("GET", key) == b"late"
+    time.sleep(LAG_S)
+    assert copies(key, source) == [1]
+
+
+def the_source_deletes_when_the_replica_has_the_last_write(source, target, replica):
+    move_with_a_late_write("i", source, target)
+    mend_link(target)
+    harness.wait_for("the source deletes", lambda: copies("i", source) == [0])
+    assert replica.command("CLUSTER", "GETKEYSINSLOT", cluster.slot_of("i"), 1) == [b"i"]
+
+
+def slots_return_from_a_replica_without_the_last_write(source, target, replica):
+    move_with_a_late_write("j", source, target)
+    cluster_nodes.wait_for_heirs(replica)
+    harness.wait_for("the order", lambda: replica.ask("CLUSTER", "FAILOVER", "FORCE") == "OK")
+    harness.wait_for("it leads", replica.leads)
+    assert cluster.slot_of("j") not in replica.slots(), "it serves the old value"
+    mend_link(target)
+    harness.wait_for("the other follows", lambda: cluster_nodes.has_copy(target, replica))
+    harness.wait_for("the source serves", lambda: source.ask("GET", "j") == b"late")
+    harness.wait_for("the older copy goes", lambda: copies("j", target, replica) == [0, 0])
+    assert replica.ask("GET", "i") == b"late"
+
+
+def slots_stay_with_a_replica_that_has_the_last_write(source, target, replica):
+    """The former primary's agent stands still, so the new one has to decide."""
+    move_with_a_late_write("k", source, target)
+    assert target.command("SET", "k", "newer") == "OK"
+    agent = cluster_nodes.process_of(target, "kvstash-sentinel")
+    cluster_nodes.wait_for_heirs(replica)
+    harness.suspend(agent)
+    try:
+        mend_link(target)
+        with target.connect() as c:
+            assert c.command("SET", "{k}2", 1) == "OK"
+            harness.wait_for("the replica has it", lambda: c.command("WAIT", 1, 100) == 1)
+        harness.wait_for("the order", lambda: replica.ask("CLUSTER", "FAILOVER") == "OK")
+        harness.wait_for("it serves", lambda: replica.ask("GET", "k") == b"newer")
+    finally:
+        os.kill(agent, signal.SIGCONT)
+    harness.wait_for("the source deletes", lambda: copies("k", source) == [0])
+    harness.wait_for("the other follows", lambda: cluster_nodes.has_copy(target, replica))
+
+
+def a_failed_replica_stops_no_move(source, target, replica):
+    assert target.command("CONFIG", "SET", "cluster-node-timeout", 5000) == "OK"
     with migrating("f", source, target) as begin:
         gone = replica.id()
         replica.lose()
         begin()
     slot = cluster.slot_of("h")
-    target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
-    expect_source_keeps("h", source, target)
+    cluster.import_slots(target, slot, slot)
+    assert target.ask("GET", "h") == b"old"
+    time.sleep(LAG_S)
+    assert copies("h", source) == [1], "the replica may return and take over"
     assert target.ask("CLUSTER", "FORGET", gone) == "OK"
     harness.wait_for("the source deletes", lambda: copies("h", source) == [0])
 
 
+def read_until(reader, wanted):
+    seen = b""
+    while wanted not in seen:
+        more = reader.sock.recv(1 << 16)
+        assert more, "the stream has ended"
+        seen += more
+
+
+def the_hand_over_waits_for_no_later_write(source, target, _):
+    """On a busy source the stream always lacks the newest writes to other slots."""
+    slot, persister = cluster.slot_of("d"), aof_server.persister_pid(source)
+    worker = workers.pid_by_name(source, 0)
+    with source.connect() as reader, source.connect() as mover, source.connect() as c:
+        line = "CLIENT", "LIST", "ID", mover.command("CLIENT", "ID")
+        reader.send("SYNC")
+        read_until(reader, b"REDIS")
+        try:
+            harness.stop_at_rest(persister)
+            assert c.command("SET", "d", "the last write") == "OK"
+            mover.send("KVSTASH", "HAND", slot, target.id())
+            harness.wait_for("it waits", lambda: b"cmd=kvstash|hand" in c.command(*line))
+            c.send_raw(harness.encode("DEBUG", "SLEEP", 0.5) + harness.encode("SET", "later", 1))
+            time.sleep(0.1)  # if the worker stops elsewhere, the case is only easier
+            harness.suspend(worker)
+            os.kill(persister, signal.SIGCONT)
+            read_until(reader, b"the last write")
+            harness.stop_at_rest(persister)
+            os.kill(worker, signal.SIGCONT)
+            assert isinstance(mover.read(), int)
+        finally:
+            for pid in worker, persister:
+                os.kill(pid, signal.SIGCONT)
+        assert c.read() == c.read() == "OK" and mover.command("KVSTASH", "KEEP", slot) == "OK"
+
+
 def wrong_arguments(_, target, __):
-    for words in (1,), (1, 2, 3), (-1, 0), (0, "x"):
+    for words in ("x",), (1, 2, 3), (-1, 0), (0, "x"):
         assert isinstance(target.command("KVSTASH", "REPLICATED", *words), harness.Error), words
     for words in ("soon",), ("NOWAIT", 1):
         assert isinstance(target.command("KVSTASH", "FILL", *words), harness.Error), words
@@ -158,7 +273,7 @@ def main():
         assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         cluster_nodes.follow(replica, target)
         cluster_nodes.wait_for_heirs(replica)
-        for key in "abcdefh":
+        for key in "abcdefhijk":
             harness.wait_for("a write", lambda k=key: source.ask("SET", k, "old") == "OK")
         harness.case(whole_slots, *nodes)
         harness.case(a_waiting_move_can_be_cancelled, *nodes)
@@ -167,8 +282,12 @@ def main():
         harness.case(a_replica_without_a_link_is_awaited, *nodes)
         harness.case(key_by_key, "b", True, *nodes)
         harness.case(key_by_key, "c", False, *nodes)
+        harness.case(the_hand_over_waits_for_no_later_write, *nodes)
         harness.case(wrong_arguments, *nodes)
-        harness.case(a_failed_replica_stops_only_moves_of_whole_slots, *nodes)
+        harness.case(the_source_deletes_when_the_replica_has_the_last_write, *nodes)
+        harness.case(slots_return_from_a_replica_without_the_last_write, *nodes)
+        harness.case(slots_stay_with_a_replica_that_has_the_last_write, source, replica, target)
+        harness.case(a_failed_replica_stops_no_move, *nodes)
 
 
 harness.run(main)
