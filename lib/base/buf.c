@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/large.h"
+#include "lib/base/print.h"
 #include "lib/base/xassert.h"
 
 #define FIRST_CAP 256u
@@ -115,13 +116,13 @@ buf_vprintf(struct buf *b, const char *format, va_list ap)
     va_list again;
     va_copy(again, ap);
     size_t room = b->cap - b->len;
-    int n = vsnprintf(room > 0 ? b->data + b->len : NULL, room, format, again);
+    int n = print_to(room > 0 ? b->data + b->len : NULL, room, format, again);
     va_end(again);
     xassert(n >= 0);
     if (!buf_reserve(b, (size_t)n + 1))
         return;
     if ((size_t)n >= room) /* it was cut */
-        vsnprintf(b->data + b->len, (size_t)n + 1, format, ap);
+        print_to(b->data + b->len, (size_t)n + 1, format, ap);
     b->len += (size_t)n;
 }
 

@@ -18,6 +18,9 @@
 
 #ifdef __x86_64__
 #include <immintrin.h>
+#elif defined __aarch64__
+#include <arm_neon.h>
+#include <sys/auxv.h>
 #endif
 
 #define JONES_REFLECTED 0x95ac9329ac4bc9b5ull
@@ -56,6 +59,8 @@ fill_constants(void)
 #ifdef __x86_64__
     __builtin_cpu_init();
     constant.folds = __builtin_cpu_supports("pclmul") && __builtin_cpu_supports("sse4.1");
+#elif defined __aarch64__
+    constant.folds = getauxval(AT_HWCAP) & HWCAP_PMULL;
 #endif
 }
 
@@ -80,36 +85,55 @@ crc64_tables(uint64_t crc, const void *bytes, size_t n)
 
 /* ---- by folding ------------------------------------------------------------------------------------------------------- */
 
+#if defined __x86_64__ || defined __aarch64__
+
+#define TWO_WORDS uint64_t __attribute__((vector_size(BLOCK)))
+
 #ifdef __x86_64__
+#define FOLDS __attribute__((target("pclmul,sse4.1")))
+#define PRODUCT(a, b, word) (TWO_WORDS) _mm_clmulepi64_si128((__m128i)(a), (__m128i)(b), (word) * 0x11)
+#else
+#define FOLDS __attribute__((target("+crypto")))
+#define PRODUCT(a, b, word) (TWO_WORDS) vreinterpretq_u64_p128(vmull_p64((a)[word], (b)[word]))
+#endif
+
+FOLDS static inline TWO_WORDS
+load_block(const uint8_t *p)
+{
+    TWO_WORDS block;
+    memcpy(&block, p, BLOCK);
+    return block;
+}
 
 /* The block times the two powers, added to the block that lies so far on. */
-__attribute__((target("pclmul,sse4.1"))) static inline __m128i
-fold(__m128i block, __m128i powers, __m128i onto)
+FOLDS static inline TWO_WORDS
+fold(TWO_WORDS block, TWO_WORDS powers, TWO_WORDS onto)
 {
-    __m128i low = _mm_clmulepi64_si128(block, powers, 0x00), high = _mm_clmulepi64_si128(block, powers, 0x11);
-    return _mm_xor_si128(_mm_xor_si128(low, high), onto);
+    return PRODUCT(block, powers, 0) ^ PRODUCT(block, powers, 1) ^ onto;
 }
 
 /* At least LANES blocks. */
-__attribute__((target("pclmul,sse4.1"))) static uint64_t
+FOLDS static uint64_t
 crc64_fold(uint64_t crc, const uint8_t *p, size_t n)
 {
-    const __m128i far = _mm_set_epi64x((long long)constant.far_high, (long long)constant.far_low);
-    const __m128i near = _mm_set_epi64x((long long)constant.near_high, (long long)constant.near_low);
-    __m128i lane[LANES];
-    uint8_t left[BLOCK];
+    const TWO_WORDS far = {constant.far_low, constant.far_high};
+    const TWO_WORDS near = {constant.near_low, constant.near_high};
+    TWO_WORDS lane[LANES];
     for (unsigned i = 0; i < LANES; i++)
-        lane[i] = _mm_loadu_si128((const void *)(p + i * BLOCK));
-    lane[0] = _mm_xor_si128(lane[0], _mm_cvtsi64_si128((long long)crc));
+        lane[i] = load_block(p + i * BLOCK);
+    lane[0] ^= (TWO_WORDS){crc, 0};
     for (p += LANES * BLOCK, n -= LANES * BLOCK; n >= LANES * BLOCK; p += LANES * BLOCK, n -= LANES * BLOCK)
+#pragma GCC unroll 4 /* so the lanes stay in registers below -O3 too */
         for (unsigned i = 0; i < LANES; i++)
-            lane[i] = fold(lane[i], far, _mm_loadu_si128((const void *)(p + i * BLOCK)));
+            lane[i] = fold(lane[i], far, load_block(p + i * BLOCK));
+    TWO_WORDS left = lane[0];
+#pragma GCC unroll 4
     for (unsigned i = 1; i < LANES; i++)
-        lane[0] = fold(lane[0], near, lane[i]);
+        left = fold(left, near, lane[i]);
     for (; n >= BLOCK; p += BLOCK, n -= BLOCK)
-        lane[0] = fold(lane[0], near, _mm_loadu_si128((const void *)p));
-    _mm_storeu_si128((void *)left, lane[0]);
-    return crc64_tables(crc64_tables(0, left, sizeof left), p, n);
+        left = fold(left, near, load_block(p));
+    const uint64_t words[] = {left[0], left[1]};
+    return crc64_tables(crc64_tables(0, words, sizeof words), p, n);
 }
 
 uint64_t

@@ -138,6 +138,33 @@ real_write_packed(double v, char text[REAL_CHARS])
     return real_write(v, text);
 }
 
+/* ---- a fixed number of places ---- */
+
+/* The fraction is m * 2^e, so its digits are m * 5^places / 2^-(e + places); that product is exact. */
+size_t
+real_write_fixed(double v, unsigned places, char text[REAL_CHARS])
+{
+    xassert(fabs(v) < REAL_FIXED_MAX && places <= REAL_PLACES_MAX);
+    const uint64_t one = 1ull << FRACTION_BITS, limit = power_of_5((int)places) << places;
+    uint64_t whole = (uint64_t)fabs(v), digits = 0, bits;
+    const double fraction = fabs(v) - (double)whole;
+    memcpy(&bits, &fraction, sizeof bits);
+    const int shift = FRACTION_BITS + 1023 - (int)(bits >> FRACTION_BITS) - (int)places;
+    if (shift < 127) { /* else the fraction is far below half of the last digit */
+        unsigned __int128 exact = (unsigned __int128)(one | bits % one) * power_of_5((int)places);
+        unsigned __int128 unit = (unsigned __int128)1 << shift, rest = exact & (unit - 1);
+        digits = (uint64_t)(exact >> shift);
+        digits += 2 * rest + (places ? digits : whole) % 2 > unit; /* ties go to even */
+    }
+    char *to = put(text, "-", signbit(v) != 0), padded[DECIMAL_DIGITS];
+    to += decimal_write_unsigned(whole + digits / limit, to);
+    if (places > 0) {
+        decimal_write_unsigned(limit + digits % limit, padded); /* a 1, then all places */
+        to = put(put(to, ".", 1), padded + 1, (int)places);
+    }
+    return (size_t)(to - text);
+}
+
 /* ---- the fewest digits ---- */
 
 #define ZEROS_BEHIND_MAX 7 /* behind the digits of a whole number, before it gets an exponent */

@@ -24,6 +24,10 @@ size_t real_write_short(double v, char text[REAL_CHARS]);
  * of ten, of the first one. Returns how many. */
 #define REAL_DIGITS 18u
 int real_digits(double v, char digits[REAL_DIGITS], int *power);
+/* As "%.*f" writes a number whose size is below REAL_FIXED_MAX, with 0 to REAL_PLACES_MAX digits behind the point. */
+#define REAL_FIXED_MAX 1e13
+#define REAL_PLACES_MAX 17u
+size_t real_write_fixed(double v, unsigned places, char text[REAL_CHARS]);
 /* True if the bytes are a number, whole, and neither NaN nor too large or small for one. */
 bool real_read(const char *bytes, size_t n, double *v);
 /* The ends of ranges are read more loosely: blanks may stand in front, what is too large is infinite,

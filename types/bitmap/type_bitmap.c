@@ -1,63 +1,15 @@
 /* type_bitmap.c - strings as rows of bits (see type_bitmap.h).
  *
- * A range of bits is a first byte cut at the front, whole bytes, and a last byte cut at the end. The whole ones are taken
- * eight at a time: with the processor's own instruction where it has one, which is asked at run time.
+ * A range of bits is a first byte cut at the front, whole bytes, and a last byte cut at the end. The whole ones go to
+ * the loops of simd.h.
  *
  * Process: any. Locks: those of the views. Fails: never.
  */
 #include "types/bitmap/type_bitmap.h"
 
+#include "lib/base/simd/simd.h"
+
 /* ---- bytes ------------------------------------------------------------------------------------------------- */
-
-#define COUNT_WORDS                                                                 \
-    uint64_t sum = 0, word;                                                         \
-    for (; n >= sizeof word; p += sizeof word, n -= sizeof word) {                  \
-        memcpy(&word, p, sizeof word);                                              \
-        sum += (uint64_t)__builtin_popcountll(word);                                \
-    }                                                                               \
-    for (; n > 0; p++, n--)                                                         \
-        sum += (uint64_t)__builtin_popcount((unsigned char)*p);                     \
-    return sum
-
-static uint64_t
-count_portable(const char *p, size_t n)
-{
-    COUNT_WORDS;
-}
-
-#ifdef __x86_64__
-__attribute__((target("popcnt"))) static uint64_t
-count_popcnt(const char *p, size_t n)
-{
-    COUNT_WORDS;
-}
-#endif
-
-static uint64_t
-count_bytes(const char *p, size_t n)
-{
-#ifdef __x86_64__
-    if (__builtin_cpu_supports("popcnt"))
-        return count_popcnt(p, n);
-#endif
-    return count_portable(p, n);
-}
-
-/* Where the first byte other than `skip` stands in n bytes; n if nowhere. */
-static size_t
-skip_bytes(const char *p, size_t n, unsigned char skip)
-{
-    uint64_t word, pattern = skip * 0x0101010101010101ull;
-    size_t i = 0;
-    for (; i + sizeof word <= n; i += sizeof word) {
-        memcpy(&word, p + i, sizeof word);
-        if (word != pattern)
-            break;
-    }
-    while (i < n && (unsigned char)p[i] == skip)
-        i++;
-    return i;
-}
 
 static unsigned char
 byte_at(const struct string_view *v, size_t at)
@@ -102,7 +54,7 @@ type_bitmap_count(const struct string_view *v, uint64_t first, uint64_t last)
     for (at++; at < end;) {
         size_t n;
         const char *p = next_piece(v, at, end, &n);
-        sum += count_bytes(p, n);
+        sum += simd_best()->count_bits((const uint8_t *)p, n);
         at += n;
     }
     return sum + (uint64_t)__builtin_popcount(byte_at(v, end) & mask(0, last % 8));
@@ -126,7 +78,7 @@ type_bitmap_find(const struct string_view *v, bool set, uint64_t first, uint64_t
     for (at++; at < end;) {
         size_t n;
         const char *p = next_piece(v, at, end, &n);
-        size_t skipped = skip_bytes(p, n, set ? 0 : 0xFF);
+        size_t skipped = simd_best()->skip((const uint8_t *)p, n, set ? 0 : 0xFF);
         if (skipped < n)
             return (int64_t)((at + skipped) * 8 + find_in_byte((unsigned char)p[skipped], set, 0xFF));
         at += n;
@@ -138,36 +90,9 @@ type_bitmap_find(const struct string_view *v, bool set, uint64_t first, uint64_t
 /* ---- combining ------------------------------------------------------------------------------------------------------ */
 
 static void
-combine_bytes(enum type_bitmap_op op, char *restrict to, const char *restrict from, size_t n)
+combine_bytes(enum simd_op op, char *to, const char *a, const char *b, size_t n)
 {
-    switch (op) {
-    case TYPE_BITMAP_AND:
-        for (size_t i = 0; i < n; i++)
-            to[i] &= from[i];
-        return;
-    case TYPE_BITMAP_OR:
-        for (size_t i = 0; i < n; i++)
-            to[i] |= from[i];
-        return;
-    case TYPE_BITMAP_XOR:
-        for (size_t i = 0; i < n; i++)
-            to[i] ^= from[i];
-        return;
-    case TYPE_BITMAP_NOT:
-        for (size_t i = 0; i < n; i++)
-            to[i] = (char)~from[i];
-        return;
-    case TYPE_BITMAP_DIFF:
-        for (size_t i = 0; i < n; i++)
-            to[i] &= (char)~from[i];
-        return;
-    case TYPE_BITMAP_DIFF1:
-        for (size_t i = 0; i < n; i++)
-            to[i] = (char)(from[i] & ~to[i]);
-        return;
-    default: /* of several steps */
-        return;
-    }
+    simd_best()->combine(op, (uint8_t *)to, (const uint8_t *)a, (const uint8_t *)b, n);
 }
 
 /* Bytes at..at+n of a view, zeros behind its end. */
@@ -181,56 +106,75 @@ copy_padded(const struct string_view *v, size_t at, char *out, size_t n)
     memset(out + have, 0, n - have);
 }
 
-/* The others joined, against the first, which is in `out`. */
+/* The same bytes where they lie, if they lie together; else in `spare`. Those of a compressed string stay valid while
+ * one other string is read, not two. */
+static const char *
+read_padded(const struct string_view *v, size_t at, char *spare, size_t n)
+{
+    size_t together = 0;
+    const char *bytes = at < v->len ? type_string_piece(v, at, &together) : spare;
+    if (together >= n)
+        return bytes;
+    copy_padded(v, at, spare, n);
+    return spare;
+}
+
+/* Combines the sources from left to right in `out`. */
+static void
+combine_all(enum simd_op op, const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n)
+{
+    char spare[SHM_BLOB_LEAF];
+    const char *so_far = read_padded(&sources[0], at, out, n);
+    for (size_t i = 1; i < nsources; i++, so_far = out)
+        combine_bytes(op, out, so_far, read_padded(&sources[i], at, spare, n), n);
+    if (so_far != out)
+        memcpy(out, so_far, n);
+}
+
+/* The first source against the others joined. */
 static void
 combine_others(enum type_bitmap_op op, const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n)
 {
-    char all[SHM_BLOB_LEAF], other[SHM_BLOB_LEAF];
-    memset(all, 0, n);
-    for (size_t i = 1; i < nsources; i++) {
-        copy_padded(&sources[i], at, other, n);
-        combine_bytes(TYPE_BITMAP_OR, all, other, n);
-    }
-    combine_bytes(op == TYPE_BITMAP_ANDOR ? TYPE_BITMAP_AND : op, out, all, n);
+    char spare[SHM_BLOB_LEAF];
+    if (nsources > 1)
+        combine_all(SIMD_OR, sources + 1, nsources - 1, at, out, n);
+    else
+        memset(out, 0, n);
+    const char *first = read_padded(&sources[0], at, spare, n);
+    if (op == TYPE_BITMAP_DIFF)
+        combine_bytes(SIMD_AND_NOT, out, first, out, n);
+    else
+        combine_bytes(op == TYPE_BITMAP_DIFF1 ? SIMD_AND_NOT : SIMD_AND, out, out, first, n);
 }
 
 static void
 combine_one(const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n)
 {
-    char several[SHM_BLOB_LEAF], other[SHM_BLOB_LEAF];
+    char several[SHM_BLOB_LEAF], again[SHM_BLOB_LEAF], spare[SHM_BLOB_LEAF];
+    const char *some = read_padded(&sources[0], at, out, n);
     memset(several, 0, n);
-    for (size_t i = 1; i < nsources; i++) {
-        copy_padded(&sources[i], at, other, n);
-        for (size_t k = 0; k < n; k++) {
-            several[k] |= out[k] & other[k];
-            out[k] |= other[k];
-        }
+    for (size_t i = 1; i < nsources; i++, some = out) {
+        const char *next = read_padded(&sources[i], at, spare, n);
+        combine_bytes(SIMD_AND, again, some, next, n);
+        combine_bytes(SIMD_OR, several, several, again, n);
+        combine_bytes(SIMD_OR, out, some, next, n);
     }
-    combine_bytes(TYPE_BITMAP_DIFF, out, several, n);
+    combine_bytes(SIMD_AND_NOT, out, some, several, n);
 }
 
 void
 type_bitmap_combine(enum type_bitmap_op op, const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n)
 {
-    char other[SHM_BLOB_LEAF];
-    xassert(nsources >= 1 && n <= sizeof other);
-    copy_padded(&sources[0], at, out, n);
+    xassert(nsources >= 1 && n <= SHM_BLOB_LEAF);
     if (op == TYPE_BITMAP_NOT) {
-        memcpy(other, out, n);
-        combine_bytes(op, out, other, n);
-        return;
-    }
-    if (op == TYPE_BITMAP_ONE) {
+        const char *bytes = read_padded(&sources[0], at, out, n);
+        combine_bytes(SIMD_NOT, out, bytes, bytes, n);
+    } else if (op == TYPE_BITMAP_ONE) {
         combine_one(sources, nsources, at, out, n);
-        return;
-    }
-    if (op > TYPE_BITMAP_NOT) {
+    } else if (op > TYPE_BITMAP_NOT) {
         combine_others(op, sources, nsources, at, out, n);
-        return;
-    }
-    for (size_t i = 1; i < nsources; i++) {
-        copy_padded(&sources[i], at, other, n);
-        combine_bytes(op, out, other, n);
+    } else {
+        combine_all(op == TYPE_BITMAP_AND ? SIMD_AND : op == TYPE_BITMAP_OR ? SIMD_OR : SIMD_XOR, sources, nsources, at, out, n);
     }
 }
 

@@ -206,14 +206,13 @@ join_keys(struct cmd *c, uint8_t ranks[TYPE_HYPERLOGLOG_REGISTERS], bool *dense)
     for (unsigned k = 0; k < c->nkeys; k++) {
         struct key_ref ref;
         struct string_view v;
-        struct hyperloglog h;
         bool found = keyspace_read(c, k, &ref);
-        if (!view_value(c, &ref, &v) || (found && !copy_value(c, &v, &h)))
+        if (!view_value(c, &ref, &v))
             return false;
         if (!found)
             continue;
         *dense |= type_hyperloglog_is_dense(&v);
-        if (!type_hyperloglog_join(&h, ranks)) {
+        if (!type_hyperloglog_join_string(&v, ranks)) {
             error_damaged(c);
             return false;
         }
@@ -250,10 +249,7 @@ cmd_pfmerge(struct cmd *c)
         return;
     if (dense)
         type_hyperloglog_make_dense(&h);
-    for (unsigned reg = 0; reg < TYPE_HYPERLOGLOG_REGISTERS; reg++)
-        if (ranks[reg] > 0)
-            type_hyperloglog_raise(
-                &h, (struct hyperloglog_mark){(uint16_t)reg, ranks[reg]}, sparse_max(c));
+    type_hyperloglog_raise_all(&h, ranks, sparse_max(c));
     type_hyperloglog_outdate(&h);
     if (!store(c, &ref, &h))
         return;

@@ -11,12 +11,14 @@
 #include <math.h>
 
 #include "lib/base/murmur.h"
+#include "lib/base/simd/simd.h"
 
 #define REGISTERS TYPE_HYPERLOGLOG_REGISTERS
 #define HEAD TYPE_HYPERLOGLOG_HEAD
+#define GROUPS (REGISTERS / SIMD_GROUP_NUMBERS)
 #define INDEX_BITS 14
 #define RANK_MAX (64 - INDEX_BITS + 1) /* all other bits are 0 */
-#define RANKS 64                       /* what 6 bits hold, damaged or not */
+#define RANKS SIMD_VALUES              /* what 6 bits hold, damaged or not */
 
 #define AT_FORM 4
 enum form { DENSE = 0, SPARSE = 1 };
@@ -101,8 +103,8 @@ type_hyperloglog_group_raise(char group[TYPE_HYPERLOGLOG_GROUP], struct hyperlog
 
 /* ---- sparse: runs -------------------------------------------------------------------------------------- */
 
-size_t
-type_hyperloglog_run(const struct hyperloglog *h, size_t at, struct hyperloglog_run *run)
+__attribute__((always_inline)) static inline size_t
+read_run(const struct hyperloglog *h, size_t at, struct hyperloglog_run *run)
 {
     const uint8_t *p = (const uint8_t *)h->bytes + at;
     if (*p & 0x80) {
@@ -110,11 +112,18 @@ type_hyperloglog_run(const struct hyperloglog *h, size_t at, struct hyperloglog_
         return at + 1;
     }
     if (*p & 0x40) {
-        *run = (struct hyperloglog_run){((*p & 63u) << 8 | p[1]) + 1, 0};
+        unsigned low = at + 1 < h->len ? p[1] : 0; /* a damaged value may end here */
+        *run = (struct hyperloglog_run){((*p & 63u) << 8 | low) + 1, 0};
         return at + 2;
     }
     *run = (struct hyperloglog_run){*p + 1u, 0};
     return at + 1;
+}
+
+size_t
+type_hyperloglog_run(const struct hyperloglog *h, size_t at, struct hyperloglog_run *run)
+{
+    return read_run(h, at, run);
 }
 
 /* Writes a run, which may be empty; returns its end. */
@@ -141,7 +150,6 @@ splice(struct hyperloglog *h, size_t from, size_t to, const char *bytes, size_t 
     memmove(h->bytes + from + n, h->bytes + to, h->len - to);
     memcpy(h->bytes + from, bytes, n);
     h->len = h->len - (to - from) + n;
-    memset(h->bytes + h->len, 0, to - from);
 }
 
 /* Joins neighbours of one rank among the next few runs. */
@@ -171,21 +179,33 @@ raise_dense(struct hyperloglog *h, struct hyperloglog_mark mark)
         : HYPERLOGLOG_SAME;
 }
 
+/* Where a run begins. */
+struct place {
+    size_t at;
+    unsigned reg;
+};
+#define FIRST_RUN ((struct place){HEAD, 0})
+
+/* The search begins at *from: the first run, or one that ends before the mark's register. *from
+ * becomes the run before the mark's, if there is one; that run still begins there afterwards. */
 static enum hyperloglog_change
-raise_sparse(struct hyperloglog *h, struct hyperloglog_mark mark, size_t sparse_max)
+raise_sparse(
+    struct hyperloglog *h, struct hyperloglog_mark mark, size_t sparse_max, struct place *from)
 {
     struct hyperloglog_run run;
-    size_t before, at = HEAD, next = HEAD;
-    unsigned first, behind = 0; /* registers of the run at `at` */
+    struct place before;
+    size_t at = from->at, next = at;
+    unsigned first = from->reg, behind = first; /* registers of the run at `at` */
     do {
         if (next >= h->len)
             return HYPERLOGLOG_DAMAGED;
-        before = at;
+        before = (struct place){at, first};
         at = next;
-        next = type_hyperloglog_run(h, at, &run);
+        next = read_run(h, at, &run);
         first = behind;
         behind += run.count;
     } while (mark.at >= behind);
+    *from = before;
     if (next > h->len)
         return HYPERLOGLOG_DAMAGED;
     if (run.rank >= mark.rank)
@@ -196,7 +216,7 @@ raise_sparse(struct hyperloglog *h, struct hyperloglog_mark mark, size_t sparse_
     if (n > next - at && (len > sparse_max || len > TYPE_HYPERLOGLOG_SPARSE_MAX))
         return type_hyperloglog_make_dense(h) ? raise_dense(h, mark) : HYPERLOGLOG_DAMAGED;
     splice(h, at, next, split, n);
-    join_runs(h, before);
+    join_runs(h, before.at);
     return HYPERLOGLOG_RAISED;
 }
 
@@ -205,7 +225,7 @@ raise_sparse(struct hyperloglog *h, struct hyperloglog_mark mark, size_t sparse_
 void
 type_hyperloglog_init(struct hyperloglog *h)
 {
-    memset(h, 0, sizeof *h);
+    memset(h->bytes, 0, HEAD);
     memcpy(h->bytes, "HYLL", AT_FORM);
     h->bytes[AT_FORM] = SPARSE;
     h->len = (size_t)(put_run(h->bytes + HEAD, REGISTERS, 0) - h->bytes);
@@ -218,36 +238,59 @@ type_hyperloglog_read(struct hyperloglog *h, const struct string_view *v)
         return false;
     h->len = v->len;
     type_string_copy(v, 0, h->bytes, v->len);
-    memset(h->bytes + v->len, 0, sizeof h->bytes - v->len);
     return true;
 }
 
-enum hyperloglog_change
-type_hyperloglog_raise(struct hyperloglog *h, struct hyperloglog_mark mark, size_t sparse_max)
+static enum hyperloglog_change
+raise_from(
+    struct hyperloglog *h, struct hyperloglog_mark mark, size_t sparse_max, struct place *from)
 {
     if (!is_dense(h)) {
         if (mark.rank <= RUN_RANK_MAX)
-            return raise_sparse(h, mark, sparse_max);
+            return raise_sparse(h, mark, sparse_max, from);
         if (!type_hyperloglog_make_dense(h))
             return HYPERLOGLOG_DAMAGED;
     }
     return raise_dense(h, mark);
 }
 
+enum hyperloglog_change
+type_hyperloglog_raise(struct hyperloglog *h, struct hyperloglog_mark mark, size_t sparse_max)
+{
+    return raise_from(h, mark, sparse_max, &FIRST_RUN);
+}
+
+/* Each search in a sparse value goes on from the last one. */
+void
+type_hyperloglog_raise_all(struct hyperloglog *h, uint8_t ranks[REGISTERS], size_t sparse_max)
+{
+    const struct simd *simd = simd_best();
+    struct place from = FIRST_RUN;
+    for (size_t reg = 0; !is_dense(h); reg++) {
+        struct hyperloglog_run run;
+        reg += simd->skip(ranks + reg, REGISTERS - reg, 0);
+        if (reg == REGISTERS)
+            return;
+        read_run(h, from.at, &run);
+        if (reg < from.reg + run.count) /* the last change has joined this run with later ones */
+            from = FIRST_RUN;
+        raise_from(h, (struct hyperloglog_mark){(uint16_t)reg, ranks[reg]}, sparse_max, &from);
+    }
+    type_hyperloglog_join(h, ranks);
+    simd->pack((uint8_t *)h->bytes + HEAD, ranks, GROUPS);
+}
+
 bool
 type_hyperloglog_make_dense(struct hyperloglog *h)
 {
-    uint8_t ranks[REGISTERS] = {0};
     if (is_dense(h))
         return true;
+    uint8_t ranks[REGISTERS] = {0};
     if (!type_hyperloglog_join(h, ranks))
         return false;
     h->bytes[AT_FORM] = DENSE;
     h->len = TYPE_HYPERLOGLOG_DENSE_LEN;
-    for (unsigned i = 0; i < REGISTERS; i += 4)
-        group_store(h->bytes + type_hyperloglog_group_at(i),
-            ranks[i] | (uint32_t)ranks[i + 1] << 6 | (uint32_t)ranks[i + 2] << 12 |
-                (uint32_t)ranks[i + 3] << 18);
+    simd_best()->pack((uint8_t *)h->bytes + HEAD, ranks, GROUPS);
     return true;
 }
 
@@ -259,33 +302,52 @@ type_hyperloglog_outdate(struct hyperloglog *h)
 
 /* ---- joining and counting ---------------------------------------------------------------------------------- */
 
-static void
-join_dense(const struct hyperloglog *h, uint8_t ranks[REGISTERS])
-{
-    for (unsigned i = 0; i < REGISTERS; i += 4) {
-        uint32_t four = group_load(h->bytes + type_hyperloglog_group_at(i));
-        for (unsigned k = 0; k < 4; k++, four /= RANKS)
-            ranks[i + k] = four % RANKS > ranks[i + k] ? four % RANKS : ranks[i + k];
-    }
-}
-
 bool
 type_hyperloglog_join(const struct hyperloglog *h, uint8_t ranks[REGISTERS])
 {
     struct hyperloglog_run run;
     unsigned reg = 0;
     if (is_dense(h)) {
-        join_dense(h, ranks);
+        simd_best()->unpack_max(ranks, (const uint8_t *)h->bytes + HEAD, GROUPS);
         return true;
     }
     for (size_t at = HEAD; at < h->len; reg += run.count) {
-        at = type_hyperloglog_run(h, at, &run);
+        at = read_run(h, at, &run);
         if (reg + run.count > REGISTERS)
             return false;
         for (unsigned i = reg; run.rank > 0 && i < reg + run.count; i++)
             ranks[i] = run.rank > ranks[i] ? run.rank : ranks[i];
     }
     return reg == REGISTERS;
+}
+
+static void
+join_dense_string(const struct string_view *v, uint8_t *ranks)
+{
+    xassert(v->len == TYPE_HYPERLOGLOG_DENSE_LEN);
+    for (size_t at = HEAD, n; at < v->len;) {
+        char group[TYPE_HYPERLOGLOG_GROUP];
+        const char *bytes = type_string_piece(v, at, &n);
+        if (n < sizeof group) { /* it lies in two pieces */
+            type_string_copy(v, at, group, sizeof group);
+            bytes = group;
+            n = sizeof group;
+        }
+        size_t groups = n / sizeof group;
+        simd_best()->unpack_max(ranks, (const uint8_t *)bytes, groups);
+        ranks += groups * SIMD_GROUP_NUMBERS;
+        at += groups * sizeof group;
+    }
+}
+
+bool
+type_hyperloglog_join_string(const struct string_view *v, uint8_t ranks[REGISTERS])
+{
+    struct hyperloglog h;
+    if (!type_hyperloglog_is_dense(v))
+        return type_hyperloglog_read(&h, v) && type_hyperloglog_join(&h, ranks);
+    join_dense_string(v, ranks);
+    return true;
 }
 
 /* Ertl's sigma and tau: what registers without an element, and those of the highest rank, add. Both sums are
@@ -336,8 +398,7 @@ uint64_t
 type_hyperloglog_count_ranks(const uint8_t ranks[REGISTERS])
 {
     unsigned having[RANKS] = {0};
-    for (unsigned i = 0; i < REGISTERS; i++)
-        having[ranks[i] % RANKS]++;
+    simd_best()->histogram(having, ranks, REGISTERS);
     return estimate(having);
 }
 
@@ -347,16 +408,14 @@ type_hyperloglog_count(const struct hyperloglog *h, uint64_t *count)
     unsigned having[RANKS] = {0}, reg = 0;
     struct hyperloglog_run run;
     if (is_dense(h)) {
-        for (reg = 0; reg < REGISTERS; reg += 4) {
-            uint32_t four = group_load(h->bytes + type_hyperloglog_group_at(reg));
-            for (unsigned k = 0; k < 4; k++, four /= RANKS)
-                having[four % RANKS]++;
-        }
-    } else {
-        for (size_t at = HEAD; at < h->len; reg += run.count) {
-            at = type_hyperloglog_run(h, at, &run);
-            having[run.rank] += run.count;
-        }
+        uint8_t ranks[REGISTERS] = {0};
+        type_hyperloglog_join(h, ranks);
+        *count = type_hyperloglog_count_ranks(ranks);
+        return true;
+    }
+    for (size_t at = HEAD; at < h->len; reg += run.count) {
+        at = read_run(h, at, &run);
+        having[run.rank] += run.count;
     }
     *count = reg == REGISTERS ? estimate(having) : 0;
     return reg == REGISTERS;

@@ -66,7 +66,7 @@ bool type_hyperloglog_group_raise(char group[TYPE_HYPERLOGLOG_GROUP], struct hyp
 
 struct hyperloglog {
     size_t len;
-    char bytes[TYPE_HYPERLOGLOG_SPARSE_MAX + 8]; /* zeros behind the end */
+    char bytes[TYPE_HYPERLOGLOG_SPARSE_MAX + 8];
 };
 
 enum hyperloglog_change { HYPERLOGLOG_SAME, HYPERLOGLOG_RAISED, HYPERLOGLOG_DAMAGED };
@@ -92,6 +92,13 @@ bool type_hyperloglog_count(const struct hyperloglog *h, uint64_t *count);
 
 /* Raises ranks to the value's where those are higher, which joins the two. False: damaged. */
 bool type_hyperloglog_join(const struct hyperloglog *h, uint8_t ranks[TYPE_HYPERLOGLOG_REGISTERS]);
+/* The same with a string that is one. It reads a dense value where that lies. */
+bool type_hyperloglog_join_string(
+    const struct string_view *v, uint8_t ranks[TYPE_HYPERLOGLOG_REGISTERS]);
+/* type_hyperloglog_raise for each register with a rank, in their order. The value must not be
+ * damaged. `ranks` may be raised to the value's. */
+void type_hyperloglog_raise_all(
+    struct hyperloglog *h, uint8_t ranks[TYPE_HYPERLOGLOG_REGISTERS], size_t sparse_max);
 uint64_t type_hyperloglog_count_ranks(const uint8_t ranks[TYPE_HYPERLOGLOG_REGISTERS]);
 
 /* The run that begins at `at` of a sparse value; returns where the next one does. */
