@@ -81,14 +81,26 @@ cmd_geo_out_distance(struct cmd *c, double distance)
 {
     int64_t parts = llrint(distance * 10000);
     uint64_t size = parts < 0 ? 0 - (uint64_t)parts : (uint64_t)parts;
-    resp_out_bulkf(c->out, "%s%lu.%04lu", parts < 0 ? "-" : "", size / 10000, size % 10000);
+    char text[2 * DECIMAL_DIGITS] = "-";
+    size_t n = parts < 0;
+    n += decimal_write_unsigned(size / 10000, text + n);
+    size_t point = n;
+    n += decimal_write_unsigned(10000 + size % 10000, text + n); /* the point replaces the 1 */
+    text[point] = '.';
+    char *to = resp_out_bulk_begin(c->out, n);
+    if (to)
+        memcpy(to, text, n);
 }
 
+/* 17 digits behind the point, without the zeros at their end. */
 static void
 out_degrees(struct cmd *c, double degrees)
 {
-    char text[CMD_LONG_DOUBLE_MAX];
-    size_t n = cmd_render_long_double(degrees, text);
+    char text[REAL_CHARS];
+    size_t n = real_write_fixed(degrees, REAL_PLACES_MAX, text);
+    while (text[n - 1] == '0')
+        n--;
+    n -= text[n - 1] == '.';
     resp_out_double_text(c->out, text, n);
 }
 

@@ -1,6 +1,7 @@
 /* cmd_geo_search.c - GEOSEARCH, GEORADIUS and their relatives: members within an area.
  *
- * An area is covered by at most nine ranges of cells, which are ranges of scores. What lies in them is measured, and
+ * An area is covered by at most nine ranges of cells, which are ranges of scores; a polygon only by
+ * their parts near it. What lies in them is measured, and
  * what is inside is copied out; then a reading command drops its lock, and sorts and replies without it.
  * Options are read, and errors answered, in Redis 7.0.15's order.
  *
@@ -20,6 +21,9 @@
 #include "types/zset/type_zset.h"
 
 #define PROGRESS_EVERY 4096u /* members, comparisons */
+#define PARTS_MAX 64u        /* of one cell around a polygon; a power of 4 */
+#define PART_MEMBERS 32ull   /* a part with more, on average, is divided again */
+#define RANGES_MAX (GEO_RANGES_MAX * PARTS_MAX)
 
 /* The commands, by what they take. */
 enum kind {
@@ -158,6 +162,7 @@ read_polygon(struct cmd *c, struct search *s, int *i)
     for (++*i; s->polygon.n < n; *i += 2)
         if (!cmd_geo_place(c, *i + 1, &s->polygon.corner[s->polygon.n++]))
             return false;
+    geo_bound(&s->polygon);
     s->area = geo_around(&s->polygon);
     s->flags |= BY_POLYGON;
     return true;
@@ -287,15 +292,50 @@ ranks_of(const struct search *s, const struct geo_cells *range)
     return type_zset_by_score(s->source, &scores);
 }
 
+/* Adds those parts of a cell that may touch the polygon, in their order; returns the new count.
+ * Each part costs a search, so a cell with few members has fewer parts. */
+static unsigned
+add_parts(const struct search *s, struct geo_cells cell, struct geo_cells *ranges, unsigned n)
+{
+    uint64_t members = ranks_of(s, &cell).count, size = cell.end - cell.from;
+    for (unsigned parts = 1; parts < PARTS_MAX && parts * PART_MEMBERS < members && size > 1;
+         parts *= 4)
+        size /= 4;
+    for (struct geo_cells part = {cell.from, cell.from + size}; part.from < cell.end;
+         part.from += size, part.end += size) {
+        if (!geo_may_touch(&s->polygon, part))
+            continue;
+        if (n > 0 && ranges[n - 1].end == part.from)
+            ranges[n - 1].end = part.end;
+        else
+            ranges[n++] = part;
+    }
+    return n;
+}
+
+/* The cells to look through; returns how many ranges. */
+static unsigned
+cover(const struct search *s, struct geo_cells ranges[RANGES_MAX])
+{
+    struct geo_cells around[GEO_RANGES_MAX];
+    unsigned n = 0;
+    if (!s->polygon.n)
+        return geo_cover(&s->area, ranges);
+    for (unsigned i = 0, all = geo_cover(&s->area, around); i < all; i++)
+        if (geo_may_touch(&s->polygon, around[i]))
+            n = add_parts(s, around[i], ranges, n);
+    return n;
+}
+
 /* How many will be looked at, if ANY does not end it? */
 static uint64_t
 members_near(const struct search *s)
 {
-    struct geo_cells ranges[GEO_RANGES_MAX];
+    struct geo_cells ranges[RANGES_MAX];
     uint64_t n = 0;
     if (s->flags & ANY)
         return 0;
-    for (unsigned i = 0, all = geo_cover(&s->area, ranges); i < all; i++)
+    for (unsigned i = 0, all = cover(s, ranges); i < all; i++)
         n += ranks_of(s, &ranges[i]).count;
     return n;
 }
@@ -304,17 +344,17 @@ members_near(const struct search *s)
 static void
 search(struct cmd *c, const struct search *s, struct harvest *h)
 {
-    struct geo_cells ranges[GEO_RANGES_MAX];
+    struct geo_cells ranges[RANGES_MAX];
     size_t enough = s->flags & ANY ? (size_t)s->count : SIZE_MAX, seen = 0;
-    for (unsigned i = 0, n = geo_cover(&s->area, ranges); i < n && h->count < enough; i++) {
+    for (unsigned i = 0, n = cover(s, ranges); i < n && h->count < enough; i++) {
         struct type_zset_ranks ranks = ranks_of(s, &ranges[i]);
         struct type_zset_walk w;
         double metres;
         type_zset_walk_begin(&w, s->source, ranks.from, false);
         for (; ranks.count > 0 && h->count < enough && type_zset_walk_next(&w); ranks.count--) {
             struct geo_place place = cmd_geo_place_of(w.score);
-            if (geo_is_inside(&s->area, place, &metres) &&
-                (!s->polygon.n || geo_is_in_polygon(&s->polygon, place)))
+            if ((!s->polygon.n || geo_is_in_polygon(&s->polygon, place)) &&
+                geo_is_inside(&s->area, place, &metres))
                 add(h, &w.name, w.score, metres);
             if (++seen % PROGRESS_EVERY == 0)
                 cmd_progress(c);

@@ -150,11 +150,43 @@ geo_is_inside(const struct geo_area *a, struct geo_place p, double *metres)
 
 /* ---- polygons ---------------------------------------------------------------------------------------------- */
 
+void
+geo_bound(struct geo_polygon *polygon)
+{
+    const double margin = 1e-9; /* degrees; more than rounding moves the crossing of an edge */
+    struct geo_place least = polygon->corner[0], most = least;
+    for (unsigned i = 1; i < polygon->n; i++) {
+        struct geo_place p = polygon->corner[i];
+        least = (struct geo_place){
+            fmin(least.longitude, p.longitude), fmin(least.latitude, p.latitude)};
+        most = (struct geo_place){
+            fmax(most.longitude, p.longitude), fmax(most.latitude, p.latitude)};
+    }
+    polygon->least = (struct geo_place){least.longitude - margin, least.latitude};
+    polygon->most = (struct geo_place){most.longitude + margin, most.latitude};
+}
+
+static bool
+overlaps(const struct geo_polygon *polygon, struct geo_place least, struct geo_place most)
+{
+    return most.latitude >= polygon->least.latitude && least.latitude <= polygon->most.latitude &&
+        most.longitude >= polygon->least.longitude && least.longitude <= polygon->most.longitude;
+}
+
+/* The first cell is the south-western one, and the last the north-eastern one. */
+bool
+geo_may_touch(const struct geo_polygon *polygon, struct geo_cells cells)
+{
+    return overlaps(polygon, geo_middle(cells.from), geo_middle(cells.end - 1));
+}
+
 /* A ray to the east crosses the border an odd number of times. */
 bool
 geo_is_in_polygon(const struct geo_polygon *polygon, struct geo_place p)
 {
     bool inside = false;
+    if (!overlaps(polygon, p, p))
+        return false;
     for (unsigned i = 0, last = polygon->n - 1; i < polygon->n; last = i++) {
         struct geo_place a = polygon->corner[i], b = polygon->corner[last];
         if ((a.latitude > p.latitude) != (b.latitude > p.latitude) &&

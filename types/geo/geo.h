@@ -54,8 +54,11 @@ bool geo_is_inside(const struct geo_area *a, struct geo_place p, double *metres)
 /* A polygon whose last corner joins the first. Its edges are straight on a map of longitudes and latitudes. */
 struct geo_polygon {
     struct geo_place *corner;
-    unsigned n; /* at least 3 */
+    unsigned n;                   /* at least 3 */
+    struct geo_place least, most; /* of a box around it */
 };
+/* Finds that box, which geo_is_in_polygon needs. */
+void geo_bound(struct geo_polygon *polygon);
 bool geo_is_in_polygon(const struct geo_polygon *polygon, struct geo_place p);
 /* A circle that the polygon lies in, around the middle of its corners. */
 struct geo_area geo_around(const struct geo_polygon *polygon);
@@ -68,5 +71,7 @@ struct geo_cells {
 /* The cells to look through, in the order in which Redis does, which is that of its unsorted replies;
  * returns how many ranges. */
 unsigned geo_cover(const struct geo_area *a, struct geo_cells ranges[GEO_RANGES_MAX]);
+/* May a place of these cells lie in the polygon's box? They are all that one larger cell holds. */
+bool geo_may_touch(const struct geo_polygon *polygon, struct geo_cells cells);
 
 #endif
