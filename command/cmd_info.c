@@ -47,7 +47,6 @@ struct info {
     unsigned db; /* the client's */
     struct buf *text;
     struct metrics metrics;
-    const struct metric *last; /* that was looked for */
 };
 
 /* One field; the text has its line's end. */
@@ -60,14 +59,13 @@ put_field(void *info, const struct metric *m, const struct metric_sample *s)
     FIELD((struct info *)info, "%s:%.0f", m->field, s->value);
 }
 
-/* Fields that are whole numbers of the table of metrics; blanks between their names. */
+/* Fields that are whole numbers of the table of metrics; one blank between their names. */
 static void
 fields(struct info *i, const char *names)
 {
-    for (size_t n; *names; names += n + strspn(names + n, " ")) {
-        n = strcspn(names, " ");
-        i->last = metrics_of_field(i->last, names, n);
-        metrics_read(&i->metrics, i->last);
+    for (const char *end; *names; names = end + (*end == ' ')) {
+        end = strchrnul(names, ' ');
+        metrics_read(&i->metrics, metrics_of_field(names, (size_t)(end - names)));
     }
 }
 
@@ -575,7 +573,7 @@ void
 cmd_info(struct cmd *c)
 {
     struct buf text;
-    struct info i = {.engine = c->engine, .db = c->session->db, .text = &text, .last = metrics_table, .metrics = {.engine = c->engine, .give = put_field, .arg = &i}};
+    struct info i = {.engine = c->engine, .db = c->session->db, .text = &text, .metrics = {.engine = c->engine, .give = put_field, .arg = &i}};
     if (!replica_info_wait(c))
         return;
     buf_init(&text);

@@ -12,6 +12,7 @@
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_log.h"
 #include "lib/base/clock.h"
+#include "lib/base/murmur.h"
 #include "lib/base/xassert.h"
 #include "runtime/memory/cold.h"
 #include "runtime/memory/db_usage.h"
@@ -645,13 +646,28 @@ metrics_number(const struct metrics *r, const char *name)
     return m->number(r, m->member);
 }
 
-const struct metric *
-metrics_of_field(const struct metric *from, const char *field, size_t len)
+static bool
+is_field(const struct metric *m, const char *field, size_t len)
 {
-    const struct metric *m = from;
-    while (!m->field || strncmp(m->field, field, len) != 0 || m->field[len]) {
-        m = m[1].name ? m + 1 : metrics_table;
-        xassert(m != from);
+    return m->field && strncmp(m->field, field, len) == 0 && !m->field[len];
+}
+
+#define FIELD_PLACES 1024u
+_Static_assert(
+    sizeof metrics_table / sizeof *metrics_table <= FIELD_PLACES / 2, "searches are short");
+
+/* A hash table, with linear probing, of the rows that were asked for. */
+const struct metric *
+metrics_of_field(const char *field, size_t len)
+{
+    static const struct metric *known[FIELD_PLACES];
+    size_t place = murmur_64(field, len, 0) % FIELD_PLACES;
+    while (known[place] && !is_field(known[place], field, len))
+        place = (place + 1) % FIELD_PLACES;
+    for (const struct metric *m = metrics_table; !known[place]; m++) {
+        xassert(m->name);
+        if (is_field(m, field, len))
+            known[place] = m;
     }
-    return m;
+    return known[place];
 }

@@ -70,9 +70,8 @@ const struct metric *metrics_find(const char *name);
 /* The value of a metric that has only one. */
 double metrics_number(const struct metrics *r, const char *name);
 
-/* The row of what INFO calls so. Looks from a row on, and then from the beginning: who asks in the
- * table's order finds it at once. There must be one. */
-const struct metric *metrics_of_field(const struct metric *from, const char *field, size_t len);
+/* The row of what INFO calls so. There must be one. Only for a process's main thread. */
+const struct metric *metrics_of_field(const char *field, size_t len);
 
 /* metrics_each.c's: metrics with labels. */
 double metrics_refused_for(const struct metrics *r, bool disk); /* else memory */

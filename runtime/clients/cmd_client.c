@@ -73,28 +73,36 @@ request_bytes(const struct cmd *c)
     return n;
 }
 
+/* Destroys the text. */
 static void
-reply_lines(struct cmd *c, const struct client_filter *f, bool only_me)
+reply_lines(struct cmd *c, struct buf *text)
+{
+    if (buf_failed(text))
+        cmd_error(c, "ERR out of process memory for the list of clients");
+    else
+        resp_out_verbatim(
+            c->out, "txt", buf_pending(text) ? buf_head(text) : "", buf_pending(text));
+    buf_destroy(text);
+}
+
+static void
+list_clients(struct cmd *c, const struct client_filter *f)
 {
     struct buf text;
     size_t n = 0;
     c->session->in_bytes = request_bytes(c);
     clients_update(c->engine, c->session);
-    struct client_view *all = only_me ? clients_all(c->engine, &n) : moving_and_all(c->engine, &n);
+    struct client_view *all = moving_and_all(c->engine, &n);
     int64_t now = clock_wall_ms();
     buf_init(&text);
+    text.failed = !all;
     for (size_t i = 0; all && i < n; i++) {
-        if (only_me ? all[i].copy.id != c->session->id : !client_filter_fits(f, &all[i]))
+        if (!client_filter_fits(f, &all[i]))
             continue;
         clients_line(c->engine, &text, &all[i], now);
         buf_append_str(&text, "\n");
     }
-    if (!all || buf_failed(&text))
-        cmd_error(c, "ERR out of process memory for the list of clients");
-    else
-        resp_out_verbatim(
-            c->out, "txt", buf_pending(&text) ? buf_head(&text) : "", buf_pending(&text));
-    buf_destroy(&text);
+    reply_lines(c, &text);
     free(all);
 }
 
@@ -103,14 +111,19 @@ cmd_client_list(struct cmd *c)
 {
     struct client_filter f = {0};
     if (client_filter_read(c, 2, &f))
-        reply_lines(c, &f, false);
+        list_clients(c, &f);
     client_filter_free(&f);
 }
 
 void
 cmd_client_info(struct cmd *c)
 {
-    reply_lines(c, NULL, true);
+    struct buf text;
+    buf_init(&text);
+    c->session->in_bytes = request_bytes(c);
+    clients_describe(c->engine, c->session, &text);
+    buf_append_str(&text, "\n");
+    reply_lines(c, &text);
 }
 
 /* ---- KILL --------------------------------------------------------------------------------------------------------------------- */

@@ -12,6 +12,7 @@
 #include "runtime/clients/clients.h"
 #include "runtime/clients/subscriptions.h"
 #include "runtime/config/redis_version.h"
+#include "runtime/pubsub/patterns.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/check.h"
 #include "shm/log/shm_ring.h"
@@ -341,19 +342,8 @@ cmd_pubsub_shardnumsub(struct cmd *c)
     count_listeners(c, CHANNELS_SHARD);
 }
 
-static void
-count_one(void *arg, const struct shm_entry_sh *entry)
-{
-    (void)entry;
-    ++*(int64_t *)arg;
-}
-
 void
 cmd_pubsub_numpat(struct cmd *c)
 {
-    int64_t n = 0;
-    channels_lock(c->engine);
-    channels_each(c->engine, CHANNELS_PATTERNS, count_one, &n);
-    channels_unlock(c->engine);
-    resp_out_int(c->out, n);
+    resp_out_int(c->out, (int64_t)patterns_count(c->engine));
 }

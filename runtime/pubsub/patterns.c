@@ -19,7 +19,9 @@ const struct part part_patterns = {.name = "patterns", .close = patterns_close};
 struct patterns {
     uint64_t changes; /* the count with which they were read */
     bool read;
-    struct buf bytes; /* of struct pattern */
+    struct buf bytes;               /* of struct pattern */
+    uint64_t owners[SHM_SLOTS_MAX]; /* of slots and mailboxes, when patterns_count last looked */
+    bool all_heard;                 /* with these owners, each record has listeners */
 };
 
 struct pattern {
@@ -52,13 +54,20 @@ copy_record(void *arg, const struct shm_entry_sh *entry)
     b->len += p.size;
 }
 
+/* NULL: no private memory. */
+static struct patterns *
+own_patterns(struct engine *e)
+{
+    if (!e->patterns)
+        e->patterns = calloc(1, sizeof *e->patterns);
+    return e->patterns;
+}
+
 /* Makes the copy that of now. False: no private memory. */
 static bool
 refresh(struct engine *e)
 {
-    if (!e->patterns)
-        e->patterns = calloc(1, sizeof *e->patterns);
-    struct patterns *p = e->patterns;
+    struct patterns *p = own_patterns(e);
     if (!p)
         return false;
     const volatile uint64_t *changes = &e->control->pattern_changes;
@@ -90,6 +99,44 @@ patterns_add_matching(
             channels_add_entry(e, entry, a);
     }
     return true;
+}
+
+static void
+notice_new_owners(const struct shm_region *r, struct patterns *p)
+{
+    for (unsigned slot = 0; slot < r->nslots; slot++) {
+        uint64_t owner = (uint64_t)atomic_load(&r->slots[slot].generation) << 32 |
+            shm_mail_address(r, slot).generation;
+        p->all_heard &= p->owners[slot] == owner;
+        p->owners[slot] = owner;
+    }
+}
+
+static void
+count_record(void *count, const struct shm_entry_sh *entry)
+{
+    (void)entry;
+    ++*(uint64_t *)count;
+}
+
+/* The last listener who leaves takes the record away. A record stays without listeners only where
+ * a mailbox was shut (channels.h), and a slot's owner has changed then. */
+uint64_t
+patterns_count(struct engine *e)
+{
+    struct patterns *p = own_patterns(e);
+    channels_lock(e);
+    uint64_t records = channels_count(e, CHANNELS_PATTERNS), heard = 0;
+    if (p)
+        notice_new_owners(e->region, p);
+    if (p && p->all_heard)
+        heard = records;
+    else
+        channels_each(e, CHANNELS_PATTERNS, count_record, &heard);
+    if (p)
+        p->all_heard = heard == records;
+    channels_unlock(e);
+    return heard;
 }
 
 void

@@ -15,6 +15,9 @@
 /* Adds those with a pattern that fits a channel. False: no private memory for the copy. */
 bool patterns_add_matching(
     struct engine *e, const char *channel, size_t len, struct channels_audience *a);
+/* How many patterns have listeners. It takes CHANNELS, and walks over the patterns only after a
+ * process was replaced. */
+uint64_t patterns_count(struct engine *e);
 void patterns_close(struct engine *e);
 
 #endif

@@ -217,7 +217,10 @@ usage_database(const struct engine *e, unsigned db, int64_t now_ms, struct usage
     *d = (struct usage_database){0};
     for (unsigned s = 0; s < e->region->nshards; s++) {
         const volatile struct shm_dbroot_sh *root = shm_region_dbroot(e->region, s, db);
-        d->keys += root->tree.count;
+        uint64_t keys = root->tree.count;
+        if (keys == 0) /* most databases are empty */
+            continue;
+        d->keys += keys;
         d->expiring += root->expires;
         d->timed += shm_timed_count(e->region, s, db);
         ttl += (int64_t)(root->expiry_sum - root->expires * (uint64_t)now_ms);

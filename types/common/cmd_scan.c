@@ -22,6 +22,7 @@
 #define CURSOR_SHIFT 12     /* a cursor is the leading 52 bits of a position: below 2^53 */
 #define SCAN_HOLD 256u      /* entries looked at before the lock is dropped for others */
 #define SCAN_COUNT 10       /* without COUNT */
+#define STEP_ENTRIES 16u    /* that count as one small step of a long read (long_read.h) */
 #define DBSIZE_TRIES 3      /* without locks */
 #define RANDOM_TRIES 100    /* keys met by chance; then the first one that is not expired */
 
@@ -55,30 +56,46 @@ is_elsewhere(const struct cmd *c, uint64_t position)
 static bool
 is_asked_for(const struct scan *s, const struct shm_entry_sh *e)
 {
+    if (!s->type)
+        return true;
     const char *name = type_value_name(e);
-    return !s->type || (cmd_arg_len(s->c, s->type) == strlen(name) && strncasecmp(cmd_arg(s->c, s->type), name, strlen(name)) == 0);
+    return cmd_arg_len(s->c, s->type) == strlen(name) && strncasecmp(cmd_arg(s->c, s->type), name, strlen(name)) == 0;
+}
+
+/* A name that does not lie in its entry is compared when it has been copied. */
+static bool
+may_match(const struct scan *s, const struct shm_entry_sh *e)
+{
+    return !s->match || (e->flags & SHM_ENTRY_KEYBLOB) ||
+        glob_match(s->match->data, s->match->len, shm_entry_key(e), shm_entry_klen(e));
+}
+
+/* Of an entry that may match. Only a cluster looks at the position. */
+static void
+collect(struct scan *s, uint64_t position, const struct shm_entry_sh *e)
+{
+    struct string_view key;
+    size_t mark = s->names.len;
+    if (is_expired(s->c, e) || is_elsewhere(s->c, position) || !is_asked_for(s, e))
+        return;
+    type_string_view_key(&key, s->c->engine->region, e);
+    char *to = resp_out_bulk_begin(&s->found, key.len);
+    if (!to)
+        return;
+    type_string_copy(&key, 0, to, key.len);
+    if (s->match && (e->flags & SHM_ENTRY_KEYBLOB) && !glob_match(s->match->data, s->match->len, to, key.len))
+        buf_truncate(&s->names, mark);
+    else
+        s->count++;
 }
 
 static void
 scan_one(void *arg, uint64_t position, struct shm_place *p)
 {
     struct scan *s = arg;
-    struct string_view key;
-    size_t mark = s->names.len;
     s->seen++;
-    if (is_expired(s->c, p->entry) || is_elsewhere(s->c, position) || !is_asked_for(s, p->entry))
-        return;
-    type_string_view_key(&key, s->c->engine->region, p->entry);
-    if (s->match && key.bytes && !glob_match(s->match->data, s->match->len, key.bytes, key.len))
-        return;
-    char *to = resp_out_bulk_begin(&s->found, key.len);
-    if (!to)
-        return;
-    type_string_copy(&key, 0, to, key.len);
-    if (s->match && !key.bytes && !glob_match(s->match->data, s->match->len, to, key.len))
-        buf_truncate(&s->names, mark);
-    else
-        s->count++;
+    if (may_match(s, p->entry))
+        collect(s, position, p->entry);
 }
 
 static void
@@ -187,7 +204,41 @@ cmd_scan(struct cmd *c)
     scan_reply(&s);
 }
 
-/* Calls scan_one for every key. All shards are held. */
+struct walk {
+    struct scan *scan;
+    uint64_t from; /* the walk has seen all positions before this one */
+};
+
+/* To learn a key's position means to hash it. That is needed only in a cluster, and where the segment was merged with one that
+ * the walk has seen, while others had the locks. */
+static void
+scan_segment(void *arg, struct shm_segment_sh *segment)
+{
+    const struct walk *w = arg;
+    const struct engine *e = w->scan->c->engine;
+    const bool needs_position = e->exec.cluster || segment->prefix < w->from;
+    const struct shm_entry_sh *entries[SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS];
+    unsigned n = 0;
+    xassert(segment->buckets <= SHM_SEGMENT_BUCKETS_MAX);
+    for (unsigned b = 0; b < segment->buckets; b++) {
+        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
+            if (!segment->bucket[b].slot[i])
+                continue;
+            entries[n] = shm_at(e->region, segment->bucket[b].slot[i] << 16 >> 16);
+            __builtin_prefetch(entries[n++]);
+        }
+    }
+    w->scan->seen += n;
+    for (unsigned i = 0; i < n; i++) {
+        if (!may_match(w->scan, entries[i]))
+            continue;
+        uint64_t position = needs_position ? shm_table_key_position(e->region, entries[i]) : w->from;
+        if (position >= w->from)
+            collect(w->scan, position, entries[i]);
+    }
+}
+
+/* Collects every key that matches. All shards are held. */
 static void
 scan_all(struct scan *s)
 {
@@ -195,8 +246,12 @@ scan_all(struct scan *s)
     uint64_t position = 0;
     do {
         struct shm_tree t = shm_tree_of_db(r, shm_region_shard(r, position), s->c->db);
-        while (shm_table_scan(&t, &position, scan_one, s))
-            ;
+        for (bool more = true; more;) {
+            uint64_t seen = s->seen;
+            more = shm_table_walk(&t, &position, scan_segment, &(struct walk){s, position});
+            for (uint64_t steps = (s->seen - seen) / STEP_ENTRIES; steps > 0; steps--)
+                shm_region_rest(r);
+        }
         cmd_progress(s->c);
     } while (position != 0);
 }

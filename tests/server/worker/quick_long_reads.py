@@ -332,7 +332,22 @@ def keys_of_one_moment(server):
                 c.send("KEYS", "key*")
                 assert read_count(c) == ELEMENTS
         assert sum(others_create_keys(server, c) for _ in range(5)) > 5 * ENOUGH
+        keys_while_the_table_shrinks(server, c)
         c.command("DEL", *c.command("KEYS", "key*"))
+
+
+def keys_while_the_table_shrinks(server, reader):
+    """Parts of the table that KEYS has seen merge with others, and still each key comes once."""
+    stay = sorted(b"key%d" % i for i in range(0, ELEMENTS, 10))
+    leave = ["key%d" % i for i in range(ELEMENTS) if i % 10]
+    with server.connect(timeout=120) as other:
+        begin(server, reader, "KEYS", "key*0")
+        for first in range(0, len(leave), 500):
+            other.command("DEL", *leave[first:first + 500])
+            if has_answer(reader):
+                assert sorted(reader.read()) == stay
+                reader.send("KEYS", "key*0")
+        assert sorted(reader.read()) == stay
 
 
 def others_create_keys(server, reader):

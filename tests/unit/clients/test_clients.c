@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "runtime/clients/clients.h"
+#include "runtime/pubsub/patterns.h"
 #include "runtime/server/control.h"
 #include "tests/lib/rig.h"
 
@@ -54,5 +55,23 @@ Test(clients, are_all_seen_while_one_changes)
     clients_remove(&k.engine, &a);
     cr_assert_eq(count_clients(&k), before + 1);
     clients_remove(&k.engine, &b);
+    rig_close(&k);
+}
+
+/* The records of a dead worker stay until its successor removes them. Each count is asked twice: the second needs no walk. */
+Test(clients, patterns_of_the_dead_do_not_count)
+{
+    static const struct {
+        const char *step;
+        uint64_t patterns;
+    } steps[] = {{"!listen PSUBSCRIBE a* b*", 2}, {"!listen PSUBSCRIBE b* c*", 3}, {"!ghost PSUBSCRIBE c* d* e*", 3},
+        {"!listen PSUBSCRIBE d*", 4}, {"!purge", 4}, {"!listen PSUBSCRIBE f* g* | PUNSUBSCRIBE f*", 5}};
+    struct rig k;
+    rig_open(&k, 20);
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        rig_do(&k, steps[i].step, NULL);
+        for (int again = 0; again < 2; again++)
+            cr_assert_eq(patterns_count(&k.engine), steps[i].patterns, "after %s", steps[i].step);
+    }
     rig_close(&k);
 }
