@@ -216,7 +216,10 @@ take_one(struct worker *w, const struct shm_letter *letter, bool at_rest)
     w->giving = kept ? shm_mail_front(e->region, e->slot) + 1 : 0;
     if (whole)
         shm_mail_read(e->region, e->slot, letter, b->data);
-    if (kept && at_rest && is_in_vain(e, letter, b->data))
+    /* Mostly the client is there, and one system call has told that. */
+    bool served = kept && letter->kind == MAIL_SERVED && w->giving > w->settled &&
+        waiting_deliver_if_there(e, b->data, letter->length);
+    if (kept && !served && at_rest && is_in_vain(e, letter, b->data))
         put_back_first(w, letter);
     if (!kept)
         shm_mail_take(e->region, e->slot, letter); /* first, so that senders go on */
@@ -224,7 +227,7 @@ take_one(struct worker *w, const struct shm_letter *letter, bool at_rest)
         close_concerned(w, letter);
     else if (letter->kind == SHM_MAIL_BUNDLE)
         handle_bundle(w, b->data, letter->length);
-    else
+    else if (!served)
         handle(w, letter, b->data);
     if (kept)
         shm_mail_take(e->region, e->slot, letter);

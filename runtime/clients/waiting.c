@@ -525,13 +525,12 @@ waiting_take_back(struct engine *e, const char *bytes, size_t len, uint64_t plac
     unserved_keep(e, head.popped, head.db, place, bytes + sizeof head, len - sizeof head);
 }
 
-void
-waiting_deliver(struct engine *e, const char *bytes, size_t len)
+static void
+deliver(struct engine *e, const char *bytes, size_t len, bool gone)
 {
     struct wait_letter head;
     memcpy(&head, bytes, sizeof head);
     struct session *s = receiver(e, &head);
-    bool gone = has_left(e, &head);
     if (gone)
         waiting_take_back(e, bytes, len, 0);
     if (!s)
@@ -552,6 +551,24 @@ waiting_deliver(struct engine *e, const char *bytes, size_t len)
     s->popped = gone ? CMD_POPPED_NOTHING : (uint8_t)head.popped;
     s->popped_db = head.db;
     answer(e, s, bytes + sizeof head, gone ? 0 : len - sizeof head);
+}
+
+bool
+waiting_deliver_if_there(struct engine *e, const char *bytes, size_t len)
+{
+    struct wait_letter head;
+    memcpy(&head, bytes, sizeof head);
+    if (has_left(e, &head))
+        return false;
+    deliver(e, bytes, len, false);
+    return true;
+}
+
+void
+waiting_deliver(struct engine *e, const char *bytes, size_t len)
+{
+    if (!waiting_deliver_if_there(e, bytes, len))
+        deliver(e, bytes, len, true);
 }
 
 void

@@ -59,6 +59,8 @@ bool waiting_time_out(struct engine *e, struct session *s);
 void waiting_leave(struct engine *e, struct session *s);
 /* The client that the mail is for is told the reply, and waits no longer. */
 void waiting_deliver(struct engine *e, const char *bytes, size_t len);
+/* The same, unless the client has gone: then it changes nothing, and returns false. */
+bool waiting_deliver_if_there(struct engine *e, const char *bytes, size_t len);
 /* Whose wait such mail is for (waiting_name). comes_back: can what was taken be put back? */
 uint64_t waiting_letter(const char *bytes, bool *comes_back);
 /* Was something taken for a client that has gone, and is to be put back? */
