@@ -1,63 +1,18 @@
-/* aof_render.c - effects as commands (see aof_render.h). Some 30 ns for a SET: room is asked for once an argument, numbers are
- * written by hand. */
+/* aof_render.c - effects as commands (see aof_render.h). */
 #include "persist/aof_render.h"
 
 #include <string.h>
 #include <strings.h>
 
 #include "lib/base/xassert.h"
-
-#define HEAD_MAX 24u /* bytes of "$4294967295\r\n" and of the end behind the argument */
-
-static char *
-put_number(char *to, uint32_t v)
-{
-    char digits[10], *p = digits + sizeof digits;
-    do
-        *--p = (char)('0' + v % 10);
-    while ((v /= 10) > 0);
-    size_t n = (size_t)(digits + sizeof digits - p);
-    memcpy(to, p, n);
-    return to + n;
-}
-
-static char *
-put_head(char *to, char kind, uint32_t v)
-{
-    *to++ = kind;
-    to = put_number(to, v);
-    *to++ = '\r';
-    *to++ = '\n';
-    return to;
-}
-
-/* Appends "$n\r\nbytes\r\n". */
-static void
-put_bulk(struct buf *out, const char *bytes, uint32_t n)
-{
-    if (!buf_reserve(out, (size_t)n + HEAD_MAX))
-        return;
-    char *to = put_head(out->data + out->len, '$', n);
-    memcpy(to, bytes, n);
-    to[n] = '\r';
-    to[n + 1] = '\n';
-    out->len = (size_t)(to + n + 2 - out->data);
-}
+#include "lib/resp/resp_write.h"
 
 static void
-put_array(struct buf *out, uint32_t n)
+select_db(struct resp_out *out, uint32_t db)
 {
-    if (buf_reserve(out, HEAD_MAX))
-        out->len = (size_t)(put_head(out->data + out->len, '*', n) - out->data);
-}
-
-static void
-select_db(struct buf *out, uint32_t db)
-{
-    char text[12];
-    put_array(out, 2);
-    put_bulk(out, "SELECT", 6);
-    put_bulk(out, text, (uint32_t)(put_number(text, db) - text));
+    resp_out_array(out, 2);
+    resp_out_bulk(out, "SELECT", 6);
+    resp_out_bulk_int(out, db);
 }
 
 static uint32_t
@@ -108,6 +63,7 @@ unsigned
 aof_render(struct buf *out, const char *payload, const struct shm_record_sh *record, enum shm_ring_use use, int64_t *db)
 {
     const char *p = payload, *end = payload + record->length;
+    struct resp_out resp = {.buf = out, .version = 2};
     uint32_t not = use == SHM_RING_FILE ? SHM_EFFECT_NOT_FILE : SHM_EFFECT_NOT_STREAM;
     unsigned all = record->flags & SHM_RECORD_PART ? count(payload, record, not) : record->effects, n = 0, flushes = 0;
     for (unsigned e = 0; e < record->effects; e++) {
@@ -117,16 +73,16 @@ aof_render(struct buf *out, const char *payload, const struct shm_record_sh *rec
             continue;
         }
         if (*db != in)
-            select_db(out, in);
+            select_db(&resp, in);
         *db = in;
         if (n++ == 0 && all > 1)
             buf_append_str(out, "*1\r\n$5\r\nMULTI\r\n");
         flushes += is_flush(p, end, argc);
-        put_array(out, argc);
+        resp_out_array(&resp, argc);
         for (uint32_t i = 0; i < argc; i++) {
             uint32_t len = take_u32(&p, end);
             xassert((size_t)(end - p) >= len);
-            put_bulk(out, p, len);
+            resp_out_bulk(&resp, p, len);
             p += len;
         }
     }
