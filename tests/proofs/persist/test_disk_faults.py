@@ -17,6 +17,7 @@ import collections
 import errno
 import os
 import random
+import resource
 import select
 import shutil
 import signal
@@ -55,6 +56,13 @@ def until(what, condition, limit_s=LIMIT_S):
     while not condition():
         assert time.monotonic() < end, "no %s within %d s" % (what, limit_s)
         time.sleep(0.01)
+
+
+def has_reply(c, limit_s=0):
+    """Not by select(): each start takes a descriptor for its port, and --all has thousands."""
+    poll = select.poll()
+    poll.register(c.sock, select.POLLIN)
+    return bool(poll.poll(1000 * limit_s))
 
 
 def value_of(key):
@@ -101,7 +109,7 @@ class Run:
 
     def is_answered(self):
         for c, key in list(self.waiting):
-            if not select.select([c.sock], [], [], 0)[0]:
+            if not has_reply(c):
                 continue
             self.waiting.remove((c, key))
             try:
@@ -151,8 +159,8 @@ class Run:
         self.arm()
         with self.server.connect(timeout=LIMIT_S) as c:
             c.send("SAVE")
-            self.wait("answer to SAVE", lambda: select.select([c.sock], [], [], 0)[0])
-            if select.select([c.sock], [], [], NOTICE_S)[0] and c.read() == "OK":
+            self.wait("answer to SAVE", lambda: has_reply(c))
+            if has_reply(c, NOTICE_S) and c.read() == "OK":
                 self.confirm_all()
 
     def step_rewrite(self):
@@ -237,6 +245,16 @@ class Run:
             self.server.process.send_signal(signal.SIGUSR2)
             until("upgrade", lambda: self.server.log().count(harness.READY) > before)
 
+    def wait_for_persister(self):
+        """After several that the disk has ended, the master pauses before the next. A shutdown in
+        that pause keeps the region and exits with 1."""
+        def size():
+            return self.server.info("persistence")["aof_current_size"]
+
+        before = size()
+        self.write()
+        until("persister", lambda: size() != before)
+
     def recover(self):
         """With a sound disk the server confirms writes again; a start that was refused works."""
         self.tap.disarm()
@@ -251,6 +269,7 @@ class Run:
             assert self.server.command("SAVE") == "OK"
             self.confirm_all()
         elif self.case.mode == "no" or self.rng.random() < 0.3:
+            self.wait_for_persister()
             until("end of the rewrite", self.is_idle)
             assert self.server.stop() == 0, "no clean shutdown on a sound disk"
             self.confirm_all()
@@ -348,6 +367,8 @@ def short_run(judge, rng):
 
 
 def full_run(judge, rng, args):
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # see has_reply
     for step in [args.step] if args.step else STEPS:
         for mode in [args.mode] if args.mode else STEPS[step]:
             numbers = [args.nth] if args.nth else range(1, judge.count_calls(step, mode) + 1)
