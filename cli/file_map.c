@@ -12,13 +12,68 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/mapped.h"
 #include "lib/base/text.h"
+
+struct file_mapping {
+    struct mapped map;
+    char path[];
+};
+
+static int error_status = EXIT_FAILURE;
+
+void
+file_map_set_error_status(int status)
+{
+    error_status = status;
+}
 
 static bool
 fail(char *error, const char *what, const char *path)
 {
     snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: %s: %s", path, what, strerror(errno));
     return false;
+}
+
+/* No reader may see the zeros: a repair would cut the file there, and an import would store them. */
+static void
+end_for_read_error(void *arg)
+{
+    const struct file_mapping *f = arg;
+    dprintf(STDERR_FILENO, "kvstash-cli: %s: " MAPPED_ERROR_FORMAT "; see the kernel's log, then try again, or use another copy\n", f->path,
+        f->map.readable);
+    _exit(error_status);
+}
+
+/* False with errno. */
+static bool
+map_file(struct file_map *m, int fd, size_t n, const char *path)
+{
+    const size_t path_bytes = strlen(path) + 1;
+    struct file_mapping *f = malloc(sizeof *f + path_bytes);
+    if (!f || !mapped_open(&f->map, fd, n)) {
+        free(f);
+        return false;
+    }
+    memcpy(f->path, path, path_bytes);
+    f->map.on_error = end_for_read_error;
+    f->map.arg = f;
+    madvise((void *)f->map.bytes, n, MADV_SEQUENTIAL);
+    m->mapping = f;
+    m->bytes = f->map.bytes;
+    m->n = n;
+    return true;
+}
+
+static void
+unmap(struct file_map *m)
+{
+    if (m->mapping)
+        mapped_close(&m->mapping->map);
+    else if (m->n > 0)
+        munmap((void *)m->bytes, m->n);
+    free(m->mapping);
+    m->mapping = NULL;
 }
 
 /* A text in UTF-16, as Windows's programs save it, becomes UTF-8 in memory. None of the binary files begins like one. */
@@ -32,7 +87,7 @@ decode(struct file_map *m)
     void *at = text && n > 0 ? mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) : MAP_FAILED;
     if (at != MAP_FAILED) {
         memcpy(at, text, n);
-        munmap((void *)m->bytes, m->n);
+        unmap(m);
         m->bytes = at;
         m->n = n;
     }
@@ -51,19 +106,18 @@ file_map_open(struct file_map *m, const char *path, char *error)
     } else if (!S_ISREG(st.st_mode)) {
         snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is not a regular file", path);
     } else {
-        void *at = st.st_size > 0 ? mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0) : NULL;
+        const bool mapped = st.st_size == 0 || map_file(m, fd, (size_t)st.st_size, path);
         close(fd);
-        if (at == MAP_FAILED)
+        if (!mapped)
             return fail(error, "cannot be mapped", path);
-        if (at != NULL) {
-            madvise(at, (size_t)st.st_size, MADV_SEQUENTIAL);
-            m->bytes = at;
-        }
-        m->n = (size_t)st.st_size;
         m->mtime_ns = st.st_mtim.tv_sec * INT64_C(1000000000) + st.st_mtim.tv_nsec;
         m->device = st.st_dev;
         m->inode = st.st_ino;
-        return decode(m) || fail(error, "cannot be decoded", path);
+        if (decode(m))
+            return true;
+        fail(error, "cannot be decoded", path);
+        file_map_close(m);
+        return false;
     }
     if (fd >= 0)
         close(fd);
@@ -73,8 +127,7 @@ file_map_open(struct file_map *m, const char *path, char *error)
 void
 file_map_close(struct file_map *m)
 {
-    if (m->n > 0)
-        munmap((void *)m->bytes, m->n);
+    unmap(m);
     *m = (struct file_map){ .bytes = "" };
 }
 

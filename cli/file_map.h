@@ -1,7 +1,7 @@
 /* file_map.h - a file as memory, read-only.
  *
- * Process: the programs of cli/. Fails: a sentence with the file's name, returned. A file that another program cuts while it is
- * looked at ends this one (SIGBUS): the files in question grow and are replaced, but are not cut by a server that runs.
+ * Process: the programs of cli/. Fails: a sentence with the file's name, returned. If the disk cannot deliver a page, or another
+ * program truncates the file, this program names file and byte, and exits.
  */
 #ifndef KVSTASH_CLI_FILE_MAP_H
 #define KVSTASH_CLI_FILE_MAP_H
@@ -17,11 +17,14 @@ struct file_map {
     size_t n;
     int64_t mtime_ns;  /* with size and number what tells this file from another */
     uint64_t device, inode;
+    struct file_mapping *mapping; /* own; NULL: the file is empty, or was decoded */
 };
 
 /* False with a sentence in error (FILE_MAP_ERROR_MAX bytes): it cannot be read, or is no regular file. */
 bool file_map_open(struct file_map *m, const char *path, char *error);
 void file_map_close(struct file_map *m);
+/* The exit status after a read error; 1 at first. */
+void file_map_set_error_status(int status);
 
 /* A path that opens standard input as a file: what comes through a pipe is written to the disk first, under no name. NULL with a
  * sentence in error. */

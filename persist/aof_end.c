@@ -8,12 +8,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
+#include "lib/base/mapped.h"
 
 #define WINDOW_BYTES (64u << 10) /* searched first; then eight times as much, and so on */
 #define PIECE_BYTES (16u << 10)
@@ -24,8 +24,7 @@ struct increment {
     struct aof_dir *dir;
     const char *name;
     int fd;
-    const char *bytes; /* its mapping; NULL: it is empty, or not mapped */
-    uint64_t n;
+    struct mapped map;
     struct aof_head head;
 };
 
@@ -56,20 +55,28 @@ increment_map(struct increment *f)
     struct stat st;
     if (fstat(f->fd, &st) != 0)
         return increment_fail(f, "stat");
-    f->n = (uint64_t)st.st_size;
-    void *bytes = f->n == 0 ? NULL : mmap(NULL, f->n, PROT_READ, MAP_SHARED, f->fd, 0);
-    if (bytes == MAP_FAILED)
-        return increment_fail(f, "map");
-    f->bytes = bytes;
-    return 0;
+    return mapped_open(&f->map, f->fd, (size_t)st.st_size) ? 0 : increment_fail(f, "map");
 }
 
-static void
-increment_unmap(struct increment *f)
+/* What the disk cannot deliver has read as zeros, so nothing that was found in the file counts. */
+static int
+check_reads(const struct increment *f)
 {
-    if (f->bytes)
-        munmap((void *)(uintptr_t)f->bytes, f->n);
-    f->bytes = NULL;
+    if (mapped_is_whole(&f->map))
+        return 0;
+    snprintf(
+        f->dir->why, sizeof f->dir->why, "%.200s: " MAPPED_ERROR_FORMAT, f->name, f->map.readable);
+    f->dir->spoiled = true;
+    return ENODATA;
+}
+
+/* Returns the error of a read, or else `error`. */
+static int
+increment_unmap(struct increment *f, int error)
+{
+    const int unread = check_reads(f);
+    mapped_close(&f->map);
+    return unread ? unread : error;
 }
 
 static int
@@ -84,8 +91,8 @@ static bool
 read_head(struct increment *f)
 {
     struct aof_line line = {.kind = AOF_LINE_NONE};
-    if (f->bytes)
-        aof_line_read(&line, f->bytes, f->n, NULL);
+    if (f->map.n > 0)
+        aof_line_read(&line, f->map.bytes, f->map.n, NULL);
     f->head = line.head;
     return line.kind == AOF_LINE_HEAD;
 }
@@ -103,7 +110,7 @@ last_group(const struct increment *f, uint64_t n, uint64_t ticket)
     for (uint64_t window = WINDOW_BYTES; from > 0 && b.offset == AOF_HEAD_LINE; window *= 8) {
         from = n > window ? n - window : 0;
         for (uint64_t at = from; at < n;) {
-            at += aof_group_find(f->bytes + at, n - at, &f->head, &g);
+            at += aof_group_find(f->map.bytes + at, n - at, &f->head, &g);
             if (at == n || g.last > ticket || g.bytes > n - at - AOF_GROUP_LINE)
                 break;
             at += AOF_GROUP_LINE + g.bytes;
@@ -119,13 +126,13 @@ static struct boundary
 follow_groups(const struct increment *f, struct boundary b)
 {
     struct aof_line line;
-    while (b.offset < f->n) {
-        aof_line_read(&line, f->bytes + b.offset, f->n - b.offset, &f->head);
+    while (b.offset < f->map.n) {
+        aof_line_read(&line, f->map.bytes + b.offset, f->map.n - b.offset, &f->head);
         const struct aof_group *g = &line.group;
         const uint64_t at = b.offset + line.bytes;
-        if (line.kind != AOF_LINE_GROUP || g->first <= b.last || g->bytes > f->n - at)
+        if (line.kind != AOF_LINE_GROUP || g->first <= b.last || g->bytes > f->map.n - at)
             break;
-        const struct iovec commands = {(char *)(uintptr_t)(f->bytes + at), g->bytes};
+        const struct iovec commands = {(char *)(uintptr_t)(f->map.bytes + at), g->bytes};
         if (aof_group_hash(&commands, 1) != g->hash)
             break;
         b = (struct boundary){.offset = at + g->bytes, .last = g->last, .durable = g->durable};
@@ -159,15 +166,9 @@ static int
 map_from_disk(struct increment *f, uint64_t from)
 {
     from -= from % FOLIO_BYTES;
-    increment_unmap(f);
+    const int error = increment_unmap(f, 0);
     posix_fadvise(f->fd, (off_t)from, 0, POSIX_FADV_DONTNEED);
-    int error = increment_map(f);
-    if (error || from >= f->n)
-        return error;
-    /* a read error would otherwise be a SIGBUS */
-    void *first = (void *)(uintptr_t)(f->bytes + from);
-    bool unreadable = madvise(first, f->n - from, MADV_POPULATE_READ) != 0 && errno == EFAULT;
-    return unreadable ? lacks_data(f->dir) : 0;
+    return error ? error : increment_map(f);
 }
 
 /* Makes sure that the disk has the groups between `synced` and `end`. */
@@ -195,15 +196,15 @@ resume_increment(struct increment *f, const struct persist_place_sh *place, uint
     /* the predecessor may have died when it had named a further increment */
     const bool is_place = (uint64_t)tail->sequence == place->increment;
     const uint64_t written = is_place ? place->offset : AOF_HEAD_LINE;
-    if (!read_head(f) || written > f->n)
+    if (!read_head(f) || written > f->map.n)
         return lacks_data(f->dir);
     const struct boundary synced = last_group(f, written, synced_ticket);
     const struct boundary end = follow_groups(f, synced);
-    if (end.offset < written)
+    if (end.offset < written || !mapped_is_whole(&f->map))
         return lacks_data(f->dir);
-    if (f->n > end.offset) {
+    if (f->map.n > end.offset) {
         log_notice("%s: truncating %lu bytes after the last complete group of commands", f->name,
-            (unsigned long)(f->n - end.offset));
+            (unsigned long)(f->map.n - end.offset));
         if (ftruncate(f->fd, (off_t)end.offset) != 0)
             return increment_fail(f, "cut");
     }
@@ -229,7 +230,7 @@ aof_end_resume(
     int error = increment_map(&f);
     if (error == 0)
         error = resume_increment(&f, place, synced, tail);
-    increment_unmap(&f);
+    error = increment_unmap(&f, error);
     if (error == 0 && !fd_sync_names(d->fd)) /* the predecessor may not have come to that */
         error = increment_fail(&f, "sync the directory of");
     if (error) {
@@ -247,10 +248,10 @@ secure_increment(struct increment *f, uint64_t most_bytes)
 {
     if (!read_head(f))
         return increment_sync(f);
-    const struct boundary end = last_group(f, f->n, UINT64_MAX);
-    if (end.offset < f->n && f->bytes[end.offset] != '\0')
+    const struct boundary end = last_group(f, f->map.n, UINT64_MAX);
+    if (end.offset < f->map.n && f->map.bytes[end.offset] != '\0')
         return increment_sync(f);
-    return secure_groups(f, last_group(f, end.offset, end.durable), f->n, most_bytes);
+    return secure_groups(f, last_group(f, end.offset, end.durable), f->map.n, most_bytes);
 }
 
 int
@@ -270,7 +271,7 @@ aof_end_secure(struct aof_dir *d, uint64_t most_bytes)
     int error = increment_map(&f);
     if (error == 0)
         error = secure_increment(&f, most_bytes);
-    increment_unmap(&f);
+    error = increment_unmap(&f, error);
     close(f.fd);
     return error;
 }

@@ -1,7 +1,6 @@
-/* load_file.h - a file mapped for reading.
+/* load_file.h - a file that a start loads, mapped for reading.
  *
- * If the disk cannot deliver a page, or somebody truncates the file, the rest of it reads as zeros.
- * So nothing that a reader has found counts unless load_file_close returns true.
+ * Nothing that a reader has found counts unless load_file_close returns true (lib/base/mapped.h).
  *
  * Process: any; one thread opens and closes. Locks: none.
  */
@@ -12,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/mapped.h"
 #include "runtime/server/loading.h"
 
 struct load_file {
@@ -24,8 +24,7 @@ struct load_file {
     /* own */
     char *why;
     size_t room;
-    volatile size_t readable; /* n, or where a read has failed */
-    struct load_file *next;   /* of the open ones */
+    struct mapped map;
 };
 
 /* False: why is a sentence with file and remedy. *f and why must stay in place until the file is closed. */

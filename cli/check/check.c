@@ -293,6 +293,7 @@ check_file(const struct tool_options *o, const char *given)
 int
 check_main(const struct tool_options *o, int count, char **paths)
 {
+    file_map_set_error_status(CHECK_UNREADABLE);
     enum check_status worst = o->server ? check_server(o) : CHECK_WHOLE;
     for (int i = 0; i < count; i++) {
         enum check_status status = check_file(o, paths[i]);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/decimal.h"
+#include "lib/base/mapped.h"
 #include "lib/base/time_text.h"
 #include "lib/format/aof_in.h"
 #include "lib/format/aof_replaced.h"
@@ -190,16 +191,21 @@ scan_file(struct scan *s, const char *manifest, const char *name)
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
         return damaged(s, path, strerror(errno));
-    void *image = MAP_FAILED;
-    if (fstat(fd, &st) == 0)
-        image = st.st_size ? mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0) : NULL;
+    struct mapped image;
+    char why[200];
+    const bool is_mapped = fstat(fd, &st) == 0 && mapped_open(&image, fd, (size_t)st.st_size);
     int error = errno;
     close(fd);
-    if (!image || image == MAP_FAILED)
-        return !image || damaged(s, path, strerror(error));
-    madvise(image, (size_t)st.st_size, MADV_SEQUENTIAL);
-    bool whole = scan_image(s, path, image, (size_t)st.st_size);
-    munmap(image, (size_t)st.st_size);
+    if (!is_mapped || image.n == 0)
+        return is_mapped || damaged(s, path, strerror(error));
+    madvise((void *)(uintptr_t)image.bytes, image.n, MADV_SEQUENTIAL);
+    bool whole = scan_image(s, path, image.bytes, image.n);
+    if (!mapped_is_whole(&image)) {
+        snprintf(why, sizeof why, MAPPED_ERROR_FORMAT, image.readable);
+        s->t->damage[0] = '\0'; /* the scan may have written what it thinks of the zeros */
+        whole = damaged(s, path, why);
+    }
+    mapped_close(&image);
     return whole;
 }
 

@@ -17,6 +17,8 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import frozen  # noqa: E402
 import harness  # noqa: E402
 import successor  # noqa: E402
+from aof_server import persister_pid, rewritten  # noqa: E402
+from rewinding import CLI  # noqa: E402
 
 DAY_S = 86400
 
@@ -42,24 +44,56 @@ def contents(folder):
     return files
 
 
+def bad_page(library, name, byte):
+    """Words in front of a program. AddressSanitizer wants to be the first library."""
+    asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    return ("env", "LD_PRELOAD=" + library, "BAD_FILE=" + name, "BAD_BYTE=%d" % byte,
+            "ASAN_OPTIONS=" + asan)
+
+
 def read_errors(library, name, *options):
-    """The master reads the ends of a file, and loaders read its middle."""
+    """The master reads the ends of a file, and loaders read its middle. No tool changes it."""
+    def fails(status, *words):
+        done = subprocess.run(words, capture_output=True, text=True, timeout=harness.START_S,
+                              check=False)
+        assert done.returncode == status, done
+        assert name + ": byte " in done.stderr and "cannot be read" in done.stderr, done.stderr
+        assert contents(server.dir) == before
+
     with Wrapped(*options) as server:
         with server.connect() as c:
             c.pipeline([("SET", i, random.randbytes(1000)) for i in range(1500)] + [("SAVE",)])
         server.stop()
         before = contents(server.dir)
-        (size,) = (len(data) for path, data in before.items() if path.endswith(name))
+        ((path, size),) = ((p, len(data)) for p, data in before.items() if p.endswith(name))
         for byte in 0, size // 2, size - 1:
-            server.wrap = "env", "LD_PRELOAD=" + library, "BAD_FILE=" + name, "BAD_BYTE=%d" % byte
-            done = subprocess.run(server.arguments() + server.options, capture_output=True,
-                                  text=True, timeout=harness.START_S, check=False)
-            assert done.returncode == 1, done
-            assert name + ": byte " in done.stderr and "cannot be read" in done.stderr, done.stderr
-            assert contents(server.dir) == before
+            server.wrap = bad_page(library, name, byte)
+            fails(1, *server.arguments(), *server.options)
+            fails(3, *server.wrap, CLI, "check", "--fix", path)
+            fails(1, *server.wrap, CLI, "export", "--from", path, "%s/%d.json" % (server.dir, byte))
+            if options:
+                fails(1, *server.arguments(), *server.options, "--restore-from",
+                      os.path.dirname(path), "--restore-until", "last-flush")
         server.wrap = ()
         server.start()
         assert server.command("DBSIZE") == 1500
+
+
+def read_error_for_the_next_persister(library):
+    """It reads the end of the log that its predecessor wrote. The region still has all data."""
+    server = Wrapped("--appendonly", "yes", "--appendfsync", "always")
+    server.wrap = bad_page(library, ".1.incr.aof", 20000)
+    with server:
+        for i in range(30):
+            assert server.command("SET", i, random.randbytes(1000)) == "OK"
+        os.kill(persister_pid(server), signal.SIGKILL)
+        server.expect_logged("cannot be read: the disk reports an error")
+        server.expect_logged("the append-only file was rewritten")
+        harness.wait_for("the new log", lambda: rewritten(server))
+        server.stop()
+        server.wrap = ()
+        server.start()
+        assert server.command("DBSIZE") == 30
 
 
 def clock_steps(library):
@@ -178,6 +212,7 @@ def main():
         subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", library, source], check=True)
         harness.case(read_errors, library, "dump.rdb")
         harness.case(read_errors, library, ".incr.aof", "--appendonly", "yes")
+        harness.case(read_error_for_the_next_persister, library)
         harness.case(clock_steps, library)
         harness.case(freeze)
         harness.case(clock_of_the_last_start_was_ahead)

@@ -1,0 +1,38 @@
+/* mapped.h - a file mapped for reading, whose read errors do not end the process.
+ *
+ * If the disk cannot deliver a page, or somebody truncates the file, the rest of it reads as zeros.
+ * So nothing that a reader has found counts unless mapped_is_whole says so afterwards.
+ *
+ * Process: any. The thread that opens a file reads and closes it, and does not block SIGBUS.
+ * Locks: none of the region. Fails: returned.
+ */
+#ifndef KVSTASH_BASE_MAPPED_H
+#define KVSTASH_BASE_MAPPED_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* For messages, after the file's name; its argument is `readable`. */
+#define MAPPED_ERROR_FORMAT                                                                        \
+    "byte %zu cannot be read: the disk reports an error, or the file was truncated meanwhile"
+
+struct mapped {
+    const char *bytes; /* "" if the file is empty */
+    size_t n;
+    volatile size_t readable; /* n, or where a read has failed */
+    /* The caller may set these after mapped_open. A signal handler calls the function at a read
+     * error, before the reader sees the zeros. */
+    void (*on_error)(void *arg);
+    void *arg;
+    struct mapped *next; /* own: of the open ones */
+};
+
+/* Maps the first n bytes; the caller may then close fd. *m must stay in place until mapped_close.
+ * False with errno, and *m is empty. */
+bool mapped_open(struct mapped *m, int fd, size_t n);
+/* Have all reads so far succeeded? */
+bool mapped_is_whole(const struct mapped *m);
+/* Leaves *m empty. It may be empty already, or zeros. */
+void mapped_close(struct mapped *m);
+
+#endif
