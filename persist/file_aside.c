@@ -284,7 +284,7 @@ put_in_place(struct file_aside *f)
         return;
     const struct kept_file written = kept_look(f->dir, f->temp);
     if (f->guarded)
-        last_save_write(f->dir, &written);
+        last_save_write(f->dir, LAST_SAVE_LATEST, &written);
     int old = openat(f->dir, f->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (old < 0 && errno != ENOENT)
         log_notice("cannot open %s to free its disk space gradually, so other disk writes may stall briefly: %s", f->name, strerror(errno));

@@ -23,7 +23,7 @@ log_failure(const char *what)
 }
 
 void
-last_save_write(int dir, const struct kept_file *f)
+last_save_write(int dir, enum last_save_line which, const struct kept_file *f)
 {
     char line[LINE_BYTES + 1];
     int fd = openat(dir, NAME, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -34,7 +34,7 @@ last_save_write(int dir, const struct kept_file *f)
     snprintf(line, sizeof line, "%016lx %016lx %016lx\n", (unsigned long)f->inode,
         (unsigned long)f->bytes, (unsigned long)f->changed_ns);
     errno = ENOSPC; /* for a short write */
-    if (pwrite(fd, line, LINE_BYTES, 0) != LINE_BYTES) {
+    if (pwrite(fd, line, LINE_BYTES, (off_t)which * LINE_BYTES) != LINE_BYTES) {
         log_failure("write");
         unlinkat(dir, NAME, 0);
     }
@@ -42,7 +42,7 @@ last_save_write(int dir, const struct kept_file *f)
 }
 
 bool
-last_save_read(int dir, struct kept_file *f)
+last_save_read(int dir, enum last_save_line which, struct kept_file *f)
 {
     char line[LINE_BYTES + 1] = "";
     unsigned long inode, bytes, changed_ns;
@@ -51,7 +51,7 @@ last_save_read(int dir, struct kept_file *f)
         log_failure("read");
     if (fd < 0)
         return false;
-    bool ok = pread(fd, line, LINE_BYTES, 0) == LINE_BYTES &&
+    bool ok = pread(fd, line, LINE_BYTES, (off_t)which * LINE_BYTES) == LINE_BYTES &&
         sscanf(line, "%lx %lx %lx", &inode, &bytes, &changed_ns) == 3;
     close(fd);
     if (ok)

@@ -56,6 +56,20 @@ note_failure(struct saves *s)
     atomic_fetch_or(&s->engine->control->persist.refuse_writes, PERSIST_REFUSE_RDB);
 }
 
+/* The save had another dbfilename than the last one. A start will mostly have the name from before the first such change, and must not
+ * take the snapshot there for a backup. It judges those under other names by their times, which must be earlier than the last sign of life. */
+static void
+leave_name(struct saves *s)
+{
+    if (s->former_name == 0) {
+        s->former_name = atomic_load(&s->shared->known.name);
+        last_save_write(s->dir, LAST_SAVE_FORMER, &s->shared->file);
+    } else if (s->former_name == last_save_name(s->name)) {
+        s->former_name = 0;
+    }
+    process_turned(&s->engine->region->slots[s->engine->slot]);
+}
+
 static void
 on_done(void *arg, const struct snapshot_result *r)
 {
@@ -66,9 +80,8 @@ on_done(void *arg, const struct snapshot_result *r)
     s->runs = false;
     s->disk_full = r->error == ENOSPC || r->error == EDQUOT;
     if (r->ok) {
-        /* From now on a start judges the snapshot under the former dbfilename by its times. They must be earlier than the last sign of life. */
         if (atomic_load(&s->shared->known.name) != last_save_name(s->name))
-            process_turned(&s->engine->region->slots[s->engine->slot]);
+            leave_name(s);
         s->shared->file = r->file;
         last_save_note(&s->shared->known, s->name, r->file_ticket, r->file_ticket);
         note_success(s, now_ms / 1000);

@@ -31,6 +31,7 @@ struct saves {
     } point[SAVES_POINTS_MAX];
     int64_t tried_s;              /* wall clock of the last save's beginning, for the delay after a failure */
     bool disk_full;               /* the last save failed for lack of room */
+    uint64_t former_name;         /* last_save_name of the file in LAST_SAVE_FORMER; 0: that line is free */
     /* the save that runs: what it answers, and what it covers */
     bool runs;
     uint64_t wait, bgsave;        /* numbers asked for when it began */

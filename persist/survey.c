@@ -298,12 +298,14 @@ name_files(struct survey *s, const struct survey_names *n)
 static bool
 look_for_saved(struct survey_file *rdb, const char *dir)
 {
-    struct kept_file saved = {0};
+    struct kept_file saved = {0}, former = {0};
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 && errno != ENOENT && errno != EACCES) /* a server that saves nothing needs no directory */
         log_notice("cannot open the data directory %s: %s", dir, strerror(errno));
-    bool told = fd >= 0 && last_save_read(fd, &saved);
-    saved.device = rdb->file.device;
+    bool told = fd >= 0 && last_save_read(fd, LAST_SAVE_LATEST, &saved);
+    bool has_former = told && last_save_read(fd, LAST_SAVE_FORMER, &former);
+    saved.device = former.device = rdb->file.device;
+    rdb->former = has_former && kept_is_same(&rdb->file, &former);
     rdb->saved = told && kept_is_same(&rdb->file, &saved);
     if (fd >= 0)
         close(fd);

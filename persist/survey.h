@@ -30,6 +30,7 @@ struct survey_file {
     uint64_t bytes;          /* all files of a log together */
     struct kept_file file;   /* of a snapshot */
     bool saved;              /* it is the snapshot that a server of this directory wrote last */
+    bool former;             /* such a server left it behind when it saved under another dbfilename */
     /* wall clock, by the file system. When it got its name or its content, whichever was later: no later than that; and when anything about
      * it was changed, the owner too */
     int64_t put_ns, changed_ns;

@@ -192,12 +192,19 @@ from_named(struct boot_choice *c, const struct boot_facts *f)
 
 /* ---- with a region --------------------------------------------------------------------------------------------------------------- */
 
+/* Is it the last snapshot that the region's server had under this name? */
+static bool
+is_left_by_server(const struct boot_facts *f)
+{
+    const struct survey_file *rdb = &f->files->rdb;
+    return kept_is_same(&rdb->file, &f->region.file) || (rdb->former && !f->region.knows_name && f->region.whose == BOOT_OWN);
+}
+
 /* Is it a snapshot that the region's server knew: written, loaded or kept by it? */
 static bool
 is_known(const struct boot_facts *f)
 {
-    const struct survey_file *rdb = &f->files->rdb;
-    return rdb->saved || kept_is_same(&rdb->file, &f->region.file);
+    return f->files->rdb.saved || is_left_by_server(f);
 }
 
 /* Has the region all that is in the snapshot? Then no time of the file counts: a second name, another owner or a clock that was wrong change it.
@@ -208,7 +215,7 @@ has_all_of_snapshot(const struct boot_facts *f)
 {
     const struct survey_file *rdb = &f->files->rdb;
     bool saved = f->files->tells_saved ? rdb->saved : is_of(rdb, f->region.lineage);
-    return rdb->there && (kept_is_same(&rdb->file, &f->region.file) || (f->region.whose == BOOT_OWN && saved));
+    return rdb->there && (is_left_by_server(f) || (f->region.whose == BOOT_OWN && saved));
 }
 
 /* Did the file get its name, or its content, after the death of the region's server? Of a file that was there before, who owns it may have
@@ -234,9 +241,16 @@ may_be_wanted(const struct boot_facts *f)
     return !f->appendonly && !f->goes_on && !f->region.moved && has_all_of_snapshot(f) && is_later(&f->region, &f->files->rdb, true);
 }
 
-/* Is it an earlier state of the region's data than the one that its server had left under this name? Then it is a backup, whatever the times
- * and kvstash.saved say: a restored directory or volume brings those along. A replica's copy has no ticket, and may be newer. Beside a log
- * that is to be loaded, the log decides. */
+/* A snapshot of other data than the region's has no ticket to compare, so its length stands for its content. */
+static bool
+has_known_length(const struct boot_facts *f)
+{
+    return f->region.knows_name && f->files->rdb.bytes == f->region.file.bytes;
+}
+
+/* Has it other data, or an earlier state of the region's, than the snapshot that its server had left under this name? Then it is a backup,
+ * whatever the times and kvstash.saved say: a restored directory or volume brings those along. A replica's copy has no ticket, and may be
+ * newer. Beside a log that is to be loaded, the log decides. */
 static bool
 is_put_back(const struct boot_facts *f)
 {
@@ -244,7 +258,9 @@ is_put_back(const struct boot_facts *f)
     const struct survey_file *rdb = &f->files->rdb;
     if (r->adopted || (f->appendonly && f->files->log.there))
         return false;
-    return is_of(rdb, r->lineage) && rdb->has_ticket && rdb->ticket != r->known_ticket && rdb->ticket < r->known_floor;
+    if (!is_of(rdb, r->lineage))
+        return rdb->there && !rdb->why[0] && !rdb->saved && r->knows_name && r->file.bytes != 0 && !has_known_length(f);
+    return rdb->has_ticket && rdb->ticket != r->known_ticket && rdb->ticket < r->known_floor;
 }
 
 /* Has somebody put the snapshot there since? A person, or another machine that shares the disk. */
@@ -255,7 +271,7 @@ snapshot_came(const struct boot_facts *f)
     const struct survey_file *rdb = &f->files->rdb;
     if (is_newer(r, rdb))
         return true;
-    if (has_all_of_snapshot(f) || (r->moved && is_of(rdb, r->lineage)))
+    if (has_all_of_snapshot(f) || (r->moved && (is_of(rdb, r->lineage) || has_known_length(f))))
         return false; /* all files of a directory that was copied elsewhere are new */
     return rdb->there && is_later(r, rdb, is_known(f) || (!f->files->tells_saved && is_of(rdb, r->lineage)));
 }

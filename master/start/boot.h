@@ -86,6 +86,7 @@ struct boot_region {
     bool moved;            /* that server had the directory under another path */
     bool adopted;          /* this directory is a copy of that one, and --region hands the region to it */
     struct kept_file file; /* the snapshot that it had written or loaded last, or kept */
+    bool knows_name;       /* that one had this start's dbfilename */
     /* Its server may have left a snapshot with the first ticket, or with one from the second on.
      * Both are 0 if it does not know the file of that name. */
     uint64_t known_ticket, known_floor;

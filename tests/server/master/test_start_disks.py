@@ -67,6 +67,44 @@ def older_snapshots_that_are_no_restore():
         takes_region(server, b"after the backup was loaded by a command")
 
 
+def new_owner_after_saves_under_other_names():
+    """A container's entry point runs chown at each start. A backup that is copied back counts."""
+    def save_elsewhere_and_kill():
+        for name in "b.rdb", "c.rdb":
+            assert server.command("CONFIG", "SET", "dbfilename", name) == "OK"
+            assert server.command("SET", "a", name) == server.command("SAVE") == "OK"
+        server.kill_everything()
+        time.sleep(0.05)  # the times of files are coarse
+
+    with harness.Kvstash("--enable-protected-configs", "yes", saves=True, **SMALL) as server:
+        dump, backup = server.dir + "/dump.rdb", server.dir + "/backup"
+        assert server.command("SET", "a", "first") == server.command("SAVE") == "OK"
+        shutil.copy2(dump, backup)
+        assert server.command("SET", "a", "the second") == server.command("SAVE") == "OK"
+        save_elsewhere_and_kill()
+        os.chown(dump, os.getuid(), os.getgid())
+        server.start()
+        assert server.command("GET", "a") == b"c.rdb"
+        save_elsewhere_and_kill()
+        time.sleep(0.6)  # later than the dying server could have written it
+        shutil.copy2(backup, dump)
+        server.start()
+        assert server.command("GET", "a") == b"first"
+
+
+def foreign_snapshot_with_old_times():
+    with harness.Kvstash(saves=True, **SMALL) as server, harness.Redis() as other:
+        assert other.command("SET", "a", "foreign") == other.command("SAVE") == "OK"
+        assert server.command("SET", "a", "own") == server.command("SAVE") == "OK"
+        shutil.copy2(other.dir + "/dump.rdb", server.dir + "/dump.rdb")
+        time.sleep(0.5)  # the server's last sign of life is later than the file's arrival
+        server.kill_everything()
+        server.start()
+        assert server.command("GET", "a") == b"foreign"
+        assert glob.glob(server.dir + "/dump.rdb.kept-*"), "the region's data are kept"
+        takes_region(server, b"after the file was loaded")
+
+
 def own_snapshot_is_away_during_a_start():
     """The append-only file draws log sequence numbers, so the snapshot is older than the region."""
     with harness.Kvstash(saves=True, **SMALL) as server:
@@ -166,6 +204,8 @@ def main():
         for restarts in False, True:
             restored_directory(options, restarts)
     older_snapshots_that_are_no_restore()
+    new_owner_after_saves_under_other_names()
+    foreign_snapshot_with_old_times()
     own_snapshot_is_away_during_a_start()
     messages_are_not_in_the_log()
     share()

@@ -285,6 +285,35 @@ Test(boot, restored_volume)
         }
 }
 
+/* The length of another program's snapshot tells whether the server knew it, whatever its times. */
+Test(boot, foreign_snapshot)
+{
+    static const struct {
+        const char *name;
+        uint64_t known_bytes;
+        bool knows_name, moved;
+        int64_t put_ns;
+        const char *wanted;
+    } cases[] = {
+        {"a restored volume", 999, true, false, -MINUTE_NS, "F+"},
+        {"the loaded one, on a restored volume", 1000, true, false, -MINUTE_NS, "R"},
+        {"the loaded one, in a moved directory", 1000, true, true, MINUTE_NS, "R"},
+        {"the loaded one, copied back", 1000, true, false, MINUTE_NS, "F+"},
+        {"another one, in a moved directory", 999, true, true, MINUTE_NS, "F+"},
+        {"away during the last start", 0, true, false, -MINUTE_NS, "R"},
+        {"loaded by a command", 999, false, false, -MINUTE_NS, "R"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct boot_facts f = region_facts(BOOT_OWN, false, ABSENT, FOREIGN, false);
+        survey.rdb.put_ns = survey.rdb.changed_ns = DEATH_NS + cases[i].put_ns;
+        f.region.file.bytes = cases[i].known_bytes;
+        f.region.knows_name = cases[i].knows_name;
+        f.region.moved = cases[i].moved;
+        boot_decide(&choice, &f);
+        cr_assert_str_eq(shown(), cases[i].wanted, "%s: %s", cases[i].name, choice.text);
+    }
+}
+
 /* ---- what is passed over ----------------------------------------------------------------------- */
 
 /* No save and no log replaces a file that was not loaded. */
