@@ -4,10 +4,12 @@
  */
 #include "shm/shm_check.h"
 
+#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/mman.h>
 
+#include "lib/base/apart.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_bitmap.h"
 #include "shm/index/shm_blob.h"
@@ -25,11 +27,19 @@
 #include "shm/index/shm_timed.h"
 
 #define DEPTH_MAX 12 /* nodes above one another: 64 position bits, 6 a level */
+#define ASK_BYTES (16u << 10) /* reached from one call of goes_on to the next */
 
 /* What the walk came by in a span. */
 struct seen {
     uint64_t blocks[SHM_BITMAP_WORDS_MAX];
     bool listed; /* the span itself, on its shard's list of spans with room */
+};
+
+/* How the caller of a shard's check ends it early. */
+struct way_out {
+    const struct shm_check_part *part;
+    uint64_t asked_bytes; /* walk.bytes at the last call of goes_on */
+    jmp_buf jump;
 };
 
 struct walk {
@@ -45,9 +55,11 @@ struct walk {
     uint64_t counted, expiring, expiry_sum, timed;
     uint64_t kept, keeps; /* the shard's roots that say they have a keep, and keeps that say they have a root */
     bool search_is_sound;
+    bool is_brief; /* as in struct shm_check_part */
     const struct shm_check_part *piece; /* the walk is of a piece: it stays out of large values; else NULL */
     shm_check_key_fn *sound;            /* gets each key that has no fault; may be NULL */
     void *sound_arg;
+    struct way_out *way_out; /* NULL: the walk goes to its end */
 };
 
 void
@@ -116,10 +128,22 @@ reach_quietly(struct walk *w, shm_off off, const char *what)
     return shm_at(r, off);
 }
 
-/* The same, and the caller of a piece's check learns of the block. */
+/* After a change of the shard, the frames on the stack point at blocks that may be gone. So none of them is returned to. */
+static void
+ask_to_go_on(struct walk *w)
+{
+    struct way_out *out = w->way_out;
+    out->asked_bytes = w->bytes;
+    if (!out->part->goes_on(out->part->arg))
+        longjmp(out->jump, 1);
+}
+
+/* As reach_quietly, and the caller of a piece's check learns of the block. */
 static void *
 reach(struct walk *w, shm_off off, const char *what)
 {
+    if (w->way_out && w->bytes - w->way_out->asked_bytes >= ASK_BYTES)
+        ask_to_go_on(w);
     void *p = reach_quietly(w, off, what);
     if (p && w->piece && w->piece->reached)
         w->piece->reached(w->piece->arg, off);
@@ -252,7 +276,7 @@ static struct shm_check_seq
 sequences(struct walk *w)
 {
     return (struct shm_check_seq){.region = w->r, .result = w->result, .shard = w->shard, .reach = reach_for_others,
-        .was_reached = was_reached, .ref = check_ref, .arg = w};
+        .was_reached = was_reached, .ref = check_ref, .arg = w, .skips_elements = w->is_brief};
 }
 
 static bool
@@ -326,7 +350,7 @@ check_entry(struct walk *w, const struct shm_tree *t, const struct shm_segment_s
         return;
     bool misplaced = t && (shm_entry_type(e) == SHM_TYPE_FIELD) != (t->position_of == shm_table_entry_field_position);
     const char *wrong = misplaced ? "it is of a type that does not belong here" : w->entry(w->r, e, room_of(w, off), check_ref, w);
-    if (!wrong && t && w->result->faults == faults && !shm_check_is_found(w->r, s, bucket, slot, t->position_of(w->r, e)))
+    if (!wrong && t && !w->is_brief && w->result->faults == faults && !shm_check_is_found(w->r, s, bucket, slot, t->position_of(w->r, e)))
         wrong = "it is in the wrong bucket for its key";
     if (!wrong && t && w->shard < w->r->nshards && shm_entry_age(e, (uint32_t)atomic_load(&w->r->header->snapshot_epoch)) < 0)
         wrong = "it was born after the last snapshot epoch, so snapshots would leave it out";
@@ -903,23 +927,40 @@ static struct walk
 walk_of_part(struct shm_check_part *p, bool is_piece)
 {
     return (struct walk){.r = p->region, .entry = p->entry, .result = &p->result, .shard = p->shard, .piece = is_piece ? p : NULL,
-        .spans = atomic_load_explicit(&p->region->header->committed_extents, memory_order_relaxed) * SHM_SPANS_PER_EXTENT};
+        .is_brief = p->is_brief, .spans = atomic_load_explicit(&p->region->header->committed_extents, memory_order_relaxed) * SHM_SPANS_PER_EXTENT};
+}
+
+static void
+check_shard_and_spans(struct walk *w, unsigned shard)
+{
+    check_shard(w, shard);
+    for (uint64_t s = 0; s < w->spans; s++) {
+        uint64_t word = atomic_load(&w->r->span_words[s]);
+        if (shm_span_word_state(word) == SHM_SPAN_USED && shm_span_word_owner(word) == shard)
+            check_span(w, s, shard);
+    }
+}
+
+static APART bool
+check_until_stopped(struct walk *w, struct way_out *out)
+{
+    if (setjmp(out->jump))
+        return false;
+    check_shard_and_spans(w, out->part->shard);
+    return true;
 }
 
 bool
 shm_check_shard(struct shm_check_part *p)
 {
+    struct way_out out = {.part = p};
     struct walk w = walk_of_part(p, false);
+    w.way_out = p->goes_on ? &out : NULL;
     if (!map_seen(&w))
         return false;
-    check_shard(&w, p->shard);
-    for (uint64_t s = 0; s < w.spans; s++) {
-        uint64_t word = atomic_load(&w.r->span_words[s]);
-        if (shm_span_word_state(word) == SHM_SPAN_USED && shm_span_word_owner(word) == p->shard)
-            check_span(&w, s, p->shard);
-    }
+    const bool done = check_until_stopped(&w, &out);
     unmap_seen(&w);
-    return true;
+    return done;
 }
 
 void
@@ -972,7 +1013,7 @@ shm_check_segment(struct shm_check_part *p, const struct shm_tree *t, uint64_t p
     const struct shm_segment_sh *s = reach_quietly(&w, off, "segment");
     if (s && (s->magic != SHM_SEGMENT_MAGIC || word != shm_table_segment_word(off, s->buckets, s->depth) || s->buckets < 1 ||
             sizeof *s + s->buckets * sizeof s->bucket[0] > room_of(&w, off) || s->depth > depth ||
-            (s->depth > 0 && (position ^ s->prefix) >> (64 - s->depth) != 0)))
+            s->prefix != (s->depth > 0 ? position >> (64 - s->depth) << (64 - s->depth) : 0)))
         fault(&w, "shard %u: segment at %lx is damaged, or out of place", w.shard, (unsigned long)off);
     return p->result.faults == 0;
 }

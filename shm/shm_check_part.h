@@ -8,12 +8,22 @@
 #include "shm/index/shm_table.h"
 #include "shm/shm_check.h"
 
+/* The check of a shard with at most so many bytes of keys and structures takes about as long as
+ * the recovery from a crash, so it may keep the lock throughout. */
+#define SHM_CHECK_SMALL_BYTES (2u << 20)
+
 struct shm_check_part {
     struct shm_region *region;
     unsigned shard;
     shm_check_entry_fn *entry;
+    /* Read no elements of leaves that refer to no blocks, and look no key up: for a snapshot, which
+     * does the latter itself. */
+    bool is_brief;
     /* Gets each block that a checked value refers to, but no entry and no node. May be NULL. */
     void (*reached)(void *arg, shm_off block);
+    /* shm_check_shard calls it after each few blocks. It may drop the lock and take it again. False
+     * ends the check, and is the only answer if the shard has changed. May be NULL. */
+    bool (*goes_on)(void *arg);
     void *arg;
     struct shm_check_result result; /* zeros at first; the functions add to it */
 };
@@ -21,8 +31,8 @@ struct shm_check_part {
 /* ---- a shard ---- */
 
 /* Looks for faults that endanger the shard's keys; the caller has no transaction. It ignores leaked
- * blocks, counts of bytes, and search indexes. Cost: O(shard). False: no private memory, and so no
- * result. */
+ * blocks, counts of bytes, and search indexes. Cost: O(shard). False: no private memory, or
+ * goes_on has ended it; it may have found faults all the same. */
 bool shm_check_shard(struct shm_check_part *p);
 
 /* Calls fn for each key of the database that has no fault, nor has its value. */

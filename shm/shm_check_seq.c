@@ -33,9 +33,10 @@ check_leaf(const struct shm_check_seq *c, enum look look, shm_off off)
     const struct shm_leaf_sh *leaf = block(c, look, off, sizeof *leaf, "leaf");
     if (!leaf)
         return 0;
+    const bool skips = c->skips_elements && !leaf->refers;
     const char *wrong = leaf->count ? NULL : "it has no elements";
     if (!wrong && look != FROZEN)
-        wrong = shm_seq_leaf_check(c->region, leaf, c->ref, c->arg);
+        wrong = shm_seq_leaf_check(c->region, leaf, skips ? NULL : c->ref, c->arg);
     if (wrong)
         fault(c, "shard %u: leaf at %lx: %s", c->shard, (unsigned long)off, wrong);
     return leaf->count;
@@ -46,7 +47,8 @@ is_node(const struct shm_seq_node_sh *n, unsigned level, size_t room, enum look 
 {
     return n->magic == SHM_SEQ_MAGIC && n->level >= 1 && n->level <= SHM_SEQ_LEVELS &&
         (level == 0 || n->level == level) && n->words <= SHM_SEQ_WORDS && n->n <= n->room &&
-        (n->n >= 1 || look == PARTS) && sizeof *n + (16 + 8 * (size_t)n->words) * n->room <= room;
+        shm_seq_node_has_shape(n) && (n->n >= 1 || look == PARTS) &&
+        sizeof *n + (16 + 8 * (size_t)n->words) * n->room <= room;
 }
 
 static int

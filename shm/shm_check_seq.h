@@ -14,6 +14,7 @@ struct shm_check_seq {
     bool (*was_reached)(void *arg, shm_off off);
     shm_ref_fn *ref;
     void *arg;
+    bool skips_elements; /* of leaves that refer to no blocks */
 };
 
 /* A sequence, whose blocks nobody else has. */

@@ -3,10 +3,7 @@
 
 #include <stdio.h>
 
-#include "lib/base/clock.h"
-
 #define FOUND 0x44414D4700000000ull /* no flipped bit makes this of zeros */
-#define TRUST_MAX_NS 3600000000000LL
 
 static struct shm_damage_sh *
 damage_of(const struct shm_region *r)
@@ -24,30 +21,15 @@ suspicion_of(const struct shm_region *r, unsigned shard)
     return (_Atomic uint64_t *)&r->locks[shard].pad[0];
 }
 
-/* Until when crashes are no evidence, in the second one. */
-static _Atomic int64_t *
-trust_of(const struct shm_region *r, unsigned shard)
-{
-    return (_Atomic int64_t *)&r->locks[shard].pad[1];
-}
-
-/* A time that is too far ahead comes from another clock. */
-static bool
-is_trusted(const struct shm_region *r, unsigned shard)
-{
-    const int64_t until_ns = atomic_load(trust_of(r, shard)), now = clock_ns();
-    return now < until_ns && until_ns <= now + TRUST_MAX_NS;
-}
-
 void
 shm_damage_suspect(struct shm_region *r, unsigned shard, enum shm_suspicion why)
 {
     uint64_t none = SHM_SUSPECT_NOT;
     xassert(why != SHM_SUSPECT_NOT);
-    if (atomic_compare_exchange_strong(suspicion_of(r, shard), &none, why))
-        return;
-    if (why == SHM_SUSPECT_EVIDENCE || !is_trusted(r, shard))
-        atomic_store(suspicion_of(r, shard), SHM_SUSPECT_EVIDENCE);
+    if (why == SHM_SUSPECT_EVIDENCE)
+        atomic_store(suspicion_of(r, shard), why);
+    else
+        atomic_compare_exchange_strong(suspicion_of(r, shard), &none, why);
 }
 
 enum shm_suspicion
@@ -67,11 +49,16 @@ shm_damage_awaits_check(const struct shm_region *r)
 }
 
 void
-shm_damage_checked(struct shm_region *r, unsigned shard, int64_t trust_ns)
+shm_damage_checked(struct shm_region *r, unsigned shard)
 {
-    atomic_store(
-        trust_of(r, shard), clock_ns() + (trust_ns < TRUST_MAX_NS ? trust_ns : TRUST_MAX_NS));
     atomic_store(suspicion_of(r, shard), SHM_SUSPECT_NOT);
+}
+
+void
+shm_damage_forget_crash(struct shm_region *r, unsigned shard)
+{
+    uint64_t crash = SHM_SUSPECT_CRASH;
+    atomic_compare_exchange_strong(suspicion_of(r, shard), &crash, SHM_SUSPECT_NOT);
 }
 
 /* ---- the verdict ----------------------------------------------------------------------------- */
@@ -92,8 +79,8 @@ is_verdict(uint64_t word)
     return word >> 32 == FOUND >> 32;
 }
 
-static void
-note_verdict(struct shm_region *r, unsigned shard, enum shm_damage_cause cause)
+void
+shm_damage_declare(struct shm_region *r, unsigned shard, enum shm_damage_cause cause)
 {
     if (!is_verdict(atomic_load(&damage_of(r)->verdict)))
         atomic_store(&damage_of(r)->verdict, FOUND | (uint64_t)cause << 16 | shard);
@@ -103,7 +90,7 @@ void
 shm_damage_switch_off(struct shm_region *r, unsigned shard, enum shm_damage_cause cause)
 {
     xassert(shard < r->nshards);
-    note_verdict(r, shard, cause);
+    shm_damage_declare(r, shard, cause);
     atomic_store(&r->locks[shard].state, SHM_SHARD_OFF);
 }
 
@@ -122,6 +109,7 @@ shm_damage_reason(const struct shm_region *r, char text[SHM_DAMAGE_TEXT])
         [SHM_DAMAGE_CHECK] = "has failed its check",
         [SHM_DAMAGE_JOURNAL] = "has a change that cannot be undone or completed",
         [SHM_DAMAGE_CRASHES] = "crashes processes again and again",
+        [SHM_DAMAGE_SNAPSHOTS] = "has a fault that stops each snapshot",
     };
     const uint64_t word = atomic_load(&damage_of(r)->verdict);
     const uint16_t cause = is_verdict(word) ? (uint16_t)(word >> 16) : SHM_DAMAGE_UNKNOWN;
@@ -132,7 +120,7 @@ shm_damage_reason(const struct shm_region *r, char text[SHM_DAMAGE_TEXT])
 void
 shm_damage_open_shards(struct shm_region *r)
 {
-    note_verdict(r, first_off(r), SHM_DAMAGE_UNKNOWN);
+    shm_damage_declare(r, first_off(r), SHM_DAMAGE_UNKNOWN);
     for (unsigned shard = 0; shard < r->nshards; shard++)
         atomic_store(&r->locks[shard].state, SHM_SHARD_ON);
 }
@@ -143,7 +131,7 @@ shm_damage_forget(struct shm_region *r)
     atomic_fetch_add(&damage_of(r)->repairs, shm_damage_is_known(r));
     atomic_store(&damage_of(r)->verdict, 0);
     for (unsigned shard = 0; shard < r->nshards; shard++)
-        shm_damage_checked(r, shard, 0);
+        shm_damage_checked(r, shard);
 }
 
 uint64_t

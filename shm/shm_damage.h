@@ -2,9 +2,9 @@
  *
  * A crash in a shard, or a snapshot that finds something wrong, only makes the shard suspect. The
  * housekeeper then checks it (worker/housekeeper/suspects.h), and switches it off if it is damaged.
- * Recovery switches off the shards that it cannot repair. A region with a shard that is off counts
- * as damaged until its keyspace is wiped: no snapshot is made of it, and the master has the data
- * loaded again (master/supervise/repair.h).
+ * Recovery switches off the shards that it cannot repair. A region with a shard that is off, or in
+ * which two snapshots in a row have found a fault, counts as damaged until its keyspace is wiped:
+ * no snapshot is made of it, and the master has the data loaded again (master/supervise/repair.h).
  *
  * The words lie in the header's page and beside the locks, where older versions leave zeros.
  *
@@ -31,25 +31,29 @@ enum shm_damage_cause {
     SHM_DAMAGE_CHECK,
     SHM_DAMAGE_JOURNAL,
     SHM_DAMAGE_CRASHES,
+    SHM_DAMAGE_SNAPSHOTS,
     SHM_DAMAGE_CAUSES,
 };
 
 enum shm_suspicion {
     SHM_SUSPECT_NOT,
-    SHM_SUSPECT_CRASH,    /* one process has crashed in the shard: mostly a bug, not damage */
-    SHM_SUSPECT_EVIDENCE, /* a second one has, or a process has seen a fault in it */
+    SHM_SUSPECT_CRASH,    /* a process has crashed in the shard: mostly a bug, not damage */
+    SHM_SUSPECT_EVIDENCE, /* a process has seen a fault in it */
 };
 
-/* Raises the shard's suspicion. A second crash is evidence, unless the shard is trusted. */
+/* Raises the shard's suspicion. */
 void shm_damage_suspect(struct shm_region *r, unsigned shard, enum shm_suspicion why);
 enum shm_suspicion shm_damage_suspicion(const struct shm_region *r, unsigned shard);
 /* Is there evidence against any shard? A verdict is stored before the suspicion ends. */
 bool shm_damage_awaits_check(const struct shm_region *r);
-/* Ends the suspicion. The caller has checked the shard, and still holds its lock. The shard is
- * trusted for so long, an hour at most. */
-void shm_damage_checked(struct shm_region *r, unsigned shard, int64_t trust_ns);
+/* Ends the suspicion. The caller has checked the shard, and still holds its lock. */
+void shm_damage_checked(struct shm_region *r, unsigned shard);
+/* Ends the suspicion without a check, unless there is evidence. */
+void shm_damage_forget_crash(struct shm_region *r, unsigned shard);
 
-/* The verdict. The caller holds the shard's lock, or knows that its holder is dead. */
+/* The verdict alone: the shard goes on serving. An earlier verdict stays. */
+void shm_damage_declare(struct shm_region *r, unsigned shard, enum shm_damage_cause cause);
+/* The verdict, and the shard's end. The caller holds its lock, or knows that its holder is dead. */
 void shm_damage_switch_off(struct shm_region *r, unsigned shard, enum shm_damage_cause cause);
 /* Is the region damaged? Reads each shard's lock, so it is not for a hot path. */
 bool shm_damage_is_known(const struct shm_region *r);

@@ -51,7 +51,7 @@
 static void
 refuse_shard(struct cmd *c, unsigned shard)
 {
-    bool off = atomic_load(&c->engine->region->locks[shard].state) == SHM_SHARD_OFF;
+    bool off = atomic_load(&c->engine->region->locks[shard].state) >= SHM_SHARD_OFF;
     cmd_error(c, "ERR shard %u is %s. Other shards are not affected; this one %s.", shard,
         off ? "switched off: its data are damaged"
             : "read-only: processes crashed in it repeatedly",

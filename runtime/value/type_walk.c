@@ -46,7 +46,7 @@ struct step {
     bool refused;      /* by the sink */
     bool done;         /* the shard has nothing more of this database */
     struct type_walk_value value; /* as in struct type_walk */
-    int64_t missing;   /* what the step adds to the shard's */
+    struct type_walk_shard met; /* the shard's, with what the step adds */
     bool has_noted;    /* blocks in w->recent */
     bool met_twice;    /* one of them was there already */
 };
@@ -100,7 +100,7 @@ static void
 count_key(struct step *s)
 {
     s->w->fresh += s->db != shm_region_functions(s->region);
-    s->missing--;
+    s->met.missing--;
 }
 
 /* ---- checks --------------------------------------------------------------------------------------------------------- */
@@ -113,15 +113,23 @@ note_block(void *arg, shm_off block)
     struct step *s = arg;
     uint32_t *at = &s->w->recent[block * 0x9E3779B97F4A7C15ull >> (64 - TYPE_WALK_RECENT_BITS)];
     s->met_twice |= *at == (uint32_t)(block >> 3);
-    s->has_noted = true;
+    s->has_noted = s->met.has_references = true;
     *at = (uint32_t)(block >> 3);
+}
+
+static void
+note_reference(void *arg, shm_off block)
+{
+    struct step *s = arg;
+    (void)block;
+    s->met.has_references = true;
 }
 
 /* from_before_cut: the blocks are no copies, which may lie where the walk has been. */
 static struct shm_check_part *
 checker(struct step *s, bool from_before_cut)
 {
-    s->w->check.reached = from_before_cut ? note_block : NULL;
+    s->w->check.reached = from_before_cut ? note_block : note_reference;
     return &s->w->check;
 }
 
@@ -182,7 +190,7 @@ is_complete(struct step *s)
 {
     const struct shm_keep_sh *k = s->work.keep;
     if (k->kind == SHM_KEEP_DB)
-        s->missing += (int64_t)k->count;
+        s->met.missing += (int64_t)k->count;
     return k->kind != SHM_KEEP_HASH || s->value.members == k->count || damaged(s, "a value has other members than it counts");
 }
 
@@ -433,6 +441,8 @@ step_window(struct step *s)
         next = w.end;
     else if (!shm_table_behind(&t, w.segment, w.first + w.homes - 1, &next))
         return set_bytes(s, &k->walked, 1);
+    if (next <= k->saved_to) /* the file would grow until the disk is full */
+        return damaged(s, "a segment leads back to a position that is saved");
     return shm_tx_set64(s->tx, &k->saved_to, next);
 }
 
@@ -451,6 +461,7 @@ step_blob(struct step *s)
         p = shm_blob_at(s->region, &k->blob, at, &n);
     n = n < left ? n : left;
     spend(s, n < left ? ENTRY_COST + n : s->left);
+    s->met.leaf_bytes += p && n > ENTRY_COST ? n - ENTRY_COST : 0;
     return told(s, s->sink->piece(s->sink->arg, p ? p : zeros, n)) && shm_tx_set64(s->tx, &k->saved_to, at + n);
 }
 
@@ -570,8 +581,7 @@ report_damage(struct type_walk *w)
     return TYPE_WALK_DAMAGED;
 }
 
-/* The housekeeper may have moved a value into a block that the walk has passed. Only the check of the whole shard can tell that from
- * two values with one block. False: not now. */
+/* False: not now. */
 static bool
 check_whole_shard(struct type_walk *w)
 {
@@ -581,6 +591,27 @@ check_whole_shard(struct type_walk *w)
     return checked;
 }
 
+/* Has the walk finished the shard, and is its check of use and short? Needs no lock: keeps that have ended do not come back, and
+ * the size is an estimate. */
+static bool
+is_due_for_check(const struct type_walk *w, unsigned shard)
+{
+    const volatile struct shm_shard_sh *sh = &w->tx->region->shards[shard];
+    return w->met[shard].has_references && sh->keeps == 0 && sh->used_bytes <= SHM_CHECK_SMALL_BYTES + w->met[shard].leaf_bytes;
+}
+
+/* A step that gives out nothing. Without private memory the snapshot does without the check. */
+static enum type_walk_result
+step_check(struct type_walk *w)
+{
+    if (!check_whole_shard(w) && w->tx->want != SHM_WANT_NOTHING)
+        return give_way(w, false);
+    w->awaits_check = false;
+    return w->check.result.faults > 0 ? report_damage(w) : TYPE_WALK_MORE;
+}
+
+/* The walk also meets a block twice if the housekeeper has moved a value into one that it has passed. Only the check of the whole
+ * shard can tell that from two values with one block. */
 static enum type_walk_result
 fail_step(struct step *s)
 {
@@ -596,7 +627,7 @@ static enum type_walk_result
 finish_walk(struct type_walk *w)
 {
     for (unsigned shard = 0; shard < w->tx->region->nshards; shard++) {
-        if (w->missing[shard] == 0)
+        if (w->met[shard].missing == 0)
             continue;
         w->check.shard = shard;
         shm_check_fault(&w->check.result, "shard %u: it has other keys than it counts", shard);
@@ -608,7 +639,7 @@ finish_walk(struct type_walk *w)
 void
 type_walk_begin(struct type_walk *w, struct shm_tx *tx, const struct shm_cut *cut)
 {
-    *w = (struct type_walk){.tx = tx, .epoch = cut->epoch, .check = {.region = tx->region, .entry = type_value_check}};
+    *w = (struct type_walk){.tx = tx, .epoch = cut->epoch, .check = {.region = tx->region, .entry = type_value_check, .is_brief = true}};
 }
 
 enum type_walk_result
@@ -618,6 +649,8 @@ type_walk_step(struct type_walk *w, const struct type_walk_sink *sink, size_t bu
     w->fresh = 0;
     if (shm_cut_is_broken(s.region, w->epoch))
         return TYPE_WALK_BROKEN;
+    if (w->awaits_check)
+        return step_check(w);
     if (!find_work(w))
         return shm_cut_is_broken(s.region, w->epoch) ? TYPE_WALK_BROKEN : finish_walk(w);
     if (!w->in_value)
@@ -627,13 +660,15 @@ type_walk_step(struct type_walk *w, const struct type_walk_sink *sink, size_t bu
     s.shard = w->detour ? w->old_shard : w->shard;
     s.db = w->detour ? w->old_db : w->db;
     s.value = w->value;
+    s.met = w->met[s.shard];
     w->check.shard = s.shard;
     w->check.arg = &s;
     if (!shm_tx_begin(s.tx))
         return give_way(w, false);
     if (!shm_cut_enter(s.tx, s.shard) || shm_cut_is_broken(s.region, w->epoch) || !step_shard(&s) || !shm_tx_commit(s.tx))
         return fail_step(&s);
-    w->missing[s.shard] += s.missing;
+    w->met[s.shard] = s.met;
+    w->awaits_check = is_due_for_check(w, s.shard);
     w->value = s.value;
     w->keys += w->fresh;
     w->in_value = s.in_value;

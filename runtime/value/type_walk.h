@@ -18,7 +18,9 @@
  * With `old_first`, the old versions of all shards and databases come before that order, so that their memory is freed soon.
  *
  * The walk checks each piece before it gives it out (shm/shm_check_part.h), and compares the numbers of keys and members with
- * those at the cut.
+ * those at the cut. No piece shows that a changed offset leads to a sound block of another value. But that block has one
+ * reference too many from then on, whoever frees or takes it. So the walk checks the whole shard behind it, if it has followed
+ * an offset there and the shard is small. In a large shard it only notices a block that it meets twice.
  *
  * The sink's functions run under the shard's lock: they copy or render into private memory and do nothing else. A sink that
  * returns false stops the walk. Views are valid during the call only.
@@ -67,6 +69,13 @@ struct type_walk_value {
     uint64_t element;  /* and where its check goes on */
 };
 
+/* What the walk has met in one shard. */
+struct type_walk_shard {
+    int64_t missing;     /* keys of its finished databases, less those given out */
+    uint64_t leaf_bytes; /* of large strings: a check does not read them */
+    bool has_references; /* a value refers to blocks */
+};
+
 struct type_walk {
     struct shm_tx *tx;
     uint64_t epoch;
@@ -81,7 +90,8 @@ struct type_walk {
     uint64_t fresh;      /* own: keys of the step under way */
     struct shm_check_part check; /* of the last step: its shard, and the first fault */
     struct type_walk_value value;                 /* own */
-    int64_t missing[SHM_SHARDS_MAX];              /* own: keys of a shard's finished databases, less those given out */
+    struct type_walk_shard met[SHM_SHARDS_MAX];   /* own */
+    bool awaits_check;                            /* own: the last step has finished a shard that is to be checked whole */
     uint32_t recent[1u << TYPE_WALK_RECENT_BITS]; /* own: blocks that values referred to, by a hash of their offsets */
 };
 

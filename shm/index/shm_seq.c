@@ -329,10 +329,21 @@ own_nodes(const struct shm_seq *s, struct shm_path *p, unsigned end)
     return true;
 }
 
+/* Elements of the path's leaf, as the tree counts them. */
+static uint64_t
+counted(const struct shm_seq *s, const struct shm_path *p)
+{
+    unsigned levels = shm_seq_levels(s->sh);
+    return levels ? shm_seq_counts(p->node[levels - 1])[p->at[levels - 1]] : s->sh->count;
+}
+
+/* A change takes the leaf's count over into the tree. If damage has altered that count, no check could tell afterwards. So this
+ * function and shm_seq_splice compare the two first. */
 bool
 shm_seq_own(const struct shm_seq *s, struct shm_path *p)
 {
     unsigned levels = shm_seq_levels(s->sh);
+    xassert(p->leaf->count == counted(s, p));
     if (!own_nodes(s, p, levels))
         return false;
     if (!is_needed(s, p->leaf->birth))
@@ -359,14 +370,6 @@ add_above(const struct shm_seq *s, const struct shm_path *p, unsigned end, uint6
     return !elements || shm_tx_set64(s->tx, &s->sh->count, s->sh->count + elements);
 }
 
-/* Elements of the path's leaf, as the tree counts them. */
-static uint64_t
-counted(const struct shm_seq *s, const struct shm_path *p)
-{
-    unsigned levels = shm_seq_levels(s->sh);
-    return levels ? shm_seq_counts(p->node[levels - 1])[p->at[levels - 1]] : s->sh->count;
-}
-
 bool
 shm_seq_recount(const struct shm_seq *s, const struct shm_path *p)
 {
@@ -391,6 +394,12 @@ node_bytes(unsigned n, unsigned words)
         if (n < room_in(sizes[i], words))
             return sizes[i];
     return SHM_SEQ_NODE_BYTES;
+}
+
+bool
+shm_seq_node_has_shape(const struct shm_seq_node_sh *n)
+{
+    return n->room > 0 && n->room == room_in(node_bytes(n->room - 1u, n->words), n->words);
 }
 
 static void
@@ -752,8 +761,10 @@ shm_seq_splice(const struct shm_seq *s, struct shm_path *p, unsigned gone,
     xassert(n <= SHM_SEQ_NEW_MAX && gone <= GONE_MAX && (gone > 0) == (s->sh->root != 0));
     for (unsigned i = 0; i < gone; i++) {
         old[i] = leaf_behind(s, p, i);
-        elements -= levels ? shm_seq_counts(p->node[levels - 1])[p->at[levels - 1] + i]
-                           : s->sh->count;
+        const uint64_t count = levels ? shm_seq_counts(p->node[levels - 1])[p->at[levels - 1] + i]
+                                      : s->sh->count;
+        xassert(old[i]->count == count || (old[i]->count == 0 && n == 0)); /* or it was emptied */
+        elements -= count;
     }
     for (unsigned i = 0; i < n; i++) {
         parts[i] = (struct part){

@@ -180,12 +180,15 @@ typedef void shm_leaf_blob_fn(void *arg, void *descriptor);
 struct shm_leaf_ops {
     /* Frees what the elements refer to, not the block; only leaves that say `refers` are asked about. False: tx->want. */
     bool (*free)(struct shm_tx *tx, unsigned shard, const struct shm_leaf_sh *leaf);
-    /* For the region's check: judges a leaf, whose block has `room` bytes, and reports what it refers to (shm_check.h). */
+    /* For the region's check: judges a leaf, whose block has `room` bytes, and reports what it refers to (shm_check.h).
+     * fn is NULL if the leaf does not say `refers`, and only its head is to be judged. */
     const char *(*check)(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t room,
         shm_ref_fn *fn, void *arg);
     /* Calls fn for each blob that may be moved. May be NULL. */
     void (*blobs)(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg);
 };
+/* For the region's check: is the node's room one that nodes with keys of so many words have? */
+bool shm_seq_node_has_shape(const struct shm_seq_node_sh *n);
 /* Told once before any process forks; by kind: 0 .. SHM_LEAF_KINDS - 1. NULL: its leaves refer to nothing. */
 #define SHM_LEAF_KINDS 8u
 void shm_seq_set_leaf_ops(unsigned kind, const struct shm_leaf_ops *ops);

@@ -4,7 +4,7 @@
  * Locks: shm_recover_lock is called with the lock in question held and takes recover locks one by one.
  * Crash: undo and redo are repeatable from the start; the journal stays as it is until IDLE.
  * Fails: a journal that makes no sense (three deaths on it) is not followed: its shards are switched off. A shard whose
- * heads (lists of spans, roots) make no sense after a recovery, or whose holders die of faults again and again, likewise.
+ * heads (lists of spans, roots) make no sense after a recovery, or in which the housekeeper dies of faults again and again, likewise.
  */
 #include "shm/tx/shm_recover.h"
 
@@ -135,9 +135,11 @@ check_heads(struct shm_region *r, unsigned shard)
         shm_damage_switch_off(r, shard, SHM_DAMAGE_CHECK);
 }
 
-/* One more holder of this shard's lock, which the caller has or knows to be dead, died of a fault. */
+/* The slot's owner has died of a fault while it held this shard's lock, which the caller has or knows to be dead. A bug can crash any
+ * process on sound data, and a region that counts as damaged may cost writes. So only the housekeeper's crashes switch a shard off:
+ * it dies in the check that would decide, or can do none of its other work. */
 static void
-note_fault(struct shm_region *r, unsigned shard)
+note_fault(struct shm_region *r, unsigned shard, unsigned slot)
 {
     struct shm_lock_sh *l = &r->locks[shard];
     uint64_t now_ms = (uint64_t)clock_ms();
@@ -145,39 +147,44 @@ note_fault(struct shm_region *r, unsigned shard)
         atomic_store(&l->faults_ms, now_ms);
         atomic_store(&l->faults, 0);
     }
-    uint32_t faults = atomic_fetch_add(&l->faults, 1) + 1;
+    const bool is_housekeeper = atomic_load(&r->slots[slot].kind) == SHM_PROC_HOUSEKEEPER;
+    if (is_housekeeper || atomic_load(&l->faults) < SHM_FAULTS_READONLY)
+        atomic_fetch_add(&l->faults, 1);
+    const uint32_t faults = atomic_load(&l->faults);
     shm_damage_suspect(r, shard, SHM_SUSPECT_CRASH);
-    if (faults >= SHM_FAULTS_OFF)
+    if (is_housekeeper && faults >= SHM_FAULTS_OFF)
         shm_damage_switch_off(r, shard, SHM_DAMAGE_CRASHES);
     else if (faults >= SHM_FAULTS_READONLY && atomic_load(&l->state) == SHM_SHARD_ON)
         atomic_store(&l->state, SHM_SHARD_READONLY);
 }
 
-/* Calls fn for each shard whose lock the journal's owner held. */
+/* Calls fn for each shard whose lock the slot's owner held in its transaction. */
 static void
-each_held(struct shm_region *r, const struct shm_journal_sh *j, void (*fn)(struct shm_region *r, unsigned shard))
+each_held(struct shm_region *r, unsigned slot, void (*fn)(struct shm_region *r, unsigned shard, unsigned slot))
 {
+    const struct shm_journal_sh *j = shm_region_journal(r, slot);
     for (unsigned id = 0; id < r->nshards; id++)
         if (atomic_load(&j->held[id / 64]) >> (id % 64) & 1)
-            fn(r, id);
+            fn(r, id, slot);
 }
 
 static void
-give_up_journal(struct shm_region *r, unsigned shard)
+give_up_journal(struct shm_region *r, unsigned shard, unsigned slot)
 {
+    (void)slot;
     shm_damage_switch_off(r, shard, SHM_DAMAGE_JOURNAL);
 }
 
-/* Did a process whose slot has no heir yet leave last words (a fatal signal, a broken assertion), other than one whose journal told which
- * shards it held? A death from outside (SIGKILL) says nothing about the data. */
-static bool
-some_died_of_fault(const struct shm_region *r)
+/* A slot without an heir whose process left last words (a fatal signal, a broken assertion), other than one whose journal told which
+ * shards it held; r->nslots: none. A death from outside (SIGKILL) says nothing about the data. */
+static unsigned
+slot_dead_of_fault(const struct shm_region *r)
 {
     for (unsigned slot = 0; slot < r->nslots; slot++)
         if (((uint32_t)r->slots[slot].life.__data.__lock & FUTEX_OWNER_DIED) && r->slots[slot].panic[0] &&
             !atomic_load(&r->slots[slot].fault_counted))
-            return true;
-    return false;
+            return slot;
+    return r->nslots;
 }
 
 /* The slot's owner has crashed outside of a transaction: it may have been reading, under locks that nobody has taken since. Other
@@ -193,7 +200,7 @@ note_crashed_reader(struct shm_region *r, unsigned slot)
         if (kind == SHM_PROC_WORKER)
             shm_damage_suspect(r, shard, SHM_SUSPECT_CRASH);
         else
-            note_fault(r, shard);
+            note_fault(r, shard, slot);
     }
 }
 
@@ -204,9 +211,9 @@ static void
 finish(struct shm_region *r, unsigned slot, struct shm_journal_sh *j)
 {
     if (r->slots[slot].panic[0] && !atomic_exchange(&r->slots[slot].fault_counted, 1))
-        each_held(r, j, note_fault);
+        each_held(r, slot, note_fault);
     if (atomic_fetch_add(&j->follows, 1) >= SHM_FOLLOWS_MAX) {
-        each_held(r, j, give_up_journal);
+        each_held(r, slot, give_up_journal);
         atomic_store(&j->undone, (uint32_t)j->transactions); /* nobody is told that it was done */
     } else if (committed(r, slot, j)) {
         settle_tickets(r, j);
@@ -255,8 +262,9 @@ shm_recover_lock(struct shm_region *r, unsigned slot, unsigned id)
     bool any = finish_claims(r, slot, id);
     if (id >= r->nshards)
         return;
-    if (!any && some_died_of_fault(r)) /* while reading: no journal tells */
-        note_fault(r, id);
+    const unsigned reader = any ? r->nslots : slot_dead_of_fault(r); /* no journal tells of it */
+    if (reader < r->nslots)
+        note_fault(r, id, reader);
     check_heads(r, id);
 }
 

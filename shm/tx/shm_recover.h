@@ -12,7 +12,8 @@
 
 #define SHM_FOLLOWS_MAX 3u /* deaths on one journal before its shards are switched off instead */
 /* Holders of one shard's lock that died of a fault (they left last words) within the window, before the shard is made
- * read-only, then switched off; the others serve. Each such death also makes the shard suspect (shm_damage.h). */
+ * read-only, then switched off; the others serve. Beyond the first number only the housekeeper's deaths count. Each such
+ * death also makes the shard suspect (shm_damage.h). */
 #define SHM_FAULTS_READONLY 8u
 #define SHM_FAULTS_OFF 16u
 #define SHM_FAULTS_WINDOW_MS 60000u

@@ -9,7 +9,11 @@ import struct
 PARTS = ("shards dbroots locks keyslots slots journals mailboxes shared extent_hints span_words "
          "rings span_metas extents").split()
 SPAN, META, SHARD, DBROOT = 32768, 192, 576, 40
-LOCK, SUSPICION = 128, 88 if platform.machine() == "aarch64" else 80
+MUTEX_MORE = int(platform.machine() == "aarch64")  # words
+LOCK, SEQUENCE, STATE, SUSPICION = 128, 40 + 8 * MUTEX_MORE, 56, 80 + 8 * MUTEX_MORE
+SNAPSHOT_EPOCH, VERDICT = 448 + 64 * MUTEX_MORE, 3568  # in the header
+JOURNAL_REDO = 256 + 8 * (2048 + 160)
+JOURNAL_UNDO = JOURNAL_REDO + 24 * 512
 OFFSET = (1 << 48) - 1
 BLOB_LEAF = 8192
 
@@ -130,9 +134,22 @@ class Region:
             sequence = self.word(root + 24)
             self.note_sequence(sequence & (1 << 56) - 1, sequence >> 56)
 
+    def note_control(self, shard):
+        """Of the shard's lock, the first worker's journal and the header, the words that
+        docs/limits.md does not except."""
+        lock, journal = self.at["locks"] + LOCK * shard, self.at["journals"]
+        self.fields["lock"] += [whole(lock + SEQUENCE), whole(lock + STATE, 4),
+                                whole(lock + STATE + 4, 4), whole(lock + 64, 16),
+                                whole(lock + SUSPICION)]
+        if self.read("I", journal) == (0,):  # no transaction is open
+            self.fields["journal"] += [whole(journal + 4, 48), whole(journal + JOURNAL_REDO, 96),
+                                       whole(journal + JOURNAL_UNDO, 256)]
+        self.fields["header"] += [whole(SNAPSHOT_EPOCH), whole(SNAPSHOT_EPOCH + 8), whole(VERDICT)]
+
     def structures(self, shard, large_db):
         """{kind: fields} of one shard, whose large values are all keys of that database."""
         self.fields.clear()
+        self.note_control(shard)
         head = self.at["shards"] + shard * SHARD
         self.fields["shard"] += [whole(head + 8, 24), whole(head + 64, 448)]
         for db in range(large_db + 1):

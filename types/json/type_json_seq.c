@@ -321,10 +321,11 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
     unsigned count = 0;
     size_t at = 0;
     (void)r;
-    (void)fn;
     (void)arg;
     if ((f->marks != 0 && f->marks != JSON_MARKS) || head_size(f) + f->used > room)
         return "a leaf of a JSON document is longer than its block";
+    if (!fn)
+        return NULL;
     for (size_t n; at < f->used; at += n, count++)
         if ((n = json_token_size(tokens_in(f) + at)) > f->used - at)
             return "a token of a JSON document is damaged";

@@ -246,6 +246,8 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
     if (f->from > f->to || f->to > f->room || HEAD + f->room > room ||
         (f->room > TYPE_LIST_LEAF_ROOM && leaf->count != 1 && !shm_upgrade_is_final(r)))
         return "a leaf of a list has invalid bounds";
+    if (!fn)
+        return NULL;
     if (f->stride)
         return is_sound_uniform(r, f) ? NULL : "a uniform leaf of a list is damaged";
     for (size_t at = f->from, n; at < f->to; at += n, count++) {

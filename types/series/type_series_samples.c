@@ -367,10 +367,11 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *head, size_t ro
     struct sample samples[FRAME_SAMPLES];
     unsigned n = head->count;
     (void)r;
-    (void)fn;
     (void)arg;
     if (room < LEAF_HEAD || series_leaf_bytes(leaf) > room)
         return "a frame of a time series is longer than its block";
+    if (!fn)
+        return NULL;
     if (!frame_read(leaf->frame, leaf->frame_bytes, samples, n))
         return "a frame of a time series is damaged";
     for (unsigned i = 0; i < n; i++)

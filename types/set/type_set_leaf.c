@@ -329,6 +329,8 @@ check_set_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_
     if (f->slots > f->capacity || f->capacity > TYPE_SET_LEAF_SLOTS || f->capacity % 2 ||
         HEAD + f->capacity * SLOT_BYTES + f->room > room)
         return "a leaf of a set has invalid bounds";
+    if (!fn)
+        return NULL;
     for (unsigned i = 0; i < f->slots; i++) {
         if (!check_slot(r, f, i, fn, arg))
             return "a member of a set is damaged";

@@ -227,9 +227,9 @@ remove_found_member(struct lookup *l, unsigned slot)
         return false;
     if (p->leaf->count == 0)
         return replace_leaves(l, 1, NULL, 0);
-    if (2 * p->leaf->count <= leaf_of(p)->slots && may_shrink(l->seq.tx))
-        return shrink_set_leaf(l);
-    return shm_seq_recount(&l->seq, p);
+    if (!shm_seq_recount(&l->seq, p))
+        return false;
+    return 2 * p->leaf->count > leaf_of(p)->slots || !may_shrink(l->seq.tx) || shrink_set_leaf(l);
 }
 
 int

@@ -102,9 +102,11 @@ check_node(const struct shm_region *r, const struct shm_leaf_sh *head, size_t ro
 {
     const struct type_stream_leaf_sh *leaf = (const void *)head;
     uint64_t entries, deleted;
-    (void)r, (void)fn, (void)arg;
+    (void)r, (void)arg;
     if (room < sizeof *leaf || leaf->used > room - sizeof *leaf)
         return "a node of a stream is longer than its block";
+    if (!fn)
+        return NULL;
     if (!type_stream_node_check(leaf->id, leaf->run, leaf->used, &entries, &deleted))
         return "a node of a stream is damaged";
     return entries == head->count && deleted == leaf->deleted
@@ -135,7 +137,8 @@ check_large(const struct shm_region *r, const struct shm_leaf_sh *head, size_t r
     if (room < sizeof *leaf + sizeof(struct type_element_blob_sh))
         return "a long entry of a stream is longer than its block";
     struct type_element_blob_sh blob = type_stream_blob(leaf);
-    if (blob.blob.len != leaf->used || blob.blob.root == 0 || head->count != 1 || leaf->deleted)
+    if (blob.blob.len != leaf->used || blob.blob.root == 0 || head->count != 1 || leaf->deleted ||
+        !head->refers)
         return "a long entry of a stream is damaged";
     return fn(arg, SHM_REF_BLOB, blob.blob.root, &blob.blob) ? NULL
                                                              : "a long entry's blob is damaged";

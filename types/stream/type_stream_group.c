@@ -340,6 +340,8 @@ check_names(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t r
     struct shm_blob_sh blob;
     if (sizeof *f + (size_t)(f->from + leaf->count) * NAMES_WIDTH * sizeof *f->word > room)
         return "names of a stream's groups are longer than their block";
+    if (!leaf->refers)
+        return "names of a stream's groups are not marked as references";
     for (unsigned i = 0; i < leaf->count; i++) {
         shm_off self = f->word[(size_t)(f->from + i) * NAMES_WIDTH + NAME];
         if (!fn(arg, SHM_REF_BLOCK, self, NULL))

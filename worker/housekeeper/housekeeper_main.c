@@ -71,6 +71,7 @@ struct housekeeper {
     struct age age;
     struct stream_ids stream_ids;
     struct refusal_log refusals;
+    struct suspects suspects;
     uint64_t audit;            /* next span to audit */
     unsigned reclaim_shard;
     uint64_t owners;           /* generations of all process slots, when dead clients' observers were last removed */
@@ -260,7 +261,7 @@ turn(struct housekeeper *k)
     k->pool.maxmemory = (uint64_t)config_number(&k->engine, PARAM_MAXMEMORY);
     shm_mixed_set_limit(r, k->pool.maxmemory);
     reserve_turn(k);
-    bool checks = shm_gate_is_open(r) && suspects_turn(&k->engine.tx); /* first: all that follows may crash on the damage */
+    bool checks = shm_gate_is_open(r) && suspects_turn(&k->suspects, &k->engine.tx); /* first: all that follows may crash on the damage */
     bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
     spare_turn(k);
     observers_turn(k);

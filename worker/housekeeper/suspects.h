@@ -1,9 +1,9 @@
 /* suspects.h - checks the shards that are suspect (shm/shm_damage.h), and switches damaged ones off.
  *
- * The check holds the shard's lock. So after a single crash only a small shard is checked, which
- * takes less time than the crash did. A large one is checked when there is evidence; until then,
- * each snapshot checks what it takes from it. After a check that it has passed, crashes are no
- * evidence for a while: a client may repeat a command that crashes workers on sound data.
+ * The check needs the shard's lock, and a crash is mostly a bug, not damage. So after a crash only a
+ * small shard is checked at once. The check of a large one lets others in five thousand times a
+ * second, and ends when one of them writes. It keeps the lock only if there is evidence, or after
+ * crashes have caused SUSPECTS_TRIES such tries in vain.
  *
  * Process: housekeeper. Locks: one shard's, to read. Crash: the shard stays suspect.
  */
@@ -12,7 +12,13 @@
 
 #include "shm/tx/shm_tx.h"
 
-/* Checks at most one shard. True: call it again soon. */
-bool suspects_turn(struct shm_tx *tx);
+#define SUSPECTS_TRIES 7
+
+struct suspects {
+    uint8_t tries[SHM_SHARDS_MAX]; /* checks of the shard that writers have ended, in a row */
+};
+
+/* Checks at most one shard. *s is zeros at first. True: call it again soon. */
+bool suspects_turn(struct suspects *s, struct shm_tx *tx);
 
 #endif

@@ -1,20 +1,20 @@
 #!/usr/bin/python3
 """test_region_flips.py [FLIPS] - drawn bits of the region's structures flip, and a client goes on.
 
-Each flip must end unharmed or cured. Nothing hangs, and no save or rewrite makes a file worse. The
-load writes what the keys have already, so memory and files must always come to one digest. Half
-of the flips meet a server with an append-only file, which repairs itself. The others meet one with
-snapshots alone, which is restarted if it asks for that.
+Each flip must end unharmed or cured: without the judge's help, the server comes to take writes, to
+have the right data, and to save them. Nothing hangs, and no save or rewrite makes a file worse; a
+second server loads each snapshot. The load writes what the keys have already, so memory and files
+must always come to one digest. Half of the flips meet a server with an append-only file, which
+repairs itself. The others meet one with snapshots alone. A server is restarted if it asks for that.
 
-One gap is known (docs/limits.md): a leaf of a long string has no header, so a reference that comes
-to name a block of a newer write passes the snapshot's check. A run with FLIPS can fail on that. The
-short run leaves these bits alone, and says how often it drew one.
+docs/limits.md names the parts of the region that have no protection, and get no flips.
 """
 import collections
 import contextlib
 import glob
 import os
 import random
+import shutil
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -24,7 +24,6 @@ import region_bits  # noqa: E402
 
 SHARDS, LARGE_DB, SMALL_KEYS, MEMBERS = 4, 1, 600, 450
 FLIPS_A_SERVER = 25
-OTHER_LEAF_BITS = range(13, 30)  # of an offset: they lead to another block of 8 KiB in the region
 FAR_MS = 4102444800000
 
 
@@ -62,10 +61,9 @@ def load():
 
 
 class Judge:
-    left_out = 0
-
-    def __init__(self, server, has_log):
-        self.server, self.has_log = server, has_log
+    def __init__(self, server, has_log, reader):
+        self.server, self.has_log, self.reader = server, has_log, reader
+        self.restarts, self.last_read = 0, None
         with server.connect() as c:
             c.pipeline([command for i in range(SMALL_KEYS) for command in small_value(i)])
             c.pipeline([("SELECT", LARGE_DB), *(v for n in range(SHARDS) for v in large_values(n))])
@@ -96,18 +94,23 @@ class Judge:
             field = random.choice(fields[kind])
             # higher bits of an offset all lead out of the region
             bit = random.choice(field.bits[:24] if random.random() < 0.5 else field.bits)
-            if kind == "blob index" and bit in OTHER_LEAF_BITS and not sys.argv[1:]:
-                Judge.left_out += 1
-                bit = random.randrange(OTHER_LEAF_BITS.start)
             region.flip(field.at, bit)
         harness.remarks = collections.deque(["%s at %x, bit %d" % (kind, field.at, bit)], maxlen=9)
 
-    def write_files(self):
-        """True: the snapshot was saved."""
-        self.ask(("BGREWRITEAOF",) if self.has_log else ("BGSAVE",), *load())
+    def wait_for_rest(self):
         harness.wait_for("the end of the snapshot", lambda: not any(
             value == "1" for name, value in self.info().items() if name.endswith("_in_progress")))
-        return self.ask(("SAVE",)) == "OK"
+
+    def check_snapshot(self):
+        with open(os.path.join(self.server.dir, "dump.rdb"), "rb") as f:
+            stat = os.fstat(f.fileno())
+            if (stat.st_ino, stat.st_mtime_ns) == self.last_read:
+                return
+            self.last_read = stat.st_ino, stat.st_mtime_ns
+            with open(os.path.join(self.reader.dir, "dump.rdb"), "wb") as copy:
+                shutil.copyfileobj(f, copy)
+        assert self.reader.command("DEBUG", "RELOAD", "NOSAVE") == "OK", "the snapshot is damaged"
+        assert self.reader.command("DEBUG", "DIGEST") == self.digest, "the snapshot has other data"
 
     def restart(self):
         kept = os.path.join(self.server.dir, "dump.rdb.kept-*")
@@ -121,32 +124,48 @@ class Judge:
         for path in glob.glob(kept):
             os.unlink(path)
 
-    def has_all_data(self):
+    def takes_writes(self):
+        replies = []
+        with contextlib.suppress(EOFError, ConnectionError), self.server.connect(False) as c:
+            replies = c.pipeline([w for i in range(40) for w in small_value(i)[1:]])
+        errors = [reply.text for reply in replies if isinstance(reply, harness.Error)]
+        if any("accepts writes again after a restart" in text for text in errors):
+            self.server.kill_everything()
+            self.server.start()
+            self.restarts += 1
+        return replies and not errors
+
+    def is_well(self):
         info = self.info()
         if info["region_damaged"] == "1" and not self.has_log:
             self.restart()
             self.restarts += 1
         elif info["region_damaged"] == "1" or info["loading"] == "1":
             return False
-        return self.ask(("DEBUG", "DIGEST")) == self.digest
-
-    def reloads(self, *command):
-        harness.wait_for("the load", lambda: self.ask(command) == "OK", harness.STOP_S)
-        return self.ask(("DEBUG", "DIGEST")) == self.digest
+        saved = self.ask(("SAVE",)) == "OK"
+        self.check_snapshot()
+        return saved and self.takes_writes() and self.ask(("DEBUG", "DIGEST")) == self.digest
 
     def judge_flip(self):
+        self.wait_for_rest()
         repairs, self.restarts = self.info()["region_repairs"], 0
         self.flip()
         self.ask(*load())
-        self.write_files()
-        harness.wait_for("the right data", self.has_all_data, harness.STOP_S)
-        assert self.reloads("DEBUG", "RELOAD", "NOSAVE"), "the snapshot has other data"
-        assert not self.has_log or self.reloads("DEBUG", "LOADAOF"), "the log has other data"
-        return "cured" if self.restarts or self.info()["region_repairs"] != repairs else "unharmed"
+        self.ask(("BGREWRITEAOF",) if self.has_log else ("BGSAVE",), *load())
+        self.wait_for_rest()
+        self.check_snapshot()
+        harness.wait_for("a save, writes, and the right data", self.is_well, harness.STOP_S)
+        cured = self.restarts or self.info()["region_repairs"] != repairs
+        # Only now: this also ends what the flip has left, so that the next one comes alone.
+        command = ("DEBUG", "LOADAOF") if self.has_log else ("DEBUG", "RELOAD", "NOSAVE")
+        harness.wait_for("the load", lambda: self.ask(command) == "OK", harness.STOP_S)
+        harness.wait_for("the right data from the files",  # a late repair may still be loading
+                         lambda: self.ask(("DEBUG", "DIGEST")) == self.digest, harness.STOP_S)
+        return "cured" if cured else "unharmed"
 
 
-def main():
-    flips, ends = harness.number(40), collections.Counter()
+def judge_flips(flips, reader):
+    ends = collections.Counter()
     crashes.expect("SIGSEGV|SIGBUS|SIGFPE|ASSERTION FAILED|made no progress", times=crashes.LINES)
     each = min(FLIPS_A_SERVER, (flips + 1) // 2)
     for first in range(0, flips, each):
@@ -154,15 +173,19 @@ def main():
         options = ("--appendonly", "yes" if has_log else "no", "--shards", SHARDS, "--databases", 2,
                    "--crash-log-enabled", "no", "--worker-timeout", 1000)
         with harness.Kvstash(*options, workers=1, check=False, saves=True) as server:
-            judge = Judge(server, has_log)
+            judge = Judge(server, has_log, reader)
             for _ in range(min(each, flips - first)):
                 ends[judge.judge_flip()] += 1
             server.kill_everything()
             server.stop = lambda: None
         print("%d flips: %d unharmed, %d cured" % (ends.total(), ends["unharmed"], ends["cured"]),
               flush=True)
-    print("%d draws of the known gap were replaced" % Judge.left_out)
     assert ends["cured"] > 0, "no flip has hit anything: has the layout changed?"
+
+
+def main():
+    with harness.Kvstash("--shards", SHARDS, "--databases", 2, workers=1) as reader:
+        judge_flips(harness.number(40), reader)
 
 
 harness.run(main)

@@ -110,6 +110,51 @@ def finds_stray_bits_in_the_reference_to_a_node():
             harness.wait_for("a save", lambda: server.command("SAVE") == "OK")
 
 
+def finds_stray_bits_in_the_prefix_of_a_segment():
+    """Behind the last segment they would lead a snapshot back to the first, without end."""
+    with harness.Kvstash("--appendonly", "yes") as server:
+        server.command("HSET", "wide", *(w for i in range(5000) for w in (i, i)))
+        digest = fill(server)
+        with region_bits.Region(server.region) as region:
+            node = region.word(region.word(region.value_of(b"wide", 0)))
+            last = region.word(node + 24 + 8 * 63) & (region_bits.OFFSET - 1)
+            region.flip(last + 8, 5)
+        assert isinstance(server.command("SAVE"), harness.Error)
+        wait_for_repair(server, digest)
+
+
+def first_leaf(region, key):
+    """Where the reference to it lies."""
+    value = region.value_of(key, 1)
+    if key.startswith(b"string"):
+        return region.word(value + 8) + 24
+    return (region.word(region.word(value) + 24) & region_bits.OFFSET) + 32
+
+
+def no_write_takes_over_a_wrong_count(key, fill_words, write):
+    """The nodes above the leaf would agree with it afterwards."""
+    with harness.Kvstash("--appendonly", "yes") as server:
+        with server.connect() as c:
+            digest = c.pipeline([("SELECT", 1), fill_words, ("DEBUG", "DIGEST")])[-1]
+        with region_bits.Region(server.region) as region:
+            count = region.word(first_leaf(region, key)) + 4
+            region.map[count] -= 1
+        crashes.expect("ASSERTION FAILED")
+        with contextlib.suppress(EOFError, ConnectionError), server.connect() as c:
+            c.pipeline([("SELECT", 1), write])
+        wait_for_repair(server, digest)
+
+
+def finds_a_wrong_width_of_keys():
+    with harness.Kvstash("--appendonly", "yes") as server, server.connect() as c:
+        c.pipeline([("SELECT", 1), ("ZADD", "zset", *(w for i in range(FIELDS) for w in (i, i)))])
+        digest = c.command("DEBUG", "DIGEST")
+        with region_bits.Region(server.region) as region:
+            region.map[first_leaf(region, b"zset") - 32 + 13] = 0
+        assert isinstance(server.command("SAVE"), harness.Error)
+        wait_for_repair(server, digest)
+
+
 def stays_damaged_if_its_log_is_unreadable():
     with harness.Kvstash("--appendonly", "yes", check=False) as server:
         fill(server)
@@ -284,31 +329,139 @@ def a_sound_region_raises_no_alarm():
         assert "damaged" not in server.read_log()
 
 
-def crashes_in_a_large_sound_shard():
-    """Its clients wait for one check, not for one at every second crash."""
-    with harness.Kvstash("--shards", 4, "--busy-reply-threshold", 10) as server:
-        assert server.command("DEBUG", "POPULATE", 500000) == "OK"
+def crash_in_script(server):
+    """A worker dies of a fault while it has the shard of the key n."""
+    def runners():
+        return re.findall(r"^(\d+):.* a script has been running", server.read_log(), re.M)
 
-        def runners():
-            return re.findall(r"^(\d+):.* a script has been running", server.read_log(), re.M)
+    before = len(runners())
+    with server.connect(False) as c:
+        c.send("EVAL", "redis.call('INCR', KEYS[1]) while true do end", 1, "n")
+        harness.wait_for("the script", lambda: len(runners()) > before)
+        victim = int(runners()[-1])
+        crashes.expect("SIGSEGV from outside", victim)
+        os.kill(victim, signal.SIGSEGV)
+        harness.wait_for("the rollback", lambda: server.command("GET", "n") is None)
 
-        for crash in range(6):
-            with server.connect() as c:
-                c.send("EVAL", "redis.call('INCR', KEYS[1]) while true do end", 1, "n")
-                harness.wait_for("the script", lambda n=crash: len(runners()) > n)
-                victim = int(runners()[-1])
-                crashes.expect("SIGSEGV from outside", victim)
-                os.kill(victim, signal.SIGSEGV)
-                harness.wait_for("the rollback", lambda: server.command("GET", "n") is None)
-            if crash == 1:
-                server.expect_logged("has passed its check")
-        assert server.read_log().count("has passed its check") == 1
+
+def crashes_in_a_large_shard():
+    """Its check keeps no client waiting, and ends if one writes. It still finds damage."""
+    def checks():
+        return len(re.findall("has passed its check|is not checked after", server.read_log()))
+
+    def is_damaged():
+        return server.info()["region_damaged"] == "1"
+
+    options = ("--shards", 1, "--busy-reply-threshold", 10)
+    with harness.Kvstash(*options, check=False) as server:
+        assert server.command("DEBUG", "POPULATE", 100000) == "OK"
+        fill(server)
+        for crash in range(3):
+            crash_in_script(server)
+            for _ in range(20):
+                assert server.command("SET", "other", crash) == "OK"
+            harness.wait_for("the end of the check", lambda n=crash: checks() > n)
+        assert "commands on its keys waited" not in server.read_log()
+        break_reference(server.region)
+        crashes.expect("SIGSEGV|SIGBUS|ASSERTION FAILED", times=8)
+        for _ in range(8):  # the housekeeper's own work may end a check, too
+            before = checks()
+            with contextlib.suppress(EOFError, ConnectionError):
+                server.command("HGET", "hash", 1)
+            harness.wait_for("the end of the check", lambda n=before: checks() > n or is_damaged())
+            if is_damaged():
+                break
+        harness.wait_for("the verdict", is_damaged)
+        server.kill_everything()
+        server.start()
+
+
+def root_block(region, key):
+    return region.value_of(key, 1)
+
+
+def reference_to_a_block_of_a_newer_write(kind, place):
+    """The block is sound and of the right shape, and the snapshot meets it only once."""
+    def write(key, letter):
+        if kind == "string":
+            return "SET", key, letter * 40000
+        return "RPUSH", key, *[letter * 100] * 400
+
+    old, new = kind.encode() + b"-old", kind.encode() + b"-new"
+    with harness.Kvstash("--shards", 1, check=False) as server, server.connect() as c:
+        fill(server)
+        assert c.pipeline([("SELECT", 1), write(old, "o"), ("SAVE",)])[-1] == "OK"
+        snapshot = pathlib.Path(server.dir, "dump.rdb")
+        sound = snapshot.read_bytes()
+        c.pipeline([("CONFIG", "SET", "rdb-key-save-delay", 200000), ("BGSAVE",)])
+        wait_for_info(server, current_save_keys_total=str(KEYS + 2))  # database 0 takes 100 s
+        c.command(*write(new, "n"))
+        with region_bits.Region(server.region) as region:
+            at, other = place(region, old), place(region, new)
+            region.map[at:at + 8] = region.map[other:other + 8]
+        c.command("CONFIG", "SET", "rdb-key-save-delay", 0)
+        wait_for_info(server, rdb_bgsave_in_progress="0")
+        assert snapshot.read_bytes() == sound
+        wait_for_info(server, region_damaged="1")
+        server.kill_everything()
+        server.start()
+
+
+def a_load_ends_a_snapshot_whatever_the_header_says():
+    """The word that marks a snapshot as given up is only ever raised."""
+    with harness.Kvstash() as server:
+        fill(server)
+        assert server.command("SAVE") == "OK"
+        snapshot = pathlib.Path(server.dir, "dump.rdb")
+        sound = snapshot.read_bytes()
+        with region_bits.Region(server.region) as region:
+            region.flip(region_bits.SNAPSHOT_EPOCH + 8, 20)
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 200000)
+        server.command("BGSAVE")
+        wait_for_info(server, current_save_keys_total=str(KEYS + 1))
+        assert server.command("DEBUG", "RELOAD", "NOSAVE") == "OK"
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 0)
+        wait_for_info(server, rdb_bgsave_in_progress="0")
+        assert snapshot.read_bytes() == sound
+        server.expect_logged("or the data were reloaded")
+
+
+def a_fault_that_only_snapshots_see():
+    """A key that claims to be born at the next snapshot point is missing from that snapshot. The
+    shard's check comes later, and sees nothing. One such failure passes; a second is damage."""
+    def fail_save():
+        with region_bits.Region(server.region) as region:
+            entry = region.value_of(b"key", 0) - len("key") - 8
+            epoch = region.word(region_bits.SNAPSHOT_EPOCH)
+            region.map[entry + 5:entry + 8] = (epoch + 1).to_bytes(3, "little")
+            assert isinstance(server.command("SAVE"), harness.Error)
+            suspicion = region.at["locks"] + region_bits.SUSPICION
+            harness.wait_for("the check", lambda: region.word(suspicion) == 0)
+
+    with harness.Kvstash("--shards", 1, "--appendonly", "yes") as server:
+        assert server.command("SET", "key", "value") == "OK"
+        digest = server.command("DEBUG", "DIGEST")
+        for _ in range(2):
+            fail_save()
+            assert server.command("SAVE") == "OK"
+        assert server.info()["region_repairs"] == "0"
+        fail_save()
+        fail_save()
+        wait_for_repair(server, digest)
+        server.expect_logged("has a fault that stops each snapshot")
+        assert server.command("SAVE") == "OK"
 
 
 def main():
     harness.case(repairs_itself_from_its_log)
     harness.case(repairs_what_no_file_needs)
     harness.case(finds_stray_bits_in_the_reference_to_a_node)
+    harness.case(finds_stray_bits_in_the_prefix_of_a_segment)
+    harness.case(no_write_takes_over_a_wrong_count, b"list", ("RPUSH", "list", *["e" * 100] * 400),
+                 ("LSET", "list", 0, "f" * 100))
+    harness.case(no_write_takes_over_a_wrong_count, b"zset",
+                 ("ZADD", "zset", *(w for i in range(FIELDS) for w in (i, i))), ("ZREM", "zset", 1))
+    harness.case(finds_a_wrong_width_of_keys)
     harness.case(stays_damaged_if_its_log_is_unreadable)
     harness.case(a_restart_cures_it_if_the_log_needs_a_base)
     harness.case(the_remedy_promises_no_snapshot_if_the_log_is_lost, True)
@@ -318,7 +471,12 @@ def main():
     harness.case(a_replica_copies_its_primary)
     harness.case(a_primary_of_a_group_hands_over)
     harness.case(a_sound_region_raises_no_alarm)
-    harness.case(crashes_in_a_large_sound_shard)
+    harness.case(crashes_in_a_large_shard)
+    harness.case(reference_to_a_block_of_a_newer_write, "string", first_leaf)
+    harness.case(reference_to_a_block_of_a_newer_write, "list", first_leaf)
+    harness.case(reference_to_a_block_of_a_newer_write, "list", root_block)
+    harness.case(a_load_ends_a_snapshot_whatever_the_header_says)
+    harness.case(a_fault_that_only_snapshots_see)
 
 
 harness.run(main)

@@ -179,6 +179,25 @@ leave_last_words(struct fixture *f, struct shm_tx *tx)
     strcpy(f->region.slots[tx->slot].panic, "fatal signal 11");
 }
 
+static void
+die_reading(struct fixture *f, enum shm_proc_kind kind)
+{
+    uint16_t shard = shard_of_a(f);
+    int status;
+    pid_t pid = fork();
+    if (pid == 0) {
+        if (!shm_proc_take(&f->region, 1, kind))
+            _exit(3);
+        f->tx.slot = 1;
+        shm_tx_enter_read(&f->tx, &shard, 1);
+        strcpy(f->region.slots[1].panic, "fatal signal 11");
+        kill(getpid(), SIGKILL);
+    }
+    cr_assert_eq(waitpid(pid, &status, 0), pid);
+    cr_assert(WIFSIGNALED(status));
+    (void)read_a(f);
+}
+
 Test(recover, faults_make_a_shard_read_only_then_off, .timeout = 600)
 {
     struct fixture f;
@@ -202,20 +221,11 @@ Test(recover, faults_make_a_shard_read_only_then_off, .timeout = 600)
         die_in_transaction(&f, leave_last_words);
         (void)read_a(&f);
     }
-    for (unsigned i = 0; i < SHM_FAULTS_OFF - SHM_FAULTS_READONLY; i++) { /* who only reads dies as well */
-        int status;
-        pid_t pid = fork();
-        if (pid == 0) {
-            if (!shm_proc_take(&f.region, 1, SHM_PROC_TOOL))
-                _exit(3);
-            f.tx.slot = 1;
-            shm_tx_enter_read(&f.tx, &shard, 1);
-            strcpy(f.region.slots[1].panic, "fatal signal 11");
-            kill(getpid(), SIGKILL);
-        }
-        cr_assert_eq(waitpid(pid, &status, 0), pid);
-        cr_assert(WIFSIGNALED(status));
-        (void)read_a(&f);
+    for (unsigned i = 0; i < 2 * SHM_FAULTS_OFF; i++) /* a client may repeat a command that meets a bug */
+        die_reading(&f, SHM_PROC_WORKER);
+    for (unsigned i = 0; i < SHM_FAULTS_OFF - SHM_FAULTS_READONLY; i++) {
+        cr_assert_eq(shard_state(&f, shard), SHM_SHARD_READONLY);
+        die_reading(&f, SHM_PROC_HOUSEKEEPER);
     }
     cr_assert_eq(shard_state(&f, shard), SHM_SHARD_OFF);
     fixture_close(&f);
