@@ -69,8 +69,7 @@ sample_and_train(struct loader *l, bool is_tight)
     _Atomic bool *trains = &cold_shared(e->control)->loader_trains;
     struct cold_train train = {0};
     bool ok = walk_shards(l, &train);
-    const bool keeps = l->cold.is_given && train.current != COLD_NO_DICTIONARY;
-    if (ok && !keeps && (!atomic_exchange(trains, true) || l->parts == 1)) {
+    if (ok && (!atomic_exchange(trains, true) || l->parts == 1)) {
         SHM_POINT();
         if (type_dictionary_current(e->region) == train.current)
             cold_train_judge(&train, e, is_tight);
@@ -106,7 +105,9 @@ load_cold_tend(struct loader *l)
     const unsigned fullness = cold_fullness(e, COLD_LIMIT_REGION, 0);
     const bool is_tight = fullness > COLD_TIGHT ||
         cold_fullness(e, COLD_LIMIT_MAXMEMORY, 0) > COLD_TIGHT;
-    if (is_sample_due(l, fullness) || (is_tight && !c->was_tight)) {
+    const bool has_dictionary = c->is_given &&
+        type_dictionary_current(e->region) != COLD_NO_DICTIONARY;
+    if (!has_dictionary && (is_sample_due(l, fullness) || (is_tight && !c->was_tight))) {
         c->was_tight |= is_tight;
         if (!sample_and_train(l, is_tight))
             return false;

@@ -5,8 +5,8 @@
  * values again and compact their shards. While one loader trains, the others wait: they would fill
  * the region with values that take several times their due.
  *
- * Once a file has given a dictionary (runtime/memory/cold_share.h), loaders train no other: their
- * sample lacks the keys that are yet to come.
+ * Once a file has given a dictionary (runtime/memory/cold_share.h), loaders draw no sample: it
+ * would lack the keys that are yet to come.
  *
  * Process: loaders, and the persister when it loads. Locks: none. Crash: the load begins again.
  */

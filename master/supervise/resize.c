@@ -8,8 +8,8 @@
 #include "lib/base/log/log.h"
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
-#include "runtime/config/database_limit.h"
 #include "runtime/connections/descriptors.h"
+#include "runtime/memory/evict_policy.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/shm_upgrade.h"
@@ -103,14 +103,6 @@ refuse_size(const struct shm_region *r, uint64_t bytes)
     return why;
 }
 
-static bool
-evicts_any_key(const struct config_sh *c)
-{
-    const char *policy = database_limit_policy_name(
-        (unsigned)config_value(c, PARAM_MAXMEMORY_POLICY));
-    return strncmp(policy, "allkeys", strlen("allkeys")) == 0;
-}
-
 /* 0 if the data and the headroom fit into `extents` at this moment. */
 static uint64_t
 needed_extents(const struct shm_region *r, uint64_t extents)
@@ -132,7 +124,8 @@ resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct sh
 {
     if (r->header->core_version < SHM_CORE_CONVERTED) /* its counters lie elsewhere */
         return true;
-    if (evicts_any_key(c) && r->shards[0].search_indexes == 0)
+    if (evict_policy_takes_any_key((unsigned)config_value(c, PARAM_MAXMEMORY_POLICY)) &&
+        r->shards[0].search_indexes == 0)
         return true;
     limits_expect_pages(r);
     const uint64_t wanted = (uint64_t)config_value(c, PARAM_REGION_SIZE);

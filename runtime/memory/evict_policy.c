@@ -43,19 +43,20 @@ evict_has_policy(struct engine *e)
     return any;
 }
 
-static bool
-takes_any_key(const struct evict_rule *p)
+bool
+evict_policy_takes_any_key(unsigned policy)
 {
-    return p->by != BY_NOTHING && !p->volatile_only;
+    xassert(policy < sizeof policies / sizeof *policies);
+    return policies[policy].by != BY_NOTHING && !policies[policy].volatile_only;
 }
 
 bool
 evict_policy_is_cache(struct engine *e)
 {
     const struct database_limits *all = db_usage_limits(e);
-    bool is_cache = takes_any_key(evict_policy_of(e, NULL));
+    bool is_cache = evict_policy_takes_any_key((unsigned)config_number(e, PARAM_MAXMEMORY_POLICY));
     for (unsigned i = 0; i < all->n && is_cache; i++)
-        is_cache = takes_any_key(evict_policy_of(e, &all->at[i]));
+        is_cache = evict_policy_takes_any_key(all->at[i].policy);
     return is_cache;
 }
 

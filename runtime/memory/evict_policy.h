@@ -19,6 +19,8 @@ struct evict_rule {
 /* The policy of a triple of database-limit; for NULL, maxmemory-policy. Each policy has one constant
  * row, so the pointers can be compared. */
 const struct evict_rule *evict_policy_of(const struct engine *e, const struct database_limit *own);
+/* May this enum evict_policy evict keys without a time to live? */
+bool evict_policy_takes_any_key(unsigned policy);
 /* May every key of every database be evicted? Only such a server evicts before the data reach
  * maxmemory. Elsewhere the few keys that may go are often locks and sessions. */
 bool evict_policy_is_cache(struct engine *e);
