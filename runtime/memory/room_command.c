@@ -1,6 +1,8 @@
 /* room_command.c - see room_command.h. */
 #include "runtime/memory/room_command.h"
 
+#include <sys/param.h>
+
 #include "lib/base/clock.h"
 #include "runtime/call/session.h"
 #include "runtime/exec/multi.h"
@@ -9,6 +11,8 @@
 #include "runtime/memory/evict_survey.h"
 #include "runtime/memory/expire.h"
 #include "runtime/memory/room.h"
+#include "runtime/server/control.h"
+#include "runtime/server/persist.h"
 #include "runtime/server/restoring.h"
 #include "shm/alloc/shm_alloc.h"
 #include "shm/shm_cut.h"
@@ -24,7 +28,8 @@
 #define SPARE_PATIENCE_US 200u /* for the lock of a shard with empty spans */
 #define MARGIN_PART 16u        /* of a value: what rounding to blocks and spans may add */
 #define VAIN_NS 100000000
-#define UNKNOWN_PART 3u /* of the data may be evicted for what EXEC or a script writes */
+#define UNKNOWN_PART 3u        /* of the data may be evicted for what EXEC or a script writes */
+#define SPILLED_MIN (1u << 20) /* bytes of a worker's long records that may wait for the log */
 
 /* Until then this process's writes do not wait for spans in quarantine: one did, and was refused.
  * In a full region the index leaves a span there now and then, and each refusal would wait. */
@@ -192,6 +197,23 @@ awaits_cooler(struct cmd *c, uint64_t bytes, int64_t now_ns)
     return true;
 }
 
+/* Long records lie in spans until the log has them. If keys made room for these, clients that write
+ * faster than the disk would empty a cache. */
+static bool
+awaits_log(struct cmd *c, uint64_t bytes, int64_t now_ns)
+{
+    struct engine *e = c->engine;
+    const uint64_t share = shm_headroom_spans(e->region) * SHM_SPAN_BYTES / 2 /
+        (e->control->workers + 1u);
+    if (shm_tx_record_spilled_bytes(c->tx) <= MAX(share, SPILLED_MIN) || c->tx->urgent ||
+        (clock_wall_ms() - c->session->room.since_ms) * 1000000 > ROOM_PATIENCE_NS || !evict_may(e))
+        return false;
+    c->session->short_ns = now_ns; /* as for the cooler */
+    room_ask_sparing_keys(e, bytes);
+    persist_wake(e);
+    return true;
+}
+
 /* One impossible write must not empty a cache. */
 static bool
 is_too_large(const struct cmd *c, uint64_t bytes)
@@ -225,7 +247,7 @@ room_command_ask(struct cmd *c)
         return ROOM_REFUSE;
     if (shm_reclaim_has_unlinked(c->engine->region))
         answer = free_unlinked(c->engine, bytes, now_ns + ROUND_NS);
-    else if (awaits_cooler(c, bytes, now_ns))
+    else if (awaits_cooler(c, bytes, now_ns) || awaits_log(c, bytes, now_ns))
         answer = ROOM_LATER;
     else if (is_quick && help_itself(c, bytes, now_ns + ROUND_NS))
         answer = ROOM_NOW;

@@ -11,7 +11,8 @@
  *    housekeeper evicts for it only if that can make enough room (evict_survey.h).
  *
  * It is refused when none of these can help, and after ROOM_COMMAND_MAX_S at the latest. With
- * cold-compression it may wait for the cooler before step 2 (cold.h), and that time comes on top.
+ * cold-compression it may wait for the cooler before step 2 (cold.h), and in a cache for a log that
+ * lags behind this process's long records. That time comes on top.
  *
  * Process: workers, replicator. Locks: none is held; takes one shard at a time. Crash: see evict.h.
  */

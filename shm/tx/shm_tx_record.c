@@ -20,6 +20,11 @@
 #define STREAMED_PART 8u
 #define KEPT_BYTES (1u << 20)
 
+/* The bytes of this process's long records that the log may not have released: of those before a position of its ring, and of the rest. */
+static struct {
+    uint64_t position, before, behind;
+} spills;
+
 bool
 shm_tx_logging(const struct shm_tx *tx)
 {
@@ -95,6 +100,14 @@ leaves_room_for_stream(struct shm_tx *tx)
     return false;
 }
 
+void
+shm_tx_record_free(struct shm_tx *tx)
+{
+    free(tx->record);
+    tx->record = NULL;
+    tx->record_cap = 0;
+}
+
 bool
 shm_tx_record_spill(struct shm_tx *tx)
 {
@@ -105,12 +118,21 @@ shm_tx_record_spill(struct shm_tx *tx)
             tx->want = SHM_WANT_RING; /* what earlier records took comes back when they are read */
         return false;
     }
-    if (tx->record_cap > KEPT_BYTES) { /* nobody needs this copy any more */
-        free(tx->record);
-        tx->record = NULL;
-        tx->record_cap = 0;
-    }
+    if (tx->record_cap > KEPT_BYTES) /* nobody needs this copy any more */
+        shm_tx_record_free(tx);
     return true;
+}
+
+uint64_t
+shm_tx_record_spilled_bytes(const struct shm_tx *tx)
+{
+    const struct shm_ring_sh *ring = &tx->region->rings[tx->slot];
+    while (spills.before + spills.behind > 0 && (int64_t)(atomic_load(&ring->tail) - spills.position) >= 0) {
+        spills.before = spills.behind;
+        spills.behind = 0;
+        spills.position = atomic_load(&ring->head);
+    }
+    return spills.before + spills.behind;
 }
 
 /* The payload, from the unit at `at` on; it may go on at the ring's beginning. */
@@ -128,6 +150,10 @@ shm_tx_record_write(struct shm_tx *tx, struct shm_ring_sh *ring, uint64_t at, ui
 {
     *shm_ring_record(ring, at) = (struct shm_record_sh){.ticket = ticket, .transaction = tx->journal->transactions, .second = second,
         .length = (uint32_t)tx->record_len, .database = tx->record_database, .flags = tx->record_flags, .effects = tx->record_effects, .spill = tx->spilled};
-    if (!tx->spilled)
+    if (!tx->spilled) {
         write_payload(tx, ring, at + 1);
+        return;
+    }
+    shm_tx_record_spilled_bytes(tx); /* forgets what was released */
+    spills.behind += tx->record_len;
 }

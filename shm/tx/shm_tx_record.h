@@ -1,4 +1,4 @@
-/* shm_tx_record.h - what the commit needs of a transaction's record; shm_tx.c's alone. */
+/* shm_tx_record.h - a transaction's record: what the commit needs of it, and its memory. */
 #ifndef KVSTASH_SHM_TX_RECORD_H
 #define KVSTASH_SHM_TX_RECORD_H
 
@@ -11,5 +11,9 @@ bool shm_tx_record_spill(struct shm_tx *tx);
 void shm_tx_record_write(struct shm_tx *tx, struct shm_ring_sh *ring, uint64_t at, uint64_t ticket, int64_t second);
 /* The free bytes that the region needs for a client's record of this length. */
 uint64_t shm_tx_record_room(const struct shm_region *r, uint64_t record_bytes);
+/* The bytes of this process's long records that wait for the log; up to twice as many as do. */
+uint64_t shm_tx_record_spilled_bytes(const struct shm_tx *tx);
+/* Between two transactions: frees the private memory in which records are gathered. */
+void shm_tx_record_free(struct shm_tx *tx);
 
 #endif

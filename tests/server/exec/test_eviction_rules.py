@@ -5,11 +5,14 @@ import contextlib
 import itertools
 import os
 import random
+import select
 import shutil
+import signal
 import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import aof_server  # noqa: E402
 import harness  # noqa: E402
 
 MB = 1 << 20
@@ -224,11 +227,37 @@ def expired_keys_go_first():
             assert number(server, "evicted_keys") == 0, (limit, policy)
 
 
+def a_lagging_log_costs_no_keys():
+    """Long records wait in the region. The client replaces values until it is made to wait too."""
+    value = NOISE[:660000]
+    with limited("region", "allkeys-lru", 64) as (server, c):
+        c.command("CONFIG", "SET", "auto-aof-rewrite-percentage", 0, "appendfsync", "no",
+                  "appendonly", "yes")
+        harness.wait_for("the log is on", lambda: aof_server.rewritten(server))
+        for key in range(70):
+            assert c.command("SET", key, value) == "OK"
+        persister = aof_server.persister_pid(server)
+        harness.stop_at_rest(persister)
+        try:
+            for turn in range(60):
+                c.send("SET", turn % 10, value)
+                if not select.select([c.sock], [], [], 1)[0]:
+                    break
+                assert c.read() == "OK"
+            else:
+                raise AssertionError("no write waits; %d keys are left" % c.command("DBSIZE"))
+        finally:
+            os.kill(persister, signal.SIGCONT)
+        assert c.read() == "OK"
+        assert c.command("DBSIZE") >= 55
+
+
 def main():
     for case in (busy_keys_outlast_a_save, growing_value_spares_its_shard,
                  old_versions_are_saved_first, rebuilt_values_cost_no_key,
                  volatile_keys_stay_below_the_limit, impossible_writes_evict_nothing,
-                 computed_results_make_their_room, busy_large_key_stays, expired_keys_go_first):
+                 computed_results_make_their_room, busy_large_key_stays, expired_keys_go_first,
+                 a_lagging_log_costs_no_keys):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
