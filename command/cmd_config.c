@@ -19,6 +19,7 @@
 #include "command/change_stream.h"
 #include "command/cmd_acl.h"
 #include "runtime/memory/db_usage.h"
+#include "runtime/memory/reserve.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/events.h"
@@ -267,6 +268,14 @@ keeps_one_group(struct cmd *c, const struct config_sh *next)
         "or first set quorum-bootstrap no, also in the servers' files");
 }
 
+static bool
+fits_memory(struct cmd *c, const struct config_sh *next)
+{
+    char why[PARAM_ERROR_MAX];
+    int id;
+    return reserve_admits(c->engine, next, &id, why) || set_failed(c, params[id].name, strlen(params[id].name), why);
+}
+
 /* Warns of doubtful values, and once of each setting without effect. Not under the lock: logging is a system call. */
 static void
 warn_of_values(struct cmd *c)
@@ -322,7 +331,7 @@ cmd_config_set(struct cmd *c)
     }
     config_enter(c->engine);
     struct config_sh *next = config_begin(c->engine);
-    bool ok = put_values(c, next) && keeps_one_group(c, next) && tls_change_may(c, next);
+    bool ok = put_values(c, next) && keeps_one_group(c, next) && fits_memory(c, next) && tls_change_may(c, next);
     if (ok)
         config_publish(c->engine);
     config_leave(c->engine);

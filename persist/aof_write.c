@@ -4,7 +4,8 @@
  * region says so), RELEASED (the rings have their room back). Always: one flies at a time, written and synced in one job, while the
  * next gathers. Otherwise several fly, and once a second the syncer thread syncs, while writing goes on.
  *
- * The rings are looked at when one is a quarter full, or at least ten times a second: so single commands wake nobody.
+ * The rings are looked at when one is a quarter full, or at least ten times a second: so single commands wake nobody. A long record
+ * takes spans and hardly any of its ring, so a look lasts until the rings are empty, and comes at once if a process lacks spans.
  */
 #include "persist/aof_parts.h"
 
@@ -21,13 +22,13 @@
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
 #include "runtime/memory/reserve.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/process.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
 
 #define GROUP_BYTES (256u << 10)
 #define FLYING_MAX 16u
-#define FLYING_BYTES (2u << 20)      /* beyond what is held, if memory is short */
 #define LOOK_NS 90000000LL           /* a little less than the loop's own interval */
 #define SYNC_NS 900000000LL          /* from the begin of one sync to the next: with a look at the rings a second */
 #define CHECK_NS 1000000000LL        /* from one look whether all files are there to the next */
@@ -345,8 +346,9 @@ rings_have(const struct aof *a)
 static bool
 may_fly(const struct aof *a, unsigned most)
 {
+    const struct control_sh *c = a->p->engine.control;
     return a->flying == 0 ||
-        (a->flying < most && a->held_bytes < reserve_share(a->p->engine.control, a->held_bytes, HELD_SPARE) + FLYING_BYTES);
+        (a->flying < most && a->held_bytes < reserve_share(c, a->held_bytes, HELD_SPARE) + reserve_buffer_bytes(c) / 2);
 }
 
 bool
@@ -358,7 +360,8 @@ aof_wants_groups(const struct aof *a)
         return a->flying == 0 && !a->syncing && rings_have(a); /* of two syncs at a time only one would learn of a failure */
     if (!may_fly(a, FLYING_MAX))
         return false;
-    bool due = a->closing || a->merge.until != UINT64_MAX || clock_ns() - a->looked_ns >= LOOK_NS;
+    bool due = a->closing || a->merge.until != UINT64_MAX || clock_ns() - a->looked_ns >= LOOK_NS ||
+        room_wanted(a->p->engine.control) > 0;
     return due ? rings_have(a) : log_merge_waiting(&a->merge) >= SHM_RING_WAKE;
 }
 
@@ -412,6 +415,8 @@ aof_take_groups(struct aof *a)
         add_position(a, g);
         give_group(a, g);
     }
+    if (got == SHM_RING_RECORD) /* more may wait: this look goes on when a group is back */
+        a->looked_ns -= LOOK_NS;
     return got == SHM_RING_WAIT;
 }
 

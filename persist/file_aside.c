@@ -45,7 +45,7 @@
 #define PIECE_BYTES (64u << 10)   /* written at once through the cache: 20 us */
 #define BEGIN_BYTES (256u << 10)  /* given to the disk at once: 45 us; half of it takes 30, and the disk's answers cost more than that saves */
 #define SYNC_EVERY (4u << 20)
-#define SPARE_BYTES (2u << 20)    /* a larger buffer is not kept for the next append */
+#define SPARE_BYTES (512u << 10)  /* a larger buffer is not kept for the next append */
 #define FORGET_BYTES (128u << 10) /* 15 us */
 #define TEMP_PREFIX "temp-"
 #define TEMP_SUFFIX ".rdb"
@@ -344,7 +344,7 @@ append_done(struct file_job *job)
 {
     struct aside_job *j = (struct aside_job *)job;
     buf_clear(&j->bytes, SIZE_MAX);
-    if (j->bytes.cap > SPARE_BYTES) /* a step over compressed values may have made it large */
+    if (j->bytes.cap > SPARE_BYTES)
         buf_destroy(&j->bytes);
     job->next = j->file->spare;
     j->file->spare = job;

@@ -17,8 +17,8 @@
 #include "lib/base/clock.h"
 #include "persist/aof_render.h"
 
-#define SPARES_MAX 8u
-#define SPARE_BYTES (1u << 20) /* a larger group's memory is given back */
+#define SPARES_BYTES (2u << 20) /* of all groups that are kept */
+#define SPARE_BYTES (512u << 10) /* a larger buffer is freed, so the snapshot and the other reader can use its memory */
 #define WAIT_LOOKS 200u        /* a record that is under way is there in less than a microsecond, unless its writer was stopped */
 
 void
@@ -39,7 +39,7 @@ log_merge_close(struct log_merge *m)
         buf_destroy(&g->bytes);
         free(g);
     }
-    m->spares = 0;
+    m->spare_bytes = 0;
     buf_destroy(&m->room);
 }
 
@@ -49,7 +49,7 @@ log_merge_group(struct log_merge *m)
     struct log_group *g = m->spare;
     if (g) {
         m->spare = g->next;
-        m->spares--;
+        m->spare_bytes -= g->bytes.cap;
     } else {
         g = calloc(1, sizeof *g);
         if (!g)
@@ -76,14 +76,14 @@ log_merge_group(struct log_merge *m)
 void
 log_merge_done(struct log_merge *m, struct log_group *g)
 {
-    if (m->spares >= SPARES_MAX || g->bytes.cap > SPARE_BYTES) {
+    if (m->spare_bytes + g->bytes.cap > SPARES_BYTES || g->bytes.cap > SPARE_BYTES) {
         buf_destroy(&g->bytes);
         free(g);
         return;
     }
     g->next = m->spare;
     m->spare = g;
-    m->spares++;
+    m->spare_bytes += g->bytes.cap;
 }
 
 /* The second under which a record stands in the file. Writers read the clock before they draw their tickets, so a record may have an

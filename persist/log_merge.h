@@ -38,7 +38,7 @@ struct log_merge {
     struct buf room;                /* for payloads that lie in pieces */
     uint64_t until;                 /* records from this ticket on are left in the rings; UINT64_MAX: none */
     struct log_group *spare;        /* groups to use again, with their memory */
-    unsigned spares;
+    size_t spare_bytes;
 };
 
 /* Begins with the record of this ticket; drops what is older, but for what the other reader needs (keep, as of shm_ring_open). */

@@ -10,6 +10,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -25,6 +26,7 @@
 #include "persist/persister.h"
 #include "persist/reread.h"
 #include "runtime/call/command_table.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/server/process.h"
 #include "runtime/server/report.h"
 #include "runtime/server/usage.h"
@@ -164,7 +166,10 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     (void)t;
     (void)events;
     atomic_store_explicit(&p->engine.region->slots[p->engine.slot].heartbeat_ns, (uint64_t)clock_ns(), memory_order_relaxed);
-    if (crons++ % USAGE_CRONS == 0)
+    const bool is_tight = reserve_is_tight(p->engine.control);
+    if (is_tight)
+        malloc_trim(0);
+    if (crons++ % USAGE_CRONS == 0 || is_tight)
         usage_publish(&p->engine);
     shm_ring_back_rest(&p->engine.tx, clock_ns());
     saves_look(&p->saves);

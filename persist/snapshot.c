@@ -38,9 +38,11 @@
 #include "replication/replica/replica.h"
 #include "runtime/memory/cold.h"
 #include "runtime/memory/cold_share.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
+#include "runtime/value/type_cold.h"
 #include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_damage.h"
@@ -56,7 +58,6 @@
 #define CUT_REST 4               /* and rests so many times as long */
 #define AGAIN_S 0.001            /* from a lock that was not to be had to the next try */
 #define CHUNK_BYTES (256u << 10) /* given to the file thread at once */
-#define BEHIND_BYTES (4u << 20)  /* waiting there: enough */
 #define TELL_NS 5000000000LL     /* from one line of progress to the next */
 #define CLEAN_BLOCKS 512u
 #define SLOW_BUDGET 64u          /* bytes a step where tests want it slow */
@@ -400,6 +401,13 @@ try_cut(struct snapshot *s)
 
 /* ---- the walk -------------------------------------------------------------------------------------------------------------- */
 
+/* Does enough wait for the file thread? */
+static bool
+is_behind(const struct snapshot *s)
+{
+    return file_thread_bytes(s->thread) >= reserve_buffer_bytes(s->engine->control);
+}
+
 /* Gives what was rendered to the file thread. */
 static void
 send(struct snapshot *s)
@@ -410,6 +418,8 @@ send(struct snapshot *s)
     file_aside_append(s->file, &s->out);
     buf_reserve(&s->out, CHUNK_BYTES + CHUNK_BYTES / 4);
     rdb_write_settle(&s->write);
+    if (reserve_is_tight(s->engine->control))
+        type_cold_free_buffers();
 }
 
 /* Which replication stream goes on behind the file, as Redis 7 says it. False: that is not known yet. */
@@ -526,7 +536,7 @@ static void
 walk_slowly(struct snapshot *s, int64_t delay_us)
 {
     uint64_t before = s->walk.keys;
-    if (file_thread_bytes(s->thread) < BEHIND_BYTES && walk_step(s, SLOW_BUDGET) && s->walk.keys > before)
+    if (!is_behind(s) && walk_step(s, SLOW_BUDGET) && s->walk.keys > before)
         rest_for(s, (double)(s->walk.keys - before) * (double)delay_us / 1e6);
 }
 
@@ -543,14 +553,14 @@ walk_turn(struct snapshot *s)
     else if (delay_us > 0)
         walk_slowly(s, delay_us);
     else
-        while (file_thread_bytes(s->thread) < BEHIND_BYTES && walk_step(s, TYPE_WALK_BUDGET) && (hurries ? clock_ns() : slice_yield(&s->work)) < until)
+        while (!is_behind(s) && walk_step(s, TYPE_WALK_BUDGET) && (hurries ? clock_ns() : slice_yield(&s->work)) < until)
             ;
     if (s->step != WALKS)
         return;
     tell_progress(s);
     if (file_aside_failed(s->file)) /* `why` is the file's */
         drop(s);
-    else if (file_thread_bytes(s->thread) >= BEHIND_BYTES)
+    else if (is_behind(s))
         rest(s); /* until a job is done */
     else if (!ev_is_active(&s->again) && is_serving(s) && !hurries)
         nap(s);
@@ -583,7 +593,7 @@ on_again(struct ev_loop *loop, ev_timer *w, int events)
 static void
 walk_on(struct snapshot *s)
 {
-    if (s->step == WALKS && !ev_is_active(&s->again) && file_thread_bytes(s->thread) < BEHIND_BYTES)
+    if (s->step == WALKS && !ev_is_active(&s->again) && !is_behind(s))
         go_on(s);
 }
 

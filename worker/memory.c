@@ -11,16 +11,23 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "lib/base/buf_limit.h"
 #include "runtime/clients/clients.h"
 #include "runtime/exec/multi.h"
 #include "runtime/memory/evict.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/server/part.h"
+#include "runtime/value/type_cold.h"
+#include "shm/tx/shm_tx_record.h"
 #include "worker/disconnect.h"
 
 #define CLIENTS_LIMIT_MIN (128u << 10) /* less, and nobody could set it back; as in Redis */
 #define GROWTH_LOOK (64u << 10)       /* beyond a limit: more than at the last look, for another one */
 #define CREDIT_MIN (1 << 20)          /* bytes of traffic between two measurements, at least */
+#define GROWTH_PART 4u                /* of the spare bytes: a buffer may get this beyond its need, */
+#define GROWTH_MIN (256u << 10)       /* and gets so many bytes at least */
+#define HEAP_SPARE (128 << 20)        /* bytes: once fewer are spare, the C library maps pieces */
+#define MAPPED_BYTES (4 << 20)        /* of this size; by itself it keeps up to 32 MB in its heap */
 #define REAL_TIMES 2                  /* a large buffer also has a piece or a copy in shared memory */
 #define TIGHT_TIMES 4                 /* the cushion: with less to spare, each regular look measures */
 
@@ -132,8 +139,41 @@ measure(struct worker *w)
 static void
 free_unused(struct worker *w)
 {
-    rooms_free(&w->rooms);
+    if (w->memory_is_short)
+        rooms_free(&w->rooms);
+    if (!w->engine.exec.busy && !w->engine.tx.active) { /* else a script is using them */
+        type_cold_free_buffers();
+        shm_tx_record_free(&w->engine.tx);
+    }
     malloc_trim(0);
+}
+
+/* One command may build a reply of any size, before the next measurement. Near the limit a buffer
+ * gets less than it asks for, so that it asks again before it has filled all that is spare. */
+static size_t
+allow_growth(void *arg, size_t len, size_t least, size_t wanted)
+{
+    struct worker *w = arg;
+    const size_t cushion = (size_t)reserve_cushion(w->engine.control);
+    if (reserve_spare(w->engine.control) < HEAP_SPARE) { /* in the heap, realloc would hold it twice */
+        mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
+        mallopt(M_TRIM_THRESHOLD, 2 * MAPPED_BYTES);
+    }
+    if (least <= cushion)
+        return MIN(wanted, cushion);
+    const size_t most = MIN(wanted, least + reserve_share(w->engine.control, 0, GROWTH_PART));
+    if (reserve_claim(&w->engine, most - len, 0))
+        return most;
+    rooms_limit(&w->rooms, 0);
+    malloc_trim(0);
+    least = MIN(wanted, least + GROWTH_MIN);
+    return reserve_claim(&w->engine, least - len, 0) ? least : 0;
+}
+
+void
+memory_start(struct worker *w)
+{
+    buf_set_limit(allow_growth, w);
 }
 
 /* Clients may always have the cushion, because closing them frees nothing else. */
@@ -145,7 +185,7 @@ keep_limit(struct worker *w)
     /* The next large reply may be built in another process, which cannot use these rooms. */
     rooms_limit(&w->rooms, (size_t)MAX((spare + (int64_t)w->rooms.bytes - cushion) / 3, 0));
     w->memory_is_short = spare < cushion;
-    if (w->memory_is_short) {
+    if (w->memory_is_short || reserve_is_short(w->engine.control)) {
         free_unused(w);
         spare = measure(w);
     }

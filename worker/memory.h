@@ -14,6 +14,8 @@
 
 #include "worker/conn.h"
 
+/* From now on a buffer of this process fails (base/buf.h) if it would grow beyond the memory limit. */
+void memory_start(struct worker *w);
 /* A look, from the worker's regular work. */
 void memory_look(struct worker *w);
 /* The client may hold more or less than when it was noted last: what others see of it, and the sums, are to be right at once. */

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "runtime/acl/acl_user.h"
@@ -368,6 +369,7 @@ progress_close(struct conn *c)
 #define STEP_S 0.05            /* and not again within this time */
 #define MOST_BYTES (1u << 30)  /* unsent; positions that lie further apart cannot be compared */
 #define LOAD_BYTES (16u << 20) /* that a successor reads between two signs of progress */
+#define MEASURED_BYTES (4u << 20) /* between two measurements: other workers copy too */
 #define PAGE 4096u
 
 /* How many of n bytes from this position on lie before the ring's end. */
@@ -419,24 +421,39 @@ missing(const struct conn *c)
     return n > 0 && c->early == 0 ? (size_t)n : 0;
 }
 
+/* Without the copy the client is lost only if its worker dies, and the copy could cause that. */
+static bool
+may_copy(struct engine *e, size_t n)
+{
+    if (n <= AT_ONCE)
+        return true;
+    usage_publish_memory(e);
+    return reserve_measure(e) - reserve_cushion(e->control) >= (int64_t)n;
+}
+
 /* Copies up to n missing bytes. Returns how many it has tried. */
 static size_t
 copy(struct conn *c, size_t n)
 {
-    uint32_t from = first_missing(c);
-    ssize_t written = 0;
-    const struct control_sh *control = c->worker->engine.control;
-    /* Without the copy the client is lost only if its worker dies, and the copy could cause that. */
-    if (n > AT_ONCE && reserve_spare(control) - reserve_cushion(control) < (int64_t)n)
-        n = 0;
+    const uint32_t from = first_missing(c);
+    size_t done = 0;
     n = in_one_run(from, n);
     xassert(from - c->went + n <= buf_pending(&c->out));
     if (!c->spilled)
         c->spill_start = from - from % PAGE;
-    if (n > 0)
-        written = pwrite(conn_table_file(), buf_head(&c->out) + (from - c->went), n,
-            conn_table_spill(c->session.fd) + from);
-    publish(c, from + (written > 0 ? (uint32_t)written : 0));
+    while (done < n) {
+        if (!may_copy(&c->worker->engine, n - done)) {
+            n = done;
+            break;
+        }
+        const ssize_t written = pwrite(conn_table_file(),
+            buf_head(&c->out) + (from - c->went) + done, MIN(n - done, MEASURED_BYTES),
+            conn_table_spill(c->session.fd) + from + (off_t)done);
+        if (written <= 0)
+            break;
+        done += (size_t)written;
+    }
+    publish(c, from + (uint32_t)done);
     return n;
 }
 

@@ -344,6 +344,7 @@ worker_main(const struct heritage *h, unsigned slot)
     inbox_start(&w);
     beside_start(&w);
     early_start(&w);
+    memory_start(&w);
     offload_start(&w);
     open_transfers(&w);
     if (!tls_start(&w))

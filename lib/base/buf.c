@@ -6,17 +6,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/buf_limit.h"
 #include "lib/base/large.h"
 #include "lib/base/print.h"
 #include "lib/base/xassert.h"
 
 #define FIRST_CAP 256u
+#define LIMITED_CAP (4u << 20)
 
 static void (*take_back)(char *data);
 static struct {
     char *(*take)(void *arg, size_t cap, size_t *has);
     void *arg;
 } spares;
+static _Thread_local struct {
+    buf_limit_fn *allow;
+    void *arg;
+} limit;
 
 void
 buf_set_lender(void (*back)(char *data))
@@ -29,6 +35,13 @@ buf_set_spares(char *(*take)(void *arg, size_t cap, size_t *has), void *arg)
 {
     spares.take = take;
     spares.arg = arg;
+}
+
+void
+buf_set_limit(buf_limit_fn *allow, void *arg)
+{
+    limit.allow = allow;
+    limit.arg = arg;
 }
 
 void
@@ -84,7 +97,9 @@ buf_reserve(struct buf *b, size_t n)
     while (cap - b->len < n && cap <= SIZE_MAX / 2)
         cap *= 2;
     char *more = NULL;
-    if (cap - b->len >= n)
+    if (limit.allow && cap >= LIMITED_CAP && cap - b->len >= n)
+        cap = limit.allow(limit.arg, b->len, b->len + n, cap);
+    if (cap > 0 && cap - b->len >= n)
         more = b->lent ? move_out(b, &cap) : large_realloc(b->data, cap);
     if (!more) {
         b->failed = true;

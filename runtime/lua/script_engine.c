@@ -81,7 +81,8 @@ fit_limit(const struct script_engine *s, struct script_vm *vm)
 {
     if (reserve_spare(s->control) >= (int64_t)s->bytes_max && vm->bytes_max == s->bytes_max)
         return;
-    vm->bytes_max = MIN(s->bytes_max, vm->bytes_most + reserve_share(s->control, 0, 1));
+    vm->bytes_max = MIN(
+        s->bytes_max, vm->bytes_most + MAX(reserve_share(s->control, 0, 1), BYTES_MANY));
     vm->collect_at = MIN(vm->collect_at, vm->bytes + (vm->bytes_max - vm->bytes) / 2);
 }
 

@@ -6,6 +6,8 @@
 #include "runtime/exec/late.h"
 #include "runtime/exec/own_write.h"
 #include "runtime/long/long_read.h"
+#include "runtime/memory/evict_policy.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
 #include "runtime/server/usage.h"
@@ -20,6 +22,7 @@
 #define WAIT_MS 5000              /* of a write; and for a cooler that gives no sign of life */
 #define FULLER (COLD_FULL / 32)   /* by so much, and the cooler's report is void */
 #define MEASURE_BYTES (32u << 10) /* that a writer stores between two looks at the limits */
+#define LARGE_BYTES (64u << 10)   /* of a value that a writer packs only with memory to spare */
 #define MOVED_FIELDS_MAX 256u     /* of a hash whose records are looked at when it moves */
 #define DRAWS_KEPT 64u            /* a value that is drawn twice among so many is busy */
 #define PATIENCE_US 200u
@@ -57,8 +60,7 @@ cold_is_cache(const struct engine *e, unsigned db)
 {
     const struct database_limit *own = database_limit_of(&e->exec.limits, db);
     const unsigned policy = own ? own->policy : (unsigned)config_number(e, PARAM_MAXMEMORY_POLICY);
-    return strncmp(database_limit_policy_name(policy), "allkeys-", strlen("allkeys-")) == 0 &&
-        shm_mode_role(e->region) != SHM_FOLLOWS;
+    return evict_policy_takes_any_key(policy) && shm_mode_role(e->region) != SHM_FOLLOWS;
 }
 
 unsigned
@@ -163,6 +165,9 @@ is_wanted(const struct shm_tx *tx, size_t n)
         return false;
     if (tx->bare || type_cold_is_forced())
         return true;
+    /* Packing takes each worker several times the value's size. The cooler takes that only once. */
+    if (n > LARGE_BYTES && reserve_is_short(e->control))
+        return false;
     if (writer.left_bytes < n || writer.payer != tx->payer) {
         writer.payer = tx->payer;
         writer.left_bytes = MEASURE_BYTES + n;

@@ -1,6 +1,7 @@
 /* cold_train.c - see cold_train.h. */
 #include "runtime/memory/cold_train.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 
 #include "runtime/memory/reserve.h"
@@ -88,7 +89,7 @@ train_dictionary(struct cold_train *t)
 }
 
 void
-cold_train_judge(struct cold_train *t, const struct engine *e, bool is_tight)
+cold_train_judge(struct cold_train *t, struct engine *e, bool is_tight)
 {
     struct cold_profile *last = &cold_shared(e->control)->profile;
     const size_t bytes = t->learned.bytes.len, held_out = t->held_out.bytes.len;
@@ -102,10 +103,12 @@ cold_train_judge(struct cold_train *t, const struct engine *e, bool is_tight)
         .without_dictionary = cost_with(t, NULL),
         .was_tight = is_tight};
     if (!is_due(last, &t->profile) ||
-        reserve_spare(e->control) - reserve_cushion(e->control) < TRAINING_BYTES)
+        !reserve_claim(e, TRAINING_BYTES, reserve_cushion(e->control)))
         return;
     shm_region_progress(e->region);
     train_dictionary(t);
+    malloc_trim(0);
+    usage_publish_memory(e); /* ends the claim */
     shm_region_progress(e->region);
     if (!t->dictionary)
         *last = t->profile;

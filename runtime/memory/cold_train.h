@@ -35,7 +35,7 @@ void cold_train_add(struct cold_train *t, const char *bytes, size_t n);
 bool cold_train_is_full(const struct cold_train *t);
 /* Trains if that is due, and sets t->dictionary if the result is worth having. is_tight: a load may
  * not fit, so it trains once more in any case, and takes a small gain too. */
-void cold_train_judge(struct cold_train *t, const struct engine *e, bool is_tight);
+void cold_train_judge(struct cold_train *t, struct engine *e, bool is_tight);
 /* Makes t->dictionary the current one, in this shard's memory, unless all keys were removed since
  * the sample, or the primary has sent a dictionary. False: not now (tx.want). */
 bool cold_train_store(struct cold_train *t, struct engine *e, uint16_t shard);

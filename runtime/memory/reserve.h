@@ -10,7 +10,9 @@
  *     a script              takes all of them
  *     spans for new data    are committed ahead only well above the cushion
  *     unused buffers        are freed below the cushion
+ *     a client's buffer     grows beyond the cushion only into them
  *     clients               the largest are closed when nothing is spare
+ *     CONFIG SET            is refused if a feature's least size is not spare
  *
  * Process: the housekeeper measures at each turn, workers as their traffic demands; all may ask.
  * Locks: none. Crash: the next measurement replaces the last.
@@ -37,11 +39,25 @@ reserve_spare(const struct control_sh *c)
 uint64_t reserve_margin(const struct control_sh *c);
 /* Spare bytes that are kept for what clients do between two measurements. */
 int64_t reserve_cushion(const struct control_sh *c);
+/* Is so little spare that the persister should give back what it has freed? */
+bool reserve_is_tight(const struct control_sh *c);
+/* So little that workers should free what they keep for the next large value? */
+bool reserve_is_short(const struct control_sh *c);
 /* The spare bytes at this usage. */
 int64_t reserve_spare_at(const struct control_sh *c, const struct usage_memory *m);
 /* Sums what the processes have published, and publishes and returns the spare bytes. */
 int64_t reserve_measure(const struct engine *e);
-/* The most bytes for something that has `own` now and may take 1/part of the rest; at least 4 MB. */
+/* The bytes that a buffer on the way to the disk may always have: 4 MB, less in a small reserve. */
+uint64_t reserve_buffer_bytes(const struct control_sh *c);
+/* The most bytes for something that has `own` now and may take 1/part of the rest; at least as many
+ * as reserve_buffer_bytes. */
 uint64_t reserve_share(const struct control_sh *c, uint64_t own, unsigned part);
+/* This process is about to fill so many bytes of memory. True: they are spare, with `left` more,
+ * and count as its own until it publishes its memory again. Makes system calls. */
+bool reserve_claim(struct engine *e, uint64_t bytes, int64_t left);
+/* Are the bytes spare that a change of the parameters needs at least? If not, *id is a parameter that
+ * needs memory, and `why` tells the sizes. */
+bool reserve_admits(
+    struct engine *e, const struct config_sh *wish, int *id, char why[PARAM_ERROR_MAX]);
 
 #endif

@@ -42,6 +42,17 @@ type_cold_codec(void)
     return &codec;
 }
 
+void
+type_cold_free_buffers(void)
+{
+    cold_codec_destroy(&codec);
+    for (unsigned i = 0; i < 2; i++) {
+        buf_destroy(&unpacked[i].record);
+        buf_destroy(&unpacked[i].plain);
+        unpacked[i].view = 0;
+    }
+}
+
 /* ---- reading ---- */
 
 struct cold_head

@@ -78,6 +78,8 @@ bool type_cold_takes(unsigned encoding, size_t n);
 size_t type_cold_pack(unsigned dictionary, const char *bytes, size_t n, const char **record);
 /* The codec behind these calls. */
 struct cold_codec *type_cold_codec(void);
+/* Between two commands: frees what this process keeps for packing and unpacking, up to 7 MB. */
+void type_cold_free_buffers(void);
 
 void type_cold_plan_slowly(struct string_plan *p, const struct shm_tx *tx, size_t klen);
 /* Compresses what type_string_plan_set or _raw has planned, if type_cold.is_wanted says so. The

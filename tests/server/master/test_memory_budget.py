@@ -101,11 +101,17 @@ class Load:
             self.step(lambda: chance.choice((self.new_key, lambda: chance.randint(1, self.keys)))())
 
 
+def is_accepted(server, parameter):
+    reply = server.command("CONFIG", "SET", parameter, "yes")
+    assert reply == "OK" or "kb of memory" in reply.text, reply
+    return reply == "OK"
+
+
 def switch_on(server, plan, features, stack):
     """Returns the replicas. Their container has the same size, or twice that for plain values."""
     for name, parameter in ("log", "appendonly"), ("compression", "cold-compression"):
         if name in features:
-            assert server.command("CONFIG", "SET", parameter, "yes") == "OK"
+            harness.wait_for("memory for " + parameter, lambda p=parameter: is_accepted(server, p))
     if "replica" not in features:
         return []
     limit_mb = plan.limit_mb * (2 if "compression" in plan.early + plan.late else 1)

@@ -75,6 +75,28 @@ def page_tables_are_counted():
         harness.wait_for("used_memory_rss has the page tables", counts_most_tables)
 
 
+def a_feature_without_memory_is_refused_with_its_size():
+    """The server comes back under a lower limit, which the kernel does not enforce here."""
+    def refusal(*change):
+        reply = server.command("CONFIG", "SET", *change)
+        return reply != "OK" and reply.text
+
+    with Mocked({"memory.max": 256 * MB}) as server:
+        for key in range(100):
+            assert server.command("SET", key, bytes(MB)) == "OK"
+        server.kill_everything()
+        server.wrapper = [word.replace(str(256 * MB), str(96 * MB)) for word in server.wrapper]
+        server.start()
+        harness.wait_for("nothing is spare", lambda: number(server, "budget_spare") < 0)
+        for name in "appendonly", "cold-compression":
+            assert re.search("'%s'.* needs 2048kb .* limit of 96mb" % name, refusal(name, "yes"))
+            assert server.command("CONFIG", "GET", name)[1] == b"no"
+        assert "needs 512kb" in refusal("workers", 3)
+        assert not refusal("workers", 2, "repl-backlog-size", "1gb")
+        server.command("FLUSHALL")
+        harness.wait_for("the log is accepted", lambda: not refusal("appendonly", "yes"))
+
+
 def a_full_container_survives():
     """It holds what the manual says, beside the log or a large script; the reserve is too small for
     both. Contained fails if the kernel kills a process."""
@@ -95,6 +117,9 @@ def a_full_cache_serves_values_of_a_sixteenth_of_its_limit():
         with server.connect() as c:
             for key in range(1000):
                 assert c.command("SET", key, value[:200000]) == "OK"
+            filled_s = int(c.command("TIME")[0])
+            harness.wait_for("LRU, which counts seconds, can tell these keys from the next ones",
+                             lambda: int(c.command("TIME")[0]) > filled_s)
             for key in range(4):
                 assert c.command("SET", key, value) == "OK"
                 assert c.command("GET", key) == value
@@ -119,6 +144,26 @@ def a_full_container_has_room_for_a_large_script_and_many_uploads():
                 assert reply == "OK" or reply.text.startswith("OOM"), reply
 
 
+def a_reply_that_does_not_fit_closes_its_client():
+    """The others get theirs. These are not read at once, so the server would like to copy them."""
+    with contained.Contained(256 * MB, check=False) as server, contextlib.ExitStack() as stack:
+        server.spread_clients()
+        server.command("SET", "value", bytes(MB))
+        server.command("SETRANGE", "large", 100 * MB - 1, "x")
+        server.fill(MB // 4)
+        assert len(server.command("MGET", *["value"] * 32)) == 32
+        requests = [("MGET", *["value"] * count) for count in (300, 40, 40, 40)]
+        clients = [stack.enter_context(server.connect()) for _ in requests]
+        for c, request in zip(clients, requests):
+            c.send(*request)
+        assert clients[0].read_to_end() == b""
+        with server.connect() as c:
+            c.send("GET", "large")
+            assert len(c.read_to_end()) < 100 * MB
+        assert "no memory for its requests or replies" in server.read_log()
+        assert server.command("STRLEN", "large") == 100 * MB
+
+
 def a_script_gets_an_error_before_the_kernel_kills():
     with contained.Contained(128 * MB) as server:
         assert server.command("EVAL", SCRIPT_OF_60_MB, 0) == 60000
@@ -130,9 +175,11 @@ def a_script_gets_an_error_before_the_kernel_kills():
 
 def main():
     for case in (the_lower_of_high_and_max, huge_pages_beyond_the_controllers_limit_are_not_chosen,
-                 page_tables_are_reserved_for, page_tables_are_counted, a_full_container_survives,
+                 page_tables_are_reserved_for, page_tables_are_counted,
+                 a_feature_without_memory_is_refused_with_its_size, a_full_container_survives,
                  a_full_cache_serves_values_of_a_sixteenth_of_its_limit,
                  a_full_container_has_room_for_a_large_script_and_many_uploads,
+                 a_reply_that_does_not_fit_closes_its_client,
                  a_script_gets_an_error_before_the_kernel_kills):
         try:
             harness.case(case)
