@@ -9,7 +9,7 @@
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
 #include "runtime/connections/descriptors.h"
-#include "runtime/memory/evict_policy.h"
+#include "runtime/memory/evict_rule.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/shm_upgrade.h"
@@ -124,7 +124,7 @@ resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct sh
 {
     if (r->header->core_version < SHM_CORE_CONVERTED) /* its counters lie elsewhere */
         return true;
-    if (evict_policy_takes_any_key((unsigned)config_value(c, PARAM_MAXMEMORY_POLICY)) &&
+    if (evict_rule_takes_any_key((unsigned)config_value(c, PARAM_MAXMEMORY_POLICY)) &&
         r->shards[0].search_indexes == 0)
         return true;
     limits_expect_pages(r);

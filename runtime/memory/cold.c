@@ -6,7 +6,7 @@
 #include "runtime/exec/late.h"
 #include "runtime/exec/own_write.h"
 #include "runtime/long/long_read.h"
-#include "runtime/memory/evict_policy.h"
+#include "runtime/memory/evict_rule.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
@@ -60,7 +60,7 @@ cold_is_cache(const struct engine *e, unsigned db)
 {
     const struct database_limit *own = database_limit_of(&e->exec.limits, db);
     const unsigned policy = own ? own->policy : (unsigned)config_number(e, PARAM_MAXMEMORY_POLICY);
-    return evict_policy_takes_any_key(policy) && shm_mode_role(e->region) != SHM_FOLLOWS;
+    return evict_rule_takes_any_key(policy) && shm_mode_role(e->region) != SHM_FOLLOWS;
 }
 
 unsigned

@@ -26,26 +26,12 @@
 #define KVSTASH_EXEC_EVICT_H
 
 #include "runtime/call/session.h"
+#include "runtime/memory/evict_rule.h"
 #include "runtime/server/engine.h"
 
 /* Bytes. The buffer of a larger request evicts nothing while the request arrives, because it may
  * not fit. The request makes its room when it is complete. */
 #define EVICT_LARGE_REQUEST (512u << 10)
-
-/* In the order of maxmemory-policy's words. */
-enum evict_policy {
-    EVICT_VOLATILE_LRU,
-    EVICT_VOLATILE_LFU,
-    EVICT_VOLATILE_RANDOM,
-    EVICT_VOLATILE_TTL,
-    EVICT_ALLKEYS_LRU,
-    EVICT_ALLKEYS_LFU,
-    EVICT_ALLKEYS_RANDOM,
-    EVICT_NEVER,
-    EVICT_ALLKEYS_LRFU,
-    EVICT_VOLATILE_LRM,
-    EVICT_ALLKEYS_LRM,
-};
 
 enum evict_result {
     EVICT_ENOUGH,  /* there is room, or there will be soon: go on */

@@ -7,24 +7,10 @@
 #include "runtime/memory/lrfu.h"
 #include "runtime/server/control.h"
 
-static const struct evict_rule policies[] = {
-    [EVICT_VOLATILE_LRU] = {true, BY_CLOCK, SHM_CLOCK_WHEN},
-    [EVICT_VOLATILE_LFU] = {true, BY_CLOCK, SHM_CLOCK_HOW_OFTEN},
-    [EVICT_VOLATILE_RANDOM] = {true, BY_CHANCE, SHM_CLOCK_WHEN},
-    [EVICT_VOLATILE_TTL] = {true, BY_EXPIRY, SHM_CLOCK_WHEN},
-    [EVICT_ALLKEYS_LRU] = {false, BY_CLOCK, SHM_CLOCK_WHEN},
-    [EVICT_ALLKEYS_LFU] = {false, BY_CLOCK, SHM_CLOCK_HOW_OFTEN},
-    [EVICT_ALLKEYS_RANDOM] = {false, BY_CHANCE, SHM_CLOCK_WHEN},
-    [EVICT_NEVER] = {false, BY_NOTHING, SHM_CLOCK_WHEN},
-    [EVICT_ALLKEYS_LRFU] = {false, BY_CLOCK, SHM_CLOCK_BOTH},
-    [EVICT_VOLATILE_LRM] = {true, BY_CLOCK, SHM_CLOCK_WHEN, .changes_only = true},
-    [EVICT_ALLKEYS_LRM] = {false, BY_CLOCK, SHM_CLOCK_WHEN, .changes_only = true},
-};
-
 const struct evict_rule *
 evict_policy_of(const struct engine *e, const struct database_limit *own)
 {
-    return &policies[own ? own->policy : config_number(e, PARAM_MAXMEMORY_POLICY)];
+    return evict_rule_of(own ? own->policy : (unsigned)config_number(e, PARAM_MAXMEMORY_POLICY));
 }
 
 static const struct evict_rule *
@@ -44,19 +30,12 @@ evict_has_policy(struct engine *e)
 }
 
 bool
-evict_policy_takes_any_key(unsigned policy)
-{
-    xassert(policy < sizeof policies / sizeof *policies);
-    return policies[policy].by != BY_NOTHING && !policies[policy].volatile_only;
-}
-
-bool
 evict_policy_is_cache(struct engine *e)
 {
     const struct database_limits *all = db_usage_limits(e);
-    bool is_cache = evict_policy_takes_any_key((unsigned)config_number(e, PARAM_MAXMEMORY_POLICY));
+    bool is_cache = evict_rule_takes_any_key((unsigned)config_number(e, PARAM_MAXMEMORY_POLICY));
     for (unsigned i = 0; i < all->n && is_cache; i++)
-        is_cache = evict_policy_takes_any_key(all->at[i].policy);
+        is_cache = evict_rule_takes_any_key(all->at[i].policy);
     return is_cache;
 }
 
