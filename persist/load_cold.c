@@ -28,16 +28,16 @@ await_trainer(struct loader *l)
     }
 }
 
-/* train: gets a sample, or NULL. A shard is compacted at once, or the region would have to hold
- * the old and the new blocks of all. */
+/* Compresses what commands such as APPEND have left plain. train: gets a sample, or NULL. A shard
+ * is compacted at once, or the region would have to hold the old and the new blocks of all. */
 static bool
-walk_shards(struct loader *l, struct cold_train *train)
+walk_shards(struct loader *l, struct cold_train *train, bool retries)
 {
     struct engine *e = l->engine;
     const uint64_t one_in = l->cold.sample_bytes / COLD_TRAIN_BYTES;
     struct cold_walk w = {.engine = e,
         .takes_all = true,
-        .retries = !train,
+        .retries = retries,
         .train = train,
         .sample_one_in = one_in > 0 ? (uint32_t)one_in : 1};
     enum cold_step step = COLD_STEP_DONE;
@@ -68,7 +68,7 @@ sample_and_train(struct loader *l, bool is_tight)
     struct engine *e = l->engine;
     _Atomic bool *trains = &cold_shared(e->control)->loader_trains;
     struct cold_train train = {0};
-    bool ok = walk_shards(l, &train);
+    bool ok = walk_shards(l, &train, false);
     if (ok && (!atomic_exchange(trains, true) || l->parts == 1)) {
         SHM_POINT();
         if (type_dictionary_current(e->region) == train.current)
@@ -107,16 +107,16 @@ load_cold_tend(struct loader *l)
         cold_fullness(e, COLD_LIMIT_MAXMEMORY, 0) > COLD_TIGHT;
     const bool has_dictionary = c->is_given &&
         type_dictionary_current(e->region) != COLD_NO_DICTIONARY;
-    if (!has_dictionary && (is_sample_due(l, fullness) || (is_tight && !c->was_tight))) {
+    if (is_sample_due(l, fullness) || (is_tight && !c->was_tight)) {
         c->was_tight |= is_tight;
-        if (!sample_and_train(l, is_tight))
+        if (!(has_dictionary ? walk_shards(l, NULL, false) : sample_and_train(l, is_tight)))
             return false;
         await_trainer(l);
         c->sampled_bytes = e->tx.grown;
     }
     const uint64_t id = type_dictionary_current_id(e->region);
     const uint64_t before = e->tx.grown;
-    if (id != c->dictionary_id && !walk_shards(l, NULL))
+    if (id != c->dictionary_id && !walk_shards(l, NULL, true))
         return false;
     c->sampled_bytes += e->tx.grown - before; /* that is no growth of the data */
     c->dictionary_id = id;

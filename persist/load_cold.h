@@ -5,7 +5,7 @@
  * values again and compact their shards. While one loader trains, the others wait: they would fill
  * the region with values that take several times their due.
  *
- * Once a file has given a dictionary (runtime/memory/cold_share.h), loaders draw no sample: it
+ * Once a file has given a dictionary (runtime/memory/cold_share.h), their walks draw no sample: it
  * would lack the keys that are yet to come.
  *
  * Process: loaders, and the persister when it loads. Locks: none. Crash: the load begins again.
