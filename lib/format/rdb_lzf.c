@@ -108,3 +108,50 @@ rdb_lzf_short(const uint8_t *in, size_t n, uint8_t *out, size_t room)
     }
     return put_literals(&p, in + literals, n - literals) ? p.at : 0;
 }
+
+/* ---- reading ---- */
+
+#define STRIDE 16u /* bytes that are copied at once */
+
+/* It reads and writes up to STRIDE - 1 bytes more. `from` is not less than STRIDE before `to`. */
+static inline void
+copy_in_strides(uint8_t *to, const uint8_t *from, size_t n)
+{
+    for (size_t at = 0; at < n; at += STRIDE)
+        memcpy(to + at, from + at, STRIDE);
+}
+
+bool
+rdb_lzf_read(const uint8_t *in, size_t n, uint8_t *out, size_t len)
+{
+    size_t at = 0, done = 0;
+    while (at < n) {
+        const size_t head = in[at++];
+        size_t run = head >> 5;
+        if (run == 0) { /* literal bytes */
+            run = head + 1;
+            if (run > n - at || run > len - done)
+                return false;
+            if (run + STRIDE <= n - at && run + STRIDE <= len - done)
+                copy_in_strides(out + done, in + at, run);
+            else
+                memcpy(out + done, in + at, run);
+            at += run;
+            done += run;
+            continue;
+        }
+        if (n - at < 1u + (run == 7))
+            return false;
+        run += 2u + (run == 7 ? in[at++] : 0u);
+        const size_t back = ((head & 31) << 8 | in[at++]) + 1;
+        if (back > done || run > len - done)
+            return false;
+        if (back >= STRIDE && run + STRIDE <= len - done)
+            copy_in_strides(out + done, out + done - back, run);
+        else
+            for (size_t i = done; i < done + run; i++)
+                out[i] = out[i - back];
+        done += run;
+    }
+    return done == len;
+}

@@ -1,4 +1,4 @@
-/* rdb_lzf.h - LZF for short strings: what a snapshot of small values spends most of its time on.
+/* rdb_lzf.h - LZF for short strings: what a snapshot of small values spends most of its time on. And reading any LZF.
  *
  * liblzf hashes into a table of 64 K entries, which for a value of 64 bytes means a cache miss at nearly each byte. Here the
  * table has 256 entries on the stack. Measured on one core with liblzf's table at hand, 64 bytes: letters in order 34 ns against 38,
@@ -12,6 +12,7 @@
 #ifndef KVSTASH_FORMAT_RDB_LZF_H
 #define KVSTASH_FORMAT_RDB_LZF_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,5 +20,9 @@
 
 /* Compresses n <= RDB_LZF_SHORT_MAX bytes into at most `room`; 0: it does not get so short. */
 size_t rdb_lzf_short(const uint8_t *in, size_t n, uint8_t *out, size_t room);
+
+/* Decompresses n bytes of LZF, which are not trusted, into exactly `len` bytes. False: they are
+ * damaged, or hold another length. It accepts what liblzf accepts, but copies 16 bytes at a time. */
+bool rdb_lzf_read(const uint8_t *in, size_t n, uint8_t *out, size_t len);
 
 #endif

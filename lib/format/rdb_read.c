@@ -9,7 +9,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "lib/format/liblzf.h"
+#include "lib/format/rdb_lzf.h"
 
 #define SCORE_CHARS_MAX 330u   /* "%.17g" needs 24, "%f" of the largest double 317 */
 
@@ -95,7 +95,7 @@ read_compressed(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *sc
         return rdb_read_fail_at(r, at, "a compressed string declares an impossible length");
     if (!make_room(r, scratch, len))
         return false;
-    if (lzf_decompress(r->bytes + r->at, (unsigned)packed, scratch->bytes, (unsigned)len) != len)
+    if (!rdb_lzf_read(r->bytes + r->at, packed, (uint8_t *)scratch->bytes, len))
         return rdb_read_fail_at(r, at, "a compressed string is damaged");
     r->at += packed;
     rdb_string_set(s, scratch->bytes, len);

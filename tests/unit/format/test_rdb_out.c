@@ -101,6 +101,39 @@ Test(rdb_out, short_strings_are_compressed_as_liblzf_reads_them)
     cr_assert_gt(shortened, 100);
 }
 
+/* The blocks have their exact sizes, so that a sanitizer sees each byte too many. */
+static bool
+reads_as_liblzf(const uint8_t *packed, size_t n, size_t len)
+{
+    uint8_t *in = memcpy(malloc(n), packed, n), *ours = malloc(len), *theirs = malloc(len);
+    const bool is_sound = lzf_decompress(in, (unsigned)n, theirs, (unsigned)len) == len;
+    cr_assert_eq(rdb_lzf_read(in, n, ours, len), is_sound, "%zu bytes for %zu", n, len);
+    cr_assert(!is_sound || memcmp(ours, theirs, len) == 0, "%zu bytes for %zu", n, len);
+    free(in);
+    free(ours);
+    free(theirs);
+    return is_sound;
+}
+
+Test(rdb_out, compressed_strings_are_read_as_liblzf_reads_them)
+{
+    static uint8_t in[20000], packed[2 * sizeof in];
+    const char *seed = getenv("KVTEST_SEED");
+    unsigned state = seed ? (unsigned)strtoul(seed, NULL, 10) : 1;
+    for (unsigned round = 0; round < 3000; round++) {
+        const size_t len = 2 + (size_t)rand_r(&state) % (round % 20 ? 400 : sizeof in - 2);
+        const size_t period = 1 + (size_t)rand_r(&state) % (round % 3 ? 40 : 8000);
+        for (size_t i = 0; i < len; i++)
+            in[i] = i < period || rand_r(&state) % (int)(2 + round % 300) == 0 ? (uint8_t)rand_r(&state) : in[i - period];
+        const size_t n = lzf_compress(in, (unsigned)len, packed, sizeof packed);
+        cr_assert(n > 1 && reads_as_liblzf(packed, n, len));
+        cr_assert_not(reads_as_liblzf(packed, n, len - 1) || reads_as_liblzf(packed, n, len + 1));
+        reads_as_liblzf(packed, 1 + (size_t)rand_r(&state) % (n - 1), len);
+        packed[(size_t)rand_r(&state) % n] = (uint8_t)rand_r(&state);
+        reads_as_liblzf(packed, n, len);
+    }
+}
+
 static void
 key(const char *name, const char *value)
 {
