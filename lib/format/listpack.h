@@ -55,6 +55,24 @@ listpack_back_write(size_t size, uint8_t *out)
     return n;
 }
 
+/* The usual elements: numbers of up to 13 bits, and strings of up to 63 bytes. Returns the size of
+ * the one at p with its trailing byte, if it lies within n bytes and is sound. 0 says nothing. */
+static inline size_t
+listpack_short_size(const uint8_t *p, size_t n)
+{
+    if (n == 0 || p[0] >= 0xE0)
+        return 0;
+    const size_t size = p[0] < 0x80 ? 1 : p[0] < 0xC0 ? 1u + (p[0] & 0x3F) : 2;
+    return size < n && p[size] == size ? size + 1 : 0;
+}
+/* The number in such an element. False: it is a string. */
+static inline bool
+listpack_short_number(const uint8_t *p, int64_t *number)
+{
+    *number = p[0] < 0x80 ? p[0] : ((p[0] & 0x0F) << 8 | p[1]) - ((p[0] & 0x10) << 8);
+    return (p[0] & 0xC0) != 0x80;
+}
+
 /* A little-endian number of 1 to 8 bytes; is_signed extends its sign. */
 static inline int64_t
 listpack_little(const uint8_t *p, size_t bytes, bool is_signed)

@@ -22,6 +22,7 @@
  */
 #include <stdlib.h>
 
+#include "lib/format/listpack.h"
 #include "lib/format/rdb_value_parts.h"
 
 #define ID_BYTES 16u
@@ -72,33 +73,51 @@ struct node {
     uint64_t live, dead;   /* entries to come, as the head says */
 };
 
-/* A number as redis-server writes it: digits in a string are none, for who reads the node later looks for no such. */
-static bool
-number_of(const struct rdb_string *s, uint64_t *v)
+/* Passes the next element if it is a short one, and returns it; else NULL. This spares most elements rdb_pack_next. */
+static inline const uint8_t *
+pack_short(struct rdb_pack *pack)
 {
-    *v = (uint64_t)s->number;
-    return !s->bytes;
+    const uint8_t *p = pack->bytes + pack->at;
+    const size_t size = listpack_short_size(p, pack->n - 1 - pack->at);
+    pack->at += size;
+    pack->seen += size != 0;
+    return size ? p : NULL;
 }
 
-static bool
+/* A number as redis-server writes it: digits in a string are none, for who reads the node later looks for no such. */
+static inline bool
 pack_number(struct rdb_pack *pack, uint64_t *v)
 {
     struct rdb_string s;
-    return rdb_pack_next(pack, &s) == 1 && number_of(&s, v);
+    const uint8_t *p = pack_short(pack);
+    if (p)
+        return listpack_short_number(p, (int64_t *)v);
+    if (rdb_pack_next(pack, &s) != 1 || s.bytes)
+        return false;
+    *v = (uint64_t)s.number;
+    return true;
+}
+
+static bool
+skip_strings(struct rdb_pack *pack, uint64_t n)
+{
+    struct rdb_string s;
+    for (; n > 0; n--)
+        if (!pack_short(pack) && rdb_pack_next(pack, &s) != 1)
+            return false;
+    return true;
 }
 
 /* The head of a node: what entries have in common. */
 static bool
 node_head(struct node *node)
 {
-    struct rdb_string s;
     uint64_t zero;
     if (!pack_number(&node->pack, &node->live) || !pack_number(&node->pack, &node->dead) || !pack_number(&node->pack, &node->common))
         return false;
     node->names = node->pack;
-    for (uint64_t i = 0; i < node->common; i++)
-        if (rdb_pack_next(&node->pack, &s) != 1)
-            return false;
+    if (!skip_strings(&node->pack, node->common))
+        return false;
     return pack_number(&node->pack, &zero) && zero == 0;
 }
 
@@ -106,12 +125,14 @@ node_head(struct node *node)
 static bool
 node_fields(struct rdb_value *v, struct rdb_read *r, struct node *node, uint64_t fields, bool common, bool deleted)
 {
+    if (deleted || !v->fn) /* node_head has read the common names */
+        return skip_strings(&node->pack, common ? fields : 2 * fields) || rdb_read_fail(r, NODE_DAMAGED);
     struct rdb_pack names = node->names, *from = common ? &names : &node->pack;
     v->piece.expires_ms = -1;
     for (uint64_t i = 0; i < fields; i++) {
         if (rdb_pack_next(from, &v->piece.name) != 1 || rdb_pack_next(&node->pack, &v->piece.value) != 1)
             return rdb_read_fail(r, NODE_DAMAGED);
-        if (!deleted && !rdb_value_emit(v, RDB_PIECE_FIELD))
+        if (!rdb_value_emit(v, RDB_PIECE_FIELD))
             return false;
     }
     return true;
@@ -159,18 +180,17 @@ node_entry(struct rdb_value *v, struct rdb_read *r, struct node *node, uint64_t 
 static bool
 node_entries(struct rdb_value *v, struct rdb_read *r, struct node *node)
 {
-    struct rdb_string flags;
-    uint64_t number;
-    int got;
+    struct rdb_string none;
+    uint64_t flags;
     if (!node_head(node))
         return rdb_read_fail(r, NODE_DAMAGED);
-    while ((got = rdb_pack_next(&node->pack, &flags)) == 1) {
-        if (!number_of(&flags, &number))
+    while (node->pack.at < node->pack.n - 1) {
+        if (!pack_number(&node->pack, &flags))
             return rdb_read_fail(r, NODE_DAMAGED);
-        if (!node_entry(v, r, node, number))
+        if (!node_entry(v, r, node, flags))
             return false;
     }
-    return (got == 0 && node->live == 0 && node->dead == 0) || rdb_read_fail(r, NODE_DAMAGED);
+    return (rdb_pack_next(&node->pack, &none) == 0 && node->live == 0 && node->dead == 0) || rdb_read_fail(r, NODE_DAMAGED);
 }
 
 /* Hands the node out as it is, once it was looked through. */

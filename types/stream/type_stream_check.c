@@ -29,22 +29,39 @@ check_element(const uint8_t *p, size_t n)
     return size + nback <= n && memcmp(p + size, back, nback) == 0 ? size + nback : 0;
 }
 
-static const uint8_t *
+/* Most elements are short, and their first bytes show that they have the one form: a number that
+ * needs its size, or a string that cannot be a number. Returns the size; 0 says nothing. */
+static inline size_t
+check_short(const uint8_t *p, size_t n)
+{
+    const size_t size = listpack_short_size(p, n);
+    if (size <= 2)
+        return size;
+    if (p[0] >= 0xC0)
+        return p[0] != 0xC0 || p[1] >= 0x80 ? size : 0;
+    return p[1] != '-' && (p[1] < '0' || p[1] > '9') ? size : 0;
+}
+
+static inline const uint8_t *
 scan_element(struct scan *s)
 {
     const uint8_t *p = s->run + s->at;
-    size_t size = s->wrong ? 0 : check_element(p, s->used - s->at);
+    size_t size = s->wrong ? 0 : check_short(p, s->used - s->at);
+    if (size == 0 && !s->wrong)
+        size = check_element(p, s->used - s->at);
     s->wrong = size == 0;
     s->at += size;
     return p;
 }
 
-static int64_t
+static inline int64_t
 scan_number(struct scan *s)
 {
     int64_t number = 0;
     const uint8_t *p = scan_element(s);
-    s->wrong = s->wrong || !type_elements_int(p, &number);
+    if (!s->wrong)
+        s->wrong = !(
+            p[0] < 0xE0 ? listpack_short_number(p, &number) : type_elements_int(p, &number));
     return number;
 }
 
