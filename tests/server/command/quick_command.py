@@ -67,13 +67,17 @@ def plain_arguments(arguments):
     return arguments[0], plain
 
 
-def plain_doc(doc, names):
+# Redis says O(1) of these, and they cost more here.
+OWN_COSTS = {"dbsize", "move", "rename", "renamenx", "sismember", "smove"}
+
+
+def plain_doc(doc, names, own_cost=False):
     """A map of COMMAND DOCS without its sentences, its subcommands those of names, sorted."""
     members = []
     for name, value in pairs(doc):
         if name[1] in ("summary", "replaced_by"):
             value = OWN
-        elif name[1] == "complexity" and not re.fullmatch(r"O\([^ )]*\)", value[1]):
+        elif name[1] == "complexity" and (own_cost or not re.fullmatch(r"O\([^ )]*\)", value[1])):
             value = OWN
         elif name[1] == "history":
             value = (value[0], [(kind, [entry[0], OWN]) for kind, entry in value[1] if not is_newer(entry[0][1])])
@@ -103,7 +107,7 @@ def docs_are_equal(pair, names):
     for (name, a), (other, b) in zip(pairs(ours), pairs(redis)):
         assert name == other
         assert not set(sentences(a)) & set(sentences(b)), "Redis's sentence: %r" % (set(sentences(a)) & set(sentences(b)))
-        a, b = plain_doc(a, names), plain_doc(b, names)
+        a, b = (plain_doc(doc, names, name[1] in OWN_COSTS) for doc in (a, b))
         assert a == b, "%r\n%.2000r\nredis: %.2000r" % (name, a, b)
     pair.same("COMMAND", "DOCS", "nosuch")
     twice, _ = pair.both("COMMAND", "DOCS", "GET", "get", "x", "config|GET")
