@@ -27,6 +27,7 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/long_read.h"
 #include "runtime/long/stored.h"
+#include "runtime/value/type_build.h"
 #include "types/list/type_list.h"
 #include "types/zset/type_zset.h"
 #include "runtime/exec/replay.h"
@@ -440,15 +441,18 @@ fill(struct sorting *s, struct type_at *list, const struct buf *results)
 {
     const struct text *t = (const struct text *)(const void *)buf_head(results);
     size_t n = buf_pending(results) / sizeof *t;
-    for (size_t i = 0; i < n; i++) {
-        if (!type_list_insert(list, i, bytes_of(s, t[i]), t[i].len)) {
-            list->tx->needed_bytes = bytes_as_list(t, n);
-            return false;
-        }
+    struct type_take built = {.at = *list, .count = n};
+    bool ok = true;
+    for (size_t i = 0; ok && i < n; i++) {
+        ok = type_list_build_add(&built, bytes_of(s, t[i]), t[i].len);
         if (i % PROGRESS_EVERY == 0)
             cmd_progress(s->c);
     }
-    return true;
+    ok = type_build_end(&built, ok);
+    *list = built.at;
+    if (!ok)
+        list->tx->needed_bytes = bytes_as_list(t, n);
+    return ok;
 }
 
 /* Which key of the command stands at this argument? */

@@ -1,7 +1,7 @@
 /* type_copy.c - see type_copy.h.
  *
  * The order of a sorted set refers to its members by their place. Where each went stands in private memory meanwhile, an array for
- * each span of the original's that has any.
+ * each span of the original's that has any. A hash table finds these arrays, so a small value costs little in a large region.
  */
 #include "runtime/value/type_copy.h"
 
@@ -60,32 +60,50 @@ type_copy_own_value(
 
 struct moved {
     struct moved *next;
+    uint64_t span;
     uint64_t to[]; /* by block of the span */
 };
 
 struct copy {
     struct type_at *to;
-    struct moved **of_span; /* NULL: nobody asks where members went */
+    struct moved **of_span; /* by open addressing; NULL: nobody asks where members went */
+    size_t places;          /* a power of two, more than the spans that have members */
     struct moved *all;
 };
+
+static bool
+begin_notes(struct copy *c, uint64_t members)
+{
+    const uint64_t spans = c->to->region->header->spans;
+    for (c->places = 1; c->places < 2 * (members < spans ? members : spans);)
+        c->places *= 2;
+    c->of_span = calloc(c->places, sizeof(struct moved *));
+    if (!c->of_span)
+        c->to->tx->want = SHM_WANT_HEAP;
+    return c->of_span != NULL;
+}
 
 /* Where it is noted. NULL: no private memory, as tx->want says. */
 static uint64_t *
 note_of(struct copy *c, shm_off from)
 {
     const struct shm_region *r = c->to->region;
-    uint64_t span = shm_span_of(r, from);
-    size_t size = shm_class_size(r->span_metas[span].class); /* of a mixed span: its unit */
-    if (!c->of_span[span]) {
+    const uint64_t span = shm_span_of(r, from);
+    const uint32_t size = shm_class_size(r->span_metas[span].class); /* of a mixed span: its unit */
+    size_t at = span * 0x9E3779B97F4A7C15u >> 32 & (c->places - 1);
+    while (c->of_span[at] && c->of_span[at]->span != span)
+        at = (at + 1) & (c->places - 1);
+    if (!c->of_span[at]) {
         struct moved *m = calloc(1, sizeof *m + SHM_SPAN_BYTES / size * sizeof m->to[0]);
         if (!m) {
             c->to->tx->want = SHM_WANT_HEAP;
             return NULL;
         }
         m->next = c->all;
-        c->all = c->of_span[span] = m;
+        m->span = span;
+        c->all = c->of_span[at] = m;
     }
-    return &c->of_span[span]->to[(from - shm_span_off(r, span)) / size];
+    return &c->of_span[at]->to[(uint32_t)(from - shm_span_off(r, span)) / size];
 }
 
 static void
@@ -169,10 +187,8 @@ type_copy_members(struct type_at *to, const struct shm_entry_sh *from)
     memcpy(value, shm_entry_value(from), vlen);
     memcpy(value, &off, sizeof off);
     memset(value + sizeof off, 0, type_row(from)->blobs * sizeof(struct shm_blob_sh));
-    if (sequences > 0 && !(c.of_span = calloc(to->region->header->spans, sizeof *c.of_span))) {
-        to->tx->want = SHM_WANT_HEAP;
+    if (sequences > 0 && !begin_notes(&c, type_root(to->region, from)->members.count))
         return false;
-    }
     bool ok = copy_root(&c, from, shm_at(to->region, off));
     forget(&c);
     return ok && (!type_row(from)->rejoin || type_row(from)->rejoin(to));

@@ -9,6 +9,7 @@
  */
 #include "runtime/value/type_hash.h"
 
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_hash_parts.h"
 #include "runtime/value/type_hash_timed.h"
 #include "runtime/value/type_members.h"
@@ -203,13 +204,21 @@ give(const struct type_at *v, struct type_sink *to)
     return type_hash_is_timed(v->entry) ? type_hash_timed_give(v, to) : type_hash_each(v, give_pair, to);
 }
 
+enum { PRESIZED }; /* in struct type_take's state */
+
 static bool
 take(struct type_take *t, const struct rdb_piece *p)
 {
-    if (!t->at.entry)
+    const char *field = rdb_string_bytes(&p->name), *value = rdb_string_bytes(&p->value);
+    if (!t->at.entry) {
         type_take_limits(t);
-    return type_hash_set_until(&t->at, rdb_string_bytes(&p->name), p->name.len, rdb_string_bytes(&p->value), p->value.len,
-               p->expires_ms) == TYPE_HASH_CREATED;
+        t->state[PRESIZED] = t->count > TYPE_BUILD_MIN && t->at.limits.entries == 0 && p->expires_ms < 0;
+        if (t->state[PRESIZED] && !type_members_build_begin(&t->at, TYPE_HASH_TREE, t->count))
+            return false;
+    }
+    if (t->state[PRESIZED] && p->expires_ms < 0 && !type_hash_is_timed(t->at.entry))
+        return type_members_build_set(&t->at, field, p->name.len, value, p->value.len) == TYPE_HASH_CREATED;
+    return type_hash_set_until(&t->at, field, p->name.len, value, p->value.len, p->expires_ms) == TYPE_HASH_CREATED;
 }
 
 const struct type_ops type_hash_ops = {

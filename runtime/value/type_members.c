@@ -121,6 +121,34 @@ type_members_remove(struct type_at *v, const char *field, size_t flen)
         : -1;
 }
 
+/* ---- a new value ---------------------------------------------------------------------------- */
+
+bool
+type_members_build_begin(struct type_at *v, unsigned encoding, uint64_t count)
+{
+    xassert(!v->entry);
+    if (!type_members_begin(v, encoding))
+        return false;
+    struct shm_tree t = tree_of(v);
+    return shm_table_presize(v->tx, &t, count);
+}
+
+int
+type_members_build_set(
+    struct type_at *v, const char *field, size_t flen, const char *value, size_t vlen)
+{
+    struct shm_tree t = tree_of(v);
+    struct string_plan plan;
+    struct shm_place place;
+    uint64_t position = shm_table_field_position(v->region, field, flen);
+    if (shm_table_find(&t, position, field, flen, &place))
+        return type_members_set(v, field, flen, value, vlen);
+    type_string_plan_raw(&plan, value, vlen, flen);
+    type_cold_plan(&plan, v->tx, flen);
+    shm_off off = type_field_new(v->tx, v->shard, field, flen, &plan);
+    return off && shm_table_insert_unnoted(v->tx, &t, position, off) ? 1 : -1;
+}
+
 /* ---- times ---------------------------------------------------------------------------------- */
 
 int64_t

@@ -24,6 +24,14 @@ int type_members_set(
 /* 1 removed, 0 it was absent. */
 int type_members_remove(struct type_at *v, const char *name, size_t len);
 
+/* ---- a new value (type_build.h) ---- */
+
+/* As type_members_begin, for a key without a value, with an index for at least so many members. */
+bool type_members_build_begin(struct type_at *v, unsigned encoding, uint64_t count);
+/* As type_members_set, in the command that began the value so. No member may expire yet. */
+int type_members_build_set(
+    struct type_at *v, const char *name, size_t len, const char *value, size_t vlen);
+
 /* ---- members that expire: only where the encoding allows it (type_hash.h) ---- */
 
 #define TYPE_MEMBERS_NO_EXPIRY (-1)   /* a member that stays */

@@ -13,6 +13,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/format/rdb_module.h"
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
 
@@ -118,7 +119,8 @@ is_packed(unsigned form)
            form == RDB_FORM_HASH_LISTPACK_EX || form == RDB_FORM_HASH_LISTPACK_EX_PRE_GA;
 }
 
-/* How many elements a value in its plain form has; the packed forms are not asked. */
+/* How many elements a value in its plain form has; the packed forms are not asked. An index gets its size from the count, so
+ * one that the bytes cannot hold counts as unknown. */
 static uint64_t
 plain_count(unsigned form, struct rdb_read r)
 {
@@ -126,7 +128,7 @@ plain_count(unsigned form, struct rdb_read r)
     bool plain = form == RDB_FORM_LIST || form == RDB_FORM_SET || form == RDB_FORM_ZSET || form == RDB_FORM_ZSET_2 || form == RDB_FORM_HASH ||
                  form == RDB_FORM_HASH_METADATA_PRE_GA || form == RDB_FORM_HASH_VALKEY ||
                  (form == RDB_FORM_HASH_METADATA && rdb_read_u64(&r, &due));
-    return plain && rdb_read_length(&r, &count) ? count : 0;
+    return plain && rdb_read_length(&r, &count) && count <= rdb_read_left(&r) ? count : 0;
 }
 
 /* Blocks become free at the commit, and a growing index leaves several times its size behind. A loader undoes nothing, so it
@@ -169,9 +171,8 @@ type_rdb_build(struct type_take *t, struct rdb_value *v, unsigned form, struct r
     v->fn = take_piece;
     v->arg = t;
     v->nodes = true;
-    bool ok = rdb_value_read(v, form, r);
+    bool ok = type_build_end(t, rdb_value_read(v, form, r));
     v->fn = NULL;
-    type_take_free(t);
     if (ok)
         return v->count > 0 || t->at.type == SHM_TYPE_STREAM ? TYPE_RDB_OK : TYPE_RDB_EMPTY; /* streams alone may be empty */
     if (t->at.tx->want != SHM_WANT_NOTHING || r->wrong == rdb_no_memory)

@@ -77,14 +77,6 @@ type_sink_free(struct type_sink *to)
 }
 
 void
-type_take_free(struct type_take *t)
-{
-    buf_destroy(&t->gathered);
-    buf_destroy(&t->table[0]);
-    buf_destroy(&t->table[1]);
-}
-
-void
 type_take_limits(struct type_take *t)
 {
     if (t->packed)

@@ -3,8 +3,8 @@
  * piece (give), and into it (take).
  *
  *   DUMP, snapshots, digests:   type_row(e)->give(&v, &sink)
- *   RESTORE, loading:           type_row_of(type)->take(&t, piece)
- *   COPY:                       the one joined to the other
+ *   RESTORE, loading:           type_row_of(type)->take(&t, piece), then type_build_end(&t)
+ *   COPY:                       the row's `copy`, or the one joined to the other
  *
  * Pieces are those of format/rdb_value.h, in the same order.
  *
@@ -87,19 +87,19 @@ struct type_root_sh {
 struct type_sink {
     rdb_value_fn *piece; /* false: stop */
     void *arg;
-    bool nodes;          /* a stream's entries come as whole nodes, a JSON document as its tokens */
-    bool content;        /* only what clients can see of a vector set: its members, as fields */
+    bool nodes;   /* for a copy: a JSON document comes as its tokens, a series as its frames */
+    bool content; /* only what clients can see of a vector set: its members, as fields */
     struct buf whole[2]; /* own: strings that lie in several blocks are put together here */
 };
 
-/* A value that is being built from pieces, under a key that is not there yet. */
+/* A value that is being built, under a key that is not there yet (type_build.h). */
 struct type_take {
     struct type_at at;
     uint64_t count;   /* elements to come; 0: not known */
     bool packed;      /* it comes as a pack, and stays one whatever its elements' length */
     unsigned version; /* of a module's value: of its encoding */
     /* the type's own between one piece and the next; zero at first */
-    struct buf gathered, table[2]; /* freed by who began */
+    struct buf gathered, table[2]; /* type_build_end frees them */
     uint64_t state[4];
 };
 
@@ -142,6 +142,11 @@ struct type_ops {
     /* Adds a piece. False: tx->want, or if that is nothing, the piece does not go with what came
      * before (a member stands twice): the caller takes back what was built. */
     bool (*take)(struct type_take *t, const struct rdb_piece *p);
+    /* Writes what `take` or `copy` has kept back in private memory. False: as `take`. May be NULL. */
+    bool (*finish)(struct type_take *t);
+    /* Takes all of a value of this type that lies in sequences, leaf by leaf. False: tx->want, or if
+     * that is nothing, private memory was short. NULL: `give` is joined to `take`. */
+    bool (*copy)(struct type_take *t, const struct type_at *from);
     /* Of values of modules: the limit that the value in a file exceeds, as a sentence for users (a
      * constant). NULL: none, or the value is damaged. The cursor stands behind the id. May be NULL. */
     const char *(*exceeds)(struct rdb_read *r, unsigned version);
@@ -233,6 +238,5 @@ void type_sink_free(struct type_sink *to);
 /* At a collection's first piece: sets limits.entries and limits.value so that it takes the encoding
  * that Redis gives a value of this count and form. entries is 0 where it is to be large at once. */
 void type_take_limits(struct type_take *t);
-void type_take_free(struct type_take *t);
 
 #endif

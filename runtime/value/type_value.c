@@ -6,6 +6,7 @@
 
 #include "shm/alloc/shm_class.h"
 #include "shm/shm_keep.h"
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_copy.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_leaf.h"
@@ -103,27 +104,19 @@ copy_string(struct type_at *to, const struct shm_entry_sh *from)
 }
 
 static bool
-take_piece(void *arg, const struct rdb_piece *p)
+build_copy(struct type_take *t, const struct shm_entry_sh *from, unsigned from_shard)
 {
-    struct type_take *t = arg;
-    return type_row_of(t->at.type)->take(t, p);
-}
-
-static bool
-copy_pieces(struct type_take *t, const struct shm_entry_sh *from, unsigned from_shard)
-{
-    struct type_sink to = {.piece = take_piece, .arg = t, .nodes = true};
+    const struct type_ops *row = type_row(from);
     struct type_at v;
     type_at_open(&v, t->at.region, from_shard, (struct shm_entry_sh *)(uintptr_t)from); /* to be read only */
-    t->count = type_row(from)->length(&v);
+    t->count = row->length(&v);
     if (t->at.type == SHM_TYPE_SET)
         t->at.limits.entries = 0; /* the copy of a hashtable does not become an intset */
-    t->version = type_row(from)->module.writes;
-    bool ok = type_row(from)->give(&v, &to);
+    t->version = row->module.writes;
+    const bool by_leaves = row->copy && type_body(from) == TYPE_BODY_ROOT;
+    const bool ok = type_build_end(t, by_leaves ? row->copy(t, &v) : type_build_from_pieces(t, &v));
     if (!ok && t->at.tx->want == SHM_WANT_NOTHING) /* no private memory */
         t->at.tx->want = SHM_WANT_HEAP;
-    type_sink_free(&to);
-    type_take_free(t);
     return ok;
 }
 
@@ -137,7 +130,7 @@ copy_value(struct type_take *t, const struct shm_entry_sh *from, unsigned from_s
     if (body == TYPE_BODY_ROOT && type_has_members(from))
         return type_copy_members(&t->at, from);
     if (body == TYPE_BODY_ROOT || shm_entry_size_for(t->at.klen, vlen, true) > SHM_BLOCK_MAX)
-        return copy_pieces(t, from, from_shard);
+        return build_copy(t, from, from_shard);
     if (!t->at.grow(&t->at, shm_entry_encoding(from), vlen) || !type_copy_due(&t->at, from))
         return false;
     char *value = shm_entry_value(t->at.entry);

@@ -272,16 +272,9 @@ shm_records_append(const struct shm_records *t, const uint64_t *records, size_t 
 {
     unsigned full = room_in(t, SHM_RECORDS_BYTES);
     for (unsigned some; n > 0; records += (size_t)some * t->width, n -= some) {
-        struct shm_seq_new new[2];
-        struct shm_path p;
-        unsigned last = t->seq.sh->root != 0; /* the last leaf stays, and the new one follows it */
         some = n < full ? (unsigned)n : full;
-        if (last) {
-            shm_seq_at(&t->seq, t->seq.sh->count - 1, &p);
-            new[0] = (struct shm_seq_new){p.leaf, record_of(t, leaf_of(&p), 0)};
-        }
-        new[last] = (struct shm_seq_new){leaf_new(t, records, some, false), records};
-        if (!new[last].leaf || !shm_seq_splice(&t->seq, &p, last, new, last + 1))
+        struct shm_leaf_sh *leaf = leaf_new(t, records, some, false);
+        if (!leaf || !shm_seq_append(&t->seq, leaf, records))
             return false;
     }
     return true;

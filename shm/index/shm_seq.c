@@ -783,6 +783,20 @@ shm_seq_splice(const struct shm_seq *s, struct shm_path *p, unsigned gone,
 }
 
 bool
+shm_seq_append(const struct shm_seq *s, struct shm_leaf_sh *leaf, const uint64_t *key)
+{
+    static const uint64_t lowest[SHM_SEQ_WORDS];
+    const unsigned levels = shm_seq_levels(s->sh);
+    struct shm_path p;
+    if (s->sh->root == 0)
+        return shm_seq_splice(s, &p, 0, &(struct shm_seq_new){leaf, key}, 1);
+    go_down(s, &p, 0, true);
+    const uint64_t *last_key = key_of(&p, levels);
+    const struct shm_seq_new both[] = {{p.leaf, last_key ? last_key : lowest}, {leaf, key}};
+    return shm_seq_splice(s, &p, 1, both, 2);
+}
+
+bool
 shm_seq_release(const struct shm_seq *s)
 {
     shm_off root = shm_seq_root(s->sh);

@@ -155,6 +155,8 @@ struct shm_seq_new {
  * is the caller's to hand on or release. In an empty sequence gone is 0 and the path undefined. */
 bool shm_seq_splice(const struct shm_seq *s, struct shm_path *p, unsigned gone,
     const struct shm_seq_new *new, unsigned n);
+/* Hangs a new leaf in behind the last one. `key`: as in struct shm_seq_new. */
+bool shm_seq_append(const struct shm_seq *s, struct shm_leaf_sh *leaf, const uint64_t *key);
 /* For who wants to join short leaves: moves the path to the left one of two neighbours under the same node, of which its
  * leaf is one, and returns the right one. NULL: it has no neighbour there. */
 struct shm_leaf_sh *shm_seq_pair(const struct shm_seq *s, struct shm_path *p);

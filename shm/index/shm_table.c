@@ -26,6 +26,7 @@
 #define FULL_PERCENT 88u
 /* Segments of a tree that is made at once are so full when it has what it was made for. */
 #define PRESIZE_PERCENT 82u
+#define SURELY_SPLIT 380u /* entries of an average segment, from which nearly all have split */
 #define SHRUNK_PERCENT 70u /* the same of a segment that is made smaller */
 #define JOINED_MAX 100u    /* entries of two neighbours that become one: less than half of what one of them splits at */
 #define HALF_BUCKETS 47u   /* of the halves of a collection's segment, which are about 60 % full then */
@@ -519,12 +520,28 @@ struct form {
     unsigned depth, buckets;
 };
 
+/* A collection gets no more than it would have grown to, because its members fill their segments further than keys do. */
+static struct form
+collection_form_for(uint64_t entries)
+{
+    struct form form = {0};
+    uint64_t each = entries;
+    for (; each > SURELY_SPLIT && form.depth < PRESIZE_BITS_MAX; each /= 2)
+        form.depth++;
+    form.buckets = ladder_for(form.depth ? each - each / 16 : each, 100);
+    if (form.depth && form.buckets < HALF_BUCKETS)
+        form.buckets = HALF_BUCKETS;
+    return form;
+}
+
 /* Positions spread evenly, so segments of one size do for all but a few, which grow as ever. */
 static struct form
 form_for(const struct shm_tree *t, uint64_t entries)
 {
     struct form form = {.depth = t->skip_bits};
     uint64_t each = entries;
+    if (is_collection(t))
+        return collection_form_for(entries);
     for (; each * 100 > SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS * PRESIZE_PERCENT && form.depth < t->skip_bits + PRESIZE_BITS_MAX; each /= 2)
         form.depth++;
     form.buckets = ladder_for(each, PRESIZE_PERCENT);
@@ -706,14 +723,20 @@ empty_slots(const struct shm_bucket_sh *b)
     return shm_table_bits(empty_of(pair[0]), empty_of(pair[1]), empty_of(pair[2]));
 }
 
+static inline bool
+is_full(const struct shm_tree *t, const struct shm_segment_sh *s)
+{
+    const unsigned full = s->buckets == HALF_BUCKETS && is_collection(t) ? HALF_FULL_PERCENT : FULL_PERCENT;
+    return s->buckets >= WINDOW && s->count * 100u > s->buckets * SHM_BUCKET_SLOTS * full;
+}
+
 /* Tries to put the entry within the window behind its home. 1: done, 0: no room, -1: tx->want. */
 static int
 insert_near(struct shm_tx *tx, const struct shm_tree *t, struct shm_segment_sh *s, uint64_t position, shm_off entry,
     struct shm_place *p)
 {
     unsigned home = home_of(s, position), window = s->buckets < WINDOW ? s->buckets : WINDOW;
-    const unsigned full = s->buckets == HALF_BUCKETS && is_collection(t) ? HALF_FULL_PERCENT : FULL_PERCENT;
-    if (s->buckets >= WINDOW && s->count * 100u > s->buckets * SHM_BUCKET_SLOTS * full)
+    if (is_full(t, s))
         return 0;
     for (unsigned d = 0; d < window; d++) {
         struct shm_bucket_sh *b = &s->bucket[shm_table_behind_home(home, d, s->buckets)];
@@ -748,6 +771,19 @@ shm_table_insert(struct shm_tx *tx, const struct shm_tree *t, uint64_t position,
             break;
     }
     return shm_tx_set64(tx, &t->sh->count, t->sh->count + 1) && shm_table_note_expiry(tx, p, shm_entry_earliest(p->entry));
+}
+
+bool
+shm_table_insert_unnoted(struct shm_tx *tx, const struct shm_tree *t, uint64_t position, shm_off entry)
+{
+    struct shm_segment_sh *s = segment_at(t->region, find_word(t, position));
+    struct shm_place p;
+    xassert_debug(shm_entry_earliest(shm_at(t->region, entry)) < 0);
+    if (is_full(t, s) || s->count == s->buckets * SHM_BUCKET_SLOTS)
+        return shm_table_insert(tx, t, position, entry, &p);
+    segment_fill(s, position, (position & 0xFFFF) << 48 | entry, 0);
+    t->sh->count++;
+    return true;
 }
 
 bool

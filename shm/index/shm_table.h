@@ -199,9 +199,12 @@ bool shm_table_find_in(const struct shm_tree *t, struct shm_segment_sh *s, struc
 /* Adds an entry whose key is absent; grows the tree in bounded steps. False: tx->want. */
 bool shm_table_insert(struct shm_tx *tx, const struct shm_tree *t, uint64_t position, shm_off entry, struct shm_place *p);
 /* Gives an empty tree the form that it would have with so many entries, so that it need not grow on the way there. More may come,
- * or fewer; none at all leave it larger than it need be. For who fills it behind a closed gate: its time grows with the number.
+ * or fewer; none at all leave it larger than it need be. Its time grows with the number.
  * False: tx->want. */
 bool shm_table_presize(struct shm_tx *tx, const struct shm_tree *t, uint64_t entries);
+/* As shm_table_insert, for an entry that never expires and a presized tree. The transaction has made the tree, and the block with its
+ * root words, since its last savepoint; so the change needs no notes. */
+bool shm_table_insert_unnoted(struct shm_tx *tx, const struct shm_tree *t, uint64_t position, shm_off entry);
 /* Gives an empty tree of members the form of another one, with a copy of each entry at the same place; fn makes it, and returns 0 if
  * tx->want says why. Both trees' locks are held. False: tx->want. */
 typedef shm_off shm_table_copy_fn(void *arg, const struct shm_entry_sh *e);

@@ -8,8 +8,9 @@
 #include "shm/alloc/shm_account.h"
 
 #define MANY EXEC_THRESHOLD(50000u) /* members are removed in some 20 ms */
-#define SAMPLES 8u                  /* members that tell how large a value is */
-#define CELLS 200u                  /* of LCS's table are as much work as an element */
+#define COPIED_AT_ONCE 16u /* elements of a list count as one, because it is copied by leaves */
+#define SAMPLES 8u         /* members that tell how large a value is */
+#define CELLS 200u         /* of LCS's table are as much work as an element */
 
 /* The entry of key number k, as it lies there: nothing expires by this look. NULL: it is absent. */
 static struct shm_entry_sh *
@@ -92,7 +93,7 @@ touches_copied(struct cmd *c)
     const struct shm_entry_sh *e = entry_of(c, 0);
     if (!e)
         return 0;
-    uint64_t elements = elements_of(c, 0);
+    uint64_t elements = elements_of(c, 0) / (shm_entry_is(e, SHM_TYPE_LIST) ? COPIED_AT_ONCE : 1);
     uint64_t by_size = type_value_memory(c->engine->region, e, SAMPLES) / TOUCHES_ELEMENT_BYTES;
     return elements > by_size ? elements : by_size;
 }

@@ -7,6 +7,9 @@
 #include "lib/base/glob.h"
 #include "types/common/cmd_rows.h"
 #include "types/common/cmd_scan.h"
+#include "types/common/distinct.h"
+#include "runtime/value/type_build.h"
+#include "runtime/value/type_members.h"
 #include "runtime/exec/field_events.h"
 #include "runtime/memory/expire_fields.h"
 
@@ -59,6 +62,29 @@ expect_pairs(const struct cmd *c, struct type_at *hash)
         type_hash_expect(hash, cmd_arg(c, i), cmd_arg_len(c, i), cmd_arg(c, i + 1), cmd_arg_len(c, i + 1));
 }
 
+/* Of a new hash: how many fields it will have at least, if that makes it a large tree; else 0. */
+static uint64_t
+fields_of_tree(const struct cmd *c, const struct type_at *hash)
+{
+    const int64_t pairs = (c->argc - 2) / 2;
+    if (pairs <= TYPE_BUILD_MIN || pairs <= hash->limits.entries)
+        return 0;
+    const uint64_t fields = distinct_in_pairs(c, 2);
+    return (int64_t)fields > hash->limits.entries ? fields : 0;
+}
+
+/* Returns how many fields it has created, or -1: tx->want. */
+static int64_t
+build_tree(const struct cmd *c, struct type_at *hash, uint64_t fields)
+{
+    if (!type_members_build_begin(hash, TYPE_HASH_TREE, fields))
+        return -1;
+    for (int i = 2; i < c->argc; i += 2)
+        if (type_members_build_set(hash, cmd_arg(c, i), cmd_arg_len(c, i), cmd_arg(c, i + 1), cmd_arg_len(c, i + 1)) < 0)
+            return -1;
+    return (int64_t)type_hash_length(hash);
+}
+
 static void
 set_pairs(struct cmd *c, int64_t *created)
 {
@@ -70,8 +96,15 @@ set_pairs(struct cmd *c, int64_t *created)
     }
     if (!open_fields(c, &k, 2, (c->argc - 2) / 2))
         return;
-    if (c->argc > 4 && !k.hash.entry)
+    if (c->argc > 4 && !k.hash.entry) {
+        const uint64_t fields = fields_of_tree(c, &k.hash);
+        if (fields > 0) {
+            if ((*created = build_tree(c, &k.hash, fields)) >= 0)
+                fields_written(c, &k, "hset", (c->argc - 2) / 2);
+            return;
+        }
         expect_pairs(c, &k.hash);
+    }
     int64_t n = 0;
     for (int i = 2; i < c->argc; i += 2) {
         enum type_hash_set done =

@@ -74,7 +74,7 @@ type_list_walk_next(struct type_list_walk *w)
 /* ---- changing ---------------------------------------------------------------------------------------- */
 
 static bool
-edit(struct type_at *v, uint64_t index, unsigned old, const char *bytes, size_t n, size_t coming)
+edit(struct type_at *v, uint64_t index, unsigned old, const char *bytes, size_t n)
 {
     struct type_element e;
     type_element_of(&e, bytes, n);
@@ -88,19 +88,19 @@ edit(struct type_at *v, uint64_t index, unsigned old, const char *bytes, size_t 
         if (!type_list_seq_begin(v))
             return false;
     }
-    return type_list_seq_edit(v, index, old, &e, coming);
+    return type_list_seq_edit(v, index, old, &e);
 }
 
 bool
 type_list_insert(struct type_at *v, uint64_t index, const char *bytes, size_t n)
 {
-    return edit(v, index, 0, bytes, n, 0);
+    return edit(v, index, 0, bytes, n);
 }
 
 bool
 type_list_set(struct type_at *v, uint64_t index, const char *bytes, size_t n)
 {
-    return edit(v, index, 1, bytes, n, 0);
+    return edit(v, index, 1, bytes, n);
 }
 
 bool
@@ -175,9 +175,7 @@ give(const struct type_at *v, struct type_sink *to)
 static bool
 take(struct type_take *t, const struct rdb_piece *p)
 {
-    const uint64_t length = type_list_length(&t->at);
-    const size_t coming = t->count > length ? t->count - length - 1 : 0;
-    return edit(&t->at, length, 0, rdb_string_bytes(&p->value), p->value.len, coming);
+    return type_list_build_add(t, rdb_string_bytes(&p->value), p->value.len);
 }
 
 static const char *
@@ -203,6 +201,8 @@ const struct type_ops type_list_ops = {
     .length = type_list_length,
     .give = give,
     .take = take,
+    .finish = type_list_build_finish,
+    .copy = type_list_build_copy,
     .save = type_list_seq_save,
     .check = check,
 };

@@ -42,6 +42,8 @@ const uint8_t *type_list_walk_next(struct type_list_walk *w);
 
 /* Puts a string in front of the element at `index`; at the end if that is the length. */
 bool type_list_insert(struct type_at *v, uint64_t index, const char *bytes, size_t n);
+/* Appends a string to a list that is being built (type_build.h). */
+bool type_list_build_add(struct type_take *t, const char *bytes, size_t n);
 /* Replaces an element. */
 bool type_list_set(struct type_at *v, uint64_t index, const char *bytes, size_t n);
 /* Removes n elements from the index on. */

@@ -27,9 +27,9 @@ may_be_uniform(const struct shm_region *r, size_t element_size)
 }
 
 size_t
-type_list_leaf_stride(const struct shm_region *r, const struct type_element *e)
+type_list_leaf_stride_for(const struct shm_region *r, size_t size)
 {
-    return !type_element_is_long(e) && may_be_uniform(r, e->size) ? e->size - 1 : 0;
+    return may_be_uniform(r, size) ? size - 1 : 0;
 }
 
 size_t
@@ -109,19 +109,10 @@ least_room(size_t used)
     return shm_class_size_for(bytes) - HEAD;
 }
 
-/* The bytes of the leaf once the coming elements have filled it. 0: none are known, or they would
- * leave too much of its block unused. */
-static size_t
-foreseen_bytes(const struct shm_seq *s, const struct list_leaf_plan *plan)
+size_t
+type_list_leaf_unused(size_t used)
 {
-    const size_t limit = type_list_leaf_limit(s->region, plan->used, plan->count);
-    if (plan->coming == 0 || plan->used >= limit)
-        return 0;
-    const size_t mean = plan->used / plan->count, most = (limit - plan->used) / mean;
-    if (plan->coming > most)
-        return plan->used + most * mean;
-    const size_t bytes = plan->used + plan->coming * mean;
-    return least_room(bytes) - bytes <= 2 * SPARE_BYTES ? bytes : 0;
+    return least_room(used) - used;
 }
 
 /* With room for further whole elements of the mean size, within the leaf's limit. */
@@ -131,9 +122,6 @@ planned_room(const struct shm_seq *s, const struct list_leaf_plan *plan)
     const size_t limit = type_list_leaf_limit(s->region, plan->used, plan->count);
     if (plan->growth == LIST_GROWS_NOT || plan->used >= limit)
         return least_room(plan->used);
-    const size_t foreseen = foreseen_bytes(s, plan);
-    if (foreseen)
-        return least_room(foreseen);
     const size_t mean = plan->used / plan->count, spare = allowed_spare(s, plan);
     const size_t more = spare < limit - plan->used ? spare : limit - plan->used;
     return least_room(plan->used + more / mean * mean);
@@ -143,7 +131,7 @@ bool
 type_list_leaf_should_grow(
     const struct shm_seq *s, const struct list_leaf_sh *f, const struct list_leaf_plan *plan)
 {
-    return f->room - type_list_leaf_used(f) > SPARE_BYTES || foreseen_bytes(s, plan) ||
+    return f->room - type_list_leaf_used(f) > SPARE_BYTES ||
         least_room(plan->used) - plan->used <= allowed_spare(s, plan);
 }
 

@@ -70,8 +70,11 @@ uint8_t *type_list_leaf_unpack(const struct list_leaf_sh *f, size_t from, size_t
 
 /* The room, in bytes, up to which a leaf grows whose `count` elements take `used` bytes. */
 size_t type_list_leaf_limit(const struct shm_region *r, size_t used, size_t count);
-/* The stride for a uniform leaf of such elements as e; 0: there can be no such leaf. */
-size_t type_list_leaf_stride(const struct shm_region *r, const struct type_element *e);
+/* The stride for a uniform leaf of elements of this size, which are no blobs; 0: there can be no such
+ * leaf. */
+size_t type_list_leaf_stride_for(const struct shm_region *r, size_t size);
+/* The bytes that stay unused in the smallest leaf that holds `used` bytes. */
+size_t type_list_leaf_unused(size_t used);
 
 /* Where more elements are expected. */
 enum list_growth { LIST_GROWS_NOT, LIST_GROWS_INSIDE, LIST_GROWS_AT_HEAD, LIST_GROWS_AT_TAIL };
@@ -79,8 +82,7 @@ enum list_growth { LIST_GROWS_NOT, LIST_GROWS_INSIDE, LIST_GROWS_AT_HEAD, LIST_G
 struct list_leaf_plan {
     size_t used, count; /* bytes and number of its elements; neither is 0 */
     size_t stride;
-    size_t coming; /* elements that a load will append next; only a hint */
-    bool refers;   /* an element may be a blob */
+    bool refers; /* an element may be a blob */
     enum list_growth growth;
 };
 

@@ -48,6 +48,12 @@ seq_of(const struct type_at *v)
         .keep = shm_keep_of(v->region, &root->members)};
 }
 
+struct shm_seq
+type_list_seq_of(const struct type_at *v)
+{
+    return seq_of(v);
+}
+
 uint64_t
 type_list_seq_length(const struct type_at *v)
 {
@@ -209,7 +215,9 @@ add_leaf(const struct shm_seq *s, struct shm_path *p, const struct type_element 
 {
     const struct list_leaf_sh *f = leaf_of(p);
     const bool alike = type_list_leaf_used(f) == f->head.count * type_list_leaf_size_of(f, e);
-    const size_t stride = alike ? type_list_leaf_stride(s->region, e) : 0;
+    const size_t stride = alike && !type_element_is_long(e)
+        ? type_list_leaf_stride_for(s->region, e->size)
+        : 0;
     const struct list_leaf_plan plan = {.used = stride ? stride : e->size,
         .count = 1,
         .stride = stride,
@@ -265,12 +273,11 @@ plan_edit(const struct shm_seq *s, const struct shm_path *p, size_t at, size_t o
 /* The leaf has no room, or the wrong form: makes a change with fresh ones. */
 static APART bool
 edit_anew(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
-    const struct type_element *e, size_t coming)
+    const struct type_element *e)
 {
     uint8_t all[RUN_MAX];
     const struct list_leaf_sh *f = leaf_of(p);
     struct list_leaf_plan plan = plan_edit(s, p, at, old, e);
-    plan.coming = coming;
     const size_t limit = type_list_leaf_limit(s->region, plan.used, plan.count);
     /* A queue's last leaf is not copied for each element that has left it. */
     const bool spent = f->room == limit && plan.stride == f->stride;
@@ -309,18 +316,18 @@ has_room(const struct shm_seq *s, const struct list_leaf_sh *f, size_t old, size
 
 static bool
 edit(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
-    const struct type_element *e, size_t coming)
+    const struct type_element *e)
 {
     uint8_t *to;
     struct list_leaf_sh *f = leaf_of(p);
     const size_t size = type_list_leaf_size_of(f, e);
     if (size == 0 || !has_room(s, f, old, size))
-        return edit_anew(s, p, at, old, e, coming);
+        return edit_anew(s, p, at, old, e);
     if (!shm_seq_own(s, p))
         return false;
     f = leaf_of(p);
     if (!make_gap(s, f, at, old, size, &to))
-        return s->tx->want == SHM_WANT_NOTHING && edit_anew(s, p, at, old, e, coming);
+        return s->tx->want == SHM_WANT_NOTHING && edit_anew(s, p, at, old, e);
     type_list_leaf_write(f, to, e);
     f->head.count += !old;
     f->head.refers |= type_element_is_long(e);
@@ -336,8 +343,7 @@ release(const struct shm_seq *s, const uint8_t *element)
 }
 
 bool
-type_list_seq_edit(
-    struct type_at *v, uint64_t index, unsigned old, struct type_element *e, size_t coming)
+type_list_seq_edit(struct type_at *v, uint64_t index, unsigned old, struct type_element *e)
 {
     struct shm_seq s = seq_of(v);
     struct shm_path p;
@@ -352,7 +358,7 @@ type_list_seq_edit(
     unsigned i = shm_seq_at(&s, index - end, &p) + end;
     const struct list_leaf_sh *f = leaf_of(&p);
     size_t at = type_list_leaf_seek(f, i), gone = old ? type_list_leaf_step(f, at) : 0;
-    return (!old || release(&s, type_list_leaf_run(f) + at)) && edit(&s, &p, at, gone, e, coming);
+    return (!old || release(&s, type_list_leaf_run(f) + at)) && edit(&s, &p, at, gone, e);
 }
 
 /* ---- removing ------------------------------------------------------------------------------------------------ */

@@ -5,9 +5,11 @@
  */
 #include "types/set/cmd_set.h"
 
+#include "lib/base/apart.h"
 #include "lib/base/glob.h"
 #include "types/common/cmd_scan.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_run.h"
 #include "types/set/type_set.h"
 
@@ -27,6 +29,21 @@ has(const struct cmd *c, const struct type_at *set, int arg)
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
+/* SADD of many members to a new key. */
+static APART void
+build_set(struct cmd *c, struct key_ref *ref, const struct type_at *set)
+{
+    struct type_take t = {.at = *set, .count = (uint64_t)c->argc - 2};
+    bool ok = true;
+    for (int i = 2; ok && i < c->argc; i++)
+        ok = type_set_build_add(&t, cmd_arg(c, i), cmd_arg_len(c, i));
+    if (!type_build_end(&t, ok))
+        return;
+    const uint64_t added = type_set_length(&t.at);
+    keyspace_changed(c, ref, KEYSPACE_SET, "sadd", added);
+    resp_out_int(c->out, (int64_t)added);
+}
+
 void
 cmd_sadd(struct cmd *c)
 {
@@ -36,6 +53,10 @@ cmd_sadd(struct cmd *c)
     if (!open_set(c, true, &ref, &set))
         return;
     const bool is_new = !set.entry; /* an existing set may have most of the members already */
+    if (is_new && c->argc - 2 > (int)TYPE_BUILD_MIN) {
+        build_set(c, &ref, &set);
+        return;
+    }
     for (int i = 3; i < c->argc && is_new; i++)
         type_run_expect(&set, cmd_arg(c, i), cmd_arg_len(c, i));
     for (int i = 2; i < c->argc; i++) {

@@ -1,10 +1,10 @@
 /* cmd_set_algebra.c - intersection, union and difference of sets, answered or stored.
  *
- * No result is made aside: members go to the reply, or to the target's new value, as they are
- * found. What an intersection asks is whether all sets have a member of the smallest. For a union,
- * and for a difference where asking each set would take longer than walking them all, fingerprints
- * of what was met are kept (format/rdb_seen.h); two members with the same one are told apart by
- * asking the sets.
+ * No result is made aside: members go to the reply, or to the builder of the target's new value, as
+ * they are found. What an intersection asks is whether all sets have a member of the smallest. For a
+ * union, and for a difference where asking each set would take longer than walking them all,
+ * fingerprints of what was met are kept (format/rdb_seen.h); two members with the same one are told
+ * apart by asking the sets.
  *
  * The target may be one of the sources: its old value stays readable until the commit.
  *
@@ -16,6 +16,7 @@
 #include "types/set/cmd_set.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/stored.h"
+#include "runtime/value/type_build.h"
 #include "lib/format/rdb_seen.h"
 #include "types/set/type_set.h"
 #include "types/set/type_set_leaf.h"
@@ -31,7 +32,7 @@ struct algebra {
     struct cmd *c;
     struct type_at *sets; /* those of absent keys have no entry */
     unsigned n;
-    struct type_at *target;        /* NULL: members go to the reply */
+    struct type_take *target;      /* NULL: members go to the reply */
     uint64_t found, limit, walked; /* limit 0: none */
     uint64_t bytes;                /* without a target: what a set of the found members takes */
     bool count_only;
@@ -94,15 +95,13 @@ static bool
 found(struct algebra *a, const struct string_view *member, const char *bytes)
 {
     if (a->target) {
-        int added = type_set_add(a->target, bytes, member->len);
-        a->failed = added < 0;
-        a->found += added > 0;
-    } else {
-        if (!a->count_only)
-            cmd_out_view(a->c, member);
-        a->found++;
-        a->bytes += member->len + (member->len > TYPE_SET_SHORT_MAX ? LONG_EXTRA : SHORT_EXTRA);
+        a->failed = !type_set_build_add(a->target, bytes, member->len);
+        return !a->failed;
     }
+    if (!a->count_only)
+        cmd_out_view(a->c, member);
+    a->found++;
+    a->bytes += member->len + (member->len > TYPE_SET_SHORT_MAX ? LONG_EXTRA : SHORT_EXTRA);
     return !a->failed && a->found != a->limit;
 }
 
@@ -238,8 +237,9 @@ subtract(struct algebra *a)
         return;
     }
     if (a->target &&
-        ((int64_t)first > a->target->limits.entries || !type_set_each(&a->sets[0], is_int, NULL)))
-        a->target->limits.entries = 0;
+        ((int64_t)first > a->target->at.limits.entries ||
+            !type_set_each(&a->sets[0], is_int, NULL)))
+        a->target->at.limits.entries = 0;
     for (unsigned i = 1; i < a->n && !a->failed; i++)
         type_set_each(&a->sets[i], note_member, a);
     if (!a->failed)
@@ -279,7 +279,7 @@ answer(struct cmd *c, enum operation operation)
 static void
 note_result_size(struct algebra *a, enum operation operation)
 {
-    struct shm_tx *tx = a->target->tx;
+    struct shm_tx *tx = a->target->at.tx;
     a->target = NULL;
     a->count_only = true;
     a->failed = false;
@@ -296,17 +296,19 @@ store(struct cmd *c, enum operation operation, const char *event)
     struct algebra a = {.c = c};
     struct stored s;
     stored_begin(&s, c, 0, SHM_TYPE_SET);
-    a.target = &s.value;
+    struct type_take result = {.at = s.value};
+    a.target = &result;
     const bool opened = c->tx->want == SHM_WANT_NOTHING && open_sets(&a, 1);
     if (opened)
         run(&a, operation);
-    else
-        a.failed = true;
+    a.failed = !type_build_end(&result, opened && !a.failed);
+    s.value = result.at;
     if (opened && s.value.tx->want == SHM_WANT_LIMIT)
         note_result_size(&a, operation);
     close_sets(&a);
-    if (!a.failed && stored_end(&s, a.found, KEYSPACE_SET, event, 1))
-        resp_out_int(c->out, (int64_t)a.found);
+    const uint64_t members = a.failed ? 0 : type_set_length(&s.value);
+    if (!a.failed && stored_end(&s, members, KEYSPACE_SET, event, 1))
+        resp_out_int(c->out, (int64_t)members);
 }
 
 void

@@ -10,6 +10,7 @@
 #include "types/set/type_set.h"
 
 #include "lib/base/decimal.h"
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_members.h"
 #include "runtime/value/type_run.h"
@@ -75,12 +76,6 @@ int_at(const struct ints *s, size_t i)
     }
 }
 
-static unsigned
-width_for(int64_t number)
-{
-    return number == (int16_t)number ? 2 : number == (int32_t)number ? 4 : 8;
-}
-
 /* Where the number is, or would be put in. */
 static bool
 ints_find(const struct ints *s, int64_t number, size_t *place)
@@ -126,7 +121,7 @@ ints_rebuild(struct type_at *v, const struct ints *s, size_t place, int64_t numb
 static bool
 ints_insert(struct type_at *v, const struct ints *s, size_t place, int64_t number, size_t more)
 {
-    unsigned need = width_for(number), width = need > s->width ? need : s->width;
+    unsigned need = type_set_int_width(number), width = need > s->width ? need : s->width;
     size_t now = INTS_HEAD + (s->n + 1) * width, behind = (s->n - place) * width;
     if (width != s->width || !type_entry_fits(v->region, v->entry, now))
         return ints_rebuild(v, s, place, number, width, more);
@@ -318,7 +313,7 @@ add_int(struct type_at *v, int64_t number, const char *bytes, size_t n, size_t m
     }
     if ((int64_t)type_set_length(v) >= v->limits.entries)
         return add_string(v, bytes, n);
-    unsigned need = width_for(number), width = need > s.width ? need : s.width;
+    unsigned need = type_set_int_width(number), width = need > s.width ? need : s.width;
     if (encoding_of(v) != TYPE_SET_TREE_INTS && (s.n + 1) * width <= TYPE_SET_INTS_MAX)
         return ints_insert(v, &s, place, number, more) ? 1 : -1;
     if (encoding_of(v) != TYPE_SET_TREE_INTS && !to_tree(v, TYPE_SET_TREE_INTS))
@@ -504,12 +499,30 @@ give(const struct type_at *v, struct type_sink *to)
     return type_set_each(v, give_member, to);
 }
 
+enum { TAKEN }; /* in struct type_take's state: how many pieces have come */
+
 static bool
 take(struct type_take *t, const struct rdb_piece *p)
 {
-    if (!t->at.entry)
+    if (t->state[TAKEN]++ == 0)
         type_take_limits(t);
-    return type_set_add(&t->at, rdb_string_bytes(&p->value), p->value.len) == 1;
+    return type_set_build_add(t, rdb_string_bytes(&p->value), p->value.len);
+}
+
+/* A command may name a member twice, but pieces may not. */
+static bool
+finish(struct type_take *t)
+{
+    return type_set_build_finish(t) && type_set_length(&t->at) >= t->state[TAKEN];
+}
+
+/* The copy of a set that has shrunk, or has long members, may get another encoding. */
+static bool
+copy(struct type_take *t, const struct type_at *from)
+{
+    if (t->count <= TYPE_SET_RUN_MAX || type_set_seq_has_long_members(from))
+        return type_build_from_pieces(t, from);
+    return type_set_seq_copy(&t->at, from);
 }
 
 static const char *
@@ -546,6 +559,8 @@ const struct type_ops type_set_ops = {
     .length = type_set_length,
     .give = give,
     .take = take,
+    .finish = finish,
+    .copy = copy,
     .save = type_set_seq_save,
     .check = check,
     .check_sequences = type_set_seq_check,

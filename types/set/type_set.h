@@ -34,12 +34,23 @@ enum type_set_encoding {
 #define TYPE_SET_INTS_MAX 4096u /* bytes of integers in an entry */
 #define TYPE_SET_RUN_MAX 128u   /* members of a run: looking for one compares them all */
 
+/* The bytes that an integer needs in the encoding INTS. */
+static inline unsigned
+type_set_int_width(int64_t number)
+{
+    return number == (int16_t)number ? 2 : number == (int32_t)number ? 4 : 8;
+}
+
 uint64_t type_set_length(const struct type_at *v);
 bool type_set_has(const struct type_at *v, const char *bytes, size_t n);
 /* 1 added, 0 it was there. */
 int type_set_add(struct type_at *v, const char *bytes, size_t n);
 /* The same for a caller that will add `more` members next: a set of integers gets room for them. */
 int type_set_add_expecting(struct type_at *v, const char *bytes, size_t n, size_t more);
+/* Adds a member to a set that is being built (type_build.h); it may have come before. */
+bool type_set_build_add(struct type_take *t, const char *bytes, size_t n);
+/* The row's `finish`, without the check for repeated members. */
+bool type_set_build_finish(struct type_take *t);
 /* 1 removed, 0 it was not there. */
 int type_set_remove(struct type_at *v, const char *bytes, size_t n);
 

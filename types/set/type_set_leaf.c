@@ -274,6 +274,31 @@ type_set_leaf_build(const struct shm_seq *s, const struct set_selection *from, u
     return f;
 }
 
+static size_t
+leaf_bytes(size_t count, size_t bytes)
+{
+    return HEAD + (count + count % 2) * SLOT_BYTES + bytes;
+}
+
+struct set_leaf_sh *
+type_set_leaf_fill(
+    const struct shm_seq *s, const struct set_member *members, size_t least, size_t most)
+{
+    size_t n = 0, bytes = 0;
+    xassert(least >= 1 && least <= most && most <= TYPE_SET_LEAF_SLOTS);
+    while (n < least)
+        bytes += members[n++].len;
+    const size_t block = block_size_for(leaf_bytes(n, bytes));
+    while (n < most && leaf_bytes(n + 1, bytes + members[n].len) <= block)
+        bytes += members[n++].len;
+    struct set_leaf_sh *f = allocate_leaf(s, n, bytes, false);
+    for (const struct set_member *m = members; f && m < members + n; m++) {
+        xassert(m->len <= TYPE_SET_SHORT_MAX);
+        append_slot(f, tag_for(m->len, m->hash), m->bytes, m->len);
+    }
+    return f;
+}
+
 /* ---- for shm_seq.h ---- */
 
 static bool

@@ -57,6 +57,10 @@ uint64_t type_set_leaf_hash(const struct shm_region *r, const struct set_leaf_sh
  * most TYPE_SET_LEAF_SLOTS in all. It takes over their blobs. The caller links it into s. */
 struct set_leaf_sh *type_set_leaf_build(const struct shm_seq *s, const struct set_selection *from,
     unsigned n, const struct set_member *next);
+/* A new leaf with the first `least` of some short members, and with as many more as its block has
+ * room for, up to `most` in all. The caller links it into s. */
+struct set_leaf_sh *type_set_leaf_fill(
+    const struct shm_seq *s, const struct set_member *members, size_t least, size_t most);
 bool type_set_leaf_has_room(const struct set_leaf_sh *f, const struct set_member *m);
 /* These two change a leaf that is new or owned (shm_seq_own). The caller updates the counts above
  * it. An added member must be absent, and must have room. */

@@ -15,7 +15,7 @@
 #include "shm/alloc/shm_headroom.h"
 #include "types/set/type_set_leaf.h"
 
-#define KEY_SHIFT 11u   /* cursors stay below 2^53 */
+#define KEY_SHIFT TYPE_SET_KEY_SHIFT
 #define SPLIT_FROM 58u  /* members; a rebuilt leaf would soon be full again */
 #define MERGED_MAX 44u  /* members of two leaves that become one */
 #define SAMPLE_EVERY 4u /* see choose_pivot */
@@ -240,6 +240,53 @@ type_set_seq_remove(struct type_at *v, const char *bytes, size_t n)
     if (slot < 0)
         return 0;
     return remove_found_member(&l, (unsigned)slot) ? 1 : -1;
+}
+
+/* ---- whole sets ---- */
+
+size_t
+type_set_seq_append(struct type_at *v, const struct set_member *members, size_t least, size_t most)
+{
+    const struct shm_seq s = set_sequence(v);
+    const uint64_t bound = s.sh->count ? members[0].hash >> KEY_SHIFT : 0;
+    struct set_leaf_sh *f = type_set_leaf_fill(&s, members, least, most);
+    return f && shm_seq_append(&s, &f->head, &bound) ? f->head.count : 0;
+}
+
+bool
+type_set_seq_has_long_members(const struct type_at *v)
+{
+    const struct shm_seq s = set_sequence(v);
+    struct shm_path p;
+    for (bool more = shm_seq_find_word(&s, 0, &p); more; more = shm_seq_next(&s, &p))
+        if (p.leaf->refers)
+            return true;
+    return false;
+}
+
+/* The copy has no slots of removed members, and small neighbours become one leaf. */
+bool
+type_set_seq_copy(struct type_at *to, const struct type_at *from)
+{
+    struct set_selection some[TYPE_SET_LEAF_SLOTS];
+    struct shm_path p;
+    if (!type_set_seq_begin(to))
+        return false;
+    const struct shm_seq source = set_sequence(from), target = set_sequence(to);
+    for (bool more = shm_seq_find_word(&source, 0, &p); more;) {
+        const uint64_t bound = lower_bound(&source, &p);
+        unsigned n = 0, members = 0;
+        do {
+            xassert(!p.leaf->refers && n < TYPE_SET_LEAF_SLOTS);
+            members += p.leaf->count;
+            some[n++] = select_all(p.leaf);
+            more = shm_seq_next(&source, &p);
+        } while (more && members + p.leaf->count <= TYPE_SET_LEAF_SLOTS);
+        struct set_leaf_sh *f = type_set_leaf_build(&target, some, n, NULL);
+        if (!f || !shm_seq_append(&target, &f->head, &bound))
+            return false;
+    }
+    return true;
 }
 
 /* ---- reading ---- */

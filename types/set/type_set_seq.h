@@ -4,12 +4,15 @@
  * A key of the tree is the first 53 bits of a hash. It is also SSCAN's cursor, so a cursor stays
  * valid when leaves split or merge. Snapshots, freeing and defragmentation work as for any sequence.
  *
- * Only type_set.c calls these functions; results, locks and failures are as in type_set.h.
+ * Only the files of type_set.h call these functions; results, locks and failures are as there.
  */
 #ifndef KVSTASH_TYPES_TYPE_SET_SEQ_H
 #define KVSTASH_TYPES_TYPE_SET_SEQ_H
 
 #include "types/set/type_set.h"
+#include "types/set/type_set_leaf.h"
+
+#define TYPE_SET_KEY_SHIFT 11u /* from a hash to its key; cursors stay below 2^53 */
 
 /* Gives the key an empty set. Its old entry stays readable until the commit. */
 bool type_set_seq_begin(struct type_at *v);
@@ -22,6 +25,14 @@ bool type_set_seq_each(const struct type_at *v, type_set_fn *fn, void *arg);
 uint64_t type_set_seq_scan(const struct type_at *v, uint64_t cursor, type_set_fn *fn, void *arg);
 /* The member with this index, which is below the length. */
 void type_set_seq_at(const struct type_at *v, uint64_t index, struct string_view *member);
+/* Appends a leaf as type_set_leaf_fill makes it. The members' keys ascend, and are above all that
+ * the set has. Returns how many it took; 0: tx->want. */
+size_t type_set_seq_append(
+    struct type_at *v, const struct set_member *members, size_t least, size_t most);
+/* May a member lie in a blob? This looks at every leaf. */
+bool type_set_seq_has_long_members(const struct type_at *v);
+/* Gives a key without a value a copy of a set that has no such member. */
+bool type_set_seq_copy(struct type_at *to, const struct type_at *from);
 /* The row's `save` and `check_sequences` (type_row.h). */
 void type_set_seq_save(const struct type_at *v, uint64_t *place, struct buf *raw);
 const char *type_set_seq_check(const struct type_at *v);

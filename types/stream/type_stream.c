@@ -290,6 +290,14 @@ type_stream_add_node(struct type_stream *s, const struct type_stream_node *node)
     return hang_behind(s, &p, leaf) ? 1 : -1;
 }
 
+bool
+type_stream_add_copy(struct type_stream *s, const struct type_stream_leaf_sh *leaf)
+{
+    struct type_stream_leaf_sh *copy = leaf_new(s, leaf, leaf->used);
+    s->facts.length += type_stream_live(leaf);
+    return copy && shm_seq_append(&s->entries, &copy->head, &copy->id.ms);
+}
+
 /* ---- the last id ---- */
 
 /* Forgets what is deleted at the end of the path's node, the last one, from this offset on. */

@@ -72,6 +72,9 @@ bool type_stream_owned_cut(struct type_stream *s, uint64_t consumer);
 /* Hangs a node in behind the last one as it is, if it can lie in a leaf in its one form: 1, 0 if it
  * cannot, -1. Its entries are above facts.last. */
 int type_stream_add_node(struct type_stream *s, const struct type_stream_node *node);
+/* Hangs in a copy of another stream's leaf, which is not LARGE, in the same way. Of the facts only
+ * the length follows. */
+bool type_stream_add_copy(struct type_stream *s, const struct type_stream_leaf_sh *leaf);
 /* Is this the run of a node with this id, in the one form that type_stream_node.h gives it? */
 bool type_stream_node_check(
     struct rdb_id id, const uint8_t *run, size_t used, uint64_t *entries, uint64_t *deleted);

@@ -7,6 +7,7 @@
  * Process: all that touch values. Locks: the shard's. Fails: tx->want; nonsense in pieces is
  * told by false without one.
  */
+#include "runtime/value/type_build.h"
 #include "types/stream/type_stream_idmp.h"
 #include "types/stream/type_stream_parts.h"
 
@@ -48,25 +49,6 @@ set_element(struct rdb_string *s, const uint8_t *p)
     }
     type_elements_view(&v, NULL, p);
     rdb_string_set(s, v.bytes, v.len);
-}
-
-/* Whole nodes, as a copy is to have them. */
-static bool
-give_nodes(struct giving *g)
-{
-    struct shm_path p;
-    struct buf *pack = &g->to->whole[1];
-    uint64_t entries = g->s->entries.sh->count;
-    for (uint64_t done = 0; done < entries; done += p.leaf->count) {
-        shm_seq_at(&g->s->entries, done, &p);
-        buf_truncate(pack, 0);
-        type_stream_pack(g->s, type_stream_leaf(&p), pack);
-        g->piece.id = type_stream_leaf(&p)->id;
-        rdb_string_set(&g->piece.value, pack->data, pack->len);
-        if (buf_failed(pack) || !emit(g, RDB_PIECE_NODE))
-            return false;
-    }
-    return true;
 }
 
 static bool
@@ -201,6 +183,17 @@ give_idmp(struct giving *g)
     return ok;
 }
 
+/* Everything but the entries. */
+static bool
+give_rest(struct giving *g)
+{
+    bool ok = give_facts(g);
+    struct type_stream_several groups = type_stream_groups(g->s);
+    for (uint64_t i = 0; ok && i < groups.count; i++)
+        ok = give_group(g, groups.first + i);
+    return ok && give_idmp(g);
+}
+
 static bool
 give(const struct type_at *v, struct type_sink *to)
 {
@@ -208,11 +201,7 @@ give(const struct type_at *v, struct type_sink *to)
     struct type_stream s;
     struct giving g = {.s = &s, .to = to};
     type_stream_open(&s, &at);
-    bool ok = (to->nodes ? give_nodes : give_entries)(&g) && give_facts(&g);
-    struct type_stream_several groups = type_stream_groups(&s);
-    for (uint64_t i = 0; ok && i < groups.count; i++)
-        ok = give_group(&g, groups.first + i);
-    return ok && give_idmp(&g);
+    return give_entries(&g) && give_rest(&g);
 }
 
 /* ---- in ---- */
@@ -454,6 +443,48 @@ take(struct type_take *t, const struct rdb_piece *p)
     }
 }
 
+/* ---- copies ---- */
+
+static bool
+copy_node(struct type_take *t, struct type_stream *s, const struct type_stream *from,
+    const struct type_stream_leaf_sh *leaf)
+{
+    struct type_stream_node node;
+    if (!type_stream_is_large(leaf))
+        return type_stream_add_copy(s, leaf);
+    if (!type_build_reserve(t, &t->table[0], leaf->used))
+        return false;
+    type_stream_run_copy(from, leaf, (uint8_t *)t->table[0].data);
+    type_stream_node_open(&node, leaf->id, (const uint8_t *)t->table[0].data, leaf->used);
+    return take_entries(s, &node);
+}
+
+static bool
+take_given(void *t, const struct rdb_piece *p)
+{
+    return take(t, p);
+}
+
+/* The nodes were checked when they came. Groups and consumers are known by the places of their
+ * names, so they go piece by piece. */
+static bool
+copy(struct type_take *t, const struct type_at *v)
+{
+    struct type_at at = *v;
+    struct type_stream from, s;
+    struct type_sink to = {.piece = take_given, .arg = t};
+    struct shm_path p;
+    type_stream_open(&from, &at);
+    bool ok = type_stream_create(&s, &t->at), more = from.entries.sh->count > 0;
+    if (more)
+        shm_seq_at(&from.entries, 0, &p);
+    for (; ok && more; more = shm_seq_next(&from.entries, &p))
+        ok = copy_node(t, &s, &from, type_stream_leaf(&p));
+    ok = ok && type_stream_store(&s) && give_rest(&(struct giving){.s = &from, .to = &to});
+    type_sink_free(&to);
+    return ok;
+}
+
 static const char *
 check(const struct shm_entry_sh *e)
 {
@@ -469,6 +500,7 @@ const struct type_ops type_stream_ops = {
     .length = length,
     .give = give,
     .take = take,
+    .copy = copy,
     .save = type_stream_save,
     .check = check,
 };

@@ -6,10 +6,13 @@
 
 #include <math.h>
 
+#include "lib/base/apart.h"
 #include "lib/base/real.h"
 #include "runtime/config/redis_version.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_run.h"
+#include "types/common/distinct.h"
 #include "types/zset/type_zset.h"
 
 struct zset_key {
@@ -70,8 +73,9 @@ add_is_sound(struct cmd *c, unsigned flags, int first)
 struct adding {
     unsigned flags;
     int64_t created, updated;
-    bool excluded; /* the options kept the last member as it was, or away */
-    double score;  /* else its score now */
+    bool excluded;             /* the options kept the last member as it was, or away */
+    double score;              /* else its score now */
+    struct type_take *builder; /* of a large new set; else NULL */
 };
 
 /* Adds one member or changes its score. False: an error reply was written, or tx->want. */
@@ -97,7 +101,33 @@ add_member(
         return true;
     a->created += !found;
     a->updated += found;
-    return type_zset_put(z, &s, score);
+    return a->builder ? type_zset_build_put(a->builder, &s, score) : type_zset_put(z, &s, score);
+}
+
+/* The pairs of score and member begin at argument `first`. False: as add_member. */
+static inline bool
+add_pairs(struct cmd *c, struct type_at *z, struct adding *a, int first)
+{
+    for (int i = first + 2; i < c->argc && !z->entry; i++)
+        type_run_expect(z, cmd_arg(c, i), cmd_arg_len(c, i));
+    for (int i = first; i < c->argc; i += 2) {
+        double score = 0;
+        real_read(cmd_arg(c, i), cmd_arg_len(c, i), &score);
+        if (!add_member(c, z, a, score, &c->argv[i + 1]))
+            return false;
+    }
+    return true;
+}
+
+/* The same for many pairs and a new key. */
+static APART bool
+build_pairs(struct cmd *c, const struct type_at *z, struct adding *a, int first)
+{
+    struct type_take t = {.at = *z, .count = distinct_in_pairs(c, first + 1)};
+    a->builder = &t;
+    const bool ok = type_zset_build_begin(&t) && add_pairs(c, &t.at, a, first);
+    a->builder = NULL;
+    return type_build_end(&t, ok);
 }
 
 static void
@@ -110,14 +140,10 @@ add_members(struct cmd *c, unsigned flags)
         a.flags |= flag;
     if (!add_is_sound(c, a.flags, first) || !open_zset(c, &k, true))
         return;
-    for (int i = first + 2; i < c->argc && !k.zset.entry; i++)
-        type_run_expect(&k.zset, cmd_arg(c, i), cmd_arg_len(c, i));
-    for (int i = first; i < c->argc; i += 2) {
-        double score = 0;
-        real_read(cmd_arg(c, i), cmd_arg_len(c, i), &score);
-        if (!add_member(c, &k.zset, &a, score, &c->argv[i + 1]))
-            return;
-    }
+    const bool builds = !k.zset.entry && c->argc - first > 2 * (int)TYPE_BUILD_MIN &&
+        !(a.flags & ADD_XX);
+    if (!(builds ? build_pairs(c, &k.zset, &a, first) : add_pairs(c, &k.zset, &a, first)))
+        return;
     if (a.created + a.updated > 0)
         keyspace_changed(c, &k.ref, KEYSPACE_ZSET, a.flags & ADD_INCR ? "zincr" : "zadd",
             (uint64_t)(a.created + a.updated));

@@ -8,6 +8,7 @@
  */
 #include "types/zset/type_zset.h"
 
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_run.h"
 #include "types/zset/type_zset_parts.h"
@@ -91,6 +92,48 @@ type_zset_rank(const struct type_at *z, const struct type_zset_spot *s)
     return is_run(z) ? type_zset_pack_rank(z, s) : type_zset_tree_rank(z, s);
 }
 
+/* ---- a new value -------------------------------------------------------------------------------------- */
+
+enum { SORTS }; /* in struct type_take's state: the order is made at the end */
+
+bool
+type_zset_build_begin(struct type_take *t)
+{
+    xassert(!t->at.entry);
+    if (t->count <= TYPE_BUILD_MIN || (int64_t)t->count <= t->at.limits.entries)
+        return true;
+    t->state[SORTS] = t->count <= TYPE_BUILD_MAX;
+    /* It shows listpack until it passes the limits, because that decides what becomes of -0. */
+    return type_zset_tree_begin(&t->at, TYPE_ZSET_LONG) && type_zset_tree_presize(&t->at, t->count);
+}
+
+bool
+type_zset_build_sorts(const struct type_take *t)
+{
+    return t->state[SORTS];
+}
+
+bool
+type_zset_build_put(struct type_take *t, const struct type_zset_spot *s, double score)
+{
+    struct type_at *z = &t->at;
+    if (!t->state[SORTS])
+        return type_zset_put(z, s, score);
+    if (shm_entry_encoding(z->entry) == TYPE_ZSET_LONG) {
+        if (s->found || !passes_limits(z, s))
+            score += 0.0; /* -0 + 0 is 0 */
+        else if (!type_entry_set_shape(z->tx, z->entry, TYPE_ZSET_TREE, shm_entry_vlen(z->entry)))
+            return false;
+    }
+    return type_zset_tree_build_put(t, s, score);
+}
+
+static bool
+finish(struct type_take *t)
+{
+    return !t->state[SORTS] || type_zset_tree_build_order(t);
+}
+
 /* ---- ranges ------------------------------------------------------------------------------------------- */
 
 struct type_zset_ranks
@@ -172,10 +215,13 @@ static bool
 take(struct type_take *t, const struct rdb_piece *p)
 {
     struct type_zset_spot s;
-    if (!t->at.entry)
+    if (!t->at.entry) {
         type_take_limits(t);
+        if (!type_zset_build_begin(t))
+            return false;
+    }
     return !type_zset_find(&t->at, rdb_string_bytes(&p->value), p->value.len, &s) &&
-        type_zset_put(&t->at, &s, p->score);
+        type_zset_build_put(t, &s, p->score);
 }
 
 static const char *
@@ -194,5 +240,6 @@ const struct type_ops type_zset_ops = {
     .length = type_zset_length,
     .give = give,
     .take = take,
+    .finish = finish,
     .check = check,
 };

@@ -54,6 +54,16 @@ bool type_zset_remove(struct type_at *z, const struct type_zset_spot *s);
 /* How many members are in front of this one, which was found. */
 uint64_t type_zset_rank(const struct type_at *z, const struct type_zset_spot *s);
 
+/* ---- a new value (type_build.h) -------------------------------------------------------------------- */
+
+/* At least t->count different members will come. Until type_build_end, only type_zset_find and
+ * type_zset_length may look at the set. */
+bool type_zset_build_begin(struct type_take *t);
+/* Does the builder sort the members? Otherwise it is fastest if they come in order. */
+bool type_zset_build_sorts(const struct type_take *t);
+/* As type_zset_put. */
+bool type_zset_build_put(struct type_take *t, const struct type_zset_spot *s, double score);
+
 /* ---- ranges ---------------------------------------------------------------------------------------- */
 
 struct type_zset_ranks {

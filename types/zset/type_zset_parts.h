@@ -56,5 +56,10 @@ bool type_zset_tree_walk_next(struct type_zset_walk *w);
 uint64_t type_zset_tree_scan(const struct type_at *z, uint64_t cursor, type_zset_fn *fn, void *arg);
 /* Makes a run or a missing entry a tree of this encoding. The old entry stays readable until the commit. */
 bool type_zset_tree_begin(struct type_at *z, unsigned encoding);
+/* Gives a tree that has just begun an index for at least so many members. */
+bool type_zset_tree_presize(struct type_at *z, uint64_t count);
+/* As type_zset_tree_put, for such a tree; it has no order until type_zset_tree_build_order. */
+bool type_zset_tree_build_put(struct type_take *t, const struct type_zset_spot *s, double score);
+bool type_zset_tree_build_order(struct type_take *t);
 
 #endif

@@ -9,6 +9,7 @@
  *
  * Process: workers, loaders. Locks: the shard's. Crash: class T. Fails: tx->want.
  */
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_field.h"
 #include "runtime/value/type_keep.h"
 #include "runtime/value/type_root.h"
@@ -364,4 +365,63 @@ type_zset_tree_begin(struct type_at *z, unsigned encoding)
         return false;
     memcpy(shm_entry_value(z->entry), &off, sizeof off); /* a fresh block */
     return !before.entry || take_members(z, &before);
+}
+
+/* ---- a new tree -------------------------------------------------------------------------------------- */
+
+_Static_assert(sizeof(struct type_build_item) == 2 * sizeof(uint64_t), "an item is a record");
+
+bool
+type_zset_tree_presize(struct type_at *z, uint64_t count)
+{
+    struct shm_tree t = members_of(z);
+    return shm_table_presize(z->tx, &t, count);
+}
+
+bool
+type_zset_tree_build_put(struct type_take *t, const struct type_zset_spot *s, double score)
+{
+    struct shm_tree members = members_of(&t->at);
+    struct string_plan value;
+    if (s->found) {
+        memcpy(shm_entry_value(s->place.entry), &score, sizeof score); /* a fresh block */
+        return true;
+    }
+    if (!type_build_reserve(t, &t->table[0], sizeof(struct type_build_item)))
+        return false;
+    type_string_plan_raw(&value, (const char *)&score, sizeof score, s->len);
+    shm_off off = type_field_new(t->at.tx, t->at.shard, s->name, s->len, &value);
+    type_build_items(t)[type_build_item_count(t)].ref = off;
+    t->table[0].len += sizeof(struct type_build_item);
+    return off && shm_table_insert_unnoted(t->at.tx, &members, s->position, off);
+}
+
+/* A type_build_tie_fn: the names decide. Either may lie in several blocks. */
+static bool
+is_name_behind(const struct shm_region *r, uint64_t a, uint64_t b)
+{
+    struct string_view x, y;
+    type_string_view_key(&x, r, shm_at(r, a));
+    type_string_view_key(&y, r, shm_at(r, b));
+    for (size_t at = 0, n, m; at < x.len && at < y.len; at += n) {
+        const char *p = type_string_piece(&x, at, &n), *q = type_string_piece(&y, at, &m);
+        n = n < m ? n : m;
+        const int order = memcmp(p, q, n);
+        if (order)
+            return order > 0;
+        shm_region_progress(r);
+    }
+    return x.len > y.len;
+}
+
+bool
+type_zset_tree_build_order(struct type_take *t)
+{
+    const struct shm_records order = order_of(&t->at);
+    const size_t n = type_build_item_count(t);
+    struct type_build_item *items = type_build_items(t);
+    for (size_t i = 0; i < n; i++)
+        items[i].key = word_of(score_of(shm_at(t->at.region, items[i].ref)));
+    return type_build_sort(t, is_name_behind) &&
+        shm_records_append(&order, (const void *)type_build_items(t), n);
 }

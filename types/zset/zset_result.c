@@ -13,6 +13,7 @@
 #include "lib/base/real.h"
 #include "lib/base/sort_steps.h"
 #include "runtime/long/stored.h"
+#include "runtime/value/type_build.h"
 #include "types/zset/type_zset.h"
 
 #define MEMBER_BYTES 48u     /* about what a large sorted set takes for a member besides its name */
@@ -241,24 +242,34 @@ zset_result_reply(struct cmd *c, struct zset_result *r, bool with_scores)
     }
 }
 
-/* The members come in order, so that each goes to the end. */
 static bool
-fill(struct cmd *c, struct type_at *z, const struct zset_result *r)
+put_members(struct cmd *c, struct type_take *t, struct zset_result *r)
 {
     struct type_zset_spot s;
-    if ((int64_t)r->count > z->limits.entries || (int64_t)r->longest > z->limits.value)
-        z->limits.entries = 0; /* it would become a tree on the way */
+    if (!type_zset_build_sorts(t) || r->logs_members)
+        zset_result_sort(r);
     for (size_t i = 0; i < r->count; i++) {
         const struct zset_member *m = zset_result_at(r, i);
         type_zset_absent(zset_result_name(r, m), m->len, m->position, &s);
-        if (!type_zset_put(z, &s, m->score)) {
-            z->tx->needed_bytes = r->names.len + r->count * MEMBER_BYTES;
+        if (!type_zset_build_put(t, &s, m->score))
             return false;
-        }
         if (i % PROGRESS_EVERY == 0)
             cmd_progress(c);
     }
     return true;
+}
+
+static bool
+fill(struct cmd *c, struct type_at *z, struct zset_result *r)
+{
+    struct type_take t = {.at = *z, .count = r->count};
+    if ((int64_t)r->count > z->limits.entries || (int64_t)r->longest > z->limits.value)
+        t.at.limits.entries = 0; /* it would become a tree on the way */
+    const bool ok = type_build_end(&t, type_zset_build_begin(&t) && put_members(c, &t, r));
+    *z = t.at;
+    if (!ok)
+        z->tx->needed_bytes = r->names.len + r->count * MEMBER_BYTES;
+    return ok;
 }
 
 static void
@@ -284,7 +295,6 @@ void
 zset_result_store(struct cmd *c, unsigned k, struct zset_result *r, const char *event)
 {
     struct stored s;
-    zset_result_sort(r);
     if (refuse(c, r))
         return;
     stored_begin(&s, c, k, SHM_TYPE_ZSET);

@@ -62,7 +62,7 @@ void zset_result_sort(struct zset_result *r);
 
 /* Replies with the members in their order: a flat list, or pairs in RESP3. */
 void zset_result_reply(struct cmd *c, struct zset_result *r, bool with_scores);
-/* Sorts the members and makes them the value of key number k, in the place of whatever it has; none at all
+/* Makes the members the value of key number k, in the place of whatever it has; none at all
  * delete it. Replies how many there are. `event`: what keyspace events call it. */
 void zset_result_store(struct cmd *c, unsigned k, struct zset_result *r, const char *event);
 

@@ -40,6 +40,7 @@ const struct crash_case crash_cases_generic[] = {
     ONE("SET a 5; " HT, "RESTORE k 5000 @dump:a REPLACE"),
     ONE("HSET a @pairs:f:0:900; " KS, "RESTORE k 1700000900000 @dump:a ABSTTL REPLACE"),
     ONE("HSET a @pairs:f:0:40", "RESTORE-ASKING k 0 @dump:a"),
+    ONE(NULL, "HSET k @pairs:f:0:1400 f1 again long @bytes:x:9000"),
     FLUSH("MSET @pairs:k:0:300; HSET h @pairs:f:0:800", "FLUSHDB", "k1 k2 h"),
     FLUSH("MSET @pairs:k:0:60; SET b @bytes:x:50000", "FLUSHDB ASYNC", "k1 b"),
     FLUSH("MSET @pairs:k:0:60; !db 2; MSET @pairs:k:0:60; HSET h @pairs:f:0:800; !db 0", "FLUSHALL",

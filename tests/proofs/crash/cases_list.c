@@ -63,5 +63,10 @@ const struct crash_case crash_cases_list[] = {
     ONE(LB, "UNLINK k"),
     KEYS(LT, "RENAME k l", "k l"),
     KEYS(LB, "COPY k l", "k l"),
+    KEYS(LU ";LINSERT k BEFORE f1700 odd", "COPY k l", "k l"),
+    KEYS(LW, "COPY k l", "k l"),
+    KEYS(LT, "RESTORE l 0 @dump:k", "k l"),
+    ONE(LB, "RESTORE k 0 @dump:k REPLACE"),
+    KEYS(LS, "RESTORE l 0 @dump:k", "k l"),
     END,
 };

@@ -53,6 +53,11 @@ const struct crash_case crash_cases_set[] = {
     KEYS(ST TWO, "SDIFFSTORE k l k", "k l"),
     ONE(ST, "COPY k l"),
     KEYS(ST, "RENAME k l", "k l"),
+    KEYS(ST ";SREM k @names:m:0:1200", "COPY k l", "k l"),
+    ONE(NULL, ST),
+    ONE(NULL, SII),
+    ONE(NULL, SB),
+    ONE(ST, "RESTORE k 0 @dump:k REPLACE"),
     ONE(ST, "DEL k"),
     ONE(SL, "SADD k @names:tiny:0:1400 @names:a-member:0:1400"),
     ONE(SL, "SADD k @names:n:0:300"), /* segments grow, and others fill their holes */

@@ -66,6 +66,7 @@ const struct crash_case crash_cases_stream[] = {
     ONE(XP, "UNLINK k"),
     KEYS(XP, "COPY k c", "k c"),
     KEYS(XP, "RENAME k c", "k c"),
+    KEYS(XS "; XADD k 3-1 f @bytes:x:20000; XADD k 4-1 f v", "COPY k c", "k c"),
     ONE(XP "; SET d @dump:k", "RESTORE r 0 @dump:k"),
     END,
 };

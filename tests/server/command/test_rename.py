@@ -15,8 +15,10 @@ PART = 4  # of the time that others wait where the locks are held, in EXEC
 
 
 def fill(c, key, n):
+    """With a long member, a set is copied member by member, which takes long."""
     for i in range(0, n, 10000):
         c.command("SADD", key, *range(-i - 10000, -i))
+    c.pipeline([("SREM", key, -1), ("SADD", key, "m" * 200)])
     assert c.command("SCARD", key) == n
 
 
@@ -137,7 +139,7 @@ def nothing_is_lost(server, c):
     def push(other, turn):
         pushed.append(other.command("RPUSH", "queue", *range(50 * turn, 50 * turn + 50)))
 
-    c.command("RPUSH", "queue", *range(-60000, 0))
+    c.command("RPUSH", "queue", *range(-180000, 0))
     with harness.Beside(server, push):
         for i in range(8):
             c.command("RENAME", "queue", "taken:%d" % i)
@@ -147,7 +149,7 @@ def nothing_is_lost(server, c):
         for key in ["taken:%d" % i for i in range(8)] + ["queue"]
         for x in c.command("LRANGE", key, 0, -1)
     ]
-    assert found == list(range(-60000, 50 * len(pushed)))
+    assert found == list(range(-180000, 50 * len(pushed)))
     c.command("FLUSHALL")
 
 
