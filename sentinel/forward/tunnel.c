@@ -6,22 +6,17 @@
 #include "sentinel/forward/tunnel.h"
 
 #include <errno.h>
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/xassert.h"
 #include "sentinel/need.h"
-
-#define PROBE_LOOK_S 0.01
-#define PROBE_LOOKS_MAX 500u
 
 #define TOO_LATE                                                                                   \
     "-MASTERDOWN The client closed the connection, or its sending half, while leader-port waited " \
@@ -30,8 +25,7 @@
 static void
 watch_side(struct tunnel *t, struct tunnel_side *side, bool reads)
 {
-    bool writes = buf_pending(&side->unsent) > 0 && !t->is_paused;
-    int events = (reads ? EV_READ : 0) | (writes ? EV_WRITE : 0);
+    int events = (reads ? EV_READ : 0) | (buf_pending(&side->unsent) > 0 ? EV_WRITE : 0);
     int watched = ev_is_active(&side->io) ? side->io.events & (EV_READ | EV_WRITE) : 0;
     if (side->fd < 0 || events == watched)
         return;
@@ -61,60 +55,19 @@ has_connected_late(int fd)
     return info.tcpi_total_retrans > 0;
 }
 
-/* The tunnel has sent nothing yet, so the kernel counts from the connection's beginning, and the
- * client's last packet is its close. */
-static bool
-has_closed_promptly(const struct tunnel *t)
-{
-    struct tcp_info info = {0};
-    socklen_t size = sizeof info;
-    getsockopt(t->client.fd, IPPROTO_TCP, TCP_INFO, &info, &size);
-    return info.tcpi_last_ack_recv > 0 &&
-        info.tcpi_last_data_sent <= (uint64_t)info.tcpi_last_ack_recv + t->prompt_ms;
-}
-
-enum presence { CLIENT_WAITS, CLIENT_PROBED, CLIENT_GONE };
-
 /* The end of a large request, and the close after it, arrive only when the tunnel reads on. So the
  * tunnel asks before each part. */
-static enum presence
-look_for_client(struct tunnel *t)
+static bool
+is_abandoned(const struct tunnel *t)
 {
-    struct pollfd p = {.fd = t->client.fd, .events = POLLRDHUP};
-    int unacknowledged = 1;
-    if (!t->is_late || poll(&p, 1, 0) <= 0)
-        return CLIENT_WAITS;
-    if ((p.revents & (POLLERR | POLLHUP)) || t->probe_looks == PROBE_LOOKS_MAX)
-        return CLIENT_GONE;
-    if (t->probe_looks++ == 0) {
-        bool sent = has_closed_promptly(t) && send(p.fd, "\n", 1, MSG_OOB | MSG_NOSIGNAL) == 1;
-        return sent ? CLIENT_PROBED : CLIENT_GONE;
-    }
-    ioctl(p.fd, SIOCOUTQ, &unacknowledged);
-    return unacknowledged ? CLIENT_PROBED : CLIENT_WAITS;
-}
-
-/* An acknowledgement causes no event. */
-static void
-pause_requests(struct tunnel *t)
-{
-    xassert(t->deadline_ms == 0);
-    t->is_paused = true;
-    ev_timer_stop(t->loop, &t->timer);
-    ev_timer_set(&t->timer, PROBE_LOOK_S, 0.);
-    ev_timer_start(t->loop, &t->timer);
+    return t->is_late && poll(&(struct pollfd){.fd = t->client.fd, .events = POLLRDHUP}, 1, 0) > 0;
 }
 
 /* Returns how many of the bytes are dealt with; -1: the client has gone. */
 static ssize_t
 send_some(struct tunnel *t, const struct tunnel_side *to, const char *bytes, size_t n)
 {
-    const enum presence presence = to == &t->primary ? look_for_client(t) : CLIENT_WAITS;
-    if (presence == CLIENT_PROBED) {
-        pause_requests(t);
-        return 0;
-    }
-    if (presence == CLIENT_GONE) {
+    if (to == &t->primary && is_abandoned(t)) {
         send(t->client.fd, TOO_LATE, sizeof TOO_LATE - 1, MSG_NOSIGNAL);
         return -1;
     }
@@ -180,17 +133,11 @@ tunnel_on_socket(struct ev_loop *loop, ev_io *io, int events)
 }
 
 static void
-tunnel_on_timer(struct ev_loop *loop, ev_timer *timer, int events)
+tunnel_on_deadline(struct ev_loop *loop, ev_timer *timer, int events)
 {
-    struct tunnel *t = timer->data;
     (void)loop;
     (void)events;
-    if (!t->is_paused) { /* the deadline */
-        tunnel_close(t);
-        return;
-    }
-    t->is_paused = false;
-    watch_sockets(t);
+    tunnel_close(timer->data);
 }
 
 struct tunnel *
@@ -199,10 +146,9 @@ tunnel_open(struct tunnel_list *list, int client, int primary)
     struct tunnel *t = need(sizeof *t);
     t->client.fd = client;
     t->primary.fd = primary;
-    t->prompt_ms = TUNNEL_PROMPT_MS;
     ev_init(&t->client.io, tunnel_on_socket);
     ev_init(&t->primary.io, tunnel_on_socket);
-    ev_init(&t->timer, tunnel_on_timer);
+    ev_init(&t->timer, tunnel_on_deadline);
     t->client.io.data = t->primary.io.data = t->timer.data = t;
     LIST_INSERT_HEAD(list, t, link);
     return t;
@@ -265,6 +211,5 @@ tunnel_detach(struct tunnel *t)
     ev_io_stop(t->loop, &t->client.io);
     ev_io_stop(t->loop, &t->primary.io);
     ev_timer_stop(t->loop, &t->timer);
-    t->is_paused = false;
     t->loop = NULL;
 }

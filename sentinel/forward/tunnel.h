@@ -5,11 +5,8 @@
  * A client that has closed its sending half still gets its replies.
  *
  * Requests are late if they had to wait for a primary, or for a connection to it. Their client may
- * have given up, and written newer values over another connection. So the primary gets nothing more
- * from a client that has closed. One that has only closed its sending half, as `nc -N` does, looks the
- * same until it gets data: the tunnel sends it an urgent byte, which programs do not read, and which a
- * closed socket answers with a reset. A proxy accepts that byte for a client that has timed out, so the
- * client must also have closed right after it connected.
+ * have given up, and written newer values over another connection. TCP does not tell such a client
+ * from one that has only closed its sending half, so both get an error, and the primary nothing more.
  *
  * A tunnel is attached to one thread's loop, or detached. Only a detached one may be changed from
  * outside, or go to another thread or process.
@@ -26,7 +23,6 @@
 #include "lib/base/buf.h"
 
 #define TUNNEL_READ_BYTES 65536u
-#define TUNNEL_PROMPT_MS 30u /* shorter than the time-outs of clients */
 
 struct tunnel_side {
     int fd;            /* owned; -1: the tunnel still waits for a primary */
@@ -37,13 +33,10 @@ struct tunnel_side {
 struct tunnel {
     LIST_ENTRY(tunnel) link;
     struct tunnel_side client, primary;
-    bool client_ended;    /* the tunnel reads no more requests */
-    bool is_connecting;   /* the connection to the primary has taken no byte yet */
-    bool is_late;         /* its first requests are late, and the primary has not replied yet */
-    bool is_paused;       /* it sends the primary nothing until the timer fires */
-    unsigned probe_looks; /* for the acknowledgement of the urgent byte; 0: none was sent */
-    uint32_t prompt_ms;   /* a client that closes later than this after it connected has given up */
-    int64_t deadline_ms;  /* it closes at this time (clock_ms); 0: never */
+    bool client_ended;   /* the tunnel reads no more requests */
+    bool is_connecting;  /* the connection to the primary has taken no byte yet */
+    bool is_late;        /* its first requests are late, and the primary has not replied yet */
+    int64_t deadline_ms; /* it closes at this time (clock_ms); 0: never */
     ev_timer timer;
     struct ev_loop *loop;    /* NULL: it is detached */
     _Atomic unsigned *count; /* of the attached tunnels of its thread; closing lowers it */

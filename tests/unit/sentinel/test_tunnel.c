@@ -65,7 +65,6 @@ begin(void)
     client = connect_to(port);
     tunnel = tunnel_open(&tunnels, accept_from(port), -1);
     tunnel->count = &count;
-    tunnel->prompt_ms = UINT32_MAX; /* however slowly this process runs */
     tunnel_attach(tunnel, loop);
     close(port);
 }
@@ -166,40 +165,10 @@ Test(tunnel, with_a_primary_a_client_may_close_its_sending_half_at_once)
     expect_served(10);
 }
 
-/* The kernel measures in ticks of up to 10 ms. */
-static void
-wait_longer_than_prompt(void)
-{
-    poll(NULL, 0, 2 * TUNNEL_PROMPT_MS);
-}
-
-Test(tunnel, a_client_that_closes_its_sending_half_promptly_gets_only_its_reply)
-{
-    send_early(10);
-    close_sending_half();
-    wait_longer_than_prompt();
-    name_primary();
-    expect_served(10);
-}
-
-Test(tunnel, a_client_that_gives_up_after_closing_its_sending_half_sends_nothing)
-{
-    send_early(10);
-    close_sending_half();
-    close(client);
-    wait_longer_than_prompt();
-    name_primary();
-    cr_assert_eq(receive(10), 0);
-}
-
-/* A proxy passes on the close of a client that has timed out in this way. */
 Test(tunnel, a_client_that_closes_while_it_waits_gets_an_error)
 {
-    tunnel->prompt_ms = TUNNEL_PROMPT_MS;
     send_early(10);
-    wait_longer_than_prompt();
     close_sending_half();
-    wait_longer_than_prompt();
     name_primary();
     cr_assert_eq(receive(10), 0);
     expect_reply("-MASTERDOWN ");
@@ -221,7 +190,6 @@ Test(tunnel, a_slow_connection_sends_nothing_for_a_closed_client)
     name_primary();
     send_early(10);
     close_sending_half();
-    close(client);
     close(accept_from(primary_port));
     cr_assert_eq(receive(10), 0);
     close(other);
