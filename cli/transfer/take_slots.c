@@ -22,12 +22,13 @@
 #define QUIET_MS 10
 #define LOOK_NS 100000000LL    /* from one look at how far this node is behind to the next */
 #define ACKS_NS 10000000LL     /* likewise at what its replicas have */
-#define LAST_ACKS_MS 20        /* clients wait for so long for these, */
+#define LAST_ACKS_MS 20        /* clients wait for so long for the replicas, */
 #define LAST_LOOK_US 500       /* with this time between two looks */
 #define NEAR_BYTES (1u << 20)  /* so little is left when clients are to wait for the rest */
 #define STUCK_NS 10000000000LL /* without a key less */
 #define SILENCE_MS 15000       /* then the other machine is lost: others can begin to move slots */
 #define WHY_MAX 1024u
+#define OFFSET_TEXT 24u
 
 enum { EXIT_USAGE = 2 };
 
@@ -52,7 +53,6 @@ struct take {
     struct import_state state;
     struct import_pipe pipe;
     const char *fill[4]; /* KVSTASH FILL, with NOWAIT if this node knows that */
-    char stream[41];     /* this node's replication ID; "": the other node would keep no copy */
     bool hands;          /* clients of the other node wait */
     char why[WHY_MAX];
 };
@@ -315,30 +315,37 @@ catch_up(struct take *t)
     }
 }
 
-/* Is it this program's job to ask for the replicas? */
+/* With NOWAIT this node leaves it to the tool to wait for its replicas. */
 static bool
-asks_replicas(const struct take *t)
+needs_replicas(const struct take *t)
 {
     return t->fill[2] && t->pipe.counts.keys + t->pipe.counts.commands > 0;
 }
 
-/* Until the running replicas have the keys so far (cluster/shard_acks.h). Clients do not wait
- * for this. */
+/* The offset of this node's stream after all keys so far. A connection gets only one, and must not
+ * have written (cluster/shard_acks.h). */
+static bool
+ask_offset(struct take *t, char offset[OFFSET_TEXT])
+{
+    const struct link_address own = own_address(t);
+    const int64_t answer = reopen(t, &t->here, &own) ? say(t, &t->here, "REPLICATED", NULL, NULL)
+                                                     : -1;
+    snprintf(offset, OFFSET_TEXT, "%" PRId64, answer);
+    return answer >= 0;
+}
+
+/* Until all replicas that may take over here have the keys so far. Clients do not wait for this. */
 static bool
 await_replicas(struct take *t)
 {
-    const struct link_address own = own_address(t);
     const int64_t since_ms = clock_ms();
-    char offset[24], waited[24];
+    char offset[OFFSET_TEXT], waited[24];
     uint64_t end;
-    if (!asks_replicas(t))
+    int64_t answer;
+    if (!needs_replicas(t))
         return true;
-    if (!reopen(t, &t->here, &own)) /* also because the old one has written */
+    if (!ask_offset(t, offset))
         return false;
-    int64_t answer = say(t, &t->here, "REPLICATED", NULL, NULL);
-    if (answer < 0)
-        return false;
-    snprintf(offset, sizeof offset, "%" PRId64, answer);
     for (;;) {
         snprintf(waited, sizeof waited, "%" PRId64, clock_ms() - since_ms);
         if ((answer = say(t, &t->here, "REPLICATED", offset, waited)) != 0)
@@ -368,41 +375,20 @@ ask_agent(const char *how, const char *word)
     return strcmp(line, word) == 0 ? GO_ON : STOP;
 }
 
-/* A node of 0.7.0 does not know KVSTASH REPLICATED, and deletes its copy at once. */
-static bool
-ask_stream(struct take *t)
-{
-    static const char field[] = "\nmaster_replid:";
-    const struct link_address own = own_address(t);
-    const bool keeps_copy = say(t, &t->there, "REPLICATED", "0", NULL) >= 0;
-    t->why[0] = '\0';
-    if (!reopen(t, &t->here, &own)) /* REPLICATED tells each connection one offset */
-        return false;
-    struct resp_value *v = link_command(&t->here, 2,
-        (struct resp_arg[]){{.data = "INFO", .len = 4}, {.data = "replication", .len = 11}});
-    const char *at = v && v->type == RESP_BULK ? strstr(v->text, field) : NULL;
-    if (at && keeps_copy)
-        snprintf(t->stream, sizeof t->stream, "%.40s", at + strlen(field));
-    resp_value_destroy(v);
-    return true;
-}
-
-/* Clients wait now, so a replica gets only a moment for the last writes. */
+/* Clients wait now, so the replicas get only a moment for the last writes. For a replica that lags
+ * more, these are as safe as any others that its primary has just got. */
 static bool
 confirm_last_writes(struct take *t)
 {
-    char offset[24];
-    if (!asks_replicas(t))
+    char offset[OFFSET_TEXT];
+    int64_t answer;
+    if (!needs_replicas(t))
         return true;
-    int64_t answer = say(t, &t->here, "REPLICATED", NULL, NULL);
-    if (answer < 0)
+    if (!ask_offset(t, offset))
         return false;
-    snprintf(offset, sizeof offset, "%" PRId64, answer);
     const int64_t end_ms = clock_ms() + LAST_ACKS_MS;
-    while ((answer = say(t, &t->here, "REPLICATED", offset, NULL)) == 0 && clock_ms() < end_ms)
+    while ((answer = say(t, &t->here, "REPLICATED", offset, "0")) == 0 && clock_ms() < end_ms)
         usleep(LAST_LOOK_US);
-    if (answer == 0 && t->stream[0])
-        printf("unconfirmed %s %s\n", t->stream, offset);
     return answer >= 0;
 }
 
@@ -410,8 +396,6 @@ confirm_last_writes(struct take *t)
 static bool
 hand_over(struct take *t)
 {
-    if (!ask_stream(t))
-        return false;
     if (ask_agent("near", "go") != GO_ON)
         return fail(t, "migration cancelled: the slots stay where they are");
     int64_t end = say(t, &t->there, "HAND", t->ranges, t->id);

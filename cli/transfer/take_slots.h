@@ -5,11 +5,9 @@
  *
  *     copied N      on standard output: so many keys have come; what changes at the other node follows
  *     behind N      so many bytes of that are still to come
- *     near          this node's running replicas have the copy, and little is left: may the other
- *                   node's clients wait for the rest?
+ *     near          this node's replicas have the keys, and little is left: may the other node's
+ *                   clients wait for the rest?
  *     go | stop     the answer, on standard input
- *     unconfirmed ID N   a replica still lacks keys, up to offset N of this node's stream ID. The other
- *                   node is to keep its copy (sentinel/node/slots/arrivals.h)
  *     ready         the other node lets clients wait, and this one has all keys: whose slots are they?
  *     done | stop   the answer: they are this node's now; they stay where they are
  *

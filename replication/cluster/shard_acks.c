@@ -72,51 +72,38 @@ has_acknowledged(const struct replica_sh *r, const struct cluster_node_sh *n, ui
 }
 
 static void
-reply_timeout(struct cmd *c, uint64_t offset)
+reply_timeout(struct cmd *c, const struct managed_others *named, uint64_t offset)
 {
     const struct replica_sh *r = replica_shared(c->engine->control);
     struct buf names;
     buf_init(&names);
     for (const struct cluster_node_sh *n = NULL; (n = next_replica(c->engine->map, n));)
-        if (!(n->flags & CLUSTER_FAIL) && !has_acknowledged(r, n, offset))
+        if (may_take_over(n, named) && !has_acknowledged(r, n, offset))
             buf_printf(&names, " %s:%u", n->ip, (unsigned)(n->port ?: n->tls_port));
     cmd_error(c,
-        "NOREPLICAS The target's replica%.*s lacks the keys after repl-timeout: repair its "
-        "link, or remove it with CLUSTER FORGET",
+        "NOREPLICAS The target's replica%.*s lacks the keys after repl-timeout: start it, repair "
+        "its link, or remove it with CLUSTER FORGET",
         (int)buf_pending(&names), buf_pending(&names) ? buf_head(&names) : "");
     buf_destroy(&names);
-}
-
-/* A failed replica counts only if `named` has it. */
-static bool
-have_all(const struct engine *e, const struct managed_others *named, uint64_t offset)
-{
-    const struct replica_sh *r = replica_shared(e->control);
-    unsigned needed = 0;
-    for (const struct cluster_node_sh *n = NULL; (n = next_replica(e->map, n));)
-        needed += may_take_over(n, named);
-    const unsigned have = replica_count(r, REPLICA_HAS, offset);
-    return e->map && have >= needed && have >= quorum_count_connected(r);
-}
-
-static void
-reply_confirmed(struct cmd *c, uint64_t offset)
-{
-    struct engine *e = c->engine;
-    config_enter(e);
-    const struct managed_others named = managed_shared(e->control)->others;
-    config_leave(e);
-    resp_out_int(c->out, have_all(e, &named, offset));
 }
 
 static void
 reply_progress(struct cmd *c, uint64_t offset, int64_t waited_ms)
 {
-    const bool is_done = have_all(c->engine, &(struct managed_others){0}, offset);
-    if (is_done || waited_ms / 1000 < config_number(c->engine, PARAM_REPL_TIMEOUT))
+    struct engine *e = c->engine;
+    const struct replica_sh *r = replica_shared(e->control);
+    config_enter(e);
+    const struct managed_others named = managed_shared(e->control)->others;
+    config_leave(e);
+    unsigned needed = 0;
+    for (const struct cluster_node_sh *n = NULL; (n = next_replica(e->map, n));)
+        needed += may_take_over(n, &named);
+    const unsigned have = replica_count(r, REPLICA_HAS, offset);
+    const bool is_done = have >= needed && have >= quorum_count_connected(r);
+    if (is_done || waited_ms / 1000 < config_number(e, PARAM_REPL_TIMEOUT))
         resp_out_int(c->out, is_done);
     else
-        reply_timeout(c, offset);
+        reply_timeout(c, &named, offset);
 }
 
 void
@@ -127,12 +114,9 @@ cmd_kvstash_replicated(struct cmd *c)
         return;
     if (c->argc == 2)
         reply_offset(c);
-    else if (c->argc > 4)
+    else if (c->argc != 4)
         cmd_error_syntax(c);
-    else if (!cmd_arg_int_range(c, 2, 0, INT64_MAX, &offset, NULL))
-        return;
-    else if (c->argc == 3)
-        reply_confirmed(c, (uint64_t)offset);
-    else if (cmd_arg_int_range(c, 3, 0, INT64_MAX, &waited_ms, NULL))
+    else if (cmd_arg_int_range(c, 2, 0, INT64_MAX, &offset, NULL) &&
+        cmd_arg_int_range(c, 3, 0, INT64_MAX, &waited_ms, NULL))
         reply_progress(c, (uint64_t)offset, waited_ms);
 }

@@ -5,11 +5,9 @@
  *
  *     KVSTASH REPLICATED             the answer is an offset of the stream after all that was
  *                                    committed when this connection first asked. It must not write
- *     KVSTASH REPLICATED offset      1: all replicas that may take over have acknowledged the offset,
- *                                    also those that have failed; 0: not yet
- *     KVSTASH REPLICATED offset ms   the same without the failed ones. ms: for how long the caller has
- *                                    waited. Beyond repl-timeout the answer is an error that names
- *                                    the replicas
+ *     KVSTASH REPLICATED offset ms   1: all replicas that may take over have acknowledged the offset;
+ *                                    0: not yet. ms: for how long the caller has waited. Beyond
+ *                                    repl-timeout the answer is an error that names the others
  *
  * The code counts acknowledgements: behind NAT a replica's link has another address than its node.
  *

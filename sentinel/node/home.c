@@ -11,7 +11,6 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
-#include "sentinel/node/slots/arrivals.h"
 #include "sentinel/node/slots/closing.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/node_change.h"
@@ -283,8 +282,7 @@ push(struct sentinel *s)
     char generation[DIGITS];
     /* before it has joined it keeps the map that it has: what this node knew may be old */
     if (!h->peer || h->busy || s->node->state == NODE_JOINS ||
-        (h->refused_ms && clock_ms() - h->refused_ms < REFUSED_MS) || awaits_strike(s) ||
-        arrivals_delay_map(s))
+        (h->refused_ms && clock_ms() - h->refused_ms < REFUSED_MS) || awaits_strike(s))
         return;
     do { /* a node may count as dead from one moment to the next */
         h->signs = node_signs(s);

@@ -107,8 +107,6 @@ struct node {
     int64_t seats_ms;  /* the last look, */
     int64_t seated_ms; /* and the last one that did not ask this node to join the engine */
 
-    struct arrivals *arrivals; /* arrivals.c */
-
     struct listed *listed;  /* listed.c */
     struct import *imports; /* imports.c */
 

@@ -5,11 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/xassert.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
-
-#define ARRIVALS_APART 64u /* one key of etcd holds the roster, and each change copies it */
 
 /* ---- as a whole ------------------------------------------------------------------------------ */
 
@@ -19,7 +16,6 @@ roster_clear(struct roster *r)
     free(r->nodes);
     free(r->marks);
     free(r->leftovers);
-    free(r->arrivals);
     names_clear(&r->groups);
     names_clear(&r->forgotten);
     *r = (struct roster){0};
@@ -50,7 +46,6 @@ roster_copy(struct roster *to, const struct roster *from)
     next.nodes = copied(from->nodes, from->count * sizeof *from->nodes);
     next.marks = copied(from->marks, from->marked * sizeof *from->marks);
     next.leftovers = copied(from->leftovers, from->left * sizeof *from->leftovers);
-    next.arrivals = copied(from->arrivals, from->arrived * sizeof *from->arrivals);
     next.groups = copied_names(from->groups);
     next.forgotten = copied_names(from->forgotten);
     roster_clear(to);
@@ -117,9 +112,6 @@ roster_remove(struct roster *r, const char *id)
             roster_give(r, slot, NULL);
         roster_drop_leftover(r, group, (unsigned)slot);
     }
-    for (unsigned i = r->arrived; i-- > 0;)
-        if (strcmp(r->arrivals[i].from, group) == 0 || strcmp(r->arrivals[i].to, group) == 0)
-            roster_drop_arrival(r, &r->arrivals[i]);
 }
 
 void
@@ -327,55 +319,6 @@ roster_drop_leftover(struct roster *r, const char *group, unsigned slot)
         *l = r->leftovers[--r->left];
 }
 
-/* An earlier entry has a lower offset, so it never returns slots that have newer writes. */
-void
-roster_add_arrival(struct roster *r, const struct roster_arrival *a)
-{
-    for (unsigned i = r->arrived; r->arrived >= ARRIVALS_APART && i-- > 0;) {
-        struct roster_arrival *old = &r->arrivals[i];
-        if (strcmp(old->from, a->from) != 0 || strcmp(old->stream, a->stream) != 0)
-            continue;
-        for (int slot = -1; (slot = slot_set_next(&a->slots, slot)) >= 0;)
-            slot_set_add(&old->slots, (unsigned)slot);
-        return;
-    }
-    r->arrivals = need_more(r->arrivals, (r->arrived + 1) * sizeof *a);
-    r->arrivals[r->arrived++] = *a;
-}
-
-void
-roster_drop_arrival(struct roster *r, struct roster_arrival *a)
-{
-    xassert(a >= r->arrivals && a < r->arrivals + r->arrived);
-    r->arrived--;
-    memmove(a, a + 1, (size_t)(r->arrivals + r->arrived - a) * sizeof *a);
-}
-
-static struct roster_arrival *
-find_arrival(const struct roster *r, const char *from, unsigned slot)
-{
-    for (unsigned i = 0; i < r->arrived; i++)
-        if (slot_set_has(&r->arrivals[i].slots, slot) && strcmp(r->arrivals[i].from, from) == 0)
-            return &r->arrivals[i];
-    return NULL;
-}
-
-bool
-roster_may_return(const struct roster *r, const char *group, unsigned slot)
-{
-    return find_arrival(r, group, slot) != NULL;
-}
-
-void
-roster_forbid_return(struct roster *r, const char *group, unsigned slot)
-{
-    for (struct roster_arrival *a; (a = find_arrival(r, group, slot));) {
-        slot_set_remove(&a->slots, slot);
-        if (slot_set_next(&a->slots, -1) < 0)
-            roster_drop_arrival(r, a);
-    }
-}
-
 void
 roster_write_slots(const struct roster *r, const char *group, struct buf *to)
 {
@@ -436,21 +379,6 @@ leftovers_of(const struct roster *r)
     return all;
 }
 
-/* NULL: there are none. */
-static json_t *
-arrivals_of(const struct roster *r)
-{
-    json_t *all = r->arrived ? needed(json_array()) : NULL;
-    for (unsigned i = 0; i < r->arrived; i++) {
-        const struct roster_arrival *a = &r->arrivals[i];
-        json_array_append_new(all,
-            needed(json_pack("{s:s, s:s, s:I, s:s, s:I, s:s, s:o}", "from", a->from, "to", a->to,
-                "epoch", (json_int_t)a->epoch, "stream", a->stream, "offset", (json_int_t)a->offset,
-                "absent", a->absent, "slots", text_of(&a->slots))));
-    }
-    return all;
-}
-
 json_t *
 roster_json(const struct roster *r)
 {
@@ -470,9 +398,9 @@ roster_json(const struct roster *r)
         json_object_set_new(
             marks, key, needed(json_pack("{s:b, s:s}", "imports", m->imports, "other", m->other)));
     }
-    return needed(json_pack("{s:o, s:o, s:o, s:o, s:o, s:I, s:o*}", "nodes", nodes, "slots",
-        slots_of(r), "marks", marks, "leftovers", leftovers_of(r), "forgotten",
-        names_json(r->forgotten), "strikes", (json_int_t)r->strikes, "arrivals", arrivals_of(r)));
+    return needed(json_pack("{s:o, s:o, s:o, s:o, s:o, s:I}", "nodes", nodes, "slots", slots_of(r),
+        "marks", marks, "leftovers", leftovers_of(r), "forgotten", names_json(r->forgotten),
+        "strikes", (json_int_t)r->strikes));
 }
 
 static bool
@@ -533,28 +461,6 @@ take_mark(struct roster *r, const char *key, const json_t *value)
     return true;
 }
 
-static bool
-take_arrival(struct roster *r, json_t *value)
-{
-    const char *from, *to, *stream, *absent, *slots;
-    json_int_t epoch, offset;
-    struct roster_arrival a = {0};
-    if (json_unpack(value, "{s:s, s:s, s:I, s:s, s:I, s:s, s:s}", "from", &from, "to", &to, "epoch",
-            &epoch, "stream", &stream, "offset", &offset, "absent", &absent, "slots",
-            &slots) != 0 ||
-        !is_id(from) || !is_id(to) || !is_id(stream) || epoch < 0 || offset < 0 ||
-        !slot_set_read(&a.slots, slots, strlen(slots)))
-        return false;
-    snprintf(a.from, sizeof a.from, "%s", from);
-    snprintf(a.to, sizeof a.to, "%s", to);
-    snprintf(a.stream, sizeof a.stream, "%s", stream);
-    snprintf(a.absent, sizeof a.absent, "%s", absent);
-    a.epoch = (uint64_t)epoch;
-    a.offset = (uint64_t)offset;
-    roster_add_arrival(r, &a);
-    return true;
-}
-
 bool
 roster_take(struct roster *r, const json_t *value, int64_t revision)
 {
@@ -572,8 +478,6 @@ roster_take(struct roster *r, const json_t *value, int64_t revision)
         good = good && take_mark(&next, key, v);
     json_object_foreach(json_object_get(value, "leftovers"), key, v)
         good = good && take_slots(&next, key, v, true);
-    json_array_foreach(json_object_get(value, "arrivals"), i, v)
-        good = good && take_arrival(&next, v);
     json_array_foreach(json_object_get(value, "forgotten"), i, v) if (is_id(json_string_value(v)))
         names_add(&next.forgotten, json_string_value(v));
     if (!good) {

@@ -21,8 +21,7 @@
 #define ROSTER_SLOTS 16384 /* SLOT_SET_SLOTS */
 #define ROSTER_NODES_MAX 1000u
 #define ROSTER_FORGOTTEN_MAX 100u
-#define ROSTER_ABSENT_MAX 9u /* so many replicas of a shard may lead next */
-#define ROSTER_HOST 256      /* as long as cluster-announce-hostname may be */
+#define ROSTER_HOST 256 /* as long as cluster-announce-hostname may be */
 
 struct roster_node {
     char id[SENTINEL_ID + 1], group[SENTINEL_ID + 1];
@@ -47,16 +46,6 @@ struct roster_leftover {
     struct slot_set slots;
 };
 
-/* Slots that have moved, while a replica of their new group lacks some keys (slots/arrivals.h). */
-struct roster_arrival {
-    char from[SENTINEL_ID + 1], to[SENTINEL_ID + 1];        /* groups */
-    uint64_t epoch;                                         /* of `from`, at the hand-over */
-    char stream[SENTINEL_ID + 1];                           /* the replication ID of `to`, */
-    uint64_t offset;                                        /* and the offset after the last key */
-    char absent[ROSTER_ABSENT_MAX * (SENTINEL_ID + 1) + 1]; /* ids of its nodes that were down */
-    struct slot_set slots;
-};
-
 struct roster {
     int64_t revision; /* of the engine's key; 0: there is none */
     int64_t strikes;  /* raised to make transactions fail that others have begun */
@@ -68,8 +57,6 @@ struct roster {
     unsigned marked;
     struct roster_leftover *leftovers; /* one for each group that has some */
     unsigned left;
-    struct roster_arrival *arrivals; /* the oldest first */
-    unsigned arrived;
     char **forgotten; /* ids of nodes that were told to leave, the newest last */
 };
 
@@ -118,15 +105,6 @@ const struct slot_set *roster_leftovers(const struct roster *r, const char *grou
 bool roster_has_leftover(const struct roster *r, const char *group, int slot);
 void roster_add_leftover(struct roster *r, const char *group, unsigned slot);
 void roster_drop_leftover(struct roster *r, const char *group, unsigned slot);
-
-/* Adds a copy of it. In a long list its slots join an earlier entry of the same groups instead. */
-void roster_add_arrival(struct roster *r, const struct roster_arrival *a);
-/* `a` points into r->arrivals. */
-void roster_drop_arrival(struct roster *r, struct roster_arrival *a);
-/* Must the group keep its leftover of the slot, because the slot may return to it? */
-bool roster_may_return(const struct roster *r, const char *group, unsigned slot);
-/* The group is about to replace that leftover, so the slot must not return. */
-void roster_forbid_return(struct roster *r, const char *group, unsigned slot);
 
 /* " 0-5460 5462", as files and CLUSTER NODES have them. */
 void roster_write_slots(const struct roster *r, const char *group, struct buf *to);

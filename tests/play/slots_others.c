@@ -18,7 +18,6 @@
 #include "sentinel/node/slots/moves.h"
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/membership/node_join.h"
-#include "sentinel/node/slots/arrivals.h"
 #include "sentinel/node/tasks/tasks_own.h"
 #include "sentinel/tls.h"
 
@@ -36,7 +35,6 @@ ANSWERS(const char *, grow_trouble, NULL, const struct sentinel *s)
 ANSWERS(bool, down_has_successor, false, const struct sentinel *s, const struct roster_node *n)
 ANSWERS(
     const char *, libraries_copy_from, "", struct sentinel *s, const char *group, int64_t since_ms)
-ANSWERS(bool, arrivals_delay_map, false, const struct sentinel *s)
 ANSWERS(bool, moves_has, false, const struct sentinel *s, unsigned slot)
 ANSWERS(bool, save_text, true, const char *path, const struct buf *text)
 ANSWERS(void, peer_keep_login, , struct peer *p, peer_login *log_in, void *arg)

@@ -12,7 +12,6 @@
 #include "sentinel/front/client.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/node/home.h"
-#include "sentinel/node/slots/arrivals.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/mesh.h"
 #include "sentinel/node/slots/moves_away.h"
@@ -51,9 +50,6 @@ struct slot_move {
     bool notes;       /* the engine is asked to note that copies may stay here */
     bool proposed;    /* the engine may have been asked to give the slots to this group */
     uint64_t version; /* of the map that has the slots here */
-    /* the replicas lack this stream up to this offset; "": they have all keys */
-    char stream[SENTINEL_ID + 1];
-    uint64_t offset;
     struct moves_program program;
 };
 
@@ -81,9 +77,6 @@ end(struct slot_move *m, enum moves_state state)
     else if (state == MOVES_DONE)
         log_notice("imported %u slots from %.8s; their clients waited for %" PRId64 " ms",
             slot_set_count(&m->facts.slots), m->facts.source, m->facts.pause_ms);
-    if (state == MOVES_DONE && m->stream[0])
-        log_notice("%.8s keeps its copy of these slots until this node's replicas have all keys",
-            m->facts.source);
 }
 
 /* ---- the program ----------------------------------------------------------------------------- */
@@ -118,22 +111,12 @@ program_ended(void *arg, const char *why)
     /* else the change that is under way decides */
 }
 
-static void
-add_arrival(const struct slot_move *m, struct roster *r)
-{
-    struct roster_arrival a = {.epoch = m->epoch, .offset = m->offset, .slots = m->facts.slots};
-    memcpy(a.from, m->from, sizeof a.from);
-    memcpy(a.stream, m->stream, sizeof a.stream);
-    arrivals_add(m->sentinel, r, &a);
-}
-
 static const char *
 change(struct sentinel *s, struct roster *r, void *arg)
 {
     struct slot_move *m = arg;
     const char *own = node_group_in(s, r);
     const struct roster_node *leader = node_leader(s, m->from);
-    bool gives = false; /* else an earlier attempt has succeeded */
     if (m->facts.state != MOVES_CHANGES || r->strikes != m->strikes ||
         node_epoch_of(s, m->from) != m->epoch || clock_ms() - m->hands_ms > MOVES_CONSENT_MS)
         return "ERR the slot handover expired before it was recorded";
@@ -147,10 +130,7 @@ change(struct sentinel *s, struct roster *r, void *arg)
             return "ERR the slots have another owner now";
         roster_give(r, slot, own);
         roster_add_leftover(r, m->from, (unsigned)slot);
-        gives = true;
     }
-    if (gives && m->stream[0])
-        add_arrival(m, r);
     m->proposed = true;
     return NULL;
 }
@@ -178,7 +158,6 @@ let_hand(struct slot_move *m)
 {
     const struct sentinel *s = m->sentinel;
     m->hands_ms = clock_ms();
-    m->stream[0] = '\0';
     m->strikes = s->node->roster.strikes;
     m->epoch = node_epoch_of(s, m->from);
     m->own_epoch = node_epoch_of(s, node_own_group(s));
@@ -209,16 +188,6 @@ begin_change(struct slot_move *m)
     node_change_led(m->sentinel, m->from, change, changed, m);
 }
 
-/* "ID OFFSET" */
-static void
-take_position(struct slot_move *m, const char *text)
-{
-    if (strspn(text, "0123456789abcdef") != SENTINEL_ID)
-        return;
-    memcpy(m->stream, text, SENTINEL_ID);
-    m->offset = strtoull(text + SENTINEL_ID, NULL, 10);
-}
-
 /* What the program says (cli/transfer/take_slots.h). */
 static void
 take_line(void *arg, const char *line)
@@ -231,8 +200,6 @@ take_line(void *arg, const char *line)
         m->facts.left = strtoull(line + 7, NULL, 10);
     else if (state == MOVES_FOLLOWS && strcmp(line, "near") == 0)
         m->near_ms = clock_ms();
-    else if (state == MOVES_HANDS && strncmp(line, "unconfirmed ", 12) == 0)
-        take_position(m, line + 12);
     else if (state == MOVES_HANDS && strcmp(line, "ready") == 0)
         begin_change(m);
     try_to_hand(m);
@@ -316,7 +283,6 @@ note(struct sentinel *s, struct roster *r, void *arg)
             return "some of the slots are now being migrated key by key";
         if (roster_owner(r, slot) && !roster_is_owner(r, slot, own))
             roster_add_leftover(r, own, (unsigned)slot);
-        roster_forbid_return(r, own, (unsigned)slot);
     }
     return roster_find(r, s->id) ? NULL : "this node is no longer a member of the cluster";
 }
@@ -661,7 +627,6 @@ moves_turn(struct sentinel *s)
     }
     if (next && !runs)
         begin(next);
-    arrivals_turn(s);
     moves_sweep_turn(s->node->moves->sweep);
     moves_away_turn(s->node->moves->away);
 }
@@ -670,7 +635,6 @@ void
 moves_open(struct sentinel *s)
 {
     s->node->moves = need(sizeof *s->node->moves);
-    arrivals_open(s);
     s->node->moves->away = moves_away_open(s);
     s->node->moves->sweep = moves_sweep_open(s);
 }
@@ -685,6 +649,5 @@ moves_close(struct sentinel *s)
     }
     moves_away_close(s->node->moves->away);
     moves_sweep_close(s->node->moves->sweep);
-    arrivals_close(s);
     free(s->node->moves);
 }

@@ -8,8 +8,7 @@
  * One runs at a time, the others wait. One that fails is tried again some times.
  *
  * The agent of the node that has the slots is told how far it is, and may end it or ask for it
- * (moves_away.h). Keys that a move leaves behind, at either node, are deleted there (moves_sweep.h),
- * but not while a replica of this node lacks them (arrivals.h).
+ * (moves_away.h). Keys that a move leaves behind, at either node, are deleted there (moves_sweep.h).
  *
  * Process: sentinel, as a cluster's node. Crash: the program ends with it, and the slots stay.
  */

@@ -55,7 +55,7 @@ moves_sweep_doubt(struct moves_sweep *w)
 
 /* ---- what is due ----------------------------------------------------------------------------- */
 
-/* As long as the new master is down, or its replicas lack keys, the old copy may be needed. */
+/* As long as the new master is down, the old copy may be the only one. */
 static bool
 is_due(const struct sentinel *s, const char *group, unsigned slot)
 {
@@ -63,8 +63,7 @@ is_due(const struct sentinel *s, const char *group, unsigned slot)
     const char *owner = roster_owner(r, (int)slot);
     const struct roster_node *leader = owner ? node_leader(s, owner) : NULL;
     return leader && strcmp(owner, group) != 0 && !imports_from(s, (int)slot) &&
-        !moves_has(s, slot) && !node_is_down(s, leader, false) &&
-        !roster_may_return(r, group, slot);
+        !moves_has(s, slot) && !node_is_down(s, leader, false);
 }
 
 /* False: nothing is. */

@@ -132,6 +132,19 @@ def key_by_key(key, has_link, source, target, replica):
     assert copies(key, source, target, replica) == [0, 1, 1]
 
 
+def a_failed_replica_stops_only_moves_of_whole_slots(source, target, replica):
+    assert target.command("CONFIG", "SET", "cluster-node-timeout", 1000) == "OK"
+    with migrating("f", source, target) as begin:
+        gone = replica.id()
+        replica.lose()
+        begin()
+    slot = cluster.slot_of("h")
+    target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+    expect_source_keeps("h", source, target)
+    assert target.ask("CLUSTER", "FORGET", gone) == "OK"
+    harness.wait_for("the source deletes", lambda: copies("h", source) == [0])
+
+
 def cut_link(target):
     """Both servers and their agents go on."""
     assert target.command("ACL", "SETUSER", "default", "-psync") == "OK"
@@ -147,7 +160,13 @@ def mend_link(target):
     assert target.command("ACL", "SETUSER", "default", "+psync") == "OK"
 
 
-def move_with_a_late_write(key, source, target):
+def reads_input(pid):
+    read = {"x86_64": "0", "aarch64": "63"}[os.uname().machine]
+    with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
+        return f.read().split()[:2] == [read, "0x0"]
+
+
+def a_lost_link_does_not_stop_the_hand_over(key, source, target, replica):
     """The replica gets the copy, but not the last write before the hand-over."""
     slot, agent = cluster.slot_of(key), cluster_nodes.process_of(target, "kvstash-sentinel")
     cut_link(target)
@@ -156,71 +175,15 @@ def move_with_a_late_write(key, source, target):
     harness.suspend(agent)  # only the agent lets the hand-over begin
     try:
         mend_link(target)
-        asked = b"cmd=kvstash|replicated"
-        harness.wait_for("the wait ends", lambda: asked in source.command("CLIENT", "LIST"))
+        harness.wait_for("the tool asks", lambda: any(map(reads_input, harness.children_of(agent))))
         cut_link(target)
         assert source.command("SET", key, "late") == "OK"
     finally:
         os.kill(agent, signal.SIGCONT)
     harness.wait_for("the hand-over", lambda: slot in target.slots() - source.slots())
     assert target.command("GET", key) == b"late"
-    time.sleep(LAG_S)
-    assert copies(key, source) == [1]
-
-
-def the_source_deletes_when_the_replica_has_the_last_write(source, target, replica):
-    move_with_a_late_write("i", source, target)
     mend_link(target)
-    harness.wait_for("the source deletes", lambda: copies("i", source) == [0])
-    assert replica.command("CLUSTER", "GETKEYSINSLOT", cluster.slot_of("i"), 1) == [b"i"]
-
-
-def slots_return_from_a_replica_without_the_last_write(source, target, replica):
-    move_with_a_late_write("j", source, target)
-    cluster_nodes.wait_for_heirs(replica)
-    harness.wait_for("the order", lambda: replica.ask("CLUSTER", "FAILOVER", "FORCE") == "OK")
-    harness.wait_for("it leads", replica.leads)
-    assert cluster.slot_of("j") not in replica.slots(), "it serves the old value"
-    mend_link(target)
-    harness.wait_for("the other follows", lambda: cluster_nodes.has_copy(target, replica))
-    harness.wait_for("the source serves", lambda: source.ask("GET", "j") == b"late")
-    harness.wait_for("the older copy goes", lambda: copies("j", target, replica) == [0, 0])
-    assert replica.ask("GET", "i") == b"late"
-
-
-def slots_stay_with_a_replica_that_has_the_last_write(source, target, replica):
-    """The former primary's agent stands still, so the new one has to decide."""
-    move_with_a_late_write("k", source, target)
-    assert target.command("SET", "k", "newer") == "OK"
-    agent = cluster_nodes.process_of(target, "kvstash-sentinel")
-    cluster_nodes.wait_for_heirs(replica)
-    harness.suspend(agent)
-    try:
-        mend_link(target)
-        with target.connect() as c:
-            assert c.command("SET", "{k}2", 1) == "OK"
-            harness.wait_for("the replica has it", lambda: c.command("WAIT", 1, 100) == 1)
-        harness.wait_for("the order", lambda: replica.ask("CLUSTER", "FAILOVER") == "OK")
-        harness.wait_for("it serves", lambda: replica.ask("GET", "k") == b"newer")
-    finally:
-        os.kill(agent, signal.SIGCONT)
-    harness.wait_for("the source deletes", lambda: copies("k", source) == [0])
-    harness.wait_for("the other follows", lambda: cluster_nodes.has_copy(target, replica))
-
-
-def a_failed_replica_stops_no_move(source, target, replica):
-    assert target.command("CONFIG", "SET", "cluster-node-timeout", 5000) == "OK"
-    with migrating("f", source, target) as begin:
-        gone = replica.id()
-        replica.lose()
-        begin()
-    slot = cluster.slot_of("h")
-    cluster.import_slots(target, slot, slot)
-    assert target.ask("GET", "h") == b"old"
-    time.sleep(LAG_S)
-    assert copies("h", source) == [1], "the replica may return and take over"
-    assert target.ask("CLUSTER", "FORGET", gone) == "OK"
-    harness.wait_for("the source deletes", lambda: copies("h", source) == [0])
+    harness.wait_for("the link", lambda: cluster_nodes.has_copy(replica, target))
 
 
 def read_until(reader, wanted):
@@ -259,7 +222,7 @@ def the_hand_over_waits_for_no_later_write(source, target, _):
 
 
 def wrong_arguments(_, target, __):
-    for words in ("x",), (1, 2, 3), (-1, 0), (0, "x"):
+    for words in (1,), (1, 2, 3), (-1, 0), (0, "x"):
         assert isinstance(target.command("KVSTASH", "REPLICATED", *words), harness.Error), words
     for words in ("soon",), ("NOWAIT", 1):
         assert isinstance(target.command("KVSTASH", "FILL", *words), harness.Error), words
@@ -273,7 +236,7 @@ def main():
         assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         cluster_nodes.follow(replica, target)
         cluster_nodes.wait_for_heirs(replica)
-        for key in "abcdefhijk":
+        for key in "abcdefhi":
             harness.wait_for("a write", lambda k=key: source.ask("SET", k, "old") == "OK")
         harness.case(whole_slots, *nodes)
         harness.case(a_waiting_move_can_be_cancelled, *nodes)
@@ -283,11 +246,9 @@ def main():
         harness.case(key_by_key, "b", True, *nodes)
         harness.case(key_by_key, "c", False, *nodes)
         harness.case(the_hand_over_waits_for_no_later_write, *nodes)
+        harness.case(a_lost_link_does_not_stop_the_hand_over, "i", *nodes)
         harness.case(wrong_arguments, *nodes)
-        harness.case(the_source_deletes_when_the_replica_has_the_last_write, *nodes)
-        harness.case(slots_return_from_a_replica_without_the_last_write, *nodes)
-        harness.case(slots_stay_with_a_replica_that_has_the_last_write, source, replica, target)
-        harness.case(a_failed_replica_stops_no_move, *nodes)
+        harness.case(a_failed_replica_stops_only_moves_of_whole_slots, *nodes)
 
 
 harness.run(main)

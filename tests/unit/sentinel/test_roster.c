@@ -33,42 +33,6 @@ example(void)
     return r;
 }
 
-static void
-arrive(struct roster *r, unsigned slot)
-{
-    struct roster_arrival a = {.from = B, .to = A, .stream = A, .absent = B, .offset = 100 + slot};
-    slot_set_add(&a.slots, slot);
-    roster_add_arrival(r, &a);
-}
-
-Test(roster, many_arrivals_stay_a_short_list_and_never_get_a_higher_offset)
-{
-    struct roster r = example(), copy = {0};
-    for (unsigned slot = 0; slot < 1000; slot++)
-        arrive(&r, slot);
-    json_t *value = roster_json(&r);
-    cr_assert(roster_take(&copy, value, 5) && roster_is_same(&r, &copy) && copy.arrived < 100);
-    for (unsigned slot = 0; slot < 1000; slot++)
-        cr_assert(roster_may_return(&copy, B, slot) && !roster_may_return(&copy, A, slot));
-    for (const struct roster_arrival *a = copy.arrivals; a < copy.arrivals + copy.arrived; a++)
-        cr_assert_eq(a->offset, 100 + (unsigned)slot_set_next(&a->slots, -1));
-    json_decref(value);
-    roster_clear(&r);
-    roster_clear(&copy);
-}
-
-Test(roster, slots_return_only_to_a_source_that_has_its_copy)
-{
-    struct roster r = example();
-    arrive(&r, 1);
-    arrive(&r, 2);
-    roster_forbid_return(&r, B, 1);
-    cr_assert(r.arrived == 1 && !roster_may_return(&r, B, 1) && roster_may_return(&r, B, 2));
-    roster_remove(&r, B);
-    cr_assert_eq(r.arrived, 0);
-    roster_clear(&r);
-}
-
 Test(roster, json_keeps_all)
 {
     struct roster r = example(), copy = {0};
