@@ -141,9 +141,8 @@ class Region:
         self.fields["lock"] += [whole(lock + SEQUENCE), whole(lock + STATE, 4),
                                 whole(lock + STATE + 4, 4), whole(lock + 64, 16),
                                 whole(lock + SUSPICION)]
-        if self.read("I", journal) == (0,):  # no transaction is open
-            self.fields["journal"] += [whole(journal + 4, 48), whole(journal + JOURNAL_REDO, 96),
-                                       whole(journal + JOURNAL_UNDO, 256)]
+        self.fields["journal"] += [whole(journal + 4, 48), whole(journal + JOURNAL_REDO, 96),
+                                   whole(journal + JOURNAL_UNDO, 256)]
         self.fields["header"] += [whole(SNAPSHOT_EPOCH), whole(SNAPSHOT_EPOCH + 8), whole(VERDICT)]
 
     def structures(self, shard, large_db):

@@ -14,7 +14,9 @@ import contextlib
 import glob
 import os
 import random
+import re
 import shutil
+import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -87,6 +89,16 @@ class Judge:
         harness.wait_for("an answer to INFO", answers)
         return found[0]
 
+    @contextlib.contextmanager
+    def worker_at_rest(self):
+        """So its journal is not in use."""
+        pid = int(re.search(r"pid=(\d+)", self.server.info("processes")["worker0"])[1])
+        harness.stop_at_rest(pid)
+        try:
+            yield
+        finally:
+            os.kill(pid, signal.SIGCONT)
+
     def flip(self):
         with region_bits.Region(self.server.region) as region:
             fields = region.structures(random.randrange(SHARDS), LARGE_DB)
@@ -94,7 +106,8 @@ class Judge:
             field = random.choice(fields[kind])
             # higher bits of an offset all lead out of the region
             bit = random.choice(field.bits[:24] if random.random() < 0.5 else field.bits)
-            region.flip(field.at, bit)
+            with self.worker_at_rest() if kind == "journal" else contextlib.nullcontext():
+                region.flip(field.at, bit)
         harness.remarks = collections.deque(["%s at %x, bit %d" % (kind, field.at, bit)], maxlen=9)
 
     def wait_for_rest(self):
