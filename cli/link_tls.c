@@ -27,6 +27,7 @@ take_files(SSL_CTX *ctx, const struct link_tls_options *o, char *why, size_t siz
         tell(why, size, "--cacertdir", o->trusted_dir);
         return false;
     }
+    SSL_CTX_set_default_passwd_cb_userdata(ctx, (void *)o->key_pass);
     if (o->trusted == NULL && o->trusted_dir == NULL)
         SSL_CTX_set_default_verify_paths(ctx);
     if (o->cert != NULL && SSL_CTX_use_certificate_chain_file(ctx, o->cert) != 1) {

@@ -17,6 +17,7 @@
 struct link_tls_options {
     bool on, insecure;
     const char *name, *trusted, *trusted_dir, *cert, *key, *ciphers, *suites; /* NULL: not given */
+    const char *key_pass; /* NULL: OpenSSL asks at the terminal, if the key needs one */
 };
 
 /* Rows of a table of flags (flag.h); `in` is the options' struct link_tls_options. */

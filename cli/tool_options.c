@@ -102,6 +102,20 @@ static const struct flag restore_rows[] = {
     COMMON_ROWS,
 };
 
+static const struct flag restore_member_rows[] = {
+    { "members", 0, FLAG_TEXT, FIELD(members), "addresses", NULL, 0, 0, "The group's quorum-members" },
+    { "order", 0, FLAG_TEXT, FIELD(order), "hex,hex,hex", NULL, 0, 0,
+      "Checksums of the argument and of the file, and the newest receipt of the member's last run without that argument" },
+    { "spent", 0, FLAG_ON, FIELD(spent), NULL, NULL, 0, 0, "The member has run with this argument before" },
+    { "new-file", 0, FLAG_ON, FIELD(new_file), NULL, NULL, 0, 0, "Another snapshot has replaced the file since" },
+    { "keep", 0, FLAG_TEXT, FIELD(keep), "directory", NULL, 0, 0, "Directory that gets the former data" },
+    { "ignore-memory", 0, FLAG_ON, FIELD(ignore_memory), NULL, NULL, 0, 0, "Restore even if the file seems too large for the server" },
+    { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands" },
+    LOGIN_ROWS,
+    LINK_TLS_ROWS(at.tls),
+    COMMON_ROWS,
+};
+
 static const struct flag snapshot_rows[] = {
     { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Merge the snapshots of all primaries of the server's cluster" },
     CONNECTION_ROWS,
@@ -160,6 +174,15 @@ const struct flag_table restore_flags = {
     .summary = "replace all data of a running server, group or cluster with those of a backup",
     .row = restore_rows,
     .rows = sizeof restore_rows / sizeof restore_rows[0],
+};
+
+const struct flag_table restore_member_flags = {
+    .program = "kvstash-cli restore-member",
+    .anywhere = true,
+    .operands = "file",
+    .summary = "carry out --restore-from of a member of a group; the member runs it",
+    .row = restore_member_rows,
+    .rows = sizeof restore_member_rows / sizeof restore_member_rows[0],
 };
 
 const struct flag_table snapshot_flags = {

@@ -22,10 +22,13 @@ struct tool_options {
     bool replace, skip_existing, resume, commands;
     const char *keep;            /* restore: the file for the former data */
     bool no_keep, ignore_memory; /* restore */
+    const char *members, *order; /* restore-member */
+    bool spent, new_file;        /* restore-member */
     /* take-slots: brings also keys whose time is over */
     bool keeps_expired;
 };
 
-extern const struct flag_table check_flags, estimate_flags, export_flags, import_flags, restore_flags, snapshot_flags, take_slots_flags;
+extern const struct flag_table check_flags, estimate_flags, export_flags, import_flags, restore_flags, restore_member_flags, snapshot_flags,
+    take_slots_flags;
 
 #endif

@@ -11,6 +11,7 @@
 #include "cli/check/check.h"
 #include "cli/estimate/estimate.h"
 #include "cli/restore/restore.h"
+#include "cli/restore/restore_member.h"
 #include "cli/transfer/export.h"
 #include "cli/transfer/import.h"
 #include "cli/transfer/snapshot.h"
@@ -31,6 +32,7 @@ static const struct tool {
     { "export", &export_flags, 1, export_main },
     { "import", &import_flags, 1, import_main },
     { "restore", &restore_flags, 1, restore_main },
+    { "restore-member", &restore_member_flags, 1, restore_member_main },
     { "snapshot", &snapshot_flags, 1, snapshot_main },
     { "take-slots", &take_slots_flags, 1, take_slots_main },
 };

@@ -6,6 +6,7 @@
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "lib/format/restore_mark.h"
+#include "replication/replica/votes.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/cmd_self.h"
 #include "runtime/clients/waiting_kept.h"
@@ -46,29 +47,36 @@ close_earlier_run(struct cmd *c)
     return true;
 }
 
-static void
-take_run(struct cmd *c, uint64_t run)
+/* False: another run goes on, and only_if_idle. */
+static bool
+take_run(struct cmd *c, uint64_t run, bool only_if_idle)
 {
     struct restoring_sh *r = restoring_shared(c->engine->control);
     config_enter(c->engine);
-    r->run = run;
-    for (unsigned i = 0; i < RESTORING_CLIENTS; i++)
+    const bool takes = !only_if_idle || r->run == run || !restoring_runs(c->engine->control);
+    if (takes)
+        r->run = run;
+    for (unsigned i = 0; i < RESTORING_CLIENTS && takes; i++)
         atomic_store(&r->client[i], i == 0 ? c->session->id : 0);
     config_leave(c->engine);
+    return takes;
 }
 
 static void
-restore_begin(struct cmd *c)
+restore_begin(struct cmd *c, bool only_if_idle)
 {
     uint64_t run;
     if (!c->session->awaits) {
         if (!read_run(c, &run) || !cmd_others_answer(c))
             return;
-        if (!close_earlier_run(c)) {
+        if (!only_if_idle && !close_earlier_run(c)) {
             cmd_error(c, "ERR out of process memory");
             return;
         }
-        take_run(c, run);
+        if (!take_run(c, run, only_if_idle)) {
+            cmd_error(c, "TRYAGAIN Another restore is running");
+            return;
+        }
         if (c->engine->cluster) /* a replica without the mark would bring old data back */
             cmd_self_await_replicas(c);
         log_notice("a restore begins: other clients get LOADING");
@@ -170,11 +178,60 @@ restore_clear(struct cmd *c)
     resp_out_ok(c->out);
 }
 
+/* Reads the three numbers behind the step. False: an error was replied. */
+static bool
+read_receipt(struct cmd *c, struct restore_receipt *receipt)
+{
+    int64_t n[3];
+    for (int i = 0; i < 3; i++)
+        if (!cmd_arg_int(c, 3 + i, &n[i]))
+            return false;
+    *receipt = (struct restore_receipt){(uint64_t)n[0], (uint64_t)n[1], (uint64_t)n[2]};
+    if (receipt->id != 0 && receipt->argument != 0)
+        return true;
+    cmd_error(c, "ERR The ID and the argument of a receipt must not be 0");
+    return false;
+}
+
+static bool
+add_receipt(struct cmd *c, struct restore_receipt receipt)
+{
+    struct restore_receipts all;
+    char code[RESTORE_RECEIPTS_TEXT];
+    if (!function_store_get_receipts(c, &all))
+        return false;
+    restore_receipts_add(&all, receipt);
+    if (!function_store_put_receipts(c, &all))
+        return false;
+    xassert(restoring_receipt(c->engine->control) == all.all[0].id);
+    restore_receipts_write(&all, code);
+    cmd_effectf(c, "FUNCTION LOAD REPLACE %s", code);
+    return true;
+}
+
+/* A receipt beside the mark would keep members from finishing that restore. */
+static void
+restore_receipt(struct cmd *c)
+{
+    struct restore_receipt receipt;
+    if (!read_receipt(c, &receipt) || !function_store_enter(c))
+        return;
+    if (restoring_runs(c->engine->control) || restoring_is_marked(c->engine->control)) {
+        cmd_error(c, "TRYAGAIN A restore has not finished");
+    } else if (add_receipt(c, receipt)) {
+        c->dirty++;
+        resp_out_ok(c->out);
+    }
+}
+
 /* Other clients stay out until LEAVE, which the tool sends when all shards have confirmed this. */
 static void
 restore_end(struct cmd *c, bool force)
 {
+    struct restore_receipt receipt = {0};
     bool found;
+    if (c->argc == 6 && !read_receipt(c, &receipt))
+        return;
     if (!(force ? function_store_enter(c) : enter_as_owner(c)) ||
         !function_store_delete(c, RESTORE_MARK_NAME, strlen(RESTORE_MARK_NAME), &found))
         return;
@@ -182,6 +239,8 @@ restore_end(struct cmd *c, bool force)
         cmd_error(c, "ERR No restore is unfinished");
         return;
     }
+    if (receipt.id != 0 && !add_receipt(c, receipt))
+        return;
     cmd_effectf(c, "FUNCTION DELETE %s", RESTORE_MARK_NAME);
     c->dirty++;
     resp_out_ok(c->out);
@@ -198,19 +257,45 @@ void
 cmd_kvstash_restore(struct cmd *c)
 {
     if (c->argc == 4 && cmd_arg_is(c, 2, "begin"))
-        restore_begin(c);
+        restore_begin(c, false);
+    else if (c->argc == 5 && cmd_arg_is(c, 2, "begin") && cmd_arg_is(c, 4, "nx"))
+        restore_begin(c, true);
     else if (c->argc == 4 && cmd_arg_is(c, 2, "join"))
         restore_join(c);
     else if (c->argc == 3 && cmd_arg_is(c, 2, "mark"))
         restore_mark(c);
     else if (c->argc == 3 && cmd_arg_is(c, 2, "clear"))
         restore_clear(c);
-    else if (c->argc == 3 && cmd_arg_is(c, 2, "end"))
+    else if ((c->argc == 3 || c->argc == 6) && cmd_arg_is(c, 2, "end"))
         restore_end(c, false);
     else if (c->argc == 4 && cmd_arg_is(c, 2, "end") && cmd_arg_is(c, 3, "force"))
         restore_end(c, true);
     else if (c->argc == 3 && cmd_arg_is(c, 2, "leave"))
         restore_leave(c);
+    else if (c->argc == 6 && cmd_arg_is(c, 2, "receipt"))
+        restore_receipt(c);
     else
         cmd_error_syntax(c);
+}
+
+/* The receipts come last: a run that ends meanwhile then shows as running, or by its receipt. */
+void
+cmd_kvstash_receipts(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    struct restore_receipts receipts = {0};
+    char code[RESTORE_RECEIPTS_TEXT] = "";
+    const bool serves = votes_on(e) && votes_has_lease(e) &&
+        atomic_load(&e->region->header->state) == SHM_REGION_READY;
+    resp_out_array(c->out, 6);
+    resp_out_int(c->out, serves);
+    resp_out_int(c->out, restoring_served_s(e->control));
+    resp_out_int(c->out, (int64_t)atomic_load(&restoring_shared(e->control)->spent));
+    resp_out_int(c->out, restoring_runs(e->control));
+    resp_out_int(c->out, restoring_is_marked(e->control));
+    if (serves)
+        function_store_copy_receipts(e, &receipts);
+    if (receipts.count > 0)
+        restore_receipts_write(&receipts, code);
+    resp_out_bulk_str(c->out, code);
 }

@@ -8,6 +8,15 @@
  *     END [FORCE]  removes the mark. With FORCE any administrator may, whatever the data lack
  *     LEAVE        lets other clients in again, as the end of the connection would
  *
+ * A member's --restore-from (cli/restore/restore_member.h) also uses these:
+ *
+ *     BEGIN run NX                refuses if another run goes on
+ *     END id argument file        adds this receipt (restore_receipts.h) in the same transaction
+ *     RECEIPT id argument file    adds it without a restore; refuses during one
+ *     KVSTASH RECEIPTS            returns: is it a primary with a lease; restoring_served_s; the
+ *                                 argument that it has spent; does a run go on; is the mark
+ *                                 there; a primary's list of receipts
+ *
  * Between CLEAR and END the tool sends ordinary writes. MARK, CLEAR and END are ordinary writes too,
  * logged as FUNCTION LOAD, FLUSHALL and FUNCTION DELETE. So each beginning of the stream leaves the
  * old data, or the mark, or all new data, and elections need to know nothing of restores.
@@ -20,6 +29,6 @@
 
 #include "runtime/call/command_row.h"
 
-command_fn cmd_kvstash_restore;
+command_fn cmd_kvstash_receipts, cmd_kvstash_restore;
 
 #endif

@@ -16,6 +16,7 @@
 #define FLAGS (CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_LOADING | CMD_STALE | CMD_ALLOW_BUSY)
 /* These need the data, and may run twice. */
 #define DATA_FLAGS (CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_RESUMES)
+#define RECEIPT_ARGS ARGS(ARG("id", INTEGER), ARG("argument", INTEGER), ARG("file", INTEGER))
 #define PART_ARGS                                                                                  \
     ARGS(ARG("head", STRING), ARG("context", STRING), ARG("word", STRING, .flags = ARG_MULTIPLE))
 
@@ -162,6 +163,14 @@ const struct command_row command_rows_kvstash[] = {
         .complexity = "O(N+M) for N subscribers of the channel and M patterns of all clients",
         .summary = "Sends a message to this node's subscribers alone.",
         ARGS(ARG("channel", STRING), ARG("message", STRING))},
+    {.name = "kvstash|receipts",
+        .run = cmd_kvstash_receipts,
+        .arity = 2,
+        .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_LOADING | CMD_STALE,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(N) for N libraries of functions",
+        .summary = "Reports what a member needs to know before it carries out --restore-from."},
     {.name = "kvstash|release",
         .run = cmd_kvstash_release,
         .arity = 4,
@@ -190,11 +199,17 @@ const struct command_row command_rows_kvstash[] = {
         .complexity = "O(N) for N clients",
         .summary = "Runs one step of kvstash-cli restore, which replaces all data.",
         ARGS(ARG("step", ONEOF,
-            ARGS(ARG("run", INTEGER, .token = "BEGIN"), ARG("same-run", INTEGER, .token = "JOIN"),
-                TOKEN("mark", "MARK"), TOKEN("clear", "CLEAR"),
+            ARGS(ARG("begin", BLOCK,
+                     ARGS(ARG("run", INTEGER, .token = "BEGIN"),
+                         TOKEN("nx", "NX", .flags = ARG_OPTIONAL))),
+                ARG("same-run", INTEGER, .token = "JOIN"), TOKEN("mark", "MARK"),
+                TOKEN("clear", "CLEAR"),
                 ARG("end", BLOCK,
-                    ARGS(TOKEN("end", "END"), TOKEN("force", "FORCE", .flags = ARG_OPTIONAL))),
-                TOKEN("leave", "LEAVE"))))},
+                    ARGS(TOKEN("end", "END"),
+                        ARG("how", ONEOF, .flags = ARG_OPTIONAL,
+                            ARGS(TOKEN("force", "FORCE"), ARG("receipt", BLOCK, RECEIPT_ARGS))))),
+                TOKEN("leave", "LEAVE"),
+                ARG("receipt", BLOCK, .token = "RECEIPT", RECEIPT_ARGS))))},
     {.name = "kvstash|role",
         .run = cmd_kvstash_role,
         .arity = -4,

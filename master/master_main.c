@@ -89,6 +89,8 @@ static struct shm_region region;
 static bool log_is_open;
 static struct heritage heritage = {.unix_listener = -1};
 static struct children children;
+static struct member_backup backup;
+static bool converts; /* this process is the temporary server of member_backup.h */
 static struct start_data data = {.settings = &settings, .heritage = &heritage, .region = &region};
 
 /* Else it answers a question, and ends. */
@@ -310,7 +312,7 @@ open_listeners(void)
             settings_text(&settings, PARAM_UNIXSOCKETGROUP), backlog, &e)))
         leave(e.text);
     ports_begin(&settings.values, ports.extra);
-    if (heritage.addresses == 0 && !unix_path[0])
+    if (heritage.addresses == 0 && !unix_path[0] && !converts)
         leave("this machine has none of the addresses in --bind, so no client could connect; choose another");
     if (heritage.count[SHM_PROC_EXPORTER] > 0 && !listen_open_metrics(&heritage, settings_text(&settings, PARAM_PROMETHEUS_LISTEN), &e))
         leave(e.text);
@@ -373,11 +375,16 @@ static void
 open_region(int *lock_fd)
 {
     open_directory(lock_fd);
-    data.restore_from = handover_has_come() ? NULL : options.restore_from; /* the start before this one took it */
+    data.restore_from = handover_has_come() || backup.argument ? NULL : options.restore_from; /* the start before this one took it */
     data.restore_until = options.restore_until;
-    data.argument = options.restore_until ? 0 : restored_checksum_argument(options.restore_from);
-    if (!start_data_choose(&data))
+    data.argument = backup.argument ? backup.argument : options.restore_until ? 0 : restored_checksum_argument(options.restore_from);
+    data.awaits_backup = backup.file != 0 && !backup.spent;
+    if (!start_data_choose(&data)) {
+        if (backup.spent && !handover_has_come())
+            log_warning("--restore-from has no effect, because this member has run with it before. To start without this member's own data, delete %s/"
+                RESTORED_NAME, settings_text(&settings, PARAM_DIR));
         refuse(data.why);
+    }
     if (data.choice.what != BOOT_ATTACH && handover_may_return())
         leave("cannot find the region that the server used before the upgrade");
     open_listeners(); /* a port that is taken is the commonest refusal: it must come before anything is changed */
@@ -571,7 +578,8 @@ start(struct serve *s)
     if (settings_number(&settings, PARAM_DAEMONIZE) && !handover_has_come() && !daemon_begin())
         refuse("cannot daemonize: failed to create a process or pipe");
     serve_hold_signals();
-    supervise_begin(settings_number(&settings, PARAM_SUPERVISED));
+    if (!converts)
+        supervise_begin(settings_number(&settings, PARAM_SUPERVISED));
     if (handover_has_come())
         supervise_known();
     allowed_find();
@@ -579,6 +587,8 @@ start(struct serve *s)
     if (handover_refusal())
         log_warning("the new program did not take over: %s; kv-stash " KVSTASH_VERSION " keeps running", handover_refusal());
     log_notice("kv-stash " KVSTASH_VERSION " starts, PID: %d", (int)getpid());
+    if (converts)
+        log_notice("this is a temporary server, which turns the backup of --restore-from into a snapshot");
     notices_settings(&settings);
     notices_status_page(&settings);
     if (!handover_has_come()) /* else the region says which users count */
@@ -611,6 +621,24 @@ start(struct serve *s)
         .nameless = data.nameless, .backup = data.backup, .argument = data.argument};
     if (data.choice.what == BOOT_LOAD)
         start_load_begin(&s->load, &data.choice);
+    s->converts = converts;
+    s->restore = (struct member_restore){.backup = &backup, .settings = &settings, .children = &children, .load = &s->load,
+        .named = options.restore_from};
+    member_restore_begin(&s->restore);
+}
+
+static void
+prepare_backup(void)
+{
+    const enum member_backup_result result = member_backup_prepare(&backup, &settings, &options);
+    if (result == MEMBER_BACKUP_REFUSED)
+        refuse(backup.why);
+    converts = result == MEMBER_BACKUP_CONVERTS;
+    if (!converts)
+        return;
+    backup = (struct member_backup){0};
+    asked = settings;
+    settle_workers();
 }
 
 /* Did the persister write the log to its end, and close it? With the log off there is nothing to write. */
@@ -781,10 +809,11 @@ main(int argc, char **argv)
     if (options.given[OPTION_CHECK_REGION])
         return check_region_file();
     struct serve s = {.heritage = &heritage, .children = &children, .options = &options, .asked = &asked};
+    prepare_backup();
     start(&s);
     log_notice("%s", serve_run(&s));
     if (s.failed)
         give_up(&s);
     handover_end();
-    return finish(&s);
+    return finish(&s) || s.restore.has_failed;
 }

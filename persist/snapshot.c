@@ -33,7 +33,6 @@
 #include "lib/format/rdb_out.h"
 #include "persist/feed.h"
 #include "persist/rdb_write.h"
-#include "persist/restore_stamp.h"
 #include "persist/slot_sink.h"
 #include "replication/replica/replica.h"
 #include "runtime/memory/cold.h"
@@ -290,7 +289,6 @@ put_header(struct snapshot *s, enum rdb_dialect dialect)
     rdb_out_aux_int(&s->out, "used-mem", (int64_t)m.used);
     rdb_out_aux_int(&s->out, "aof-base", s->order.purpose == SNAPSHOT_AOF_BASE);
     rdb_out_aux(&s->out, "kvstash-lineage", lineage);
-    restore_stamp_write(&s->out);
     if (replica_keeps(replica_shared(s->engine->control))) { /* its offset stands at the end */
         struct replica_ids ids;
         replica_ids(replica_shared(s->engine->control), &ids);

@@ -71,8 +71,8 @@ look_at_rdb(struct survey_file *f, const struct load_file *file)
             f->log_ticket = loader_read_number(rdb_string_bytes(&in.value), in.value.len);
         else if (rdb_in_aux_is(&in, "kvstash-unlogged"))
             f->unlogged = true;
-        else if (rdb_in_aux_is(&in, RESTORE_STAMP_AUX))
-            f->stamp = restore_stamp_read(rdb_string_bytes(&in.value), in.value.len);
+        else if (rdb_in_aux_is(&in, "kvstash-export"))
+            f->exported = true;
         else if (rdb_in_aux_is(&in, "kvstash-lineage") && in.value.len == 32)
             has_lineage = loader_read_lineage(rdb_string_bytes(&in.value), lineage);
     }

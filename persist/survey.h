@@ -12,7 +12,6 @@
 #include <stdint.h>
 
 #include "lib/base/kept.h"
-#include "persist/restore_stamp.h"
 #include "runtime/server/loading.h"
 
 #define SURVEY_WHY_MAX 10240u
@@ -26,7 +25,7 @@ struct survey_file {
     uint64_t log_ticket;     /* a snapshot contains all of the log that ends with this ticket; 0: it does not say */
     bool unlogged;           /* a snapshot from when the log was off: newer than a log, it has what that never had */
     bool continued;          /* a log whose end another program wrote, whether or not ours wrote what is before it */
-    struct restore_stamp stamp; /* of a snapshot, or of a log's base */
+    bool exported;           /* kvstash-cli export wrote it, which does not know whose data these are */
     uint64_t bytes;          /* all files of a log together */
     struct kept_file file;   /* of a snapshot */
     bool saved;              /* it is the snapshot that a server of this directory wrote last */

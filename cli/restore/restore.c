@@ -2,6 +2,7 @@
 #include "cli/restore/restore.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +24,8 @@ struct restore {
     struct restore_servers servers;
     char run[24];
     const char *join[5];
-    struct tool_options joined; /* for connections that reach the data during the run */
+    struct tool_options joined;          /* for connections that reach the data during the run */
+    struct restore_condition *condition; /* NULL: an operator's command */
     bool has_marked;
     struct import_counts counts;
 };
@@ -58,9 +60,11 @@ static bool
 begin_on(struct restore *r, struct restore_server *server)
 {
     struct restore_servers *s = &r->servers;
-    struct resp_value *reply = restore_servers_ask(
-        s, server, RESTORE_WORDS("KVSTASH", "RESTORE", "BEGIN", r->run));
+    struct resp_value *reply = restore_servers_ask(s, server,
+        RESTORE_WORDS("KVSTASH", "RESTORE", "BEGIN", r->run, r->condition ? "NX" : NULL));
     bool ok = reply && reply->type == RESP_INT;
+    if (r->condition && reply && reply->type == RESP_ERROR)
+        r->condition->is_void = strncmp(reply->text, "TRYAGAIN", strlen("TRYAGAIN")) == 0;
     server->marked = ok && reply->integer != 0;
     resp_value_destroy(reply);
     return ok && restore_check_rights(s, server) && ask_for_confirmations(s, server);
@@ -187,14 +191,38 @@ open_file(struct restore *r)
 }
 
 static bool
+check_and_begin(struct restore *r, const struct tool_options *o)
+{
+    struct restore_servers *s = &r->servers;
+    return restore_check(s, o, r->checked, r->path) && begin_on_all(r, o) &&
+        (o->no_keep || restore_keep(s, &r->joined, r->path));
+}
+
+static bool
+begin_if_due(struct restore *r, const struct tool_options *o)
+{
+    struct restore_servers *s = &r->servers;
+    struct restore_condition *c = r->condition;
+    char beside[PATH_MAX];
+    xassert(!s->primaries && s->count == 1);
+    if (!begin_on_all(r, o))
+        return false;
+    c->is_void = !c->holds(c->arg, s);
+    snprintf(beside, sizeof beside, "%s/", c->keep_in);
+    return !c->is_void && restore_check(s, o, r->checked, r->path) &&
+        (!c->keeps || restore_keep(s, &r->joined, beside));
+}
+
+static bool
 replace_data(struct restore *r, const struct tool_options *o)
 {
     struct restore_servers *s = &r->servers;
-    return open_file(r) && restore_servers_open(s, o) && restore_check(s, o, r->checked, r->path) &&
-        begin_on_all(r, o) && (o->no_keep || restore_keep(s, &r->joined, r->path)) &&
+    return open_file(r) && restore_servers_open(s, o) &&
+        (r->condition ? begin_if_due(r, o) : check_and_begin(r, o)) &&
         restore_servers_are_current(s) && mark_all(r) && step_on_all(r, "CLEAR") &&
         drop_indexes(s) && import_file(r) && restore_servers_are_current(s) &&
-        step_on_all(r, "END");
+        (r->condition ? restore_servers_tell_receipt(s, "END", &r->condition->receipt)
+                      : step_on_all(r, "END"));
 }
 
 static void
@@ -226,6 +254,30 @@ bring_former_back(const struct tool_options *o, char *kept)
     restore_main(&again, 1, &kept);
 }
 
+static void
+close_run(struct restore *r, const struct tool_options *o, bool ok)
+{
+    restore_servers_close(&r->servers);
+    source_close(r->checked);
+    source_close(r->loaded);
+    if (!ok && r->has_marked && r->servers.kept[0] && strstr(r->servers.error, "': OOM "))
+        bring_former_back(o, r->servers.kept);
+}
+
+bool
+restore_if(const struct tool_options *o, const char *path, struct restore_condition *condition)
+{
+    struct restore r = {.path = path, .condition = condition};
+    const bool ok = replace_data(&r, o);
+    xassert(!condition->is_void || !r.has_marked);
+    if (ok)
+        finish(&r);
+    else if (!condition->is_void)
+        plain_printf(stderr, "this attempt has failed: %s\n", r.servers.error);
+    close_run(&r, o, ok);
+    return ok;
+}
+
 int
 restore_main(const struct tool_options *o, int count, char **paths)
 {
@@ -245,10 +297,6 @@ restore_main(const struct tool_options *o, int count, char **paths)
             r.has_marked ? "the restore is not complete, and clients may get LOADING: run it "
                            "again, with this file or with the one that has kept the former data"
                          : "nothing was changed");
-    restore_servers_close(&r.servers);
-    source_close(r.checked);
-    source_close(r.loaded);
-    if (!ok && r.has_marked && r.servers.kept[0] && strstr(r.servers.error, "': OOM "))
-        bring_former_back(o, r.servers.kept);
+    close_run(&r, o, ok);
     return ok ? EXIT_SUCCESS : EXIT_FAILURE;
 }

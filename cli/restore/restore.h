@@ -16,9 +16,24 @@
 #ifndef KVSTASH_CLI_RESTORE_H
 #define KVSTASH_CLI_RESTORE_H
 
-#include "cli/tool_options.h"
+#include "cli/restore/restore_servers.h"
 
 /* Restores paths[0]. Returns the exit status: 0 if the servers have all of the file. */
 int restore_main(const struct tool_options *o, int count, char **paths);
+
+/* A restore that nobody has ordered just now (restore_member.h). It interrupts no other one, and
+ * takes step 2 first, because clients would write to the former data during step 1. */
+struct restore_condition {
+    /* Called after step 2; it may set `keeps` and `receipt`. False: nothing is changed. */
+    bool (*holds)(void *arg, struct restore_servers *s);
+    void *arg;
+    bool keeps;          /* the former data are saved, */
+    const char *keep_in; /* in this directory */
+    struct restore_receipt receipt;
+    bool is_void; /* result: another restore was running, or `holds` has returned false */
+};
+/* True: the group has the file and the receipt. Else the reason is printed, unless is_void. */
+bool restore_if(
+    const struct tool_options *o, const char *path, struct restore_condition *condition);
 
 #endif

@@ -150,13 +150,14 @@ ask_parameter(struct restore_servers *s, struct restore_server *server, const ch
     resp_value_destroy(reply);
 }
 
+/* as_start: the keys may exceed maxmemory, as those that a start loads may. */
 static bool
 check_memory(struct restore_servers *s, struct restore_server *server,
-    const struct resp_value *info, uint64_t bytes)
+    const struct resp_value *info, uint64_t bytes, bool as_start)
 {
     const uint64_t maxmemory = strtoull(restore_servers_field(info, "maxmemory"), NULL, 10);
     const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
-    const bool by_maxmemory = maxmemory != 0 && maxmemory < region;
+    const bool by_maxmemory = !as_start && maxmemory != 0 && maxmemory < region;
     const uint64_t limit = by_maxmemory ? maxmemory : region;
     char needs[24], has[24];
     if (bytes <= limit)
@@ -210,7 +211,9 @@ check_server(struct restore_servers *s, const struct tool_options *o, unsigned p
         ok = restore_servers_fail(s,
             "%s is not kv-stash 0.8.0 or later: upgrade it, or use kvstash-cli import",
             server->name);
-    ok = ok && (o->ignore_memory || check_memory(s, server, info, c->bytes[primary])) &&
+    ok = ok &&
+        (o->ignore_memory ||
+            check_memory(s, server, info, c->bytes[primary], o->members != NULL)) &&
         check_databases(s, server, c->last_db) && check_not_own_file(s, server, path) &&
         check_replicas(s, server, info);
     resp_value_destroy(info);

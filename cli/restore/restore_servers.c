@@ -1,6 +1,7 @@
 /* restore_servers.c - see restore_servers.h. */
 #include "cli/restore/restore_servers.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,6 +47,19 @@ restore_servers_tell(struct restore_servers *s, struct restore_server *to, const
     bool ok = reply && reply->type != RESP_ERROR;
     resp_value_destroy(reply);
     return ok;
+}
+
+bool
+restore_servers_tell_receipt(
+    struct restore_servers *s, const char *step, const struct restore_receipt *receipt)
+{
+    char id[24], argument[24], file[24];
+    xassert(s->count == 1 && receipt->id != 0);
+    snprintf(id, sizeof id, "%" PRId64, (int64_t)receipt->id);
+    snprintf(argument, sizeof argument, "%" PRId64, (int64_t)receipt->argument);
+    snprintf(file, sizeof file, "%" PRId64, (int64_t)receipt->file);
+    return restore_servers_tell(
+        s, s->all, RESTORE_WORDS("KVSTASH", "RESTORE", step, id, argument, file));
 }
 
 const char *

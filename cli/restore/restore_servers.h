@@ -9,6 +9,7 @@
 
 #include "cli/tool_options.h"
 #include "cli/transfer/primaries.h"
+#include "lib/format/restore_receipts.h"
 
 #define RESTORE_ERROR_MAX (3 * LINK_ERROR_MAX)
 
@@ -41,6 +42,9 @@ struct resp_value *restore_servers_ask(
 /* The same for a command that must succeed, and whose reply says no more. */
 bool restore_servers_tell(
     struct restore_servers *s, struct restore_server *to, const char *const *words);
+/* Sends KVSTASH RESTORE with this step and the receipt to the only primary. */
+bool restore_servers_tell_receipt(
+    struct restore_servers *s, const char *step, const struct restore_receipt *receipt);
 #define RESTORE_WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 /* The value of a field in a reply to INFO, up to the reply's end; "": it has none. */

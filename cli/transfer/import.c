@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -21,10 +22,13 @@
 #include "cli/transfer/source.h"
 #include "lib/base/keyslot.h"
 #include "lib/format/rdb_module.h"
+#include "lib/format/restore_mark.h"
+#include "lib/format/restore_receipts.h"
 
 enum { EXIT_USAGE = 2 };
 
 struct import {
+    bool is_marked; /* by what the file has had so far, a restore is unfinished */
     const struct tool_options *o;
     const char *path;
     char rejects[PATH_MAX];
@@ -90,6 +94,27 @@ take_command(struct import *m, const struct item *item, const char **why)
     return false;
 }
 
+static bool
+is_word(const struct resp_arg *word, const char *text)
+{
+    return word->len == strlen(text) && strncasecmp(word->data, text, word->len) == 0;
+}
+
+/* A log has the mark and the receipts of a restore, which a server takes only from its primary. */
+static bool
+skips_restore_step(struct import *m, const struct item *item)
+{
+    const bool is_command = item->kind == ITEM_COMMAND && item->argc > 2 && is_word(item->argv, "function");
+    if (!is_command && item->kind != ITEM_FUNCTION)
+        return false;
+    const struct resp_arg *last = is_command ? &item->argv[item->argc - 1] : &item->value;
+    const bool marks = restore_mark_is_code(last->data, last->len);
+    const bool ends = is_command && is_word(&item->argv[1], "delete") && restore_mark_is_name(last->data, last->len);
+    struct restore_receipts receipts;
+    m->is_marked = marks || (m->is_marked && !ends);
+    return marks || ends || restore_receipts_read(&receipts, last->data, last->len);
+}
+
 /* One item, or a line that cannot be read. False: the end, with *why, or NULL if all is done. */
 static bool
 take(struct import *m, struct item *item, const char **why)
@@ -98,7 +123,7 @@ take(struct import *m, struct item *item, const char **why)
     *why = result == SOURCE_FAILED ? m->source->error : result == SOURCE_END ? NULL : m->pipe.error;
     if (result == SOURCE_END || result == SOURCE_FAILED)
         return false;
-    if (item->place <= m->resume_at)
+    if ((result == SOURCE_ITEM && skips_restore_step(m, item)) || item->place <= m->resume_at)
         return true;
     if (result == SOURCE_SKIPPED) {
         m->unreadable++;
@@ -134,6 +159,8 @@ run(struct import *m)
     }
     if (!m->pipe.stopped && !import_pipe_drain(&m->pipe) && why == NULL)
         why = m->pipe.error;
+    if (why == NULL && m->is_marked)
+        snprintf(m->source->warning, SOURCE_ERROR_MAX, "the file ends in the middle of a restore, so its data are incomplete");
     return why;
 }
 

@@ -1,14 +1,15 @@
 /* ancestry.c - see ancestry.h. */
 #include "lib/topology/ancestry.h"
 
+#include "lib/base/xassert.h"
 #include "lib/topology/rule.h"
-
-#define TAGS 3
 
 static uint64_t
 push_tag(uint64_t ancestry, uint32_t tag)
 {
-    return (ancestry << ANCESTRY_TAG_BITS | tag) % (UINT64_C(1) << TAGS * ANCESTRY_TAG_BITS);
+    xassert(ancestry_is_valid(ancestry) && tag == ancestry_last(tag));
+    return (ancestry << ANCESTRY_TAG_BITS | tag) %
+        (UINT64_C(1) << ANCESTRY_TAGS * ANCESTRY_TAG_BITS);
 }
 
 static bool
@@ -28,14 +29,6 @@ ancestry_fork(uint64_t ancestry, uint64_t random)
 }
 
 uint64_t
-ancestry_restore(uint64_t ancestry, uint64_t checksum)
-{
-    if (ancestry & ANCESTRY_PENDING) /* repeated attempts must not push the group's tags out */
-        ancestry = (ancestry & ~ANCESTRY_PENDING) >> ANCESTRY_TAG_BITS;
-    return ancestry_fork(ancestry, checksum) | ANCESTRY_PENDING;
-}
-
-uint64_t
 ancestry_merge(uint64_t ancestry, uint64_t other)
 {
     if (!ancestry_misses(ancestry, other))
@@ -48,20 +41,13 @@ bool
 ancestry_extends(uint64_t ancestry, uint64_t former)
 {
     uint32_t earlier = ancestry_last(ancestry >> ANCESTRY_TAG_BITS);
-    return (former & ANCESTRY_PENDING) || earlier <= ANCESTRY_ROOT ||
-        earlier == ancestry_last(former);
+    return earlier <= ANCESTRY_ROOT || earlier == ancestry_last(former);
 }
 
 bool
 ancestry_misses(uint64_t ancestry, uint64_t other)
 {
-    return ancestry_is_settled(ancestry) && ancestry_is_settled(other) &&
-        !has_tag(ancestry, ancestry_last(other)) && RULE(ANCESTRY);
-}
-
-bool
-ancestry_repeats(uint64_t ancestry, uint64_t other)
-{
-    return (ancestry & ANCESTRY_PENDING) && ancestry_is_settled(other) &&
-        has_tag(other, ancestry_last(ancestry)) && RULE(ANCESTRY);
+    xassert(ancestry_is_valid(ancestry) && ancestry_is_valid(other));
+    return ancestry != 0 && other != 0 && !has_tag(ancestry, ancestry_last(other)) &&
+        RULE(ANCESTRY);
 }

@@ -46,22 +46,14 @@ could_win(const struct candidacy *c)
     return c->result == ELECTION_WON || c->result == ELECTION_NEEDS_TIME;
 }
 
-/* Is the vote of the member with the newest data missing? A restored backup is on one member alone,
- * which may have a slow disk, or stand itself. If its disk has failed, the others go on, provided
- * that they have every confirmed write. Only if could_win. */
+/* Is the vote of the member with the newest data missing? It may have a slow disk, or stand itself.
+ * If its disk has failed, the others go on, provided that they have every confirmed write. */
 static bool
 lacks_best(const struct candidacy *c)
 {
+    xassert(could_win(c) && c->elected.winner >= 0);
     return c->step == CANDIDACY_HOLDS && c->election.answer[c->elected.winner].data < c->best &&
         (!c->best_excused || c->elected.may_lack);
-}
-
-/* Is the answer of a member missing that had a restored backup in an earlier attempt? This
- * candidate's token would be above the backup's, which could then never win. Only if could_win. */
-static bool
-misses_backup(const struct candidacy *c)
-{
-    return c->step == CANDIDACY_ASKS && c->election.answer[c->elected.winner].data < c->backup;
 }
 
 /* Have all answered that will, or whose answer would change anything? */
@@ -69,8 +61,7 @@ static bool
 is_settled(struct candidacy *c, const struct candidacy_now *now)
 {
     int64_t later = c->step == CANDIDACY_ASKS && now->insists ? 0 : LATER_MS;
-    bool enough = c->self >= 0 && could_win(c) && !lacks_best(c) && !misses_backup(c) &&
-        !now->surveys;
+    bool enough = c->self >= 0 && could_win(c) && !lacks_best(c) && !now->surveys;
     if (enough && c->enough_ms == 0)
         c->enough_ms = now->ms;
     return c->open == 0 || now->ms - c->since_ms > ASK_MS ||
@@ -152,6 +143,7 @@ hear_all(struct candidacy *c, const struct candidacy_now *now)
     if (c->step == CANDIDACY_ASKS)
         return c->alive && !now->insists ? candidacy_rest(c, now, CANDIDACY_NOT_NEEDED)
                                          : CANDIDACY_STAND;
+    xassert(c->step == CANDIDACY_HOLDS && c->token == now->promised);
     if (c->result == ELECTION_NEEDS_TIME)
         return CANDIDACY_WAIT;
     if (c->elected.winner == c->self)

@@ -55,7 +55,6 @@ struct candidacy {
     uint64_t best;     /* token of the data that would have won before anybody held */
     int best_member;   /* it has these data */
     bool best_excused; /* it cannot store its vote, and its data are the group's own */
-    uint64_t backup;   /* the highest token of a pending restore, in the answers of any attempt */
 };
 
 struct candidacy_now {

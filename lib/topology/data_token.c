@@ -9,6 +9,7 @@ static void
 record_token(const struct votes_store *s, uint64_t token, bool own)
 {
     uint64_t ancestry = atomic_load(&s->sh->next_ancestry);
+    xassert(ancestry_is_valid(ancestry));
     bool same = s->file->data == token && s->file->ancestry == ancestry;
     if (!atomic_load(&s->sh->known) || (same && (!own || s->file->led == token)))
         return;
@@ -53,6 +54,7 @@ data_token_set(const struct votes_store *s, uint64_t token, bool complete)
 void
 data_token_own(const struct votes_store *s, uint64_t token)
 {
+    xassert(token != 0);
     record_token(s, token, true);
     publish_token(s->sh, token, true);
 }
@@ -115,51 +117,23 @@ data_token_load(struct votes_sh *v, const struct token_file *f,
     return token;
 }
 
-/* ---- backups --------------------------------------------------------------------------------- */
+/* ---- backups, under sentinels ---------------------------------------------------------------- */
 
 void
-data_token_restore(struct token_file *f, uint64_t now_s, uint64_t checksum)
+data_token_restore(struct token_file *f, uint64_t now_s)
 {
-    if (f->ancestry == 0 && f->list.version.token != 0) /* an older version has admitted the disk */
-        f->ancestry = ANCESTRY_ROOT;
-    f->ancestry = ancestry_restore(f->ancestry, checksum);
     f->data = election_forced_token(f->promised, now_s);
-    f->led = f->from = f->ancestry_since = 0;
+    f->led = f->from = f->ancestry = f->ancestry_since = 0;
     f->list = (struct member_list){0}; /* the backup may go to other machines */
     f->restored = true;
     f->copied = false;
     f->end.next = 0;
 }
 
-int64_t
-data_token_restored_s(uint64_t backup)
-{
-    return (int64_t)(backup - ELECTION_FORCED_STEP);
-}
-
 bool
 data_token_is_restored(const struct token_file *f, uint64_t token)
 {
     return f->restored && f->data == token;
-}
-
-bool
-data_token_is_pending(const struct token_file *f)
-{
-    return f->restored && (f->ancestry & ANCESTRY_PENDING);
-}
-
-void
-data_token_settle_restore(const struct votes_store *s)
-{
-    if (!(atomic_load(&s->sh->ancestry) & ANCESTRY_PENDING))
-        return;
-    struct token_file f = *s->file;
-    f.ancestry &= ~ANCESTRY_PENDING;
-    s->write(s->arg, &f);
-    s->sh->backup = 0;
-    atomic_store(&s->sh->next_ancestry, f.ancestry);
-    atomic_store(&s->sh->ancestry, f.ancestry);
 }
 
 /* The tokens alone do not tell: a replica also hears a higher one than it has promised when

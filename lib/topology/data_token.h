@@ -1,6 +1,7 @@
 /* data_token.h - which primary wrote a server's data, and whether the data are complete.
  *
- * Elections compare these tokens. A restored backup gets one above all that were given.
+ * Elections compare these tokens. Under sentinels a restored backup gets one above all that were
+ * given. A member that votes restores by ordinary writes instead (cli/restore/restore_member.h).
  *
  * Process: the replicator; the master and the loader at a start. Locks, clocks, sockets: none.
  * Fails: if the disk cannot be written, the files later count as nobody's or an older primary's.
@@ -33,17 +34,11 @@ struct data_token_files {
 uint64_t data_token_load(struct votes_sh *v, const struct token_file *f,
     const struct data_token_files *files, bool *whole);
 
-/* ---- backups; times are seconds since 1970 ---- */
+/* ---- backups, under sentinels ---- */
 
-/* Prepares the file for a start with the backup that has this checksum. */
-void data_token_restore(struct token_file *f, uint64_t now_s, uint64_t checksum);
-/* When the backup with this token was restored. */
-int64_t data_token_restored_s(uint64_t backup);
+/* Prepares the file for a start with a backup. now_s: seconds since 1970. */
+void data_token_restore(struct token_file *f, uint64_t now_s);
 bool data_token_is_restored(const struct token_file *f, uint64_t token);
-/* Is the backup meant to replace a voting group's data? */
-bool data_token_is_pending(const struct token_file *f);
-/* The server does not vote, so its backup is not meant for a voting group that it joins later. */
-void data_token_settle_restore(const struct votes_store *s);
 /* A backup's token, until the group adopts it or this server follows a primary; 0: none. */
 uint64_t data_token_backup(const struct votes_store *s);
 /* The group has gone on without the backup, which does not count any more. */

@@ -63,7 +63,7 @@ void
 elector_hear(
     struct elector *e, const struct elector_facts *f, unsigned i, const struct votes_answer *answer)
 {
-    xassert(i < e->members);
+    xassert(i < e->members && ancestry_is_valid(answer->ancestry));
     struct elector_peer *p = &e->peer[i];
     const struct member_list *list = &answer->list;
     uint64_t wish = e->wish_sum;
@@ -86,7 +86,7 @@ elector_hear(
         e->id = list->id;
 }
 
-/* Data without a list in force, such as a restored backup, may exist nowhere else. */
+/* Data without a list in force may exist nowhere else. */
 void
 elector_hear_disk_fault(struct elector *e, unsigned i)
 {
@@ -110,13 +110,13 @@ elector_is_twice(const struct elector *e, unsigned i)
     return false;
 }
 
-/* A primary admits a disk by giving it the list. A restore takes the list away, but not the
- * ancestry. Versions without lists have only their data to show. */
+/* A primary admits a disk by giving it the list. Versions without lists have only their data to
+ * show. */
 static bool
 is_admitted(const struct elector_peer *p)
 {
     const struct votes_answer *said = &p->answer;
-    return p->vote == MEMBERSHIP_VOTE && !ancestry_is_unrelated(said->ancestry) &&
+    return p->vote == MEMBERSHIP_VOTE &&
         (said->list.version.token != 0 || (said->data != 0 && !said->outside));
 }
 
@@ -195,8 +195,8 @@ ignore_data(struct election_answer *ballot)
 }
 
 /* Tokens from outside order the servers that become a group together. They say nothing beside a
- * voter that has the group's own data. After a takeover or a restore the group may have no ID yet,
- * and then its tag shows these data. */
+ * voter that has the group's own data. After a takeover the group may have no ID yet, and then its
+ * tag shows these data. */
 static void
 ignore_outside_tokens(struct elector *e)
 {
@@ -204,7 +204,7 @@ ignore_outside_tokens(struct elector *e)
     bool has_data = false;
     for (unsigned i = 0; i < e->members; i++) {
         const struct votes_answer *said = &e->peer[i].answer;
-        bool tagged = ancestry_is_settled(said->ancestry) && said->ancestry != ANCESTRY_ROOT;
+        bool tagged = said->ancestry > ANCESTRY_ROOT;
         has_data |= ballot[i].holds && (said->list.id != 0 || tagged) &&
             (ballot[i].data != 0 || ballot[i].keys != ELECTION_NO_KEYS);
     }
@@ -284,61 +284,25 @@ choose_side(const struct elector *e, unsigned voters, unsigned diverged)
                                                             : 0;
 }
 
-/* A member repeats a restore if it has started late, or has a new disk and the old arguments. A
- * voter whose data descend from that backup overrules it. One that has lost these data does not
- * vouch for it, because an absent member may still have them. */
-static void
-overrule_repeated_backups(struct elector *e, unsigned backups, unsigned others)
-{
-    for (unsigned i = 0; backups >> i; i++) {
-        for (unsigned k = 0; (backups >> i & 1) && others >> k; k++) {
-            const struct votes_answer *said = &e->peer[k].answer;
-            if (!(others >> k & 1) || !ancestry_repeats(e->peer[i].answer.ancestry, said->ancestry))
-                continue;
-            if (said->data != 0 && said->data >= said->ancestry_since)
-                e->overruled |= 1u << i;
-            else
-                e->vote.election.answer[k].new_disk = true;
-        }
-    }
-}
-
-/* Is one of `backups` whole, and the newest of all voters' data? */
-static bool
-backup_wins(const struct elector *e, unsigned backups, unsigned others)
-{
-    uint64_t backup = 0, other = 0;
-    for (unsigned i = 0; i < e->members; i++) {
-        const struct votes_answer *said = &e->peer[i].answer;
-        if ((backups >> i & 1) && said->memory == ELECTION_WHOLE && said->data > backup)
-            backup = said->data;
-        if ((others >> i & 1) && said->data > other)
-            other = said->data;
-    }
-    return backup > other;
-}
-
 static void
 settle_divergence(struct elector *e)
 {
     struct election *election = &e->vote.election;
-    unsigned listed = 0, backups = 0, emptied = 0;
+    unsigned listed = 0, emptied = 0;
     for (unsigned i = 0; i < e->members; i++) {
         const struct votes_answer *said = &e->peer[i].answer;
         if (!election->answer[i].holds || said->ancestry == 0)
             continue;
         if (said->data == 0)
             emptied |= 1u << i;
-        else if (said->ancestry & ANCESTRY_PENDING)
-            backups |= 1u << i;
         else
             listed |= 1u << i;
     }
     unsigned diverged = diverged_from(e, listed, listed);
     unsigned side = diverged ? choose_side(e, listed, diverged) : 0;
     e->overruled = side ? diverged & ~side : 0;
-    overrule_repeated_backups(e, backups, (listed | emptied) & ~e->overruled);
-    election->diverged = side || backup_wins(e, backups & ~e->overruled, listed) ? 0 : diverged;
+    election->diverged = side ? 0 : diverged;
+    xassert((diverged & ~listed) == 0 && (side & ~listed) == 0);
     /* a member that has lost its data must not vouch for those of another ancestry */
     unsigned ignored = e->overruled | diverged_from(e, emptied, listed & ~e->overruled);
     for (unsigned i = 0; ignored >> i; i++)
@@ -428,8 +392,6 @@ count_answers(struct elector *e, const struct elector_facts *f)
         v->election.answer[i] = ballot_of(e, f, p);
         if (p->answer.promised > e->newest && elector_is_token(f->promised, p->answer.promised))
             e->newest = p->answer.promised;
-        if ((p->answer.ancestry & ANCESTRY_PENDING) && p->answer.data > v->backup)
-            v->backup = p->answer.data;
         answered++;
     }
     if (e->by_wish) {
@@ -562,12 +524,13 @@ static uint64_t
 next_ancestry(const struct elector *e, const struct elector_facts *f)
 {
     uint64_t ancestry = e->peer[e->vote.elected.winner].answer.ancestry;
-    ancestry = ancestry ? ancestry & ~ANCESTRY_PENDING : ANCESTRY_ROOT;
+    ancestry = ancestry ? ancestry : ANCESTRY_ROOT;
     if (e->forced || (e->next.version.token != 0 && 2 * count_admitted(e) <= e->members))
         ancestry = ancestry_fork(ancestry, f->random);
     for (unsigned i = 0; i < e->members; i++)
         if (e->vote.elected.here >> i & 1)
             ancestry = ancestry_merge(ancestry, e->peer[i].answer.ancestry);
+    xassert(ancestry != 0 && ancestry_is_valid(ancestry));
     return ancestry;
 }
 
@@ -575,6 +538,7 @@ static enum elector_action
 win_election(struct elector *e, const struct elector_facts *f)
 {
     xassert(e->vote.self >= 0 && e->vote.token == f->promised);
+    xassert(e->vote.elected.winner >= 0 && (e->vote.elected.here >> e->vote.elected.winner & 1));
     /* keys without a token, in a group that has had a primary, may be only a part of its data */
     e->vote.elected.may_lack |= e->list.version.token != 0 &&
         e->peer[e->vote.elected.winner].answer.keys != ELECTION_NO_KEYS;
@@ -719,7 +683,7 @@ elector_reset(struct elector *e)
 {
     e->vote.step = CANDIDACY_RESTS;
     e->vote.again_ms = e->probed_ms = e->invited_ms = 0;
-    e->vote.found = e->vote.backup = e->order = e->newest = 0;
+    e->vote.found = e->order = e->newest = 0;
     e->place = 0;
     e->next.version = (struct membership_version){0};
     e->by_wish = e->wish_answered = e->deferred = false;

@@ -70,7 +70,7 @@ struct elector {
     uint64_t next_token;    /* ELECTOR_STAND */
     struct member_list won; /* ELECTOR_LEAD */
     uint64_t ancestry;      /* ELECTOR_LEAD: of the new term */
-    unsigned overruled;     /* ELECTOR_LEAD: voters with diverged data or a repeated backup */
+    unsigned overruled;     /* ELECTOR_LEAD: voters with diverged data */
     bool explains, reports; /* ELECTOR_END: log vote.why; tell the primary vote.elected.here */
     /* ---- private ---- */
     struct member_list list, next; /* the newest when the attempt began, and since */

@@ -3,7 +3,7 @@
  * Names and passwords do not tell groups apart, and an address may pass from one group to another
  * while name servers still give the old answer. So a group has a random ID, which travels with its
  * list of members. A primary creates one only when every member has reported that it has none, so a
- * group never gets two. A server drops its ID only when it leaves the group or restores a backup.
+ * group never gets two. A server drops its ID only when it leaves the group.
  *
  * A server without an ID is new, has lost its disk, or runs 0.5.0. Then the members' addresses
  * decide, as they are written.

@@ -51,14 +51,6 @@ lease_rules_follows(uint64_t promised, uint64_t token)
     return token != 0 && (token >= promised || !RULE(FOLLOW_HIGHER));
 }
 
-enum lease_backup
-lease_rules_backup(int64_t restored_s, int64_t up_s, int64_t asked_s, int64_t now_s)
-{
-    if (asked_s - up_s > restored_s)
-        return LEASE_BACKUP_COUNTS;
-    return now_s - up_s > restored_s ? LEASE_BACKUP_ASK_AGAIN : LEASE_BACKUP_IS_LATE;
-}
-
 bool
 lease_rules_counts(bool forgets, bool answers)
 {

@@ -36,14 +36,6 @@ int64_t lease_rules_end(int64_t had, int64_t since, int64_t lasts, int64_t now, 
 /* Does a member that holds for `promised` follow a leader with this token? */
 bool lease_rules_follows(uint64_t promised, uint64_t token);
 
-/* A backup was restored at a member, which finds another one that leads. If that one was started later, all had been
- * ended for the backup, and the group takes it. Else the group has gone on, and the member copies its data. The leader
- * said for how long it has run (up_s) at any time between the question and now: so one may have to ask again. Times in
- * seconds since 1970. */
-enum lease_backup { LEASE_BACKUP_COUNTS, LEASE_BACKUP_IS_LATE, LEASE_BACKUP_ASK_AGAIN };
-enum lease_backup lease_rules_backup(
-    int64_t restored_s, int64_t up_s, int64_t asked_s, int64_t now_s);
-
 /* Does its following prolong the lease? forgets: the member has lost its promises, and made none since, so it
  * may have held for a newer leader. answers: the leader has a lease without it. */
 bool lease_rules_counts(bool forgets, bool answers);

@@ -1,6 +1,7 @@
 /* promise.c - see promise.h. */
 #include "lib/topology/promise.h"
 
+#include "lib/base/xassert.h"
 #include "lib/topology/data_token.h"
 #include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
@@ -15,7 +16,7 @@ higher(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* A candidate's token must also be above a restored backup's, and one that could not be stored. */
+/* A candidate's token must also be above that of the data, and one that could not be stored. */
 static uint64_t
 highest_token(const struct votes_sh *v)
 {
@@ -95,10 +96,10 @@ promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct
     a->lasts_ms = bound_ms(v, f->now_ns);
     a->alive = a->leads != 0 || hears_primary(f);
     a->unserved = a->leads == 0 || !lease_state_lasts(v, f->now_ns);
-    a->outside = a->list.version.token == 0 && a->data != 0 && a->data != v->backup;
-    bool admitted = a->list.version.token != 0 || (a->data != 0 && !a->outside);
+    a->outside = a->list.version.token == 0 && a->data != 0;
+    bool admitted = a->list.version.token != 0;
     a->ancestry = admitted ? atomic_load(&v->ancestry) : 0;
-    if (admitted && a->data == 0 && !ancestry_is_settled(a->ancestry)) /* in its first copy */
+    if (admitted && a->data == 0 && a->ancestry == 0) /* in its first copy */
         a->ancestry = atomic_load(&v->next_ancestry);
     a->ancestry_since = atomic_load(&v->ancestry_since);
     a->keys = keys_of(f);
@@ -156,18 +157,6 @@ promise_ancestry(const struct votes_sh *v)
 
 /* ---- a replica ------------------------------------------------------------------------------- */
 
-static enum promise_verdict
-judge_backup(const struct promise_offer *o, uint64_t ancestry)
-{
-    if (!o->votes || o->up_s < 0 || ancestry_repeats(ancestry, o->ancestry))
-        return PROMISE_DROP_BACKUP;
-    enum lease_backup backup = lease_rules_backup(
-        data_token_restored_s(o->backup), o->up_s, o->asked_s, o->now_s);
-    if (backup == LEASE_BACKUP_ASK_AGAIN)
-        return PROMISE_ASK_AGAIN;
-    return backup == LEASE_BACKUP_COUNTS ? PROMISE_KEEP_BACKUP : PROMISE_DROP_BACKUP;
-}
-
 /* Two takeovers may choose the same token, and this member may have followed the other one. */
 static bool
 has_elected(const struct votes_sh *v, const struct promise_offer *o)
@@ -180,6 +169,7 @@ enum promise_verdict
 promise_judge(const struct votes_sh *v, const struct promise_offer *o)
 {
     uint64_t promised = atomic_load(&v->promised), ancestry = atomic_load(&v->ancestry);
+    xassert(ancestry_is_valid(ancestry) && ancestry_is_valid(o->ancestry));
     /* Two members that followed each other would never notice that nobody leads. Others may follow a
      * replica, but the token of one without a list is not the group's. */
     if (!o->leads && o->votes && !(atomic_load(&v->unlisted) && o->has_list))
@@ -195,8 +185,6 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
     bool is_new = atomic_load(&v->data) == 0 && v->list.version.token == 0;
     if (o->votes && o->named && !lease_rules_counts(is_new && promised != o->token, o->serves))
         return PROMISE_DEPOSE;
-    if (o->backup)
-        return judge_backup(o, ancestry);
     /* A takeover may have chosen the very token of the data that it gave up. */
     if (ancestry_misses(ancestry, o->ancestry) &&
         (atomic_load(&v->data) == o->token || atomic_load(&v->led) == o->token))

@@ -59,25 +59,19 @@ uint64_t promise_ancestry(const struct votes_sh *v);
 /* The other server's first reply on a link, and this server's circumstances. */
 struct promise_offer {
     uint64_t token, ancestry;
-    bool leads, serves;     /* it is a primary, or is being asked to become one; it has a lease */
-    bool named;             /* its list names this server */
-    bool has_list;          /* it has a list in force */
-    bool same_list;         /* its list has the same text as this server's */
-    int64_t up_s;           /* for how long it has run; -1: not stated */
-    int64_t asked_s, now_s; /* wall clock */
-    bool votes;             /* this server has quorum-members */
-    uint64_t backup;        /* data_token_backup */
+    bool leads, serves; /* it is a primary, or is being asked to become one; it has a lease */
+    bool named;         /* its list names this server */
+    bool has_list;      /* it has a list in force */
+    bool same_list;     /* its list has the same text as this server's */
+    bool votes;         /* this server has quorum-members */
 };
 enum promise_verdict {
-    PROMISE_FOLLOW,      /* store its token and list before any acknowledgement */
-    PROMISE_DROP_BACKUP, /* likewise, after data_token_drop_backup */
-    PROMISE_NO_PRIMARY,  /* this one and the rest refuse the link */
+    PROMISE_FOLLOW,     /* store its token and list before any acknowledgement */
+    PROMISE_NO_PRIMARY, /* this one and the rest refuse the link */
     PROMISE_BAD_TOKEN,
-    PROMISE_SPLIT_OFF,   /* servers of another list have gone on without asking this member */
-    PROMISE_FORGOTTEN,   /* it needs this server, which has lost its promises */
-    PROMISE_DEPOSE,      /* likewise, but it cannot know: promise the token after its own */
-    PROMISE_ASK_AGAIN,   /* the reply took too long to decide about the backup */
-    PROMISE_KEEP_BACKUP, /* promise the backup's token, which deposes that primary */
+    PROMISE_SPLIT_OFF, /* servers of another list have gone on without asking this member */
+    PROMISE_FORGOTTEN, /* it needs this server, which has lost its promises */
+    PROMISE_DEPOSE,    /* likewise, but it cannot know: promise the token after its own */
 };
 enum promise_verdict promise_judge(const struct votes_sh *v, const struct promise_offer *o);
 /* Call it before an acknowledgement leaves. copies: the link is a candidate's. False: it must state

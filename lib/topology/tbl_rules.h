@@ -15,8 +15,8 @@ RULE_ROW(
     OWN_VOTE, VOTERS, "a leader that was taken out of the list of members does not count itself")
 RULE_ROW(HOLD_HIGHER, VOTERS, "a member holds only for a higher token than all before it")
 RULE_ROW(FOLLOW_HIGHER, VOTERS, "a member follows no leader with a lower token than it holds for")
-RULE_ROW(FORCED_TOKEN, VOTERS, "a backup or a forced election takes its token from the time of day")
-RULE_ROW(ANCESTRY, VOTERS, "tokens do not order data that have missed a restore or a takeover")
+RULE_ROW(FORCED_TOKEN, SENTINELS, "a backup or a takeover takes its token from the time of day")
+RULE_ROW(ANCESTRY, VOTERS, "tokens do not order data that have missed a takeover")
 RULE_ROW(TAKEN_IN, VOTERS,
     "a server that has lost its promises joins a leader that has a lease without it")
 RULE_ROW(

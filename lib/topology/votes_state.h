@@ -106,7 +106,6 @@ struct votes_sh {
     _Atomic uint64_t successor, handover;
     char why[VOTES_WHY];          /* why no primary serves clients; "": one does. Under CONFIG */
     _Atomic int64_t forced_ns;    /* KVSTASH TAKEOVER counts until then; a worker sets it */
-    uint64_t backup;              /* the token of a restored backup, as in the file at the start */
     struct token_position loaded; /* the first loader writes this, and the master reads it */
     int64_t wish_ms; /* since_ms of the last wish that it followed as a primary; replicator only */
     _Atomic uint64_t ancestry, ancestry_since; /* as in struct token_file */

@@ -174,6 +174,10 @@ from_named(struct boot_choice *c, const struct boot_facts *f)
         say(c, BOOT_REFUSE, "%s", f->region.why); /* its data would be lost */
         return;
     }
+    if (f->gives_up) {
+        say(c, BOOT_EMPTY, "starting empty: the group gets the data of --restore-from when it has a primary");
+        return;
+    }
     if (f->forced == LOADING_NOTHING) {
         say(c, BOOT_REFUSE, "--restore-from: %s", f->named->why);
         return;
@@ -443,7 +447,7 @@ boot_decide(struct boot_choice *c, const struct boot_facts *f)
     tell_way_back(c, f);
     if (r->found == BOOT_FOUND_FOREIGN)
         say(c, BOOT_REFUSE, "%s", r->why);
-    else if (f->named)
+    else if (f->named || f->gives_up)
         from_named(c, f);
     else if ((r->found == BOOT_FOUND_USELESS && (r->whose != BOOT_FORMER || !r->keepable)) || (r->found == BOOT_FOUND_ELSEWHERE && r->why[0]))
         say(c, BOOT_REFUSE, "%s", r->why);

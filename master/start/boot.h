@@ -109,6 +109,7 @@ struct boot_facts {
     enum loading_source forced;
     const struct survey_file *named; /* NULL: not given */
     struct loading_restore until;    /* where --restore-until stops in it */
+    bool gives_up; /* a member's own data cannot be used, and a backup is to replace them */
 };
 
 /* ---- the choice -------------------------------------------------------------------------------- */

@@ -16,6 +16,7 @@
 
 #define LINE_BYTES 51                     /* three numbers, each with what follows it */
 #define ARGUMENT_BYTES 19                 /* the second line: a number and a digit */
+#define MEMBER_BYTES 34                   /* the third line: two numbers */
 #define FNV_PRIME UINT64_C(0x100000001b3) /* of the hash FNV-1a with 64 bits */
 
 uint64_t
@@ -123,23 +124,27 @@ restored_note(const char *dir, const struct restored *r)
 struct restored_argument
 restored_read_argument(const char *dir)
 {
-    char line[ARGUMENT_BYTES + 1] = "";
+    char line[ARGUMENT_BYTES + 1] = "", more[MEMBER_BYTES + 1] = "";
     struct restored_argument a = {.known = true};
     bool whole = read_line(dir, line, ARGUMENT_BYTES, LINE_BYTES) &&
         sscanf(line, "%" SCNx64, &a.checksum) == 1;
     a.replicated = line[ARGUMENT_BYTES - 2] == '1';
+    if (whole && read_line(dir, more, MEMBER_BYTES, LINE_BYTES + ARGUMENT_BYTES) &&
+        sscanf(more, "%" SCNx64 " %" SCNx64, &a.receipt, &a.file) != 2)
+        a.receipt = 0;
     return whole ? a : (struct restored_argument){0};
 }
 
 bool
 restored_note_argument(const char *dir, const struct restored_argument *a)
 {
-    char line[ARGUMENT_BYTES + 1];
+    char line[ARGUMENT_BYTES + MEMBER_BYTES + 1];
     read_error = 0;
     const bool is_empty = restored_read(dir).checksum == 0;
     errno = read_error;
     if (read_error != 0 || (is_empty && !restored_note(dir, &(struct restored){0})))
         return false;
-    snprintf(line, sizeof line, "%016" PRIx64 " %d\n", a->checksum, a->replicated);
-    return write_line(dir, 0, line, ARGUMENT_BYTES, LINE_BYTES);
+    snprintf(line, sizeof line, "%016" PRIx64 " %d\n%016" PRIx64 " %016" PRIx64 "\n", a->checksum,
+        a->replicated, a->receipt, a->file);
+    return write_line(dir, 0, line, ARGUMENT_BYTES + MEMBER_BYTES, LINE_BYTES);
 }

@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/crc.h"
 #include "lib/base/log/log.h"
 #include "lib/base/supervise.h"
+#include "lib/base/xassert.h"
 #include "master/handover.h"
 #include "master/start/identity.h"
 #include "master/supervise/resize.h"
@@ -197,48 +197,40 @@ has_own_lineage(const struct survey_file *f, const char *dir)
         memcmp(lineage, f->lineage, sizeof lineage) == 0;
 }
 
-/* Has the server run with this argument, and may the file be a backup of its data? Servers that
- * replicate have different lineages, so for them any file may be. `last`: the noted restore. */
+/* Has the server run with this argument, and may the file be a backup of its data? An export may
+ * be. Servers that replicate have different lineages, so for them any file may be. */
 static bool
 is_forgotten(const struct start_data *d, const char *dir, const struct restored *last)
 {
     const struct restored_argument noted = restored_read_argument(dir);
     if (noted.known ? noted.checksum != d->argument : last->checksum == 0)
         return false;
-    if (last->checksum == 0) /* this member lacked the file, which may only have come late */
-        return d->named.stamp.argument == d->argument;
-    return noted.replicated || is_member(d) ||
+    return noted.replicated || d->named.exported ||
         settings_number(d->settings, PARAM_CLUSTER_ENABLED) || has_own_lineage(&d->named, dir);
 }
 
 /* Sentinels would prefer a backup to the newer data of this server's replicas. */
 static bool
-has_managed_replicas(const struct start_data *d, const char *dir)
+has_managed_replicas(const char *dir)
 {
     struct token_file f;
-    return !is_member(d) && restored_read_argument(dir).replicated && token_file_read(&f, dir) &&
-        f.managed;
+    return restored_read_argument(dir).replicated && token_file_read(&f, dir) && f.managed;
 }
 
 /* Returns whether the argument is forgotten and has no effect. If the restored data were lost, a
- * later backup counts as the same restore again, which a voting group recognizes by its checksum. */
+ * later backup counts as the same restore again. */
 static bool
 name_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
 {
     const struct restored last = restored_read(names->dir);
-    const struct restore_stamp *stamp = &d->named.stamp;
     facts->forced = survey_named(&d->named, d->restore_from, names);
     if (is_forgotten(d, names->dir, &last)) {
         d->backup.checksum = last.checksum;
         return last.checksum == 0 || has_outlived(&d->choice, &last) ||
-            has_managed_replicas(d, names->dir);
+            has_managed_replicas(names->dir);
     }
-    if (facts->forced == LOADING_NOTHING)
-        return false;
-    bool is_stamped = stamp->argument == d->argument && stamp->backup != 0;
-    d->backup.checksum = is_member(d) && last.checksum == 0 && is_stamped
-        ? stamp->backup
-        : restored_checksum(&d->named);
+    if (facts->forced != LOADING_NOTHING)
+        d->backup.checksum = restored_checksum(&d->named);
     return false;
 }
 
@@ -264,14 +256,7 @@ name_log(struct start_data *d, struct boot_facts *facts, const struct survey_nam
 static bool
 choose_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
 {
-    if (is_member(d) && !d->restore_until && access(d->restore_from, F_OK) != 0 &&
-        errno == ENOENT) {
-        log_warning("--restore-from has no effect: there is no %s here. This member gets the "
-                    "backup's data from the one that has restored it",
-            d->restore_from);
-        d->restore_from = NULL; /* all members may have the same arguments */
-        return true;
-    }
+    xassert(!is_member(d));
     struct restored done = restored_read(names->dir);
     if (!has_outlived(&d->choice, &done))
         done = (struct restored){0};
@@ -301,6 +286,23 @@ choose_backup(struct start_data *d, struct boot_facts *facts, const struct surve
     return true;
 }
 
+/* A member starts from its own data, because its backup may turn out not to count. But these data
+ * must not keep it from starting: they may be the reason for the restore. */
+static void
+give_up_unusable_data(struct start_data *d, struct boot_facts *facts)
+{
+    char why[SURVEY_WHY_MAX];
+    const struct boot_choice *c = &d->choice;
+    if (c->what == BOOT_REFUSE)
+        snprintf(why, sizeof why, "%s", c->text);
+    else if (c->what != BOOT_LOAD || c->upgrade || prove_whole(c->source, c->path, why, sizeof why))
+        return;
+    facts->gives_up = true;
+    boot_decide(&d->choice, facts);
+    if (c->what != BOOT_REFUSE)
+        log_warning("this member's own data cannot be used: %s", why);
+}
+
 bool
 start_data_choose(struct start_data *d)
 {
@@ -319,6 +321,8 @@ start_data_choose(struct start_data *d)
             !settings_number(d->settings, PARAM_CLUSTER_ENABLED),
         .files = &d->files};
     boot_decide(&d->choice, &facts);
+    if (d->awaits_backup)
+        give_up_unusable_data(d, &facts);
     d->own_ticket = last_ticket(&d->choice);
     if (d->restore_from && !choose_backup(d, &facts, &names))
         return leave(d);
@@ -571,7 +575,7 @@ tell_of_restore(const struct start_data *d, const char *dir)
     if (d->restore_from && d->restore_until && settings_text(d->settings, PARAM_REPLICAOF)[0])
         log_warning("this server is a replica, so its primary will replace the restored data; to "
                     "keep them, restore without replicaof");
-    if (d->restore_from || last.checksum == 0 || has_outlived(&d->choice, &last))
+    if (d->restore_from || is_member(d) || last.checksum == 0 || has_outlived(&d->choice, &last))
         return;
     if (d->choice.what == BOOT_EMPTY || restored_checksum(d->choice.file) != last.checksum)
         log_warning("the server does NOT have the data of the last --restore-from: they were never "
@@ -618,16 +622,6 @@ check_end(const char *dir)
             dir, strerror(errno));
 }
 
-/* The checksum includes the time of the flush, because last-flush means other data after each one.
- * If kvstash.restored names this backup, choose_backup has found that its data were lost. */
-static bool
-store_backup_token(const struct start_data *d, const char *dir)
-{
-    uint64_t checksum = crc64(d->backup.checksum, &d->until.found_s, sizeof d->until.found_s);
-    bool lost = restored_read(dir).checksum == d->backup.checksum;
-    return token_file_restore(dir, d->choice.ticket + 1, checksum, lost);
-}
-
 bool
 start_data_take(struct start_data *d)
 {
@@ -650,10 +644,8 @@ start_data_take(struct start_data *d)
     if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w)))
         return false;
     /* only now: a start that finds the old region must not take it for the backup */
-    if (restores && !store_backup_token(d, w.dir))
+    if (restores && !token_file_restore(w.dir, d->choice.ticket + 1))
         return abandon(d, TOKEN_FAULT);
-    restore_stamp_set((struct restore_stamp){.argument = d->argument,
-        .backup = restores ? d->backup.checksum : restored_read(w.dir).checksum});
     fit_loaders(d);
     fit_indexers(d);
     fit_cooler(d);

@@ -167,19 +167,22 @@ loads_copy(const struct start_load *s)
     return order_is_open(o) && (order_last(o).what & LOADING_RELOAD_COPY);
 }
 
-/* Keeps the note's second line current, so that the next start recognizes a forgotten argument. */
+/* Keeps the note's other lines current, so that the next start recognizes a forgotten argument. */
 static void
 note_argument(struct start_load *s)
 {
     const struct shm_region *r = s->heritage->region;
+    const uint64_t receipt = atomic_load(&((struct control_sh *)r->shared)->members) ? restoring_receipt(r->shared) : 0;
     bool replicates = s->argument != 0 &&
         (shm_mode_role(r) == SHM_FOLLOWS || replica_count(replica_shared(r->shared), REPLICA_IS_ONLINE, 0) > 0);
-    if (s->nameless || (s->noted.known && (s->noted.replicated || !replicates)))
+    bool is_current = s->noted.known && (s->noted.replicated || !replicates) && (receipt == 0 || receipt == s->noted.receipt);
+    if (s->nameless || s->undecided || is_current)
         return;
     const struct restored_argument was = restored_read_argument(s->dir);
     bool same = was.checksum == s->argument && (was.known || restored_read(s->dir).checksum == 0);
-    s->noted = (struct restored_argument){.known = true, .checksum = s->argument, .replicated = replicates || (same && was.replicated)};
-    if ((!same || s->noted.replicated != was.replicated) && !restored_note_argument(s->dir, &s->noted))
+    s->noted = (struct restored_argument){.known = true, .checksum = s->argument, .replicated = replicates || (same && was.replicated),
+        .receipt = receipt ? receipt : was.receipt, .file = same ? was.file : 0};
+    if ((!same || s->noted.replicated != was.replicated || s->noted.receipt != was.receipt) && !restored_note_argument(s->dir, &s->noted))
         log_warning("%s/" RESTORED_NAME " cannot be written: %s; remove --restore-from before the next start", s->dir, strerror(errno));
 }
 

@@ -20,6 +20,7 @@ struct start_load {
     bool nameless; /* it can hold no identity */
     struct restored backup; /* what --restore-from names; its ticket is drawn when it is loaded */
     uint64_t argument;      /* checksum of the text of --restore-from; 0: there is none */
+    bool undecided;         /* member_restore.h is yet to note that argument */
     struct restored_argument noted; /* start_load.c's: what kvstash.restored says of it */
     int64_t told_ns;
     bool runs;

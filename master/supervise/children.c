@@ -254,6 +254,10 @@ children_reap(struct children *c)
                 close(c->child[i].taken);
             c->child[i].pid = 0;
         }
+        if (info.si_pid == c->tool) {
+            c->tool = 0;
+            c->tool_status = info.si_code == CLD_EXITED ? info.si_status : -1;
+        }
         waitpid(info.si_pid, NULL, 0);
         info.si_pid = 0;
     }

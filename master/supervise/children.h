@@ -42,6 +42,8 @@ struct children {
     unsigned forks;        /* children started so far */
     int64_t orphan_ms;     /* patience with standbys that take no slot: on a machine that is busy with others they may just have had no turn */
     unsigned filtered;     /* deaths in a row by a filter of system calls */
+    pid_t tool;            /* a program that the master runs beside them (member_restore.h); 0: it has ended, */
+    int tool_status;       /* with this exit status; -1: by a signal */
     unsigned unserved;     /* deaths of those that never served, and were not killed by this one */
     unsigned step;         /* enum quiesce_step: what the workers are asked for (master/barrier.h), */
     int64_t step_ms;       /* and since when */

@@ -95,6 +95,10 @@ become_ready(struct serve *s)
     if (s->ready || s->load.runs)
         return;
     s->ready = true;
+    if (s->converts) {
+        order_give(control_of(s), ORDER_SHUTDOWN, CONTROL_END_SAVE | CONTROL_END_FORCE);
+        return;
+    }
     int64_t away_ns = handover_end();
     shm_upgrade_make_final(s->heritage->region);
     if (away_ns) {
@@ -224,6 +228,7 @@ serve_run(struct serve *s)
         children_reap(s->children);
         children_watch(s->children, config_value(&control_of(s)->config.live, PARAM_WORKER_TIMEOUT));
         usage_publish_master(control_of(s));
+        member_restore_watch(&s->restore, s->ready);
         s->failed = start_load_watch(&s->load);
         if (s->failed)
             return "the data cannot be loaded: shutting down";

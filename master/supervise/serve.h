@@ -9,7 +9,7 @@
 #include "master/supervise/ending.h"
 #include "master/supervise/repair.h"
 #include "master/settings/settings.h"
-#include "master/start/start_load.h"
+#include "master/start/member_restore.h"
 #include "master/upgrade.h"
 
 struct serve {
@@ -27,7 +27,9 @@ struct serve {
     struct repair repair;
     int end_signal;              /* that asked for the end; 0: none did */
     bool ready, file_gone, reload_waits;
+    bool converts;               /* it is a temporary server, which only loads and saves (member_backup.h) */
     struct start_load load;
+    struct member_restore restore;
     struct upgrade upgrade;
     const char *failed;          /* why the start or a load failed; NULL: it did not. Lies in the region */
 };

@@ -11,6 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/topology/ancestry.h"
 #include "lib/topology/data_token.h"
 
 #define NAME "kvstash.token"
@@ -81,6 +82,8 @@ parse(struct token_file *f, const char *text)
     more = strstr(text, "\nancestry ");
     if (more)
         sscanf(more, "\nancestry %16" SCNx64 " %" SCNu64, &f->ancestry, &f->ancestry_since);
+    if (!ancestry_is_valid(f->ancestry))
+        f->ancestry = f->ancestry_since = 0;
     more = strstr(text, "\nleases ");
     if (more)
         sscanf(more, "\nleases %9" SCNu32, &f->memory.leases_ms);
@@ -205,14 +208,12 @@ token_file_keep(const char *dir)
 
 /* The server's promise stays, so it can follow a primary that lives. */
 bool
-token_file_restore(const char *dir, uint64_t first, uint64_t checksum, bool lost)
+token_file_restore(const char *dir, uint64_t first)
 {
     struct token_file f;
     if (!token_file_read(&f, dir))
         return false;
-    if (lost)
-        f.ancestry = f.list.version.token = 0;
-    data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000), checksum);
+    data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000));
     f.from = first;
     return token_file_write(&f, dir);
 }

@@ -8,7 +8,7 @@
  *                          cut the files may be older, so a position that they state counts first.
  *                          With `restored`, the second number is the backup's first log sequence
  *                          number: older files are not the backup's
- *     ancestry HEX TOKEN   the restores and takeovers that the data descend from since that token
+ *     ancestry HEX TOKEN   the takeovers that the data descend from since that token
  *                          (topology/ancestry.h)
  *     copied               files that state no position are from before a full sync
  *     led TOKEN            the last one under which it led: its files have what it told clients
@@ -18,8 +18,8 @@
  *                          acknowledgement; the next start takes it out before it acknowledges anything. One of
  *                          6b70a199 leaves it there, so it counts only if no other region had the data since
  *     restored             these data come from a backup by order (--restore-from). Their token is higher
- *                          than all that were given, so they are the newest when the group begins again; a
- *                          leader that lives is not disturbed by them (topology/promise.c)
+ *                          than all that were given, so sentinels prefer them when the group begins
+ *                          again. A member that votes counts them as keys from outside its group
  *     engine TEXT          the sentinels' engine to which it belongs, for sentinels that have lost all
  *     engine-at ADDRESS .. where the sentinels are that run its members
  *     members ADDRESS ..   servers that may lead, this one too
@@ -56,10 +56,8 @@ bool token_file_check_end(const char *dir, uint64_t region);
 bool token_file_keep(const char *dir);
 /* Call it before a backup is loaded into a region whose log sequence numbers begin at `first`: if
  * the whole group was ended, this server leads next, with these data. On a new disk the server does
- * not know yet whether it belongs to a group. checksum: the same for this backup on every member.
- * lost: the server had restored it before, and has lost the data, so it counts as a new disk.
- * False, with errno: the file is as it was. */
-bool token_file_restore(const char *dir, uint64_t first, uint64_t checksum, bool lost);
+ * not know yet whether sentinels manage it. False, with errno: the file is as it was. */
+bool token_file_restore(const char *dir, uint64_t first);
 /* The server has only files that end at the log sequence number `last`. If a restore began after
  * that, they get their former token back. False, with errno: the file is as it was. */
 bool token_file_undo_restore(const char *dir, uint64_t last);

@@ -14,6 +14,7 @@
 #include "runtime/lua/function_store.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
+#include "lib/topology/ancestry.h"
 #include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
 #include "lib/topology/data_token.h"
@@ -95,7 +96,7 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
         atomic_store(&v->complete, f.restored);
         return 0;
     }
-    if (atomic_load(&c->members) != 0 && f.restored && !data_token_is_pending(&f))
+    if (atomic_load(&c->members) != 0 && f.restored)
         return 0; /* they are keys from before the group */
     const struct data_token_files files = {
         .next = atomic_load(&c->loading.ticket) + 1, .offset = s->offset, .known = known};
@@ -262,7 +263,6 @@ start(struct control_sh *c)
     atomic_store(&c->members, votes_split(v->list.version.token ? v->list.text : text, member));
     /* of a new region alone; the replicator takes it out of the file while the data are loaded */
     v->end = read && !atomic_load(&v->known) ? f.end : (struct token_end){0};
-    v->backup = read && data_token_is_pending(&f) ? f.data : 0;
     atomic_store(&v->ancestry, read ? f.ancestry : 0);
     atomic_store(&v->ancestry_since, read ? f.ancestry_since : 0);
     atomic_store(&v->next_ancestry, read ? f.ancestry : 0);
@@ -401,7 +401,8 @@ read_keys(const char *line, struct votes_answer *a)
     line += end;
     if (sscanf(line, FORM_ANCESTRY "%n", &ancestry, &since, &end) != 2)
         return line;
-    a->ancestry = ancestry;
+    a->outside |= !ancestry_is_valid(ancestry);
+    a->ancestry = ancestry_is_valid(ancestry) ? ancestry : 0;
     a->ancestry_since = since;
     return line + end;
 }

@@ -23,7 +23,6 @@
 
 #define ANSWER_MAX 4096u
 #define SAID_MAX CONNECT_WHY
-#define BACKUP_S 60 /* for sentinels and administrators to say whom its server follows */
 #define TAKEOVER_ADVICE                                                                            \
     ". To give up the writes that only absent servers have, run KVSTASH TAKEOVER here"
 
@@ -373,9 +372,7 @@ win(struct candidate *c, const struct elector_facts *f)
     for (unsigned i = 0; i < c->elector.members; i++)
         if (c->elector.overruled >> i & 1)
             log_warning("the data of %s:%u will be replaced: they have diverged from the group's "
-                        "after a restore or takeover, or are a backup that the group has had "
-                        "already. To go back to that backup, repeat the restore when that server "
-                        "has caught up",
+                        "after a takeover",
                 c->ask[i].link.to.host, c->ask[i].link.to.port);
     if (c->elector.vote.elected.may_lack)
         log_warning(
@@ -388,23 +385,11 @@ win(struct candidate *c, const struct elector_facts *f)
     return CANDIDATE_WINS;
 }
 
-/* Others lead, and nobody has told this server to follow them, which would settle whose data count (terms.c): a
- * backup must not replace theirs some day. */
-static void
-leave_old_backup(const struct candidate *c)
-{
-    uint64_t backup = hold_backup(c->r);
-    if (c->elector.vote.why == CANDIDACY_NOT_NEEDED && c->elector.vote.alive && backup &&
-        clock_wall_ms() / 1000 - data_token_restored_s(backup) > BACKUP_S)
-        hold_leave_backup(c->r);
-}
-
 static enum candidate_result
 rest(struct candidate *c, bool copied)
 {
     if (c->elector.reports)
         leader_report(c->r->leader, c->elector.vote.elected.here);
-    leave_old_backup(c);
     if (c->elector.explains)
         tell_why(c);
     end_all(c);

@@ -300,17 +300,12 @@ hold_store(struct replicator *r)
         .arg = r};
 }
 
-uint64_t
-hold_backup(struct replicator *r)
-{
-    const struct votes_store s = hold_store(r);
-    return data_token_backup(&s);
-}
-
 void
 hold_leave_backup(struct replicator *r)
 {
     const struct votes_store s = hold_store(r);
+    if (data_token_backup(&s) == 0)
+        return;
     data_token_drop_backup(&s);
     if (r->engine.cluster) {
         log_warning("the backup restored here will be replaced by the primary's data, because this "
@@ -318,11 +313,8 @@ hold_leave_backup(struct replicator *r)
                     "their slots, run kvstash-cli import --cluster --replace");
         return;
     }
-    log_warning("the backup restored here will be replaced by the data of the group's primary, "
-                "which was running at the time of the restore, or has had this backup already. To "
-                "restore it, let this server catch up, stop all servers of the group, delete "
-                "kvstash.restored here, then start this one with --restore-from, and the others "
-                "two seconds later");
+    log_warning("the backup restored here will be replaced by the data of the group's primary. To "
+                "restore it, run kvstash-cli restore");
 }
 
 /* Its clients are told no more, and another one of the group may lead. False: not yet. */
@@ -414,23 +406,19 @@ obey_sentinel(struct replicator *r, struct order_sh *o)
     return true;
 }
 
-/* Only a backup that a voting member has restored counts in an election. */
+/* A backup's token is meant for sentinels. Among members that vote it would outrank newer data. */
 static void
-check_restore(struct replicator *r)
+drop_backup_token(struct replicator *r)
 {
-    if (!r->has_token || !r->token.restored)
+    if (!r->has_token || !r->token.restored || !votes_on(&r->engine) ||
+        atomic_load(&of(r)->leads) != 0)
         return;
     const struct votes_store s = hold_store(r);
-    if (!votes_on(&r->engine)) {
-        data_token_settle_restore(&s);
-    } else if (!data_token_is_pending(s.file) && atomic_load(&s.sh->leads) == 0) {
-        data_token_drop_backup(&s);
-        if (!r->token.restored) /* else the next turn tries again */
-            log_warning("since it restored a backup, this server has run without quorum-members, "
-                        "or with an older version: its keys can found a group, but do not replace "
-                        "a group's data. For that, delete kvstash.restored here, and repeat the "
-                        "restore");
-    }
+    data_token_drop_backup(&s);
+    if (!r->token.restored) /* else the next turn tries again */
+        log_warning("this server has restored a backup without quorum-members, or with an older "
+                    "version: its keys can found a group, but do not replace a group's data. For "
+                    "that, run kvstash-cli restore");
 }
 
 bool
@@ -440,7 +428,7 @@ hold_turn(struct replicator *r)
     struct order_sh *o = order_of(r->engine.control, ORDER_HOLD);
     uint64_t leads = atomic_load(&v->leads);
     keep_memory(r);
-    check_restore(r);
+    drop_backup_token(r);
     bool ordered = order_is_open(o);
     if (ordered && !votes_on(&r->engine))
         return !obey_sentinel(r, o);

@@ -23,9 +23,7 @@ bool hold_list(struct replicator *r, const struct member_list *list);
 bool hold_obeys(struct replicator *r, const struct managed_order *by);
 /* This server's region and file, for one call of lib/topology. */
 struct votes_store hold_store(struct replicator *r);
-/* data_token_backup. */
-uint64_t hold_backup(struct replicator *r);
-/* The group has gone on without the backup that was restored here: it does not count any more. */
+/* The server follows a primary, so a backup that was restored here does not count any more. */
 void hold_leave_backup(struct replicator *r);
 /* Does everything that this server acknowledges outlive a power cut (appendfsync always)? */
 bool hold_keeps_all(const struct replicator *r);

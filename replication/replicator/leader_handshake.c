@@ -40,7 +40,6 @@ leader_handshake_begin(struct leader *l)
     char ip[PARAM_TEXT_MAX], port[16], token[24], group[GROUP_ID_TEXT];
     config_read_text(e, PARAM_REPLICA_ANNOUNCE_IP, ip);
     snprintf(port, sizeof port, "%ld", (long)say_own_port(e));
-    l->terms.asked_ms = clock_wall_ms();
     l->terms.admitted = false;
     l->terms.group_id = 0;
     say_command(&l->link.out, (const char *const[]){"PING", NULL});

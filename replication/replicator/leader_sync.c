@@ -97,7 +97,7 @@ leader_settle(struct leader *l)
     if (copied)
         adopt_copy(l);
     if (awaited && copied) {
-        if (!votes_needs_lease(&l->r->engine) && hold_backup(l->r))
+        if (!votes_needs_lease(&l->r->engine))
             hold_leave_backup(l->r);
         leader_stream_begin(l);
     } else if (awaited) {

@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/clock.h"
-#include "lib/base/log/log.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/hold.h"
@@ -38,17 +36,16 @@ terms_read(struct terms *t, const struct replicator *r, const char *line)
     char id[REPLICA_ID + 1] = "";
     struct replica_ids ids;
     t->answers = 1;
-    t->up_s = -1;
     t->list = (struct member_list){0};
     int list_at = 0, skip = 0;
-    if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %ld %n", &token, &end, id, &second, &db,
-            &t->answers, &t->up_s, &list_at) < 2)
+    if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %*d %n", &token, &end, id, &second, &db,
+            &t->answers, &list_at) < 2)
         return false;
     if (list_at) {
         sscanf(line + list_at, "ancestry=%lx %n", &ancestry, &skip);
         member_list_read(&t->list, line + list_at + skip);
     }
-    t->ancestry = ancestry;
+    t->ancestry = ancestry_is_valid(ancestry) ? ancestry : 0;
     t->list.id = t->group_id;
     t->token = token;
     t->whole = end;
@@ -56,22 +53,6 @@ terms_read(struct terms *t, const struct replicator *r, const char *line)
     t->common = second > 0 && strcmp(id, ids.id) == 0 ? second - 1 : UINT64_MAX;
     t->common_db = db;
     return true;
-}
-
-/* The others have passed its token, for example while this server stalled in its election. */
-static void
-log_outvoted_backup(const struct votes_sh *v, const struct promise_offer *offer)
-{
-    static uint64_t logged_token; /* a full sync that fails repeats the handshake each second */
-    const uint64_t own = atomic_load(&v->ancestry);
-    if (!offer->leads || offer->token == logged_token || !(own & ANCESTRY_PENDING) ||
-        !ancestry_misses(offer->ancestry, own & ~ANCESTRY_PENDING))
-        return;
-    logged_token = offer->token;
-    log_warning("the backup restored here will be replaced by the data of the group's primary, "
-                "which was elected without this backup. To restore it, let this server catch up, "
-                "stop all servers of the group, delete kvstash.restored here, and repeat the "
-                "restore");
 }
 
 const char *
@@ -85,16 +66,9 @@ terms_refusal(struct terms *t, struct replicator *r)
         .named = t->list.named && t->whole != UINT64_MAX,
         .has_list = t->list.version.token != 0,
         .same_list = strcmp(t->list.text, r->members.list.text) == 0,
-        .up_s = t->up_s,
-        .asked_s = t->asked_ms / 1000,
-        .now_s = clock_wall_ms() / 1000,
-        .votes = votes_on(&r->engine),
-        .backup = hold_backup(r)};
+        .votes = votes_on(&r->engine)};
     switch (promise_judge(v, &offer)) {
     case PROMISE_FOLLOW:
-        log_outvoted_backup(v, &offer);
-        return NULL;
-    case PROMISE_DROP_BACKUP:
         hold_leave_backup(r);
         return NULL;
     case PROMISE_NO_PRIMARY:
@@ -114,12 +88,6 @@ terms_refusal(struct terms *t, struct replicator *r)
         hold_promise(r, t->token + 1);
         return "it was elected without this server, whose disk is new or has other data: the group "
                "elects again";
-    case PROMISE_ASK_AGAIN:
-        return "its reply came too late to decide whether the group should use the restored backup";
-    case PROMISE_KEEP_BACKUP:
-        hold_promise(r, offer.backup);
-        return "it started after a backup was restored here, so the backup takes precedence over "
-               "its data";
     }
     never_reached("unknown verdict on a primary");
 }

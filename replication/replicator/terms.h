@@ -9,7 +9,6 @@
 #include "replication/replicator/replicator.h"
 
 struct terms {
-    int64_t asked_ms; /* since when the answer is awaited; wall clock */
     /* the leader's token, and where its stream ended when this server came: behind that nothing is
      * lacking that this server has ever acknowledged */
     uint64_t token, whole;
@@ -17,7 +16,6 @@ struct terms {
     uint64_t common, common_db;
     /* what else it says; programs up to 6b70a199 do not, which counts as: */
     int answers;             /* 1: it may answer clients */
-    long up_s;               /* -1; else for how long it has run */
     struct member_list list; /* the members in force; version 0: up to 5a9b743c it does not say */
     bool admitted;     /* it has stated its group, which is this server's; 0.5.0 states none */
     uint64_t group_id; /* then: its ID, or 0 */

@@ -97,11 +97,23 @@ put(struct cmd *c, const struct function_library *l)
     return function_store_put(c, l->name, strlen(l->name), l->code, l->len);
 }
 
+static bool
+is_from_client(const struct cmd *c)
+{
+    return !c->tx->bare && !c->engine->exec.applies;
+}
+
 /* A client that loaded the mark would keep all others from the data. True: an error was replied. */
 static bool
 refuses_name(struct cmd *c, const struct function_library *l)
 {
-    if (c->tx->bare || c->engine->exec.applies || !restore_mark_is_name(l->name, strlen(l->name)))
+    if (!is_from_client(c))
+        return false;
+    if (restore_receipts_is_name(l->name, strlen(l->name))) {
+        cmd_error(c, "ERR The library name " RESTORE_RECEIPTS_NAME " is reserved");
+        return true;
+    }
+    if (!restore_mark_is_name(l->name, strlen(l->name)))
         return false;
     cmd_error(c,
         "ERR The library name " RESTORE_MARK_NAME " is reserved: it marks data that kvstash-cli "
@@ -153,15 +165,17 @@ cmd_function_load(struct cmd *c)
 void
 cmd_function_delete(struct cmd *c)
 {
-    bool found;
+    bool found = false;
+    bool hidden = is_from_client(c) && restore_receipts_is_name(cmd_arg(c, 2), cmd_arg_len(c, 2));
     if (!function_store_enter(c))
         return;
     struct function_set *set = functions_current(c->engine);
-    if (!function_store_delete(c, cmd_arg(c, 2), cmd_arg_len(c, 2), &found))
+    if (!hidden && !function_store_delete(c, cmd_arg(c, 2), cmd_arg_len(c, 2), &found))
         return;
     if (set) {
-        if (found)
-            function_set_remove(set, function_set_library(set, cmd_arg(c, 2), cmd_arg_len(c, 2)));
+        struct function_library *l = function_set_library(set, cmd_arg(c, 2), cmd_arg_len(c, 2));
+        if (found && l) /* no set has the receipts */
+            function_set_remove(set, l);
         functions_keep_up(c->engine);
     }
     if (!found) {

@@ -26,19 +26,40 @@ function_store_wiped(struct engine *e)
 {
     function_store_changed(e);
     restoring_shared(e->control)->marked = 0;
+    restoring_shared(e->control)->receipt = 0;
 }
 
-/* The library of this name has come or gone. */
 static bool
-note_mark(struct cmd *c, const char *name, size_t len, bool is_there)
+set_word(struct cmd *c, uint64_t *word, uint64_t value)
 {
-    uint64_t *marked = &restoring_shared(c->engine->control)->marked;
-    if (!restore_mark_is_name(name, len))
-        return true;
     if (!c->tx->bare)
-        return shm_tx_set64(c->tx, marked, is_there);
-    *marked = is_there; /* a loader has no CHANNELS, and undoes nothing */
+        return shm_tx_set64(c->tx, word, value);
+    *word = value; /* a loader has no CHANNELS, and undoes nothing */
     return true;
+}
+
+/* The library of this name has come with this code, or has gone (NULL). */
+static bool
+note_reserved(struct cmd *c, const char *name, size_t len, const char *code, size_t code_len)
+{
+    struct restoring_sh *r = restoring_shared(c->engine->control);
+    struct restore_receipts receipts;
+    if (restore_mark_is_name(name, len))
+        return set_word(c, &r->marked, code != NULL);
+    if (!restore_receipts_is_name(name, len))
+        return true;
+    restore_receipts_read(&receipts, code, code_len);
+    return set_word(c, &r->receipt, receipts.all[0].id);
+}
+
+/* Is this library the list of receipts? */
+static bool
+read_receipts(const struct string_view *v, struct restore_receipts *receipts)
+{
+    char code[RESTORE_RECEIPTS_TEXT];
+    size_t len = v->len < sizeof code ? v->len : 0;
+    type_string_copy(v, 0, code, len);
+    return restore_receipts_read(receipts, code, len) && receipts->count > 0;
 }
 
 bool
@@ -67,7 +88,7 @@ function_store_put(struct cmd *c, const char *name, size_t len, const char *code
     type_string_plan_raw(&plan, code, code_len, type_string_key_part(len));
     bool ok = c->tx->want == SHM_WANT_NOTHING && keyspace_put_string(c, &ref, &plan, -1);
     c->engine->exec.events = events;
-    return ok && note_mark(c, name, len, true);
+    return ok && note_reserved(c, name, len, code, code_len);
 }
 
 bool
@@ -78,6 +99,28 @@ function_store_put_mark(struct cmd *c)
 }
 
 bool
+function_store_get_receipts(struct cmd *c, struct restore_receipts *receipts)
+{
+    struct key_ref ref;
+    struct string_view v;
+    c->engine->exec.events = find(c, RESTORE_RECEIPTS_NAME, strlen(RESTORE_RECEIPTS_NAME), &ref);
+    *receipts = (struct restore_receipts){0};
+    if (c->tx->want != SHM_WANT_NOTHING || !keyspace_found(&ref))
+        return c->tx->want == SHM_WANT_NOTHING;
+    type_string_view(&v, c->engine->region, ref.place.entry);
+    read_receipts(&v, receipts);
+    return true;
+}
+
+bool
+function_store_put_receipts(struct cmd *c, const struct restore_receipts *receipts)
+{
+    char code[RESTORE_RECEIPTS_TEXT];
+    size_t len = restore_receipts_write(receipts, code);
+    return function_store_put(c, RESTORE_RECEIPTS_NAME, strlen(RESTORE_RECEIPTS_NAME), code, len);
+}
+
+bool
 function_store_delete(struct cmd *c, const char *name, size_t len, bool *found)
 {
     struct key_ref ref;
@@ -85,18 +128,22 @@ function_store_delete(struct cmd *c, const char *name, size_t len, bool *found)
     *found = keyspace_found(&ref);
     bool ok = c->tx->want == SHM_WANT_NOTHING && (!*found || keyspace_delete(c, &ref));
     c->engine->exec.events = events;
-    return ok && note_mark(c, name, len, false);
+    return ok && note_reserved(c, name, len, NULL, 0);
 }
 
 bool
 function_store_flush(struct cmd *c)
 {
     const struct shm_region *r = c->engine->region;
+    struct restore_receipts receipts = {0};
+    if (restoring_receipt(c->engine->control) != 0 && !function_store_get_receipts(c, &receipts))
+        return false;
     function_store_changed(c->engine);
     for (unsigned shard = 0; shard < r->nshards; shard++)
         if (!keyspace_flush(c, shard, shm_region_functions(r)))
             return false;
-    return !restoring_is_marked(c->engine->control) || function_store_put_mark(c);
+    return (!restoring_is_marked(c->engine->control) || function_store_put_mark(c)) &&
+        (receipts.count == 0 || function_store_put_receipts(c, &receipts));
 }
 
 /* Needs CHANNELS. */
@@ -117,8 +164,11 @@ look_for_mark(void *arg, uint64_t position, struct shm_place *place)
     struct engine *e = arg;
     struct string_view v;
     char code[sizeof RESTORE_MARK_CODE];
+    struct restore_receipts receipts;
     (void)position;
     type_string_view(&v, e->region, place->entry);
+    if (read_receipts(&v, &receipts))
+        restoring_shared(e->control)->receipt = receipts.all[0].id;
     if (v.len >= sizeof code)
         return;
     type_string_copy(&v, 0, code, v.len);
@@ -145,15 +195,41 @@ function_store_find_mark(struct engine *e)
 struct copy {
     const struct shm_region *region;
     struct buf *texts;
+    struct restore_receipts *receipts;
 };
+
+static void
+copy_receipts(void *arg, uint64_t position, struct shm_place *place)
+{
+    const struct copy *copy = arg;
+    struct string_view v;
+    struct restore_receipts receipts;
+    (void)position;
+    type_string_view(&v, copy->region, place->entry);
+    if (read_receipts(&v, &receipts))
+        *copy->receipts = receipts;
+}
+
+void
+function_store_copy_receipts(struct engine *e, struct restore_receipts *receipts)
+{
+    struct copy copy = {.region = e->region, .receipts = receipts};
+    *receipts = (struct restore_receipts){0};
+    channels_lock(e);
+    visit_all(e->region, copy_receipts, &copy);
+    channels_unlock(e);
+}
 
 static void
 copy_one(void *arg, uint64_t position, struct shm_place *place)
 {
     const struct copy *copy = arg;
     struct string_view v;
+    struct restore_receipts receipts;
     (void)position;
     type_string_view(&v, copy->region, place->entry);
+    if (read_receipts(&v, &receipts))
+        return;
     buf_append(copy->texts, &v.len, sizeof v.len);
     if (!buf_reserve(copy->texts, v.len))
         return;
@@ -164,7 +240,7 @@ copy_one(void *arg, uint64_t position, struct shm_place *place)
 bool
 function_store_copy(struct engine *e, struct buf *texts)
 {
-    struct copy copy = {e->region, texts};
+    struct copy copy = {.region = e->region, .texts = texts};
     channels_lock(e);
     visit_all(e->region, copy_one, &copy);
     channels_unlock(e);
@@ -179,5 +255,5 @@ function_store_count(const struct engine *e)
     for (unsigned shard = 0; shard < r->nshards; shard++)
         count +=
             *(volatile uint64_t *)&shm_region_dbroot(r, shard, shm_region_functions(r))->tree.count;
-    return count;
+    return count - (count > 0 && restoring_receipt(e->control) != 0);
 }

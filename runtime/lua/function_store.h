@@ -12,6 +12,7 @@
 #ifndef KVSTASH_LUA_FUNCTION_STORE_H
 #define KVSTASH_LUA_FUNCTION_STORE_H
 
+#include "lib/format/restore_receipts.h"
 #include "runtime/call/cmd.h"
 
 /* Raised by each change, before it is committed: who has read the libraries under a version reads them
@@ -27,16 +28,20 @@ bool function_store_put(
     struct cmd *c, const char *name, size_t len, const char *code, size_t code_len);
 /* *found: it was there. */
 bool function_store_delete(struct cmd *c, const char *name, size_t len, bool *found);
-/* Leaves the mark of a restore, which is a library too (restore_mark.h). */
+/* Leaves the mark and the receipts of restores, which are libraries too (restore_mark.h). */
 bool function_store_flush(struct cmd *c);
 bool function_store_put_mark(struct cmd *c);
+bool function_store_get_receipts(struct cmd *c, struct restore_receipts *receipts);
+bool function_store_put_receipts(struct cmd *c, const struct restore_receipts *receipts);
 /* A worker calls it before it serves: a control page that another program has left does not tell
- * whether the store has the mark. Takes CHANNELS. */
+ * whether the store has the mark or receipts. Takes CHANNELS. */
 void function_store_find_mark(struct engine *e);
 
-/* Appends all texts, each behind its length (a size_t). False: no private memory. */
+/* Outside a transaction. Takes CHANNELS. */
+void function_store_copy_receipts(struct engine *e, struct restore_receipts *receipts);
+/* Appends all texts but the receipts, each behind its length (a size_t). False: no memory. */
 bool function_store_copy(struct engine *e, struct buf *texts);
-/* How many there are. */
+/* How many there are, without the receipts. */
 uint64_t function_store_count(const struct engine *e);
 
 #endif

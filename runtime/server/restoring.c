@@ -1,7 +1,15 @@
 /* restoring.c - see restoring.h. */
 #include "runtime/server/restoring.h"
 
+#include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+
+int64_t
+restoring_served_s(const struct control_sh *c)
+{
+    const int64_t since_ns = atomic_load(&restoring_shared(c)->served_ns);
+    return since_ns == 0 ? -1 : (clock_boot_ns() - since_ns) / 1000000000;
+}
 
 bool
 restoring_admits(const struct control_sh *c, uint64_t client)
@@ -40,6 +48,9 @@ restoring_start(struct control_sh *c)
     struct restoring_sh *r = restoring_shared(c);
     for (unsigned i = 0; i < RESTORING_CLIENTS; i++)
         atomic_store(&r->client[i], 0);
+    atomic_store(&r->awaited, 0);
+    atomic_store(&r->served_ns, 0);
+    atomic_store(&r->spent, 0);
     restoring_warn(c);
 }
 

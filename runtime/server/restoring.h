@@ -3,7 +3,7 @@
  * Two things keep clients from the data. A connection that has begun a restore does so on this
  * server alone, until it ends; the data are still the old ones then. The mark (restore_mark.h) does
  * so wherever the data go: to replicas, to files, and to the next primary. command/cmd_restore.h
- * has the steps.
+ * has the steps. A member also keeps its own clients out while its --restore-from is undecided.
  *
  * Process: any. Locks: readers need none. Crash: the mark is the transaction's; a start forgets
  * the connections.
@@ -24,11 +24,18 @@ struct restoring_sh {
     /* T, under CHANNELS: 1 while the store has the mark. A stale 0 is harmless, because no key
      * changes until every reader has seen the 1. */
     uint64_t marked;
+    /* The master writes this. 1: --restore-from may be about to replace the data. */
+    _Atomic uint32_t awaited;
     _Atomic uint32_t looked; /* C: 0 in a new page, until a worker has searched the store */
     uint64_t run;            /* under CONFIG: the number that the tool has chosen for its run */
     /* IDs of the tool's connections, 0: none. The first has begun the run. Filled under CONFIG,
      * and cleared by the worker that closes the connection. */
     _Atomic uint64_t client[RESTORING_CLIENTS];
+    uint64_t receipt; /* T, under CHANNELS: the ID of the store's newest receipt; 0: it has none */
+    /* The master writes this: clock_boot_ns when this member first had a lease or a primary. 0: it
+     * has had neither since its start. */
+    _Atomic int64_t served_ns;
+    _Atomic uint64_t spent; /* likewise: its argument, once that is decided; else 0 */
 };
 
 static inline struct restoring_sh *
@@ -44,14 +51,34 @@ restoring_is_marked(const struct control_sh *c)
     return __builtin_expect(*(const volatile uint64_t *)&restoring_shared(c)->marked != 0, 0);
 }
 
+static inline uint64_t
+restoring_receipt(const struct control_sh *c)
+{
+    return *(const volatile uint64_t *)&restoring_shared(c)->receipt;
+}
+
+/* Has a connection begun a run? */
+static inline bool
+restoring_runs(const struct control_sh *c)
+{
+    return atomic_load_explicit(&restoring_shared(c)->client[0], memory_order_acquire) != 0;
+}
+
+static inline bool
+restoring_is_awaited(const struct control_sh *c)
+{
+    return atomic_load_explicit(&restoring_shared(c)->awaited, memory_order_relaxed) != 0;
+}
+
 /* Are other clients than the tool's kept from the data? */
 static inline bool
 restoring_is_on(const struct control_sh *c)
 {
-    const struct restoring_sh *r = restoring_shared(c);
-    return atomic_load_explicit(&r->client[0], memory_order_acquire) != 0 || restoring_is_marked(c);
+    return restoring_runs(c) || restoring_is_marked(c) || restoring_is_awaited(c);
 }
 
+/* For how many seconds has this member been part of a serving group? -1: it has not been yet. */
+int64_t restoring_served_s(const struct control_sh *c);
 /* Does the client with this ID belong to the current run? */
 bool restoring_admits(const struct control_sh *c, uint64_t client);
 /* Is this client kept from the data? */

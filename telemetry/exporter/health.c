@@ -9,6 +9,7 @@
 #include "replication/replica/remedy.h"
 #include "replication/replica/votes.h"
 #include "runtime/server/control.h"
+#include "runtime/server/restoring.h"
 
 #define STILL_S 30 /* a worker without a sign of life for so long hangs */
 
@@ -88,6 +89,8 @@ why_group_waits(const struct engine *e)
         return "this node has not joined a cluster yet, or its cluster has no slots assigned";
     if (!votes_needs_lease(e))
         return NULL;
+    if (restoring_is_awaited(e->control))
+        return "--restore-from has not finished";
     const struct replica_role role = replica_role(r);
     if (!role.host[0])
         return votes_has_lease(e) ? NULL

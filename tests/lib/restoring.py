@@ -3,12 +3,13 @@ import contextlib
 import os
 import signal
 import subprocess
-import time
+import tempfile
 
 import harness
 
 CLI = os.path.join(os.path.dirname(os.path.abspath(harness.KVSTASH)), "kvstash-cli")
-KEYS = 8000  # sent one by one, so many take far longer than a step of stopped_midway
+KEYS = 8000
+STOP_OFTEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "stop_often.c")
 
 
 def tool(name, server, *words, status=0, **more):
@@ -39,18 +40,30 @@ def make_backup(folder, keys=KEYS):
     return path
 
 
+def has_stopped(process):
+    """Waits for its next stop."""
+    event = os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED)
+    assert event.si_code == os.CLD_STOPPED, process.stderr.read()
+    return True
+
+
 @contextlib.contextmanager
 def stopped_midway(server, *words):
     """The tool stands still when the server, which had less than 100 keys, has more. It is killed
     at the end of the block."""
     line = [CLI, "restore", "-p", str(server.port), "--pipeline", "1", *map(str, words)]
-    with subprocess.Popen(line, stderr=subprocess.PIPE, text=True) as process:
-        try:
-            while keys_of(server) < 100:
-                assert process.poll() is None, process.stderr.read()
-                process.send_signal(signal.SIGCONT)
-                time.sleep(0.005)
-                process.send_signal(signal.SIGSTOP)
-            yield process
-        finally:
-            process.kill()
+    with tempfile.TemporaryDirectory() as folder:
+        library = folder + "/stop_often.so"
+        subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, STOP_OFTEN], check=True)
+        sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        added = {"LD_PRELOAD": library, "KVTEST_STOP_WHILE": library, "ASAN_OPTIONS": sanitizer}
+        with subprocess.Popen(
+            line, stderr=subprocess.PIPE, text=True, env={**os.environ, **added}
+        ) as process:
+            try:
+                while has_stopped(process) and keys_of(server) < 100:
+                    process.send_signal(signal.SIGCONT)
+                os.unlink(library)
+                yield process
+            finally:
+                process.kill()

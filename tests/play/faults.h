@@ -4,8 +4,6 @@
 
 /* One fault, by chance. */
 void faults_play(void);
-/* All end in order, and the group begins again with a backup. */
-void faults_restore_backup(void);
 /* The primary of a healthy group gets SIGTERM, while some replicas' names lead nowhere. */
 void faults_hand_over(int leader);
 /* The nodes from group.n on form a second group, and one gets the address of a member that ends. */

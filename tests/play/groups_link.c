@@ -25,14 +25,11 @@ accepts_primary(int i, int k)
     const struct promise_offer offer = {.token = promise_token(&primary->v),
         .leads = primary->v.leads != 0,
         .serves = lease_state_lasts(&primary->v, now),
-        .up_s = -1,
-        .votes = servers_vote,
-        .backup = data_token_backup(&disk)};
-    enum promise_verdict verdict = promise_judge(&x->v, &offer);
-    if (verdict == PROMISE_DROP_BACKUP)
-        data_token_drop_backup(&disk);
-    else if (verdict != PROMISE_FOLLOW)
+        .votes = servers_vote};
+    if (promise_judge(&x->v, &offer) != PROMISE_FOLLOW)
         return false;
+    if (data_token_backup(&disk))
+        data_token_drop_backup(&disk);
     server_promise(x, offer.token);
     return true;
 }

@@ -201,7 +201,7 @@ server_restore(int i, bool new_disk)
     struct server *x = &servers[i];
     server_start(i, new_disk ? KEPT_NOTHING : KEPT_FILES);
     x->content = DATA_BACKUP;
-    data_token_restore(&x->disk, (uint64_t)(clock_wall_ms() / 1000), (uint64_t)play_now);
+    data_token_restore(&x->disk, (uint64_t)(clock_wall_ms() / 1000));
     load_files(x, false, play_clock(SERVER(i)));
     x->offset = 1;
 }

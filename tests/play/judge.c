@@ -55,10 +55,16 @@ judge_lists(unsigned list)
 }
 
 void
-judge_restored(struct history log)
+judge_begins_with(struct history log)
 {
     confirmed = log;
     history_confirm(log);
+}
+
+bool
+judge_is_confirmed(struct history write)
+{
+    return history_shared(write, confirmed) == write.end;
 }
 
 bool

@@ -10,6 +10,7 @@
 struct tally {
     uint64_t faults, leaders;
     uint64_t on_no_disk, forced; /* elections without confirmed writes, as the manual allows */
+    uint64_t restores, resumed, refused; /* ended; begun at a mark; arguments without effect */
     uint64_t two_answer, lost, nobody, restless; /* what is wrong */
     int64_t longest_us;                          /* without a leader, after the last fault */
 };
@@ -29,8 +30,10 @@ void judge_elected(int i, bool may_lack);
 void judge_answers(int i);
 /* Its lease goes on. */
 void judge_renews(int i);
-/* Somebody put back a backup, which counts from now on. */
-void judge_restored(struct history log);
+/* One member has these data from before the group. */
+void judge_begins_with(struct history log);
+/* Has a client been told of the last write of these data? */
+bool judge_is_confirmed(struct history write);
 /* The one of these servers that has most confirmed writes. */
 int judge_best(unsigned among);
 /* Are these data in what clients were told? */

@@ -12,7 +12,8 @@
 
 #include "tests/play/faults.h"
 #include "tests/play/judge.h"
-#include "tests/play/voter.h"
+#include "tests/play/restores.h"
+#include "tests/play/voter_parts.h"
 
 #define LIMIT (DOWN_AFTER + 2 * SECOND)
 #define FAILOVER_TIMEOUT (180 * SECOND)
@@ -71,7 +72,7 @@ are_foreign(int a, int b)
     return id != other && id != 0 && other != 0;
 }
 
-/* It was removed without hearing of that, and has missed a restore or a takeover since. */
+/* It was removed without hearing of that, and has missed a takeover since. */
 static bool
 is_left_behind(int i, int leader)
 {
@@ -236,6 +237,7 @@ tick(int i)
             guide_followers();
         }
         choose_ancestry();
+        restores_tick();
         bool idle = led_at == world_now() && guided_at == world_now();
         led_at += idle ? GUIDED - 100 * MS : 0; /* the skipped looks must not hasten an order */
         world_set_timer(i, idle ? GUIDED : between(80 * MS, 120 * MS));
@@ -289,6 +291,7 @@ begin_group(uint64_t seed)
     world_begin(seed);
     history_begin();
     judge_begin();
+    restores_begin();
     group = (struct group){
         .n = odds(70) ? 3 : (int)between(2, NODES + 1), .always = odds(40), .large = odds(10)};
     group.changes = odds(30);
@@ -309,7 +312,7 @@ begin_group(uint64_t seed)
     if (!group.mixed && odds(30)) { /* one member was a single server before */
         struct history *keys = &group.server[between(0, group.n)].log;
         keys->end = 1000;
-        judge_restored(*keys);
+        judge_begins_with(*keys);
         world_calm(true);
     }
     led_at = ordered_at = guided_at = back_at = world_now();
@@ -375,20 +378,6 @@ have_diverged(void)
     return false;
 }
 
-/* master/README.md: it has restored a backup on a new disk, or one from which the group has gone on,
- * and has not copied a primary since. */
-static bool
-counts_as_new_disk(int i)
-{
-    if (ancestry_is_unrelated(group.server[i].v.ancestry))
-        return true;
-    for (int k = 0; k < group.n; k++)
-        if (is_member(k) && is_here(k) && !group.server[k].dead &&
-            ancestry_repeats(group.server[i].v.ancestry, group.server[k].v.ancestry))
-            return true;
-    return false;
-}
-
 /* Has a running server, which is no member, a higher token from another group? It can follow only
  * after one more election. */
 static bool
@@ -416,7 +405,7 @@ limit(void)
         if (!is_member(i) || !is_here(i))
             continue;
         whole += !x->dead && data_token_memory(&x->v) == ELECTION_WHOLE &&
-            (x->old || x->v.list.version.token != 0) && !counts_as_new_disk(i);
+            (x->old || x->v.list.version.token != 0);
         forget += !x->dead && x->v.promised == 0;
     }
     int most = count_members(), needed = most - (int)list_quorum() + 1;
@@ -604,7 +593,11 @@ has_survivor(void)
             of_earlier_group |= (group.former >> k & 1) && are_foreign(i, k);
         if (of_earlier_group)
             continue;
-        admitted |= x->v.list.version.token != 0 ? 1u << i : 0;
+        /* it may have heard of its removal from a member that has lost its disk since */
+        const struct member_list *heard = &x->elector.list;
+        bool removed = membership_is_newer(heard->version, x->v.list.version) &&
+            !(nodes_of(heard->text) >> i & 1);
+        admitted |= x->v.list.version.token != 0 && !removed ? 1u << i : 0;
         if (membership_is_newer(x->v.list.version, group.server[newest].v.list.version))
             newest = i;
     }
@@ -1001,7 +994,8 @@ rest(void)
     play_run(3 * SECOND + (group.unguided ? FOUND : 0));
     int leader = play_leader();
     int64_t since = world_now();
-    bool unsettled = is_unsettled();
+    /* sentinels may not have told a server yet that has just returned with an outside token */
+    bool unsettled = is_unsettled() || (since - back_at < 2 * GUIDED && has_outside_token());
     play_run(between(SECOND / 2, 5 * SECOND));
     if (leader >= 0 && !unsettled && !play_copies() && back_at < since && play_leader() != leader)
         judge_wrong(&tally.restless, "the leader changes, and nothing has happened");
@@ -1033,8 +1027,12 @@ play_group(uint64_t seed, uint64_t faults)
     world_calm(false);
     for (int round = 0; round < ROUNDS && !judge_is_bad && tally.faults < faults; round++) {
         if (odds(3) && !group.former)
-            faults_restore_backup();
+            restores_start_from_backup();
         for (int64_t k = between(1, 4); k > 0; k--) {
+            if (odds(8)) {
+                restores_play();
+                play_run(between(0, 10 * SECOND));
+            }
             faults_play();
             play_run(
                 odds(30) ? between(0, 200 * MS) : between(0, odds(10) ? 40 * SECOND : 6 * SECOND));

@@ -97,6 +97,9 @@ print_tally(void)
            ", that an operator forced: %" PRIu64
            "; longest time without a leader after a fault: %.1f s\n",
         tally.on_no_disk, tally.forced, (double)tally.longest_us / SECOND);
+    printf("restores: %" PRIu64 ", begun again at a mark: %" PRIu64
+           ", arguments without effect: %" PRIu64 "\n",
+        tally.restores, tally.resumed, tally.refused);
 }
 
 static bool

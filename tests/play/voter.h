@@ -47,9 +47,9 @@ struct voter {
     int leader;      /* the name that it follows */
     int64_t down_at; /* since when it has had no stream; 0: it has one */
     /* ---- in its process, from `ordered` to the end ---- */
-    bool ordered;                /* to lead */
-    int64_t ordered_at, started; /* started: the world's time */
-    bool served;                 /* it has had a lease under its token */
+    bool ordered; /* to lead */
+    int64_t ordered_at;
+    bool served; /* it has had a lease under its token */
     struct {
         enum link_state state;
         uint64_t number;
@@ -136,7 +136,5 @@ void voter_wish(int i, unsigned members);
 unsigned voter_members(int i);
 /* So many servers of its list have what a client is told. */
 unsigned voter_quorum(int i);
-/* It has ended, and its next start loads this backup. */
-void voter_restore(int i, struct history backup, uint64_t checksum);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/play/judge.h"
+#include "tests/play/restores.h"
 #include "tests/play/voter_parts.h"
 
 /* ---- addresses ------------------------------------------------------------------------------- */
@@ -131,15 +132,14 @@ load_files(int i)
         .loaded = x->position,
         .ancestry = x->file.ancestry,
         .ancestry_since = x->file.ancestry_since,
-        .next_ancestry = x->file.ancestry,
-        .backup = x->file.restored ? x->file.data : 0};
+        .next_ancestry = x->file.ancestry};
     x->file.end.next = 0;
     x->role = ALONE;
     x->down_at = world_own(i);
     const struct votes_store disk = disk_of(i);
     uint64_t token = data_token_load(
         &x->v, &x->file, &(struct data_token_files){.next = 1, .known = true}, &whole);
-    data_token_set(&disk, token, whole || data_token_is_restored(&x->file, token));
+    data_token_set(&disk, token, whole);
 }
 
 static void
@@ -150,7 +150,7 @@ start_process(int i)
     memset((char *)x + kept, 0, sizeof *x - kept);
     x->dead = false;
     x->life++;
-    x->started = x->wrote = world_now();
+    x->wrote = world_now();
     if (x->role != LEADS) {
         x->v.own = (struct replica_role){0};
         link_drop(i);
@@ -180,6 +180,7 @@ voter_end(int i, enum comes_back comes)
     if (comes == WITH_NOTHING && group.mixed)
         comes = AFTER_POWER_CUT;
     tell("%d %s", i, how[comes]);
+    restores_note_end(i);
     x->dead = true;
     x->stopped = false;
     x->comes = comes;
@@ -230,17 +231,5 @@ voter_start(int i)
     if (x->comes != WITH_REGION)
         load_files(i);
     start_process(i);
-}
-
-void
-voter_restore(int i, struct history backup, uint64_t checksum)
-{
-    struct voter *x = &group.server[i];
-    tell("%d restores a backup", i);
-    if (x->comes == WITH_NOTHING)
-        x->file = (struct token_file){0};
-    data_token_restore(&x->file, (uint64_t)(world_now() / SECOND), checksum);
-    x->log = backup;
-    x->position = (struct token_position){0};
-    x->comes = IN_ORDER;
+    restores_note_start(i, x->comes == WITH_NOTHING);
 }

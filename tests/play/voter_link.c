@@ -92,8 +92,7 @@ hear_hello(struct voter *x, const struct message *m)
     reply->offer = (struct promise_offer){.token = promise_token(&x->v),
         .ancestry = x->old || group.server[m->from].old ? 0 : promise_ancestry(&x->v),
         .leads = x->role == LEADS,
-        .serves = x->old || voter_answers(m->to),
-        .up_s = x->old ? -1 : (world_now() - x->started) / SECOND};
+        .serves = x->old || voter_answers(m->to)};
     if (promise_is_deposed(&x->v))
         voter_step_down(m->to, "a replica holds for a higher token, or has lost its promises");
 }
@@ -194,23 +193,16 @@ accepts_offer(struct voter *x, const struct message *m)
     const struct votes_store disk = disk_of(m->to);
     struct promise_offer offer = m->offer;
     offer.serves |= x->old;
-    offer.asked_s = x->link.dialed / SECOND;
-    offer.now_s = world_now() / SECOND;
     offer.named = offer.leads && (m->members >> m->to & 1);
     offer.has_list = m->version.token != 0;
     offer.same_list = m->members == x->members;
     offer.votes = true;
     if (!x->old && offer.leads && m->version.token != 0 && data_token_is_outside(&disk))
         data_token_drop_outside(&disk);
-    offer.backup = data_token_backup(&disk);
     enum promise_verdict verdict = promise_judge(&x->v, &offer);
     if (verdict == PROMISE_DEPOSE)
         disk_promise(m->to, offer.token + 1);
-    if (verdict == PROMISE_KEEP_BACKUP)
-        disk_promise(m->to, offer.backup);
-    if (verdict == PROMISE_DROP_BACKUP)
-        data_token_drop_backup(&disk);
-    return verdict == PROMISE_FOLLOW || verdict == PROMISE_DROP_BACKUP;
+    return verdict == PROMISE_FOLLOW;
 }
 
 static void

@@ -82,6 +82,21 @@ def all_is_replaced_and_kept(folder):
         assert contents(server) == former and len(kept_in(folder)) == 2
 
 
+def a_log_with_a_restore_can_be_imported(folder):
+    backup = make_backup(folder, 10)
+    options = "--appendonly", "yes", "--appendfsync", "always"
+    with harness.Kvstash(*options, workers=1) as source, harness.Kvstash(workers=1) as server:
+        log = source.dir + "/appendonlydir"
+        tool("restore", source, backup, "--no-keep")
+        assert source.command("KVSTASH", "RESTORE", "RECEIPT", 1, 2, 3) == "OK"
+        tool("import", server, log, "--state", folder + "/state")
+        assert contents(server) == contents(source)
+        with source.connect() as run:
+            run.pipeline([("KVSTASH", "RESTORE", "BEGIN", 1), ("KVSTASH", "RESTORE", "MARK")])
+        said = tool("import", server, log, "--state", folder + "/again", status=1)
+        assert "in the middle of a restore" in said, said
+
+
 def expect_closed(server):
     with server.connect() as c:
         for command in "GET new:1|SET a b|DBSIZE|SCAN 0|EVAL return 0|FT._LIST|SYNC".split("|"):
@@ -336,6 +351,7 @@ def the_last_release_keeps_the_mark(folder):
 def main():
     for case in (
         all_is_replaced_and_kept,
+        a_log_with_a_restore_can_be_imported,
         an_interrupted_restore_serves_nothing,
         the_log_ends_anywhere,
         a_later_run_ends_an_earlier_one,

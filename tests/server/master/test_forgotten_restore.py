@@ -41,6 +41,13 @@ def its_own_backup_has_no_effect(path):
             server.expect_logged("run kvstash-cli restore", since=server.begun)
 
 
+def nor_has_an_export(path):
+    with restored(path) as (_, server):
+        assert server.command("SET", "k", "nightly") == "OK"
+        tool("export", server, path, "--format", "rdb")
+        assert value_after_restart(server) == b"newest"
+
+
 def nor_has_a_backup_of_its_replica(path):
     with restored(path) as (_, server):
         with harness.Kvstash(*LOG, "--replicaof", "127.0.0.1", str(server.port)) as replica:
@@ -49,7 +56,7 @@ def nor_has_a_backup_of_its_replica(path):
             tool("snapshot", replica, path)
             note = os.path.join(server.dir, "kvstash.restored")
             with open(note, encoding="ascii") as f:
-                harness.wait_for("the note", lambda: os.pread(f.fileno(), 99, 0).endswith(b" 1\n"))
+                harness.wait_for("the note", lambda: b" 1\n" in os.pread(f.fileno(), 99, 0))
         for _ in range(2):
             assert value_after_restart(server) == b"newest"
 
@@ -88,6 +95,7 @@ def an_older_note_counts_for_any_argument(path):
 def main():
     for case in (
         its_own_backup_has_no_effect,
+        nor_has_an_export,
         nor_has_a_backup_of_its_replica,
         a_test_server_gets_each_new_backup,
         a_start_without_the_argument_frees_it,

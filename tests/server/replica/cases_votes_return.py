@@ -311,42 +311,15 @@ def a_restored_backup(group):
     for name in "kvstash.token", "kvstash.id":
         os.unlink(os.path.join(b.dir, name))
     start_from_backup(b, others, backup)
-    harness.wait_for("a leader", lambda: any(leads(m) for m in (b, *others)))
-    leader = next(m for m in (b, *others) if leads(m))
-    for m in (b, *others):
-        if m is not leader:
-            follow(leader, m)
+    leader = led((b, *others))[0]
+    harness.wait_for("it serves", lambda: not isinstance(leader.command("DBSIZE"), harness.Error))
     assert leader.command("GET", "state") == b"good", "what the backup was to replace is back"
-
-
-def a_backup_in_a_living_group(group):
-    """One member alone begins with a backup: the group goes on with its data, and the log says
-    what to do."""
-    a, b, c = led(group)
-    assert a.command("SET", "state", "old") == "OK" == a.command("SAVE")
-    backup = os.path.join(a.dir, "backup.rdb")
-    shutil.copy(os.path.join(a.dir, "dump.rdb"), backup)
-    assert a.command("SET", "state", "new") == "OK"
-    end(c)
-    c.start(a, "--restore-from", backup)
-    follow(a, c)
-    assert leads(a) and a.command("GET", "state") == b"new", "the group's data are replaced"
-    c.expect_logged("stop all servers of the group")
-    for m in a, b, c:  # nor does the backup win later
-        cut_power(m)
-    c.start()
-    b.start()
-    assert c.command("KVSTASH", "TAKEOVER") == "OK"
-    leader = elected(b, c)
-    assert leader.command("GET", "state") == b"new", "the backup comes back"
-    a.start(leader)
-    follow(leader, a)
 
 
 CASES = (
     after_an_orderly_end, nobody_waits_for_ever, with_an_old_password, followers_find_the_leader,
     the_last_leader_does_not_return, only_one_is_told, orders_are_answered,
     two_follow_each_other, a_server_without_a_vote,
-    a_restored_backup, after_a_power_cut, a_backup_in_a_living_group, a_new_disk_where_all_confirm,
+    a_restored_backup, after_a_power_cut, a_new_disk_where_all_confirm,
 )  # fmt: skip
 ALWAYS = (with_each_write_on_the_disk,)

@@ -1,254 +1,304 @@
 #!/usr/bin/python3
-"""test_group_restores.py - a backup replaces a group's data once, and only if its restore ends.
+"""test_group_restores.py - --restore-from on members of a group replaces its data once, in any
+order of starts, and never those of a group that has been serving.
 
     test_group_restores.py [CASE ...]    only the cases of these names
 """
+import contextlib
+import glob
 import os
-import re
+import pathlib
 import shutil
+import signal
+import subprocess
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-import slow_loads  # noqa: E402
+import released  # noqa: E402
+import tls_parts  # noqa: E402
 from cases_votes_return import cut_power, end  # noqa: E402
-from group_restore import FORCED_STEP, read_tokens, start_from_backup, token_of  # noqa: E402
+from group_restore import begin, start_from_backup  # noqa: E402
 from lost_disks import (  # noqa: E402
-    advance_tokens,
     expect_value,
-    expect_wait,
     group_of_three,
     stop_with_one_stale,
-    take_over_twice,
     wipe,
     write,
 )
-from replica_group import elected  # noqa: E402
+from replica_group import Member, elected, follows, vote  # noqa: E402
+from restoring import is_loading, tool  # noqa: E402
 
-OUTVOTED = "was elected without this backup"
-
-
-def back_up(member, name="backup"):
-    assert member.command("SAVE") == "OK"
-    return shutil.copy(os.path.join(member.dir, "dump.rdb"), os.path.join(member.dir, name))
+LAST_RELEASE = "96192b10"
+RECEIPTS = "kvstash_restore_receipts"
 
 
-def wait_for_later_token(*members):
-    restored_s = max(token_of(member, "promised") for member in members) - FORCED_STEP
-    harness.wait_for("a later second", lambda: time.time() > restored_s + 1)
+def back_up(server, path):
+    """A member that has just started may still keep its clients out."""
+    harness.wait_for("it serves", lambda: not is_loading(server.command("DBSIZE")))
+    tool("snapshot", server, path)
+    return path
 
 
-def restore_and_write(first, *others, backup):
-    for member in *others, first:
+def other_backup(path, value):
+    with harness.Kvstash(workers=1) as source:
+        assert source.command("SET", "k", value) == "OK"
+        return back_up(source, path)
+
+
+def write_and_end(group, value="new"):
+    write(elected(*group), value, len(group) - 1)
+    for member in group:
         end(member)
-    start_from_backup(first, others, backup)
-    primary = elected(first, *others)
-    write(primary, "new", len(others))
-    wait_for_later_token(primary)
 
 
-def a_killed_restore_leaves_the_former_token():
+def start_all(group, *backup):
+    """All have the argument, and one at most restores the backup."""
+    decisions = [begin(member, *backup) for member in group]
+    assert sum(await_decision() for await_decision in decisions) <= 1
+
+
+def upgrade(member):
+    """Afterwards it counts as a member that has served for long."""
+    member.process.send_signal(signal.SIGUSR2)
+    member.expect_logged("took over from the program before")
+
+
+def kept_files(member):
+    return glob.glob(member.dir + "/dump.rdb.kept-*")
+
+
+def the_member_with_the_backup_may_come_last(folder):
     with group_of_three() as (a, b, c):
-        slow_loads.fill(a)
-        assert a.command("SAVE") == "OK"
-        stop_with_one_stale(a, b, c)
-        backup = "--restore-from", os.path.join(a.dir, "dump.rdb")
-        c.spawn(*backup, *slow_loads.OPTIONS)
-        harness.wait_for("the load", lambda: slow_loads.is_loading(c))
-        cut_power(c)
-        c.start()
+        backup = back_up(a, folder + "/b")
+        write_and_end((a, b, c))
         b.start()
-        expect_value(b"new", b, c)
+        c.start()
+        write(elected(b, c), "meanwhile", 1)
+        begin(a, backup)()
+        expect_value(b"old", a, b, c)
+        with harness.Kvstash("--restore-from", max(kept_files(a)), workers=1) as kept:
+            assert kept.command("GET", "k") == b"meanwhile"
 
 
-def a_new_disk_restores_each_backup_once():
-    def restore(backup, prepare, value):
-        write(elected(*group), "new", 2)
-        for member in group:
-            end(member)
-        prepare(a)
-        wait_for_later_token(b, c)
-        start_from_backup(a, (b, c), backup)
-        expect_value(value, *group)
-
+def a_forgotten_argument_has_no_effect(folder):
+    """Neither on a new disk, nor when a snapshot or an export of the group overwrites its file."""
     with group_of_three() as group:
-        a, b, c = group
-        first = back_up(c, "first")
-        write(a, "second", 2)
-        second = back_up(c, "second")
-        restore(first, wipe, b"old")
-        restore(second, wipe, b"second")
-        restore(second, wipe, b"new")  # the operator has left the argument in place
-        restore(second, lambda m: os.unlink(os.path.join(m.dir, "kvstash.restored")), b"second")
-        assert OUTVOTED not in a.log()
-
-
-def a_later_backup_in_the_same_file_is_no_order():
-    """Each member keeps the argument: one that has restored the file, one that lacked it then, and
-    one that gets a new disk."""
-    with group_of_three() as group, tempfile.TemporaryDirectory() as folder:
-        paths = [os.path.join(folder, name) for name in ("latest", "latest", "late")]
-        shutil.copy(back_up(group[0]), paths[0])
-        for member in group:
-            end(member)
-        for member, path in zip(group, paths):
-            member.start(None, "--restore-from", path)
-        expect_value(b"old", *group)
-        for wiped in [], group[:1]:
+        backup = other_backup(folder + "/latest.rdb", "first")
+        write_and_end(group)
+        start_all(group, backup)
+        expect_value(b"first", *group)
+        primary = elected(*group)
+        assert primary.command("FUNCTION", "FLUSH") == "OK"
+        assert "not found" in primary.command("FUNCTION", "DELETE", RECEIPTS).text
+        assert primary.command("FUNCTION", "LIST") == []
+        assert primary.info("memory")["number_of_libraries"] == "0"
+        for name, wiped in ("snapshot", []), ("export", []), ("snapshot", group[:1]):
             write(elected(*group), "nightly", 2)
-            shutil.copy(back_up(group[1]), paths[0])
-            shutil.copy(back_up(group[2]), paths[2])
-            write(elected(*group), "new", 2)
-            for member in group:
-                end(member)
-            wait_for_later_token(*group)
+            tool(name, elected(*group), backup, *["--format", "rdb"] * (name == "export"))
+            write_and_end(group)
             for member in wiped:
                 wipe(member)
-            for member, path in zip(group, paths):
-                member.start(None, "--restore-from", path)
+            start_all(group, backup)
             expect_value(b"new", *group)
 
 
-def count_refusals(member):
-    return int(member.info("stats")["acl_access_denied_cmd"])
+def only_the_new_disk_has_the_argument(folder):
+    with group_of_three() as group:
+        a, b, c = group
+        first, second = (other_backup(folder + "/" + name, name) for name in ("first", "second"))
+        for backup, value in (first, b"first"), (second, b"second"), (second, b"new"):
+            write_and_end(group)
+            wipe(a)
+            start_from_backup(a, (b, c), backup)
+            expect_value(value, *group)
 
 
-def an_outvoted_backup_is_logged():
-    """The restored member stalls in its election, when it has b's vote."""
-    with group_of_three() as (a, b, c):
-        backup = back_up(c)
-        stop_with_one_stale(a, b, c)
-        a.start(None, "--restore-from", backup)
-        end(a)
-        vote = "promised %d" % (token_of(a, "data") + 1)
-        for member in a, b:
-            text = re.sub(r"(?m)^promised \d+", vote, read_tokens(member))
-            with open(os.path.join(member.dir, "kvstash.token"), "w", encoding="ascii") as f:
-                f.write(text)
-        b.start()
-        c.start()
-        primary = elected(b, c)
-        assert primary.command("ACL", "SETUSER", "default", "-psync") == "OK"
-        a.start(primary)
-        a.expect_logged(OUTVOTED)
-        refusals = count_refusals(primary)
-        harness.wait_for("further handshakes", lambda: count_refusals(primary) > refusals + 2)
-        assert a.log().count(OUTVOTED) == 1
+def a_run_without_the_argument_frees_it(folder):
+    with group_of_three() as group:
+        a, b, c = group
+        backup = back_up(a, folder + "/b")
+        for _ in range(2):
+            write_and_end(group)
+            start_from_backup(a, (b, c), backup)
+            expect_value(b"old", *group)
+            write_and_end(group)
+            for member in group:
+                member.start()
+            expect_value(b"new", *group)
 
 
-def members_with_the_same_backup_have_not_diverged():
-    """Their first primary ends before it has sent its data."""
-    with group_of_three() as (a, b, c):
-        backup = back_up(c)
-        stop_with_one_stale(a, b, c)
-        for member in a, b:
-            member.start(None, "--restore-from", backup)
-            end(member)
-        for member in a, b:  # as the primary's first reply does
-            with open(os.path.join(c.dir, "kvstash.token"), encoding="ascii") as f:
-                members = re.search(r"(?m)^list \d+(.*\n)", f.read())[1]
-            with open(os.path.join(member.dir, "kvstash.token"), "a", encoding="ascii") as f:
-                f.write("list %d%s" % (token_of(b, "data") + 1, members))
+def a_test_group_gets_each_new_backup(folder):
+    with group_of_three() as group:
+        for value in b"monday", b"tuesday":
+            write_and_end(group)
+            start_all(group, other_backup(folder + "/latest", value))
+            expect_value(value, *group)
+
+
+def a_group_that_has_been_serving_goes_on(folder):
+    with group_of_three() as group:
+        a, b, c = group
+        backup = back_up(a, folder + "/b")
+        upgrade(a)
+        upgrade(b)
+        write(elected(*group), "new", 2)
+        end(c)
+        begin(c, backup)()
+        c.expect_logged("has served clients for more than a minute")
+        write_and_end(group)
+        wipe(c)  # nor does the argument count later
+        start_from_backup(c, (a, b), backup)
+        expect_value(b"new", *group)
+
+
+def an_interrupted_restore_goes_on(folder):
+    """The primary loses its power behind the mark. The members' minute is over by then."""
+    with group_of_three() as group:
+        a, b, c = group
+        backup = back_up(a, folder + "/b")
+        end(c)
+        upgrade(b)
+        write(a, "new", 1)
+        with a.connect() as run:
+            assert run.command("KVSTASH", "RESTORE", "BEGIN", 1) == 0
+            assert run.command("KVSTASH", "RESTORE", "MARK") == "OK"
+            assert "TRYAGAIN" in a.command("KVSTASH", "RESTORE", "BEGIN", 2, "NX").text
+            assert "TRYAGAIN" in a.command("KVSTASH", "RESTORE", "RECEIPT", 1, 1, 1).text
+            assert a.command("KVSTASH", "RECEIPTS")[3:] == [1, 1, b""]
+            await_decision = begin(c, backup)
+            cut_power(a)
         a.start()
-        b.start()
-        expect_value(b"old", a, b)
+        await_decision()
+        expect_value(b"old", *group)
 
 
-def an_abandoned_restore_does_not_replace_a_later_one():
-    with group_of_three() as (a, b, c):
-        backup = back_up(c)
-        for member in c, b, a:
-            end(member)
-        a.start(None, "--restore-from", backup)
+def damaged_files_do_not_stop_it(folder):
+    with group_of_three() as group:
+        backup = other_backup(folder + "/b", "saved")
+        write_and_end(group)
+        for member, name in zip(group, ("*.manifest", "*.base.*", "*.base.*")):
+            for path in pathlib.Path(member.dir, "appendonlydir").glob(name):
+                path.write_bytes(path.read_bytes()[:12] + b"\xfe\xfe garbage\n")
+        start_all(group, backup)
+        expect_value(b"saved", *group)
+        assert all(glob.glob(member.dir + "/appendonlydir.kept-*") for member in group)
+        a = group[0]  # a forgotten argument gives no files up
         end(a)
-        advance_tokens(a)
-        b.start(None, "--restore-from", backup)
-        c.start()
-        write(elected(b, c), "new", 1)
-        end(c)
-        end(b)
-        a.start()
-        b.start()
-        expect_wait(b, "may lack the last writes: start 127.0.0.1:%d" % c.port)
-        c.start()
-        expect_value(b"new", a, b, c)
+        next(pathlib.Path(a.dir, "appendonlydir").glob("*.manifest")).write_bytes(b"garbage\n")
+        a.spawn("--restore-from", backup)
+        assert a.process.wait(harness.WAIT_S) == 1
+        a.expect_logged("delete %s/kvstash.restored" % a.dir)
 
 
-def a_backup_replaces_data_that_have_diverged():
-    with group_of_three() as (a, b, c):
-        backup = back_up(a)
-        take_over_twice(a, b, c)
-        wipe(c)
-        c.start(None, "--restore-from", backup)
-        end(c)
-        for _ in range(2):  # past b's clock
-            advance_tokens(c)
-        for member in a, b, c:
-            member.start()
-        expect_value(b"old", a, b, c)
-
-
-def backups_on_new_disks_wait_for_all_members():
-    with group_of_three() as (a, b, c):
-        backup = back_up(c)
-        restore_and_write(a, b, c, backup=backup)
-        for member in a, b, c:
-            end(member)
-        for member in a, b:
-            wipe(member)
-            member.start(None, "--restore-from", backup)
-        expect_wait(b, "may lack the last writes: start 127.0.0.1:%d" % c.port)
-        c.start()
-        expect_value(b"new", a, b, c)
-
-
-def a_power_cut_before_the_first_snapshot_repeats_no_restore():
-    with group_of_three(appendonly="no") as (a, b, c):
-        backup = back_up(c)
-        restore_and_write(a, b, c, backup=backup)
-        assert b.command("SAVE") == "OK"
-        cut_power(a)
-        end(b)
-        end(c)
-        a.start(None, "--restore-from", backup)
-        b.start()
-        c.start()
-        expect_value(b"new", a, b, c)
-
-
-def a_restore_that_all_have_lost_is_repeated():
-    with group_of_three(appendonly="no") as (a, b, c):
-        backup = back_up(c)
-        write(a, "mistake", 2)
-        assert b.command("SAVE") == "OK"
-        restore_and_write(a, b, c, backup=backup)
-        for member in a, b, c:
-            cut_power(member)
-        a.start(None, "--restore-from", backup)
-        b.start()
-        c.start()
-        expect_value(b"old", a, b, c)
-
-
-def files_from_before_a_restore_have_not_diverged():
-    with group_of_three(appendonly="no") as (a, b, c):
-        backup = back_up(c)
-        assert b.command("CONFIG", "SET", "save", "3600 1") == "OK"  # so it ends with whole files
-        end(c)
-        restore_and_write(a, b, backup=backup)
+def its_own_files_can_be_the_backup(_):
+    with group_of_three() as group:
+        a, b, c = group
         assert a.command("SAVE") == "OK"
-        cut_power(a)
-        cut_power(b)
-        for member in a, b, c:
-            member.start()
-        expect_value(b"new", a, b, c)
+        write_and_end(group)
+        start_from_backup(a, (b, c), a.dir + "/dump.rdb")
+        expect_value(b"old", *group)
+        write(elected(*group), "flushed", 2)
+        with elected(*group).connect() as writer:
+            assert writer.command("FLUSHALL") == "OK" and writer.command("WAIT", 2, 0) == 2
+        for value in b"flushed", b"new":
+            write_and_end(group)
+            start_from_backup(a, (b, c), a.dir, "--restore-until", "last-flush")
+            expect_value(value, *group)
+        assert not glob.glob(a.dir + "/kvstash.backup*") + glob.glob(a.dir + "/*converting")
 
 
-def a_restore_on_a_single_server_does_not_replace_a_group():
+def a_group_without_files_gets_it_at_each_start(folder):
+    with group_of_three(appendonly="no") as group:
+        backup = other_backup(folder + "/b", "seed")
+        for _ in range(2):
+            write_and_end(group)
+            for member in group:
+                pathlib.Path(member.dir, "dump.rdb").unlink(missing_ok=True)  # of a full sync
+            start_all(group, backup)
+            expect_value(b"seed", *group)
+
+
+@contextlib.contextmanager
+def group_of_one(*lines):
+    member = Member("kvstash", "appendonly yes", *lines)
+    vote([member])
+    try:
+        yield member
+    finally:
+        member.end()
+
+
+def a_backup_that_cannot_be_restored_changes_nothing(folder):
+    backup = pathlib.Path(other_backup(folder + "/b", "saved"))
+    backup.write_bytes(backup.read_bytes().replace(b"saved", b"wrong"))
+    with group_of_one() as a:
+        a.start()
+        write(elected(a), "own", 0)
+        end(a)
+        a.spawn("--restore-from", str(backup))
+        assert a.process.wait(harness.WAIT_S) == 1
+        a.expect_logged("checksum")
+        a.start()
+        expect_value(b"own", a)
+
+
+def the_tool_logs_in_and_must_be_there(folder):
+    backup = other_backup(folder + "/b", "saved")
+    with group_of_one("requirepass secret", "masterauth secret") as a:
+        alone = shutil.copy(harness.KVSTASH, folder)
+        line = [alone, a.file, "--restore-from", backup]
+        done = subprocess.run(line, capture_output=True, text=True, check=False)
+        assert done.returncode == 1 and folder + "/kvstash-cli: install it" in done.stderr, done
+        a.password = "secret"
+        begin(a, backup)()
+        expect_value(b"saved", a)
+
+
+def the_tool_uses_tls_and_the_default_user(folder):
+    """The key has a passphrase, and the replication user has no rights."""
+    backup, port = other_backup(folder + "/b", "saved"), harness.free_port()
+    authority = tls_parts.Authority(folder)
+    authority.issue("a")
+    tls_parts.openssl(f"pkey -in {folder}/a.key -aes256 -passout pass:word -out {folder}/locked")
+    with group_of_one(
+        f"tls-port {port}",
+        f"tls-cert-file {folder}/a.crt",
+        f"tls-key-file {folder}/locked",
+        "tls-key-file-pass word",
+        f"tls-ca-cert-file {folder}/ca.crt",
+        "tls-replication yes",
+        "requirepass secret",
+        "user copies on >other +psync +replconf +ping",
+        "masteruser copies",
+        "masterauth other",
+    ) as a:
+        a.password = "secret"
+        begin(a, backup, "--quorum-members", f"127.0.0.1:{port}")()
+        expect_value(b"saved", a)
+
+
+def a_log_is_restored_into_a_new_directory(folder):
+    log = pathlib.Path(folder, "commands.aof")
+    log.write_bytes(harness.encode("SET", "k", "logged"))
+    with group_of_one() as a:
+        begin(a, str(log), "--dir", a.dir + "/new")()
+        expect_value(b"logged", a)
+
+
+def the_same_file_under_another_path_is_no_order(folder):
+    backup = other_backup(folder + "/b", "saved")
+    with group_of_one() as a:
+        begin(a, backup)()
+        write_and_end([a])
+        begin(a, shutil.copy(backup, folder + "/moved"))()
+        expect_value(b"new", a)
+
+
+def a_restore_on_a_single_server_does_not_replace_a_group(folder):
     with group_of_three() as (a, b, c):
-        backup = back_up(a)
+        backup = back_up(a, folder + "/b")
         stop_with_one_stale(a, b, c)
         wipe(c)
         c.start(None, "--quorum-members", "", "--restore-from", backup)
@@ -260,9 +310,9 @@ def a_restore_on_a_single_server_does_not_replace_a_group():
         c.expect_logged("do not replace a group's data")
 
 
-def a_restored_server_founds_a_group_while_it_runs():
-    with group_of_three() as (a, b, c), tempfile.TemporaryDirectory() as folder:
-        backup = shutil.copy(back_up(a), folder)
+def a_restored_server_founds_a_group_while_it_runs(folder):
+    with group_of_three() as (a, b, c):
+        backup = back_up(a, folder + "/b")
         members = a.command("CONFIG", "GET", "quorum-members")[1]
         for member in c, b, a:
             end(member)
@@ -275,44 +325,61 @@ def a_restored_server_founds_a_group_while_it_runs():
         expect_value(b"new", a, b, c)
 
 
-def each_last_flush_is_another_backup():
-    with group_of_three() as group, tempfile.TemporaryDirectory() as folder:
+def an_upgrade_keeps_the_argument_spent(folder):
+    """The last release has restored. Then one of its members repeats that on a new disk, beside
+    upgraded ones, and is upgraded with that restore pending."""
+    old = released.program(LAST_RELEASE)
+    with group_of_three() as group:
         a, b, c = group
-        copy = os.path.join(folder, "copy")
-        for value in b"first", b"second":
-            primary = elected(*group)
-            write(primary, value, 2)
-            wait_for_later_token(*group)
-            assert primary.command("FLUSHALL") == "OK"
-            for member in group:
-                end(member)
-            shutil.rmtree(copy, ignore_errors=True)
-            shutil.copytree(os.path.join(primary.dir, "appendonlydir"), copy)
-            wait_for_later_token(*group)
-            wipe(a)
-            start_from_backup(a, (b, c), copy, "--restore-until", "last-flush")
-            expect_value(value, *group)
+        backup = other_backup(folder + "/b", "saved")
+        for member in group:
+            end(member)
+            wipe(member)
+            member.program = old
+        for member in group:
+            member.start(None, "--restore-from", backup)
+        expect_value(b"saved", *group)
+        write_and_end(group)
+        a.program = b.program = harness.KVSTASH
+        start_all((a, b), backup)
+        wipe(c)
+        c.start(None, "--restore-from", backup)
+        harness.wait_for("it follows", lambda: follows(c, a) or follows(c, b))
+        expect_value(b"new", *group)
+        write_and_end(group)
+        wipe(c)
+        c.start(None, "--restore-from", backup)
+        end(c)
+        assert "restored" in pathlib.Path(c.dir, "kvstash.token").read_text("ascii")
+        c.program = harness.KVSTASH
+        start_all((c, a, b), backup)
+        expect_value(b"new", *group)
 
 
 def main():
     for case in (
-        a_killed_restore_leaves_the_former_token,
-        a_new_disk_restores_each_backup_once,
-        a_later_backup_in_the_same_file_is_no_order,
-        an_outvoted_backup_is_logged,
-        members_with_the_same_backup_have_not_diverged,
-        an_abandoned_restore_does_not_replace_a_later_one,
-        a_backup_replaces_data_that_have_diverged,
-        backups_on_new_disks_wait_for_all_members,
-        a_power_cut_before_the_first_snapshot_repeats_no_restore,
-        a_restore_that_all_have_lost_is_repeated,
-        files_from_before_a_restore_have_not_diverged,
+        the_member_with_the_backup_may_come_last,
+        a_forgotten_argument_has_no_effect,
+        only_the_new_disk_has_the_argument,
+        a_run_without_the_argument_frees_it,
+        a_test_group_gets_each_new_backup,
+        a_group_that_has_been_serving_goes_on,
+        an_interrupted_restore_goes_on,
+        damaged_files_do_not_stop_it,
+        its_own_files_can_be_the_backup,
+        a_group_without_files_gets_it_at_each_start,
+        a_backup_that_cannot_be_restored_changes_nothing,
+        the_tool_logs_in_and_must_be_there,
+        the_tool_uses_tls_and_the_default_user,
+        a_log_is_restored_into_a_new_directory,
+        the_same_file_under_another_path_is_no_order,
         a_restore_on_a_single_server_does_not_replace_a_group,
         a_restored_server_founds_a_group_while_it_runs,
-        each_last_flush_is_another_backup,
+        an_upgrade_keeps_the_argument_spent,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
-            harness.case(case)
+            with tempfile.TemporaryDirectory() as folder:
+                harness.case(case, folder)
 
 
 harness.run(main)

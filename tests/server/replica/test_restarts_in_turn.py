@@ -156,7 +156,8 @@ def a_member_lacks_the_backup():
         for m in group:
             m.start(None, "--restore-from", os.path.join(m.dir, "backup"))
         wait_until_ready(*group)
-        assert [m.command("GET", "k") for m in group] == [b"saved"] * 3
+        for m in group:  # the two without the file do not wait for the restore
+            harness.wait_for("the backup", lambda m=m: m.command("GET", "k") == b"saved")
         group[0].expect_logged("This member gets the backup's data")
 
 

@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from replica_group import elected, facts_of, make_group  # noqa: E402
+from replica_group import elected, make_group  # noqa: E402
 
 
 def stop_all(group):
@@ -27,7 +27,6 @@ def break_disk(member):
         return os.path.isdir(obstacle)
 
     harness.wait_for("the obstacle", is_made)
-    return obstacle
 
 
 def expect_key(members):
@@ -56,30 +55,14 @@ def the_others_have_all_confirmed_writes(newest, *others):
     newest.expect_logged("kvstash.token cannot be written")
 
 
-def a_restored_backup_is_waited_for(newest, *others):
-    newest.start(None, "--restore-from", os.path.join(newest.dir, "dump.rdb"))
-    obstacle = break_disk(newest)
-    for member in others:
-        member.start()
-
-    def explains(member):
-        fault = facts_of(member).get("quorum_fault", "")
-        return "%d has the newest data" % newest.port in fault and "free disk space" in fault
-
-    harness.wait_for("the reason", lambda: any(map(explains, others)))
-    os.rmdir(obstacle)
-    expect_key([newest, *others])
-
-
 def main():
-    for case in the_others_have_all_confirmed_writes, a_restored_backup_is_waited_for:
-        group = make_group(3, "appendonly yes")
-        try:
-            stop_all(group)
-            harness.case(case, *group)
-        finally:
-            for member in group:
-                member.end()
+    group = make_group(3, "appendonly yes")
+    try:
+        stop_all(group)
+        harness.case(the_others_have_all_confirmed_writes, *group)
+    finally:
+        for member in group:
+            member.end()
 
 
 harness.run(main)

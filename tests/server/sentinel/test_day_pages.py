@@ -222,6 +222,7 @@ def the_right_data(group):
         group.leader().run("redis-cli flushall")
         group.type("backups.md", section)
         group.writes = saved
+        harness.wait_for("db2 has the backup", has_all)
         group.wait()
         assert group.writes <= saved + 30, "the data are newer than the backup"
 

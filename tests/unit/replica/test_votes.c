@@ -195,18 +195,18 @@ Test(votes, a_promise_outlives_its_server)
     cr_expect(f.promised == UINT64_MAX && f.data == UINT64_MAX && f.from == UINT64_MAX);
     cr_expect(f.led == UINT64_MAX && f.managed);
     full.promised = 100;
-    cr_assert(token_file_write(&full, dir) && token_file_restore(dir, 7, 9, false) &&
-        token_file_read(&f, dir));
+    cr_assert(
+        token_file_write(&full, dir) && token_file_restore(dir, 7) && token_file_read(&f, dir));
     cr_expect(f.restored && f.promised == 100 && f.from == 7 && f.led == 0);
     cr_expect(f.data > (uint64_t)time(NULL), "others may have taken the time of day as token");
-    cr_expect_leq(time(NULL) - data_token_restored_s(f.data), 60);
+    cr_expect_leq(time(NULL) - (int64_t)(f.data - ELECTION_FORCED_STEP), 60);
     cr_expect_str_eq(f.memory.engine, full.memory.engine);
     int fd = open(path, O_WRONLY | O_TRUNC);
     cr_assert(fd >= 0 && write(fd, "garbage", 7) == 7);
     close(fd);
     cr_expect_not(token_file_read(&f, dir), "another file is not taken for a promise");
     unlink(path);
-    cr_assert(token_file_restore(dir, 7, 9, false) && token_file_read(&f, dir));
+    cr_assert(token_file_restore(dir, 7) && token_file_read(&f, dir));
     cr_expect(f.restored && f.data != 0 && f.promised == 0, "a new disk");
     unlink(path);
     rmdir(dir);
@@ -228,11 +228,20 @@ Test(votes, only_a_candidate_that_asks_hears_of_keys)
 
 Test(votes, only_a_candidate_that_asks_hears_of_an_outside_token)
 {
-    struct votes_answer a = {.server = "id", .outside = true, .ancestry = UINT64_MAX}, b;
+    struct votes_answer a = {.server = "id", .outside = true, .ancestry = INT64_MAX}, b;
     char line[VOTES_ANSWER_MAX];
     votes_write(&a, VOTES_WITH_OUTSIDE, line);
     cr_expect(votes_read(line, &b) && b.outside && b.ancestry == a.ancestry);
     votes_write(&a, VOTES_WITH_KEYS, line);
     cr_expect_eq(strstr(line, "keys="), line, "0.6.0 could not read it");
     cr_expect_null(strstr(line, "ancestry"));
+}
+
+/* Its token is above all others, and its tag may be the one that the group's newer data have. */
+Test(votes, a_pending_backup_of_0_7_0_counts_as_data_from_outside)
+{
+    struct votes_answer a = {.server = "id", .data = 9, .ancestry = UINT64_C(1) << 63 | 5}, b;
+    char line[VOTES_ANSWER_MAX];
+    votes_write(&a, VOTES_WITH_OUTSIDE, line);
+    cr_expect(votes_read(line, &b) && b.outside && b.ancestry == 0);
 }

@@ -51,7 +51,7 @@ Test(candidacy, a_follower_that_has_voted_for_the_leader_follows_it_at_once)
     cr_expect_leq(follows_after_ms(now), ROUND_MS);
 }
 
-Test(candidacy, a_candidate_waits_for_the_slow_vote_of_the_member_with_a_backup)
+Test(candidacy, a_candidate_waits_for_the_slow_vote_of_the_member_with_the_newest_data)
 {
     struct candidacy c = {0};
     struct candidacy_now now = {.ms = BEGIN_MS, .promised = TOKEN};
@@ -130,49 +130,6 @@ Test(candidacy, half_the_disks_elect_nobody_while_the_members_change)
     cr_expect_eq(beside_a_new_disk(1, false), ELECTION_WON);
     cr_expect_eq(beside_a_new_disk(1, true), ELECTION_NEEDS_LIST);
     cr_expect_eq(beside_a_new_disk(1 + MEMBERSHIP_GROWS, false), ELECTION_NEEDS_LIST);
-}
-
-/* For how long the first member waits for the third one, which answered only in the attempt
- * before. */
-static int64_t
-waits_for_third_ms(bool has_backup)
-{
-    const struct member_list list = {{TOKEN, 1}, .id = 1, .named = true, .text = "a:1 b:1 c:1"};
-    const uint64_t sum = elector_checksum(0, list.text);
-    struct elector_facts f = {.now_ms = BEGIN_MS,
-        .run_id = "a",
-        .list = &list,
-        .wish = list.text,
-        .promised = TOKEN,
-        .data = TOKEN};
-    struct votes_answer answers[3];
-    for (int i = 0; i < 3; i++)
-        answers[i] = (struct votes_answer){.server = {(char)('a' + i)},
-            .group = sum,
-            .wish = sum,
-            .promised = TOKEN,
-            .data = TOKEN,
-            .ancestry = ANCESTRY_ROOT,
-            .list = list};
-    answers[2].promised = answers[2].data = TOKEN + 1;
-    answers[2].ancestry = has_backup ? ancestry_restore(0, 5) : ANCESTRY_ROOT;
-    struct elector e = {0};
-    cr_assert_eq(elector_step(&e, &f), ELECTOR_ASK);
-    elector_hear(&e, &f, 2, &answers[2]);
-    for (; elector_step(&e, &f) != ELECTOR_ASK; f.now_ms += ROUND_MS)
-        cr_assert_lt(f.now_ms, BEGIN_MS + WAIT_MS);
-    const int64_t asked_ms = f.now_ms;
-    for (unsigned i = 0; i < 2; i++)
-        elector_hear(&e, &f, i, &answers[i]);
-    for (; elector_step(&e, &f) != ELECTOR_STAND; f.now_ms += ROUND_MS)
-        cr_assert_lt(f.now_ms, asked_ms + WAIT_MS);
-    return f.now_ms - asked_ms;
-}
-
-Test(candidacy, only_a_known_backup_delays_the_next_attempt)
-{
-    cr_expect_geq(waits_for_third_ms(true), 1000);
-    cr_expect_leq(waits_for_third_ms(false), 100);
 }
 
 /* Otherwise it would vouch for the data that its primary's takeover has given up. */

@@ -221,11 +221,3 @@ Test(lease_rules, nobody_follows_an_older_leader)
     cr_expect_not(lease_rules_follows(6, 5));
     cr_expect_not(lease_rules_follows(0, 0));
 }
-
-Test(lease_rules, a_backup_replaces_the_data_of_a_group_that_was_ended_for_it)
-{
-    cr_assert_eq(lease_rules_backup(100, 3, 110, 110), LEASE_BACKUP_COUNTS);
-    cr_assert_eq(lease_rules_backup(100, 12, 110, 110), LEASE_BACKUP_IS_LATE);
-    /* the leader had run for two seconds before, and its answer was under way for three */
-    cr_assert_eq(lease_rules_backup(100, 12, 110, 113), LEASE_BACKUP_ASK_AGAIN);
-}

@@ -1,0 +1,209 @@
+/* restore_member.c - see restore_member.h. */
+#include "cli/restore/restore_member.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cli/plain.h"
+#include "cli/restore/restore.h"
+#include "cli/restore/restore_watch.h"
+#include "cli/transfer/source.h"
+#include "lib/base/clock.h"
+#include "lib/base/xassert.h"
+
+#define ANSWER_MS 1000 /* for the first answer of each member */
+#define AGAIN_MS 200
+#define FAILED_MS 1000 /* the reports then show whether the primary was the cause */
+#define FAILURES_MAX 3
+
+enum { EXIT_USAGE = 2, EXIT_AGAIN = 4 };
+
+struct member {
+    const struct tool_options *o;
+    const char *path;
+    struct restore_order order;
+    struct restore_watch watch;
+    /* ---- of one attempt ---- */
+    uint64_t id;
+    struct restore_group group;
+    enum restore_verdict verdict;
+    struct restore_condition condition;
+};
+
+/* A file that cannot be read to its end may be a backup that is still being written. */
+static void
+read_stated_receipts(struct member *m)
+{
+    char error[SOURCE_ERROR_MAX];
+    struct source *file = source_open(m->path, false, error);
+    struct restore_receipts receipts = {0};
+    struct item item = {0};
+    enum source_result got = SOURCE_FAILED;
+    while (file && receipts.count == 0 && (got = file->next(file, &item)) == SOURCE_ITEM)
+        if (item.kind == ITEM_FUNCTION)
+            restore_receipts_read(&receipts, item.value.data, item.value.len);
+    m->order.is_new_file = got == SOURCE_ITEM || got == SOURCE_END;
+    m->order.stated = receipts;
+    source_close(file);
+}
+
+/* ---- one attempt ----------------------------------------------------------------------------- */
+
+/* own_run: this connection has begun a run, which is no reason to wait. */
+static void
+decide(struct member *m, struct restore_servers *s, bool own_run)
+{
+    struct restore_report primary;
+    struct resp_value *reply = restore_servers_ask(s, s->all, RESTORE_WORDS("KVSTASH", "RECEIPTS"));
+    struct resp_value *info = restore_servers_ask(s, s->all, RESTORE_WORDS("INFO", "keyspace"));
+    m->verdict = RESTORE_WAIT;
+    if (restore_watch_read(reply, &primary, &m->group) && primary.serves && info &&
+        info->type == RESP_BULK) {
+        m->group.runs &= !own_run;
+        m->group.has_keys = strstr(info->text, "\ndb") != NULL;
+        if (primary.served_s > m->group.served_s)
+            m->group.served_s = primary.served_s;
+        m->verdict = restore_rules_decide(&m->order, &m->group, m->id, &m->condition.receipt);
+    }
+    resp_value_destroy(reply);
+    resp_value_destroy(info);
+}
+
+/* Another member may have restored since this one decided. */
+static bool
+is_still_due(void *arg, struct restore_servers *s)
+{
+    struct member *m = arg;
+    decide(m, s, true);
+    m->condition.keeps = m->group.has_keys;
+    return m->verdict == RESTORE_DUE;
+}
+
+static void
+tell_verdict(const struct member *m)
+{
+    if (m->order.file == 0)
+        return; /* the server has logged that */
+    plain_printf(stderr, "no effect: %s. To restore the file now, run kvstash-cli restore\n",
+        m->verdict == RESTORE_LATE ? "the group has served clients for more than a minute"
+                                   : "the group has used this argument or this file already");
+}
+
+static int
+attempt(struct member *m, int primary)
+{
+    struct tool_options there = *m->o;
+    struct restore_servers s = {0};
+    there.at.host = m->watch.address[primary].host;
+    there.at.port = m->watch.address[primary].port;
+    m->group.served_s = -1;
+    for (unsigned i = 0; i < m->watch.count; i++) {
+        const struct restore_report *report = &m->watch.report[i];
+        m->group.spent |= report->spent == m->order.argument;
+        if (report->served_s > m->group.served_s)
+            m->group.served_s = report->served_s;
+    }
+    if (getrandom(&m->id, sizeof m->id, 0) != sizeof m->id)
+        return EXIT_AGAIN;
+    m->id |= 1;
+    m->verdict = RESTORE_WAIT;
+    if (restore_servers_open(&s, &there))
+        decide(m, &s, false);
+    const bool is_over = (m->verdict == RESTORE_SPENT || m->verdict == RESTORE_LATE) &&
+        restore_servers_tell_receipt(&s, "RECEIPT", &m->condition.receipt);
+    restore_servers_close(&s);
+    if (is_over)
+        tell_verdict(m);
+    if (m->verdict != RESTORE_DUE)
+        return is_over ? RESTORE_EXIT_NO_EFFECT : EXIT_AGAIN;
+    const bool restored = restore_if(&there, m->path, &m->condition);
+    return restored ? EXIT_SUCCESS : m->condition.is_void ? EXIT_AGAIN : EXIT_FAILURE;
+}
+
+/* Returns the attempt's exit status. One that waits for a deposed primary might wait for good. */
+static int
+supervise_attempt(struct member *m, int *primary)
+{
+    const int asked = *primary;
+    int status = 0;
+    const pid_t pid = restore_watch_fork();
+    if (pid == 0)
+        _exit(attempt(m, asked));
+    while (pid > 0 && waitpid(pid, &status, WNOHANG) == 0) {
+        *primary = restore_watch_look(&m->watch, *primary);
+        if (*primary >= 0 && *primary != asked)
+            kill(pid, SIGKILL);
+    }
+    if (pid > 0 && WIFEXITED(status))
+        return WEXITSTATUS(status);
+    return pid < 0 || WTERMSIG(status) == SIGKILL ? EXIT_AGAIN : EXIT_FAILURE;
+}
+
+/* ---- all attempts ---------------------------------------------------------------------------- */
+
+static int
+attempt_until_decided(struct member *m)
+{
+    const int64_t began_ms = clock_ms();
+    int64_t again_ms = 0;
+    int primary = -1, failures = 0;
+    for (;;) {
+        const int last = primary;
+        primary = restore_watch_look(&m->watch, last);
+        failures = primary == last ? failures : 0;
+        const bool has_heard_all = m->watch.heard + 1 == 1u << m->watch.count ||
+            clock_ms() - began_ms > ANSWER_MS;
+        if (primary < 0 || !has_heard_all || clock_ms() < again_ms)
+            continue;
+        if (failures == FAILURES_MAX)
+            return EXIT_FAILURE;
+        const int asked = primary, status = supervise_attempt(m, &primary);
+        if (status == EXIT_SUCCESS || status == RESTORE_EXIT_NO_EFFECT)
+            return status;
+        failures = primary == asked ? failures + (status == EXIT_FAILURE) : 0;
+        again_ms = clock_ms() + (status == EXIT_FAILURE ? FAILED_MS : AGAIN_MS);
+    }
+}
+
+static bool
+read_order(struct restore_order *order, const struct tool_options *o)
+{
+    order->spent = o->spent;
+    order->is_new_file = o->new_file;
+    return o->order && o->members && o->keep &&
+        sscanf(o->order, "%" SCNx64 ",%" SCNx64 ",%" SCNx64, &order->argument, &order->file,
+            &order->released) == 3 &&
+        order->argument != 0 && (o->spent ? order->released == 0 : !o->new_file) &&
+        (order->file != 0 || !o->new_file);
+}
+
+int
+restore_member_main(const struct tool_options *o, int count, char **paths)
+{
+    static struct member m;
+    static struct tool_options options;
+    xassert(count == 1);
+    options = *o;
+    options.at.tls.key_pass = getenv(RESTORE_KEY_PASS_VARIABLE);
+    m = (struct member){.o = &options,
+        .path = paths[0],
+        .condition = {.holds = is_still_due, .arg = &m, .keep_in = o->keep}};
+    options.keep = NULL;
+    if (!read_order(&m.order, o)) {
+        plain_printf(stderr,
+            "kvstash-cli restore-member: only a server runs this tool; use kvstash-cli restore\n");
+        return EXIT_USAGE;
+    }
+    signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL */
+    if (m.order.is_new_file)
+        read_stated_receipts(&m);
+    const struct link_address login = cli_address(&options.at);
+    return restore_watch_begin(&m.watch, o->members, &login) ? attempt_until_decided(&m)
+                                                             : EXIT_AGAIN;
+}

@@ -1,0 +1,217 @@
+/* member_backup.c - see member_backup.h. */
+#include "master/start/member_backup.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/base/fd.h"
+#include "lib/base/supervise.h"
+#include "lib/base/xassert.h"
+#include "master/handover.h"
+
+#define WORK_NAME "kvstash.converting" /* the temporary server's directory */
+#define LOOK_US 20000
+#define LOOKS_A_SECOND 50
+
+__attribute__((format(printf, 2, 3))) static enum member_backup_result
+refuse_backup(struct member_backup *b, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(b->why, sizeof b->why, format, ap);
+    va_end(ap);
+    return MEMBER_BACKUP_REFUSED;
+}
+
+/* ---- the temporary server -------------------------------------------------------------------- */
+
+static void
+remove_work(const char *work)
+{
+    DIR *dir = opendir(work);
+    if (!dir)
+        return;
+    for (const struct dirent *file; (file = readdir(dir));)
+        unlinkat(dirfd(dir), file->d_name, 0);
+    closedir(dir);
+    rmdir(work);
+}
+
+/* All else stays, so it reads the log as this server would. */
+static void
+make_temporary(struct settings *s, const char *work)
+{
+    static const enum param_id zero[] = {PARAM_PORT, PARAM_TLS_PORT, PARAM_LEADER_PORT,
+        PARAM_DAEMONIZE, PARAM_APPENDONLY, PARAM_REGION_KEEP, PARAM_TLS_REPLICATION,
+        PARAM_OTEL_TRACES_EXPORTER};
+    static const enum param_id empty[] = {PARAM_UNIXSOCKET, PARAM_PIDFILE, PARAM_REGION,
+        PARAM_REPLICAOF, PARAM_QUORUM_MEMBERS, PARAM_GROUP, PARAM_PROMETHEUS_LISTEN};
+    for (size_t i = 0; i < sizeof zero / sizeof zero[0]; i++)
+        settings_set_number(s, zero[i], 0);
+    for (size_t i = 0; i < sizeof empty / sizeof empty[0]; i++)
+        settings_set_text(s, empty[i], "");
+    settings_set_number(s, PARAM_WRITE_QUORUM, 1);
+    settings_set_number(s, PARAM_WORKERS, 1);
+    settings_set_text(s, PARAM_DIR, work);
+    s->extra_port = 0;
+}
+
+static bool
+has_saved(pid_t pid)
+{
+    int status = -1;
+    for (unsigned looks = 0; waitpid(pid, &status, WNOHANG) == 0; looks++) {
+        if (looks % LOOKS_A_SECOND == 0)
+            supervise_extend("Turning the backup into a snapshot");
+        usleep(LOOK_US);
+    }
+    return status == 0;
+}
+
+static enum member_backup_result
+convert(struct member_backup *b, struct settings *s)
+{
+    char work[PARAM_TEXT_MAX], saved[2 * PARAM_TEXT_MAX];
+    const char *dir = settings_text(s, PARAM_DIR);
+    if (snprintf(work, sizeof work, "%s/" WORK_NAME, dir) >= (int)sizeof work)
+        return refuse_backup(b, "--restore-from: the path of the data directory is too long");
+    snprintf(saved, sizeof saved, "%s/%s", work, settings_text(s, PARAM_DBFILENAME));
+    mkdir(dir, 0700); /* on a new disk; the temporary server reports a failure */
+    remove_work(work);
+    fflush(NULL);
+    const pid_t pid = fork();
+    if (pid == 0) {
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        make_temporary(s, work);
+        return MEMBER_BACKUP_CONVERTS;
+    }
+    supervise_begin(settings_number(s, PARAM_SUPERVISED));
+    const bool ok = pid > 0 && has_saved(pid) && rename(saved, b->staged) == 0;
+    remove_work(work);
+    if (!ok)
+        return refuse_backup(b,
+            "--restore-from: a temporary server could not turn the backup into a snapshot in %s; "
+            "the log has its reason. Nothing is changed",
+            dir);
+    fd_sync_directory(dir); /* if this fails, the next start may have to convert again */
+    return MEMBER_BACKUP_READY;
+}
+
+/* ---- the argument and its file --------------------------------------------------------------- */
+
+/* A note of version 0.7.0 does not tell its argument, so it counts for any. */
+static enum member_backup_result
+read_argument(struct member_backup *b, const char *dir, const struct options *o)
+{
+    static struct restore_until until;
+    if (o->restore_until && !restore_until_read(&until, o->restore_until))
+        return refuse_backup(b, "%s. Nothing is changed", until.why);
+    b->argument = o->restore_until ? restored_checksum_until(o->restore_from, &until)
+                                   : restored_checksum_argument(o->restore_from);
+    const struct restored last = restored_read(dir);
+    const struct restored_argument noted = restored_read_argument(dir);
+    b->spent = handover_has_come() || last.checksum == b->argument ||
+        (noted.known ? noted.checksum == b->argument : last.checksum != 0 && !o->restore_until);
+    b->released = b->spent ? 0 : noted.receipt;
+    if (restored_read_error() != 0 && !b->spent)
+        return refuse_backup(b,
+            "cannot read %s/" RESTORED_NAME ", which says whether %s was restored here already: "
+            "%s; make it readable, or start without --restore-from. Nothing is changed",
+            dir, o->restore_from, strerror(restored_read_error()));
+    return MEMBER_BACKUP_READY;
+}
+
+static bool
+is_same_file(const char *path, const char *other)
+{
+    struct stat a, b;
+    return stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
+        a.st_ino == b.st_ino;
+}
+
+static bool
+has_tool(struct member_backup *b)
+{
+    return access(b->tool, X_OK) == 0;
+}
+
+/* The path of a forgotten argument may change, as when a volume is mounted elsewhere. */
+static void
+compare_with_note(struct member_backup *b, const char *dir, bool may_be_new)
+{
+    const struct restored_argument noted = restored_read_argument(dir);
+    if (b->file != 0 && noted.checksum != 0 && restored_read(dir).checksum == b->file) {
+        b->spent = true;
+        b->released = 0;
+    }
+    b->is_new_file = may_be_new && b->spent && b->file != 0 && noted.file != 0 &&
+        b->file != noted.file;
+}
+
+/* A spent argument counts again only if the group has lost all its data, which it cannot have while
+ * this member has files. So its file is seldom needed, and a missing tool stops no start. */
+static enum member_backup_result
+find_file(struct member_backup *b, struct settings *s, const struct options *o)
+{
+    static struct survey own;
+    static struct survey_file named;
+    const struct survey_names names = {.dir = settings_text(s, PARAM_DIR),
+        .dbfilename = settings_text(s, PARAM_DBFILENAME),
+        .appenddirname = settings_text(s, PARAM_APPENDDIRNAME),
+        .appendfilename = settings_text(s, PARAM_APPENDFILENAME)};
+    const bool is_staged = access(b->staged, F_OK) == 0;
+    if (!is_staged && !o->restore_until && access(o->restore_from, F_OK) != 0 && errno == ENOENT)
+        return MEMBER_BACKUP_READY; /* all members may have the same arguments */
+    survey_take(&own, &names);
+    const enum loading_source source = survey_named(&named, o->restore_from, &names);
+    const bool has_files = own.rdb.there || own.log.there;
+    const bool is_log = o->restore_until || (source != LOADING_RDB && source != LOADING_NOTHING);
+    const bool is_own = source == LOADING_RDB && is_same_file(named.path, own.rdb.path);
+    const bool stages = is_staged || is_log || is_own;
+    if (source == LOADING_NOTHING && !stages)
+        return b->spent ? MEMBER_BACKUP_READY : refuse_backup(b, "--restore-from: %s", named.why);
+    if (stages && !is_staged && b->spent && (has_files || o->restore_until))
+        return MEMBER_BACKUP_READY;
+    b->file = o->restore_until || source == LOADING_NOTHING ? b->argument
+                                                            : restored_checksum(&named);
+    compare_with_note(b, names.dir, !stages && !named.exported);
+    if (!b->spent && !has_tool(b))
+        return refuse_backup(b,
+            "--restore-from on a member of a group needs %s: install it, or start without that "
+            "option. Nothing is changed",
+            b->tool);
+    b->is_awaited = (!b->spent || !has_files) && b->file != 0 && has_tool(b);
+    snprintf(b->path, sizeof b->path, "%s", stages ? b->staged : named.path);
+    if (!stages || is_staged || (!is_log && link(own.rdb.path, b->staged) == 0))
+        return MEMBER_BACKUP_READY;
+    return convert(b, s);
+}
+
+enum member_backup_result
+member_backup_prepare(struct member_backup *b, struct settings *settings, const struct options *o)
+{
+    const char *dir = settings_text(settings, PARAM_DIR);
+    const char *program = handover_program(), *slash = strrchr(program, '/');
+    *b = (struct member_backup){0};
+    if (!o->restore_from || !settings_text(settings, PARAM_QUORUM_MEMBERS)[0])
+        return MEMBER_BACKUP_READY;
+    if (read_argument(b, dir, o) == MEMBER_BACKUP_REFUSED)
+        return MEMBER_BACKUP_REFUSED;
+    xassert(b->argument != 0);
+    snprintf(b->tool, sizeof b->tool, "%.*skvstash-cli", slash ? (int)(slash - program + 1) : 0,
+        program);
+    snprintf(
+        b->staged, sizeof b->staged, "%s/" MEMBER_BACKUP_PREFIX "%016" PRIx64, dir, b->argument);
+    /* Clients wait during an upgrade, so it reads no file. A restore that is running goes on. */
+    return handover_has_come() ? MEMBER_BACKUP_READY : find_file(b, settings, o);
+}
