@@ -539,9 +539,10 @@ win_election(struct elector *e, const struct elector_facts *f)
 {
     xassert(e->vote.self >= 0 && e->vote.token == f->promised);
     xassert(e->vote.elected.winner >= 0 && (e->vote.elected.here >> e->vote.elected.winner & 1));
-    /* keys without a token, in a group that has had a primary, may be only a part of its data */
-    e->vote.elected.may_lack |= e->list.version.token != 0 &&
-        e->peer[e->vote.elected.winner].answer.keys != ELECTION_NO_KEYS;
+    /* keys without the group's token, if it has had a primary, may be only a part of its data */
+    const struct votes_answer *winner = &e->peer[e->vote.elected.winner].answer;
+    e->vote.elected.may_lack |= e->next.version.token != 0 &&
+        (winner->keys != ELECTION_NO_KEYS || winner->outside);
     e->ancestry = next_ancestry(e, f);
     e->id = group_id_choose(e->id, e->vote.elected.here == e->vote.election.members, f->random);
     e->won = (struct member_list){.version = {e->vote.token, 1}, .id = e->id, .named = true};

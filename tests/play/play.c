@@ -986,6 +986,18 @@ replace_pod(void)
         faults_hand_over(leader);
 }
 
+/* A disk from another group may have a higher token. Its server deposes the leader when it begins
+ * to follow, which may be seconds after its start. */
+static bool
+is_outranked_from_outside(int leader)
+{
+    for (int i = 0; i < group.n; i++)
+        if (voter_runs(i) && group.server[i].v.list.version.token == 0 &&
+            group.server[i].v.promised > group.server[leader].v.leads)
+            return true;
+    return false;
+}
+
 /* Nothing happens, and nothing changes. */
 static void
 rest(void)
@@ -994,8 +1006,7 @@ rest(void)
     play_run(3 * SECOND + (group.unguided ? FOUND : 0));
     int leader = play_leader();
     int64_t since = world_now();
-    /* sentinels may not have told a server yet that has just returned with an outside token */
-    bool unsettled = is_unsettled() || (since - back_at < 2 * GUIDED && has_outside_token());
+    bool unsettled = is_unsettled() || (leader >= 0 && is_outranked_from_outside(leader));
     play_run(between(SECOND / 2, 5 * SECOND));
     if (leader >= 0 && !unsettled && !play_copies() && back_at < since && play_leader() != leader)
         judge_wrong(&tally.restless, "the leader changes, and nothing has happened");
