@@ -233,6 +233,30 @@ type_members_each(const struct type_at *v, type_members_fn *fn, void *arg)
     return !w.stopped;
 }
 
+static void
+segment_visit(void *arg, struct shm_segment_sh *s)
+{
+    const struct tree_walk *w = arg;
+    for (unsigned b = 0; b < s->buckets; b++) {
+        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
+            const shm_off off = s->bucket[b].slot[i] << 16 >> 16;
+            if (off)
+                tree_visit(arg, 0, &(struct shm_place){.entry = shm_at(w->value->region, off)});
+        }
+    }
+}
+
+bool
+type_members_each_unordered(const struct type_at *v, type_members_fn *fn, void *arg)
+{
+    struct shm_tree t = tree_of(v);
+    struct tree_walk w = {.value = v, .fn = fn, .arg = arg};
+    uint64_t cursor = 0;
+    while (!w.stopped && shm_table_walk(&t, &cursor, segment_visit, &w))
+        ;
+    return !w.stopped;
+}
+
 struct scan_visit {
     type_members_fn *fn;
     void *arg;

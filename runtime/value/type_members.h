@@ -58,6 +58,8 @@ typedef bool type_members_fn(
     void *arg, const struct string_view *name, const struct string_view *value);
 /* False if fn stopped it. */
 bool type_members_each(const struct type_at *v, type_members_fn *fn, void *arg);
+/* The same in no certain order. It is faster, because it hashes no names. */
+bool type_members_each_unordered(const struct type_at *v, type_members_fn *fn, void *arg);
 /* Some members from the cursor on; returns the next cursor, 0 when done. Cursors are below 2^53.
  * fn's answer is not looked at. */
 uint64_t type_members_scan(

@@ -326,6 +326,7 @@ struct range {
     struct bound from, to;
     struct string_view *found; /* some of the least, at most 2 * count */
     size_t n, count, room;
+    bool was_cut; /* found[count - 1] is the greatest name that may still count */
     bool failed;
 };
 
@@ -363,6 +364,7 @@ cut(struct range *r)
         return;
     qsort_r(r->found, r->n, sizeof *r->found, compare_names, r); /* GNU */
     r->n = r->n < r->count ? r->n : r->count;
+    r->was_cut = r->n == r->count;
 }
 
 static bool
@@ -370,6 +372,8 @@ take_name(void *arg, const struct string_view *name, const struct string_view *v
 {
     struct range *r = arg;
     (void)value;
+    if (r->was_cut && compare_views(name, &r->found[r->count - 1]) > 0)
+        return true;
     int low = r->from.name ? type_string_compare(name, r->from.name, r->from.n) : 1;
     int high = r->to.name ? type_string_compare(name, r->to.name, r->to.n) : -1;
     if (low < 0 || (low == 0 && !r->from.included) || high > 0 || (high == 0 && !r->to.included))
@@ -377,7 +381,7 @@ take_name(void *arg, const struct string_view *name, const struct string_view *v
     if (r->n == r->room && r->count <= r->room / 2)
         cut(r);
     if (r->n == r->room) {
-        size_t room = r->room ? 2 * r->room : 64;
+        size_t room = r->room ? 2 * r->room : 16;
         struct string_view *more = large_realloc(r->found, room * sizeof *more);
         r->failed = !more;
         if (!more)
@@ -433,7 +437,7 @@ cmd_vrange(struct cmd *c)
             resp_out_array(c->out, 0);
     } else {
         r.count = count < 0 ? SIZE_MAX : (size_t)count;
-        type_members_each(&at, take_name, &r);
+        type_members_each_unordered(&at, take_name, &r);
         cut(&r);
         if (r.failed) {
             vector_error_memory(c);

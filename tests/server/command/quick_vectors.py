@@ -222,6 +222,21 @@ def check_copies_of_few(c):
         assert c.command("DEL", "k", "copy") == 2
 
 
+def check_ranges(c):
+    """The set's index has several segments, and a few names are too long for an entry."""
+    names = sorted({b"%d" % random.randrange(5000) + b"x" * random.choice([0] * 99 + [9000])
+                    for _ in range(1200)})
+    assert set(c.pipeline([("VADD", "k", "VALUES", "2", 1, i, name, "M", "4")
+                           for i, name in enumerate(names)])) == {1}
+    assert c.command("VRANGE", "k", "-", "+") == names
+    for count in 1, 2, 8, 9, 10, 16, 17, 100, 600, len(names):
+        first, last = sorted(random.sample(range(len(names)), 2))
+        assert c.command("VRANGE", "k", "-", "+", count) == names[:count]
+        found = c.command("VRANGE", "k", b"(" + names[first], b"[" + names[last], count)
+        assert found == names[first + 1:last + 1][:count], (first, last, count)
+    c.command("DEL", "k")
+
+
 def check_many_results(server, c):
     """They make a search a long command, which runs in an offload worker."""
     add = [("VADD", "k", "VALUES", "2", 1, i, i, "M", "4") for i in range(10001)]
@@ -424,6 +439,7 @@ def main():
         check_long_attributes(c)
         check_large_ids(c)
         check_copies_of_few(c)
+        check_ranges(c)
         check_refused_plan(c)
         vectors, queries = check_recall(c)
         check_copies(c, vectors, queries)
