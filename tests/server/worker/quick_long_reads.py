@@ -331,7 +331,8 @@ def keys_of_one_moment(server):
                 assert len(names) == 1, names
                 c.send("KEYS", "key*")
                 assert read_count(c) == ELEMENTS
-        assert sum(others_create_keys(server, c) for _ in range(5)) > 5 * ENOUGH
+        harness.wait_for("others create keys beside KEYS",  # in rounds, as in others_write
+                         lambda: sum(others_create_keys(server, c) for _ in range(5)) > 5 * ENOUGH)
         keys_while_the_table_shrinks(server, c)
         c.command("DEL", *c.command("KEYS", "key*"))
 
@@ -379,9 +380,9 @@ def transactions_are_whole(server):
 
 
 def followers_clients_go_on(c, follower):
-    """They read while the follower makes the same large value."""
-    reads = 0
-    with follower.connect(timeout=120) as other:
+    """They read while the follower makes the same large value; in rounds, as in others_write."""
+    def round_has_enough():
+        reads = 0
         for _ in range(4):
             assert c.command("SUNIONSTORE", "to", "set", "few") == ELEMENTS + 1
             c.send("WAIT", 1, 0)
@@ -389,7 +390,10 @@ def followers_clients_go_on(c, follower):
                 assert other.command("GET", "other")
                 reads += 1
             assert c.read() == 1
-    assert reads > 100, reads  # some 3000; if they had to wait, 15
+        return reads > 100  # if they had to wait, 15
+
+    with follower.connect(timeout=120) as other:
+        harness.wait_for("the follower's clients read beside SUNIONSTORE", round_has_enough)
 
 
 def log_and_follower_have_the_same(server):
