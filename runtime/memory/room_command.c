@@ -198,15 +198,19 @@ awaits_cooler(struct cmd *c, uint64_t bytes, int64_t now_ns)
 }
 
 /* Long records lie in spans until the log has them. If keys made room for these, clients that write
- * faster than the disk would empty a cache. */
+ * faster than the disk would empty a cache. A short write adds no such record and need not wait. */
 static bool
 awaits_log(struct cmd *c, uint64_t bytes, int64_t now_ns)
 {
     struct engine *e = c->engine;
     const uint64_t share = shm_headroom_spans(e->region) * SHM_SPAN_BYTES / 2 /
         (e->control->workers + 1u);
-    if (shm_tx_record_spilled_bytes(c->tx) <= MAX(share, SPILLED_MIN) || c->tx->urgent ||
-        (clock_wall_ms() - c->session->room.since_ms) * 1000000 > ROOM_PATIENCE_NS || !evict_may(e))
+    if (bytes <= SHM_RECORD_INLINE || c->tx->urgent ||
+        shm_tx_record_spilled_bytes(c->tx) <= MAX(share, SPILLED_MIN))
+        return false;
+    const int64_t waited_ms = clock_wall_ms() - c->session->room.since_ms;
+    if (waited_ms < 0 /* the clock was set back */ || waited_ms > ROOM_PATIENCE_NS / 1000000 ||
+        !evict_may(e))
         return false;
     c->session->short_ns = now_ns; /* as for the cooler */
     room_ask_sparing_keys(e, bytes);

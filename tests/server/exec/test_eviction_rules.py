@@ -227,29 +227,49 @@ def expired_keys_go_first():
             assert number(server, "evicted_keys") == 0, (limit, policy)
 
 
-def a_lagging_log_costs_no_keys():
+@contextlib.contextmanager
+def waiting_for_the_log(server, c, value):
     """Long records wait in the region. The client replaces values until it is made to wait too."""
+    c.command("CONFIG", "SET", "auto-aof-rewrite-percentage", 0, "appendfsync", "no",
+              "appendonly", "yes")
+    harness.wait_for("the log is on", lambda: aof_server.rewritten(server))
+    c.command("CONFIG", "SET", "worker-timeout", 1000 * 1000)  # the persister is not replaced
+    persister = aof_server.persister_pid(server)
+    harness.stop_at_rest(persister)
+    try:
+        for turn in range(60):
+            c.send("SET", turn % 10, value)
+            if not select.select([c.sock], [], [], 1)[0]:
+                break
+            assert c.read() == "OK"
+        else:
+            raise AssertionError("no write waits; %d keys are left" % c.command("DBSIZE"))
+        yield
+    finally:
+        os.kill(persister, signal.SIGCONT)
+    assert c.read() == "OK"
+
+
+def a_lagging_log_costs_no_keys():
     value = NOISE[:660000]
     with limited("region", "allkeys-lru", 64) as (server, c):
-        c.command("CONFIG", "SET", "auto-aof-rewrite-percentage", 0, "appendfsync", "no",
-                  "appendonly", "yes")
-        harness.wait_for("the log is on", lambda: aof_server.rewritten(server))
         for key in range(70):
             assert c.command("SET", key, value) == "OK"
-        persister = aof_server.persister_pid(server)
-        harness.stop_at_rest(persister)
-        try:
-            for turn in range(60):
-                c.send("SET", turn % 10, value)
-                if not select.select([c.sock], [], [], 1)[0]:
-                    break
-                assert c.read() == "OK"
-            else:
-                raise AssertionError("no write waits; %d keys are left" % c.command("DBSIZE"))
-        finally:
-            os.kill(persister, signal.SIGCONT)
-        assert c.read() == "OK"
+        with waiting_for_the_log(server, c, value):
+            pass
         assert c.command("DBSIZE") >= 55
+
+
+def short_writes_do_not_wait_for_a_lagging_log():
+    """Each would wait for 5 s, and all of them for longer than any test waits."""
+    with harness.Kvstash("--maxmemory-policy", "allkeys-lru", region_size=64 * MB,
+                         workers=1) as server, server.connect() as c, server.connect() as other:
+        store(c, "idle", 5000, 8000)
+        with waiting_for_the_log(server, c, NOISE[:660000]):
+            end = time.monotonic() + harness.WAIT_S
+            for key in range(300):
+                assert other.command("SET", "new:%d" % key, NOISE[:8000]) == "OK"
+                assert time.monotonic() < end, "short writes wait for the log"
 
 
 def main():
@@ -257,7 +277,7 @@ def main():
                  old_versions_are_saved_first, rebuilt_values_cost_no_key,
                  volatile_keys_stay_below_the_limit, impossible_writes_evict_nothing,
                  computed_results_make_their_room, busy_large_key_stays, expired_keys_go_first,
-                 a_lagging_log_costs_no_keys):
+                 a_lagging_log_costs_no_keys, short_writes_do_not_wait_for_a_lagging_log):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
