@@ -29,6 +29,7 @@ FAMILIES = (["allkeys-" + name for name in PROTECTS if name != "ttl"],
 IDLE_S = 2.1  # LRU clocks count seconds
 BACKGROUND_S = 1.5  # for evictions that follow the last write
 SNAPSHOT_S = 8  # stands for a slow disk
+ENDLESS_S = 600  # of a snapshot that has to outlast the load
 AT_ONCE = 3  # cases; they wait most of the time
 
 Case = collections.namedtuple("Case", "name policy fill event large_types seed")
@@ -61,11 +62,11 @@ def read_as_replica(connection, turn):
 
 
 @contextlib.contextmanager
-def during(event, server, c):
+def during(event, server, c, seconds):
     with contextlib.ExitStack() as stack:
         if event != "at rest":
             harness.wait_for("the first log is written", lambda: not is_saving(c))
-            delay_us = SNAPSHOT_S * 10**6 // c.command("DBSIZE")
+            delay_us = seconds * 10**6 // c.command("DBSIZE")
             stack.enter_context(harness.settings({"rdb-key-save-delay": delay_us}, server))
             if event == "during a full sync":
                 stack.enter_context(harness.Beside(server, read_as_replica))
@@ -104,11 +105,17 @@ def play(case, load, who):
             refusals([load.use])
         info = contenders.numbers(c, "memory")
         used = info["used_memory"] - info["mem_not_counted_for_evict"]
-        assert c.command("CONFIG", "SET", "maxmemory", used * 100 // case.fill) == "OK"
-        with during(case.event, server, c):
+        limit, full = ("CONFIG", "SET", "maxmemory", used * 100 // case.fill), case.fill == 100
+        names = [n for n in load.keys if not (who.is_redis and n.startswith("sparse"))]
+        # Before and after a snapshot a cache evicts for fragmentation, which the cases at rest
+        # measure. A faster server would get further with that, so where every lost key counts, the
+        # limit holds only while the snapshot runs.
+        assert not full or c.command(*limit) == "OK"
+        with during(case.event, server, c, SNAPSHOT_S if full else ENDLESS_S):
+            assert full or c.command(*limit) == "OK"
             refused = refusals(load.work)
             time.sleep(BACKGROUND_S)
-        names = [n for n in load.keys if not (who.is_redis and n.startswith("sparse"))]
+            assert c.command("CONFIG", "SET", "maxmemory", 0) == "OK"
         gone = [n for at in range(0, len(names), 500) for n in missing(c, names[at:at + 500])]
         return gone, refused
 
