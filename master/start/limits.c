@@ -2,7 +2,7 @@
  *
  * A region that is too large is answered by the kernel much later and with SIGKILL, so its size is found by asking everything
  * that may limit it and taking the least. Nothing here fails: what cannot be read limits nothing.
- * Process: master, before the region is made and at a reload.
+ * Process: master.
  */
 #include "master/start/limits.h"
 
@@ -17,11 +17,13 @@
 #include <unistd.h>
 
 #include "lib/base/allowed.h"
+#include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "master/start/budget.h"
 #include "master/start/hugetlb.h"
 #include "runtime/server/control.h"
 
+#define FOLLOW_NS 1000000000
 #define DESCRIPTORS_FEW 48
 #define DESCRIPTORS_WORKER 10u /* beside its listeners: an eventfd, its waiting clients, two ends of its pair and of its orders', and its own */
 #define DESCRIPTORS_APART 5u   /* the same where each has a table of its own */
@@ -210,6 +212,22 @@ limits_publish(const struct shm_region *r, struct control_sh *c)
     atomic_store(&c->budget.counts_region, counts);
     atomic_store(&c->budget.spare, (int64_t)budget_reserve(&budget)); /* until the housekeeper has measured */
     atomic_store(&c->budget.limit, budget.memory);
+}
+
+/* A lower limit is left to the next start, because tools lower memory.high for moments to reclaim
+ * pages. No limit at all may only mean that no descriptor was free to read it. */
+void
+limits_follow_raise(const struct shm_region *r, struct control_sh *c)
+{
+    static int64_t due_ns;
+    const int64_t now_ns = clock_ns();
+    if (now_ns < due_ns)
+        return;
+    due_ns = now_ns + FOLLOW_NS;
+    const uint64_t known = atomic_load(&c->budget.limit), machine = limits_machine_bytes();
+    const uint64_t limit = known < machine ? machine_limit() : known;
+    if (limit > known && limit < machine)
+        limits_publish(r, c);
 }
 
 uint64_t

@@ -26,6 +26,7 @@
 #include "master/ports.h"
 #include "master/proc_title.h"
 #include "master/settings/reload.h"
+#include "master/start/limits.h"
 #include "master/supervise/resize.h"
 #include "master/tls_keeper.h"
 #include "master/supervise/vacant.h"
@@ -248,6 +249,7 @@ serve_run(struct serve *s)
         else
             upgrade_suspend(&s->upgrade);
         look_at_file(s);
+        limits_follow_raise(s->heritage->region, control_of(s));
         repair_look(&s->repair, s->heritage, s->ending.step != ENDING_NOT);
         if (s->reload_waits && reload(s->asked, s->options, control_of(s))) {
             s->reload_waits = false;
