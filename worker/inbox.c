@@ -211,7 +211,6 @@ take_one(struct worker *w, const struct shm_letter *letter, bool at_rest)
 {
     struct engine *e = &w->engine;
     struct buf *b = &w->letter;
-    buf_clear(b, LETTER_KEPT);
     bool whole = buf_reserve(b, letter->length), kept = whole && stays(letter);
     w->giving = kept ? shm_mail_front(e->region, e->slot) + 1 : 0;
     if (whole)
@@ -232,6 +231,7 @@ take_one(struct worker *w, const struct shm_letter *letter, bool at_rest)
     if (kept)
         shm_mail_take(e->region, e->slot, letter);
     w->giving = 0;
+    buf_clear(b, LETTER_KEPT);
 }
 
 /* Is there a message that begins before `end`? */

@@ -27,6 +27,7 @@ give(void *arg, struct session *s)
     struct buf *b = &d->wire;
     if (buf_failed(b)) {
         s->flags |= SESSION_CLOSE_NOW; /* it would miss something and not know */
+        d->e->hooks.push(d->e->hooks.arg, s, "", 0);
         return;
     }
     *buf_head(b) = s->resp >= 3 ? '>' : '*';

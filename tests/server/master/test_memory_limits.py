@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The region obeys each limit of a control group, and leaves the processes what they need."""
 import contextlib
+import itertools
 import os
 import re
 import subprocess
@@ -97,6 +98,17 @@ def a_feature_without_memory_is_refused_with_its_size():
         harness.wait_for("the log is accepted", lambda: not refusal("appendonly", "yes"))
 
 
+def a_raised_limit_counts_at_once():
+    """The reply is larger than the first limit."""
+    with Mocked({"memory.max": 128 * MB}) as server:
+        assert server.command("SET", "value", bytes(MB)) == "OK"
+        with open("/proc/%d/root/sys/fs/cgroup/memory.max" % server.process.pid, "r+",
+                  encoding="ascii") as mock:
+            mock.write(str(2048 * MB))
+        harness.wait_for("the new limit", lambda: number(server, "budget_limit") == 2048 * MB)
+        assert len(server.command("MGET", *["value"] * 130)) == 130
+
+
 def a_full_container_survives():
     """It holds what the manual says, beside the log or a large script; the reserve is too small for
     both. Contained fails if the kernel kills a process."""
@@ -164,6 +176,20 @@ def a_reply_that_does_not_fit_closes_its_client():
         assert server.command("STRLEN", "large") == 100 * MB
 
 
+def a_subscriber_gets_a_large_message_or_is_closed():
+    """The sizes make different copies of the message fail. Its publisher may be closed too."""
+    with Mocked({"memory.max": 128 * MB}, workers=1) as server:
+        for key in range(60):
+            assert server.command("SET", key, bytes(MB)) == "OK"
+        for size, kind in itertools.product((9, 12, 15), ("SUBSCRIBE", "PSUBSCRIBE")):
+            with server.connect() as subscriber, server.connect() as publisher:
+                channel = "%s %d" % (kind, size)
+                subscriber.command(kind, channel)
+                with contextlib.suppress(EOFError, ConnectionError):
+                    if publisher.command("PUBLISH", channel, bytes(size * MB)) == 1:
+                        assert len(subscriber.read()[-1]) == size * MB
+
+
 def a_script_gets_an_error_before_the_kernel_kills():
     with contained.Contained(128 * MB) as server:
         assert server.command("EVAL", SCRIPT_OF_60_MB, 0) == 60000
@@ -177,9 +203,11 @@ def main():
     for case in (the_lower_of_high_and_max, huge_pages_beyond_the_controllers_limit_are_not_chosen,
                  page_tables_are_reserved_for, page_tables_are_counted,
                  a_feature_without_memory_is_refused_with_its_size, a_full_container_survives,
+                 a_raised_limit_counts_at_once,
                  a_full_cache_serves_values_of_a_sixteenth_of_its_limit,
                  a_full_container_has_room_for_a_large_script_and_many_uploads,
                  a_reply_that_does_not_fit_closes_its_client,
+                 a_subscriber_gets_a_large_message_or_is_closed,
                  a_script_gets_an_error_before_the_kernel_kills):
         try:
             harness.case(case)
