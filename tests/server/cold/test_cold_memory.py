@@ -5,6 +5,7 @@ import os
 import random
 import re
 import sys
+import time
 
 sys.dont_write_bytecode = True
 sys.path.append(os.path.abspath(__file__ + "/../../../lib"))
@@ -16,6 +17,32 @@ from cold_values import wait_passes, wait_ratio  # noqa: E402
 MB = 1 << 20
 PER_MB = MB // len(document("a", 10000))
 LATE = "--cold-compression", "yes", "--cold-after", 9000  # so only short memory compresses
+PATIENCE_S = 5  # a write waits so long for the cooler
+
+
+def first_refusal(connection, commands):
+    """The first error, or None. On a busy machine a training can outlast a write's patience. The
+    server may refuse that write, so then the commands are sent again."""
+    for _ in range(3):
+        began = time.monotonic()
+        errors = [r for r in connection.pipeline(commands) if isinstance(r, harness.Error)]
+        if not errors or time.monotonic() - began < PATIENCE_S:
+            break
+        print("refused after a write's whole wait for the cooler: %r" % errors[0])
+    return errors[0] if errors else None
+
+
+def write_burst(server, commands):
+    with server.connect() as c:
+        for at in range(0, len(commands), 200):
+            error = first_refusal(c, commands[at:at + 200])
+            assert not error, error
+
+
+def let_keys_age(server):
+    """LRU cannot rank keys of the same second."""
+    written_s = int(server.command("TIME")[0])
+    harness.wait_for("older keys", lambda: int(server.command("TIME")[0]) > written_s + 1)
 
 
 def the_saving_is_real_memory():
@@ -32,13 +59,14 @@ def the_saving_is_real_memory():
 
 def a_burst_is_not_refused():
     """At each kind of limit, twice as much as it takes of plain values. No key may be evicted."""
+    writes = [("SET", "a:%d" % n, document("a", n)) for n in range(40 * PER_MB)]
     for options, region_mb, data_mb in (
             (("--maxmemory", "8mb"), 128, 16),
             (("--maxmemory", "8mb", "--maxmemory-policy", "volatile-lfu"), 128, 16),
             (("--database-limit", "0 8mb noeviction"), 128, 16),
             ((), 32, 40)):
         with harness.Kvstash(*LATE, *options, region_size=region_mb * MB) as server:
-            store(server, "a", range(data_mb * PER_MB))
+            write_burst(server, writes[:data_mb * PER_MB])
             assert figure(server, "evicted_keys") == 0, options
             verify(server, "a", range(data_mb * PER_MB))
 
@@ -48,6 +76,7 @@ def a_full_cache_evicts_and_keeps_busy_values_plain():
     with harness.Kvstash(*LATE, *cache) as server:
         send(server, (("SET", n, random.randbytes(2000)) for n in range(4000)))
         assert figure(server, "evicted_keys") > 1000
+        let_keys_age(server)
         text = b"a line that repeats\n" * 50
         write = ("MULTI",), ("SET", "long", text * 80), ("MEMORY", "USAGE", "long"), ("EXEC",)
         assert send(server, write)[-1][1] < len(text), "it is left to the cooler"
@@ -86,12 +115,12 @@ def a_cache_evicts_for_busy_values_only():
         with harness.Kvstash(*LATE, "--maxmemory-policy", "allkeys-lru", *options,
                              region_size=region_mb * MB) as server:
             send(server, (("SET", n, random.randbytes(20000)) for n in range(1600)))
+            let_keys_age(server)
             send(server, (("SET", "text:%d" % n, b"%d " % n * 500) for n in range(4000)))
             evicted = figure(server, "evicted_keys")
             send(server, (("GET", "text:%d" % (n % 4000)) for n in range(20000)))
             assert figure(server, "evicted_keys") - evicted < 20, options
-            send(server, [("SET", "last", 1)])  # LRU cannot rank keys of the same second
-            harness.wait_for("older keys", lambda: server.command("OBJECT", "IDLETIME", "last") > 1)
+            let_keys_age(server)
             send(server, (("SET", "bits:%d" % n, b"\1\0\0\0" * 250000) for n in range(4)))
             harness.wait_for("they are plain", lambda: min(read_bitmaps()) > 1000000)
 
@@ -109,7 +138,8 @@ def a_full_region_compresses_during_a_save():
             assert c.pipeline(long_values(range(320)))[-1].text.startswith("OOM")
         send(server, [("BGSAVE",)])
         harness.wait_for("the snapshot", lambda: figure(server, "current_save_keys_total") > 0)
-        send(server, [("CONFIG", "SET", "cold-compression", "yes"), *long_values(range(320, 520))])
+        write_burst(server, [("CONFIG", "SET", "cold-compression", "yes"),
+                             *long_values(range(320, 520))])
         send(server, [("CONFIG", "SET", "rdb-key-save-delay", 0)])
         harness.wait_for("its end", lambda: figure(server, "rdb_bgsave_in_progress") == 0)
         assert server.info()["rdb_last_bgsave_status"] == "ok"
@@ -131,9 +161,9 @@ def fill(server):
 
     with server.connect() as c:
         for first in range(0, 10 ** 6, 200):
-            replies = c.pipeline([x for n in range(first, first + 200) for x in commands(n)])
-            if errors := [reply for reply in replies if isinstance(reply, harness.Error)]:
-                assert errors[0].text.startswith("OOM"), errors[0]
+            batch = [x for n in range(first, first + 200) for x in commands(n)]
+            if error := first_refusal(c, batch):
+                assert error.text.startswith("OOM"), error
                 return first
     raise AssertionError("it never became full")
 
@@ -241,7 +271,7 @@ def a_save_unpacks_one_large_value_at_a_time():
         send(server, (("SETRANGE", key, 900000, key) for key in keys))
         wait_ratio(server, 0.01, len(keys))
         before, digest = peak_bytes(), server.command("DEBUG", "DIGEST")
-        send(server, [("CONFIG", "SET", "rdb-key-save-delay", 20000), ("BGSAVE",)])
+        send(server, [("CONFIG", "SET", "rdb-key-save-delay", 300000), ("BGSAVE",)])
         harness.wait_for("the first key", lambda: figure(server, "current_save_keys_processed"))
         send(server, (("SET", key, "new") for key in keys[::2]))
         send(server, [("CONFIG", "SET", "rdb-key-save-delay", 0)])

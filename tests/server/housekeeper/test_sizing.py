@@ -10,6 +10,7 @@ import itertools
 import math
 import os
 import random
+import re
 import shutil
 import sys
 import time
@@ -102,6 +103,18 @@ def slow_snapshot(server, *command):
         harness.wait_for("the end of the snapshot", lambda: not runs())
 
 
+def await_housekeeper(server):
+    """Its order to slow writers expires if it stands still, as it may on a busy machine."""
+    pid = re.match(r"pid=(\d+)", server.info("processes")["housekeeper"])[1]
+
+    def sleeps():
+        with open("/proc/%s/status" % pid, encoding="ascii") as f:
+            return int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", f.read(), re.M)[1])
+
+    before = sleeps()
+    harness.wait_for("a turn of the housekeeper", lambda: sleeps() > before)
+
+
 def slow_save_slows_writers():
     """Old versions take their 8 MB, and then grow by only 2.5 MB a second."""
     with full_cache() as (server, writer):
@@ -112,6 +125,7 @@ def slow_save_slows_writers():
             assert real_mb(server) <= 1.1 * SMALL + 32, real_mb(server)
             began = time.monotonic()
             for _ in range(8):
+                await_housekeeper(server)
                 assert writer.store_megabyte(LARGE), "a write was refused"
             assert time.monotonic() - began > 1.5, "the writer was not slowed down"
             old = info_mb(server, "mem_not_counted_for_evict")
@@ -123,13 +137,18 @@ def slow_save_slows_writers():
 
 
 def many_writers_share_the_bound():
-    """The snapshot frees 4 MB a second, and 40 clients would store 16 MB a second even if each
-    could write only once in 50 ms."""
+    """40 clients would store 16 MB a second even if each could write only once in 50 ms. The
+    snapshot hardly advances until they are slowed, and then frees 4 MB a second."""
     with full_cache() as (server, writer), contextlib.ExitStack() as stack:
         clients = [stack.enter_context(server.connect()) for _ in range(40)]
-        server.command("CONFIG", "SET", "rdb-key-save-delay", 1500)
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 50000)
         server.command("BGSAVE")
+        harness.wait_for("the snapshot point",
+                         lambda: server.info("persistence")["current_save_keys_total"] != "0")
         for turn in range(30):
+            if info_mb(server, "writes_slowed_for_snapshots") > 0:
+                server.command("CONFIG", "SET", "rdb-key-save-delay", 1500)
+            await_housekeeper(server)
             for n, c in enumerate(clients):
                 c.send("SET", "%d:%d" % (turn, n), NOISE[:20000])
             assert [c.read() for c in clients] == ["OK"] * len(clients)
