@@ -149,7 +149,8 @@ free_unused(struct worker *w)
 }
 
 /* One command may build a reply of any size, before the next measurement. Near the limit a buffer
- * gets less than it asks for, so that it asks again before it has filled all that is spare. */
+ * gets less than it asks for, so that it asks again before it has filled all that is spare. It
+ * leaves the cushion to the smaller buffers of other workers, which do not ask. */
 static size_t
 allow_growth(void *arg, size_t len, size_t least, size_t wanted)
 {
@@ -162,12 +163,12 @@ allow_growth(void *arg, size_t len, size_t least, size_t wanted)
     if (least <= cushion)
         return MIN(wanted, cushion);
     const size_t most = MIN(wanted, least + reserve_share(w->engine.control, 0, GROWTH_PART));
-    if (reserve_claim(&w->engine, most - len, 0))
+    if (reserve_claim(&w->engine, most - len, (int64_t)cushion))
         return most;
     rooms_limit(&w->rooms, 0);
     malloc_trim(0);
     least = MIN(wanted, least + GROWTH_MIN);
-    return reserve_claim(&w->engine, least - len, 0) ? least : 0;
+    return reserve_claim(&w->engine, least - len, (int64_t)cushion) ? least : 0;
 }
 
 void

@@ -4,10 +4,12 @@ import contextlib
 import itertools
 import os
 import re
+import socket
 import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import aof_server  # noqa: E402
 import contained  # noqa: E402
 import harness  # noqa: E402
 
@@ -96,6 +98,7 @@ def a_feature_without_memory_is_refused_with_its_size():
         assert not refusal("workers", 2, "repl-backlog-size", "1gb")
         server.command("FLUSHALL")
         harness.wait_for("the log is accepted", lambda: not refusal("appendonly", "yes"))
+        harness.wait_for("the log is on", lambda: aof_server.rewritten(server))
 
 
 def a_raised_limit_counts_at_once():
@@ -157,22 +160,29 @@ def a_full_container_has_room_for_a_large_script_and_many_uploads():
 
 
 def a_reply_that_does_not_fit_closes_its_client():
-    """The others get theirs. These are not read at once, so the server would like to copy them."""
+    """The largest reply that fits leaves room for other clients. It is not read at once, so the
+    server would like to copy it."""
+    def is_answered(c, megabytes):
+        c.send("MGET", *["value"] * megabytes)
+        return c.sock.recv(1, socket.MSG_PEEK) != b""
+
     with contained.Contained(256 * MB, check=False) as server, contextlib.ExitStack() as stack:
-        server.spread_clients()
         server.command("SET", "value", bytes(MB))
         server.command("SETRANGE", "large", 100 * MB - 1, "x")
         server.fill(MB // 4)
-        assert len(server.command("MGET", *["value"] * 32)) == 32
-        requests = [("MGET", *["value"] * count) for count in (300, 40, 40, 40)]
-        clients = [stack.enter_context(server.connect()) for _ in requests]
-        for c, request in zip(clients, requests):
-            c.send(*request)
-        assert clients[0].read_to_end() == b""
+        others = [stack.enter_context(c) for c in server.connect_all()]
         with server.connect() as c:
             c.send("GET", "large")
-            assert len(c.read_to_end()) < 100 * MB
-        assert "no memory for its requests or replies" in server.read_log()
+            assert c.read_to_end() == b""
+        server.expect_logged("no memory for its requests or replies")
+        for megabytes in 300, *range(70, 30, -2):
+            if is_answered(stack.enter_context(server.connect()), megabytes):
+                break
+        else:
+            raise AssertionError("no large reply fits")
+        assert number(server, "budget_spare") > 4 * MB
+        for c in others:
+            assert len(c.command("MGET", *["value"] * 3)) == 3
         assert server.command("STRLEN", "large") == 100 * MB
 
 
