@@ -276,7 +276,7 @@ static struct shm_check_seq
 sequences(struct walk *w)
 {
     return (struct shm_check_seq){.region = w->r, .result = w->result, .shard = w->shard, .reach = reach_for_others,
-        .was_reached = was_reached, .ref = check_ref, .arg = w, .skips_elements = w->is_brief};
+        .was_reached = was_reached, .ref = check_ref, .arg = w, .skips_elements = w->is_brief && !w->piece};
 }
 
 static bool

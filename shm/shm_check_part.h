@@ -16,8 +16,8 @@ struct shm_check_part {
     struct shm_region *region;
     unsigned shard;
     shm_check_entry_fn *entry;
-    /* Read no elements of leaves that refer to no blocks, and look no key up: for a snapshot, which
-     * does the latter itself. */
+    /* shm_check_shard reads no elements of leaves that refer to no blocks, and looks no key up: for
+     * a snapshot, which has done both piece by piece. */
     bool is_brief;
     /* Gets each block that a checked value refers to, but no entry and no node. May be NULL. */
     void (*reached)(void *arg, shm_off block);

@@ -145,6 +145,31 @@ def no_write_takes_over_a_wrong_count(key, fill_words, write):
         wait_for_repair(server, digest)
 
 
+def no_snapshot_has_a_leaf_with_a_wrong_end():
+    """The save would never end, or write a file that no server can load."""
+    texts = ["e" * (20 + i % 50) + str(i) for i in range(600)]
+    # the writes, where the first leaf says how far its elements go, and how much less it will say
+    cases = {b"list": ([("RPUSH", "list", *texts)], 10, 128),
+             b"set": ([("SADD", "set", *texts)], 8, 1),
+             b"stream": ([("XADD", "stream", "*", "f", text) for text in texts], 8, 128),
+             b"json": ([("JSON.SET", "json", "$", json.dumps(texts))], 8, 128)}
+    with harness.Kvstash("--shards", 1, saves=True) as server:
+        with server.connect() as c:
+            c.pipeline([("SELECT", 1), *(write for case in cases.values() for write in case[0])])
+        assert server.command("SAVE") == "OK"
+        snapshot = pathlib.Path(server.dir, "dump.rdb")
+        sound = snapshot.read_bytes()
+        for key, (_, field, less) in cases.items():
+            with region_bits.Region(server.region) as region:
+                at = region.word(first_leaf(region, key)) + field
+                region.map[at:at + 2] = (region.read("H", at)[0] - less).to_bytes(2, "little")
+            assert isinstance(server.command("SAVE"), harness.Error), key
+            assert snapshot.read_bytes() == sound
+            wait_for_info(server, region_damaged="1")
+            server.kill_everything()
+            server.start()
+
+
 def finds_a_wrong_width_of_keys():
     with harness.Kvstash("--appendonly", "yes") as server, server.connect() as c:
         c.pipeline([("SELECT", 1), ("ZADD", "zset", *(w for i in range(FIELDS) for w in (i, i)))])
@@ -300,6 +325,9 @@ def churn(c, turn):
         ("RPUSH", large + "l", *["e" * 300] * 30), ("LPOP", large + "l", 20),
         ("XADD", large + "x", "MAXLEN", 300, "*", "f", "v" * 500),
         ("APPEND", large + "s", "s" * 5000), ("SETRANGE", large + "s", turn % 40 * 1000, "r"),
+        ("SADD", large + "e", *("m%d" % random.randrange(700) for _ in range(140)), "l" * 200),
+        ("SPOP", large + "e", 60), ("COPY", large + random.choice("hlxze"), "copy", "REPLACE"),
+        (random.choice(("SUNIONSTORE", "SINTERSTORE")), "stored", large + "e", "large0e"),
         random.choice([("FLUSHDB", "ASYNC"), ("SWAPDB", 0, 1), *[("UNLINK", large + "s")] * 3,
                        *[("RENAME", large + kind, "renamed") for kind in "hlxsz"],
                        *[("PING",)] * 30])])
@@ -461,6 +489,7 @@ def main():
                  ("LSET", "list", 0, "f" * 100))
     harness.case(no_write_takes_over_a_wrong_count, b"zset",
                  ("ZADD", "zset", *(w for i in range(FIELDS) for w in (i, i))), ("ZREM", "zset", 1))
+    harness.case(no_snapshot_has_a_leaf_with_a_wrong_end)
     harness.case(finds_a_wrong_width_of_keys)
     harness.case(stays_damaged_if_its_log_is_unreadable)
     harness.case(a_restart_cures_it_if_the_log_needs_a_base)
