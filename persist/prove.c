@@ -57,7 +57,8 @@ prove_file(const struct proof *p, enum loading_source source, const char *path, 
     if (!load_file_open(&f, path, p->why, p->room))
         return false;
     load_file_all(&f);
-    bool ok = !rdb_in_is_rdb(f.bytes, f.n) || prove_rdb(p, &f, &end);
+    const bool has_snapshot = source == LOADING_RDB || rdb_in_is_rdb(f.bytes, f.n);
+    bool ok = !has_snapshot || prove_rdb(p, &f, &end);
     if (ok && source != LOADING_RDB)
         aof_check_run(&check, f.bytes, f.n, end, NULL, NULL);
     if (!load_file_close(&f))

@@ -55,6 +55,8 @@ saw(struct survey_file *f, const uint8_t lineage[16], uint64_t ticket)
 
 /* ---- RDB ----------------------------------------------------------------------------------------------------------------------- */
 
+#define RDB_TAIL (1 + sizeof(uint64_t)) /* RDB_OP_EOF and the checksum */
+
 static void
 look_at_rdb(struct survey_file *f, const struct load_file *file)
 {
@@ -77,6 +79,7 @@ look_at_rdb(struct survey_file *f, const struct load_file *file)
             has_lineage = loader_read_lineage(rdb_string_bytes(&in.value), lineage);
     }
     rdb_in_close(&in);
+    f->looks_whole = item != RDB_IN_WRONG && file->n > RDB_TAIL && (uint8_t)file->bytes[file->n - RDB_TAIL] == RDB_OP_EOF;
     if (has_lineage)
         saw(f, lineage, ticket);
 }

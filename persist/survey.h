@@ -28,6 +28,7 @@ struct survey_file {
     bool exported;           /* kvstash-cli export wrote it, which does not know whose data these are */
     uint64_t bytes;          /* all files of a log together */
     struct kept_file file;   /* of a snapshot */
+    bool looks_whole;        /* it begins and ends as a snapshot does */
     bool saved;              /* it is the snapshot that a server of this directory wrote last */
     bool former;             /* such a server left it behind when it saved under another dbfilename */
     /* wall clock, by the file system. When it got its name or its content, whichever was later: no later than that; and when anything about

@@ -254,7 +254,7 @@ has_known_length(const struct boot_facts *f)
 
 /* Has it other data, or an earlier state of the region's, than the snapshot that its server had left under this name? Then it is a backup,
  * whatever the times and kvstash.saved say: a restored directory or volume brings those along. A replica's copy has no ticket, and may be
- * newer. Beside a log that is to be loaded, the log decides. */
+ * newer. An emptied or half-written file is no backup. Beside a log that is to be loaded, the log decides. */
 static bool
 is_put_back(const struct boot_facts *f)
 {
@@ -263,7 +263,7 @@ is_put_back(const struct boot_facts *f)
     if (r->adopted || (f->appendonly && f->files->log.there))
         return false;
     if (!is_of(rdb, r->lineage))
-        return rdb->there && !rdb->why[0] && !rdb->saved && r->knows_name && r->file.bytes != 0 && !has_known_length(f);
+        return rdb->looks_whole && !rdb->why[0] && !rdb->saved && r->knows_name && r->file.bytes != 0 && !has_known_length(f);
     return rdb->has_ticket && rdb->ticket != r->known_ticket && rdb->ticket < r->known_floor;
 }
 

@@ -4,6 +4,7 @@ full disk."""
 import errno
 import glob
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -103,6 +104,29 @@ def foreign_snapshot_with_old_times():
         assert server.command("GET", "a") == b"foreign"
         assert glob.glob(server.dir + "/dump.rdb.kept-*"), "the region's data are kept"
         takes_region(server, b"after the file was loaded")
+
+
+def files_that_are_no_snapshots():
+    """None of them costs the region, whether it came before the kill or after it."""
+    with harness.Kvstash(saves=True, **SMALL) as server:
+        dump = pathlib.Path(server.dir, "dump.rdb")
+        for content in b"", b"no snapshot at all", b"REDIS0010\xfe\x00\x00\x03key\x05val":
+            assert server.command("SAVE") == "OK"
+            dump.write_bytes(content)
+            time.sleep(0.2)  # a worker's timer is due, so its next turn is a later sign of life
+            assert server.command("PING") == "PONG"
+            takes_region(server, b"beside " + content)
+        for content in b"", b"no snapshot at all":
+            assert server.command("SET", "a", content) == server.command("SAVE") == "OK"
+            server.kill_everything()
+            time.sleep(0.6)  # later than the dying server could have written it
+            dump.write_bytes(content)
+            done = subprocess.run(server.arguments() + server.options, capture_output=True,
+                                  text=True, timeout=harness.START_S, check=False)
+            assert done.returncode == 1 and "Nothing is changed" in done.stderr, done
+            dump.unlink()
+            server.start()
+            assert server.command("GET", "a") == content
 
 
 def own_snapshot_is_away_during_a_start():
@@ -206,6 +230,7 @@ def main():
     older_snapshots_that_are_no_restore()
     new_owner_after_saves_under_other_names()
     foreign_snapshot_with_old_times()
+    files_that_are_no_snapshots()
     own_snapshot_is_away_during_a_start()
     messages_are_not_in_the_log()
     share()

@@ -50,7 +50,7 @@ make_file(struct survey_file *f, enum file what, const char *path)
 {
     memset(f, 0, sizeof *f);
     snprintf(f->path, sizeof f->path, "%s", path);
-    f->there = what != ABSENT;
+    f->there = f->looks_whole = what != ABSENT;
     f->ours = what != ABSENT && what != FOREIGN;
     f->continued = what == FOREIGN;
     memset(f->lineage, what == STRANGE ? 2 : 1, sizeof f->lineage);
