@@ -28,6 +28,7 @@
 #include "replication/replica/failover.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
+#include "runtime/server/restoring.h"
 #include "shm/shm_proc.h"
 
 #define REHEARSAL_S 10u
@@ -324,7 +325,8 @@ upgrade_look(struct upgrade *u)
         begin(u);
     if (u->step == UPGRADE_REHEARSES)
         listen_to(u);
-    if (u->step == UPGRADE_WAITS && !awaits_command(u) &&
+    /* The next program would count a --restore-from that is still due as spent. */
+    if (u->step == UPGRADE_WAITS && !restoring_is_awaited(control_of(u)) && !awaits_command(u) &&
         away_may(&u->away, control_of(u), CONTROL_AWAY_UPGRADE, AWAY_MS))
         u->step = UPGRADE_REHEARSED;
     if (u->step == UPGRADE_REHEARSED)

@@ -18,6 +18,7 @@
 #include "lib/base/supervise.h"
 #include "lib/base/xassert.h"
 #include "master/handover.h"
+#include "persist/prove.h"
 
 #define WORK_NAME "kvstash.converting" /* the temporary server's directory */
 #define LOOK_US 20000
@@ -139,6 +140,29 @@ is_same_file(const char *path, const char *other)
         a.st_ino == b.st_ino;
 }
 
+/* May the member replace this file? It also reuses the names in its log's folder. */
+static bool
+is_own_file(const char *path, const struct survey *own, const struct survey_names *names)
+{
+    char folder[LOADING_PATH_MAX], log_folder[2 * PARAM_TEXT_MAX];
+    const char *slash = strrchr(path, '/');
+    snprintf(folder, sizeof folder, "%.*s.", slash ? (int)(slash - path + 1) : 0, path);
+    snprintf(log_folder, sizeof log_folder, "%s/%s", names->dir, names->appenddirname);
+    return is_same_file(path, own->rdb.path) || is_same_file(path, own->log.path) ||
+        is_same_file(folder, log_folder);
+}
+
+/* Later starts prefer the second name to a corrected file, so a damaged one must not get it. */
+static enum member_backup_result
+stage_snapshot(struct member_backup *b, struct settings *s, const char *path)
+{
+    char why[SURVEY_WHY_MAX];
+    if (!prove_whole(LOADING_RDB, path, why, sizeof why))
+        return refuse_backup(b, "--restore-from: %s. Nothing is changed", why);
+    const bool is_linked = linkat(AT_FDCWD, path, AT_FDCWD, b->staged, AT_SYMLINK_FOLLOW) == 0;
+    return is_linked ? MEMBER_BACKUP_READY : convert(b, s);
+}
+
 static bool
 has_tool(struct member_backup *b)
 {
@@ -169,14 +193,16 @@ find_file(struct member_backup *b, struct settings *s, const struct options *o)
         .dbfilename = settings_text(s, PARAM_DBFILENAME),
         .appenddirname = settings_text(s, PARAM_APPENDDIRNAME),
         .appendfilename = settings_text(s, PARAM_APPENDFILENAME)};
-    const bool is_staged = access(b->staged, F_OK) == 0;
-    if (!is_staged && !o->restore_until && access(o->restore_from, F_OK) != 0 && errno == ENOENT)
+    const bool was_staged = access(b->staged, F_OK) == 0;
+    if (!was_staged && !o->restore_until && access(o->restore_from, F_OK) != 0 && errno == ENOENT)
         return MEMBER_BACKUP_READY; /* all members may have the same arguments */
     survey_take(&own, &names);
     const enum loading_source source = survey_named(&named, o->restore_from, &names);
     const bool has_files = own.rdb.there || own.log.there;
     const bool is_log = o->restore_until || (source != LOADING_RDB && source != LOADING_NOTHING);
-    const bool is_own = source == LOADING_RDB && is_same_file(named.path, own.rdb.path);
+    const bool is_own = source != LOADING_NOTHING && is_own_file(named.path, &own, &names);
+    /* The operator may have corrected any other backup since an earlier start. */
+    const bool is_staged = was_staged && (is_own || source == LOADING_NOTHING || b->spent);
     const bool stages = is_staged || is_log || is_own;
     if (source == LOADING_NOTHING && !stages)
         return b->spent ? MEMBER_BACKUP_READY : refuse_backup(b, "--restore-from: %s", named.why);
@@ -192,9 +218,10 @@ find_file(struct member_backup *b, struct settings *s, const struct options *o)
             b->tool);
     b->is_awaited = (!b->spent || !has_files) && b->file != 0 && has_tool(b);
     snprintf(b->path, sizeof b->path, "%s", stages ? b->staged : named.path);
-    if (!stages || is_staged || (!is_log && link(own.rdb.path, b->staged) == 0))
+    b->found = named.file;
+    if (!stages || is_staged)
         return MEMBER_BACKUP_READY;
-    return convert(b, s);
+    return is_log ? convert(b, s) : stage_snapshot(b, s, named.path);
 }
 
 enum member_backup_result

@@ -1,7 +1,7 @@
 /* member_backup.h - before a voting member starts: what its --restore-from names, as a snapshot.
  *
  * Such a member does not load the backup; member_restore.h has its group do that later. By then the
- * member's own files have changed. So a backup that is its own snapshot gets a second name first. A
+ * member's own files have changed. So a snapshot among these files gets a second name first. A
  * temporary server without ports turns an append-only file into a snapshot of that name; it ends
  * before the member takes any memory. The name has the argument's checksum, and the file stays
  * until the argument is decided.
@@ -12,6 +12,7 @@
 #ifndef KVSTASH_MASTER_MEMBER_BACKUP_H
 #define KVSTASH_MASTER_MEMBER_BACKUP_H
 
+#include "lib/base/kept.h"
 #include "master/settings/settings.h"
 #include "master/start/restored.h"
 
@@ -22,6 +23,7 @@ struct member_backup {
     uint64_t argument, file, released;
     bool spent, is_new_file;
     bool is_awaited;               /* the backup is probably about to replace the data */
+    struct kept_file found;        /* the named file, when `file` was computed */
     char path[LOADING_PATH_MAX];   /* of the snapshot, if `file` is not 0 */
     char staged[LOADING_PATH_MAX]; /* the name for a snapshot that this start makes */
     char tool[LOADING_PATH_MAX];   /* kvstash-cli */

@@ -192,6 +192,15 @@ keep_abandoned(const struct member_restore *m)
     globfree(&found);
 }
 
+/* A file that has come while the tool waited may be the group's own backup from before its first
+ * receipt. If the note named the former file, the next start would take it for a new order. */
+static bool
+is_file_unchanged(const struct member_backup *b)
+{
+    const struct kept_file now = kept_look(AT_FDCWD, b->path);
+    return kept_is_same(&now, &b->found);
+}
+
 /* Version 0.7.0 reads the first line, and so does not load the same file after a way back. */
 static void
 note_decision(struct member_restore *m, bool has_receipt)
@@ -199,7 +208,8 @@ note_decision(struct member_restore *m, bool has_receipt)
     const struct member_backup *b = m->backup;
     const char *dir = m->load->dir;
     const struct restored_argument was = restored_read_argument(dir);
-    struct restored_argument now = {.checksum = b->argument, .file = has_receipt ? b->file : 0};
+    struct restored_argument now = {
+        .checksum = b->argument, .file = has_receipt && is_file_unchanged(b) ? b->file : 0};
     m->load->undecided = false;
     atomic_store(&restoring_shared(control_of(m))->spent, b->argument);
     m->load->noted = (struct restored_argument){0};
@@ -306,6 +316,9 @@ member_restore_watch(struct member_restore *m, bool ready)
     if (!is_late || restoring_runs(c) || restoring_is_marked(c))
         return;
     atomic_store(&r->awaited, 0);
+    if (m->load->undecided && m->backup->file != 0)
+        log_warning("--restore-from has no effect: the restore could not begin in the group's "
+                    "first minute of service. To restore the file now, run kvstash-cli restore");
     if (m->load->undecided)
         note_decision(m, false);
 }

@@ -29,6 +29,7 @@ from lost_disks import (  # noqa: E402
 )
 from replica_group import Member, elected, follows, vote  # noqa: E402
 from restoring import is_loading, tool  # noqa: E402
+from rewinding import rewrite  # noqa: E402
 
 LAST_RELEASE = "96192b10"
 RECEIPTS = "kvstash_restore_receipts"
@@ -356,6 +357,84 @@ def an_upgrade_keeps_the_argument_spent(folder):
         expect_value(b"new", *group)
 
 
+def a_file_of_its_own_log_can_be_the_backup(_):
+    """The start moves the damaged log aside, and the new log uses the same names."""
+    with group_of_one() as a:
+        a.start()
+        write(elected(a), "in the base", 0)
+        rewrite(a)
+        end(a)
+        log = pathlib.Path(a.dir, "appendonlydir")
+        base, rest = max(log.glob("*.base.rdb")), max(log.glob("*.incr.aof"))
+        rest.write_bytes(b"garbage\r\n" + harness.encode("PING"))
+        begin(a, str(base))()
+        expect_value(b"in the base", a)
+
+
+def a_corrected_backup_counts(folder):
+    """An earlier start with the same argument has not got as far as the restore."""
+    log = pathlib.Path(folder, "commands.aof")
+    with group_of_three() as (a, b, c):
+        write_and_end((a, b, c))
+        log.write_bytes(harness.encode("SET", "k", "mistaken"))
+        begin(a, str(log))
+        end(a)
+        log.write_bytes(harness.encode("SET", "k", "corrected"))
+        start_from_backup(a, (b, c), str(log))
+        expect_value(b"corrected", a, b, c)
+    with group_of_one() as a:
+        own = pathlib.Path(other_backup(a.dir + "/dump.rdb", "saved"))
+        own.write_bytes(own.read_bytes().replace(b"saved", b"wrong"))
+        a.spawn("--restore-from", str(own))
+        assert a.process.wait(harness.WAIT_S) == 1
+        shutil.move(other_backup(folder + "/b", "saved"), own)
+        begin(a, str(own))()
+        expect_value(b"saved", a)
+
+
+def an_upgrade_waits_for_the_restore(folder):
+    with group_of_three() as (a, b, c):
+        backup = back_up(a, folder + "/b")
+        write_and_end((a, b, c))
+        await_decision = begin(a, backup)
+        a.process.send_signal(signal.SIGUSR2)
+        b.start()
+        c.start()
+        await_decision()
+        a.expect_logged("took over from the program before")
+        expect_value(b"old", a, b, c)
+
+
+def a_backup_during_a_rolling_upgrade_is_no_order(folder):
+    """The last release has made it, so it has no receipts, like one of other servers."""
+    old = released.program(LAST_RELEASE)
+    with group_of_three() as group:
+        a, b, c = group
+        backup = other_backup(folder + "/b", "saved")
+        for member in group:
+            end(member)
+            wipe(member)
+            member.program = old
+        for member in group:
+            member.start(None, "--restore-from", backup)
+        expect_value(b"saved", *group)
+        end(c)
+        write(elected(a, b), "nightly", 1)
+        back_up(elected(a, b), folder + "/nightly")
+        c.program = harness.KVSTASH
+        await_decision = begin(c, backup)
+        shutil.move(folder + "/nightly", backup)
+        for member in a, b:
+            end(member)
+            member.program = harness.KVSTASH
+        a.start()
+        b.start()
+        await_decision()
+        write_and_end(group)
+        start_from_backup(c, (a, b), backup)
+        expect_value(b"new", *group)
+
+
 def main():
     for case in (
         the_member_with_the_backup_may_come_last,
@@ -376,6 +455,10 @@ def main():
         a_restore_on_a_single_server_does_not_replace_a_group,
         a_restored_server_founds_a_group_while_it_runs,
         an_upgrade_keeps_the_argument_spent,
+        a_file_of_its_own_log_can_be_the_backup,
+        a_corrected_backup_counts,
+        an_upgrade_waits_for_the_restore,
+        a_backup_during_a_rolling_upgrade_is_no_order,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             with tempfile.TemporaryDirectory() as folder:
