@@ -108,6 +108,7 @@ static const struct flag restore_member_rows[] = {
       "Checksums of the argument and of the file, and the newest receipt of the member's last run without that argument" },
     { "spent", 0, FLAG_ON, FIELD(spent), NULL, NULL, 0, 0, "The member has run with this argument before" },
     { "new-file", 0, FLAG_ON, FIELD(new_file), NULL, NULL, 0, 0, "Another snapshot has replaced the file since" },
+    { "new-disk", 0, FLAG_ON, FIELD(new_disk), NULL, NULL, 0, 0, "The member has started without files" },
     { "keep", 0, FLAG_TEXT, FIELD(keep), "directory", NULL, 0, 0, "Directory that gets the former data" },
     { "ignore-memory", 0, FLAG_ON, FIELD(ignore_memory), NULL, NULL, 0, 0, "Restore even if the file seems too large for the server" },
     { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands" },

@@ -23,7 +23,7 @@ struct tool_options {
     const char *keep;            /* restore: the file for the former data */
     bool no_keep, ignore_memory; /* restore */
     const char *members, *order; /* restore-member */
-    bool spent, new_file;        /* restore-member */
+    bool spent, new_file, new_disk; /* restore-member */
     /* take-slots: brings also keys whose time is over */
     bool keeps_expired;
 };

@@ -287,7 +287,7 @@ cmd_kvstash_receipts(struct cmd *c)
     char code[RESTORE_RECEIPTS_TEXT] = "";
     const bool serves = votes_on(e) && votes_has_lease(e) &&
         atomic_load(&e->region->header->state) == SHM_REGION_READY;
-    resp_out_array(c->out, 6);
+    resp_out_array(c->out, 7);
     resp_out_int(c->out, serves);
     resp_out_int(c->out, restoring_served_s(e->control));
     resp_out_int(c->out, (int64_t)atomic_load(&restoring_shared(e->control)->spent));
@@ -298,4 +298,5 @@ cmd_kvstash_receipts(struct cmd *c)
     if (receipts.count > 0)
         restore_receipts_write(&receipts, code);
     resp_out_bulk_str(c->out, code);
+    resp_out_int(c->out, serves ? (int64_t)atomic_load(&votes_shared(e->control)->ancestry) : 0);
 }

@@ -15,7 +15,7 @@
  *     RECEIPT id argument file    adds it without a restore; refuses during one
  *     KVSTASH RECEIPTS            returns: is it a primary with a lease; restoring_served_s; the
  *                                 argument that it has spent; does a run go on; is the mark
- *                                 there; a primary's list of receipts
+ *                                 there; a primary's list of receipts, and its ancestry
  *
  * Between CLEAR and END the tool sends ordinary writes. MARK, CLEAR and END are ordinary writes too,
  * logged as FUNCTION LOAD, FLUSHALL and FUNCTION DELETE. So each beginning of the stream leaves the

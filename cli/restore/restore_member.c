@@ -176,6 +176,7 @@ read_order(struct restore_order *order, const struct tool_options *o)
 {
     order->spent = o->spent;
     order->is_new_file = o->new_file;
+    order->is_new_disk = o->new_disk;
     return o->order && o->members && o->keep &&
         sscanf(o->order, "%" SCNx64 ",%" SCNx64 ",%" SCNx64, &order->argument, &order->file,
             &order->released) == 3 &&

@@ -1,7 +1,10 @@
 /* restore_rules.c - see restore_rules.h. */
 #include "cli/restore/restore_rules.h"
 
+#include "lib/base/crc.h"
 #include "lib/base/xassert.h"
+
+#define TAG_VALUES (1u << 21) /* version 0.7.0 has fixed the size of an ancestry's tags */
 
 /* Members may have the same file under different paths. NULL: no receipt binds this member. */
 static const struct restore_receipt *
@@ -43,6 +46,19 @@ is_refresh(const struct restore_order *o, const struct restore_receipts *r)
     return o->is_new_file && !is_own_backup(&o->stated, r);
 }
 
+/* Version 0.7.0 writes no receipt, but takes a tag from the file's checksum. A member on a new disk
+ * has nothing else that tells of that restore. */
+static bool
+has_tag_of_file(const struct restore_order *o, const struct restore_group *g)
+{
+    const int64_t until_s = 0; /* no --restore-until */
+    const uint64_t tag = crc64(o->file, &until_s, sizeof until_s) % TAG_VALUES;
+    for (uint64_t tags = g->ancestry; tags != 0; tags /= TAG_VALUES)
+        if (tags % TAG_VALUES == tag)
+            return true;
+    return false;
+}
+
 enum restore_verdict
 restore_rules_decide(const struct restore_order *o, const struct restore_group *g, uint64_t id,
     struct restore_receipt *receipt)
@@ -63,7 +79,8 @@ restore_rules_decide(const struct restore_order *o, const struct restore_group *
     if (found && found->argument == o->argument)
         *receipt = *found;
     /* The data lack the receipt if an earlier version has restored them, or if all were lost. */
-    const bool was_used = o->spent || (g->spent && g->receipts.count == 0);
+    const bool was_used = o->spent || (g->spent && g->receipts.count == 0) ||
+        (o->is_new_disk && o->file != 0 && has_tag_of_file(o, g));
     if (found || (was_used && (g->has_keys || is_late)))
         return RESTORE_SPENT;
     if (is_late)

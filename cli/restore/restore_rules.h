@@ -17,6 +17,7 @@
 struct restore_order {
     uint64_t argument;
     uint64_t file;     /* 0: this member has none */
+    bool is_new_disk;  /* this member has started without files */
     bool spent;        /* this member has run with the argument before */
     uint64_t released; /* if not: the ID of the newest receipt in its last run; 0: none */
     bool is_new_file;  /* if so: another snapshot has replaced the file since, */
@@ -28,6 +29,7 @@ struct restore_group {
     bool runs, marked; /* a restore goes on; the data are incomplete */
     bool has_keys;
     struct restore_receipts receipts;
+    uint64_t ancestry; /* ancestry.h */
     /* of all members that answer: */
     int64_t served_s; /* the longest time for which one has been part of a serving group */
     bool spent;       /* one has run with this argument before */

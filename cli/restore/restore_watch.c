@@ -18,14 +18,14 @@
 #define QUICK_MS 20     /* clients may write to the former data from the first lease on */
 #define SLOW_MS 200     /* the member is down, or has served already */
 #define REFUSED_MS 5000 /* each refusal goes into the member's ACL LOG */
-#define REPLY_FIELDS 6
+#define REPLY_FIELDS 7
 
 bool
 restore_watch_read(
     const struct resp_value *reply, struct restore_report *report, struct restore_group *group)
 {
     if (!reply || reply->type != RESP_ARRAY || reply->count != REPLY_FIELDS ||
-        reply->child[REPLY_FIELDS - 1].type != RESP_BULK)
+        reply->child[5].type != RESP_BULK)
         return false;
     const struct resp_value *field = reply->child;
     report->serves = field[0].integer != 0;
@@ -34,6 +34,7 @@ restore_watch_read(
     group->runs = field[3].integer != 0;
     group->marked = field[4].integer != 0;
     restore_receipts_read(&group->receipts, field[5].text, field[5].len);
+    group->ancestry = (uint64_t)field[6].integer;
     return true;
 }
 

@@ -216,6 +216,7 @@ find_file(struct member_backup *b, struct settings *s, const struct options *o)
             "--restore-from on a member of a group needs %s: install it, or start without that "
             "option. Nothing is changed",
             b->tool);
+    b->is_new_disk = !has_files;
     b->is_awaited = (!b->spent || !has_files) && b->file != 0 && has_tool(b);
     snprintf(b->path, sizeof b->path, "%s", stages ? b->staged : named.path);
     b->found = named.file;

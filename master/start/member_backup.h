@@ -21,7 +21,7 @@
 /* cli/restore/restore_rules.h explains the numbers. All 0: the server has no such argument. */
 struct member_backup {
     uint64_t argument, file, released;
-    bool spent, is_new_file;
+    bool spent, is_new_file, is_new_disk;
     bool is_awaited;               /* the backup is probably about to replace the data */
     struct kept_file found;        /* the named file, when `file` was computed */
     char path[LOADING_PATH_MAX];   /* of the snapshot, if `file` is not 0 */

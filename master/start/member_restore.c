@@ -106,6 +106,8 @@ become_tool(const struct member_restore *m, int output, pid_t master)
     add_flag(&w, "--keep", m->load->dir);
     if (b->spent)
         add_flag(&w, "--spent", NULL);
+    if (b->is_new_disk)
+        add_flag(&w, "--new-disk", NULL);
     if (b->is_new_file)
         add_flag(&w, "--new-file", NULL);
     if (settings_number(s, PARAM_COLD_COMPRESSION))

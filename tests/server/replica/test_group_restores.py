@@ -167,7 +167,7 @@ def an_interrupted_restore_goes_on(folder):
             assert run.command("KVSTASH", "RESTORE", "MARK") == "OK"
             assert "TRYAGAIN" in a.command("KVSTASH", "RESTORE", "BEGIN", 2, "NX").text
             assert "TRYAGAIN" in a.command("KVSTASH", "RESTORE", "RECEIPT", 1, 1, 1).text
-            assert a.command("KVSTASH", "RECEIPTS")[3:] == [1, 1, b""]
+            assert a.command("KVSTASH", "RECEIPTS")[3:6] == [1, 1, b""]
             await_decision = begin(c, backup)
             cut_power(a)
         a.start()
@@ -435,6 +435,27 @@ def a_backup_during_a_rolling_upgrade_is_no_order(folder):
         expect_value(b"new", *group)
 
 
+def only_a_new_disk_has_the_argument_of_the_last_release(folder):
+    """No member has a note or a receipt of that restore."""
+    with group_of_three() as group:
+        a, b, c = group
+        backup = other_backup(folder + "/b", "saved")
+        for member in group:
+            end(member)
+            wipe(member)
+            member.program = released.program(LAST_RELEASE)
+        c.start(None, "--restore-from", backup)
+        a.start(None)
+        b.start(None)
+        expect_value(b"saved", *group)
+        write_and_end(group)
+        for member in group:
+            member.program = harness.KVSTASH
+        wipe(c)
+        start_from_backup(c, (a, b), backup)
+        expect_value(b"new", *group)
+
+
 def main():
     for case in (
         the_member_with_the_backup_may_come_last,
@@ -455,6 +476,7 @@ def main():
         a_restore_on_a_single_server_does_not_replace_a_group,
         a_restored_server_founds_a_group_while_it_runs,
         an_upgrade_keeps_the_argument_spent,
+        only_a_new_disk_has_the_argument_of_the_last_release,
         a_file_of_its_own_log_can_be_the_backup,
         a_corrected_backup_counts,
         an_upgrade_waits_for_the_restore,
