@@ -306,6 +306,7 @@ def a_primary_of_a_group_hands_over():
         digest = fill(first)
         break_count(first.server.region)
         assert isinstance(first.command("SAVE"), harness.Error)
+        first.expect_logged("the damaged data in memory were replaced")  # it closes clients before
         wait_for_repair(first, digest)
         assert replica_group.led(group)[0] is not first
     finally:
