@@ -63,6 +63,8 @@ struct store {
     uint64_t value;
 };
 
+#define DRAFTS_KEPT (4u << 20) /* bytes; more would take the memory that the receivers need */
+
 struct shm_outbox {
     char *drafts;
     size_t cap;
@@ -189,6 +191,11 @@ shm_mail_rewind(struct shm_tx *tx, size_t mark)
         return;
     tx->outbox->nrouted = tx->outbox->nreceivers = tx->outbox->nstores = 0;
     tx->outbox->boxes = 0;
+    if (mark == 0 && tx->outbox->cap > DRAFTS_KEPT) {
+        free(tx->outbox->drafts);
+        tx->outbox->drafts = NULL;
+        tx->outbox->cap = 0;
+    }
 }
 
 void

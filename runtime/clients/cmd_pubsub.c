@@ -12,6 +12,7 @@
 #include "runtime/clients/clients.h"
 #include "runtime/clients/subscriptions.h"
 #include "runtime/config/redis_version.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/pubsub/patterns.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/check.h"
@@ -205,11 +206,26 @@ publish(struct cmd *c, enum channels_kind kind, int at, enum others to, uint64_t
     return result == PUBLISH_SENT;
 }
 
+/* The transaction copies a message that has subscribers. Like a buffer, a copy above the cushion
+ * needs spare memory. A replica does not refuse what its primary has accepted. */
+static bool
+has_memory_for_copy(struct cmd *c, enum channels_kind kind)
+{
+    struct engine *e = c->engine;
+    const int64_t cushion = reserve_cushion(e->control);
+    const size_t len = cmd_arg_len(c, 2);
+    return len <= (size_t)cushion || (c->session->flags & SESSION_LEADER) ||
+        publish_count(e, kind, cmd_arg(c, 1), cmd_arg_len(c, 1)) == 0 ||
+        reserve_claim(e, len, cushion);
+}
+
 static void
 publish_own(struct cmd *c, enum channels_kind kind)
 {
     uint64_t count;
-    if (publish(c, kind, 1, others(c->engine), &count))
+    if (!has_memory_for_copy(c, kind))
+        c->tx->want = SHM_WANT_HEAP;
+    else if (publish(c, kind, 1, others(c->engine), &count))
         resp_out_int(c->out, (int64_t)count);
 }
 

@@ -635,8 +635,10 @@ commit_all(struct shm_tx *tx)
     set_state(tx, SHM_JOURNAL_IDLE);
     tx->nclaims = 0;
     retire(tx);
-    if (tx->outbox_len > 0)
+    if (tx->outbox_len > 0) {
         shm_mail_wake(tx);
+        shm_mail_rewind(tx, 0);
+    }
     tx->commits++;
     return true;
 }

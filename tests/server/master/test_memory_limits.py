@@ -200,6 +200,29 @@ def a_subscriber_gets_a_large_message_or_is_closed():
                         assert len(subscriber.read()[-1]) == size * MB
 
 
+def a_large_message_is_not_kept():
+    with Mocked({"memory.max": 1024 * MB}, workers=1) as server, server.connect() as subscriber:
+        subscriber.command("SUBSCRIBE", "channel")
+        with server.connect() as publisher:
+            assert publisher.command("PUBLISH", "channel", bytes(40 * MB)) == 1
+        subscriber.close()
+        harness.wait_for("its memory is free", lambda: number(server, "budget_workers") < 30 * MB)
+
+
+def a_message_without_memory_for_its_copy_is_refused():
+    """The request fits once, but not twice."""
+    with Mocked({"memory.max": 512 * MB}, workers=1) as server, server.connect() as subscriber:
+        subscriber.command("SUBSCRIBE", "channel")
+        for key in range(310):
+            assert server.command("SET", key, bytes(MB)) == "OK"
+        with server.connect() as publisher:
+            refusal = publisher.command("PUBLISH", "channel", bytes(90 * MB))
+            assert isinstance(refusal, harness.Error) and refusal.text.startswith("OOM"), refusal
+            assert publisher.command("PUBLISH", "channel", "next") == 1
+        assert subscriber.read()[-1] == b"next"
+        server.expect_logged("out of process memory")
+
+
 def a_script_gets_an_error_before_the_kernel_kills():
     with contained.Contained(128 * MB) as server:
         assert server.command("EVAL", SCRIPT_OF_60_MB, 0) == 60000
@@ -217,7 +240,8 @@ def main():
                  a_full_cache_serves_values_of_a_sixteenth_of_its_limit,
                  a_full_container_has_room_for_a_large_script_and_many_uploads,
                  a_reply_that_does_not_fit_closes_its_client,
-                 a_subscriber_gets_a_large_message_or_is_closed,
+                 a_subscriber_gets_a_large_message_or_is_closed, a_large_message_is_not_kept,
+                 a_message_without_memory_for_its_copy_is_refused,
                  a_script_gets_an_error_before_the_kernel_kills):
         try:
             harness.case(case)
