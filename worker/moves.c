@@ -7,6 +7,7 @@
 #include "runtime/connections/handed.h"
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/exec/multi.h"
+#include "runtime/memory/reserve.h"
 #include "worker/balance.h"
 #include "worker/beside.h"
 #include "worker/conn.h"
@@ -22,6 +23,9 @@
 #define AGAIN_CRONS 20 /* from a look that found none at rest to the next */
 /* Input and queued commands that a client takes to an offload worker: a move copies them twice. */
 #define OFFLOAD_BYTES_MAX (128u << 20)
+/* Queued commands move only if they take at most this part of the spare memory. A move holds them
+ * five times, and EXEC then needs room for their data and their log records. */
+#define QUEUED_PART 16u
 
 /* Flags of sessions that another worker could not make anew, or that are about to end. */
 #define STAYS                                                                                      \
@@ -68,6 +72,8 @@ moves_may(const struct conn *c)
 {
     /* An offload worker ends when it has no clients, and its observers would end with it. */
     if (c->worker->offloads && watch_began_here(&c->worker->engine, &c->session))
+        return false;
+    if (multi_bytes(&c->session) > reserve_share(c->worker->engine.control, 0, QUEUED_PART))
         return false;
     return c->record && !c->closing && !c->unheard && !c->resumed && !has_more(&c->session) &&
         (!session_of(c)->ends || progress_can_save_session(c)) &&

@@ -770,7 +770,12 @@ takeover_one(struct worker *w, int fd)
 {
     struct takeover t = {.worker = w};
     if (!is_killed(fd)) {
+        const uint64_t id = session_of(fd)->id;
         go_on(&t, fd);
+        if (t.closed > 0)
+            log_notice("client id=%lu was closed when it moved to worker %u: memory is short, or "
+                       "the client has lost its rights or its connection",
+                (unsigned long)id, w->engine.slot);
         return;
     }
     if (in_transit(fd))

@@ -223,6 +223,15 @@ def a_message_without_memory_for_its_copy_is_refused():
         server.expect_logged("out of process memory")
 
 
+def a_transaction_without_memory_for_a_move_runs_where_it_is():
+    """Its script is slow, so a small transaction would move to an offload worker."""
+    slow = "EVAL", "for i = 1, 1e7 do end return 1", 0
+    writes = [("SET", key, bytes(100000)) for key in range(400)]
+    with Mocked({"memory.max": 512 * MB}, workers=1) as server, server.connect() as c:
+        assert c.pipeline([("MULTI",), slow, *writes, ("EXEC",)])[-1] == [1] + ["OK"] * len(writes)
+        assert server.info("everything")["command_moves"] == "0"
+
+
 def a_script_gets_an_error_before_the_kernel_kills():
     with contained.Contained(128 * MB) as server:
         assert server.command("EVAL", SCRIPT_OF_60_MB, 0) == 60000
@@ -242,6 +251,7 @@ def main():
                  a_reply_that_does_not_fit_closes_its_client,
                  a_subscriber_gets_a_large_message_or_is_closed, a_large_message_is_not_kept,
                  a_message_without_memory_for_its_copy_is_refused,
+                 a_transaction_without_memory_for_a_move_runs_where_it_is,
                  a_script_gets_an_error_before_the_kernel_kills):
         try:
             harness.case(case)
