@@ -14,6 +14,7 @@
 #include "runtime/exec/events.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/lua/function_store.h"
+#include "runtime/memory/cold_share.h"
 #include "runtime/server/restoring.h"
 #include "runtime/value/type_dictionary.h"
 #include "runtime/watch/interest.h"
@@ -178,6 +179,14 @@ restore_clear(struct cmd *c)
     resp_out_ok(c->out);
 }
 
+static void
+restore_dictionary(struct cmd *c)
+{
+    const struct resp_arg dictionary = {.data = cmd_arg(c, 3), .len = cmd_arg_len(c, 3)};
+    if (enter_as_owner(c) && cold_share_put(c, dictionary))
+        resp_out_ok(c->out);
+}
+
 /* Reads the three numbers behind the step. False: an error was replied. */
 static bool
 read_receipt(struct cmd *c, struct restore_receipt *receipt)
@@ -266,6 +275,8 @@ cmd_kvstash_restore(struct cmd *c)
         restore_mark(c);
     else if (c->argc == 3 && cmd_arg_is(c, 2, "clear"))
         restore_clear(c);
+    else if (c->argc == 4 && cmd_arg_is(c, 2, "dictionary"))
+        restore_dictionary(c);
     else if ((c->argc == 3 || c->argc == 6) && cmd_arg_is(c, 2, "end"))
         restore_end(c, false);
     else if (c->argc == 4 && cmd_arg_is(c, 2, "end") && cmd_arg_is(c, 3, "force"))

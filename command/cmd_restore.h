@@ -5,6 +5,7 @@
  *     JOIN run     lets one more connection reach the data
  *     MARK         adds the mark (restoring.h), which outlasts the connection and the server
  *     CLEAR        deletes all keys and libraries, except for the mark
+ *     DICTIONARY bytes   compresses the next values with the file's dictionary (cold_share.h)
  *     END [FORCE]  removes the mark. With FORCE any administrator may, whatever the data lack
  *     LEAVE        lets other clients in again, as the end of the connection would
  *

@@ -203,7 +203,7 @@ const struct command_row command_rows_kvstash[] = {
                      ARGS(ARG("run", INTEGER, .token = "BEGIN"),
                          TOKEN("nx", "NX", .flags = ARG_OPTIONAL))),
                 ARG("same-run", INTEGER, .token = "JOIN"), TOKEN("mark", "MARK"),
-                TOKEN("clear", "CLEAR"),
+                TOKEN("clear", "CLEAR"), ARG("bytes", STRING, .token = "DICTIONARY"),
                 ARG("end", BLOCK,
                     ARGS(TOKEN("end", "END"),
                         ARG("how", ONEOF, .flags = ARG_OPTIONAL,

@@ -152,6 +152,26 @@ send_items(struct restore *r, struct import_pipe *pipe)
     return got == SOURCE_END || restore_servers_fail(s, "%s", r->loaded->error);
 }
 
+/* With a dictionary that the server trains anew, the same keys could need more memory. */
+static bool
+send_dictionary(struct restore *r)
+{
+    struct restore_servers *s = &r->servers;
+    const struct buf *dictionary = &r->checked->dictionary;
+    if (buf_pending(dictionary) == 0)
+        return true;
+    const struct resp_arg argv[] = {{.data = "KVSTASH", .len = 7}, {.data = "RESTORE", .len = 7},
+        {.data = "DICTIONARY", .len = 10},
+        {.data = buf_head(dictionary), .len = buf_pending(dictionary)}};
+    for (unsigned i = 0; i < s->count; i++) {
+        struct resp_value *reply = link_command(&s->all[i].link, 4, argv);
+        if (!reply)
+            return restore_servers_fail(s, "%s", s->all[i].link.error);
+        resp_value_destroy(reply); /* after a refusal the keys may still fit */
+    }
+    return true;
+}
+
 static bool
 import_file(struct restore *r)
 {
@@ -220,7 +240,7 @@ replace_data(struct restore *r, const struct tool_options *o)
     return open_file(r) && restore_servers_open(s, o) &&
         (r->condition ? begin_if_due(r, o) : check_and_begin(r, o)) &&
         restore_servers_are_current(s) && mark_all(r) && step_on_all(r, "CLEAR") &&
-        drop_indexes(s) && import_file(r) && restore_servers_are_current(s) &&
+        drop_indexes(s) && send_dictionary(r) && import_file(r) && restore_servers_are_current(s) &&
         (r->condition ? restore_servers_tell_receipt(s, "END", &r->condition->receipt)
                       : step_on_all(r, "END"));
 }

@@ -20,7 +20,10 @@
 #define REPLICA_SILENCE_MS 5000 /* a replica may be behind a firewall */
 
 struct contents {
-    uint64_t *bytes; /* for each primary */
+    struct {
+        uint64_t names, values;
+    } * bytes; /* for each primary */
+    const struct buf *dictionary;
     uint64_t last_db;
     struct rdb_scratch scratch;
 };
@@ -28,12 +31,12 @@ struct contents {
 /* ---- the file -------------------------------------------------------------------------------- */
 
 static uint64_t
-bytes_of(struct contents *c, const struct item *key)
+bytes_of_value(struct contents *c, const struct item *key)
 {
     struct rdb_read r = rdb_read_of(key->value.data, 0, key->value.len);
     struct rdb_string text;
     bool is_text = key->form == RDB_FORM_STRING && rdb_read_string(&r, &text, &c->scratch);
-    return KEY_BYTES + key->key.len + (is_text ? text.len : key->value.len);
+    return is_text ? text.len : key->value.len;
 }
 
 static bool
@@ -59,7 +62,8 @@ count_item(struct restore_servers *s, struct contents *c, const struct item *ite
     const unsigned primary = s->primaries
         ? s->primaries->of_slot[keyslot_of(item->key.data, item->key.len)]
         : 0;
-    c->bytes[primary] += bytes_of(c, item);
+    c->bytes[primary].names += KEY_BYTES + item->key.len;
+    c->bytes[primary].values += bytes_of_value(c, item);
     return true;
 }
 
@@ -150,6 +154,17 @@ ask_parameter(struct restore_servers *s, struct restore_server *server, const ch
     resp_value_destroy(reply);
 }
 
+/* Values that one server has compressed may take almost no memory in another that does so. */
+static uint64_t
+least_bytes(struct restore_servers *s, unsigned primary, const struct contents *c)
+{
+    char compresses[PATH_MAX] = "";
+    if (buf_pending(c->dictionary) > 0)
+        ask_parameter(s, &s->all[primary], "cold-compression", compresses);
+    return c->bytes[primary].names +
+        (strcmp(compresses, "yes") == 0 ? 0 : c->bytes[primary].values);
+}
+
 /* as_start: the keys may exceed maxmemory, as those that a start loads may. */
 static bool
 check_memory(struct restore_servers *s, struct restore_server *server,
@@ -213,7 +228,7 @@ check_server(struct restore_servers *s, const struct tool_options *o, unsigned p
             server->name);
     ok = ok &&
         (o->ignore_memory ||
-            check_memory(s, server, info, c->bytes[primary], o->members != NULL)) &&
+            check_memory(s, server, info, least_bytes(s, primary, c), o->members != NULL)) &&
         check_databases(s, server, c->last_db) && check_not_own_file(s, server, path) &&
         check_replicas(s, server, info);
     resp_value_destroy(info);
@@ -224,7 +239,8 @@ bool
 restore_check(
     struct restore_servers *s, const struct tool_options *o, struct source *file, const char *path)
 {
-    struct contents c = {.bytes = calloc(s->count, sizeof *c.bytes)};
+    struct contents c = {
+        .bytes = calloc(s->count, sizeof *c.bytes), .dictionary = &file->dictionary};
     if (!c.bytes)
         return restore_servers_fail(s, "out of memory");
     bool ok = read_file(s, &c, file, path, o->quiet);

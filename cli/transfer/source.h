@@ -36,6 +36,7 @@ struct source {
     bool timed;           /* fields of its hashes expire, as a server says */
     uint64_t fingerprint; /* of a file: tells whether it is the one that an import began with */
     struct source_missing missing;
+    struct buf dictionary; /* of a compressed server's RDB, once its keys are read; else empty */
     char warning[SOURCE_ERROR_MAX]; /* what is to be told at the end, "" if nothing: something is missing */
     char note[SOURCE_ERROR_MAX]; /* the same of what may be as it was meant */
     char error[SOURCE_ERROR_MAX];

@@ -18,11 +18,13 @@
 #include "cli/transfer/source.h"
 #include "lib/format/aof_in.h"
 #include "lib/format/aof_manifest.h"
+#include "lib/format/cold_codec.h"
 #include "lib/format/rdb_in.h"
 #include "lib/format/rdb_search.h"
 #include "lib/format/rdb_value.h"
 
 #define INDEX_AUX "kvstash-search" /* one field for each index (search/store/search_files.h) */
+#define DICTIONARY_AUX "kvstash-dictionary" /* runtime/memory/cold_share.h */
 
 enum phase { PHASE_OPEN, PHASE_RDB, PHASE_COMMANDS };
 
@@ -210,6 +212,9 @@ next_of_rdb(struct files *f, struct item *item)
         case RDB_IN_AUX:
             if (rdb_in_aux_is(&f->rdb, INDEX_AUX))
                 queue_index(f, rdb_string_bytes(&f->rdb.value), f->rdb.value.len, f->rdb.r.at);
+            if (rdb_in_aux_is(&f->rdb, DICTIONARY_AUX) && f->rdb.value.len <= COLD_DICTIONARY_MAX_BYTES &&
+                buf_pending(&f->source.dictionary) == 0)
+                buf_append(&f->source.dictionary, rdb_string_bytes(&f->rdb.value), f->rdb.value.len);
             break;
         case RDB_IN_MODULE_AUX: /* RediSearch has its indexes here */
             rdb_search_each(rdb_read_of(f->rdb.r.bytes, f->rdb.from, f->rdb.to), queue_index, f);
@@ -348,6 +353,7 @@ files_close(struct source *s)
         aof_in_close(&f->aof);
     for (size_t i = 0; i < f->parts; i++)
         file_map_close(&f->part[i].map);
+    buf_destroy(&s->dictionary);
     buf_destroy(&f->indexes);
     buf_destroy(&f->expanded);
     rdb_value_free(&f->value);

@@ -1,6 +1,6 @@
 /* secret.c - secrets among arguments (see secret.h).
  *
- * Five commands carry secrets: AUTH and ACL SETUSER in every argument, HELLO and MIGRATE behind their words AUTH, CONFIG SET in
+ * These commands carry secrets: AUTH and ACL SETUSER in every argument, HELLO and MIGRATE behind their words AUTH, CONFIG SET in
  * the values of parameters whose row says so. Row and words are looked at one by one, so the request may be malformed: a word too many or
  * too few before a secret does not show it.
  */
@@ -61,5 +61,7 @@ secret_is(const struct command_row *row, int argc, const struct resp_arg *argv, 
         return is_migrate_secret(argv, i);
     if (strcmp(row->name, "acl|setuser") == 0)
         return i >= 2;
+    if (strcmp(row->name, "kvstash|restore") == 0) /* a dictionary has fragments of values */
+        return i >= 3 && is_word(&argv[2], "dictionary");
     return strcmp(row->name, "config|set") == 0 && is_config_secret(argv, i);
 }

@@ -40,9 +40,10 @@ cold_share_write_aux(const struct shm_region *r, struct buf *out)
 
 /* A replica passes its primary's stream on unchanged. False: no memory. */
 static bool
-add_ping(struct shm_tx *tx)
+add_ping(struct shm_tx *tx, struct resp_arg dictionary)
 {
-    const struct resp_arg dictionary = current_dictionary(tx->region);
+    if (!shm_tx_logging(tx))
+        return true;
     const bool is_replica = shm_mode_role(tx->region) == SHM_FOLLOWS;
     struct buf word = {0};
     buf_append_str(&word, PREFIX);
@@ -67,7 +68,7 @@ cold_share_log(struct engine *e)
     if (id == logged_id || exec_rests(e) ||
         !own_write_begin(&c, e, &(uint16_t){0}, 1, LOG_PATIENCE_US))
         return;
-    const bool added = !shm_tx_logging(&e->tx) || add_ping(&e->tx);
+    const bool added = add_ping(&e->tx, current_dictionary(e->region));
     if (own_write_commit(&c) && added)
         logged_id = id;
 }
@@ -107,4 +108,19 @@ cold_share_take(struct engine *e, uint16_t shard, struct resp_arg dictionary)
             cold_withdraw_reports(e);
     }
     tx->want = SHM_WANT_NOTHING; /* the caller goes on without the dictionary */
+}
+
+bool
+cold_share_put(struct cmd *c, struct resp_arg dictionary)
+{
+    if (!cold_is_on(c->engine) ||
+        !cold_codec_is_dictionary(type_cold_codec(), dictionary.data, dictionary.len))
+        return true;
+    if (!type_dictionary_add(c->tx, 0, dictionary.data, dictionary.len))
+        return c->tx->want == SHM_WANT_NOTHING; /* all places for dictionaries are taken */
+    if (!add_ping(c->tx, dictionary))
+        c->tx->want = SHM_WANT_HEAP;
+    cold_withdraw_reports(c->engine);
+    c->dirty++;
+    return c->tx->want == SHM_WANT_NOTHING;
 }

@@ -28,5 +28,8 @@ bool cold_share_is_ping(const struct resp_request *q, struct resp_arg *dictionar
  * loader stores them in its own `shard`, while the other loaders wait. Any other process takes all
  * shards, and gives up if they stay busy or if there is no memory. */
 void cold_share_take(struct engine *e, uint16_t shard, struct resp_arg dictionary);
+/* The same for a command that holds all shards, which also logs the dictionary, so that replicas
+ * have it before the next keys. False: the transaction wants something. */
+bool cold_share_put(struct cmd *c, struct resp_arg dictionary);
 
 #endif

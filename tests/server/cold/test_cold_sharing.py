@@ -75,6 +75,26 @@ def a_full_server_is_loaded_and_replicated():
         assert server.command("DEBUG", "DIGEST") == digest, "from the snapshot"
 
 
+def the_tool_restores_a_compressed_snapshot():
+    """The values are larger than the region, and only their dictionary makes them fit."""
+    texts = [random.randbytes(1400) for _ in range(30)]
+    with harness.Kvstash(*ON, region_size=24 * MB) as server:
+        with harness.Kvstash(*ON) as large:
+            send(large, [("SET", n, b"%d %s" % (n, texts[n % 30])) for n in range(20000)])
+            wait_ratio(large, 0.1, 20000)
+            send(large, [("SAVE",)])
+            digest, backup = large.command("DEBUG", "DIGEST"), server.dir + "/backup.rdb"
+            os.link(large.dir + "/dump.rdb", backup)
+        tool = [harness.KVSTASH + "-cli", "restore", "-p", str(server.port), "--no-keep", backup]
+        send(server, [("DEBUG", "COLD-TRAINING", 0), ("CONFIG", "SET", "cold-compression", "no")])
+        assert b"the keys need at least" in subprocess.run(tool, capture_output=True).stderr
+        send(server, [("CONFIG", "SET", "cold-compression", "yes")])
+        subprocess.run(tool, check=True)
+        assert server.command("DEBUG", "DIGEST") == digest
+        harness.wait_for("the log hides the dictionary",
+                         lambda: "DICTIONARY (redacted)" in server.read_log().replace('"', ""))
+
+
 def file_bytes(server, name):
     with open(os.path.join(server.dir, name), "rb") as f:
         return f.read()
@@ -143,6 +163,7 @@ def any_bytes_are_safe_as_a_dictionary():
 
 def main():
     for case in (a_full_server_is_loaded_and_replicated, others_ignore_the_dictionary,
+                 the_tool_restores_a_compressed_snapshot,
                  an_export_leaves_the_dictionary_out, any_bytes_are_safe_as_a_dictionary):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)
