@@ -24,12 +24,16 @@ def first_refusal(connection, commands):
     """The first error, or None. On a busy machine a training can outlast a write's patience. The
     server may refuse that write, so then the commands are sent again."""
     for _ in range(3):
-        began = time.monotonic()
-        errors = [r for r in connection.pipeline(commands) if isinstance(r, harness.Error)]
-        if not errors or time.monotonic() - began < PATIENCE_S:
+        connection.send_raw(b"".join(harness.encode(*command) for command in commands))
+        errors = []  # each with the seconds since the previous reply
+        for _ in commands:
+            began = time.monotonic()
+            if isinstance(reply := connection.read(), harness.Error):
+                errors.append((reply, time.monotonic() - began))
+        if not errors or errors[0][1] < PATIENCE_S - 1:
             break
-        print("refused after a write's whole wait for the cooler: %r" % errors[0])
-    return errors[0] if errors else None
+        print("refused after a write's whole wait for the cooler: %r" % errors[0][0])
+    return errors[0][0] if errors else None
 
 
 def write_burst(server, commands):
