@@ -27,7 +27,7 @@ from lost_disks import (  # noqa: E402
     wipe,
     write,
 )
-from replica_group import Member, elected, follows, vote  # noqa: E402
+from replica_group import Member, elected, follow, follows, lead, vote  # noqa: E402
 from restoring import is_loading, tool  # noqa: E402
 from rewinding import rewrite  # noqa: E402
 
@@ -419,8 +419,10 @@ def a_backup_during_a_rolling_upgrade_is_no_order(folder):
             member.start(None, "--restore-from", backup)
         expect_value(b"saved", *group)
         end(c)
-        write(elected(a, b), "nightly", 1)
-        back_up(elected(a, b), folder + "/nightly")
+        lead(a)  # c may have led, and ended before it could hand over
+        follow(a, b)
+        write(a, "nightly", 1)
+        back_up(a, folder + "/nightly")
         c.program = harness.KVSTASH
         await_decision = begin(c, backup)
         shutil.move(folder + "/nightly", backup)
