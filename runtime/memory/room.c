@@ -183,9 +183,11 @@ is_throttled(const struct engine *e)
 bool
 room_holds_write(const struct engine *e, struct session_room *client, uint64_t bytes)
 {
+    struct room_sh *sh = room_shared(e->control);
+    if ((atomic_load(&sh->throttle_until_ns) | atomic_load(&sh->slow_until_ns)) == 0)
+        return false; /* as nearly always */
     if (!is_throttled(e))
         return compaction_holds_write(e, client);
-    struct room_sh *sh = room_shared(e->control);
     const int64_t waited_ms = client->waits ? clock_wall_ms() - client->since_ms : 0;
     const bool holds = waited_ms >= 0 && /* else the clock was set back */
         waited_ms < throttle_wait_ms(atomic_load(&sh->tokens), bytes);

@@ -70,11 +70,15 @@ restoring_is_awaited(const struct control_sh *c)
     return atomic_load_explicit(&restoring_shared(c)->awaited, memory_order_relaxed) != 0;
 }
 
-/* Are other clients than the tool's kept from the data? */
+/* Are other clients than the tool's kept from the data? Each write asks, so it has one branch. The
+ * run is read first: its connection sets the mark before it goes. */
 static inline bool
 restoring_is_on(const struct control_sh *c)
 {
-    return restoring_runs(c) || restoring_is_marked(c) || restoring_is_awaited(c);
+    const struct restoring_sh *r = restoring_shared(c);
+    const uint64_t client = atomic_load_explicit(&r->client[0], memory_order_acquire);
+    const uint64_t marked = *(const volatile uint64_t *)&r->marked;
+    return (client | marked | atomic_load_explicit(&r->awaited, memory_order_relaxed)) != 0;
 }
 
 /* For how many seconds has this member been part of a serving group? -1: it has not been yet. */
