@@ -8,6 +8,7 @@
 #include "runtime/clients/clients.h"
 #include "runtime/pubsub/patterns.h"
 #include "runtime/server/control.h"
+#include "runtime/server/part.h"
 #include "tests/lib/rig.h"
 
 static size_t
@@ -73,5 +74,7 @@ Test(clients, patterns_of_the_dead_do_not_count)
         for (int again = 0; again < 2; again++)
             cr_assert_eq(patterns_count(&k.engine), steps[i].patterns, "after %s", steps[i].step);
     }
+    while (k.listeners > 0)
+        parts_session_end(&k.engine, &k.listener[--k.listeners]);
     rig_close(&k);
 }
