@@ -86,13 +86,10 @@ buf_clear(struct buf *b, size_t keep_cap)
         buf_destroy(b);
 }
 
-bool
-buf_reserve(struct buf *b, size_t n)
+/* Not inlined, so that buf_reserve saves no registers when there is room. */
+__attribute__((noinline)) static bool
+grow(struct buf *b, size_t n)
 {
-    if (b->failed)
-        return false;
-    if (n <= b->cap - b->len)
-        return true;
     size_t cap = b->cap ? b->cap : FIRST_CAP;
     while (cap - b->len < n && cap <= SIZE_MAX / 2)
         cap *= 2;
@@ -108,6 +105,12 @@ buf_reserve(struct buf *b, size_t n)
     b->data = more;
     b->cap = cap;
     return true;
+}
+
+bool
+buf_reserve(struct buf *b, size_t n)
+{
+    return !b->failed && (n <= b->cap - b->len || grow(b, n));
 }
 
 void
