@@ -193,14 +193,15 @@ take_out(const struct shm_records *t, struct shm_records_leaf_sh *f, unsigned i,
 
 /* ---- leaves anew ---------------------------------------------------------------------------------------- */
 
-/* A fresh leaf with n records; `front`: more are expected in front of them. NULL: tx->want. */
+/* A fresh leaf with n records, and with room for `spare` more unless it is full; `front`: they are expected in front.
+ * NULL: tx->want. */
 static struct shm_leaf_sh *
-leaf_new(const struct shm_records *t, const uint64_t *records, unsigned n, bool front)
+leaf_new(const struct shm_records *t, const uint64_t *records, unsigned n, unsigned spare, bool front)
 {
     static const size_t sizes[] = {
         SHM_RECORDS_BYTES / 4, SHM_RECORDS_BYTES * 3 / 4, SHM_RECORDS_BYTES};
     unsigned size = 0;
-    while (size < 2 && n >= room_in(t, sizes[size]))
+    while (size < 2 && n + spare > room_in(t, sizes[size]))
         size++;
     struct shm_records_leaf_sh *f = (void *)shm_seq_leaf_new(&t->seq, sizes[size], t->kind);
     if (!f)
@@ -244,8 +245,8 @@ deal(const struct shm_records *t, struct shm_path *p, unsigned gone, const uint6
 {
     struct shm_seq_new new[2];
     const uint64_t *behind = all + (size_t)cut * t->width;
-    new[0] = (struct shm_seq_new){leaf_new(t, all, cut, cut == 1 && n > 2), all};
-    new[1] = (struct shm_seq_new){cut < n ? leaf_new(t, behind, n - cut, false) : NULL, behind};
+    new[0] = (struct shm_seq_new){leaf_new(t, all, cut, 1, cut == 1 && n > 2), all};
+    new[1] = (struct shm_seq_new){cut < n ? leaf_new(t, behind, n - cut, 1, false) : NULL, behind};
     return new[0].leaf && (cut == n || new[1].leaf) &&
         shm_seq_splice(&t->seq, p, gone, new, cut < n ? 2 : 1);
 }
@@ -273,7 +274,7 @@ shm_records_append(const struct shm_records *t, const uint64_t *records, size_t 
     unsigned full = room_in(t, SHM_RECORDS_BYTES);
     for (unsigned some; n > 0; records += (size_t)some * t->width, n -= some) {
         some = n < full ? (unsigned)n : full;
-        struct shm_leaf_sh *leaf = leaf_new(t, records, some, false);
+        struct shm_leaf_sh *leaf = leaf_new(t, records, some, 0, false);
         if (!leaf || !shm_seq_append(&t->seq, leaf, records))
             return false;
     }

@@ -210,16 +210,22 @@ block_size_for(size_t bytes)
     return shm_class_size_for(size < SHM_BLOCK_MAX ? size : SHM_BLOCK_MAX);
 }
 
-/* An empty leaf for `count` members that have `bytes` together. The rest of its block is divided
- * into slots and bytes for more members of their average size. */
-static struct set_leaf_sh *
-allocate_leaf(const struct shm_seq *s, size_t count, size_t bytes, bool with_slack)
+/* What `count` members that have `bytes` together take behind a leaf's head. */
+static size_t
+space_for(size_t count, size_t bytes)
 {
-    xassert(count >= 1 && count <= TYPE_SET_LEAF_SLOTS);
-    const size_t slots = count + count % 2, need = slots * SLOT_BYTES + bytes;
-    const size_t space = block_size_for(HEAD + need + (with_slack ? need / 8 : 0)) - HEAD;
+    return (count + count % 2) * SLOT_BYTES + bytes;
+}
+
+/* An empty leaf of `block` bytes for such members. The rest of the block is divided into slots and
+ * bytes for more members of their average size. */
+static struct set_leaf_sh *
+allocate_leaf(const struct shm_seq *s, size_t count, size_t bytes, size_t block)
+{
+    const size_t slots = count + count % 2, need = space_for(count, bytes), space = block - HEAD;
+    xassert(count >= 1 && count <= TYPE_SET_LEAF_SLOTS && need <= space);
     const size_t capacity = slots + (space - need) * count / need / 2 * 2;
-    struct set_leaf_sh *f = (void *)shm_seq_leaf_new(s, HEAD + space, TYPE_LEAF_SET);
+    struct set_leaf_sh *f = (void *)shm_seq_leaf_new(s, block, TYPE_LEAF_SET);
     if (!f)
         return NULL;
     f->slots = 0;
@@ -268,16 +274,11 @@ type_set_leaf_build(const struct shm_seq *s, const struct set_selection *from, u
         had_removals |= from[i].leaf->head.count < from[i].leaf->slots;
     }
     /* Without slack, adding and removing in turn could rebuild the leaf each time. */
-    struct set_leaf_sh *f = allocate_leaf(s, count, bytes, next && had_removals);
+    const size_t need = space_for(count, bytes), slack = next && had_removals ? need / 8 : 0;
+    struct set_leaf_sh *f = allocate_leaf(s, count, bytes, block_size_for(HEAD + need + slack));
     for (unsigned i = 0; f && i < n; i++)
         append_selected(f, &from[i]);
     return f;
-}
-
-static size_t
-leaf_bytes(size_t count, size_t bytes)
-{
-    return HEAD + (count + count % 2) * SLOT_BYTES + bytes;
 }
 
 struct set_leaf_sh *
@@ -288,10 +289,10 @@ type_set_leaf_fill(
     xassert(least >= 1 && least <= most && most <= TYPE_SET_LEAF_SLOTS);
     while (n < least)
         bytes += members[n++].len;
-    const size_t block = block_size_for(leaf_bytes(n, bytes));
-    while (n < most && leaf_bytes(n + 1, bytes + members[n].len) <= block)
+    const size_t block = block_size_for(HEAD + space_for(n, bytes));
+    while (n < most && HEAD + space_for(n + 1, bytes + members[n].len) <= block)
         bytes += members[n++].len;
-    struct set_leaf_sh *f = allocate_leaf(s, n, bytes, false);
+    struct set_leaf_sh *f = allocate_leaf(s, n, bytes, block);
     for (const struct set_member *m = members; f && m < members + n; m++) {
         xassert(m->len <= TYPE_SET_SHORT_MAX);
         append_slot(f, tag_for(m->len, m->hash), m->bytes, m->len);

@@ -237,6 +237,24 @@ def loads(both, server, old):
     server.check_region()
 
 
+def each_size_of_leaves(both):
+    """Blocks come in few sizes, so a builder can round badly at one count or one length alone."""
+    def weights(*command):
+        both.same(*command)
+        both.same("RESTORE", "shape", 0, both.each("DUMP", "shape")[1], "REPLACE")
+        usage = both.each("MEMORY", "USAGE", "shape", "SAMPLES", 0)
+        both.same("DEL", "shape")
+        return usage
+
+    for count in range(129, 200):
+        ours, theirs = weights("ZADD", "shape", *(w for i in range(count) for w in (i, i)))
+        assert ours <= theirs * 1.03, (count, ours, theirs)
+    for length in range(8, 121, 8):
+        members = [random.randbytes(length) for _ in range(6000)]
+        ours, theirs = weights("SADD", "shape", *members)
+        assert ours <= theirs * 1.03, (length, ours, theirs)
+
+
 def repeated_members(both):
     """RESTORE refuses a payload in which a member stands twice, and leaves no key."""
     for form, behind in ((b"\x02", b""), (b"\x04", b"\x01v"), (b"\x05", bytes(8))):
@@ -266,6 +284,7 @@ def main():
         with server.connect() as ours, old.connect() as theirs:
             both = Both(ours, theirs)
             harness.case(repeated_members, both)
+            harness.case(each_size_of_leaves, both)
             harness.case(drawn_values, both, server)
             harness.case(loads, both, server, old)
         harness.case(too_many_to_sort, server)
