@@ -21,12 +21,6 @@ struct attempt {
     bool gave_up;
 };
 
-static bool
-is_small(const struct shm_region *r, unsigned shard)
-{
-    return *(volatile uint64_t *)&r->shards[shard].used_bytes <= SHM_CHECK_SMALL_BYTES;
-}
-
 /* Gives up if the shard has changed, or if writers elsewhere wait for the housekeeper. */
 static bool
 yield_lock(void *arg)
@@ -50,8 +44,7 @@ yield_lock(void *arg)
 static bool
 may_yield(const struct suspects *s, const struct shm_region *r, unsigned shard)
 {
-    return shm_damage_suspicion(r, shard) == SHM_SUSPECT_CRASH && !is_small(r, shard) &&
-        s->tries[shard] < SUSPECTS_TRIES;
+    return shm_damage_suspicion(r, shard) == SHM_SUSPECT_CRASH && s->tries[shard] < SUSPECTS_TRIES;
 }
 
 static void
@@ -65,7 +58,7 @@ log_check(const struct shm_check_part *p, bool done, int64_t took_ns)
             "shard %u is not checked after this crash, so that writers need not wait", p->shard);
     else if (p->goes_on)
         log_notice("shard %u has passed its check", p->shard);
-    else if (!is_small(p->region, p->shard))
+    else if (p->region->shards[p->shard].used_bytes > SHM_CHECK_SMALL_BYTES)
         log_notice("shard %u has passed its check; commands on its keys waited for up to %ld ms",
             p->shard, (long)(took_ns / 1000000));
 }

@@ -1,9 +1,8 @@
 /* suspects.h - checks the shards that are suspect (shm/shm_damage.h), and switches damaged ones off.
  *
- * The check needs the shard's lock, and a crash is mostly a bug, not damage. So after a crash only a
- * small shard is checked at once. The check of a large one lets others in five thousand times a
- * second, and ends when one of them writes. It keeps the lock only if there is evidence, or after
- * crashes have caused SUSPECTS_TRIES such tries in vain.
+ * The check needs the shard's lock, and a crash is mostly a bug, not damage. So after a crash the
+ * check lets others in five thousand times a second, and ends when one of them writes. It keeps the
+ * lock only if there is evidence, or after crashes have caused SUSPECTS_TRIES such tries in vain.
  *
  * Process: housekeeper. Locks: one shard's, to read. Crash: the shard stays suspect.
  */

@@ -373,7 +373,7 @@ def crash_in_script(server):
         harness.wait_for("the rollback", lambda: server.command("GET", "n") is None)
 
 
-def crashes_in_a_large_shard():
+def crashes_in_a_shard(keys):
     """Its check keeps no client waiting, and ends if one writes. It still finds damage."""
     def checks():
         return len(re.findall("has passed its check|is not checked after", server.read_log()))
@@ -383,7 +383,7 @@ def crashes_in_a_large_shard():
 
     options = ("--shards", 1, "--busy-reply-threshold", 10)
     with harness.Kvstash(*options, check=False) as server:
-        assert server.command("DEBUG", "POPULATE", 100000) == "OK"
+        assert server.command("DEBUG", "POPULATE", keys) == "OK"
         fill(server)
         for crash in range(3):
             crash_in_script(server)
@@ -501,7 +501,8 @@ def main():
     harness.case(a_replica_copies_its_primary)
     harness.case(a_primary_of_a_group_hands_over)
     harness.case(a_sound_region_raises_no_alarm)
-    harness.case(crashes_in_a_large_shard)
+    for keys in (10000, 100000):
+        harness.case(crashes_in_a_shard, keys)
     harness.case(reference_to_a_block_of_a_newer_write, "string", first_leaf)
     harness.case(reference_to_a_block_of_a_newer_write, "list", first_leaf)
     harness.case(reference_to_a_block_of_a_newer_write, "list", root_block)
