@@ -291,8 +291,8 @@ choose_backup(struct start_data *d, struct boot_facts *facts, const struct surve
 static void
 give_up_unusable_data(struct start_data *d, struct boot_facts *facts)
 {
-    char why[SURVEY_WHY_MAX];
     const struct boot_choice *c = &d->choice;
+    char why[sizeof c->text];
     if (c->what == BOOT_REFUSE)
         snprintf(why, sizeof why, "%s", c->text);
     else if (c->what != BOOT_LOAD || c->upgrade || prove_whole(c->source, c->path, why, sizeof why))
