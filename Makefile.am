@@ -46,6 +46,7 @@ include lib/web/module.am
 include lib/resp/module.am
 include lib/format/module.am
 include lib/json/module.am
+include lib/acl/module.am
 include shm/module.am
 include runtime/value/module.am
 include lib/topology/module.am

@@ -16,7 +16,7 @@
 #include <sys/random.h>
 
 #include "runtime/acl/acl_audit.h"
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_users.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/cmd_enter.h"
@@ -56,8 +56,8 @@ hash_passwords(struct rules *r)
         char *to = r->hashes.data + r->hashes.len;
         to[0] = rule->text[0] == '>' ? '#' : '!';
         acl_hash(rule->text + 1, rule->len - 1, to + 1);
-        *rule = (struct acl_rule){to, 1 + ACL_HASH};
-        r->hashes.len += 1 + ACL_HASH;
+        *rule = (struct acl_rule){to, 1 + ACL_HASH_DIGITS};
+        r->hashes.len += 1 + ACL_HASH_DIGITS;
     }
 }
 
@@ -70,7 +70,8 @@ take_rules(struct cmd *c, int first, struct rules *r)
         .hashed = calloc((size_t)n + 1, sizeof *r->hashed)};
     for (int i = 0; i < n && r->given; i++)
         r->given[i] = (struct acl_rule){cmd_arg(c, first + i), cmd_arg_len(c, first + i)};
-    bool ok = r->given && r->hashed && buf_reserve(&r->hashes, (size_t)n * (1 + ACL_HASH) + 1);
+    bool ok = r->given && r->hashed &&
+        buf_reserve(&r->hashes, (size_t)n * (1 + ACL_HASH_DIGITS) + 1);
     r->n = ok ? acl_rules_join(r->given, n, &r->joined, &open) : -2;
     if (r->n >= 0) {
         hash_passwords(r);

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "runtime/acl/acl_audit.h"
-#include "runtime/acl/acl_file.h"
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_file.h"
+#include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/acl/acl_users.h"
 #include "command/cmd_acl.h"

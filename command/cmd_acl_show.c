@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "runtime/acl/acl_check.h"
-#include "runtime/acl/acl_text.h"
+#include "lib/acl/acl_text.h"
 #include "runtime/acl/acl_users.h"
 #include "runtime/call/command_table.h"
 #include "runtime/config/redis_version.h"
@@ -70,7 +70,7 @@ cmd_acl_getuser(struct cmd *c)
     resp_out_bulk_str(c->out, "passwords");
     resp_out_array(c->out, u->passwords.n);
     for (unsigned i = 0; i < u->passwords.n; i++)
-        resp_out_bulk(c->out, u->passwords.at[i]->text, ACL_HASH);
+        resp_out_bulk(c->out, u->passwords.at[i]->text, ACL_HASH_DIGITS);
     reply_selector(c, &u->selector[0], databases);
     resp_out_bulk_str(c->out, "selectors");
     resp_out_array(c->out, u->selectors - 1);

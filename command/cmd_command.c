@@ -12,7 +12,7 @@
 #include "command/cmd_module.h"
 #include "lib/base/buf.h"
 #include "lib/base/glob.h"
-#include "runtime/acl/acl_commands.h"
+#include "lib/acl/acl_commands.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/call/cmd.h"
 #include "runtime/call/command_keys.h"

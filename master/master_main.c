@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "lib/base/version.h"
-#include "runtime/acl/acl_commands.h"
+#include "lib/acl/acl_commands.h"
 #include "lib/base/allowed.h"
 #include "lib/base/clock.h"
 #include "lib/base/daemon.h"

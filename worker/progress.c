@@ -6,7 +6,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "lib/resp/resp_write.h"
 #include "runtime/clients/saved.h"
 #include "runtime/clients/subscriptions.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/base/log/log.h"
-#include "runtime/acl/acl_file.h"
+#include "lib/acl/acl_file.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/acl/acl_store.h"
 #include "runtime/server/control.h"

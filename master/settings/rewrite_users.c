@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_start.h"
-#include "runtime/acl/acl_text.h"
+#include "lib/acl/acl_text.h"
 #include "lib/base/conf/conf.h"
 #include "lib/base/conf/conf_edit.h"
 #include "lib/base/log/log.h"

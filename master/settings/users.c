@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/acl/acl_file.h"
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_file.h"
+#include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_start.h"
 #include "lib/base/conf/conf.h"
 #include "lib/base/text.h"
@@ -221,7 +221,7 @@ users_begin(const struct settings *s, bool all_channels, char error[SETTINGS_ERR
 {
     const char *password = settings_text(s, PARAM_REQUIREPASS);
     bool file = settings_text(s, PARAM_ACLFILE)[0] != '\0';
-    char hash[ACL_HASH];
+    char hash[ACL_HASH_DIGITS];
     acl_hash("", 0, hash); /* OpenSSL reads its configuration at first, which a worker may not do */
     acl_start_clear();
     if (file && s->users_len > 0)

@@ -14,7 +14,7 @@
 #ifndef KVSTASH_ACL_ACL_AUDIT_H
 #define KVSTASH_ACL_ACL_AUDIT_H
 
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_rules.h"
 #include "runtime/call/session.h"
 #include "runtime/server/engine.h"
 

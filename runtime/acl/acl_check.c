@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "lib/base/glob.h"
+#include "runtime/acl/acl_rows.h"
 #include "runtime/call/command_keys.h"
 #include "runtime/call/command_table.h"
 
@@ -33,16 +34,8 @@ allows_command(const struct acl_selector *s, const struct request *r)
 {
     if ((s->flags & ACL_ALL_COMMANDS) || (r->row->flags & CMD_NO_AUTH))
         return true;
-    unsigned command = acl_commands_of_row(r->row);
-    if (acl_set_has(&s->commands, command))
-        return true;
-    for (unsigned i = 0; i < s->firsts.n && r->argc > 1; i++) {
-        const struct acl_item *first = s->firsts.at[i];
-        if (first->what == command && first->len == r->argv[1].len &&
-            strncasecmp(first->text, r->argv[1].data, first->len) == 0)
-            return true;
-    }
-    return false;
+    const struct resp_arg first = r->argc > 1 ? r->argv[1] : (struct resp_arg){0};
+    return acl_selector_allows(s, acl_rows_number(r->row), first.data, first.len);
 }
 
 /* ---- databases ------------------------------------------------------------------------------- */
@@ -246,7 +239,7 @@ allows_some_read(const struct acl_selector *s, unsigned db)
     for (unsigned i = 0; i < s->firsts.n; i++)
         if (acl_commands_at(s->firsts.at[i]->what)->categories & ACL_READ)
             return true;
-    return acl_commands_has_reader(&s->commands);
+    return acl_rows_has_reader(&s->commands);
 }
 
 bool

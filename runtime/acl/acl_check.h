@@ -5,7 +5,7 @@
 #ifndef KVSTASH_ACL_ACL_CHECK_H
 #define KVSTASH_ACL_ACL_CHECK_H
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "runtime/call/command_databases.h"
 
 /* The later ones tell more: of several selectors' answers the last counts. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "runtime/acl/acl_check.h"
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "lib/base/clock.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_store.h"
 
 static bool

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_rules.h"
 #include "lib/base/xassert.h"
 
 /* Inherited by all processes; only references are counted in it after the master's fork. */

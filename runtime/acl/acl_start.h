@@ -8,7 +8,7 @@
 #ifndef KVSTASH_ACL_ACL_START_H
 #define KVSTASH_ACL_ACL_START_H
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 
 /* A new user 'default', who may do all without a password; NULL: no memory. */
 struct acl_user *acl_start_plain(void);

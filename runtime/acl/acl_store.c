@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "lib/base/xassert.h"
-#include "runtime/acl/acl_commands.h"
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_commands.h"
+#include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_start.h"
-#include "runtime/acl/acl_text.h"
+#include "lib/acl/acl_text.h"
 #include "runtime/config/redis_version.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
@@ -256,7 +256,8 @@ apply_edited_password(struct engine *e)
     xassert(u); /* he cannot be removed */
     acl_rules_apply(u, rule, strlen(rule), false);
     for (unsigned i = 0; i < start->passwords.n; i++)
-        u->failed |= !acl_items_add(&u->passwords, 0, start->passwords.at[i]->text, ACL_HASH);
+        u->failed |= !acl_items_add(
+            &u->passwords, 0, start->passwords.at[i]->text, ACL_HASH_DIGITS);
     bool ok = acl_store_put(e, u);
     acl_user_free(u);
     return ok;

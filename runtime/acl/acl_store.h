@@ -17,7 +17,7 @@
 #ifndef KVSTASH_ACL_ACL_STORE_H
 #define KVSTASH_ACL_ACL_STORE_H
 
-#include "runtime/acl/acl_text.h"
+#include "lib/acl/acl_text.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/part.h"
 

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 #include "runtime/clients/observing.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "lib/base/address.h"
 #include "lib/base/clock.h"
 #include "runtime/call/command_table.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "lib/base/clock.h"
 #include "lib/base/printable.h"
 #include "runtime/call/session.h"

@@ -6,7 +6,7 @@
  *
  * Process: workers, replicator, loaders. Locks: one shard at a time, then all. Crash: as told.
  */
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/replay.h"

@@ -443,7 +443,7 @@ reach_own(struct sentinel *s, enum relay_kind kind, struct wire *w)
 static bool
 may_relay(const struct client *c, bool secure)
 {
-    return secure || user_may_run(c->user, command_find("sentinel", "engine"));
+    return secure || user_may_run(c->user, command_find("sentinel", "engine"), NULL);
 }
 
 void

@@ -82,14 +82,12 @@ begin(struct client *c, const struct request *q, char ***list, bool patterns)
         resp_out_errorf(&c->out, "ERR a client may subscribe to at most %u channels", NAMES_MAX);
         return;
     }
-    for (int i = 1; i < q->argc; i++) {
-        if (!user_may_hear(c->user, q->argv[i], patterns)) {
-            users_note(c->sentinel, c->user->name, "channel", q->argv[i], c);
-            resp_out_error(&c->out,
-                "NOPERM this user has no permissions to access one of the "
-                "channels used as arguments");
-            return;
-        }
+    const int refused = user_refused_channel(c->user, c->last, q, patterns);
+    if (refused) {
+        users_note(c->sentinel, c->user->name, "channel", q->argv[refused], c);
+        resp_out_error(&c->out,
+            "NOPERM this user has no permissions to access one of the channels used as arguments");
+        return;
     }
     for (int i = 1; i < q->argc; i++) {
         if (!names_have(*list, q->argv[i]))

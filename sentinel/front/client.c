@@ -91,14 +91,14 @@ fits_subscribed(const struct command *row)
 /* Who may have the engine's key may relay, too: up to 6b70a199 that right was all that a sentinel
  * needed, and without relays it would lose the engine. */
 static bool
-has_right(const struct user *u, const struct command *row)
+has_right(const struct acl_user *u, const struct command *row, const struct request *q)
 {
-    return user_may_run(u, row) ||
-        (row->run == cmd_relay && user_may_run(u, command_find("sentinel", "engine")));
+    return user_may_run(u, row, q) ||
+        (row->run == cmd_relay && user_may_run(u, command_find("sentinel", "engine"), NULL));
 }
 
 static bool
-may(struct client *c, const struct command *row)
+may(struct client *c, const struct command *row, const struct request *q)
 {
     char name[COMMAND_NAME];
     command_full_name(row, name);
@@ -106,7 +106,7 @@ may(struct client *c, const struct command *row)
         resp_out_error(&c->out, "NOAUTH Authentication required.");
         return false;
     }
-    if (c->known && !(row->flags & COMMAND_NO_AUTH) && !has_right(c->user, row)) {
+    if (c->known && !(row->flags & COMMAND_NO_AUTH) && !has_right(c->user, row, q)) {
         users_note(c->sentinel, c->user->name, "command", name, c);
         resp_out_errorf(
             &c->out, "NOPERM this user has no permissions to run the '%s' command", name);
@@ -129,7 +129,7 @@ run(struct client *c, const struct request *q)
     const struct command *row = find(c, q);
     c->sentinel->clients->requests++;
     c->used_ms = clock_ms();
-    if (!row || !may(c, row))
+    if (!row || !may(c, row, q))
         return;
     c->last = row;
     row->run(c, q);
@@ -217,7 +217,7 @@ clients_turn(struct sentinel *s)
 {
     for (struct client *c = s->clients->first, *next; c; c = next) {
         next = c->next;
-        if (!c->awaits || (!c->awaits(c) && !(c->left && !has_right(c->user, c->last))))
+        if (!c->awaits || (!c->awaits(c) && !(c->left && !has_right(c->user, c->last, NULL))))
             continue;
         if (c->left) {
             client_close(c);
@@ -288,7 +288,7 @@ greet(struct listener *l, int fd)
     c->sentinel = s;
     c->id = ++all->last_id;
     c->user = user_find(s, "default");
-    c->known = c->user->on && c->user->nopass;
+    c->known = user_knows(c->user, NULL);
     c->since_ms = c->used_ms = clock_ms();
     c->wire.read = read_requests;
     c->wire.lost = lose;
@@ -335,7 +335,7 @@ take_client(struct ev_loop *loop, ev_io *io, int events)
 }
 
 void
-clients_leave(struct sentinel *s, const struct user *user)
+clients_leave(struct sentinel *s, const struct acl_user *user)
 {
     for (struct client *c = s->clients->first, *next; c; c = next) {
         next = c->next;

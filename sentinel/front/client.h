@@ -16,7 +16,7 @@
 #include "sentinel/wire.h"
 
 struct addrinfo;
-struct user;
+struct acl_user;
 
 #define CLIENT_UNREAD_MAX (32u << 20) /* bytes for a client that does not read: it is closed */
 
@@ -27,9 +27,9 @@ struct client {
     uint64_t id;
     struct resp_parser parser;
     struct resp_out out;
-    const struct user *user; /* who it is, */
-    bool known;              /* and whether it has logged in, or needs not */
-    char *name;              /* NULL: none */
+    const struct acl_user *user; /* who it is, */
+    bool known;                  /* and whether it has logged in, or needs not */
+    char *name;                  /* NULL: none */
     char peer[ADDRESS_TEXT], local[ADDRESS_TEXT];
     int64_t since_ms, used_ms;
     const struct command *last;
@@ -70,7 +70,7 @@ void clients_turn(struct sentinel *s);
 int clients_listen(const struct addrinfo *a, int backlog);
 void client_close(struct client *c);
 /* Logs it out if the user may do what it is for no more: the user is gone, or has changed. */
-void clients_leave(struct sentinel *s, const struct user *user);
+void clients_leave(struct sentinel *s, const struct acl_user *user);
 
 #define CLIENTS_BIND_DEFAULT "* -::*"
 struct clients_port {

@@ -6,11 +6,11 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "lib/acl/acl_text.h"
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
-#include "sentinel/names.h"
 #include "sentinel/front/save.h"
 #include "sentinel/front/users.h"
 
@@ -24,7 +24,7 @@ put_commands_of(struct client *c, unsigned category)
     size_t n = 0;
     for (unsigned i = 0; i < commands_count; i++) {
         char name[COMMAND_NAME];
-        if (!command_is_of(&commands[i], category))
+        if (!(command_categories(&commands[i]) >> category & 1))
             continue;
         command_full_name(&commands[i], name);
         resp_out_bulk_str(&c->out, name);
@@ -39,11 +39,11 @@ cmd_acl_cat(struct client *c, const struct request *q)
     if (q->argc == 2) {
         resp_out_array(&c->out, CATEGORIES);
         for (unsigned i = 0; i < CATEGORIES; i++)
-            resp_out_bulk_str(&c->out, category_names[i]);
+            resp_out_bulk_str(&c->out, acl_category_name(i));
         return;
     }
     for (unsigned i = 0; q->argc == 3 && i < CATEGORIES; i++) {
-        if (strcasecmp(category_names[i], q->argv[2]) == 0) {
+        if (strcasecmp(acl_category_name(i), q->argv[2]) == 0) {
             put_commands_of(c, i);
             return;
         }
@@ -81,7 +81,7 @@ cmd_acl_deluser(struct client *c, const struct request *q)
 void
 cmd_acl_dryrun(struct client *c, const struct request *q)
 {
-    const struct user *u = user_find(c->sentinel, q->argv[2]);
+    const struct acl_user *u = user_find(c->sentinel, q->argv[2]);
     const struct command *row = command_find(q->argv[3], NULL), *sub = NULL;
     char name[COMMAND_NAME];
     if (!u) {
@@ -96,7 +96,7 @@ cmd_acl_dryrun(struct client *c, const struct request *q)
         return;
     }
     command_full_name(row, name);
-    if (user_may_run(u, row))
+    if (user_may_run(u, row, &(struct request){q->argc - 3, q->argv + 3, q->len + 3}))
         resp_out_ok(&c->out);
     else
         resp_out_bulkf(&c->out, "This user has no permissions to run the '%s' command", name);
@@ -126,57 +126,66 @@ cmd_acl_genpass(struct client *c, const struct request *q)
 }
 
 static void
-put_part(struct client *c, const char *name, const struct user *u,
-    void (*write)(const struct user *, struct buf *))
+put_part(struct client *c, const char *name, const struct acl_selector *s, acl_text_fn *write)
 {
     struct buf b;
     buf_init(&b);
-    write(u, &b);
+    write(&b, s);
     resp_out_bulk_str(&c->out, name);
     resp_out_bulk(&c->out, b.data, b.len);
     buf_destroy(&b);
 }
 
+/* Three pairs of a map. */
+static void
+put_selector(struct client *c, const struct acl_selector *s)
+{
+    put_part(c, "commands", s, acl_text_commands_given);
+    put_part(c, "keys", s, acl_text_keys);
+    put_part(c, "channels", s, acl_text_channels);
+}
+
 void
 cmd_acl_getuser(struct client *c, const struct request *q)
 {
-    const struct user *u = user_find(c->sentinel, q->argv[2]);
+    const struct acl_user *u = user_find(c->sentinel, q->argv[2]);
     if (!u) {
         resp_out_null(&c->out);
         return;
     }
     resp_out_map(&c->out, 6);
     resp_out_bulk_str(&c->out, "flags");
-    resp_out_set(&c->out, u->nopass ? 2 : 1);
-    resp_out_bulk_str(&c->out, u->on ? "on" : "off");
-    if (u->nopass)
-        resp_out_bulk_str(&c->out, "nopass");
+    resp_out_set(&c->out, (size_t)__builtin_popcount(u->flags));
+    for (unsigned i = 0; i < ACL_USER_FLAGS; i++)
+        if (u->flags >> i & 1)
+            resp_out_bulk_str(&c->out, acl_text_flags[i]);
     resp_out_bulk_str(&c->out, "passwords");
-    resp_out_array(&c->out, names_count(u->passwords));
-    for (char **p = u->passwords; p && *p; p++)
-        resp_out_bulk_str(&c->out, *p);
-    put_part(c, "commands", u, user_write_commands);
-    put_part(c, "keys", u, user_write_keys);
-    put_part(c, "channels", u, user_write_channels);
+    resp_out_array(&c->out, u->passwords.n);
+    for (unsigned i = 0; i < u->passwords.n; i++)
+        resp_out_bulk_str(&c->out, u->passwords.at[i]->text);
+    put_selector(c, &u->selector[0]);
     resp_out_bulk_str(&c->out, "selectors");
-    resp_out_array(&c->out, 0);
+    resp_out_array(&c->out, u->selectors - 1);
+    for (unsigned i = 1; i < u->selectors; i++) {
+        resp_out_map(&c->out, 3);
+        put_selector(c, &u->selector[i]);
+    }
 }
 
 void
 cmd_acl_list(struct client *c, const struct request *q)
 {
-    struct resp_deferred place = resp_out_deferred_begin(&c->out);
+    const struct users *all = c->sentinel->users;
     struct buf b;
-    size_t n = 0;
     (void)q;
     buf_init(&b);
-    for (const struct user *u = c->sentinel->users->first; u; u = u->next, n++) {
+    resp_out_array(&c->out, all->n);
+    for (unsigned i = 0; i < all->n; i++) {
         buf_clear(&b, SIZE_MAX);
-        user_write(u, &b);
+        acl_text_line(&b, all->at[i]);
         resp_out_bulk(&c->out, b.data, b.len);
     }
     buf_destroy(&b);
-    resp_out_deferred_array(&c->out, place, n);
 }
 
 static bool
@@ -212,8 +221,8 @@ cmd_acl_save(struct client *c, const struct request *q)
     if (!has_file(c))
         return;
     buf_init(&b);
-    for (const struct user *u = c->sentinel->users->first; u; u = u->next) {
-        user_write(u, &b);
+    for (unsigned i = 0; i < c->sentinel->users->n; i++) {
+        acl_text_line(&b, c->sentinel->users->at[i]);
         buf_append_str(&b, "\n");
     }
     if (save_text(c->sentinel->settings.aclfile, &b))
@@ -286,12 +295,11 @@ cmd_acl_setuser(struct client *c, const struct request *q)
 void
 cmd_acl_users(struct client *c, const struct request *q)
 {
-    struct resp_deferred place = resp_out_deferred_begin(&c->out);
-    size_t n = 0;
+    const struct users *all = c->sentinel->users;
     (void)q;
-    for (const struct user *u = c->sentinel->users->first; u; u = u->next, n++)
-        resp_out_bulk_str(&c->out, u->name);
-    resp_out_deferred_array(&c->out, place, n);
+    resp_out_array(&c->out, all->n);
+    for (unsigned i = 0; i < all->n; i++)
+        resp_out_bulk_str(&c->out, all->at[i]->name);
 }
 
 void

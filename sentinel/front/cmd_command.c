@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/acl/acl_commands.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
-#include "sentinel/front/users.h"
 
 static const char *const flag_names[] = {
     "admin", "pubsub", "noscript", "loading", "stale", "fast", "no_auth", "no_multi", "allow_busy"};
@@ -46,12 +46,12 @@ put_info(struct client *c, const struct command *row)
     for (unsigned i = 0; i < 3; i++)
         resp_out_int(out, 0); /* there are no keys */
     for (unsigned i = 0; i < CATEGORIES; i++)
-        n += command_is_of(row, i);
+        n += command_categories(row) >> i & 1;
     resp_out_set(out, n);
     for (unsigned i = 0; i < CATEGORIES; i++) {
-        if (!command_is_of(row, i))
+        if (!(command_categories(row) >> i & 1))
             continue;
-        snprintf(category, sizeof category, "@%s", category_names[i]);
+        snprintf(category, sizeof category, "@%s", acl_category_name(i));
         resp_out_simple(out, category);
     }
     resp_out_array(out, 0);

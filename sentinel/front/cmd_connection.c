@@ -75,7 +75,7 @@ cmd_shutdown(struct client *c, const struct request *q)
 static bool
 log_in(struct client *c, const char *name, const char *password)
 {
-    const struct user *u = user_find(c->sentinel, name);
+    const struct acl_user *u = user_find(c->sentinel, name);
     if (u && user_knows(u, password)) {
         c->user = u;
         c->known = true;
@@ -91,7 +91,7 @@ cmd_auth(struct client *c, const struct request *q)
 {
     if (q->argc > 3)
         resp_out_error(&c->out, "ERR syntax error");
-    else if (q->argc == 2 && user_find(c->sentinel, "default")->nopass)
+    else if (q->argc == 2 && (user_find(c->sentinel, "default")->flags & ACL_USER_NOPASS))
         resp_out_error(&c->out,
             "ERR AUTH <password> called without any password configured for the default user. Are "
             "you sure your configuration is correct?");

@@ -29,13 +29,6 @@ const struct command commands[] = {
 };
 const unsigned commands_count = sizeof commands / sizeof commands[0];
 
-const char *const category_names[CATEGORIES] = {"keyspace", "read", "write", "set", "sortedset",
-    "list", "hash", "string", "bitmap", "hyperloglog", "geo",
-    "stream", [CATEGORY_PUBSUB] = "pubsub", [CATEGORY_ADMIN] = "admin", [CATEGORY_FAST] = "fast",
-    [CATEGORY_SLOW] = "slow",
-    "blocking", [CATEGORY_DANGEROUS] = "dangerous", [CATEGORY_CONNECTION] = "connection",
-    "transaction", "scripting"};
-
 const struct command *
 command_find(const char *name, const char *sub)
 {
@@ -55,6 +48,15 @@ command_by_full_name(const char *name)
     if (bar)
         *bar++ = '\0';
     return command_find(copy, bar);
+}
+
+uint32_t
+command_categories(const struct command *command)
+{
+    uint32_t all = command->categories;
+    all |= command->flags & COMMAND_ADMIN ? 1u << CATEGORY_ADMIN | 1u << CATEGORY_DANGEROUS : 0;
+    all |= command->flags & COMMAND_PUBSUB ? 1u << CATEGORY_PUBSUB : 0;
+    return all | 1u << (command->flags & COMMAND_FAST ? CATEGORY_FAST : CATEGORY_SLOW);
 }
 
 void

@@ -41,9 +41,8 @@ enum category {
     CATEGORY_SLOW = 15,
     CATEGORY_DANGEROUS = 17,
     CATEGORY_CONNECTION = 18,
-    CATEGORIES = 21
+    CATEGORIES = 21 /* acl_category_name has their names */
 };
-extern const char *const category_names[CATEGORIES];
 
 struct command {
     const char *name;    /* "sentinel" */
@@ -67,6 +66,8 @@ void command_full_name(const struct command *command, char name[COMMAND_NAME]);
 /* In capitals. */
 void command_upper(char to[COMMAND_NAME], const char *name);
 bool command_has_subs(const struct command *command);
+/* Its own categories and those that its flags imply: 1 << enum category. */
+uint32_t command_categories(const struct command *command);
 /* CONTAINER HELP */
 void command_help(struct client *c, const struct request *q);
 

@@ -100,15 +100,15 @@ static enum access
 judge(void *owner, const struct reader *r, const char *const command[2])
 {
     const struct sentinel *s = owner;
-    const struct user *standard = user_find(s, "default");
-    const struct user *u = r->name && r->name[0] ? user_find(s, r->name) : standard;
-    if (!r->proven && !r->here && !s->settings.open && standard->nopass)
+    const struct acl_user *standard = user_find(s, "default");
+    const struct acl_user *u = r->name && r->name[0] ? user_find(s, r->name) : standard;
+    if (!r->proven && !r->here && !s->settings.open && (standard->flags & ACL_USER_NOPASS))
         return ACCESS_PROTECTED;
-    bool known = u && u->on &&
-        ((r->proven && !r->name) || u->nopass || (r->password && user_knows(u, r->password)));
+    bool known = u && (r->proven && !r->name ? u->flags & ACL_USER_ON : user_knows(u, r->password));
     if (!known)
         return ACCESS_UNKNOWN;
-    return user_may_run(u, command_find(command[0], command[1])) ? ACCESS_GIVEN : ACCESS_DENIED;
+    return user_may_run(u, command_find(command[0], command[1]), NULL) ? ACCESS_GIVEN
+                                                                       : ACCESS_DENIED;
 }
 
 /* ---- the loop -------------------------------------------------------------------------------- */

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/acl/acl_text.h"
 #include "lib/base/conf/conf.h"
 #include "lib/base/conf/conf_edit.h"
 #include "lib/base/fd.h"
@@ -139,23 +140,24 @@ add_group(struct lines *l, const struct group *g)
 
 /* Is this user what requirepass alone makes? A line would stand against a new password there. */
 static bool
-is_plain(const struct sentinel *s, const struct user *u)
+is_plain(const struct sentinel *s, const struct acl_user *u)
 {
     const char *password = s->settings.requirepass;
-    return strcmp(u->name, "default") == 0 && u->on && u->all_keys && u->all_channels &&
-        names_count(u->rules) == 1 && strcmp(u->rules[0], "+@all") == 0 &&
-        (password ? names_count(u->passwords) == 1 && user_knows(u, password) : u->nopass);
+    const struct acl_selector *own = &u->selector[0];
+    return strcmp(u->name, ACL_DEFAULT) == 0 && u->selectors == 1 && acl_user_is_unlimited(u) &&
+        own->rules.n == 0 && u->passwords.n == (password ? 1 : 0) && user_knows(u, password);
 }
 
 static void
 add_users(struct lines *l, const struct sentinel *s)
 {
-    for (const struct user *u = s->users->first; u && !s->settings.aclfile; u = u->next) {
+    for (unsigned i = 0; i < s->users->n && !s->settings.aclfile; i++) {
+        const struct acl_user *u = s->users->at[i];
         struct buf b;
         if (is_plain(s, u))
             continue;
         buf_init(&b);
-        user_write(u, &b);
+        acl_text_line(&b, u);
         buf_append(&b, "", 1);
         names_add(&l->line, b.data);
         buf_destroy(&b);

@@ -1,467 +1,285 @@
 /* users.c - see users.h. */
 #include "sentinel/front/users.h"
 
-#include <ctype.h>
-#include <errno.h>
-#include <openssl/crypto.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "lib/acl/acl_file.h"
+#include "lib/acl/acl_rules.h"
 #include "lib/base/clock.h"
 #include "lib/base/conf/conf.h"
 #include "lib/base/glob.h"
-#include "sentinel/names.h"
 #include "sentinel/need.h"
-
-#define HASH_DIGITS 64
-#define WORDS_MAX 1024
-
-/* ---- passwords ------------------------------------------------------------------------------- */
-
-static void
-hash(const char *password, char digits[HASH_DIGITS + 1])
-{
-    unsigned char sum[EVP_MAX_MD_SIZE];
-    unsigned n = 0;
-    EVP_Digest(password, strlen(password), sum, &n, EVP_sha256(), NULL);
-    for (unsigned i = 0; i < HASH_DIGITS / 2; i++)
-        sprintf(digits + 2 * i, "%02x", sum[i]);
-}
-
-bool
-user_knows(const struct user *u, const char *password)
-{
-    char digits[HASH_DIGITS + 1];
-    bool found = u->nopass;
-    hash(password, digits);
-    for (char **p = u->passwords; p && *p; p++)
-        found |= CRYPTO_memcmp(*p, digits, HASH_DIGITS) == 0;
-    return u->on && found;
-}
-
-static const char *
-set_password(struct user *u, const char *rule)
-{
-    char digits[HASH_DIGITS + 1];
-    bool hashed = rule[0] == '#' || rule[0] == '!';
-    if (!hashed)
-        hash(rule + 1, digits);
-    else if (strlen(rule + 1) == HASH_DIGITS && strspn(rule + 1, "0123456789abcdef") == HASH_DIGITS)
-        memcpy(digits, rule + 1, sizeof digits);
-    else
-        return "The provided password hash must be exactly 64 characters and contain only "
-               "lowercase hexadecimal characters";
-    if (rule[0] == '<' || rule[0] == '!')
-        return names_drop(&u->passwords, digits) ? NULL
-                                                 : "The password you are trying to remove from the "
-                                                   "user does not exist";
-    if (!names_have(u->passwords, digits))
-        names_add(&u->passwords, digits);
-    u->nopass = false;
-    return NULL;
-}
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
+/* A rule for a container reaches all its subcommands, so it has only the categories that they
+ * share: -@admin must leave SENTINEL HELP. */
+static uint32_t
+shared_categories(const struct command *row)
+{
+    uint32_t shared = command_categories(row);
+    for (const struct command *x = row + 1; !row->sub && x < commands + commands_count && x->sub;
+         x++)
+        shared &= command_categories(x);
+    return shared;
+}
+
+/* A command's number is its place in the table. */
+static void
+add_commands(void)
+{
+    static char **names;
+    int container = -1;
+    names = need(commands_count * sizeof *names);
+    for (unsigned i = 0; i < commands_count; i++) {
+        char name[COMMAND_NAME];
+        command_full_name(&commands[i], name);
+        names[i] = need_copy(name);
+        container = commands[i].sub ? container : (int)i;
+        acl_commands_add(
+            names[i], shared_categories(&commands[i]), commands[i].sub ? container : -1);
+    }
+}
+
+/* Released sentinels have started with files that need the lenience. */
+const struct acl_program acl_program = {.add_commands = add_commands, .is_lenient = true};
+
+/* ---- rights ---------------------------------------------------------------------------------- */
+
 bool
-command_is_of(const struct command *row, unsigned category)
+user_knows(const struct acl_user *u, const char *password)
 {
-    uint32_t all = row->categories;
-    all |= row->flags & COMMAND_ADMIN ? 1u << CATEGORY_ADMIN | 1u << CATEGORY_DANGEROUS : 0;
-    all |= row->flags & COMMAND_PUBSUB ? 1u << CATEGORY_PUBSUB : 0;
-    all |= 1u << (row->flags & COMMAND_FAST ? CATEGORY_FAST : CATEGORY_SLOW);
-    return all >> category & 1;
+    return (u->flags & ACL_USER_ON) &&
+        ((u->flags & ACL_USER_NOPASS) ||
+            (password && acl_user_has_password(u, password, strlen(password))));
 }
 
-static int
-category_find(const char *name)
-{
-    for (int i = 0; i < CATEGORIES; i++)
-        if (strcasecmp(category_names[i], name) == 0)
-            return i;
-    return -1;
-}
-
-/* Does the rule, without its sign, concern the command? */
 static bool
-concerns(const char *rule, const struct command *row)
+allows_command(const struct acl_selector *s, const struct command *row, const struct request *q)
 {
-    size_t n = strlen(row->name);
-    if (rule[0] == '@')
-        return strcmp(rule, "@all") == 0 || command_is_of(row, (unsigned)category_find(rule + 1));
-    if (strncmp(rule, row->name, n) != 0)
-        return false;
-    return rule[n] == '\0' || (rule[n] == '|' && row->sub && strcmp(rule + n + 1, row->sub) == 0);
+    const bool has_first = q && q->argc > 1;
+    return acl_selector_allows(
+        s, (unsigned)(row - commands), has_first ? q->argv[1] : NULL, has_first ? q->len[1] : 0);
 }
 
 bool
-user_may_run(const struct user *u, const struct command *row)
+user_may_run(const struct acl_user *u, const struct command *row, const struct request *q)
 {
-    bool may = false;
-    for (char **rule = u->rules; rule && *rule; rule++)
-        if (concerns(*rule + 1, row))
-            may = (*rule)[0] == '+';
-    return may;
+    for (unsigned i = 0; i < u->selectors; i++)
+        if (allows_command(&u->selector[i], row, q))
+            return true;
+    return false;
 }
 
-/* A rule for the same, or for a part of it, that stands before has no effect any more. */
-static void
-add_rule(struct user *u, const char *rule)
+static bool
+allows_channel(const struct acl_selector *s, const char *channel, bool pattern)
 {
-    const char *name = rule + 1;
-    size_t n = strlen(name);
-    if (strcmp(name, "@all") == 0)
-        names_clear(&u->rules);
-    for (unsigned i = 0; i < names_count(u->rules);) {
-        const char *old = u->rules[i] + 1;
-        if (strcmp(old, name) == 0 || (strcspn(old, "|") == n && memcmp(old, name, n) == 0))
-            names_drop(&u->rules, u->rules[i]);
-        else
-            i++;
+    const size_t len = strlen(channel);
+    if (s->flags & ACL_ALL_CHANNELS)
+        return true;
+    if (pattern)
+        return acl_items_find(&s->channels, channel, len) >= 0;
+    for (unsigned i = 0; i < s->channels.n; i++)
+        if (glob_match(s->channels.at[i]->text, s->channels.at[i]->len, channel, len))
+            return true;
+    return false;
+}
+
+int
+user_refused_channel(
+    const struct acl_user *u, const struct command *row, const struct request *q, bool patterns)
+{
+    int furthest = 1;
+    for (const struct acl_selector *s = u->selector; s < u->selector + u->selectors; s++) {
+        if (!allows_command(s, row, q))
+            continue;
+        int at = 1;
+        while (at < q->argc && allows_channel(s, q->argv[at], patterns))
+            at++;
+        furthest = at > furthest ? at : furthest;
     }
-    names_add(&u->rules, rule);
-}
-
-static const char *
-set_command(struct user *u, const char *rule)
-{
-    char lower[COMMAND_NAME] = "";
-    size_t n = strlen(rule);
-    for (size_t i = 0; i <= n && n < sizeof lower; i++)
-        lower[i] = (char)tolower((unsigned char)rule[i]);
-    bool known = n < sizeof lower &&
-        (strcmp(lower + 1, "@all") == 0 ||
-            (lower[1] == '@' ? category_find(lower + 2) >= 0
-                             : command_by_full_name(lower + 1) != NULL));
-    if (!known)
-        return "Unknown command or category name in ACL";
-    add_rule(u, lower);
-    return NULL;
-}
-
-/* ---- rules ----------------------------------------------------------------------------------- */
-
-static void
-clear(struct user *u)
-{
-    names_clear(&u->passwords);
-    names_clear(&u->rules);
-    names_clear(&u->keys);
-    names_clear(&u->channels);
-    u->on = u->nopass = u->all_keys = u->all_channels = false;
-    names_add(&u->rules, "-@all");
-}
-
-static const char *
-set_pattern(char ***list, bool *all, const char *rule)
-{
-    if (strpbrk(rule, USERS_NOT_IN_WORDS))
-        return "Syntax error";
-    if (strcmp(rule, "~*") == 0 || strcmp(rule, "&*") == 0) {
-        names_clear(list);
-        *all = true;
-    } else if (*all) {
-        return "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does "
-               "not have any effect. Try 'resetkeys' to start with an empty list of patterns";
-    } else if (!names_have(*list, rule)) {
-        names_add(list, rule);
-    }
-    return NULL;
-}
-
-static const char *
-set_word(struct user *u, const char *rule)
-{
-    if (strcasecmp(rule, "on") == 0 || strcasecmp(rule, "off") == 0) {
-        u->on = tolower((unsigned char)rule[1]) == 'n';
-    } else if (strcasecmp(rule, "nopass") == 0 || strcasecmp(rule, "resetpass") == 0) {
-        u->nopass = tolower((unsigned char)rule[0]) == 'n';
-        names_clear(&u->passwords);
-    } else if (strcasecmp(rule, "allkeys") == 0) {
-        set_pattern(&u->keys, &u->all_keys, "~*");
-    } else if (strcasecmp(rule, "resetkeys") == 0) {
-        names_clear(&u->keys);
-        u->all_keys = false;
-    } else if (strcasecmp(rule, "allchannels") == 0) {
-        set_pattern(&u->channels, &u->all_channels, "&*");
-    } else if (strcasecmp(rule, "resetchannels") == 0) {
-        names_clear(&u->channels);
-        u->all_channels = false;
-    } else if (strcasecmp(rule, "allcommands") == 0 || strcasecmp(rule, "nocommands") == 0) {
-        add_rule(u, tolower((unsigned char)rule[0]) == 'a' ? "+@all" : "-@all");
-    } else if (strcasecmp(rule, "reset") == 0) {
-        clear(u);
-    } else if (strcasecmp(rule, "sanitize-payload") != 0 &&
-        strcasecmp(rule, "skip-sanitize-payload") != 0 && strcasecmp(rule, "clearselectors") != 0) {
-        return "Syntax error";
-    }
-    return NULL;
-}
-
-static const char *
-set_rule(struct user *u, const char *rule)
-{
-    switch (rule[0]) {
-    case '>':
-    case '<':
-    case '#':
-    case '!':
-        return set_password(u, rule);
-    case '+':
-    case '-':
-        return set_command(u, rule);
-    case '~':
-    case '%':
-        return set_pattern(&u->keys, &u->all_keys, rule);
-    case '&':
-        return set_pattern(&u->channels, &u->all_channels, rule);
-    case '(':
-        return "A sentinel has no keys, so there are no selectors";
-    default:
-        return set_word(u, rule);
-    }
+    return furthest < q->argc ? furthest : 0;
 }
 
 /* ---- users ----------------------------------------------------------------------------------- */
 
-struct user *
-user_find(const struct sentinel *s, const char *name)
+/* Where the user of this name stands, or would stand. */
+static unsigned
+place_of(const struct users *all, const char *name)
 {
-    for (struct user *u = s->users->first; u; u = u->next)
-        if (strcmp(u->name, name) == 0)
-            return u;
-    return NULL;
+    unsigned i = 0;
+    while (i < all->n && strcmp(all->at[i]->name, name) < 0)
+        i++;
+    return i;
 }
 
-static struct user *
-make_user(struct sentinel *s, const char *name)
+struct acl_user *
+user_find(const struct sentinel *s, const char *name)
 {
-    struct user *u = need(sizeof *u), **place = &s->users->first;
-    u->name = need_copy(name);
-    clear(u);
-    while (*place && strcmp((*place)->name, name) < 0)
-        place = &(*place)->next;
-    u->next = *place;
-    *place = u;
-    return u;
+    const struct users *all = s->users;
+    const unsigned i = place_of(all, name);
+    return i < all->n && strcmp(all->at[i]->name, name) == 0 ? all->at[i] : NULL;
+}
+
+static struct acl_user *
+new_user(const char *name)
+{
+    return needed(acl_user_new(name, strlen(name), false));
+}
+
+static void
+copy_user(struct acl_user *to, const struct acl_user *from)
+{
+    acl_user_copy(to, from);
+    needed(to->failed ? NULL : to);
+}
+
+/* Makes the user of that name like this one. Its clients stay logged in. */
+static void
+put_user(struct sentinel *s, const struct acl_user *like)
+{
+    struct users *all = s->users;
+    struct acl_user *u = user_find(s, like->name);
+    if (!u) {
+        const unsigned i = place_of(all, like->name);
+        all->at = need_more(all->at, (all->n + 1) * sizeof(void *));
+        memmove(&all->at[i + 1], &all->at[i], (all->n++ - i) * sizeof(void *));
+        u = all->at[i] = new_user(like->name);
+    }
+    copy_user(u, like);
+    /* A sentinel has no RESTORE, and its replies have never shown these flags. */
+    u->flags &= ~(uint32_t)(ACL_USER_SANITIZE | ACL_USER_SKIP_SANITIZE);
+}
+
+/* Would the rule read back from a `user` line of the configuration file? There quotes join words,
+ * and a word that ends with a parenthesis closes its selector. Passwords are saved as hashes. */
+static bool
+fits_line(const struct acl_rule *rule)
+{
+    if (rule->len == 0 || strchr("><", rule->text[0]))
+        return true;
+    return !memchr(rule->text, '"', rule->len) && !memchr(rule->text, '\'', rule->len) &&
+        (rule->text[0] != '(' || !memchr(rule->text, ')', rule->len - 1));
+}
+
+/* Returns what is wrong, or NULL. */
+static const char *
+apply_rules(struct acl_user *u, int n, char *const *words, const char **wrong)
+{
+    static char joined_wrong[257]; /* a rule of several words outlives `joined` here */
+    struct acl_rule *rules = need(((size_t)n + 1) * sizeof *rules);
+    struct buf joined = {0};
+    const char *why = NULL;
+    int open;
+    for (int i = 0; i < n; i++)
+        rules[i] = (struct acl_rule){words[i], strlen(words[i])};
+    n = acl_rules_join(rules, n, &joined, &open);
+    needed(n == -2 ? NULL : rules);
+    if (n == -1) {
+        *wrong = words[open];
+        why = "Unmatched parenthesis in selector definition";
+    }
+    for (int i = 0; i < n && !why; i++) {
+        enum acl_wrong w = acl_rules_apply(u, rules[i].text, rules[i].len, false);
+        if (w == ACL_RIGHT && fits_line(&rules[i]))
+            continue;
+        why = acl_wrong_text(w == ACL_RIGHT ? ACL_WRONG_SYNTAX : w);
+        snprintf(joined_wrong, sizeof joined_wrong, "%.*s", (int)rules[i].len, rules[i].text);
+        *wrong = joined_wrong;
+    }
+    buf_destroy(&joined);
+    free(rules);
+    return why;
+}
+
+const char *
+users_set(struct sentinel *s, const char *name, int n, char *const *rules, const char **wrong)
+{
+    const struct acl_user *now = user_find(s, name);
+    struct acl_user *next = new_user(name);
+    if (now)
+        copy_user(next, now);
+    const char *why = apply_rules(next, n, rules, wrong);
+    if (!why)
+        put_user(s, next);
+    acl_user_free(next);
+    return why;
+}
+
+static void
+put_default(struct sentinel *s)
+{
+    static const char rules[] = "on nopass ~* &* +@all";
+    struct acl_user *u = new_user(ACL_DEFAULT);
+    acl_rules_apply_text(u, rules, strlen(rules));
+    put_user(s, u);
+    acl_user_free(u);
 }
 
 void
 users_open(struct sentinel *s)
 {
     s->users = need(sizeof *s->users);
-    struct user *u = make_user(s, "default");
-    u->on = u->nopass = u->all_keys = u->all_channels = true;
-    add_rule(u, "+@all");
+    put_default(s);
 }
 
 static void
-copy_lists(struct user *to, const struct user *from)
+remove_at(struct sentinel *s, unsigned i)
 {
-    char **const lists[] = {from->passwords, from->rules, from->keys, from->channels};
-    char ***const places[] = {&to->passwords, &to->rules, &to->keys, &to->channels};
-    for (unsigned i = 0; i < 4; i++) {
-        *places[i] = NULL;
-        for (char **x = lists[i]; x && *x; x++)
-            names_add(places[i], *x);
-    }
-}
-
-static void
-free_lists(struct user *u)
-{
-    names_clear(&u->passwords);
-    names_clear(&u->rules);
-    names_clear(&u->keys);
-    names_clear(&u->channels);
-}
-
-const char *
-users_set(struct sentinel *s, const char *name, int n, char *const *rules, const char **wrong)
-{
-    struct user *u = user_find(s, name), empty = {0}, next;
-    const char *why = NULL;
-    if (!u)
-        clear(&empty);
-    next = u ? *u : empty;
-    copy_lists(&next, u ? u : &empty);
-    free_lists(&empty);
-    for (int i = 0; i < n && !why; i++) {
-        *wrong = rules[i];
-        why = set_rule(&next, rules[i]);
-    }
-    if (why) {
-        free_lists(&next);
-        return why;
-    }
-    if (!u)
-        u = make_user(s, name);
-    free_lists(u);
-    next.next = u->next;
-    next.name = u->name;
-    *u = next;
-    s->users->changed = true;
-    return NULL;
-}
-
-static void
-free_user(struct user *u)
-{
-    free_lists(u);
-    free(u->name);
-    free(u);
+    struct users *all = s->users;
+    struct acl_user *u = all->at[i];
+    memmove(&all->at[i], &all->at[i + 1], (--all->n - i) * sizeof(void *));
+    if (s->clients)
+        clients_leave(s, u);
+    acl_user_free(u);
 }
 
 bool
 users_remove(struct sentinel *s, const char *name)
 {
-    struct user **place = &s->users->first;
-    while (*place && strcmp((*place)->name, name) != 0)
-        place = &(*place)->next;
-    struct user *u = *place;
-    if (!u)
+    if (!user_find(s, name))
         return false;
-    *place = u->next;
-    if (s->clients)
-        clients_leave(s, u);
-    free_user(u);
-    s->users->changed = true;
+    remove_at(s, place_of(s->users, name));
     return true;
 }
 
 void
 users_require(struct sentinel *s, const char *password)
 {
-    struct user *u = user_find(s, "default");
-    names_clear(&u->passwords);
-    u->nopass = !password[0];
-    if (password[0]) {
-        char digits[HASH_DIGITS + 1];
-        hash(password, digits);
-        names_add(&u->passwords, digits);
-    }
+    acl_rules_require(user_find(s, ACL_DEFAULT), password, strlen(password));
 }
-
-bool
-user_may_hear(const struct user *u, const char *channel, bool pattern)
-{
-    if (u->all_channels)
-        return true;
-    for (char **c = u->channels; c && *c; c++) {
-        const char *allowed = *c + 1;
-        if (pattern ? strcmp(allowed, channel) == 0
-                    : glob_match(allowed, strlen(allowed), channel, strlen(channel)))
-            return true;
-    }
-    return false;
-}
-
-/* ---- as text --------------------------------------------------------------------------------- */
 
 static void
-join(char *const *words, struct buf *to)
+replace_users(struct sentinel *s, const struct acl_file *file)
 {
-    for (unsigned i = 0; words && words[i]; i++)
-        buf_printf(to, "%s%s", i ? " " : "", words[i]);
-}
-
-void
-user_write_commands(const struct user *u, struct buf *to)
-{
-    join(u->rules, to);
-}
-
-void
-user_write_keys(const struct user *u, struct buf *to)
-{
-    buf_append_str(to, u->all_keys ? "~*" : "");
-    join(u->keys, to);
-}
-
-void
-user_write_channels(const struct user *u, struct buf *to)
-{
-    buf_append_str(to, u->all_channels ? "&*" : "");
-    join(u->channels, to);
-}
-
-void
-user_write(const struct user *u, struct buf *to)
-{
-    buf_printf(to, "user %s %s", u->name, u->on ? "on" : "off");
-    buf_append_str(to, u->nopass ? " nopass" : "");
-    for (char **p = u->passwords; p && *p; p++)
-        buf_printf(to, " #%s", *p);
-    buf_append_str(to, u->all_keys || u->keys ? " " : "");
-    user_write_keys(u, to);
-    buf_append_str(to, u->all_channels ? " " : u->channels ? " resetchannels " : " resetchannels");
-    user_write_channels(u, to);
-    buf_append_str(to, " ");
-    user_write_commands(u, to);
-}
-
-/* One line of an aclfile. */
-static bool
-load_line(struct sentinel *s, char *line, char *why, size_t size)
-{
-    char *words[WORDS_MAX], *word;
-    const char *wrong = "";
-    int n = 0;
-    while ((word = strsep(&line, " \t\r")) && n < WORDS_MAX)
-        if (word[0])
-            words[n++] = word;
-    if (n == 0)
-        return true;
-    if (n < 2 || strcmp(words[0], "user") != 0) {
-        snprintf(why, size, "a line does not begin with `user NAME`");
-        return false;
-    }
-    char *name = words[1];
-    words[1] = "reset";
-    const char *error = users_set(s, name, n - 1, words + 1, &wrong);
-    if (error)
-        snprintf(why, size, "user %s, rule '%s': %s", name, wrong, error);
-    return !error;
+    while (s->users->n > 0)
+        remove_at(s, s->users->n - 1);
+    put_default(s);
+    for (unsigned i = 0; i < file->n; i++)
+        put_user(s, file->user[i]);
 }
 
 const char *
 users_load(struct sentinel *s, const char *path, char *why, size_t size)
 {
     char error[CONF_ERROR_MAX];
+    struct acl_file file;
     size_t n;
     char *text = conf_load(path, &n, error);
     if (!text) {
         snprintf(why, size, "%s", error);
         return why;
     }
-    struct users *old = s->users;
-    unsigned number = 0;
-    bool good = true;
-    users_open(s);
-    for (char *rest = text, *line; good && (line = strsep(&rest, "\n"));) {
-        char what[512] = "";
-        number++;
-        good = load_line(s, line, what, sizeof what);
-        if (!good)
-            snprintf(why, size, "%s:%u: %s", path, number, what);
-    }
-    free(text);
-    struct users *gone = good ? old : s->users;
-    if (!good)
-        s->users = old;
+    const bool good = acl_file_read(&file, text, n, path, false);
+    needed(buf_failed(&file.errors) ? NULL : text);
+    if (good)
+        replace_users(s, &file);
     else
-        s->users->notes = old->notes;
-    for (struct user *u = gone->first, *next; u; u = next) {
-        next = u->next;
-        if (good && s->clients)
-            clients_leave(s, u);
-        free_user(u);
-    }
-    free(gone);
-    s->users->changed = false;
+        snprintf(why, size, "%.*s", (int)buf_pending(&file.errors), buf_head(&file.errors));
+    acl_file_close(&file);
+    free(text);
     return good ? NULL : why;
 }
 

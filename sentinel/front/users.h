@@ -1,27 +1,17 @@
 /* users.h - who may do what at this sentinel: ACL, and requirepass.
  *
- * A user has a list of rules for commands, in the order in which they were given; of those that
- * concern a command the last one counts. A sentinel has no keys: patterns for them are kept and have
- * no effect. Selectors are refused.
+ * Users, their rules and the aclfile are those of the server (lib/acl), with the sentinel's
+ * commands. A sentinel has no keys and no databases: rules for them are kept and have no effect.
  *
  * Process: sentinel. Fails: returned, as a sentence.
  */
 #ifndef KVSTASH_SENTINEL_USERS_H
 #define KVSTASH_SENTINEL_USERS_H
 
-#include "lib/base/buf.h"
+#include "lib/acl/acl_user.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/commands.h"
 #include "sentinel/sentinel.h"
-
-struct user {
-    struct user *next; /* in the order of names */
-    char *name;
-    bool on, nopass, all_keys, all_channels;
-    char **passwords;        /* SHA-256, in hexadecimal digits */
-    char **rules;            /* "+@all", "-sentinel|set" */
-    char **keys, **channels; /* "~app:*"; "&+*" */
-};
 
 #define USERS_LOG_MAX 128u
 #define USERS_NOT_IN_WORDS " \t\r\n\v\f\"'" /* a line of the file would have another meaning */
@@ -36,15 +26,15 @@ struct users_note {
 };
 
 struct users {
-    struct user *first;
+    struct acl_user **at; /* in the order of names; a user keeps its address until it is removed */
+    unsigned n;
     struct users_note *notes;
-    bool changed; /* by a file or a client: the file is to have them */
 };
 
 void users_open(struct sentinel *s);
-struct user *user_find(const struct sentinel *s, const char *name);
+struct acl_user *user_find(const struct sentinel *s, const char *name);
 /* NULL: the user has the rules now, and is made if there was none. Else nothing has changed, and
- * *wrong is the rule that cannot be. */
+ * *wrong is the wrong rule, until the next call. */
 const char *users_set(
     struct sentinel *s, const char *name, int n, char *const *rules, const char **wrong);
 /* False: there is none. */
@@ -54,17 +44,14 @@ void users_require(struct sentinel *s, const char *password);
 /* Takes the users of an aclfile in the place of all. NULL, or what is wrong, in `why`. */
 const char *users_load(struct sentinel *s, const char *path, char *why, size_t size);
 
-bool user_knows(const struct user *u, const char *password);
-bool user_may_run(const struct user *u, const struct command *row);
-/* May it hear this channel, or this pattern of channels? */
-bool user_may_hear(const struct user *u, const char *channel, bool pattern);
-bool command_is_of(const struct command *row, unsigned category);
-/* "user NAME on ...", without an end of line. */
-void user_write(const struct user *u, struct buf *to);
-/* The parts of that line. */
-void user_write_commands(const struct user *u, struct buf *to);
-void user_write_keys(const struct user *u, struct buf *to);
-void user_write_channels(const struct user *u, struct buf *to);
+/* Is the user switched on, and is this its password, if it needs one? NULL: none was given. */
+bool user_knows(const struct acl_user *u, const char *password);
+/* q: the request, whose first argument a rule may name; or NULL. */
+bool user_may_run(const struct acl_user *u, const struct command *row, const struct request *q);
+/* For a SUBSCRIBE or PSUBSCRIBE that the user may run: the number of an argument that it may not
+ * hear. 0: one selector allows the command and all of them. */
+int user_refused_channel(
+    const struct acl_user *u, const struct command *row, const struct request *q, bool patterns);
 
 void users_note(struct sentinel *s, const char *user, const char *reason, const char *object,
     const struct client *c);

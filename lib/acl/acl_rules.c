@@ -3,15 +3,13 @@
  * A rule without a value is a word, looked up in a table; any other is told by its first letter.
  * What is no rule of the user is one of his first selector.
  */
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_rules.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-
-#include "runtime/call/command_absent.h"
 
 const char *
 acl_wrong_text(enum acl_wrong w)
@@ -139,8 +137,10 @@ add_keys(struct acl_selector *s, const char *rule, size_t len)
     if (s->flags & ACL_ALL_KEYS)
         return ACL_WRONG_KEY;
     uint32_t rights = key_rights(rule, len, &begin);
-    if (!rights || has_blank(rule + begin, len - begin))
+    if (has_blank(rule, len))
         return ACL_WRONG_SYNTAX;
+    if (!rights)
+        return acl_program.is_lenient ? ACL_RIGHT : ACL_WRONG_SYNTAX;
     int at = acl_items_find(&s->keys, rule + begin, len - begin);
     if (at < 0)
         return added(acl_items_add(&s->keys, rights, rule + begin, len - begin));
@@ -294,7 +294,8 @@ static enum acl_wrong
 put_rule(struct acl_selector *s, const char *rule, size_t len)
 {
     bool allow = rule[0] == '+';
-    if (acl_commands_find(rule + 1, len - 1) < 0 && command_absent_is_rule(rule + 1, len - 1))
+    if (acl_commands_find(rule + 1, len - 1) < 0 && acl_program.lacks &&
+        acl_program.lacks(rule + 1, len - 1))
         return ACL_RIGHT;
     if (len > 1 && rule[1] == '@')
         return put_category(s, rule + 2, len - 2, allow);
@@ -394,25 +395,25 @@ is_hash(const char *text, size_t len)
     for (size_t i = 0; i < len; i++)
         if (!strchr("0123456789abcdef", text[i]) || !text[i])
             return false;
-    return len == ACL_HASH;
+    return len == ACL_HASH_DIGITS;
 }
 
 /* >password #hash add one, <password !hash take one away. */
 static enum acl_wrong
 change_password(struct acl_user *u, const char *rule, size_t len)
 {
-    char hash[ACL_HASH];
+    char hash[ACL_HASH_DIGITS];
     bool adds = rule[0] == '>' || rule[0] == '#';
     if (rule[0] == '>' || rule[0] == '<')
         acl_hash(rule + 1, len - 1, hash);
     else if (is_hash(rule + 1, len - 1))
-        memcpy(hash, rule + 1, ACL_HASH);
+        memcpy(hash, rule + 1, ACL_HASH_DIGITS);
     else
         return ACL_WRONG_HASH;
-    int at = acl_items_find(&u->passwords, hash, ACL_HASH);
+    int at = acl_items_find(&u->passwords, hash, ACL_HASH_DIGITS);
     if (adds) {
         u->flags &= ~(uint32_t)ACL_USER_NOPASS;
-        return at >= 0 ? ACL_RIGHT : added(acl_items_add(&u->passwords, 0, hash, ACL_HASH));
+        return at >= 0 ? ACL_RIGHT : added(acl_items_add(&u->passwords, 0, hash, ACL_HASH_DIGITS));
     }
     if (at >= 0)
         acl_items_remove(&u->passwords, (unsigned)at);
@@ -559,7 +560,7 @@ acl_rules_apply_text(struct acl_user *u, const char *text, size_t len)
 void
 acl_rules_require(struct acl_user *u, const char *password, size_t len)
 {
-    char hash[1 + ACL_HASH] = "#";
+    char hash[1 + ACL_HASH_DIGITS] = "#";
     if (len == 0) {
         acl_rules_apply(u, "nopass", strlen("nopass"), false);
         return;

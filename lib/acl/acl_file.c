@@ -1,10 +1,10 @@
 /* acl_file.c - see acl_file.h. */
-#include "runtime/acl/acl_file.h"
+#include "lib/acl/acl_file.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/acl/acl_rules.h"
+#include "lib/acl/acl_rules.h"
 #include "lib/base/text.h"
 
 /* A line, and where it stands. */
@@ -73,6 +73,14 @@ apply(struct acl_file *f, struct acl_user *u, const struct line *l, const struct
 static bool
 add(struct acl_file *f, struct acl_user *u)
 {
+    struct acl_user *earlier = acl_program.is_lenient ? acl_file_find(f, u->name, u->name_len)
+                                                      : NULL;
+    if (earlier) {
+        acl_user_copy(earlier, u);
+        if (!earlier->failed)
+            acl_user_free(u);
+        return !earlier->failed;
+    }
     if (f->n == f->room) {
         unsigned room = f->room ? f->room * 2 : 16;
         struct acl_user **more = realloc(f->user, room * sizeof(void *));
@@ -119,7 +127,7 @@ take_line(struct acl_file *f, const struct line *l, bool channels)
     else if (n < 2 || w[0].len != 4 || memcmp(w[0].text, "user", 4) != 0)
         buf_printf(&f->errors, "%s:%u should start with user keyword followed by the username. ",
             l->file, l->number);
-    else if (acl_file_find(f, w[1].text, w[1].len))
+    else if (!acl_program.is_lenient && acl_file_find(f, w[1].text, w[1].len))
         buf_printf(&f->errors, "WARNING: Duplicate user '%.*s' found on line %u. ", (int)w[1].len,
             w[1].text, l->number);
     else

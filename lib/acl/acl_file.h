@@ -6,13 +6,13 @@
  * Redis 8.8, a line that begins with # is a comment, which ACL SAVE does not keep. Every mistake in
  * the text is told, with its line, in Redis's words.
  *
- * Process: the master at the start, workers (ACL LOAD). Locks: none. Fails: nothing is taken from a
- * text with a mistake.
+ * Process: the master at the start, workers (ACL LOAD), the sentinel. Locks: none. Fails: nothing
+ * is taken from a text with a mistake.
  */
 #ifndef KVSTASH_ACL_ACL_FILE_H
 #define KVSTASH_ACL_ACL_FILE_H
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "lib/base/buf.h"
 
 struct acl_file {

@@ -1,9 +1,10 @@
 /* acl_user.c - users in private memory (see acl_user.h). */
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -228,6 +229,19 @@ acl_user_copy(struct acl_user *to, const struct acl_user *from)
 }
 
 bool
+acl_selector_allows(const struct acl_selector *s, unsigned command, const char *first, size_t len)
+{
+    if (acl_set_has(&s->commands, command))
+        return true;
+    for (unsigned i = 0; first && i < s->firsts.n; i++) {
+        const struct acl_item *has = s->firsts.at[i];
+        if (has->what == command && has->len == len && strncasecmp(has->text, first, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool
 acl_user_is_unlimited(const struct acl_user *u)
 {
     const uint32_t all = ACL_ALL_KEYS | ACL_ALL_CHANNELS | ACL_ALL_COMMANDS | ACL_ALL_DATABASES;
@@ -240,13 +254,13 @@ acl_user_is_unlimited(const struct acl_user *u)
 /* ---- passwords ------------------------------------------------------------------------------- */
 
 void
-acl_hash(const char *password, size_t len, char hash[ACL_HASH])
+acl_hash(const char *password, size_t len, char hash[ACL_HASH_DIGITS])
 {
     static const char digits[] = "0123456789abcdef";
     unsigned char digest[EVP_MAX_MD_SIZE];
     unsigned int n = 0;
     int ok = EVP_Digest(password, len, digest, &n, EVP_sha256(), NULL);
-    xassert(ok == 1 && n == ACL_HASH / 2);
+    xassert(ok == 1 && n == ACL_HASH_DIGITS / 2);
     for (unsigned i = 0; i < n; i++) {
         hash[2 * i] = digits[digest[i] >> 4];
         hash[2 * i + 1] = digits[digest[i] & 15];
@@ -256,12 +270,12 @@ acl_hash(const char *password, size_t len, char hash[ACL_HASH])
 bool
 acl_user_has_password(const struct acl_user *u, const char *password, size_t len)
 {
-    char hash[ACL_HASH];
+    char hash[ACL_HASH_DIGITS];
     bool found = false;
     acl_hash(password, len, hash);
     for (unsigned i = 0; i < u->passwords.n; i++) {
         unsigned char differs = 0;
-        for (unsigned k = 0; k < ACL_HASH; k++)
+        for (unsigned k = 0; k < ACL_HASH_DIGITS; k++)
             differs |= (unsigned char)(hash[k] ^ u->passwords.at[i]->text[k]);
         found |= differs == 0;
     }

@@ -10,7 +10,7 @@
 #ifndef KVSTASH_ACL_ACL_TEXT_H
 #define KVSTASH_ACL_ACL_TEXT_H
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "lib/base/buf.h"
 
 /* Writes a part of a selector as ACL GETUSER shows it, without a blank at the end. */

@@ -1,9 +1,8 @@
 /* acl_commands.h - the commands by number, as the rules of users need them: sets of commands, and
  * the categories.
  *
- * All commands of Redis 7.0.15 have a number: the files of users name them, and which categories
- * describe a set best depends on all. Numbers are this process's; what is kept or sent are names
- * (acl_text.h).
+ * The server and the sentinel have different commands, so each defines acl_program. Numbers are
+ * this process's; what is kept or sent are names (acl_text.h).
  *
  * Process: any. Locks: none. The table is made at the first use.
  */
@@ -13,8 +12,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include "runtime/call/command_row.h"
 
 #define ACL_COMMANDS_MAX 1024u
 #define ACL_COMMANDS_FUTURE (ACL_COMMANDS_MAX - 1) /* no command: also those of later versions */
@@ -36,10 +33,21 @@ struct acl_command {
     bool has_subs;
 };
 
+struct acl_program {
+    /* Calls acl_commands_add for each command. */
+    void (*add_commands)(void);
+    /* May a rule name this command or category, which the program lacks? NULL: none. */
+    bool (*lacks)(const char *name, size_t len);
+    /* The last line of a file for a user counts, and a malformed key pattern is dropped. */
+    bool is_lenient;
+};
+extern const struct acl_program acl_program;
+
+/* Returns the new command's number. `name` must last as long as the process. */
+unsigned acl_commands_add(const char *name, uint32_t categories, int container);
+
 unsigned acl_commands_count(void);
 const struct acl_command *acl_commands_at(unsigned number);
-/* The number of a row, which must be one of the table. */
-unsigned acl_commands_of_row(const struct command_row *row);
 /* By its full name in any case, whatever rename-command made of it; -1: there is none. */
 int acl_commands_find(const char *name, size_t len);
 
@@ -47,8 +55,6 @@ int acl_commands_find(const char *name, size_t len);
 void acl_commands_put(struct acl_set *s, unsigned command, bool allow);
 /* The same for all of these categories. */
 void acl_commands_put_all(struct acl_set *s, uint32_t categories, bool allow);
-/* Does the set have a command of @read, or CLIENT TRACKING, which reads the names of keys? */
-bool acl_commands_has_reader(const struct acl_set *s);
 
 /* ---- categories ---- */
 #define ACL_CATEGORIES 29

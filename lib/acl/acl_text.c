@@ -1,5 +1,5 @@
 /* acl_text.c - see acl_text.h. */
-#include "runtime/acl/acl_text.h"
+#include "lib/acl/acl_text.h"
 
 #include <limits.h>
 #include <string.h>

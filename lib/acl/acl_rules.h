@@ -8,7 +8,7 @@
 #ifndef KVSTASH_ACL_ACL_RULES_H
 #define KVSTASH_ACL_ACL_RULES_H
 
-#include "runtime/acl/acl_user.h"
+#include "lib/acl/acl_user.h"
 #include "lib/base/buf.h"
 
 enum acl_wrong {

@@ -11,10 +11,10 @@
 #ifndef KVSTASH_ACL_ACL_USER_H
 #define KVSTASH_ACL_ACL_USER_H
 
-#include "runtime/acl/acl_commands.h"
+#include "lib/acl/acl_commands.h"
 #include "lib/base/hashed.h"
 
-#define ACL_HASH 64 /* hexadecimal digits of a password's SHA-256 */
+#define ACL_HASH_DIGITS 64 /* hexadecimal digits of a password's SHA-256 */
 #define ACL_DEFAULT "default"
 
 /* In the order in which they are shown. */
@@ -90,6 +90,9 @@ void acl_user_copy(struct acl_user *to, const struct acl_user *from);
 struct acl_selector *acl_user_add_selector(struct acl_user *u, bool all_channels);
 /* Leaves him his own rights only. */
 void acl_user_clear_selectors(struct acl_user *u);
+/* Does the selector allow the command of this number? first: its first argument, or NULL. */
+bool acl_selector_allows(
+    const struct acl_selector *s, unsigned command, const char *first, size_t len);
 /* May he do everything, so that nothing need be looked at? */
 bool acl_user_is_unlimited(const struct acl_user *u);
 
@@ -101,7 +104,7 @@ void acl_items_remove(struct acl_items *l, unsigned i);
 void acl_items_clear(struct acl_items *l);
 
 /* A password as it is kept. */
-void acl_hash(const char *password, size_t len, char hash[ACL_HASH]);
+void acl_hash(const char *password, size_t len, char hash[ACL_HASH_DIGITS]);
 /* Is this one of his? Takes the same time for all that are wrong. */
 bool acl_user_has_password(const struct acl_user *u, const char *password, size_t len);
 
