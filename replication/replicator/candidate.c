@@ -248,9 +248,10 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
             c->ask[c->elector.vote.elected.winner].link.to.port);
         break;
     case CANDIDACY_NO_KEYS:
-        snprintf(why, CANDIDATE_WHY, "it is empty, and %s:%u has keys from before the group",
+        snprintf(why, CANDIDATE_WHY, "it is empty, and %s:%u has keys from before the group%s",
             c->ask[c->elector.vote.elected.winner].link.to.host,
-            c->ask[c->elector.vote.elected.winner].link.to.port);
+            c->ask[c->elector.vote.elected.winner].link.to.port,
+            c->elector.forced ? ": to go on with those keys, run KVSTASH TAKEOVER there" : "");
         break;
     case CANDIDACY_NO_VOTE:
         snprintf(why, CANDIDATE_WHY,

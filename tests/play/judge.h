@@ -11,6 +11,7 @@ struct tally {
     uint64_t faults, leaders;
     uint64_t on_no_disk, forced; /* elections without confirmed writes, as the manual allows */
     uint64_t restores, resumed, refused; /* ended; begun at a mark; arguments without effect */
+    uint64_t on_broken_network, without_member;  /* restores that began so */
     uint64_t two_answer, lost, nobody, restless; /* what is wrong */
     int64_t longest_us;                          /* without a leader, after the last fault */
 };

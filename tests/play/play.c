@@ -435,6 +435,15 @@ running_members(void)
     return running & group.members;
 }
 
+/* The operator sends KVSTASH TAKEOVER to this member, or to the one that its last reply has named. */
+static void
+send_takeover(int i)
+{
+    const unsigned advised = group.server[i].advised & running_members();
+    group.server[i].advised = 0;
+    voter_force(advised ? __builtin_ctz(advised) : i);
+}
+
 /* The operator gives the absent members up, and repeats the command if it fails. */
 static void
 take_over(void)
@@ -452,7 +461,7 @@ take_over(void)
         }
         int leader = newest_leader(); /* candidates do not find one that was removed */
         if ((leader < 0 || (!is_member(leader) && tries > 0)) && group.server[i].role != LEADS)
-            voter_force(i);
+            send_takeover(i);
         play_run(FOUND);
     }
 }
@@ -620,7 +629,7 @@ take_over_at_survivor(unsigned compared)
                 (!(compared >> k & 1) || are_foreign(i, k) || voter_members(k) == x->asked ||
                     !membership_is_newer(group.server[k].v.list.version, x->elector.list.version));
         if (current)
-            voter_force(i);
+            send_takeover(i);
     }
 }
 

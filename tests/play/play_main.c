@@ -100,6 +100,9 @@ print_tally(void)
     printf("restores: %" PRIu64 ", begun again at a mark: %" PRIu64
            ", arguments without effect: %" PRIu64 "\n",
         tally.restores, tally.resumed, tally.refused);
+    printf("restores begun on a broken network: %" PRIu64 ", while a member was down: %" PRIu64
+           "\n",
+        tally.on_broken_network, tally.without_member);
 }
 
 static bool

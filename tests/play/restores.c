@@ -219,6 +219,19 @@ write_receipt(struct tool *t)
 }
 
 static void
+count_faults(void)
+{
+    bool is_cut = false, is_down = false;
+    for (int a = 0; a < group.n; a++) {
+        is_down |= is_member(a) && !voter_runs(a);
+        for (int b = 0; b < group.n; b++)
+            is_cut |= is_member(a) && is_member(b) && !world_hears(a, b);
+    }
+    tally.on_broken_network += is_cut;
+    tally.without_member += is_down;
+}
+
+static void
 look_for_primary(int i)
 {
     struct tool *t = &tools[i];
@@ -236,6 +249,7 @@ look_for_primary(int i)
     if (verdict != RESTORE_DUE)
         return;
     tell("%d begins a restore on %d", i, primary);
+    count_faults();
     for (struct tool *other = tools; i == OPERATOR && other < t; other++)
         if (other->primary == primary && other->step > LOOKS)
             other->step = LOOKS;

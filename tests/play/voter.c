@@ -71,6 +71,7 @@ static void
 set_role(int i, enum role role)
 {
     group.server[i].role = role;
+    group.server[i].advised = 0;
     link_drop(i);
     link_close_replicas(i);
     elector_reset(&group.server[i].elector);
@@ -312,6 +313,8 @@ carry_out(int i, const struct elector_facts *f, enum elector_action action)
         if (!x->looks)
             tell("%d rests: candidacy_why %d, election_result %d, places %x hold", i, e->vote.why,
                 e->vote.result, e->vote.elected.here);
+        if (e->forced && e->vote.why == CANDIDACY_NO_KEYS)
+            x->advised = voter_nodes(x->asked, 1u << e->vote.elected.winner);
         x->link.report = e->reports ? e->vote.elected.here : x->link.report;
         break;
     case ELECTOR_WAIT:

@@ -49,7 +49,8 @@ struct voter {
     /* ---- in its process, from `ordered` to the end ---- */
     bool ordered; /* to lead */
     int64_t ordered_at;
-    bool served; /* it has had a lease under its token */
+    unsigned advised; /* its last KVSTASH TAKEOVER has failed, and named this server; a bit */
+    bool served;      /* it has had a lease under its token */
     struct {
         enum link_state state;
         uint64_t number;

@@ -7,11 +7,12 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+from lost_disks import take_over  # noqa: E402
 from replica_group import Member, elected, follows, lead, leads, vote  # noqa: E402
 
 
 @contextlib.contextmanager
-def new_group(*keys, killed=False, write=lambda key: ("SET", key, 1)):
+def new_group(*keys, killed=False, absent=0, write=lambda key: ("SET", key, 1)):
     """Each member with a key was a single server before. A killed one keeps its region."""
     with contextlib.ExitStack() as stack:
         group = [Member("kvstash", "appendonly yes") for _ in keys]
@@ -27,7 +28,7 @@ def new_group(*keys, killed=False, write=lambda key: ("SET", key, 1)):
                 member.process.terminate()
                 assert member.process.wait(harness.STOP_S) == 0
         vote(group)
-        for member in group:
+        for member in group[: len(group) - absent]:
             member.start()
         yield group
 
@@ -60,6 +61,19 @@ def two_origins_wait_for_a_choice():
         assert not kept.endswith(".replaced"), "later failovers would delete it"
         with open(kept, "rb") as f:
             assert b"given-up" in f.read()
+
+
+def a_takeover_on_an_empty_member_names_the_one_with_keys():
+    with new_group(b"old", None, None, absent=1) as (owner, empty, _):
+        empty.expect_logged("run KVSTASH TAKEOVER here")
+        advice = (
+            ":%d has keys from before the group: to go on with those keys, run KVSTASH TAKEOVER "
+            "there" % owner.port
+        )
+        # If the owner answers late, the reply says that too few servers can vote.
+        harness.wait_for("the advice", lambda: advice in empty.command("KVSTASH", "TAKEOVER").text)
+        take_over(owner)
+        expect_everywhere([owner, empty], owner, b"old")
 
 
 def an_index_counts_as_keys():
@@ -101,6 +115,7 @@ def main():
     harness.case(keys_beat_no_keys, False)
     harness.case(keys_beat_no_keys, True)
     harness.case(two_origins_wait_for_a_choice)
+    harness.case(a_takeover_on_an_empty_member_names_the_one_with_keys)
     harness.case(an_index_counts_as_keys)
     harness.case(a_server_with_a_higher_token_joins)
 
