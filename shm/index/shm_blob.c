@@ -391,6 +391,19 @@ shm_blob_create(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, const 
     return true;
 }
 
+char *
+shm_blob_add_leaf(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at, size_t *n)
+{
+    struct ref ref;
+    xassert(at < b->len && at % SHM_BLOB_LEAF == 0 && !keep_of(tx->region, b));
+    *n = leaf_bytes(b->len, at / SHM_BLOB_LEAF);
+    if (!ref_of_leaf(tx, shard, b, level_of(b->len), at / SHM_BLOB_LEAF, &ref))
+        return NULL;
+    xassert(*ref.at == 0);
+    const shm_off off = shm_alloc_entry(tx, shard, *n);
+    return off && ref_set(tx, ref, off) ? shm_at(tx->region, off) : NULL;
+}
+
 /* ---- shrinking and freeing ---------------------------------------------------------------------------------------- */
 
 static bool

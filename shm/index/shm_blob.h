@@ -44,6 +44,9 @@ bool shm_blob_create(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, c
 /* Overwrites [at, at + n), growing (zero-filled) as needed. b is a private copy of the descriptor that the caller
  * stores back; old leaves shared with it are changed in place under note, or replaced. False: tx->want. */
 bool shm_blob_write(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at, const char *bytes, size_t n);
+/* Gives a blob that this transaction builds the leaf that begins at `at`, where it has a hole. The caller writes all its *n
+ * bytes, without notes. NULL: tx->want. */
+char *shm_blob_add_leaf(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at, size_t *n);
 /* Sets the length; growth reads as zeros. */
 bool shm_blob_resize(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t len);
 /* The same with another limit than SHM_BLOB_MAX; max <= SHM_BLOB_CAPACITY. */

@@ -343,16 +343,15 @@ static bool
 make_large(struct cmd *c, struct type_at *v, enum type_bitmap_op op, const struct string_view *sources, size_t len)
 {
     struct shm_blob_sh b = {0, 0};
-    char leaf[SHM_BLOB_LEAF];
     if (!shm_blob_resize(v->tx, v->shard, &b, len))
         return false;
     for (size_t at = 0, n; at < len; at += n) {
-        n = len - at < sizeof leaf ? len - at : sizeof leaf;
-        type_bitmap_combine(op, sources, c->nkeys - 1, at, leaf, n);
-        if (!shm_blob_write(v->tx, v->shard, &b, at, leaf, n)) {
+        char *leaf = shm_blob_add_leaf(v->tx, v->shard, &b, at, &n);
+        if (!leaf) {
             v->tx->needed_bytes = len;
             return false;
         }
+        type_bitmap_combine(op, sources, c->nkeys - 1, at, leaf, n);
     }
     struct shm_entry_sh *e = v->grow(v, TYPE_STRING_BLOB, sizeof b);
     if (e)

@@ -89,11 +89,7 @@ type_bitmap_find(const struct string_view *v, bool set, uint64_t first, uint64_t
 
 /* ---- combining ------------------------------------------------------------------------------------------------------ */
 
-static void
-combine_bytes(enum simd_op op, char *to, const char *a, const char *b, size_t n)
-{
-    simd_best()->combine(op, (uint8_t *)to, (const uint8_t *)a, (const uint8_t *)b, n);
-}
+#define SIDE_BY_SIDE 8u /* sources that one pass reads */
 
 /* Bytes at..at+n of a view, zeros behind its end. */
 static void
@@ -106,76 +102,58 @@ copy_padded(const struct string_view *v, size_t at, char *out, size_t n)
     memset(out + have, 0, n - have);
 }
 
-/* The same bytes where they lie, if they lie together; else in `spare`. Those of a compressed string stay valid while
- * one other string is read, not two. */
-static const char *
+/* The same bytes where they lie, if they lie together; else in `spare`. Those of a compressed string would not stay valid
+ * while others are read. */
+static const uint8_t *
 read_padded(const struct string_view *v, size_t at, char *spare, size_t n)
 {
     size_t together = 0;
-    const char *bytes = at < v->len ? type_string_piece(v, at, &together) : spare;
+    const char *bytes = at < v->len && !type_string_view_is_cold(v) ? type_string_piece(v, at, &together) : spare;
     if (together >= n)
-        return bytes;
+        return (const uint8_t *)bytes;
     copy_padded(v, at, spare, n);
-    return spare;
+    return (const uint8_t *)spare;
 }
 
-/* Combines the sources from left to right in `out`. */
+/* The result so far is the first source of the next pass. SIMD_ONE must also remember the bits that several sources had,
+ * so these count as two more sources. */
 static void
-combine_all(enum simd_op op, const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n)
+combine_all(enum simd_op op, const struct string_view *sources, size_t nsources, size_t at, uint8_t *out, size_t n)
 {
-    char spare[SHM_BLOB_LEAF];
-    const char *so_far = read_padded(&sources[0], at, out, n);
-    for (size_t i = 1; i < nsources; i++, so_far = out)
-        combine_bytes(op, out, so_far, read_padded(&sources[i], at, spare, n), n);
-    if (so_far != out)
-        memcpy(out, so_far, n);
-}
-
-/* The first source against the others joined. */
-static void
-combine_others(enum type_bitmap_op op, const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n)
-{
-    char spare[SHM_BLOB_LEAF];
-    if (nsources > 1)
-        combine_all(SIMD_OR, sources + 1, nsources - 1, at, out, n);
-    else
-        memset(out, 0, n);
-    const char *first = read_padded(&sources[0], at, spare, n);
-    if (op == TYPE_BITMAP_DIFF)
-        combine_bytes(SIMD_AND_NOT, out, first, out, n);
-    else
-        combine_bytes(op == TYPE_BITMAP_DIFF1 ? SIMD_AND_NOT : SIMD_AND, out, out, first, n);
-}
-
-static void
-combine_one(const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n)
-{
-    char several[SHM_BLOB_LEAF], again[SHM_BLOB_LEAF], spare[SHM_BLOB_LEAF];
-    const char *some = read_padded(&sources[0], at, out, n);
-    memset(several, 0, n);
-    for (size_t i = 1; i < nsources; i++, some = out) {
-        const char *next = read_padded(&sources[i], at, spare, n);
-        combine_bytes(SIMD_AND, again, some, next, n);
-        combine_bytes(SIMD_OR, several, several, again, n);
-        combine_bytes(SIMD_OR, out, some, next, n);
+    char spare[SIDE_BY_SIDE][SHM_BLOB_LEAF];
+    uint8_t several[SHM_BLOB_LEAF];
+    const uint8_t *from[3 + SIDE_BY_SIDE];
+    for (size_t done = 0; done < nsources;) {
+        size_t count = 0;
+        if (done > 0)
+            from[count++] = out;
+        while (done > 0 && op == SIMD_ONE && count < 3)
+            from[count++] = several;
+        for (unsigned i = 0; i < SIDE_BY_SIDE && done < nsources; i++)
+            from[count++] = read_padded(&sources[done++], at, spare[i], n);
+        if (op == SIMD_ONE && done < nsources)
+            simd_best()->combine(SIMD_SEVERAL, several, from, count, n);
+        simd_best()->combine(op, out, from, count, n);
     }
-    combine_bytes(SIMD_AND_NOT, out, some, several, n);
 }
 
 void
 type_bitmap_combine(enum type_bitmap_op op, const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n)
 {
+    static const enum simd_op ops[TYPE_BITMAP_OPS] = {[TYPE_BITMAP_AND] = SIMD_AND, [TYPE_BITMAP_OR] = SIMD_OR,
+        [TYPE_BITMAP_XOR] = SIMD_XOR, [TYPE_BITMAP_NOT] = SIMD_NOT, [TYPE_BITMAP_DIFF] = SIMD_AND_NOT,
+        [TYPE_BITMAP_DIFF1] = SIMD_AND_NOT, [TYPE_BITMAP_ANDOR] = SIMD_AND, [TYPE_BITMAP_ONE] = SIMD_ONE};
     xassert(nsources >= 1 && n <= SHM_BLOB_LEAF);
-    if (op == TYPE_BITMAP_NOT) {
-        const char *bytes = read_padded(&sources[0], at, out, n);
-        combine_bytes(SIMD_NOT, out, bytes, bytes, n);
-    } else if (op == TYPE_BITMAP_ONE) {
-        combine_one(sources, nsources, at, out, n);
-    } else if (op > TYPE_BITMAP_NOT) {
-        combine_others(op, sources, nsources, at, out, n);
-    } else {
-        combine_all(op == TYPE_BITMAP_AND ? SIMD_AND : op == TYPE_BITMAP_OR ? SIMD_OR : SIMD_XOR, sources, nsources, at, out, n);
+    if (op != TYPE_BITMAP_DIFF1 && op != TYPE_BITMAP_ANDOR) {
+        combine_all(ops[op], sources, op == TYPE_BITMAP_NOT ? 1 : nsources, at, (uint8_t *)out, n);
+        return;
     }
+    /* the others joined, against the first */
+    char spare[SHM_BLOB_LEAF];
+    xassert(nsources >= 2);
+    combine_all(SIMD_OR, sources + 1, nsources - 1, at, (uint8_t *)out, n);
+    const uint8_t *from[] = {(const uint8_t *)out, read_padded(&sources[0], at, spare, n)};
+    simd_best()->combine(ops[op], (uint8_t *)out, from, 2, n);
 }
 
 /* ---- fields ------------------------------------------------------------------------------------------------------------ */

@@ -30,7 +30,8 @@ bool type_bitmap_get(const struct string_view *v, uint64_t bit);
 uint64_t type_bitmap_count(const struct string_view *v, uint64_t first, uint64_t last);
 /* The place of the first bit that is `set` among first .. last (within the string), or -1. */
 int64_t type_bitmap_find(const struct string_view *v, bool set, uint64_t first, uint64_t last);
-/* The n bytes at `at` of the sources combined (NOT: of the first one); n is at most SHM_BLOB_LEAF. */
+/* The n bytes at `at` of the sources combined (NOT: of the first one); n is at most SHM_BLOB_LEAF. DIFF1 and ANDOR need two
+ * sources. */
 void type_bitmap_combine(
     enum type_bitmap_op op, const struct string_view *sources, size_t nsources, size_t at, char *out, size_t n);
 

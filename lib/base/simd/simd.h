@@ -12,7 +12,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum simd_op { SIMD_AND, SIMD_OR, SIMD_XOR, SIMD_AND_NOT /* a & ~b */, SIMD_NOT /* ~a */ };
+/* Which bits a combination of sources has. */
+enum simd_op {
+    SIMD_AND,
+    SIMD_OR,
+    SIMD_XOR,
+    SIMD_AND_NOT, /* those of the first that no other has */
+    SIMD_NOT,     /* those that none has */
+    SIMD_ONE,     /* those that exactly one has */
+    SIMD_SEVERAL, /* those that two or more have */
+};
 
 /* A group is four numbers of six bits in three bytes, lowest bits first. */
 #define SIMD_GROUP_BYTES 3u
@@ -24,9 +33,10 @@ struct simd {
     uint64_t (*count_bits)(const uint8_t *bytes, size_t n);
     /* The index of the first of n bytes that differs from `value`; n if none does. */
     size_t (*skip)(const uint8_t *bytes, size_t n, uint8_t value);
-    /* to[i] = a[i] op b[i] for n bytes. `to` may equal a or b, but not overlap them otherwise.
-     * SIMD_NOT may read b too. */
-    void (*combine)(enum simd_op op, uint8_t *to, const uint8_t *a, const uint8_t *b, size_t n);
+    /* Combines n bytes of `count` sources, at least one. `to` may equal a source, but not overlap
+     * one otherwise. It reads them side by side, so their cache misses overlap. */
+    void (*combine)(
+        enum simd_op op, uint8_t *to, const uint8_t *const *from, size_t count, size_t n);
 
     /* In the next three, `numbers` has a byte for each number, and all are below SIMD_VALUES. */
 

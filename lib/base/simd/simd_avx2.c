@@ -78,23 +78,22 @@ avx2_skip(const uint8_t *bytes, size_t n, uint8_t value)
     return i + simd_scalar.skip(bytes + i, n - i, value);
 }
 
+typedef uint64_t any_vector __attribute__((vector_size(VECTOR), aligned(1), may_alias));
+
 AVX2 SIMD_INLINE void
-combine_with(enum simd_op op, uint8_t *to, const uint8_t *a, const uint8_t *b, size_t n)
+combine_with(enum simd_op op, uint8_t *to, const uint8_t *const *from, size_t count, size_t n)
 {
-#pragma GCC unroll 4
-    for (size_t i = 0; i < n; i += VECTOR) {
-        long long __attribute__((vector_size(VECTOR))) x = load(a + i), y = load(b + i);
-        store(to + i, SIMD_APPLY(op, x, y));
-    }
+    for (size_t at = 0; at < n; at += VECTOR)
+        SIMD_COMBINE_STEP(any_vector, op, to, from, count, at);
 }
 
 AVX2 static void
-avx2_combine(enum simd_op op, uint8_t *to, const uint8_t *a, const uint8_t *b, size_t n)
+avx2_combine(enum simd_op op, uint8_t *to, const uint8_t *const *from, size_t count, size_t n)
 {
     size_t whole = n - n % VECTOR;
-    SIMD_WITH_CONSTANT_OP(combine_with, op, to, a, b, whole);
+    SIMD_WITH_CONSTANT_OP(combine_with, op, to, from, count, whole);
     _mm256_zeroupper();
-    simd_scalar.combine(op, to + whole, a + whole, b + whole, n - whole);
+    simd_scalar_combine_rest(op, to, from, count, whole, n);
 }
 
 /* A step reads 24 bytes as two halves that overlap, gives each group four bytes, and shifts each

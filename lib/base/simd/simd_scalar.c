@@ -55,22 +55,29 @@ scalar_skip(const uint8_t *bytes, size_t n, uint8_t value)
     return i;
 }
 
+typedef uint64_t any_word __attribute__((aligned(1), may_alias));
+
 SIMD_INLINE void
-combine_with(enum simd_op op, uint8_t *to, const uint8_t *a, const uint8_t *b, size_t n)
+combine_with(
+    enum simd_op op, uint8_t *to, const uint8_t *const *from, size_t count, size_t at, size_t n)
 {
-    size_t i = 0;
-    for (; i + WORD <= n; i += WORD) {
-        uint64_t word = SIMD_APPLY(op, load_word(a + i), load_word(b + i));
-        memcpy(to + i, &word, WORD);
-    }
-    for (; i < n; i++)
-        to[i] = (uint8_t)SIMD_APPLY(op, a[i], b[i]);
+    for (; at + WORD <= n; at += WORD)
+        SIMD_COMBINE_STEP(any_word, op, to, from, count, at);
+    for (; at < n; at++)
+        SIMD_COMBINE_STEP(uint8_t, op, to, from, count, at);
+}
+
+void
+simd_scalar_combine_rest(
+    enum simd_op op, uint8_t *to, const uint8_t *const *from, size_t count, size_t at, size_t n)
+{
+    SIMD_WITH_CONSTANT_OP(combine_with, op, to, from, count, at, n);
 }
 
 static void
-scalar_combine(enum simd_op op, uint8_t *to, const uint8_t *a, const uint8_t *b, size_t n)
+scalar_combine(enum simd_op op, uint8_t *to, const uint8_t *const *from, size_t count, size_t n)
 {
-    SIMD_WITH_CONSTANT_OP(combine_with, op, to, a, b, n);
+    simd_scalar_combine_rest(op, to, from, count, 0, n);
 }
 
 static void

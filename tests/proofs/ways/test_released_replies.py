@@ -109,7 +109,7 @@ def bitmaps(pair, rounds):
                 pair.same(*request, *part)
         for op in "AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE":
             target = random.choice(["result", "result", keys[0]])
-            sources = random.choices(keys, k=1 if op == "NOT" else random.randint(1, 5))
+            sources = random.choices(keys, k=1 if op == "NOT" else random.choice([1, 2, 3, 5, 9]))
             pair.same("BITOP", op, target, *sources)
             pair.same("GET", target)
         pair.same("DUMP", "result")  # it ends with a CRC64

@@ -98,24 +98,36 @@ Test(simd, skip)
     each_shape(LONGEST / 2, 256, skips);
 }
 
+/* Byte i of the result, from how many sources have each bit. */
+static uint8_t
+combined(enum simd_op op, const uint8_t *const *from, size_t count, size_t i)
+{
+    uint8_t had_by[5] = {0xff}; /* exactly so many sources */
+    for (size_t source = 0; source < count; source++)
+        for (size_t k = source + 2; k-- > 0;)
+            had_by[k] = (had_by[k] & ~from[source][i]) | (k ? had_by[k - 1] & from[source][i] : 0);
+    const uint8_t results[] = {[SIMD_AND] = had_by[count],
+        [SIMD_OR] = ~had_by[0],
+        [SIMD_XOR] = had_by[1] | had_by[3],
+        [SIMD_AND_NOT] = had_by[1] & from[0][i],
+        [SIMD_NOT] = had_by[0],
+        [SIMD_ONE] = had_by[1],
+        [SIMD_SEVERAL] = ~(had_by[0] | had_by[1])};
+    return results[op];
+}
+
 static bool
 combines_with(const struct simd *simd, enum simd_op op, size_t n, size_t shift)
 {
-    const uint8_t *a = first_end - shift - n, *b = second_end - shift * 7 % ALIGNMENTS - n;
+    const uint8_t *from[] = {first_end - shift - n, second_end - shift * 7 % ALIGNMENTS - n,
+        second_end - SPAN + shift, first_end - SPAN};
+    const size_t count = 1 + (shift + n) % 4;
     uint8_t expected[SPAN] = {0}, got[SPAN] = {0}, *to = got + shift * 3 % ALIGNMENTS;
-    for (size_t i = 0; i < n; i++) {
-        const uint8_t results[] = {[SIMD_AND] = a[i] & b[i],
-            [SIMD_OR] = a[i] | b[i],
-            [SIMD_XOR] = a[i] ^ b[i],
-            [SIMD_AND_NOT] = a[i] & ~b[i],
-            [SIMD_NOT] = ~a[i]};
-        expected[to - got + i] = results[op];
-    }
-    if (shift % 3 == 1)
-        a = memcpy(to, a, n);
-    if (shift % 3 == 2)
-        b = memcpy(to, b, n);
-    simd->combine(op, to, a, b, n);
+    for (size_t i = 0; i < n; i++)
+        expected[to - got + i] = combined(op, from, count, i);
+    if (shift % 5 < count)
+        from[shift % 5] = memcpy(to, from[shift % 5], n);
+    simd->combine(op, to, from, count, n);
     return memcmp(got, expected, SPAN) == 0;
 }
 
@@ -123,7 +135,7 @@ static bool
 combines(size_t n, size_t shift)
 {
     bool right = true;
-    for (enum simd_op op = SIMD_AND; op <= SIMD_NOT; op++)
+    for (enum simd_op op = SIMD_AND; op <= SIMD_SEVERAL; op++)
         right &= combines_with(&simd_scalar, op, n, shift) &&
             combines_with(simd_best(), op, n, shift);
     return right;
@@ -131,7 +143,7 @@ combines(size_t n, size_t shift)
 
 Test(simd, combine)
 {
-    each_shape(LONGEST / 2, 256, combines);
+    each_shape(LONGEST / 4, 256, combines);
 }
 
 static bool

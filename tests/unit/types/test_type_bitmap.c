@@ -108,6 +108,35 @@ Test(bitmap, combining)
     }
 }
 
+/* More sources than one pass reads, of any length. Few bits are set (for AND: clear), so that each source matters. */
+Test(bitmap, combining_many)
+{
+    enum { MOST = 27, BYTES = 100 };
+    struct rand r = {{9, 10}};
+    char bytes[MOST][BYTES], out[BYTES];
+    struct string_view v[MOST];
+    for (size_t count = 2; count <= MOST; count++) {
+        for (int op = 0; op < TYPE_BITMAP_OPS; op++) {
+            for (size_t s = 0; s < count; s++) {
+                for (size_t i = 0; i < BYTES; i++)
+                    bytes[s][i] = (char)((op == TYPE_BITMAP_AND ? 0xFF : 0) ^ 1u << rand_below(&r, 16));
+                type_string_view_bytes(&v[s], bytes[s], rand_below(&r, 2) ? BYTES : BYTES - rand_below(&r, BYTES / 2));
+            }
+            type_bitmap_combine((enum type_bitmap_op)op, v, count, 0, out, BYTES);
+            for (uint64_t bit = 0; bit < BYTES * 8; bit++) {
+                size_t first = type_bitmap_get(&v[0], bit), all = 0;
+                for (size_t s = 0; s < count; s++)
+                    all += type_bitmap_get(&v[s], bit);
+                const bool want[] = {[TYPE_BITMAP_AND] = all == count, [TYPE_BITMAP_OR] = all > 0, [TYPE_BITMAP_XOR] = all % 2,
+                    [TYPE_BITMAP_NOT] = !first, [TYPE_BITMAP_DIFF] = first && all == 1, [TYPE_BITMAP_DIFF1] = !first && all > 0,
+                    [TYPE_BITMAP_ANDOR] = first && all > 1, [TYPE_BITMAP_ONE] = all == 1};
+                if (model_get(out, BYTES, bit) != want[op])
+                    cr_assert_fail("operation %d of %zu sources, bit %lu", op, count, (unsigned long)bit);
+            }
+        }
+    }
+}
+
 /* Every width and place: what was put is read, and nothing beside it changed. */
 Test(bitmap, fields_keep_to_their_bits)
 {
