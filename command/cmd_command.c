@@ -144,8 +144,8 @@ out_categories(struct resp_out *out, uint32_t categories)
 {
     resp_out_set(out, (size_t)__builtin_popcount(categories));
     for (; categories; categories &= categories - 1) {
-        char name[32];
-        snprintf(name, sizeof name, "@%s", acl_category_name((unsigned)__builtin_ctz(categories)));
+        char name[32] = "@";
+        strncat(name, acl_category_name((unsigned)__builtin_ctz(categories)), sizeof name - 2);
         resp_out_simple(out, name);
     }
 }

@@ -84,7 +84,7 @@ show_matching(struct shown *s, const struct resp_arg *a, int arg)
     bool exact = !strpbrk(pattern, "[*?");
     for (unsigned i = 0; i < NAMES; i++) {
         const char *name = name_at(i);
-        if (name && (exact ? strcmp(name, pattern) == 0
+        if (name && (exact ? name[0] == pattern[0] && strcmp(name, pattern) == 0
                            : !(params[i / 2].flags & PARAM_HIDDEN) && glob_match(pattern, a->len, name, strlen(name))))
             show(s, i, exact ? arg : 0);
     }

@@ -38,12 +38,23 @@ match_one(const char *p, size_t plen, unsigned char c, size_t *used)
     return (unsigned char)p[0] == c;
 }
 
+static inline bool
+is_literal(char c)
+{
+    return c != '*' && c != '?' && c != '[' && c != '\\';
+}
+
 bool
 glob_match(const char *pattern, size_t plen, const char *text, size_t len)
 {
     size_t p = 0, t = 0, used, star = (size_t)-1, star_text = 0;
     if (len == 0) /* as in Redis, whose commands take "*" for no pattern */
         return plen == 0;
+    while (t < len && t < plen && is_literal(pattern[t])) { /* most patterns begin with a prefix */
+        if (pattern[t] != text[t])
+            return false;
+        p = ++t;
+    }
     while (t < len) {
         if (p < plen && pattern[p] == '*') {
             star = ++p;

@@ -46,7 +46,7 @@ listpack_next(struct rdb_pack *p, struct rdb_string *s)
     if (size == 0)
         return false;
     size_t n = listpack_back_write(size, back);
-    if (n > left - size || memcmp(at + size, back, n) != 0)
+    if (n > left - size || at[size] != back[0] || (n > 1 && memcmp(at + size, back, n) != 0))
         return false;
     p->at += size + n;
     return true;

@@ -25,12 +25,18 @@ struct self {
     bool redirected; /* a replica is to send it to its master */
 };
 
+/* Each SUBSCRIBE comes here, so it avoids snprintf. */
 static size_t
 tell_self(const struct self *self, char *to, size_t room)
 {
-    int n = snprintf(to, room, " lib-name=%s lib-ver=%s%s", self->library, self->version,
-        self->redirected ? " capa=r" : "");
-    return (size_t)n < room ? (size_t)n : room - 1;
+    const char *const texts[] = {
+        " lib-name=", self->library, " lib-ver=", self->version, self->redirected ? " capa=r" : ""};
+    size_t n = 0;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        for (const char *c = texts[i]; *c && n + 1 < room; c++)
+            to[n++] = *c;
+    to[n] = '\0';
+    return n;
 }
 
 static size_t

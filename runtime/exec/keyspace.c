@@ -238,7 +238,6 @@ keyspace_find_at(struct cmd *c, unsigned db, uint64_t position, const char *key,
 
 struct at {
     struct cmd *cmd;
-    uint64_t position;
     enum keyspace_there there;
     unsigned type;
 };
@@ -247,8 +246,7 @@ static void
 look_at(void *arg, uint64_t position, struct shm_place *p)
 {
     struct at *at = arg;
-    if (position != at->position)
-        return;
+    (void)position;
     at->there = is_expired(at->cmd, p->entry) ? KEYSPACE_STALE : KEYSPACE_THERE;
     at->type = shm_entry_type(p->entry);
 }
@@ -256,10 +254,9 @@ look_at(void *arg, uint64_t position, struct shm_place *p)
 enum keyspace_there
 keyspace_at(struct cmd *c, unsigned shard, unsigned db, uint64_t position, unsigned *type)
 {
-    struct at at = {.cmd = c, .position = position};
+    struct at at = {.cmd = c};
     struct shm_tree t = shm_tree_of_db(c->engine->region, shard, db);
-    uint64_t cursor = position;
-    shm_table_scan(&t, &cursor, look_at, &at);
+    shm_table_scan_at(&t, position, look_at, &at);
     *type = at.type;
     return at.there;
 }

@@ -222,14 +222,26 @@ tree_visit(void *arg, uint64_t position, struct shm_place *place)
     w->stopped = !w->fn(w->arg, &field, &value);
 }
 
+/* Neighbours in a segment lie anywhere, so a walk would wait for each of them in turn. */
+static void
+segment_prefetch(void *region, struct shm_segment_sh *s)
+{
+    for (unsigned b = 0; b < s->buckets; b++)
+        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++)
+            __builtin_prefetch(
+                ((struct shm_region *)region)->base + (s->bucket[b].slot[i] << 16 >> 16));
+}
+
 bool
 type_members_each(const struct type_at *v, type_members_fn *fn, void *arg)
 {
     struct shm_tree t = tree_of(v);
     struct tree_walk w = {.value = v, .fn = fn, .arg = arg};
-    uint64_t cursor = 0;
-    while (!w.stopped && shm_table_scan(&t, &cursor, tree_visit, &w))
-        ;
+    uint64_t cursor = 0, fetched = 0;
+    do {
+        if (cursor == fetched)
+            shm_table_walk(&t, &fetched, segment_prefetch, v->region);
+    } while (shm_table_scan(&t, &cursor, tree_visit, &w) && !w.stopped);
     return !w.stopped;
 }
 

@@ -56,6 +56,10 @@ shm_records_at(const struct shm_records *t, uint64_t index, struct shm_record_pl
 bool
 shm_records_next(const struct shm_records *t, struct shm_record_place *p)
 {
+    if (p->record && p->at + 1 < p->path.leaf->count) {
+        p->record = record_of(t, leaf_of(&p->path), ++p->at);
+        return true;
+    }
     if (p->record && settle(t, p))
         p->at++;
     struct shm_record_place next = *p;

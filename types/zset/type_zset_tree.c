@@ -16,6 +16,7 @@
 #include "types/zset/type_zset_parts.h"
 
 #define LEAVING_MAX 32u /* members fetched at once */
+#define WALK_AHEAD 8    /* members between the one that a walk fetches and the one that it reads */
 #define CURSOR_SHIFT 11 /* ZSCAN's cursors are below 2^53: the leading bits of positions */
 
 static struct shm_tree
@@ -302,6 +303,9 @@ type_zset_tree_walk_next(struct type_zset_walk *w)
     w->begun = true;
     if (!w->place.record)
         return false;
+    const ptrdiff_t ahead = w->reverse ? -WALK_AHEAD : WALK_AHEAD;
+    if ((size_t)(w->place.at + ahead) < w->place.path.leaf->count)
+        __builtin_prefetch(w->z->region->base + w->place.record[2 * ahead + 1]);
     const struct shm_entry_sh *e = shm_at(w->z->region, w->place.record[1]);
     type_string_view_key(&w->name, w->z->region, e);
     w->score = score_of(e);
