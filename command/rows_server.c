@@ -278,7 +278,8 @@ const struct command_row command_rows_server[] = {
             ARG("async", ONEOF, .flags = ARG_OPTIONAL, ARGS(
                 TOKEN("async", "ASYNC", .since = "4.0.0"), TOKEN("sync", "SYNC", .since = "6.2.0"))))},
     {.name = "info", .run = cmd_info, .arity = -1, .flags = CMD_LOADING | CMD_STALE,
-        .acl = ACL_DANGEROUS, .group = "server", .since = "1.0.0", .complexity = "O(1)",
+        .acl = ACL_DANGEROUS, .group = "server", .since = "1.0.0",
+        .complexity = "O(S*D) for S shards and D databases",
         .summary = "Returns server information and statistics, by section.",
         TIPS("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
         HISTORY({"7.0.0", "Several sections"}),

@@ -69,7 +69,8 @@ static const struct command_row xinfo_rows[] = {
         .summary = "Lists the subcommands."},
     {.name = "xinfo|stream", .run = cmd_xinfo_stream, .arity = -3, .flags = CMD_READONLY,
         .touches = touches_later,
-        .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
+        .acl = ACL_STREAM, .group = "stream", .since = "5.0.0",
+        .complexity = "O(N) for the N nodes of the stream",
         .summary = "Describes a stream.", KEY_AT(2, KEY_RO | KEY_ACCESS), HISTORY(
             {"6.0.0", "FULL"}, {"7.0.0", "Counts of entries added and read, the lag, more ids"}),
         ARGS(

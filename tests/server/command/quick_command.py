@@ -68,7 +68,7 @@ def plain_arguments(arguments):
 
 
 # Redis says O(1) of these, and they cost more here.
-OWN_COSTS = {"dbsize", "move", "rename", "renamenx", "sismember", "smove"}
+OWN_COSTS = {"dbsize", "info", "move", "rename", "renamenx", "sismember", "smove", "xinfo|stream"}
 
 
 def plain_doc(doc, names, own_cost=False):
@@ -86,7 +86,7 @@ def plain_doc(doc, names, own_cost=False):
         elif name[1] == "arguments":
             value = plain_arguments(value)
         elif name[1] == "subcommands":
-            subs = sorted((n, plain_doc(d, names)) for n, d in pairs(value) if n[1] in names)
+            subs = sorted((n, plain_doc(d, names, n[1] in OWN_COSTS)) for n, d in pairs(value) if n[1] in names)
             value = (value[0], subs)
         members.append((name, value))
     return doc[0], members
