@@ -15,6 +15,7 @@ ERROR = re.compile(rb"\r\n-([A-Z]{3,} [^\r]*)")
 LINGER_S = 0.12  # the servers' background work begins within a tenth of a second
 QUIET_S, QUIET_NS = 0.0003, 30000  # a server is quiet if it uses less than that in such a pause
 IDLE_S = 0.3
+TRIES = 100
 
 Turn = tuple[list[bytes], list[bytes], list[bytes]]
 
@@ -100,7 +101,14 @@ class Player:
         return turn[0], [pipeline.replace(mark, payload) for pipeline in turn[1]], turn[2]
 
     def play(self, turn: Turn, lingers: bool = False, checks: bool = False) -> float:
-        """The nanoseconds that the measured part takes, beyond those of an idle server."""
+        """The nanoseconds that the measured part takes, beyond those of an idle server. On a
+        virtual machine the kernel now and then counts no time at all for a turn."""
+        for _ in range(TRIES):
+            if (spent := self.play_once(turn, lingers, checks)) > 0:
+                return spent
+        raise AssertionError(f"the kernel counts no processor time for {self.name}")
+
+    def play_once(self, turn: Turn, lingers: bool, checks: bool) -> float:
         before, measured, after = turn
         try:
             self.send(before)
@@ -109,7 +117,7 @@ class Player:
             self.send(measured, checks)
             time.sleep(LINGER_S * lingers)
             spent = self.meter.when_quiet() - first
-            return max(spent - self.meter.idle * (time.monotonic_ns() - began), spent / 10, 1)
+            return max(spent - self.meter.idle * (time.monotonic_ns() - began), spent / 10)
         finally:
             self.send(after)
             for subscriber in self.subscribers:

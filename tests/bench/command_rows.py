@@ -335,6 +335,7 @@ def keyspace(size: int, keys: int) -> Scene:
                "OBJECT IDLETIME {k}, IDLETIME", "OBJECT REFCOUNT {k}, REFCOUNT",
                "INCR {k}", "DECR {k}", "INCRBY {k} 1000", "DECRBY {k} 1000",
                "MULTI;INCR {k};GET {k};EXEC", "MULTI;INCR {k};DISCARD, DISCARD",
+               "WATCH {k};GET {k};MULTI;INCR {k};EXEC, then EXEC",
                "WATCH {keys};UNWATCH", "EXPIRE {k} 9999", "PEXPIRE {k} 9999999",
                f"EXPIREAT {{k}} {FAR}", f"PEXPIREAT {{k}} {FAR}000", "TTL {k}", "PTTL {k}",
                "EXPIRETIME {k}", "PEXPIRETIME {k}", "INCREX {k} EX 9999", "INCRBYFLOAT {k} 1.25"),
@@ -347,6 +348,11 @@ def scripts(size: int, keys: int) -> Scene:
     """The size is the number of steps of a script."""
     bodies = {"GET": "for i = 1, ARGV[1] do redis.call('GET', KEYS[1]) end",
               "INCR": "for i = 1, ARGV[1] do redis.call('INCR', KEYS[1]) end",
+              "undeclared keys": "for i = 1, ARGV[1] do redis.call('GET', 'k' .. i) end",
+              "arithmetic": "local x = 0 for i = 1, ARGV[1] * 10 do x = x + i % 7 end return x",
+              "sha1hex": "return redis.sha1hex(string.rep('0123456789', ARGV[1]))",
+              "cmsgpack": "local t = {} for i = 1, ARGV[1] do t[i] = {id = i, name = 'abc'} end "
+                          "return #cmsgpack.unpack(cmsgpack.pack(t))",
               "cjson": "local t = {} for i = 1, ARGV[1] do t[i] = {id = i, name = 'abc'} end "
                        "return #cjson.decode(cjson.encode(t))"}
     library = ("#!lua name=bench\nredis.register_function{function_name = 'get', flags = "

@@ -58,6 +58,8 @@ def measure_row(players: list[Player], writer: Writer, row: Row, rounds: int) ->
     players = list(found)
     if len(players) < 2:
         return None
+    if max(found.values()) >= TURN_NS / 4:  # perhaps only because of work in the background
+        found = costs(1)
     if max(found.values()) < TURN_NS / 4:
         found = costs(min(SAMPLE, row.most))
     count = max(1, min(row.most, int(TURN_NS / max(found.values()))))
