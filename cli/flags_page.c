@@ -11,8 +11,8 @@
 #include "cli/client/cli_options.h"
 #include "cli/tool_options.h"
 
-static const struct flag_table *const tables[] = { &bench_flags, &cli_flags, &check_flags, &estimate_flags, &export_flags, &import_flags, &restore_flags,
-    &snapshot_flags };
+static const struct flag_table *const tables[] = { &bench_flags, &cli_flags, &check_flags, &delete_flags, &estimate_flags, &export_flags, &import_flags,
+    &restore_flags, &snapshot_flags };
 
 static const struct flag_table *
 table_of(const char *program)

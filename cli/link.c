@@ -193,7 +193,7 @@ link_receive(struct link *l)
     if (n > 0)
         l->in.len += (size_t)n;
     else
-        lost(l, n == 0 ? "Server closed the connection" : link_tls_reason());
+        lost(l, n == 0 ? "Server closed the connection" : errno == EAGAIN ? "Server does not answer" : link_tls_reason());
     return n > 0;
 }
 
@@ -298,6 +298,11 @@ link_open(struct link *l, const struct link_address *a)
         return false;
     }
     l->fd = link_socket(a, l->error);
+    const struct timeval patience = { .tv_sec = a->reply_ms / 1000, .tv_usec = a->reply_ms % 1000 * 1000 };
+    if (l->fd >= 0 && a->reply_ms > 0) {
+        setsockopt(l->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+        setsockopt(l->fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    }
     snprintf(database, sizeof database, "%" PRId64, a->database);
     return l->fd >= 0 && secure(l) && authenticate(l) && (a->resp != 3 || prepare(l, 2, (const char *const[]){ "HELLO", "3" })) &&
            (a->database == 0 || prepare(l, 2, (const char *const[]){ "SELECT", database })) &&

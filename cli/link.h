@@ -31,6 +31,7 @@ struct link_address {
     int resp;             /* 2, or 3: say HELLO 3 */
     const char *const *first; /* a command that is said then, ended by NULL; NULL: none */
     int silence_ms;           /* the connection is lost when the other machine was silent for so long; 0: as the kernel has it */
+    int reply_ms;             /* the same for a server that neither reads nor answers; 0: no limit */
     struct link_tls_options tls;
 };
 

@@ -44,6 +44,17 @@ static const struct flag check_rows[] = {
     COMMON_ROWS,
 };
 
+static const struct flag delete_rows[] = {
+    { "match", 0, FLAG_TEXT, FIELD(match), "pattern", NULL, 0, 0, "Delete the keys that match the pattern, in the syntax of KEYS; required" },
+    { "dry-run", 0, FLAG_ON, FIELD(dry_run), NULL, NULL, 0, 0, "Only count the keys" },
+    { "db", 'n', FLAG_NUMBER, FIELD(database), "number", NULL, 0, INT32_MAX, "The database, instead of 0" },
+    { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Fail unless the server is a node of a cluster; a cluster is recognized without it" },
+    { "scan-count", 0, FLAG_NUMBER, FIELD(scan_count), "number", "500", 1, 100000, "Number of keys to look at with each SCAN" },
+    CONNECTION_ROWS,
+    LINK_TLS_ROWS(at.tls),
+    COMMON_ROWS,
+};
+
 static const struct flag estimate_rows[] = {
     { "server", 0, FLAG_TEXT, FIELD(server), "host:port", NULL, 0, 0,
       "Read a sample of this running server's keys, instead of a file; changes nothing" },
@@ -139,6 +150,15 @@ const struct flag_table check_flags = {
     .summary = "check RDB files, append-only files, manifests and JSON lines, and repair them where possible",
     .row = check_rows,
     .rows = sizeof check_rows / sizeof check_rows[0],
+};
+
+const struct flag_table delete_flags = {
+    .program = "kvstash-cli delete",
+    .anywhere = true,
+    .operands = "--match pattern",
+    .summary = "delete the keys that match a pattern, from a server or a whole cluster",
+    .row = delete_rows,
+    .rows = sizeof delete_rows / sizeof delete_rows[0],
 };
 
 const struct flag_table estimate_flags = {

@@ -1,4 +1,4 @@
-/* tool_options.h - what the tools of kvstash-cli are told to do: check, estimate, export, import, restore, snapshot.
+/* tool_options.h - what the tools of kvstash-cli are told to do: check, delete, estimate, export, import, restore, snapshot.
  *
  * Each tool has a table of flags of its own, read from the words behind its name. The connection may be told before or behind
  * the name. Process: kvstash-cli.
@@ -20,6 +20,8 @@ struct tool_options {
     const char *file; /* named by a flag instead of an operand */
     int64_t scan_count, pipeline, sample;
     bool replace, skip_existing, resume, commands;
+    bool dry_run;                /* delete */
+    int64_t database;            /* delete; at.database is 0 for all tools */
     const char *keep;            /* restore: the file for the former data */
     bool no_keep, ignore_memory; /* restore */
     const char *members, *order; /* restore-member */
@@ -28,7 +30,7 @@ struct tool_options {
     bool keeps_expired;
 };
 
-extern const struct flag_table check_flags, estimate_flags, export_flags, import_flags, restore_flags, restore_member_flags, snapshot_flags,
+extern const struct flag_table check_flags, delete_flags, estimate_flags, export_flags, import_flags, restore_flags, restore_member_flags, snapshot_flags,
     take_slots_flags;
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cli/check/check.h"
+#include "cli/delete/delete.h"
 #include "cli/estimate/estimate.h"
 #include "cli/restore/restore.h"
 #include "cli/restore/restore_member.h"
@@ -28,6 +29,7 @@ static const struct tool {
     int (*run)(const struct tool_options *o, int count, char **operands); /* returns the exit status */
 } tools[] = {
     { "check", &check_flags, 1000, check_main },
+    { "delete", &delete_flags, 0, delete_main },
     { "estimate", &estimate_flags, 1, estimate_main },
     { "export", &export_flags, 1, export_main },
     { "import", &import_flags, 1, import_main },
@@ -40,7 +42,7 @@ static const struct tool {
 static int
 run(const struct tool *t, const struct cli_options *at, int count, char **words)
 {
-    struct tool_options o = { .at = *at };
+    struct tool_options o = { .at = *at, .database = at->database };
     o.at.database = 0;
     o.at.resp3 = o.at.json = false; /* the tools read version 2 of the protocol */
     char error[FLAG_ERROR_MAX];
@@ -50,7 +52,11 @@ run(const struct tool *t, const struct cli_options *at, int count, char **words)
         snprintf(error, sizeof error, "--server cannot be used with %s; see --help", o.fix ? "--fix" : "a file");
         first = -1;
     }
-    if (first >= 0 && !o.at.help && ((files == 0 && !o.server) || files > t->operands_max)) {
+    if (first >= 0 && files > 0 && t->operands_max == 0) {
+        snprintf(error, sizeof error, "unexpected argument '%.60s'; put a pattern in quotes, or the shell expands it", words[first]);
+        first = -1;
+    }
+    if (first >= 0 && !o.at.help && ((files == 0 && !o.server && t->operands_max > 0) || files > t->operands_max)) {
         snprintf(error, sizeof error, "%s; see --help", files == 0 ? "missing file argument" : "too many files");
         first = -1;
     }
@@ -86,10 +92,23 @@ is_restore_command(const struct cli_options *at, int count, char **words)
     return decimal_read(words[2], strlen(words[2]), &ttl) && flag_parse(&restore_flags, &o, 3, (char *[]){ words[0], words[1], words[2] }, error) < 0;
 }
 
+/* A server may have a command DELETE, by rename-command or a module. The tool begins with a flag, and has one that only it can mean. */
+static bool
+is_delete_command(int count, char **words)
+{
+    if (count < 1 || strcmp(words[0], "delete") != 0)
+        return false;
+    for (int i = 1; i < count && words[1][0] == '-'; i++)
+        if (strcmp(words[i], "--match") == 0 || strncmp(words[i], "--match=", strlen("--match=")) == 0 ||
+            strcmp(words[i], "--dry-run") == 0 || strcmp(words[i], "--help") == 0)
+            return false;
+    return true;
+}
+
 bool
 tools_run(const struct cli_options *at, int count, char **operands, int *status)
 {
-    if (is_restore_command(at, count, operands))
+    if (is_restore_command(at, count, operands) || is_delete_command(count, operands))
         return false;
     for (size_t i = 0; count > 0 && i < sizeof tools / sizeof tools[0]; i++) {
         if (strcmp(operands[0], tools[i].name) == 0) {

@@ -39,6 +39,7 @@ const struct flag_table cli_flags = {
     .operands = "[command [argument ...]]",
     .summary = "check, export and import data; send commands to a Redis-compatible server",
     .first = "  kvstash-cli check FILE...        Check and repair snapshots and append-only files\n"
+             "  kvstash-cli delete --match GLOB  Delete the matching keys of a server or a cluster\n"
              "  kvstash-cli estimate FILE        Estimate the memory that compression would save\n"
              "  kvstash-cli export FILE          Write keys of a server, or of a file, into a file\n"
              "  kvstash-cli import FILE          Send the keys of a file to a server\n"
