@@ -298,6 +298,7 @@ note_session(struct conn *c, const struct resp_request *request)
 {
     c->done = conn_mark.done;
     progress_session(c, request);
+    clients_update_state(&c->session);
 }
 
 /* Runs requests first .. end-1. */

@@ -95,26 +95,28 @@ fits_user(const struct client_condition *k, const struct client_sh *v, int64_t n
     return is_name(k->value, v->user, sizeof v->user);
 }
 
-/* What parts add to the client's line: " name=value". */
+/* What parts add to the client's line: " name=value". The value was cut to fit `room`. */
 static bool
-is_told(const struct client_condition *k, const struct client_sh *v, const char *name)
+is_told(const struct client_condition *k, const struct client_sh *v, const char *name, size_t room)
 {
     const char *at = strstr(v->more, name);
-    return at && is_text(k->value, at + strlen(name), strcspn(at + strlen(name), " "));
+    const struct resp_arg cut = {
+        .data = k->value->data, .len = k->value->len < room ? k->value->len : room - 1};
+    return at && is_text(&cut, at + strlen(name), strcspn(at + strlen(name), " "));
 }
 
 static bool
 fits_lib_name(const struct client_condition *k, const struct client_sh *v, int64_t now_ms)
 {
     (void)now_ms;
-    return is_told(k, v, " lib-name=");
+    return is_told(k, v, " lib-name=", CLIENTS_LIB_NAME_MAX);
 }
 
 static bool
 fits_lib_ver(const struct client_condition *k, const struct client_sh *v, int64_t now_ms)
 {
     (void)now_ms;
-    return is_told(k, v, " lib-ver=");
+    return is_told(k, v, " lib-ver=", CLIENTS_LIB_VER_MAX);
 }
 
 /* ---- letters --------------------------------------------------------------------------------- */

@@ -208,6 +208,16 @@ clients_update(struct engine *e, struct session *s)
 }
 
 void
+clients_update_state(struct session *s)
+{
+    struct client_sh *r = s->record;
+    begin_change(r);
+    r->db = s->db;
+    r->multi = s->multi ? s->multi->count : -1;
+    end_change(r);
+}
+
+void
 clients_update_buffers(struct session *s)
 {
     struct client_sh *r = s->record;

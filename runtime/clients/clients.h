@@ -17,6 +17,8 @@
     256 /* of a name as others see it; libraries put the name of a queue into it */
 #define CLIENTS_USER_MAX 120
 #define CLIENTS_MORE_MAX 192
+#define CLIENTS_LIB_NAME_MAX 101 /* with its end; CLIENT SETINFO cuts a longer one */
+#define CLIENTS_LIB_VER_MAX 64
 
 struct client_sh {
     _Atomic uint64_t seq;  /* odd while the record changes */
@@ -63,6 +65,8 @@ bool clients_add(struct engine *e, struct session *s);
 void clients_remove(struct engine *e, struct session *s);
 /* Writes all that may have changed: after commands that change name, user, flags; by the cron. */
 void clients_update(struct engine *e, struct session *s);
+/* Writes its database and its transaction: after a request that may have changed the session. */
+void clients_update_state(struct session *s);
 /* Writes what its buffers hold. */
 void clients_update_buffers(struct session *s);
 /* Has somebody marked this session's client to be closed? */

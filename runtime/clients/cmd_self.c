@@ -17,13 +17,28 @@
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 
-#define TEXT_MAX 64u   /* of a library's name, with its end */
 #define SERVERS_MAX 65 /* as for write-quorum */
 
 struct self {
-    char library[TEXT_MAX], version[TEXT_MAX];
+    char library[CLIENTS_LIB_NAME_MAX], version[CLIENTS_LIB_VER_MAX];
     bool redirected; /* a replica is to send it to its master */
 };
+
+_Static_assert(
+    sizeof " lib-name= lib-ver= capa=r" + CLIENTS_LIB_NAME_MAX + CLIENTS_LIB_VER_MAX - 2 <=
+        CLIENTS_MORE_MAX,
+    "the client's record holds all of it");
+
+/* Libraries that build on each other join their names, so a long one is cut, and not refused. */
+static void
+set_info(struct self *self, bool is_library, const struct resp_arg *value)
+{
+    char *to = is_library ? self->library : self->version;
+    size_t room = is_library ? sizeof self->library : sizeof self->version;
+    size_t n = value->len < room ? value->len : room - 1;
+    memcpy(to, value->data, n);
+    to[n] = '\0';
+}
 
 /* Each SUBSCRIBE comes here, so it avoids snprintf. */
 static size_t
@@ -124,8 +139,7 @@ cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room)
         only = says(&r, 0, "CLIENT") || says(&r, 0, WATCH_SAVED);
         self.redirected |= says(&r, 1, "CAPA");
         if (says(&r, 1, "SETINFO") && r.argc == 4)
-            snprintf(says(&r, 2, "LIB-NAME") ? self.library : self.version, TEXT_MAX, "%.*s",
-                (int)r.argv[3].len, r.argv[3].data);
+            set_info(&self, says(&r, 2, "LIB-NAME"), &r.argv[3]);
         resp_parser_release(&parser, &b);
     }
     only = only && !buf_failed(&b);
@@ -209,14 +223,10 @@ cmd_client_setinfo(struct cmd *c)
     } else if (!is_plain(cmd_arg(c, 3), n)) {
         cmd_error(c, "ERR %s cannot contain spaces, newlines or special characters.",
             library ? "lib-name" : "lib-ver");
-    } else if (n >= TEXT_MAX) {
-        cmd_error(c, "ERR a library name can have at most %u characters", TEXT_MAX - 1);
     } else if (!self) {
         cmd_error(c, "ERR out of process memory");
     } else {
-        char *to = library ? self->library : self->version;
-        memcpy(to, cmd_arg(c, 3), n);
-        to[n] = '\0';
+        set_info(self, library, &c->argv[3]);
         clients_update(c->engine, c->session);
         resp_out_ok(c->out);
     }

@@ -32,9 +32,30 @@ def tells_its_library(server):
         (("NAME", "x"), "ERR Unrecognized option 'NAME'"),
     ):
         assert b.command("CLIENT", "SETINFO", *bad) == harness.Error(text), bad
-    assert isinstance(b.command("CLIENT", "SETINFO", "LIB-NAME", "x" * 1000), harness.Error)
+    name, version = "n" * 1000, "v" * 1000
+    assert b.pipeline([("CLIENT", "SETINFO", "LIB-NAME", name), ("CLIENT", "CAPA", "redirect"),
+                       ("CLIENT", "SETINFO", "LIB-VER", version)]) == ["OK"] * 3
+    seen = line_of(a, number)
+    assert (seen["lib-name"], seen["lib-ver"], seen["capa"]) == (name[:100], version[:63], "r")
+    assert a.command("CLIENT", "KILL", "LIB-NAME", name[:99]) == 0
+    assert a.command("CLIENT", "KILL", "LIB-NAME", name, "LIB-VER", version) == 1
     a.close()
     b.close()
+
+
+def others_see_its_database_at_once(server):
+    a, b = server.connect_all()
+    with a, b:
+        number = b.command("CLIENT", "ID")
+        for db in range(1, 6):
+            assert b.command("SELECT", db) == "OK" and line_of(a, number)["db"] == str(db)
+            assert b.pipeline([("MULTI",), ("SELECT", db + 6)]) == ["OK", "QUEUED"]
+            seen = line_of(a, number)
+            assert seen["db"] == str(db) and seen["multi"] != "-1", seen
+            assert b.command("EXEC") == ["OK"] and line_of(a, number)["db"] == str(db + 6)
+            assert b.command("EVAL", "redis.call('SELECT', 15)", 0) is None
+            assert a.command("CLIENT", "KILL", "DB", 15) == 0
+        assert b.command("SELECT", 14) == "OK" and a.command("CLIENT", "KILL", "DB", 14) == 1
 
 
 def reads_without_a_trace(server):
@@ -56,6 +77,7 @@ def reads_without_a_trace(server):
 def main():
     with harness.Kvstash() as server:
         tells_its_library(server)
+        others_see_its_database_at_once(server)
         reads_without_a_trace(server)
 
 
