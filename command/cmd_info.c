@@ -35,6 +35,7 @@
 #include "runtime/config/redis_version.h"
 #include "runtime/memory/reserve_items.h"
 #include "runtime/memory/room.h"
+#include "runtime/observe/key_costs.h"
 #include "runtime/server/stats.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_proc.h"
@@ -149,7 +150,7 @@ info_clients(struct info *i)
 {
     fields(i, "connected_clients cluster_connections maxclients client_recent_max_input_buffer client_recent_max_output_buffer "
               "blocked_clients tracking_clients pubsub_clients watching_clients clients_in_timeout_table total_watched_keys "
-              "total_blocking_keys total_blocking_keys_on_nokey");
+              "total_blocking_keys total_blocking_keys_on_nokey connected_priority_clients");
     if (redis_is(i->engine, VALKEY_8_1))
         clients_paused(i);
 }
@@ -381,7 +382,7 @@ info_stats(struct info *i)
               "acl_access_denied_channel acl_access_denied_db");
     FIELD(i, "process_restarts:%lu", (unsigned long)restarts);
     fields(i, "refused_system_calls command_restarts total_rollbacks");
-    fields(i, "command_moves command_undone_usec");
+    fields(i, "command_moves command_undone_usec rejected_priority_connections");
 }
 
 static void
@@ -403,6 +404,14 @@ info_cpu(struct info *i)
     }
     if (redis_is(i->engine, VALKEY_9_1)) /* what the workers have not spent waiting, together */
         FIELD(i, "used_active_time_main_thread:%.6f", (double)SUM(i, turn_ns) / 1e9);
+}
+
+static void
+info_hotkeys(struct info *i)
+{
+    struct key_costs_run run;
+    if (key_costs_report(i->engine, &run, NULL))
+        FIELD(i, "hotkeys-tracking-active:%d\r\nhotkeys-cmd-cpu-time:%lu", run.is_active, (unsigned long)(run.own_ns / MEGA));
 }
 
 static void
@@ -541,6 +550,7 @@ static const struct section {
     {"stats", "Stats", info_stats, true},
     {"replication", "Replication", info_replication, true},
     {"cpu", "CPU", info_cpu, true},
+    {"hotkeys", "Hotkeys", info_hotkeys, true},
     {"modules", "Modules", info_modules, true},
     {"search", "Search", info_search, false},
     {"commandstats", "Commandstats", info_commandstats, false},
@@ -558,12 +568,14 @@ wanted(const struct cmd *c, const struct section *s)
 {
     if (s->write == info_databases && config_number(c->engine, PARAM_DATABASE_LIMIT) == 0)
         return false;
+    /* An empty section would change INFO for programs that know nothing of HOTKEYS. */
+    struct key_costs_run run;
+    bool only_by_name = s->write == info_hotkeys && !key_costs_report(c->engine, &run, NULL);
     if (c->argc == 1)
-        return s->in_default;
+        return s->in_default && !only_by_name;
     for (int i = 1; i < c->argc; i++) {
-        if (cmd_arg_is(c, i, s->name) || cmd_arg_is(c, i, "all") || cmd_arg_is(c, i, "everything"))
-            return true;
-        if (cmd_arg_is(c, i, "default") && s->in_default)
+        bool with_others = cmd_arg_is(c, i, "all") || cmd_arg_is(c, i, "everything") || (cmd_arg_is(c, i, "default") && s->in_default);
+        if (cmd_arg_is(c, i, s->name) || (with_others && !only_by_name))
             return true;
     }
     return false;

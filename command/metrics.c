@@ -326,6 +326,19 @@ NUMBER(region_taken)
     return (double)(shm_hollow_backed_bytes(region->header) + headroom) - region_free(r, 0);
 }
 
+NUMBER(refused_priority)
+{
+    return (double)atomic_load(&r->engine->control->priority.refused);
+}
+
+NUMBER(priority_clients)
+{
+    uint64_t n = 0;
+    for (unsigned s = 0; s < SHM_SLOTS_MAX; s++)
+        n += atomic_load_explicit(&r->engine->control->priority.clients[s], memory_order_relaxed);
+    return (double)n;
+}
+
 NUMBER(refused_writes)
 {
     return metrics_refused_for(r, false) + metrics_refused_for(r, true);

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "command/cmd_acl.h"
+#include "command/cmd_hotkeys.h"
 #include "command/cmd_module.h"
 #include "replication/replica/cmd_kvstash.h"
 #include "replication/replica/cmd_link.h"
@@ -224,6 +225,35 @@ static const struct command_row slowlog_rows[] = {
     {0},
 };
 
+static const struct command_row hotkeys_rows[] = {
+    {.name = "hotkeys|get", .run = cmd_hotkeys_get, .arity = 2, .flags = CMD_ADMIN | CMD_NOSCRIPT, .group = "server",
+        .only_asks = true,
+        .since = "8.6.0", .complexity = "O(K) for K keys returned",
+        .summary = "Returns the keys that have cost the most time or bytes since HOTKEYS START.",
+        TIPS("nondeterministic_output", "request_policy:special", "response_policy:special")},
+    {.name = "hotkeys|help", .run = cmd_help, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
+        .group = "server", .since = "8.6.1", .complexity = "O(1)",
+        .summary = "Lists the subcommands."},
+    {.name = "hotkeys|reset", .run = cmd_hotkeys_reset, .arity = 2, .flags = CMD_ADMIN | CMD_NOSCRIPT, .group = "server",
+        .since = "8.6.0", .complexity = "O(1)",
+        .summary = "Forgets the results of a measurement that has ended.", TIPS("request_policy:special")},
+    {.name = "hotkeys|start", .run = cmd_hotkeys_start, .arity = -2, .flags = CMD_ADMIN | CMD_NOSCRIPT, .group = "server",
+        .since = "8.6.0", .complexity = "O(1)",
+        .summary = "Begins to measure the time and the bytes that commands spend on each key.", TIPS("request_policy:special"),
+        ARGS(
+            ARG("metrics", BLOCK, .token = "METRICS", ARGS(
+                ARG("count", INTEGER), TOKEN("cpu", "CPU", .flags = ARG_OPTIONAL), TOKEN("net", "NET", .flags = ARG_OPTIONAL))),
+            ARG("k", INTEGER, .flags = ARG_OPTIONAL, .token = "COUNT"),
+            ARG("seconds", INTEGER, .flags = ARG_OPTIONAL, .token = "DURATION"),
+            ARG("ratio", INTEGER, .flags = ARG_OPTIONAL, .token = "SAMPLE"),
+            ARG("slots", BLOCK, .flags = ARG_OPTIONAL, .token = "SLOTS", ARGS(
+                ARG("count", INTEGER), ARG("slot", INTEGER, .flags = ARG_MULTIPLE))))},
+    {.name = "hotkeys|stop", .run = cmd_hotkeys_stop, .arity = 2, .flags = CMD_ADMIN | CMD_NOSCRIPT, .group = "server",
+        .since = "8.6.0", .complexity = "O(1)",
+        .summary = "Ends the measurement, and keeps its results.", TIPS("request_policy:special")},
+    {0},
+};
+
 const struct command_row command_rows_server[] = {
     {.name = "acl", .arity = -2, .group = "server", .since = "6.0.0", .complexity = "Depends on the subcommand",
         .summary = "The users, and what they may do.", .subs = command_rows_acl},
@@ -277,6 +307,8 @@ const struct command_row command_rows_server[] = {
         ARGS(
             ARG("async", ONEOF, .flags = ARG_OPTIONAL, ARGS(
                 TOKEN("async", "ASYNC", .since = "4.0.0"), TOKEN("sync", "SYNC", .since = "6.2.0"))))},
+    {.name = "hotkeys", .arity = -2, .group = "server", .since = "8.6.0", .complexity = "Depends on the subcommand",
+        .summary = "Finds the keys that cost the most time or bytes.", .subs = hotkeys_rows},
     {.name = "info", .run = cmd_info, .arity = -1, .flags = CMD_LOADING | CMD_STALE,
         .acl = ACL_DANGEROUS, .group = "server", .since = "1.0.0",
         .complexity = "O(S*D) for S shards and D databases",

@@ -15,6 +15,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/base/forwarded.h"
+
 #define STEP 16384u
 #define IN_MAX (64u << 20) /* bytes that the owner has not consumed */
 
@@ -226,7 +228,7 @@ address_of(const char *ip, int port, struct sockaddr_storage *a)
 }
 
 int
-wire_socket_connect(const struct endpoint *to, const char *source)
+wire_socket_connect(const struct endpoint *to, const char *source, bool is_forwarded)
 {
     struct sockaddr_storage a, from;
     socklen_t len = address_of(to->ip, to->port, &a), from_len = address_of(source, 0, &from);
@@ -234,6 +236,8 @@ wire_socket_connect(const struct endpoint *to, const char *source)
     int fd = len ? socket(a.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
     if (fd < 0)
         return -1;
+    if (is_forwarded)
+        forwarded_mark(fd, a.ss_family);
     if ((!from_len || bind(fd, (struct sockaddr *)&from, from_len) == 0) &&
         (connect(fd, (struct sockaddr *)&a, len) == 0 || errno == EINPROGRESS))
         return fd;
@@ -247,7 +251,7 @@ void
 wire_connect(struct wire *w, struct ev_loop *loop, const struct endpoint *to, const char *source,
     SSL_CTX *tls)
 {
-    int fd = wire_socket_connect(to, source), error = errno;
+    int fd = wire_socket_connect(to, source, false), error = errno;
     open_wire(w, loop, fd);
     w->state = WIRE_CONNECTS;
     if (fd < 0)

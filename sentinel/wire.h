@@ -55,8 +55,9 @@ void wire_close(struct wire *w);
 
 /* ---- sockets without a wire ---- */
 
-/* The caller's socket, which does not block and may still be connecting. -1: errno. */
-int wire_socket_connect(const struct endpoint *to, const char *source);
+/* The caller's socket, which does not block and may still be connecting. -1: errno.
+ * is_forwarded: it is for a client of leader-port (lib/base/forwarded.h). */
+int wire_socket_connect(const struct endpoint *to, const char *source, bool is_forwarded);
 /* Sets the TCP options that all connections have. */
 void wire_socket_prepare(int fd);
 

@@ -3,7 +3,7 @@
  * Each worker accepts from its slot's own sockets, a bounded number a turn, and from the others' too when the master asks for
  * it, because one of their owners stands still. While the pool has no memory for a client's record the queue keeps the clients; when the
  * region is full they are refused. The checks go from the cheap to the dear: protected
- * mode, then the limit of clients, which is a sum over all workers' counts; then the connection is conn.c's.
+ * mode, then the limit of clients (admission.h); then the connection is conn.c's.
  */
 #include "worker/accept.h"
 
@@ -24,6 +24,7 @@
 #include "runtime/connections/conn_table.h"
 #include "runtime/connections/handed.h"
 #include "shm/alloc/shm_alloc.h"
+#include "worker/admission.h"
 #include "worker/balance.h"
 #include "worker/conn.h"
 #include "worker/disconnect.h"
@@ -63,23 +64,6 @@ listen_on(struct worker *w)
             ev_io_start(w->loop, &w->listener[i]);
     if (w->heritage->unix_listener >= 0)
         ev_io_start(w->loop, &w->unix_listener);
-}
-
-/* Counts the client in; false if the server is full. Each worker counts its own, so two that accept the last place at
- * the same time both refuse: the limit is never exceeded. */
-static bool
-take_place(struct worker *w)
-{
-    struct control_sh *control = w->engine.control;
-    _Atomic uint64_t *own = &control->slot[w->engine.slot].clients;
-    uint64_t all = 0;
-    atomic_store(own, atomic_load(own) + 1);
-    for (unsigned i = 0; i < heritage_workers(w->heritage); i++)
-        all += atomic_load(&control->slot[i].clients);
-    if (all <= (uint64_t)config_value(&control->config.live, PARAM_MAXCLIENTS))
-        return true;
-    atomic_store(own, atomic_load(own) - 1);
-    return false;
 }
 
 /* It may not if it is from another machine, and nothing stands between it and the data. */
@@ -123,10 +107,10 @@ welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
     }
     if (acl_users_are_open(&w->engine))
         flags |= SESSION_AUTHENTICATED;
-    if (!take_place(w)) {
-        atomic_store(&own->refused, atomic_load(&own->refused) + 1);
+    bool has_priority = admission_has_priority(&w->engine, fd, peer);
+    if (!admission_enter(&w->engine, w->heritage, has_priority)) {
         address_text(peer, address);
-        disconnect_too_many(w, address);
+        disconnect_too_many(w, address, has_priority ? 0 : admission_reserved(&w->engine, w->heritage));
         refuse(fd, tls, "-ERR max number of clients reached\r\n");
         return;
     }
@@ -135,8 +119,8 @@ welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
     else
         prepare_tcp(w, fd);
     atomic_store(&own->connections, atomic_load(&own->connections) + 1);
-    if (!conn_open(w, fd, flags, tls)) {
-        atomic_store(&own->clients, atomic_load(&own->clients) - 1);
+    if (!conn_open(w, fd, flags, tls, has_priority)) {
+        admission_leave(&w->engine, false);
         refuse(fd, tls, "-OOM no memory for another client\r\n");
     }
 }

@@ -23,6 +23,7 @@
 #include "runtime/server/report.h"
 #include "runtime/server/restoring.h"
 #include "worker/accept.h"
+#include "worker/admission.h"
 #include "worker/beside.h"
 #include "worker/disconnect.h"
 #include "worker/early.h"
@@ -111,13 +112,15 @@ make(struct worker *w, int fd, uint32_t session_flags, uint64_t id, int64_t crea
 }
 
 bool
-conn_open(struct worker *w, int fd, uint32_t session_flags, bool tls)
+conn_open(struct worker *w, int fd, uint32_t session_flags, bool tls, bool has_priority)
 {
     uint64_t id = atomic_fetch_add(&w->engine.control->next_client, 1) + 1;
     session_flags |= cmd_self_initial_flags(&w->engine);
     struct conn *c = make(w, fd, session_flags | (tls ? SESSION_TLS : 0), id, 0);
     if (!c)
         return false;
+    if (has_priority)
+        admission_give_priority(&w->engine, &c->session);
     progress_open(c);
     wait_for(c, EV_READ);
     return true;
@@ -161,7 +164,6 @@ static void
 discard(struct conn *c)
 {
     struct worker *w = c->worker;
-    struct control_slot_sh *s = &w->engine.control->slot[w->engine.slot];
     turn_forget(c);
     hold_forget(c);
     offload_forget(c);
@@ -174,7 +176,7 @@ discard(struct conn *c)
         w->conns = c->next;
     if (c->next)
         c->next->prev = c->prev;
-    atomic_store(&s->clients, atomic_load(&s->clients) - 1);
+    admission_leave(&w->engine, c->session.has_priority);
     memory_forget(c);
     buf_destroy(&c->in);
     buf_destroy(&c->out);

@@ -71,7 +71,7 @@ struct conn {
 
 /* Takes over an accepted socket (non-blocking, close-on-exec), whose client will speak TLS or not. False if memory is short or the peer gone: it
  * stays the caller's. */
-bool conn_open(struct worker *w, int fd, uint32_t session_flags, bool tls);
+bool conn_open(struct worker *w, int fd, uint32_t session_flags, bool tls, bool has_priority);
 /* The same for a connection that a dead worker served, as the client with that id, connected since then (wall clock). Its socket is not read yet.
  * NULL: as above. */
 struct conn *conn_resume(struct worker *w, int fd, uint32_t session_flags, uint64_t id, int64_t created_ms);

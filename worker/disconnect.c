@@ -267,18 +267,20 @@ disconnect_tls(struct conn *c, const char *why)
 }
 
 void
-disconnect_too_many(struct worker *w, const char *address)
+disconnect_too_many(struct worker *w, const char *address, uint64_t reserved)
 {
     const struct kind *k = &kinds[DISCONNECT_TOO_MANY];
     int64_t limit = config_number(&w->engine, PARAM_MAXCLIENTS);
     struct log_record r;
     if (!may_tell(w, DISCONNECT_TOO_MANY))
         return;
+    char kept[64] = "";
+    if (reserved > 0)
+        snprintf(kept, sizeof kept, " (maxclients-reserved keeps %lu)", (unsigned long)reserved);
     log_begin(&r, k->level,
-        "%s%s: max number of clients reached; CONFIG SET maxclients raises it from %ld, and CLIENT "
-        "LIST shows "
-        "who they are",
-        k->before, address, (long)limit);
+        "%s%s: max number of clients reached; CONFIG SET maxclients raises it from %ld%s, and "
+        "CLIENT LIST shows who they are",
+        k->before, address, (long)limit, kept);
     log_put_said(&r, "addr", "%s", address);
     log_put_said(&r, "limit", "%ld", (long)limit);
     log_end(&r);

@@ -41,8 +41,8 @@ void disconnect_largest(
     struct worker *w, const struct client_view *v, uint64_t all, uint64_t limit);
 /* No TLS with it. */
 void disconnect_tls(struct conn *c, const char *why);
-/* There are maxclients clients already. */
-void disconnect_too_many(struct worker *w, const char *address);
+/* There are maxclients clients already, but for `reserved` places that this one may not use. */
+void disconnect_too_many(struct worker *w, const char *address, uint64_t reserved);
 /* protected-mode does not let it in. */
 void disconnect_protected(struct worker *w, const char *address);
 

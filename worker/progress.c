@@ -48,7 +48,7 @@ static uint32_t
 marks_of(const struct session *s)
 {
     return (s->multi ? CONN_IN_MULTI : 0) | (s->multi && s->multi->aborted ? CONN_ABORTED : 0) |
-        (s->watch ? CONN_WATCHES : 0) |
+        (s->watch ? CONN_WATCHES : 0) | (s->has_priority ? CONN_PRIORITY : 0) |
         (s->flags & SESSION_WAITS ? CONN_WAITS | CONN_HAS_START : 0);
 }
 

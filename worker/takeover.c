@@ -36,6 +36,7 @@
 #include "shm/shm_crash.h"
 #include "shm/shm_mail.h"
 #include "worker/accept.h"
+#include "worker/admission.h"
 #include "worker/inbox.h"
 #include "worker/moves.h"
 #include "worker/progress.h"
@@ -556,6 +557,8 @@ go_on(struct takeover *t, int fd)
         give_up(t, fd);
         return;
     }
+    if (s->marks & CONN_PRIORITY)
+        admission_give_priority(&w->engine, &c->session);
     atomic_store(&c->record->heard, 0); /* it was cut, or is a letter to another worker */
     /* it is listed before the look at its mark; pairs with clients_kill */
     atomic_thread_fence(memory_order_seq_cst);

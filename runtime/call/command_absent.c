@@ -14,10 +14,10 @@ const struct command_absent commands_absent[] = {
     {"keys", "bless", "bless|*"},
     {"path hashes", "", "@pathhash ph*"},
     {"search",
-        "ft.add ft.aliaslist ft.debug ft.del ft.get ft.mget ft.safeadd ft.setpayload ft.synadd "
+        "ft.add ft.debug ft.del ft.get ft.mget ft.safeadd ft.setpayload ft.synadd "
         "ft._dropifx ft._restoreifnx _ft.debug",
         "ft.* _ft.* search.*"},
-    {"server", "backup client|import-source config|info hotkeys", "backup|* hotkeys|*"},
+    {"server", "backup client|import-source config|info", "backup|*"},
     {"set members that expire",
         "saddex sexpire sexpireat sexpiretime spersist spexpire spexpireat spexpiretime spttl sttl",
         ""},

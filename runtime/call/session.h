@@ -142,6 +142,7 @@ struct session {
     const char *last_command;
     char peer[64], local[64]; /* "addr:port" or path:0 */
     int fd;
+    bool has_priority;        /* it may use a reserved place (worker/admission.h) */
     char *parts;              /* what parts keep for it (part_session); NULL: nothing yet */
     void *client;             /* the worker's own structure */
     struct hashed_node by_id; /* clients_find */

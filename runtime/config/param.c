@@ -274,7 +274,7 @@ static bool
 takes_commas(const struct param *p)
 {
     return p == &params[PARAM_BIND] || p == &params[PARAM_QUORUM_MEMBERS] || p == &params[PARAM_CLUSTER_MEMBERS] ||
-        p == &params[PARAM_RDB_SKIP_MODULES];
+        p == &params[PARAM_RDB_SKIP_MODULES] || p == &params[PARAM_PRIORITY_SUBNETS];
 }
 
 bool

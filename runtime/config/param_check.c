@@ -19,6 +19,7 @@
 #include "lib/base/host_port.h"
 #include "lib/topology/node_list.h"
 #include "lib/base/real.h"
+#include "lib/base/subnets.h"
 #include "lib/format/aof_manifest.h"
 #include "runtime/config/redis_version.h"
 #include "lib/web/place.h"
@@ -131,6 +132,24 @@ param_check_members(int argc, const struct param_arg *argv, struct param_value *
         error = put(v, argv[i].data, argv[i].len);
     }
     return !error && valid < argc && 2 * valid <= argc ? wrong : error;
+}
+
+_Static_assert(SUBNETS_MAX >= PARAM_ARGS_MAX, "a worker reads all that the parameter has");
+
+const char *
+param_check_subnets(int argc, const struct param_arg *argv, struct param_value *v)
+{
+    const char *error = NULL;
+    for (int i = 0; i < argc && !error; i++) {
+        struct subnet subnet;
+        if (argv[i].len == 0)
+            continue;
+        if (!subnets_read_one(argv[i].data, argv[i].len, &subnet))
+            return "Invalid IP address or CIDR subnet: write each as 10.0.0.1, 10.0.0.0/8 or "
+                   "fd00::/8, without a port or a host name";
+        error = put(v, argv[i].data, argv[i].len);
+    }
+    return error;
 }
 
 const char *

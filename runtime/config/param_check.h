@@ -15,7 +15,7 @@ param_check_fn param_check_bind, param_check_redis_version, param_check_members,
     param_check_oom_values, param_check_save, param_check_file_name, param_check_file_prefix,
     param_check_replicaof, param_check_percentiles, param_check_hostname, param_check_listen,
     param_check_endpoint, param_check_ratio, param_check_error_rate, param_check_line,
-    param_check_group, param_check_difference;
+    param_check_group, param_check_difference, param_check_subnets;
 
 /* cluster-members: see lib/topology/node_list.h. */
 param_check_fn param_check_nodes;

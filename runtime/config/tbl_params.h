@@ -162,6 +162,15 @@ PARAM_NUMBER(DISABLE_THP, "disable-thp", NULL, BOOL, "yes", IMMUTABLE | IDLE, SE
 
 PARAM_NUMBER(MAXCLIENTS, "maxclients", NULL, INT(1, UINT32_MAX, "clients"), "10000", 0, LIMITS,
     "Maximum number of connected clients, over all workers.")
+PARAM_NUMBER(MAXCLIENTS_RESERVED, "maxclients-reserved", NULL, INT(0, UINT32_MAX, "clients"), "0",
+    OWN, LIMITS,
+    "So many of the maxclients places are kept for clients of priority-subnets and the unix "
+    "socket; without either of these, none are kept.")
+PARAM_TEXT(PRIORITY_SUBNETS, "priority-subnets", NULL,
+    CHECKED(param_check_subnets, "IPv4 and IPv6 addresses, each with an optional /prefix length"),
+    "", MULTI | OWN, LIMITS,
+    "New clients from these addresses may use the places of maxclients-reserved, unless they come "
+    "through leader-port.")
 PARAM_NUMBER(CLIENT_OUTPUT_BUFFER_LIMIT, "client-output-buffer-limit", NULL, OUTPUT_LIMIT,
     "normal 0 0 0 slave 256mb 64mb 60 pubsub 32mb 8mb 60", MULTI, LIMITS,
     "Limits on pending replies per client class: disconnect at once above the first size, or after "

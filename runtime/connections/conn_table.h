@@ -115,6 +115,7 @@ enum conn_session_mark {
     CONN_WAITS = 1 << 3,     /* for data: the text ends with the command, which has no reply yet */
     CONN_WILL_WAIT = 1 << 4, /* the client began `wait`; the worker has not saved its request */
     CONN_HAS_START = 1 << 5, /* with CONN_WAITS: `start_ns` is set; 0.6.0 and older do not set it */
+    CONN_PRIORITY = 1 << 6,  /* session.has_priority; 0.7.0 and older do not set it */
 };
 /* While a connection moves, the bits of its marks from this one on have the number of its last
  * command (stats_id) + 1. They are 0 otherwise; older programs pass over them. */

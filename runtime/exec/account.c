@@ -7,11 +7,14 @@
 #include "runtime/exec/account.h"
 
 #include "lib/base/apart.h"
+#include "lib/base/decimal.h"
 #include "runtime/call/command_table.h"
 #include "runtime/call/request.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/sampling.h"
 #include "runtime/observe/admin_log.h"
+#include "runtime/observe/hot_keys.h"
+#include "runtime/observe/key_costs.h"
 #include "runtime/observe/latency.h"
 #include "runtime/observe/monitor.h"
 #include "runtime/observe/slot_usage.h"
@@ -31,8 +34,11 @@ read_parameters(struct engine *e)
     x->large_request = (uint64_t)config_number(
         e, PARAM_COMMANDLOG_REQUEST_LARGER_THAN); /* -1: none is larger */
     x->large_reply = (uint64_t)config_number(e, PARAM_COMMANDLOG_REPLY_LARGER_THAN);
-    x->slots = slot_usage_is_on(e);
-    x->alone = x->always_alone = x->slots || (slower_us >= 0 && slower_us < ALONE_BELOW_US);
+    uint32_t measures = atomic_load_explicit(&e->control->measures, memory_order_relaxed);
+    if (__builtin_expect(measures, 0) && !slot_usage_is_on(e))
+        measures &= ~(uint32_t)CONTROL_MEASURE_SLOTS;
+    x->measures = (uint8_t)measures;
+    x->alone = x->always_alone = measures || (slower_us >= 0 && slower_us < ALONE_BELOW_US);
     x->histogram = config_yes(e, PARAM_LATENCY_TRACKING);
     x->latency = config_yes(e, PARAM_LATENCY_MONITOR_THRESHOLD);
     stats_refresh(e);
@@ -96,15 +102,43 @@ account_rest(struct engine *e)
     e->exec.ticks = 0;
 }
 
+/* Of "$5\r\n", which is said in front of 5 bytes. */
+static size_t
+prefix_bytes(size_t n)
+{
+    char digits[DECIMAL_DIGITS];
+    return decimal_write((int64_t)n, digits) + 3;
+}
+
+static size_t
+request_bytes(const struct cmd *c)
+{
+    size_t n = prefix_bytes((size_t)c->argc);
+    for (int i = 0; i < c->argc; i++)
+        n += prefix_bytes(c->argv[i].len) + c->argv[i].len + 2;
+    return n;
+}
+
 /* Its keys are looked for anew: those of a transaction's command are not known, and what ran behind a
  * command may have used the room for its own. */
 static APART void
-note_slot(struct engine *e, const struct cmd *c, uint64_t ns, size_t mark)
+note_cost(struct engine *e, const struct cmd *c, uint64_t ns, size_t mark)
 {
+    size_t in = request_bytes(c), out = c->out->buf->len - mark;
+    bool for_slots = e->exec.measures & CONTROL_MEASURE_SLOTS;
+    uint32_t requests = e->exec.measures & CONTROL_MEASURE_KEYS
+        ? hot_keys_count_measured(c, key_costs_run_number(e), ns, in + out)
+        : 0;
+    if (!for_slots && requests == 0)
+        return;
     struct cmd own = *c;
     struct exec_keys outer = exec_keys_enter(&e->exec);
-    if (exec_find_keys(&own, 0))
-        slot_usage_add(&own, ns, c->out->buf->len - mark);
+    if (exec_find_keys(&own, 0) && own.nkeys > 0) {
+        if (for_slots)
+            slot_usage_add(&own, ns, in, out);
+        if (requests > 0)
+            key_costs_add(&own, ns * requests, (in + out) * requests);
+    }
     exec_keys_leave(&e->exec, outer);
 }
 
@@ -118,8 +152,10 @@ account_close(struct engine *e, const struct cmd *c, size_t mark)
     bool waits = c->session->flags & SESSION_WAITS;
     uint64_t ns = close_group(e, waits);
     x->request.now.ns = ns / calls;
-    if (__builtin_expect(x->slots, 0))
-        note_slot(e, c, ns, mark);
+    if (__builtin_expect(x->measures, 0)) {
+        note_cost(e, c, ns, mark);
+        x->ticks = 0;
+    }
     if (waits) { /* the rest is told with its answer */
         c->session->spent_ns = ns / calls;
         return;
@@ -186,8 +222,8 @@ account_inside(struct engine *e, const struct cmd *c, size_t mark, uint64_t ns)
         return;
     if (b->len > mark && b->data[mark] == '-')
         account_failed(e, c->row, c->out, mark);
-    if (x->slots)
-        note_slot(e, c, ns, mark);
+    if (x->measures)
+        note_cost(e, c, ns, mark);
     if (ns >= x->slow_ns && !(c->row->flags & CMD_SKIP_SLOWLOG)) {
         x->request.now.notes |= REQUEST_SLOW;
         slowlog_add(e, SLOWLOG_SLOW, c->session, c->row, c->argc, c->argv, ns / 1000);

@@ -5,6 +5,9 @@
  * HOT_KEYS_A_SECOND, whatever its clients send, and a quiet one every request. What a request costs
  * is one subtraction for the batch that it came in.
  *
+ * While HOTKEYS runs (key_costs.h), the sample is taken after a request instead of before it, when
+ * its cost is known. The same samples then serve HOTKEYS and the status page.
+ *
  * Process: a worker writes its own ring (class S); anybody reads. Locks: none. Crash: a sample is
  * whole before it counts.
  */
@@ -35,6 +38,7 @@ struct hot_keys_sh {
     struct hot_key_sh ring[HOT_KEYS_RING];
 };
 
+struct cmd;
 struct engine;
 struct session;
 
@@ -57,6 +61,10 @@ hot_keys_count(struct hot_keys *h, const struct engine *e, const struct session 
     if (__builtin_expect(h->before < 0, 0))
         hot_keys_note(h, e, s, requests, n);
 }
+
+/* A command has run during the run of HOTKEYS with this number, and has cost so much. Returns how
+ * many commands it stands for; 0: it is no sample. */
+uint32_t hot_keys_count_measured(const struct cmd *c, uint64_t run, uint64_t ns, size_t bytes);
 
 /* Copies sample number `at` of a worker's. False: it is not there any more. */
 bool hot_keys_read(const struct engine *e, unsigned worker, uint64_t at, struct hot_key_sh *k);

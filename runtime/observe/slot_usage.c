@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "lib/base/decimal.h"
 #include "runtime/config/config.h"
 #include "runtime/server/part.h"
 #include "shm/alloc/shm_back.h"
@@ -18,10 +17,19 @@ start(struct control_sh *c)
         memset(s->slot, 0, sizeof s->slot);
 }
 
+static bool
+slot_usage_open(struct engine *e)
+{
+    if (e->cluster)
+        atomic_fetch_or(&e->control->measures, CONTROL_MEASURE_SLOTS);
+    return true;
+}
+
 const struct part part_slot_usage = {.name = "slot_usage",
     .shared = sizeof(struct slot_usage_sh),
     .later = {offsetof(struct slot_usage_sh, slot), sizeof(struct slot_usage[SHM_KEYSLOTS])},
-    .start = start};
+    .start = start,
+    .open = slot_usage_open};
 
 static struct slot_usage_sh *
 shared(const struct engine *e)
@@ -41,23 +49,6 @@ slot_usage_is_on(struct engine *e)
     return atomic_load_explicit(&s->backed, memory_order_relaxed);
 }
 
-/* Of "$5\r\n", which is said in front of 5 bytes. */
-static size_t
-prefix_bytes(size_t n)
-{
-    char digits[DECIMAL_DIGITS];
-    return decimal_write((int64_t)n, digits) + 3;
-}
-
-static size_t
-request_bytes(const struct cmd *c)
-{
-    size_t n = prefix_bytes((size_t)c->argc);
-    for (int i = 0; i < c->argc; i++)
-        n += prefix_bytes(c->argv[i].len) + c->argv[i].len + 2;
-    return n;
-}
-
 static void
 add(_Atomic uint64_t *number, uint64_t n)
 {
@@ -65,13 +56,11 @@ add(_Atomic uint64_t *number, uint64_t n)
 }
 
 void
-slot_usage_add(const struct cmd *c, uint64_t ns, size_t bytes_out)
+slot_usage_add(const struct cmd *c, uint64_t ns, size_t bytes_in, size_t bytes_out)
 {
-    if (c->nkeys == 0)
-        return;
     struct slot_usage *u = &shared(c->engine)->slot[shm_table_keyslot(c->keys[0].position)];
     add(&u->ns, ns);
-    add(&u->bytes_in, request_bytes(c));
+    add(&u->bytes_in, bytes_in);
     add(&u->bytes_out, bytes_out);
 }
 

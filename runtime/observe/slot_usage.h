@@ -23,8 +23,8 @@ struct slot_usage_sh {
 
 /* Is it to be counted? False too if there is no memory for that. */
 bool slot_usage_is_on(struct engine *e);
-/* A command has taken ns, and replied so many bytes. Without keys it is nobody's. */
-void slot_usage_add(const struct cmd *c, uint64_t ns, size_t bytes_out);
+/* A command with keys has taken ns; its request and its reply had so many bytes. */
+void slot_usage_add(const struct cmd *c, uint64_t ns, size_t bytes_in, size_t bytes_out);
 /* Only while it is on. */
 const struct slot_usage *slot_usage_of(const struct engine *e, unsigned slot);
 /* The slot has another owner; or all begin at zero again. */

@@ -38,6 +38,12 @@ enum control_away {
     CONTROL_AWAY_FOLLOWED, /* and it has followers now */
 };
 
+/* Who wants the time and the bytes of single commands (exec/account.c). */
+enum control_measure {
+    CONTROL_MEASURE_SLOTS = 1 << 0, /* a cluster's node, if cluster-slot-stats-enabled says so */
+    CONTROL_MEASURE_KEYS = 1 << 1,  /* HOTKEYS (observe/key_costs.h) */
+};
+
 /* The limit for which a key is evicted. */
 enum evict_reason {
     EVICT_FOR_MAXMEMORY,
@@ -121,9 +127,10 @@ struct control_sh {
     uint32_t first_slot[SHM_PROC_KINDS]; /* of each kind of process */
     char config_file[CONTROL_PATH_MAX];  /* absolute; "": none */
     char program[CONTROL_PATH_MAX];
-    uint32_t descriptors;   /* that a process may need beside its clients' */
-    uint64_t ns_per_tick;   /* base/ticks.h */
-    uint64_t private_limit; /* bytes that all clients' buffers may take on this machine */
+    uint32_t descriptors;      /* that a process may need beside its clients' */
+    _Atomic uint32_t measures; /* C: enum control_measure; one word, because each batch tests it */
+    uint64_t ns_per_tick;      /* base/ticks.h */
+    uint64_t private_limit;    /* bytes that all clients' buffers may take on this machine */
     _Alignas(64) _Atomic uint64_t next_client; /* C: ids ascend over all workers */
     _Atomic uint32_t region_file_gone; /* the region's file has lost its name; S of the master */
     _Atomic int64_t pause_until_ms;    /* C: CLIENT PAUSE, wall clock; 0: none */
@@ -170,6 +177,11 @@ struct control_sh {
     _Atomic uint64_t
         region_extents; /* S of the master: as many the region may have (master/supervise/resize.h); 0: as when it was made */
     struct control_budget_sh budget;
+    /* worker/admission.h. Not in control_slot_sh, whose size is a power of two for each batch. */
+    struct {
+        _Atomic uint64_t clients[SHM_SLOTS_MAX]; /* S: gauges, of each slot's clients */
+        _Atomic uint64_t refused;                /* C: since the last CONFIG RESETSTAT */
+    } priority;
 };
 
 /* The owner of a gauge changes it. */

@@ -156,7 +156,7 @@ struct exec_state {
     bool cheap;
     bool alone, always_alone; /* the command under way is a group of one; every command is */
     bool histogram, latency;  /* latency-tracking, latency-monitor-threshold */
-    bool slots;               /* cluster-slot-stats-enabled */
+    uint8_t measures;         /* enum control_measure: who gets each command's cost now */
     uint64_t slow_ns;         /* slowlog-log-slower-than; UINT64_MAX: no slow log */
     uint64_t large_request, large_reply; /* commandlog-request-larger-than and -reply-: bytes */
     uint64_t waits;                      /* tx.waits at the last stamp */

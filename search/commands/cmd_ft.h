@@ -15,7 +15,7 @@ command_fn cmd_ft_search, cmd_ft_explain, cmd_ft_explaincli, cmd_ft_tagvals;
 /* cmd_ft_aggregate.c */
 command_fn cmd_ft_aggregate, cmd_ft_cursor, cmd_ft_hybrid;
 /* cmd_ft_info.c */
-command_fn cmd_ft_info, cmd_ft_list, cmd_ft_syndump;
+command_fn cmd_ft_info, cmd_ft_list, cmd_ft_aliaslist, cmd_ft_syndump;
 /* cmd_ft_suggest.c */
 command_fn cmd_ft_sugadd, cmd_ft_sugdel, cmd_ft_sugget, cmd_ft_suglen;
 /* cmd_ft_spelling.c */

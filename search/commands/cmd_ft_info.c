@@ -1,4 +1,4 @@
-/* cmd_ft_info.c - FT.INFO, FT._LIST and FT.SYNDUMP.
+/* cmd_ft_info.c - FT.INFO, FT._LIST, FT.ALIASLIST and FT.SYNDUMP.
  *
  * Client libraries read FT.INFO by position, so its items have the order and the kinds of strings
  * of RediSearch 8.0. Sizes of structures that kv-stash does not have are 0.
@@ -264,7 +264,7 @@ cmd_ft_info(struct cmd *c)
     search_call_run(c, &to_tell, tell_info);
 }
 
-/* ---- FT.SYNDUMP and FT._LIST ---- */
+/* ---- FT.SYNDUMP, FT.ALIASLIST and FT._LIST ---- */
 
 static bool
 tell_synonyms(struct search_call *call)
@@ -288,6 +288,27 @@ void
 cmd_ft_syndump(struct cmd *c)
 {
     search_call_run(c, &to_tell, tell_synonyms);
+}
+
+/* As in Redis, an alias does not stand for its index here. */
+static bool
+tell_aliases(struct search_call *call)
+{
+    const struct search_index *index = call->index;
+    const struct ft_text name = search_text(&call->cmd->argv[1]);
+    if (!ft_text_equal(index->name, name))
+        return ft_fail(&call->work, SEARCH_NOT_FOUND_TEXT, FT_SHOW(name));
+    resp_out_set(call->cmd->out, index->alias_count);
+    for (size_t i = 0; i < index->alias_count; i++)
+        resp_out_bulk(call->cmd->out, index->aliases[i].bytes, index->aliases[i].len);
+    return true;
+}
+
+void
+cmd_ft_aliaslist(struct cmd *c)
+{
+    static const struct search_target by_name = {.arg = 1, .missing = SEARCH_NOT_FOUND};
+    search_call_run(c, &by_name, tell_aliases);
 }
 
 void

@@ -71,6 +71,8 @@ const struct command_row command_rows_search[] = {
         "Adds an alias to an index."), ARGS(ALIAS, INDEX)},
     {FT_ROW("ft.aliasdel", cmd_ft_aliasdel, 2, CMD_WRITE, "1.0.0", "O(1)",
         "Removes an alias."), ARGS(ALIAS)},
+    {FT_ROW("ft.aliaslist", cmd_ft_aliaslist, 2, CMD_READONLY, "8.10.0", "O(N) for N aliases",
+        "Lists the aliases of an index."), ARGS(INDEX)},
     {FT_ROW("ft.aliasupdate", cmd_ft_aliasupdate, 3, GROWS, "1.0.0", "O(1)",
         "Moves an alias to an index, or adds it."), ARGS(ALIAS, INDEX)},
     {FT_ROW("ft.alter", cmd_ft_alter, -5, GROWS, "1.0.0",

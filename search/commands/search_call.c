@@ -388,6 +388,8 @@ answer_missing(struct search_call *call, const struct search_target *target)
         return ft_fail(&call->work, "Unknown index name");
     case SEARCH_UNKNOWN_TO_DROP:
         return ft_fail(&call->work, "Unknown Index name");
+    case SEARCH_NOT_FOUND:
+        return ft_fail(&call->work, SEARCH_NOT_FOUND_TEXT, FT_SHOW(name));
     case SEARCH_MISSING_IS_FINE:
         break;
     }

@@ -28,8 +28,10 @@ enum search_missing {
     SEARCH_NO_SUCH_INDEX,   /* NAME: no such index */
     SEARCH_UNKNOWN_INDEX,   /* Unknown index name */
     SEARCH_UNKNOWN_TO_DROP, /* Unknown Index name */
+    SEARCH_NOT_FOUND,       /* of commands that came later */
     SEARCH_MISSING_IS_FINE, /* +OK */
 };
+#define SEARCH_NOT_FOUND_TEXT "SEARCH_INDEX_NOT_FOUND Index not found: %.*s"
 
 /* Which index a command is about. */
 struct search_target {

@@ -53,7 +53,7 @@ static void
 serve_tunnel(struct tunnel *t)
 {
     if (t->primary.fd < 0 && self.settings.primary.port != 0) {
-        int fd = wire_socket_connect(&self.settings.primary, self.settings.source);
+        int fd = wire_socket_connect(&self.settings.primary, self.settings.source, true);
         if (fd < 0) {
             tunnel_close(t);
             return;

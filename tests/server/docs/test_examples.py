@@ -67,6 +67,7 @@ class Reader:
         elif line.startswith("kvstash-cli "):
             assert self.server.command("SET", "example", "a value " * 100) == "OK"
             assert self.server.command("SAVE") == "OK"
+            line = re.sub(r"-p \d+", "-p %d" % self.server.port, line)
             self.run("bash", "-c", re.sub(r"[\d.]+:\d+", "127.0.0.1:%d" % self.server.port, line))
         elif line.startswith("kvstash "):
             self.run("bash", "-c", line.replace("kvstash", "kvstash -t", 1))

@@ -19,6 +19,11 @@ def definitions(server, c):
     assert refused(c, "FT.ALIASADD live b") == "Alias already exists"
     assert "alias itself" in refused(c, "FT.ALIASADD other live")
     play(c, "FT.ALTER live SCHEMA ADD n NUMERIC", "FT.ALIASUPDATE live b")
+    assert play(c, "FT.ALIASLIST a") == []
+    assert play(c, "FT.ALIASADD next b", "FT.ALIASLIST b") == [b"live", b"next"]
+    assert play(c, "FT.ALIASDEL next", "FT.ALIASLIST b") == [b"live"]
+    for name in "live", "none":
+        assert refused(c, "FT.ALIASLIST " + name).endswith("Index not found: " + name)
     assert keys(c, "a", "@n:[4 4]") == ["a:1"] and keys(c, "live") == ["b:1"]
     assert "Duplicate" in refused(c, "FT.ALTER a SCHEMA ADD m TAG n TAG")
     assert len(info(c, "a")["attributes"]) == 2
@@ -197,7 +202,7 @@ def rights(server, c):
                      "FT.TAGVALS all t", "FT.CURSOR READ all 1", "FT.DROPINDEX all",
                      "FT.DROPINDEX own DD", "FT.CREATE x PREFIX 2 ann: an SCHEMA t TEXT",
                      "FT.ALTER all SCHEMA ADD n TAG", "FT.ALIASUPDATE everything own",
-                     "FT.ALIASDEL everything", "FT.SYNDUMP all"):
+                     "FT.ALIASDEL everything", "FT.SYNDUMP all", "FT.ALIASLIST all"):
             play(c, "ACL LOG RESET")
             assert refused(ann, line).startswith("NOPERM"), line
             (entry,) = c.command("ACL", "LOG")
@@ -250,7 +255,7 @@ def old_commands(server, c):
     assert play(c, "FT.CREATE i SCHEMA t TAG", "FT.DROP i ''", "DBSIZE") == 0
     assert "'FT.ADD': it is not supported" in refused(c, "FT.ADD i k 1 FIELDS t x")
     play(c, "FT.CREATE i SCHEMA t TEXT")
-    for line, names in (("%s i", "FT.SETPAYLOAD FT._DROPIFX FT.ALIASLIST TS.READ"),
+    for line, names in (("%s i", "FT.SETPAYLOAD FT._DROPIFX TS.READ"),
                         ("FT.CURSOR %s i 0", "GC PROFILE"),
                         ("FT.CREATE j %s", "TEMPORARY PAYLOAD_FIELD NOSCOREIDX"),
                         ("FT.CREATE j LANGUAGE %s", "malay"),

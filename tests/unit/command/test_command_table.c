@@ -157,9 +157,9 @@ static void
 check_only_asks(const struct command_row *row, const struct command_row *container)
 {
     static const char *const asks[] = {"acl|dryrun", "acl|getuser", "acl|list", "acl|users",
-        "client|list", "commandlog|get", "commandlog|len", "config|get", "latency|doctor",
-        "latency|graph", "latency|histogram", "latency|history", "latency|latest", "module|list",
-        "slowlog|get", "slowlog|len"};
+        "client|list", "commandlog|get", "commandlog|len", "config|get", "hotkeys|get",
+        "latency|doctor", "latency|graph", "latency|histogram", "latency|history", "latency|latest",
+        "module|list", "slowlog|get", "slowlog|len"};
     bool listed = false;
     (void)container;
     for (size_t i = 0; i < sizeof asks / sizeof asks[0]; i++)
