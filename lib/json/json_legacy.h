@@ -3,8 +3,8 @@
  * 0.4.0 logged JSON writes as they were sent, and some of them mean something else today. Nothing
  * in a log says which version wrote a command, and 0.4.0 refuses a log with further annotations. So
  * every version applies the commands of a kv-stash with the old rules (work->legacy), and logs a
- * command as it was sent only if both rules agree on it. Otherwise (work->ambiguous) it logs the
- * result (types/json/json_call.h). Commands of clients and of Redis have today's rules.
+ * command as it was sent only if both rules agree on it. Otherwise (work->ambiguous) it logs
+ * plain paths (types/json/json_log.h). Commands of clients and of Redis have today's rules.
  *
  * In 0.4.0:
  *

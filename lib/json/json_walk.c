@@ -202,6 +202,20 @@ pass_within_piece(struct json_at *a, uint32_t n)
     return passed;
 }
 
+uint32_t
+json_at_count_before(struct json_at *a, uint32_t end)
+{
+    uint32_t left = UINT32_MAX; /* skip_pieces counts down */
+    while (a->index < end) {
+        left--;
+        if (has_token(&a->piece, a->index + 1 + json_token_below(json_at_token(a))))
+            json_at_pass(a);
+        else
+            skip_pieces(a, end, &left);
+    }
+    return UINT32_MAX - left;
+}
+
 bool
 json_at_child(struct json_at *a, uint32_t i)
 {

@@ -80,6 +80,9 @@ void json_at_step(struct json_at *a);
 void json_at_pass(struct json_at *a);
 /* From a container to what is in it, number i; in an object keys and values count. False: it has less. */
 bool json_at_child(struct json_at *a, uint32_t i);
+/* From a value of an array to the token `end`, at which a later value begins or the array ends.
+ * Returns how many values it has passed. The place must not be used afterwards. */
+uint32_t json_at_count_before(struct json_at *a, uint32_t end);
 /* From an object to the value of a key, whose place is *key. False: it has none. */
 bool json_at_member(struct json_at *a, const char *name, size_t n, uint32_t *key);
 

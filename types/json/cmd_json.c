@@ -13,7 +13,7 @@
 #include "lib/json/json_print.h"
 #include "runtime/exec/replay.h"
 #include "runtime/long/stored.h"
-#include "types/json/json_call.h"
+#include "types/json/json_log.h"
 
 #define TEXT_PER_PROGRESS (64u << 10) /* bytes */
 
@@ -39,14 +39,38 @@ set_root(struct json_call *j, const struct buf *run)
 
 /* What is to be set, and what became of it. */
 struct setting {
-    struct buf run; /* the value's tokens */
+    struct buf run;             /* the value's tokens */
+    struct shm_effect_arg text; /* and its text, for the log */
     uint32_t height;
     enum only only;
     const char *event;
-    bool many;    /* one of several: a path that leads nowhere is no error */
+    /* Of JSON.MSET, where a path that leads nowhere is no error: the number of this triple, and how
+     * many triples are logged. NULL for JSON.SET. */
+    unsigned triple, *logged;
     bool changed; /* anything */
     bool refused; /* anything, by NX or XX, or because it leads nowhere or would be too deep */
 };
+
+/* Logs the triples of JSON.MSET before number `end` as they were sent, unless they are logged. */
+static void
+log_triples(struct cmd *c, unsigned *logged, unsigned end)
+{
+    for (; *logged < end; ++*logged) {
+        const struct shm_effect_arg *w = json_log_words(c, 1 + 3 * (int)*logged);
+        cmd_effect(c, 4, (const struct shm_effect_arg[]){{"JSON.MSET", 9}, w[0], w[1], w[2]});
+    }
+}
+
+/* If one triple of JSON.MSET is not logged as it was sent, each one gets a command of its own. */
+static void
+begin_log(struct json_call *j, const struct setting *s)
+{
+    if (s->logged && json_log_is_rewritten(j)) {
+        log_triples(j->c, s->logged, s->triple);
+        *s->logged = s->triple + 1;
+    }
+    json_log_begin(j);
+}
 
 /* One value alone takes no more memory than its request, and type_json_close judges it. */
 static bool
@@ -73,6 +97,8 @@ set_matches(struct json_call *j, struct setting *s)
             s->refused = true;
             continue;
         }
+        json_log_locate(j, &p[i]);
+        json_log_command(j, "JSON.SET", 1, &s->text);
         ok = type_json_replace(&j->doc, j->found, &p[i], (const uint8_t *)s->run.data, s->run.len);
         s->changed = true;
     }
@@ -89,9 +115,9 @@ add_member(struct json_call *j, struct setting *s)
     size_t n;
     s->refused = true;
     if (!j->path->fixed || !json_path_split(j->path, &name, &n)) {
-        if (!s->many)
+        if (!s->logged)
             cmd_error(j->c, j->path->fixed ? "ERR path not an object" : "ERR wrong static path");
-        return s->many;
+        return s->logged != NULL;
     }
     json_token_put_string(&member, JSON_KEY, name, n);
     buf_append(&member, s->run.data, s->run.len);
@@ -101,6 +127,11 @@ add_member(struct json_call *j, struct setting *s)
         json_call_go(j, 0, &at);
         s->refused = json_at_kind(&at) != JSON_OBJECT || at.depth + 1 + s->height > JSON_DEPTH_MAX;
         s->changed = !s->refused;
+    }
+    if (s->changed) {
+        json_log_locate(j, json_match_at(j->found, 0));
+        json_log_locate_member(j, name, n);
+        json_log_command(j, "JSON.SET", 1, &s->text);
     }
     if (ok && buf_failed(&member)) {
         json_call_no_memory(j->c);
@@ -119,6 +150,7 @@ set_path(struct json_call *j, struct setting *s)
 {
     if (!json_call_match(j))
         return false;
+    begin_log(j, s);
     s->refused = s->only == (j->found->n > 0 ? ONLY_NEW : ONLY_THERE);
     return s->refused || (j->found->n > 0 ? set_matches(j, s) : add_member(j, s));
 }
@@ -132,6 +164,11 @@ set(struct json_call *j, struct setting *s)
     if (is_root(j)) {
         s->refused = s->only == (there ? ONLY_NEW : ONLY_THERE);
         s->changed = !s->refused;
+        begin_log(j, s);
+        if (s->changed) {
+            json_log_locate(j, NULL);
+            json_log_command(j, "JSON.SET", 1, &s->text);
+        }
         if (s->changed && !set_root(j, &s->run))
             return false;
     } else if (there) {
@@ -286,15 +323,16 @@ cmd_json_set(struct cmd *c)
     char *next = prepared->data;
     struct setting s = {
         .run = o.packing ? take_run(&next) : *prepared, .only = o.only, .event = "json.set"};
-    s.height = is_root(&j) ? 0 : json_run_height((const uint8_t *)s.run.data, s.run.len);
-    if (!json_call_open(&j, 0, true) || !set(&j, &s) || !json_call_log_if_ambiguous(&j))
-        return;
+    s.text = *json_log_words(c, 3);
     if (o.packing) {
         struct buf text = take_run(&next);
-        json_call_log_value(c, text.data, text.len);
-    } else if (c->argc > 4) {
-        json_call_log_value(c, cmd_arg(c, 3), cmd_arg_len(c, 3));
+        s.text = (struct shm_effect_arg){text.data, text.len};
     }
+    s.height = is_root(&j) ? 0 : json_run_height((const uint8_t *)s.run.data, s.run.len);
+    if (!json_call_open(&j, 0, true) || !set(&j, &s) || !json_log_end(&j))
+        return;
+    if (c->argc > 4)
+        json_log_value(c, s.text.data, s.text.len);
     reply_set(c, s.refused);
 }
 
@@ -316,7 +354,10 @@ parse_values(struct cmd *c, struct buf *values)
 static bool
 read_path_of(struct json_call *j, struct cmd *c, unsigned k)
 {
-    return k == 0 ? json_call_path(j, c, 2) : json_call_next_path(j, 2 + 3 * (int)k);
+    if (k == 0)
+        return json_call_path(j, c, 2);
+    j->work.ambiguous = false; /* each triple is judged by itself */
+    return json_call_next_path(j, 2 + 3 * (int)k);
 }
 
 /* Each triple is looked at before the first one is written. */
@@ -341,8 +382,13 @@ set_all(struct cmd *c, const struct buf *values)
 {
     struct json_call j;
     char *next = values->data;
+    unsigned logged = 0;
     for (unsigned k = 0; k < c->nkeys; k++) {
-        struct setting s = {.run = take_run(&next), .event = "json.mset", .many = true};
+        struct setting s = {.run = take_run(&next),
+            .text = *json_log_words(c, 3 + 3 * (int)k),
+            .event = "json.mset",
+            .triple = k,
+            .logged = &logged};
         s.height = json_run_height((const uint8_t *)s.run.data, s.run.len);
         if (!read_path_of(&j, c, k) || !json_call_open(&j, k, true) || !set(&j, &s)) {
             /* What was set before has made this path too long: all is undone, and the reply says to split it. */
@@ -353,7 +399,9 @@ set_all(struct cmd *c, const struct buf *values)
             return;
         }
     }
-    if (json_call_log_if_ambiguous(&j))
+    if (logged > 0)
+        log_triples(c, &logged, c->nkeys);
+    if (json_log_end(&j))
         resp_out_ok(c->out);
 }
 
@@ -389,8 +437,12 @@ remove_matches(struct json_call *j, int64_t *n)
     bool ok = json_call_outermost(j, &places);
     const struct json_place *p = (const struct json_place *)(const void *)places.data;
     *n = (int64_t)(places.len / sizeof *p);
-    for (size_t i = (size_t)*n; ok && i-- > 0;)
+    json_log_begin(j);
+    for (size_t i = (size_t)*n; ok && i-- > 0;) {
+        json_log_locate(j, &p[i]);
+        json_log_command(j, "JSON.DEL", 0, NULL);
         ok = type_json_remove(&j->doc, j->found, &p[i]);
+    }
     buf_destroy(&places);
     return ok;
 }
@@ -415,6 +467,6 @@ cmd_json_del(struct cmd *c)
             return;
         keyspace_changed(c, &j.ref, KEYSPACE_MODULE, "json.del", 1);
     }
-    if (json_call_log_if_ambiguous(&j))
+    if (json_log_end(&j))
         resp_out_int(c->out, n);
 }

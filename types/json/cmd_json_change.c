@@ -16,7 +16,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/sort_steps.h"
 #include "types/json/cmd_json.h"
-#include "types/json/json_call.h"
+#include "types/json/json_log.h"
 #include "types/json/json_reply.h"
 #include "lib/json/json_legacy.h"
 #include "lib/json/json_print.h"
@@ -46,6 +46,7 @@ struct changer {
     uint32_t kinds; /* that it changes: 1 << enum json_kind */
     const char *event;
     const char *or_not; /* ends the error for an old path without a match; NULL: that is none */
+    bool calculates;    /* its outcome is the new number */
     /* How many bytes of text a change adds to the document, at least. May be NULL. */
     uint64_t (*adds)(const struct json_call *j);
     /* Would it be an error? False: replied. May be NULL. */
@@ -135,11 +136,33 @@ text_of_values(const struct json_call *j)
     return type_json_text_length(j->at.region, asked.run, asked.used);
 }
 
+/* Versions differ in their arithmetic, so the log gets the result of that. */
+static void
+log_change(struct json_call *j, const struct changer *ch, int path, const struct outcome *o)
+{
+    struct cmd *c = j->c;
+    if (!json_log_is_rewritten(j) || buf_failed(&texts))
+        return;
+    if (ch->calculates) {
+        struct json_token t;
+        char number[JSON_NUMBER_CHARS];
+        json_token_read((const uint8_t *)texts.data + o->at, &t);
+        const struct shm_effect_arg result = {number, json_print_number(&t, number)};
+        json_log_command(j, "JSON.SET", 1, &result);
+    } else {
+        int first = path < c->argc ? path + 1 : c->argc;
+        json_log_command(j, c->row->name, c->argc - first, json_log_words(c, first));
+    }
+}
+
+/* `path` is the number of that argument. */
 static bool
-change_all(struct json_call *j, const struct changer *ch, const uint32_t *order, uint32_t n)
+change_all(
+    struct json_call *j, const struct changer *ch, int path, const uint32_t *order, uint32_t n)
 {
     bool any = false;
     struct target t;
+    json_log_begin(j);
     for (uint32_t k = 0; k < n; k++) {
         bool changed = true;
         uint32_t i = order[k], before = k ? order[k - 1] : i;
@@ -147,16 +170,19 @@ change_all(struct json_call *j, const struct changer *ch, const uint32_t *order,
             *outcome_of(i) = *outcome_of(before); /* the path has led there twice */
             continue;
         }
+        json_log_locate(j, json_match_at(j->found, i));
         aim(&t, j, i);
         if (!ch->change(&t, outcome_of(i), &changed))
             return false;
+        if (changed)
+            log_change(j, ch, path, outcome_of(i));
         any |= changed;
     }
     if (buf_failed(&texts)) {
         json_call_no_memory(j->c);
         return false;
     }
-    return !any || json_call_changed(j, ch->event);
+    return !any || (json_call_changed(j, ch->event) && json_log_end(j));
 }
 
 /* False: replied, or tx->want. */
@@ -177,7 +203,7 @@ run(struct json_call *j, struct cmd *c, int path, const struct changer *ch)
         ok = false;
     }
     const uint32_t *sorted = (const uint32_t *)(const void *)order.data;
-    ok = ok && may_grow(j, ch, sorted, n) && change_all(j, ch, sorted, n);
+    ok = ok && may_grow(j, ch, sorted, n) && change_all(j, ch, path, sorted, n);
     buf_destroy(&order);
     return ok;
 }
@@ -399,6 +425,7 @@ change_numbers(struct cmd *c, int operation, const char *event)
         .kinds = ONE(JSON_INTEGER) | ONE(JSON_UNSIGNED) | ONE(JSON_DOUBLE),
         .event = event,
         .or_not = lists ? NULL : " or does not contains a number",
+        .calculates = true,
         .check = check_number,
         .change = change_number};
     struct json_call j;

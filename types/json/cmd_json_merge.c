@@ -14,7 +14,7 @@
 #include <xxhash.h>
 
 #include "lib/base/sort_steps.h"
-#include "types/json/json_call.h"
+#include "types/json/json_log.h"
 
 #define NAMES_PER_PROGRESS 4096u
 #define PASSED_PER_LOOKUP 16u     /* members that take as long to pass as one to find in an index */
@@ -377,6 +377,11 @@ make_place(struct json_call *j, const struct json_at *patch, uint32_t height, st
         json_call_go(j, 0, &at);
         m->refused = json_at_kind(&at) != JSON_OBJECT || at.depth + 1 + height > JSON_DEPTH_MAX;
         m->changed = m->created = !m->refused;
+        if (m->created) {
+            json_log_locate(j, json_match_at(j->found, 0));
+            json_log_locate_member(j, bytes, n);
+            json_log_command(j, "JSON.SET", 1, json_log_words(j->c, 3));
+        }
         bool left_out = j->work.legacy && json_at_kind(patch) == JSON_NULL;
         ok = m->refused || left_out || add_members(j, j->found->first, &run, 1);
     }
@@ -442,6 +447,8 @@ merge_matches(struct json_call *j, const struct json_at *patch, uint32_t height,
             continue;
         }
         m->changed = true;
+        json_log_locate(j, json_match_place(j->found, t[i].place));
+        json_log_command(j, "JSON.MERGE", 1, json_log_words(j->c, 3));
         ok = apply(j, t[i].place, patch);
     }
     buf_destroy(&order);
@@ -461,6 +468,7 @@ merge(struct json_call *j, const struct json_at *patch, uint32_t height, struct 
     }
     if (!json_call_match(j))
         return false;
+    json_log_begin(j);
     return j->found->n == 0 ? make_place(j, patch, height, m) : merge_matches(j, patch, height, m);
 }
 
@@ -488,14 +496,14 @@ cmd_json_merge(struct cmd *c)
     doc.whole.used = (uint32_t)run->len;
     json_at_root(&patch, &doc);
     if (!merge(&j, &patch, json_run_height((const uint8_t *)run->data, run->len), &m) ||
-        (m.changed && !json_call_changed(&j, "json.merge")))
+        (m.changed && !json_call_changed(&j, "json.merge")) || !json_log_end(&j))
         return;
     if (m.created && !j.work.legacy && !c->effect_given &&
         has_null(run)) /* so all keep the nulls */
         cmd_effectf(c, "JSON.SET %b %b %b", cmd_arg(c, 1), cmd_arg_len(c, 1), j.text, j.len,
             cmd_arg(c, 3), cmd_arg_len(c, 3));
     if (c->argc > 4)
-        json_call_log_value(c, cmd_arg(c, 3), cmd_arg_len(c, 3));
+        json_log_value(c, cmd_arg(c, 3), cmd_arg_len(c, 3));
     if (m.refused)
         resp_out_null(c->out);
     else

@@ -6,14 +6,12 @@
 
 #include "lib/base/sort_steps.h"
 #include "lib/base/xassert.h"
-#include "lib/json/json_print.h"
 #include "runtime/exec/replay.h"
 #include "runtime/long/stored.h"
 
 #define SHOWN 100         /* bytes of a path in an error, on either side of the fault */
 #define WORK_PER_STEP 64u /* steps of json_work.h in one of cmd_step */
 #define ARGUMENTS_PER_PROGRESS 64
-#define TOKENS_PER_PROGRESS 1024u
 #define LONG_ARGUMENT 4096u      /* bytes */
 #define TEXT_BYTES_PER_STEP 256u /* that are stored */
 
@@ -236,102 +234,11 @@ json_call_value_format(struct cmd *c, int i)
     return false;
 }
 
-static void
-print_document(struct cmd *c, struct type_at *v, struct buf *text)
-{
-    struct type_json doc;
-    struct json_at at;
-    struct json_print p = {.out = text};
-    type_json_open(&doc, v);
-    json_at_root(&at, &doc.doc);
-    for (uint32_t left = json_token_below(json_at_token(&at)); left > 0; left--) {
-        json_print_token(&p, json_at_token(&at));
-        json_at_step(&at);
-        if (left % TOKENS_PER_PROGRESS == 0)
-            cmd_progress(c);
-    }
-    json_print_token(&p, json_at_token(&at));
-}
-
-/* JSON.SET keeps the key's expiry. */
-static bool
-log_document(struct cmd *c, unsigned k)
-{
-    struct key_ref ref;
-    struct type_at v;
-    struct buf text = {0};
-    if (!keyspace_open(c, k, SHM_TYPE_JSON, true, &ref, &v))
-        return false;
-    if (!v.entry) {
-        cmd_effectf(c, "JSON.DEL %b $", ref.name, (size_t)ref.name_len);
-        return true;
-    }
-    print_document(c, &v, &text);
-    bool ok = !buf_failed(&text);
-    if (ok)
-        cmd_effectf(c, "JSON.SET %b $ %b", ref.name, (size_t)ref.name_len, text.data, text.len);
-    else
-        json_call_no_memory(c);
-    buf_destroy(&text);
-    return ok;
-}
-
-/* Orders key numbers by the keys' names. Only JSON.MSET has several keys, one in each triple. */
-static int
-compare_keys(const void *a, const void *b, void *command)
-{
-    const struct cmd *c = command;
-    int x = 1 + 3 * *(const int *)a, y = 1 + 3 * *(const int *)b;
-    size_t n = cmd_arg_len(c, x), m = cmd_arg_len(c, y);
-    return n != m ? (n > m) - (n < m) : memcmp(cmd_arg(c, x), cmd_arg(c, y), n);
-}
-
-/* Logs each document once, though JSON.MSET may name its key many times. */
-static bool
-log_documents(struct cmd *c)
-{
-    struct buf room = {0};
-    if (!buf_reserve(&room, c->nkeys * sizeof(int))) {
-        json_call_no_memory(c);
-        return false;
-    }
-    int *keys = (int *)(void *)room.data;
-    for (unsigned k = 0; k < c->nkeys; k++)
-        keys[k] = (int)k;
-    sort_steps(keys, c->nkeys, sizeof *keys, compare_keys, c, cmd_progress_callback, c);
-    bool ok = true;
-    for (unsigned i = 0; ok && i < c->nkeys; i++)
-        if (i == 0 || compare_keys(&keys[i - 1], &keys[i], c) != 0)
-            ok = log_document(c, (unsigned)keys[i]);
-    buf_destroy(&room);
-    return ok;
-}
-
-bool
-json_call_log_if_ambiguous(struct json_call *j)
-{
-    struct cmd *c = j->c;
-    if (!j->work.ambiguous || j->work.legacy || c->dirty == 0 || !shm_tx_logging(c->tx))
-        return true;
-    return log_documents(c);
-}
-
-void
-json_call_log_value(struct cmd *c, const char *text, size_t n)
-{
-    struct shm_effect_arg words[4] = {[3] = {text, n}};
-    if (c->dirty == 0 || c->effect_given)
-        return;
-    for (int i = 0; i < 3; i++)
-        words[i] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
-    cmd_effect(c, 4, words);
-}
-
 bool
 json_call_changed(struct json_call *j, const char *event)
 {
     if (!type_json_close(&j->doc) || !stored_changed(j->c, &j->ref, &j->at))
         return false;
     keyspace_changed(j->c, &j->ref, KEYSPACE_MODULE, event, 1);
-    return json_call_log_if_ambiguous(j);
+    return true;
 }

@@ -29,6 +29,12 @@ struct json_call {
     struct type_at at;
     struct type_json doc; /* open if there is an entry */
     struct json_work work;
+    struct {
+        uint32_t commands; /* that it has logged */
+        uint64_t bytes;    /* of their paths, and of the words that they repeat */
+        bool repeats;      /* one of them has the words of this path's change already */
+        bool is_whole;     /* they became too many or too long, so the documents are logged */
+    } log;                 /* json_log.c's */
 };
 
 /* Begins the command, and reads the path in argument i; beyond the last one it is the root, in the
@@ -62,17 +68,11 @@ bool json_call_parse(struct cmd *c, int i, struct buf *tokens);
 cmd_prepare_fn json_call_parse_value;
 /* Checks the word behind FORMAT, in argument i, which tells the form of a value. False: replied. */
 bool json_call_value_format(struct cmd *c, int i);
-/* Call it after the last change. If release 0.4.0 would do something else for the command
- * (lib/json/json_legacy.h), this logs the documents of its keys instead. False: tx->want. */
-bool json_call_log_if_ambiguous(struct json_call *j);
-/* Logs JSON.SET or JSON.MERGE with this value and without options, if it has changed something and
- * is not logged yet. The options have had their effect, and replicas of 0.4.0 refuse FORMAT. */
-void json_call_log_value(struct cmd *c, const char *text, size_t n);
 /* Private memory was short. */
 void json_call_no_memory(struct cmd *c);
 /* Moves to match i of the path, while the document is unchanged. */
 void json_call_go(struct json_call *j, uint32_t i, struct json_at *at);
-/* Ends a row of changes, tells them, and logs the command. False: tx->want. */
+/* Ends a row of changes, and tells them. False: tx->want. */
 bool json_call_changed(struct json_call *j, const char *event);
 
 #endif

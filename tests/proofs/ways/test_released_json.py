@@ -207,12 +207,14 @@ def old_replica(program):
 
 
 def each_document_once():
-    """JSON.MSET logs a document once, however often and in whatever order it names the key."""
+    """JSON.MSET of very many places logs a document once, however often and in whatever order it
+    names the key."""
     keys = ["a", "b", "ab", ""]
     with Server(*LOGS) as server:
-        write(server, [["JSON.SET", key, "$", '{"mark":"x"}'] for key in keys])
+        document = '{"mark":"x","l":%s}' % ([0] * 100)
+        write(server, [["JSON.SET", key, "$", document] for key in keys])
         write(server, [["JSON.MSET", *(word for i in range(50) for key in keys
-                                       for word in (key, r'$["\u00e9"]', i))]])
+                                       for word in (key, "$.l[::-1]", i))]])
         assert_log_loads(server)
         (name,) = glob.glob(server.dir + "/appendonlydir/*.incr.aof")
         with open(name, "rb") as log:
