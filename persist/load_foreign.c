@@ -18,6 +18,7 @@ name_module(uint64_t id, struct load_foreign *f)
     rdb_form_module_name(id, type);
     const char *owner = rdb_module_owner(type);
     snprintf(f->module, sizeof f->module, "%s", owner ? owner : type);
+    snprintf(f->alias, sizeof f->alias, "%s", type);
     snprintf(f->type, sizeof f->type, "%s of %s%s", type, owner ? "the module " : "a module",
         owner ? owner : "");
 }
@@ -34,6 +35,7 @@ load_foreign_key(const struct rdb_in *in, struct load_foreign *f)
     snprintf(f->why, sizeof f->why, "%s", why);
     if (in->type != RDB_FORM_MODULE_2) {
         snprintf(f->module, sizeof f->module, "%s", rdb_form(in->type)->name);
+        f->alias[0] = '\0';
         snprintf(f->type, sizeof f->type, "%s", rdb_form(in->type)->name);
         return true;
     }
@@ -41,6 +43,8 @@ load_foreign_key(const struct rdb_in *in, struct load_foreign *f)
     if (type == SHM_TYPE_MODULE && type_module_of(in->module - encoding) != SHM_TYPE_MODULE)
         snprintf(f->why, sizeof f->why, "a value in encoding %u, which is newer than this version",
             encoding);
+    else if (strcmp(f->alias, "bloomfltr") == 0)
+        snprintf(f->why, sizeof f->why, "a Bloom filter of Valkey, which has to be filled again");
     return true;
 }
 
@@ -50,8 +54,10 @@ load_foreign_aux(const struct rdb_in *in, struct load_foreign *f)
     if (rdb_module_aux_is_empty(rdb_read_of(in->r.bytes, in->from, in->to)))
         return false;
     name_module(in->module, f);
-    snprintf(f->why, sizeof f->why,
-        "auxiliary module data, such as an index, which this version does not support");
+    snprintf(f->why, sizeof f->why, "%s",
+        strcmp(f->alias, "Vk-Search") == 0
+            ? "search indexes of Valkey, which have to be made again with FT.CREATE"
+            : "auxiliary module data, such as an index, which this version does not support");
     return true;
 }
 
@@ -59,6 +65,7 @@ static bool
 describe_value(struct load_foreign *f, const char *module, const char *type, const char *why)
 {
     snprintf(f->module, sizeof f->module, "%s", module);
+    f->alias[0] = '\0';
     snprintf(f->type, sizeof f->type, "%s", type);
     snprintf(f->why, sizeof f->why, "%s", why);
     return true;
@@ -160,12 +167,18 @@ load_foreign_command(const struct resp_request *q, const char *error, struct loa
     return load_foreign_restore(q, f) || describe_command(q, f);
 }
 
+static bool
+is_name(const char *word, size_t len, const char *name)
+{
+    return len > 0 && len == strlen(name) && strncasecmp(word, name, len) == 0;
+}
+
 bool
 load_foreign_is_named(const struct load_foreign *f, const char *modules)
 {
     for (const char *at = modules; *at; at += strspn(at, " ,")) {
         size_t len = strcspn(at, " ,");
-        if (len == strlen(f->module) && strncasecmp(at, f->module, len) == 0)
+        if (is_name(at, len, f->module) || is_name(at, len, f->alias))
             return true;
         at += len;
     }

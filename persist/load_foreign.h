@@ -22,6 +22,7 @@
 
 struct load_foreign {
     char module[16]; /* its name for rdb-skip-modules */
+    char alias[16];  /* that of the module's type, which rdb-skip-modules takes too; or "" */
     char type[48];   /* for messages: "TSDB-TYPE of the module timeseries" */
     char why[128];   /* a sentence */
 };
@@ -37,7 +38,7 @@ bool load_foreign_aux(const struct rdb_in *in, struct load_foreign *f);
 bool load_foreign_command(const struct resp_request *q, const char *error, struct load_foreign *f);
 /* Does the command, which has not run, restore a value that cannot be read? */
 bool load_foreign_restore(const struct resp_request *q, struct load_foreign *f);
-/* Is its module among these names, in any case, with blanks or commas between them? */
+/* Is its module or its alias among these names, in any case, with blanks or commas between them? */
 bool load_foreign_is_named(const struct load_foreign *f, const char *modules);
 
 #endif

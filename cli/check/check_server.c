@@ -16,6 +16,7 @@
 #include "cli/progress.h"
 #include "lib/base/conf/conf_edit.h"
 #include "lib/base/xassert.h"
+#include "lib/format/rdb_module.h"
 
 #define WORDS_MAX 8      /* of a question */
 #define TYPES_MAX 64u    /* names of types that are told apart */
@@ -41,6 +42,7 @@ struct survey {
     struct type_count type[TYPES_MAX];
     unsigned types;
     uint64_t keys; /* that were looked at */
+    uint64_t db;   /* that the connection has selected */
 };
 
 /* ---- questions and findings ------------------------------------------------------------------ */
@@ -134,11 +136,12 @@ check_role(struct survey *s, const char *info)
 {
     char memory[24];
     unsigned unchecked = s->findings[UNCHECKED];
-    const char *version = info_find(info, "redis_version:");
+    const char *valkey = info_find(info, "valkey_version:"); /* its redis_version stays 7.2.4 */
+    const char *version = valkey ? valkey : info_find(info, "redis_version:");
     version = version ? version : "unknown";
     progress_bytes(memory, (double)info_number(info, "used_memory:"));
-    report(s, NOTE, "version %.*s, %s of memory in use", (int)strcspn(version, "\r\n"), version,
-        memory);
+    report(s, NOTE, "%sversion %.*s, %s of memory in use", valkey ? "Valkey " : "",
+        (int)strcspn(version, "\r\n"), version, memory);
     if (info_find(info, "role:slave"))
         report(s, NOTE, "it is a replica; check its primary too, whose clients send the writes");
     if (info_number(info, "cluster_enabled:"))
@@ -175,6 +178,10 @@ check_commands(struct survey *s, const char *info)
 static void
 check_module(struct survey *s, const char *name)
 {
+    if (strcmp(name, "lua") == 0) { /* Valkey's engine for scripts, which has no commands */
+        report(s, WORKS, "lua is built in");
+        return;
+    }
     struct resp_value *list = ask(s, RESP_ARRAY, "COMMAND", "LIST", "FILTERBY", "MODULE", name);
     size_t there = 0;
     if (!list)
@@ -189,17 +196,45 @@ check_module(struct survey *s, const char *name)
     resp_value_destroy(list);
 }
 
-/* Indexes are no keys, so SCAN does not find them. */
-static void
-check_indexes(struct survey *s)
+/* False: the server refuses, as has been reported. */
+static bool
+select_database(struct survey *s, uint64_t db)
 {
-    if (check_target_has(&s->target, "command", "ft._list") || !server_has(s, "ft._list"))
-        return;
-    struct resp_value *list = ask(s, RESP_ARRAY, "FT._LIST");
+    char number[24];
+    if (db == s->db)
+        return true;
+    snprintf(number, sizeof number, "%" PRIu64, db);
+    struct resp_value *reply = ask(s, RESP_SIMPLE, "SELECT", number);
+    if (reply)
+        s->db = db;
+    resp_value_destroy(reply);
+    return s->db == db;
+}
+
+static void
+refuse_indexes(struct survey *s, uint64_t db)
+{
+    struct resp_value *list = select_database(s, db) ? ask(s, RESP_ARRAY, "FT._LIST") : NULL;
     for (size_t i = 0; list && i < list->count; i++)
-        report(s, FAILS, "the search index %s is not supported; rdb-skip-modules search skips it",
-            text_at(list, i));
+        report(s, FAILS,
+            "the search index %s of database %" PRIu64 " cannot be loaded; skip it with "
+            "rdb-skip-modules search, and send its FT.CREATE again",
+            text_at(list, i), db);
     resp_value_destroy(list);
+}
+
+/* Indexes are no keys, so SCAN does not find them. kv-stash reads those of Redis, not of Valkey. */
+static void
+check_indexes(struct survey *s, const char *info)
+{
+    const bool loads = check_target_has(&s->target, "command", "ft._list") &&
+        !info_find(info, "valkey_version:");
+    if (loads || !server_has(s, "ft._list"))
+        return;
+    refuse_indexes(s, 0);
+    for (const char *at = strstr(info, "# Keyspace"); at && (at = info_find(at, "db"));)
+        if (strtoull(at, NULL, 10) > 0)
+            refuse_indexes(s, strtoull(at, NULL, 10));
 }
 
 static void
@@ -215,7 +250,7 @@ check_modules(struct survey *s, const char *info)
         snprintf(name, sizeof name, "%.*s", (int)strcspn(at, ",\r\n"), at);
         check_module(s, name);
     }
-    check_indexes(s);
+    check_indexes(s, info);
 }
 
 /* ---- types ----------------------------------------------------------------------------------- */
@@ -268,11 +303,9 @@ count_keys(struct survey *s, uint64_t db, const struct resp_value *keys)
 static void
 scan_database(struct survey *s, uint64_t db, struct progress *progress)
 {
-    char number[24], cursor[64] = "0";
-    snprintf(number, sizeof number, "%" PRIu64, db);
-    struct resp_value *reply = db == 0 ? NULL : ask(s, RESP_SIMPLE, "SELECT", number);
-    bool more = db == 0 || reply, told = true; /* INFO lists database 0 first */
-    resp_value_destroy(reply);
+    char cursor[64] = "0";
+    struct resp_value *reply;
+    bool more = select_database(s, db), told = true;
     while (more && (reply = ask(s, RESP_ARRAY, "SCAN", cursor, "COUNT", SCAN_COUNT))) {
         told &= reply->count == 2 && count_keys(s, db, &reply->child[1]);
         snprintf(cursor, sizeof cursor, "%s", text_at(reply, 0));
@@ -282,6 +315,20 @@ scan_database(struct survey *s, uint64_t db, struct progress *progress)
     }
     if (!told)
         report(s, UNCHECKED, "TYPE is refused for keys of database %" PRIu64, db);
+}
+
+static void
+check_type(struct survey *s, const struct type_count *t)
+{
+    const char *module = rdb_module_owner(t->name);
+    if (check_target_has(&s->target, "type", t->name))
+        report(s, WORKS, "%s: %" PRIu64 " keys", t->name, t->keys);
+    else
+        report(s, FAILS,
+            "%s is missing in kv-stash: %" PRIu64 " keys, such as \"%s\" in database %" PRIu64
+            "; delete them, or %s rdb-skip-modules%s%s",
+            t->name, t->keys, t->key, t->db, module ? "skip them with" : "see", module ? " " : "",
+            module ? module : "");
 }
 
 static void
@@ -304,13 +351,7 @@ check_types(struct survey *s, const char *info)
     if (total == 0)
         report(s, WORKS, "there are no keys");
     for (const struct type_count *t = s->type; t < s->type + s->types; t++)
-        if (check_target_has(&s->target, "type", t->name))
-            report(s, WORKS, "%s: %" PRIu64 " keys", t->name, t->keys);
-        else
-            report(s, FAILS,
-                "%s is missing in kv-stash: %" PRIu64 " keys, such as \"%s\" in database %" PRIu64
-                "; delete them, or see rdb-skip-modules",
-                t->name, t->keys, t->key, t->db);
+        check_type(s, t);
 }
 
 /* ---- settings and users ---------------------------------------------------------------------- */

@@ -81,13 +81,15 @@ rdb_module_owner(const char *type)
         const char *module, *types;
     } owners[] = {
         {"ReJSON", "ReJSON-RL"},
-        {"bf", "MBbloom-- MBbloomCF CMSk-TYPE TopK-TYPE TDIS-TYPE"},
+        {"bf", "MBbloom-- MBbloomCF CMSk-TYPE TopK-TYPE TDIS-TYPE bloomfltr"},
         {"vectorset", "vectorset"},
         {"timeseries", "TSDB-TYPE"},
-        {"search", "ft_index0 ft_invidx ft_tagidx numericdx scdtype00 trietype0"},
+        {"search", "ft_index0 ft_invidx ft_tagidx numericdx scdtype00 trietype0 Vk-Search"},
         {"graph", "graphdata graphmeta"},
         {"redisgears_2", "GearsType"},
     };
+    if (strlen(type) != RDB_MODULE_NAME - 1 || strchr(type, ' '))
+        return NULL;
     for (size_t i = 0; i < sizeof owners / sizeof owners[0]; i++)
         if (strstr(owners[i].types, type)) /* all names have nine letters and no blank */
             return owners[i].module;

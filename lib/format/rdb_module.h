@@ -1,7 +1,7 @@
 /* rdb_module.h - what can be told of a module's data in an RDB file without the module.
  *
  * Process: any. Locks: none. Source: files of Redis 8 and Redis Stack 7.4, and the names under which
- * their modules register their types.
+ * their modules and those of Valkey register their types.
  */
 #ifndef KVSTASH_FORMAT_RDB_MODULE_H
 #define KVSTASH_FORMAT_RDB_MODULE_H

@@ -4,15 +4,18 @@ and that it refuses JSON lines whose documents the server would refuse."""
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
+import threading
+import types
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
 CLI = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
-REDIS88 = os.environ.get("REDIS88")
+REDIS88, VALKEY91 = os.environ.get("REDIS88"), os.environ.get("VALKEY91")
 
 
 def cli(*words, program=CLI, env=None):
@@ -69,6 +72,39 @@ def check_redis_8():
               "FAILS +commands +arset .*: 1$", "Next: resolve the 2 ")
 
 
+def add_modules(listener, valkey):
+    """Passes one client's commands on, and answers as Valkey does with its search and Bloom
+    modules, of which no package exists."""
+    db = b"0"
+    with listener.accept()[0] as client, client.makefile("rb") as asked, valkey.connect() as c:
+        for head in asked:
+            words = [asked.read(int(asked.readline()[1:]) + 2)[:-2] for _ in range(int(head[1:]))]
+            db = words[1] if words[0] == b"SELECT" else db
+            c.send(*[b"ping" if word == b"ft._list" else word for word in words])
+            reply = c.read_raw()
+            if words == [b"FT._LIST"]:
+                reply = harness.encode(b"index" + db)
+            elif words == [b"TYPE", b"filter"]:
+                reply = b"+bloomfltr\r\n"
+            client.sendall(reply)
+
+
+def check_valkey():
+    if not VALKEY91:
+        print("skipped: Valkey and its modules, as VALKEY91 does not name a valkey-server 9.1")
+        return
+    with harness.Redis(program=VALKEY91) as valkey, valkey.connect() as c:
+        said = check(valkey, 0, r"note +server +Valkey version 9\.1", "works +modules +lua is")
+        assert "not built in" not in said, said
+        c.pipeline([("SET", "k", 1), ("SELECT", 3), ("SET", "filter", 1)])
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            threading.Thread(target=add_modules, args=(listener, valkey), daemon=True).start()
+            check(types.SimpleNamespace(port=listener.getsockname()[1]), 1,
+                  "FAILS +modules .* index0 of database 0 .*rdb-skip-modules search",
+                  "FAILS +modules .* index3 of database 3 ", "works +types +string: 1 keys",
+                  'FAILS +types +bloomfltr .*"filter" in database 3.*rdb-skip-modules bf$')
+
+
 def check_program(folder):
     """The verdicts are those of the kvstash beside kvstash-cli: here one that has less."""
     program = shutil.copy(CLI, folder)
@@ -113,6 +149,7 @@ def check_documents(folder):
 def main():
     check_usual()
     check_redis_8()
+    check_valkey()
     check_mistakes()
     with tempfile.TemporaryDirectory() as folder:
         check_program(folder)

@@ -81,6 +81,8 @@ def check_foreign(folder):
     """Each is refused with its names, also if all other modules may be left out."""
     cases = [("timeseries", MODULE + b"\x01t" + module("TSDB-TYPE", 6, b"t", 1), 'key "t"'),
              ("search", aux("ft_index0", 23, 1, 1, b"index"), "ft_index0 of the module search"),
+             ("search", aux("Vk-Search", 1, 2, 1, 1, b"index"), "search indexes of Valkey"),
+             ("bf", MODULE + b"\x01f" + module("bloomfltr", 1, 1, 2, b"bits"), "filter of Valkey"),
              ("array", ARRAY + b"\x01a" + AN_ARRAY, 'key "a"'),
              ("Anybodys1", MODULE + b"\x01o" + module("Anybodys1", 0, 1), 'key "o"'),
              ("ReJSON", MODULE + b"\x01j" + module("ReJSON-RL", 99, b"1"), "encoding 99"),
@@ -108,6 +110,9 @@ def check_foreign(folder):
             assert sorted(server.command("KEYS", "*")) == [b"kept", b"v"]
             for _, _, words in cases:
                 server.expect_logged(words)
+    path = snapshot(folder + "/valkey.rdb", *[case[1] for case in cases if "Valkey" in case[2]])
+    with harness.Kvstash("--restore-from", path, "--rdb-skip-modules", "Vk-Search bloomfltr") as s:
+        assert s.command("KEYS", "*") == [b"kept"]  # earlier releases asked for these names
 
 
 def check_loadmodule(folder):
