@@ -29,6 +29,7 @@
 #include "search/store/search_cursors.h"
 #include "search/store/search_graph.h"
 #include "search/store/search_merge.h"
+#include "search/store/search_ready.h"
 #include "search/store/search_upkeep.h"
 #include "search/store/search_view.h"
 #include "shm/tx/shm_gate.h"
@@ -49,6 +50,7 @@ struct indexer {
     const struct heritage *heritage;
     bool ends;
     bool blocked; /* work was left in this turn, because a lock or a claim was another's */
+    bool merges;  /* its work is a merge, which delays the walks */
     int64_t regular_ns, used_ns, complained_ns;
 };
 
@@ -66,6 +68,8 @@ indexer_report(void *arg, uint64_t steps)
     struct indexer *x = arg;
     struct engine *e = &x->engine;
     (void)steps;
+    if (x->merges)
+        search_ready_note_progress(e);
     process_turned(&e->region->slots[e->slot]);
     if (e->tx.nlocked == 0 && clock_ns() - x->regular_ns > REGULAR_NS) {
         x->regular_ns = clock_ns();
@@ -160,6 +164,7 @@ walk_on(struct engine *e, const struct search_index *index, struct chores *chore
                     search_walk_step(e, index)) ||
             !find_chores(e, index, chores))
             break;
+        search_ready_note_progress(e);
         steps++;
     }
     return steps > 0;
@@ -186,8 +191,10 @@ merge_if_due(struct indexer *x, struct search_index *index, uint64_t generation)
     if (!changed && !rested)
         return false;
     begin_work(x, &work);
+    x->merges = true;
     const bool merged = search_merge(
         &x->engine, index, rested ? SEARCH_MERGE_RESTED : SEARCH_MERGE_ANY, &work);
+    x->merges = false;
     if (!merged) { /* after a failure, too: it would be as costly at the next turn */
         index->seen_generation = generation;
         index->seen_ns = rested ? 0 : now_ns;
@@ -253,8 +260,10 @@ begin_turn(struct indexer *x)
     const bool ok = search_catalog_refresh(e, SHM_SEARCH_HOME) &&
         (!search_root(e) || search_segments_free_retired(e));
     search_cursors_recount(e);
-    if (ok)
+    if (ok) {
         search_report_write(e);
+        search_ready_update(e);
+    }
     return search_end(e, ok);
 }
 

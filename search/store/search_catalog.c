@@ -12,6 +12,7 @@
 #include "search/store/search_changes.h"
 #include "search/store/search_cursors.h"
 #include "search/store/search_graph.h"
+#include "search/store/search_ready.h"
 #include "search/store/search_segments.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_epoch.h"
@@ -408,6 +409,7 @@ search_catalog_create(struct engine *e, unsigned db, const struct ft_schema *sch
     const struct resp_arg *words, size_t n)
 {
     xassert(e->search->count == shm_search_count(e->region));
+    search_ready_note_index(e);
     const struct shm_search_sh *root = make_root(e);
     struct shm_search_index_sh *sh = root ? search_block_create(e, sizeof *sh) : NULL;
     struct buf text = {0};

@@ -28,10 +28,12 @@ struct search_shared_sh {
     /* Advisory: until this time (search_claim) another process indexes the changes of the shard, or
      * merges small segments. They only keep two processes from doing the same work. */
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
-    _Atomic uint64_t starved;    /* free spans at the last failure to publish, plus 1; or 0 */
-    _Atomic uint64_t timeouts;   /* queries that got the error, since the start */
-    _Atomic int64_t flushed_ms;  /* in a cluster: the last flush since an FT.CREATE; 0: none */
-    struct search_report report; /* indexers write it, under the home shard */
+    _Atomic uint64_t starved;     /* free spans at the last failure to publish, plus 1; or 0 */
+    _Atomic uint64_t timeouts;    /* queries that got the error, since the start */
+    _Atomic int64_t flushed_ms;   /* in a cluster: the last flush since an FT.CREATE; 0: none */
+    _Atomic uint64_t build_steps; /* rises while the indexers go on, until is_ready is set */
+    _Atomic bool is_ready;        /* /ready does not wait for indexes (search_ready.h) */
+    struct search_report report;  /* indexers write it, under the home shard */
 };
 
 /* What a session keeps for search: its query waits for the walk over existing keys. */

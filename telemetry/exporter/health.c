@@ -10,6 +10,7 @@
 #include "replication/replica/votes.h"
 #include "runtime/server/control.h"
 #include "runtime/server/restoring.h"
+#include "search/store/search_ready.h"
 
 #define STILL_S 30 /* a worker without a sign of life for so long hangs */
 
@@ -30,6 +31,7 @@ static struct {
 void
 health_look(const struct engine *e)
 {
+    search_ready_watch(e);
     for (unsigned w = 0; w < e->control->workers; w++) {
         uint64_t now = atomic_load_explicit(&e->region->slots[w].progress, memory_order_relaxed);
         if (now == seen[w].progress)
@@ -122,6 +124,7 @@ health_is_ready(const struct engine *e, struct buf *why)
         buf_printf(why, "%s\n", damage);
     if (loads)
         buf_printf(why, "loading data: %.1f %% so far\n", loading_progress(&c->loading).percent);
+    const bool builds = !loads && search_ready_waits(e, why);
     if (ends)
         buf_append_str(why, "the server is shutting down\n");
     if (up == 0)
@@ -132,5 +135,5 @@ health_is_ready(const struct engine *e, struct buf *why)
     votes_read_why(e, fault);
     if (waits && fault[0])
         buf_printf(why, "%s\n", fault);
-    return finish(why, !damaged && !loads && !ends && up > 0 && !waits);
+    return finish(why, !damaged && !loads && !builds && !ends && up > 0 && !waits);
 }
