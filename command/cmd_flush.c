@@ -48,9 +48,8 @@ flush(struct cmd *c, unsigned from, unsigned to)
         return false;
     uint64_t before = c->dirty;
     for (unsigned shard = 0; shard < c->engine->region->nshards; shard++)
-        for (unsigned db = from; db < to; db++)
-            if (!keyspace_flush(c, shard, db))
-                return false;
+        if (!keyspace_flush(c, shard, from, to))
+            return false;
     if (!type_dictionary_flush(c->tx))
         return false;
     if (c->argc == 2 ? cmd_arg_is(c, 1, "async") : config_yes(c->engine, PARAM_LAZYFREE_LAZY_USER_FLUSH))

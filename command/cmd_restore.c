@@ -152,9 +152,8 @@ flush_keys(struct cmd *c)
 {
     const struct shm_region *r = c->engine->region;
     for (unsigned shard = 0; shard < r->nshards; shard++)
-        for (unsigned db = 0; db < r->databases; db++)
-            if (!keyspace_flush(c, shard, db))
-                return false;
+        if (!keyspace_flush(c, shard, 0, r->databases))
+            return false;
     if (c->engine->exec.events & EVENTS_TRACKED)
         interest_tell_all(c->engine, c->session->id);
     return type_dictionary_flush(c->tx);

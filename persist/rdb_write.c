@@ -43,7 +43,7 @@ choose_db(struct rdb_write *w, unsigned db)
     w->now.db = db;
     if (is_functions(w, db))
         return;
-    if (w->sized[db]) { /* a second hint would make a loader reserve twice */
+    if (w->sized[db / 8] >> db % 8 & 1) { /* a second hint would make a loader reserve twice */
         rdb_out_byte(w->out, RDB_OP_SELECTDB);
         rdb_out_length(w->out, db);
     } else {
@@ -496,7 +496,7 @@ rdb_write_settle(struct rdb_write *w)
     else if (w->now.string)
         pack_pieces(w);
     if (w->now.db != RDB_WRITE_NO_DB)
-        w->sized[w->now.db] = true;
+        w->sized[w->now.db / 8] |= (uint8_t)(1u << w->now.db % 8);
     w->now.pieces = w->pieces.len;
     w->now.len = w->out->len;
     w->settled = w->now;

@@ -46,7 +46,7 @@ struct rdb_write {
     enum rdb_compress compress;
     struct rdb_write_place now, settled;
     unsigned copies_db;
-    bool sized[SHM_DATABASES_MAX + 1]; /* the file has the database's counts */
+    uint8_t sized[SHM_DATABASES_MAX / 8 + 1]; /* a bit for each database whose counts the file has */
     const struct engine *engine; /* by its policies the file tells when, or how often, keys were used; NULL: it does not */
     int key_clock;             /* of the key that comes next; -1: not known */
     unsigned large_form;       /* of the value that comes in several steps (enum rdb_form) */

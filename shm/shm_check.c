@@ -7,6 +7,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 
 #include "lib/base/apart.h"
@@ -693,13 +694,27 @@ check_accounts(struct walk *w)
     }
 }
 
+/* A table of shm_db_words.h. False: it must not be read. */
+static bool
+reach_db_words(struct walk *w, shm_off top, const char *what)
+{
+    unsigned blocks = shm_db_words_blocks(w->r);
+    const shm_off *block = blocks == 1 ? &top : reach_whole(w, top, blocks * sizeof *block, what);
+    for (unsigned i = 0; block && i < blocks; i++)
+        if (!reach_whole(w, block[i], shm_db_words_block_bytes(w->r, i), what))
+            return false;
+    return block != NULL;
+}
+
 /* The index of the labels of time series (shm_labels.h). */
 static void
-check_labels(struct walk *w, shm_off block)
+check_labels(struct walk *w, shm_off roots)
 {
-    const uint64_t *roots = block ? reach_whole(w, block, w->r->databases * sizeof *roots, "indexes of labels") : NULL;
-    for (unsigned db = 0; roots && db < w->r->databases; db++) {
-        const struct shm_seq_sh *index = roots[db] ? reach_whole(w, roots[db], sizeof *index, "index of labels") : NULL;
+    if (!roots || !reach_db_words(w, roots, "indexes of labels"))
+        return;
+    for (unsigned db = 0; db < w->r->databases; db++) {
+        shm_off root = shm_db_words_get(w->r, &roots, db);
+        const struct shm_seq_sh *index = root ? reach_whole(w, root, sizeof *index, "index of labels") : NULL;
         if (index)
             check_ref(w, SHM_REF_SEQ, 0, index);
     }
@@ -747,10 +762,10 @@ check_shard(struct walk *w, unsigned shard)
     w->shard = shard;
     w->bytes = w->kept = w->keeps = w->account = 0;
     if (w->of_account)
-        memset(w->of_account, 0, (SHM_DATABASES_MAX + 1) * sizeof *w->of_account);
+        memset(w->of_account, 0, (w->r->databases + 1) * sizeof *w->of_account);
     if (!reach_accounts(w))
         return;
-    if (s->timed && !reach_whole(w, s->timed, w->r->databases * sizeof(uint64_t), "counts of keys whose members expire"))
+    if (s->timed && !reach_db_words(w, s->timed, "counts of keys whose members expire"))
         return;
     if (atomic_load(&w->r->locks[shard].seq) & 1)
         fault(w, "shard %u: its sequence is odd although no write is in progress", shard);
@@ -889,11 +904,11 @@ static bool
 check_region(struct shm_region *r, shm_check_entry_fn *entry, bool online, struct shm_check_result *result)
 {
     memset(result, 0, sizeof *result);
-    uint64_t of_account[SHM_DATABASES_MAX + 1];
-    struct walk w = {.r = r, .entry = entry, .result = result, .of_account = of_account};
+    struct walk w = {.r = r, .entry = entry, .result = result, .of_account = calloc(r->databases + 1, sizeof *w.of_account)};
     w.spans = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
-    if (!map_seen(&w)) {
+    if (!w.of_account || !map_seen(&w)) {
         fault(&w, "out of process memory for the check: %lu bytes", (unsigned long)((w.spans + 1) * sizeof *w.seen));
+        free(w.of_account);
         return false;
     }
     for (unsigned shard = 0; shard <= shm_region_common(r); shard++) {
@@ -904,6 +919,7 @@ check_region(struct shm_region *r, shm_check_entry_fn *entry, bool online, struc
     }
     check_spans(&w);
     unmap_seen(&w);
+    free(w.of_account);
     shm_check_slots(r, result);
     shm_check_slots_spans(r, online, result);
     return result->faults == 0;

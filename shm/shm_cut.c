@@ -120,7 +120,7 @@ static bool
 keep_all(struct shm_tx *tx, struct shm_cut *cut)
 {
     const struct shm_region *r = tx->region;
-    memset(cut->db, 0, sizeof cut->db);
+    memset(cut->db, 0, r->trees * sizeof *cut->db);
     cut->timed = 0;
     cut->epoch = atomic_load(&r->header->snapshot_epoch) + 1;
     cut->ticket = atomic_load(&r->header->ticket);

@@ -24,7 +24,7 @@ struct shm_cut {
     uint64_t timed;    /* keys whose members expire, in all databases */
     struct shm_cut_db {
         uint64_t keys, expires;
-    } db[SHM_DATABASES_MAX + 1]; /* and function libraries */
+    } db[SHM_DATABASES_MAX + 1]; /* and function libraries; a cut touches only those that the region has */
 };
 
 enum shm_cut_result {

@@ -63,7 +63,7 @@ _Static_assert(SHM_MUTEX_MORE <= 1, "what lies behind a mutex can make way for o
 #define SHM_HELD_WORDS 16u /* 1024 bits: shards + registries <= 1024 */
 #define SHM_COMMON_TREES 5u /* of the common shard, see struct shm_shard_sh */
 #define SHM_SLOTS_MAX 120u /* process slots; futex_waitv takes 128 words a call */
-#define SHM_DATABASES_MAX 1024u
+#define SHM_DATABASES_MAX 16384u
 #define SHM_KEYSLOTS 16384u /* Redis Cluster's key slots: the leading 14 bits of a key's position */
 #define SHM_KEYSLOT_BITS 14u
 
@@ -217,7 +217,7 @@ struct shm_shard_sh {
     uint64_t keeps;                /* what a running snapshot needs: list of struct shm_keep_sh; 0 without one */
     uint64_t kept_bytes;           /* about what is in used_bytes for a snapshot's old versions alone; 0 without one */
     uint64_t unlinked_bytes;       /* about what is in used_bytes for what lies on the reclaim list; 0 while that is empty */
-    uint64_t timed;                /* how many keys have members that expire: a block with a count for each database (shm_timed.h); 0: none has had */
+    uint64_t timed;                /* how many keys have members that expire: a count for each database (shm_timed.h); 0: none has had */
     uint32_t awaited;              /* keys that clients wait for, however many wait for one (shm_observe.h) */
     uint32_t awaited_needed;       /* those of them whose deletion ends a client's wait */
     /* T: span number + 1 of the first span with room, by class */

@@ -370,8 +370,9 @@ shm_region_create(struct shm_region *r, const struct shm_region_options *o, stru
     h.bytes = align_up((o->room > o->bytes ? o->room : o->bytes) + ring_room(&h), SHM_EXTENT_BYTES);
     if (!geometry(&h, o->shared_bytes) || extents_within(&h, o->bytes) < LEAST_EXTENTS)
         return fail(e, "there are %lu MB for the region, and it needs at least %lu MB for %u process slots and %u shards; enlarge /dev/shm, raise the "
-            "cgroup memory limit, or use fewer --workers or --shards", (unsigned long)(o->bytes >> 20),
-            (unsigned long)((h.off_extent_hints + LEAST_EXTENTS * ALL_BYTES_PER_EXTENT) >> 20) + 1, h.slots, h.shards);
+            "cgroup memory limit, or use fewer --workers or --shards%s", (unsigned long)(o->bytes >> 20),
+            (unsigned long)((h.off_extent_hints + LEAST_EXTENTS * ALL_BYTES_PER_EXTENT) >> 20) + 1, h.slots, h.shards,
+            shm_trees(h.shards, h.databases) * sizeof(struct shm_dbroot_sh) > SHM_EXTENT_BYTES ? ", or fewer --databases" : "");
     h.layout_crc = shm_region_geometry_crc(&h);
     if (getrandom(&h.hash_seed, sizeof h.hash_seed, 0) != sizeof h.hash_seed ||
         getrandom(h.lineage, sizeof h.lineage, 0) != sizeof h.lineage)

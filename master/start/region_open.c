@@ -155,7 +155,7 @@ static size_t
 page_bytes_for(const struct shm_region *r, const struct region_wish *w)
 {
     unsigned most = region_open_workers(r), workers = workers_for(w, shm_region_room(r));
-    return control_bytes(workers < most ? workers : most);
+    return control_bytes(workers < most ? workers : most, r->databases);
 }
 
 /* A death in the middle of an upgrade leaves the old number and this program's page. */
@@ -483,7 +483,7 @@ make(struct shm_region *r, const struct region_wish *w, const char *path, struct
     uint64_t limit = limits_region_bytes(folder);
     uint64_t bytes = w->bytes ? w->bytes : limit;
     struct shm_region_options o = {.path = path, .bytes = bytes, .room = limits_machine_bytes(), .shards = shards_for(w, bytes),
-        .databases = w->databases, .slots = slots_for(w, bytes), .shared_bytes = control_bytes(workers_for(w, bytes)), .hugepages = w->hugepages,
+        .databases = w->databases, .slots = slots_for(w, bytes), .shared_bytes = control_bytes(workers_for(w, bytes), w->databases), .hugepages = w->hugepages,
         .lineage = identity_lineage(&id, lineage) ? lineage : NULL,
         .cluster = w->cluster};
     if (!shm_region_create(r, &o, e)) {

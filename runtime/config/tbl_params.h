@@ -66,7 +66,7 @@ PARAM_NUMBER(SUPERVISED, "supervised", NULL, WORD("upstart", "systemd", "auto", 
     IMMUTABLE, SERVER,
     "Supervisor to notify when the server is ready, reloads or shuts down; auto detects it.")
 PARAM_NUMBER(DATABASES, "databases", NULL, INT(1, INT32_MAX, ""), "16", IMMUTABLE, SERVER,
-    "Number of databases that SELECT can choose; at most 1024.")
+    "Number of databases that SELECT can choose; at most 16384.")
 PARAM_NUMBER(WORKERS, "workers", NULL, INT(0, 100, "processes"), "0", ASKED | OWN, SERVER,
     "Number of processes that serve clients; 0 starts one per core. Clients stay connected when it "
     "changes.")

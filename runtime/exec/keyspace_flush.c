@@ -32,21 +32,31 @@ tell_parts(struct cmd *c, unsigned shard, unsigned db)
     return db >= c->engine->region->databases || parts_db_flushed(c->engine, shard, db);
 }
 
-/* About what a database has of a shard's memory: its share of the keys. */
 static uint64_t
-memory_of(const struct shm_region *r, unsigned shard, const struct shm_dbroot_sh *d)
+count_keys(const struct shm_region *r, unsigned shard)
 {
-    const struct shm_shard_sh *s = &r->shards[shard];
-    uint64_t others = s->kept_bytes + s->unlinked_bytes, keys = 0;
+    uint64_t keys = 0;
     for (unsigned db = 0; db < r->databases; db++)
         keys += shm_region_dbroot(r, shard, db)->tree.count;
-    return s->used_bytes > others && keys > 0
-        ? (uint64_t)((double)(s->used_bytes - others) * (double)d->tree.count / (double)keys)
+    return keys;
+}
+
+/* About what a database has of a shard's memory: its share of the shard's keys. *keys counts those
+ * that remain, so that FLUSHALL need not add them up for each database; 0: nobody has yet. */
+static uint64_t
+take_share(
+    const struct shm_region *r, unsigned shard, const struct shm_dbroot_sh *d, uint64_t *keys)
+{
+    const struct shm_shard_sh *s = &r->shards[shard];
+    uint64_t others = s->kept_bytes + s->unlinked_bytes, all = *keys ? *keys : count_keys(r, shard);
+    *keys = all > d->tree.count ? all - d->tree.count : 0;
+    return s->used_bytes > others && all > 0
+        ? (uint64_t)((double)(s->used_bytes - others) * (double)d->tree.count / (double)all)
         : 0;
 }
 
-bool
-keyspace_flush(struct cmd *c, unsigned shard, unsigned db)
+static bool
+flush_tree(struct cmd *c, unsigned shard, unsigned db, uint64_t *keys)
 {
     struct shm_dbroot_sh *d = shm_region_dbroot(c->engine->region, shard, db);
     bool taken;
@@ -57,7 +67,7 @@ keyspace_flush(struct cmd *c, unsigned shard, unsigned db)
     if (!shm_keep_flush(c->tx, shard, d, &taken))
         return false;
     if (d->tree.root &&
-        !(shm_reclaim_expect(c->tx, shard, memory_of(c->engine->region, shard, d)) &&
+        !(shm_reclaim_expect(c->tx, shard, take_share(c->engine->region, shard, d, keys)) &&
             shm_reclaim_push(c->tx, shard, shm_table_off(d->tree.root))))
         return false;
     if (!taken && d->tree.root == 0)
@@ -66,6 +76,16 @@ keyspace_flush(struct cmd *c, unsigned shard, unsigned db)
         shm_tx_set64(c->tx, &d->expires, 0) && shm_tx_set64(c->tx, &d->expiry_sum, 0) &&
         shm_timed_set(c->tx, shard, db, 0) && shm_account_flush(c->tx, shard, db) &&
         (!keyspace_counts_slots(c, db) || flush_slots(c, shard));
+}
+
+bool
+keyspace_flush(struct cmd *c, unsigned shard, unsigned from, unsigned to)
+{
+    uint64_t keys = 0;
+    for (unsigned db = from; db < to; db++)
+        if (!flush_tree(c, shard, db, &keys))
+            return false;
+    return true;
 }
 
 void

@@ -1,4 +1,4 @@
-/* keyspace_flush.h - empties one database of one shard, or everything before a load.
+/* keyspace_flush.h - empties databases of one shard, or everything before a load.
  *
  * Process: workers. Locks: the shard's, in a transaction. Crash: the transaction's.
  */
@@ -7,9 +7,10 @@
 
 #include "runtime/call/cmd.h"
 
-/* Detaches what the database has there; the housekeeper frees it in steps, once a running snapshot
- * is done with it. Parts are told (db_flushed in runtime/server/part.h). False: tx->want. */
-bool keyspace_flush(struct cmd *c, unsigned shard, unsigned db);
+/* Detaches what the databases from `from` to before `to` have there; the housekeeper frees it in
+ * steps, once a running snapshot is done with it. Parts are told (db_flushed in
+ * runtime/server/part.h). False: tx->want. */
+bool keyspace_flush(struct cmd *c, unsigned shard, unsigned from, unsigned to);
 /* Empties all shards as shm_wipe does, and tells the parts. The process that loads calls it while
  * the gate is closed, without a lock or a transaction. */
 void keyspace_wipe(struct engine *e);

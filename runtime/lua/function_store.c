@@ -140,7 +140,7 @@ function_store_flush(struct cmd *c)
         return false;
     function_store_changed(c->engine);
     for (unsigned shard = 0; shard < r->nshards; shard++)
-        if (!keyspace_flush(c, shard, shm_region_functions(r)))
+        if (!keyspace_flush(c, shard, shm_region_functions(r), shm_region_functions(r) + 1))
             return false;
     return (!restoring_is_marked(c->engine->control) || function_store_put_mark(c)) &&
         (receipts.count == 0 || function_store_put_receipts(c, &receipts));

@@ -1,30 +1,25 @@
 /* db_usage.c - see db_usage.h. */
 #include "runtime/memory/db_usage.h"
 
+#include <stdlib.h>
+
 #include "lib/base/clock.h"
 #include "runtime/exec/own_write.h"
 #include "runtime/server/control.h"
-#include "runtime/server/part.h"
 #include "runtime/server/refusals.h"
 #include "runtime/value/type_value.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/shm_check.h"
+#include "shm/shm_page.h"
 
 #define PATIENCE_US 50u /* for a shard's lock; then the next shard has its turn */
 
-/* Workers and the housekeeper add to these; a stale read is harmless. */
-struct db_counts_sh {
-    _Atomic uint64_t evicted, refused;
-};
-
-const struct part part_db_usage = {.name = "db_usage",
-    .shared = SHM_DATABASES_MAX * sizeof(struct db_counts_sh)};
-
-static struct db_counts_sh *
+static struct control_database_sh *
 counts_of(const struct engine *e, unsigned db)
 {
     xassert(db < e->region->databases);
-    return (struct db_counts_sh *)part_shared(e->control, PART_db_usage) + db;
+    char *end = (char *)e->control + shm_page_place(e->region->header).bytes;
+    return (struct control_database_sh *)(void *)end - 1 - db;
 }
 
 void
@@ -110,10 +105,16 @@ is_due(const struct shm_region *r, unsigned shard, bool wanted)
 static bool
 open_accounts(struct shm_tx *tx, unsigned shard)
 {
-    uint64_t bytes[SHM_DATABASES_MAX];
+    uint64_t *bytes = calloc(tx->region->databases, sizeof *bytes);
+    if (!bytes) {
+        tx->want = SHM_WANT_HEAP;
+        return false;
+    }
     for (unsigned db = 0; db < tx->region->databases; db++)
         bytes[db] = shm_check_db_bytes(tx->region, shard, db, type_value_check);
-    return shm_account_open(tx, shard, bytes);
+    bool ok = shm_account_open(tx, shard, bytes);
+    free(bytes);
+    return ok;
 }
 
 /* False: it is worth another try soon. A full region or a shard that is switched off is not. */

@@ -68,7 +68,7 @@ set_own_clocks(struct engine *e, uint32_t now_s)
     const struct database_limits *all = db_usage_limits(e);
     bool changes_only = false;
     if (x->clocks_seen != x->limits_seen)
-        memset(x->clocks_of, 0, sizeof x->clocks_of);
+        memset(x->clocks_of, 0, e->region->trees);
     x->clocks_seen = x->limits_seen;
     for (const struct database_limit *own = all->at; own < all->at + all->n; own++) {
         const struct evict_rule *p = evict_policy_of(e, own);

@@ -192,11 +192,18 @@ control_gauge_add(_Atomic uint64_t *gauge, int64_t by)
     atomic_store_explicit(gauge, now + (uint64_t)by, memory_order_relaxed);
 }
 
-/* Bytes of the page with this many workers: the struct, and behind it the pieces of all parts (part.h). */
+/* A database's counters. Workers and the housekeeper add to them; a stale read is harmless. They stand at the page's end, the last
+ * database first, so that their place does not depend on the number of workers. */
+struct control_database_sh {
+    _Atomic uint64_t evicted, refused;
+};
+
+/* Bytes of the page with this many workers: the struct, behind it the pieces of all parts (part.h), and the databases' counters. */
 static inline size_t
-control_bytes(unsigned workers)
+control_bytes(unsigned workers, unsigned databases)
 {
-    return part_places.workers + workers * part_places.worker;
+    return part_places.workers + workers * part_places.worker +
+        databases * sizeof(struct control_database_sh);
 }
 /* A member of control_slot_sh over all slots, by its offset; a total counts from the last CONFIG RESETSTAT on. */
 uint64_t control_sum(const struct control_sh *c, size_t member);

@@ -41,8 +41,10 @@ engine_open(struct engine *e, struct shm_region *r, unsigned slot)
         return false;
     if (test_record_seed() != 0)
         seed_for_test(e);
-    if (parts_open(e))
+    e->exec.clocks_of = calloc(r->trees, sizeof *e->exec.clocks_of);
+    if (e->exec.clocks_of && parts_open(e))
         return true;
+    free(e->exec.clocks_of);
     shm_tx_close(&e->tx);
     return false;
 }
@@ -56,6 +58,7 @@ engine_close(struct engine *e)
     buf_destroy(&e->called);
     buf_destroy(&e->event_channel);
     shm_tx_close(&e->tx);
+    free(e->exec.clocks_of);
     free(e->exec.keys);
     free(e->exec.inner_keys);
     free(e->exec.ready);

@@ -167,8 +167,8 @@ struct exec_state {
     struct database_limits limits;       /* database-limit, as db_usage_limits has read it, */
     uint64_t limits_seen;                /* at this generation of the parameters + 1 */
     uint64_t clocks_seen;                /* limits_seen when clocks_of was filled */
-    /* by database, and for function libraries: its index in `clock` */
-    uint8_t clocks_of[SHM_DATABASES_MAX + 1];
+    /* by database, and for function libraries: its index in `clock`; owned */
+    uint8_t *clocks_of;
     struct change_events *change_events; /* exec/change_events.h; owned */
     uint64_t dropped_entries; /* change_stream_dropped_entries not yet added to the statistics */
 };

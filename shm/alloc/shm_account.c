@@ -149,8 +149,9 @@ correct_live(struct shm_tx *tx, unsigned shard)
     const struct shm_region *r = tx->region;
     if (!first_block(r, shard)->estimated || !shm_account_is_settled(r, shard))
         return true;
+    struct shm_account_sh *account = NULL;
     for (unsigned row = 0; row < r->databases; row++) {
-        struct shm_account_sh *account = shm_account_row(r, shard, row);
+        account = row % SHM_ACCOUNTS_PER_BLOCK ? account + 1 : shm_account_row(r, shard, row);
         if (!set_live(tx, account, (int64_t)account->bytes))
             return false;
     }

@@ -73,8 +73,8 @@ next_database(struct big *b, const struct shm_region *r)
     b->found.n = 0;
     b->last_kinds = b->kinds;
     memset(&b->kinds, 0, sizeof b->kinds);
-    memcpy(b->last_db_bytes, b->db_bytes, sizeof b->db_bytes);
-    memset(b->db_bytes, 0, sizeof b->db_bytes);
+    memcpy(b->last_db_bytes, b->db_bytes, r->databases * sizeof *b->db_bytes);
+    memset(b->db_bytes, 0, r->databases * sizeof *b->db_bytes);
 }
 
 /* Entries of one shard, under its lock. False: it is not to be had now. */

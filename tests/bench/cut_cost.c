@@ -204,7 +204,7 @@ main(int argc, char **argv)
     struct shm_error e;
     snprintf(path, sizeof path, "/dev/shm/kvstash-bench-%d", (int)getpid());
     struct shm_region_options o = {.path = path, .bytes = 2ull << 30, .shards = 64, .databases = 16, .slots = 4,
-        .shared_bytes = control_bytes(1), .hugepages = SHM_HUGEPAGES_AUTO};
+        .shared_bytes = control_bytes(1, 16), .hugepages = SHM_HUGEPAGES_AUTO};
     if (!shm_region_create(&region, &o, &e)) {
         fprintf(stderr, "%s\n", e.text);
         return 1;

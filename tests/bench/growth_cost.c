@@ -274,7 +274,7 @@ open_region(void)
     struct shm_error e;
     snprintf(path, sizeof path, "/dev/shm/kvstash-bench-%d", (int)getpid());
     struct shm_region_options o = {.path = path, .bytes = REGION_BYTES, .shards = 64, .databases = 16, .slots = 4,
-        .shared_bytes = control_bytes(1), .hugepages = SHM_HUGEPAGES_AUTO};
+        .shared_bytes = control_bytes(1, 16), .hugepages = SHM_HUGEPAGES_AUTO};
     if (!shm_region_create(&region, &o, &e)) {
         fprintf(stderr, "%s\n", e.text);
         return false;

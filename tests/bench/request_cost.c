@@ -141,7 +141,7 @@ open_engine(void)
         .shards = 64,
         .databases = 16,
         .slots = 4,
-        .shared_bytes = control_bytes(1)};
+        .shared_bytes = control_bytes(1, 16)};
     if (!shm_region_create(&region, &options, &error)) {
         fprintf(stderr, "%s\n", error.text);
         return false;

@@ -100,7 +100,7 @@ rig_open(struct rig *k, unsigned extents)
         .shards = 4,
         .databases = 3,
         .slots = RIG_SLOTS,
-        .shared_bytes = control_bytes(RIG_SLOTS),
+        .shared_bytes = control_bytes(RIG_SLOTS, 3),
         .hugepages = SHM_HUGEPAGES_NEVER};
     k->page = mmap(
         NULL, sizeof *k->page, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);

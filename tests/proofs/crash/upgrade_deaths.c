@@ -67,8 +67,8 @@ start(unsigned workers, uint64_t die)
         shm_region_reset_locks(&r);
         shm_crash_arm(die);
         bool done = r.header->core_version < SHM_CORE_COMMON
-            ? shm_upgrade(&r, control_bytes(workers), control_lasts_take, &e)
-            : shm_page_renew(&r, control_bytes(workers), control_lasts_take, &e);
+            ? shm_upgrade(&r, control_bytes(workers, r.databases), control_lasts_take, &e)
+            : shm_page_renew(&r, control_bytes(workers, r.databases), control_lasts_take, &e);
         if (!done)
             fail("upgrade", e.text);
         shm_crash_arm(0);

@@ -23,7 +23,7 @@ __wrap_clock_ms(void)
 static void
 begin(void)
 {
-    size_t bytes = (control_bytes(WORKERS) + 63) / 64 * 64;
+    size_t bytes = (control_bytes(WORKERS, 0) + 63) / 64 * 64;
     engine.control = aligned_alloc(64, bytes);
     cr_assert(engine.control);
     memset(engine.control, 0, bytes);

@@ -34,7 +34,7 @@ bench_open(struct bench *b)
     struct shm_error e;
     memset(b, 0, sizeof *b);
     struct shm_region_options o = {.path = SHM_UNNAMED, .bytes = 256u << 20, .shards = 4, .databases = 4, .slots = 2,
-        .shared_bytes = control_bytes(2), .hugepages = SHM_HUGEPAGES_NEVER};
+        .shared_bytes = control_bytes(2, 4), .hugepages = SHM_HUGEPAGES_NEVER};
     cr_assert(shm_region_create(&b->region, &o, &e), "%s", e.text);
     cr_assert_eq(shm_region_commit(&b->region, 24), 24);
     shm_region_limit(&b->region, 24);

@@ -31,7 +31,7 @@ wake(void *arg, unsigned slot, uint32_t wanted)
 static void
 begin(void)
 {
-    size_t bytes = (control_bytes(SLOT + 1) + 63) / 64 * 64;
+    size_t bytes = (control_bytes(SLOT + 1, 0) + 63) / 64 * 64;
     engine.control = aligned_alloc(64, bytes);
     cr_assert(engine.control);
     memset(engine.control, 0, bytes);
