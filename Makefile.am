@@ -22,7 +22,7 @@ dist_docpages_DATA = \
 # The manual links to these for rare cases.
 nobase_dist_doc_DATA = \
 	cli/README.md command/README.md master/README.md persist/README.md replication/README.md \
-	runtime/config/README.md runtime/exec/README.md runtime/long/README.md runtime/lua/README.md \
+	runtime/acl/README.md runtime/config/README.md runtime/exec/README.md runtime/long/README.md runtime/lua/README.md \
 	runtime/memory/README.md search/README.md sentinel/README.md telemetry/README.md tests/bench/README.md \
 	types/json/README.md types/series/README.md types/sketch/README.md types/vector/README.md worker/README.md
 docreferencedir = $(docpagesdir)/reference

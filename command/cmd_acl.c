@@ -3,7 +3,7 @@
  * SETUSER, DELUSER: the user is read, changed and put back in one transaction under the lock of the
  * users, so two changes at once are one after the other. Then the command waits for all workers
  * (acl_users_await): once it has answered, nobody acts on what was before, and whoever had to be
- * closed is.
+ * closed is. acl_change.h adds what acl-replicate needs.
  *
  * Process: workers. Locks: CHANNELS. Crash: the transaction's; who was not answered may find
  * either.
@@ -15,11 +15,11 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "command/acl_change.h"
 #include "runtime/acl/acl_audit.h"
 #include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_users.h"
 #include "types/common/cmd_rows.h"
-#include "runtime/exec/cmd_enter.h"
 
 #define PASSWORD_BITS 256
 #define PASSWORD_BITS_MAX 4096
@@ -162,14 +162,15 @@ change(struct cmd *c, const struct resp_arg *name, const struct rules *r, bool *
 
 /* The whole transaction, and nothing but it. False: an error was replied, or tx->want. */
 static bool
-change_user(struct cmd *c, const struct resp_arg *name, const struct rules *r, bool *is_new)
+change_user(struct cmd *c, const struct resp_arg *name, const struct rules *r, bool *must_wait)
 {
-    if (!shm_tx_begin(c->tx))
+    struct acl_change tx;
+    bool is_new = false;
+    if (!acl_change_begin(c, &tx) || !acl_change_end(c, &tx, change(c, name, r, &is_new)))
         return false;
-    if (acl_store_enter(c->engine) && change(c, name, r, is_new))
-        return cmd_commit(c);
-    shm_tx_abort(c->tx);
-    return false;
+    /* Nobody is logged in as a new user, so no worker has to look at its clients. */
+    *must_wait = !is_new || tx.replicates;
+    return true;
 }
 
 static bool
@@ -182,12 +183,10 @@ is_name(const struct resp_arg *a)
 }
 
 void
-cmd_acl_answer(struct cmd *c, int64_t removed)
+cmd_acl_answer(struct cmd *c)
 {
     struct session *s = c->session;
-    if (!s->awaits)
-        s->awaits_reply = removed;
-    if (!acl_users_await(c))
+    if (!acl_change_await(c))
         return;
     if (s->awaits_reply < 0)
         resp_out_ok(c->out);
@@ -202,7 +201,7 @@ cmd_acl_setuser(struct cmd *c)
 {
     struct rules r;
     if (c->session->awaits) {
-        cmd_acl_answer(c, -1);
+        cmd_acl_answer(c);
         return;
     }
     if (!is_name(&c->argv[2])) {
@@ -211,15 +210,15 @@ cmd_acl_setuser(struct cmd *c)
     }
     if (!take_rules(c, 3, &r))
         return;
-    bool is_new, ok = change_user(c, &c->argv[2], &r, &is_new);
+    bool must_wait, ok = change_user(c, &c->argv[2], &r, &must_wait);
     const struct acl_rule name = {cmd_arg(c, 2), cmd_arg_len(c, 2)};
     if (ok)
         acl_audit_change(c->engine, c->session, &name, r.given, r.n);
     forget_rules(&r);
-    if (ok && is_new) /* nobody is logged in as him, so no worker has to look at its clients */
-        resp_out_ok(c->out);
+    if (ok && must_wait)
+        cmd_acl_answer(c);
     else if (ok)
-        cmd_acl_answer(c, -1);
+        resp_out_ok(c->out);
 }
 
 /* ---- DELUSER --------------------------------------------------------------------------------- */
@@ -237,15 +236,15 @@ remove_all(struct cmd *c, int64_t *removed)
             acl_audit(c->engine, c->session, "removed", NULL,
                 &(struct acl_rule){cmd_arg(c, i), cmd_arg_len(c, i)});
     }
-    return *removed > 0;
+    return true;
 }
 
 void
 cmd_acl_deluser(struct cmd *c)
 {
-    int64_t removed;
+    struct acl_change tx;
     if (c->session->awaits) {
-        cmd_acl_answer(c, 0);
+        cmd_acl_answer(c);
         return;
     }
     for (int i = 2; i < c->argc; i++)
@@ -254,19 +253,18 @@ cmd_acl_deluser(struct cmd *c)
             cmd_error(c, "ERR The 'default' user cannot be removed");
             return;
         }
-    if (!shm_tx_begin(c->tx))
+    if (!acl_change_begin(c, &tx))
         return;
     unsigned before = acl_audit_noted();
-    if (acl_store_enter(c->engine) && remove_all(c, &removed)) {
-        if (cmd_commit(c))
-            cmd_acl_answer(c, removed);
-        else
-            acl_audit_undo(before);
+    const bool ok = remove_all(c, &tx.reply);
+    /* The user may be absent by a change that nobody has confirmed yet, so that reply waits too. */
+    const bool is_idle = ok && tx.reply == 0 && !tx.replicates;
+    if (acl_change_end(c, &tx, ok && !is_idle)) {
+        cmd_acl_answer(c);
         return;
     }
-    shm_tx_abort(c->tx);
     acl_audit_undo(before);
-    if (c->tx->want == SHM_WANT_NOTHING)
+    if (is_idle)
         resp_out_int(c->out, 0);
 }
 

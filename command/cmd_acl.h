@@ -12,8 +12,9 @@ command_fn cmd_acl_cat, cmd_acl_deluser, cmd_acl_dryrun, cmd_acl_genpass, cmd_ac
 
 /* Adds the users' lines. False: no memory. */
 bool cmd_acl_lines(struct cmd *c, struct buf *to);
-/* After a change: replies when all workers know, -1: +OK, else the number. To be called at once when the
- * command is run again. The client that has removed its own user is closed behind the reply. */
-void cmd_acl_answer(struct cmd *c, int64_t number);
+/* After acl_change_end: replies when the change is in force, +OK for a `reply` of -1. To be called
+ * at once when the command is run again. The client that has removed its own user is closed behind
+ * the reply. */
+void cmd_acl_answer(struct cmd *c);
 
 #endif

@@ -14,8 +14,8 @@
 #include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/acl/acl_users.h"
+#include "command/acl_change.h"
 #include "command/cmd_acl.h"
-#include "runtime/exec/cmd_enter.h"
 #include "runtime/server/errand.h"
 #include "runtime/server/order.h"
 
@@ -91,7 +91,7 @@ keep_password(struct engine *e, struct acl_user *first)
 static bool
 put_all(struct engine *e, const struct acl_file *f, const struct acl_user *first)
 {
-    if (!acl_store_enter(e) || !acl_store_clear(e))
+    if (!acl_store_clear(e))
         return false;
     for (unsigned i = 0; i < f->n; i++) {
         if (f->user[i] != first)
@@ -114,13 +114,8 @@ take(struct cmd *c, const struct acl_file *f)
     }
     first->id = acl_start_find(ACL_DEFAULT, strlen(ACL_DEFAULT))->id;
     keep_password(c->engine, first);
-    bool ok = shm_tx_begin(c->tx);
-    if (ok && put_all(c->engine, f, first))
-        ok = cmd_commit(c);
-    else if (ok) {
-        shm_tx_abort(c->tx);
-        ok = false;
-    }
+    struct acl_change tx;
+    bool ok = acl_change_begin(c, &tx) && acl_change_end(c, &tx, put_all(c->engine, f, first));
     if (!named)
         acl_user_free(first);
     return ok;
@@ -152,7 +147,7 @@ cmd_acl_load(struct cmd *c)
     char name[PARAM_TEXT_MAX];
     int error;
     if (c->session->awaits && order_awaited(c->session) != ORDER_ERRAND) {
-        cmd_acl_answer(c, -1);
+        cmd_acl_answer(c);
         return;
     }
     if (!has_file(c))
@@ -165,7 +160,7 @@ cmd_acl_load(struct cmd *c)
         else if (load(c, &text)) {
             acl_audit(
                 c->engine, c->session, "loaded", NULL, &(struct acl_rule){name, strlen(name)});
-            cmd_acl_answer(c, -1);
+            cmd_acl_answer(c);
         }
     }
     buf_destroy(&text);

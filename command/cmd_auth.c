@@ -8,19 +8,25 @@
 
 #include "runtime/acl/acl_audit.h"
 #include "runtime/acl/acl_check.h"
+#include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_log.h"
 #include "runtime/clients/clients.h"
 #include "types/common/cmd_rows.h"
 
 static const struct resp_arg default_name = {.data = ACL_DEFAULT, .len = sizeof ACL_DEFAULT - 1};
 
-/* The password is hashed in any case, so that the time does not tell which users there are. */
+/* The password is hashed in any case, so that the time does not tell which users there are.
+ * A server that was down while the links' password changed needs those links to learn of that. */
 static bool
-lets_in(const struct acl_user *u, const struct resp_arg *password)
+lets_in(struct engine *e, const struct acl_user *u, const struct resp_arg *name,
+    const struct resp_arg *password)
 {
     static const struct acl_user nobody = {.flags = ACL_USER_OFF};
     const struct acl_user *who = u ? u : &nobody;
     bool fits = acl_user_has_password(who, password->data, password->len);
+    fits = fits ||
+        acl_list_is_own_login(e, (struct user_text){name->data, name->len},
+            (struct user_text){password->data, password->len});
     return (fits | ((who->flags & ACL_USER_NOPASS) != 0)) && !(who->flags & ACL_USER_OFF);
 }
 
@@ -39,7 +45,7 @@ cmd_auth_login(struct cmd *c, const struct resp_arg *name, const struct resp_arg
     name = name ? name : &default_name;
     const struct acl_rule who = {name->data, name->len};
     struct acl_user *u = acl_users_take(c->engine, name->data, name->len);
-    if (!lets_in(u, password)) {
+    if (!lets_in(c->engine, u, name, password)) {
         acl_users_drop(c->engine, u);
         acl_log_add(c->engine, c->session, ACL_DENIED_AUTH, c->inside ? ACL_IN_MULTI : ACL_TOPLEVEL,
             cmd_arg(c, 0), cmd_arg_len(c, 0), name->data, name->len);

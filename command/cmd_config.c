@@ -12,6 +12,8 @@
 #include <sys/resource.h>
 
 #include "runtime/acl/acl_audit.h"
+#include "command/acl_change.h"
+#include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_require.h"
 #include "runtime/acl/acl_store.h"
 #include "lib/base/glob.h"
@@ -317,6 +319,9 @@ follow_password(struct cmd *c)
 void
 cmd_config_set(struct cmd *c)
 {
+    const bool replicates_users = acl_list_is_on(c->engine);
+    if (!acl_change_requirepass(c))
+        return;
     if (c->session->awaits && order_awaited(c->session) != ORDER_TRY_CONFIG) {
         await_others(c);
         return;
@@ -342,7 +347,7 @@ cmd_config_set(struct cmd *c)
             c->session->awaits = 0;
         return;
     }
-    if (!follow_password(c)) {
+    if (!replicates_users && !follow_password(c)) {
         c->session->awaits = 0; /* of the master: else nothing but its answer would be waited for */
         return;
     }
@@ -386,7 +391,9 @@ rewrite(struct cmd *c, enum errand_kind kind)
         return;
     }
     buf_init(&users);
-    if (!c->session->awaits && acl_store_changes(c->engine) > 0 && !config_yes(c->engine, PARAM_ACLFILE) && !cmd_acl_lines(c, &users))
+    /* Replicated users have a file of their own, and the configured ones are the way back in. */
+    const bool has_users = !config_yes(c->engine, PARAM_ACLFILE) && !acl_list_is_on(c->engine);
+    if (!c->session->awaits && acl_store_changes(c->engine) > 0 && has_users && !cmd_acl_lines(c, &users))
         cmd_error(c, "ERR out of process memory for the users");
     else if (errand_run(c, kind, &users, &error)) {
         if (error)

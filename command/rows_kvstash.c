@@ -1,5 +1,6 @@
 /* rows_kvstash.c - KVSTASH, with which kvstash-sentinel speaks to servers; redis-server has no such
  * command. How rows are written: call/command_row.h. */
+#include "command/acl_change.h"
 #include "command/cmd_restore.h"
 #include "replication/cluster/fanout_part.h"
 #include "runtime/clients/cmd_pubsub.h"
@@ -272,6 +273,19 @@ const struct command_row command_rows_kvstash[] = {
             ARG("result", ONEOF, .flags = ARG_OPTIONAL,
                 ARGS(TOKEN("done", "DONE"), TOKEN("failed", "FAILED"))),
             ARG("text", STRING, .flags = ARG_OPTIONAL))},
+    {.name = "kvstash|users",
+        .run = cmd_kvstash_users,
+        .arity = -2,
+        .flags = DATA_FLAGS | CMD_LOADING | CMD_STALE,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(N) for N users",
+        .summary = "Reports or replaces this node's replicated users, for the node's agent.",
+        ARGS(ARG("operation", ONEOF, .flags = ARG_OPTIONAL,
+            ARGS(TOKEN("list", "LIST"),
+                ARG("take", BLOCK,
+                    ARGS(ARG("users", STRING, .token = "TAKE"),
+                        TOKEN("force", "FORCE", .flags = ARG_OPTIONAL))))))},
     {.name = "kvstash|writepart",
         .run = cmd_kvstash_part,
         .arity = -6,

@@ -32,6 +32,7 @@
 #include "replication/cluster/cluster.h"
 #include "master/settings/carried.h"
 #include "master/settings/carried_users.h"
+#include "master/settings/filed_users.h"
 #include "master/supervise/children.h"
 #include "master/start/data_dir.h"
 #include "master/settings/features.h"
@@ -235,6 +236,7 @@ fill_control(void)
     c->descriptors = limits_own_descriptors(&settings);
     c->ns_per_tick = ticks_measure();
     bool users_stay = carried_users_begin(c, &settings.values, handover_has_come());
+    filed_users_begin(c, &settings, data.backup.checksum != 0);
     if (handover_has_come() && !users_stay)
         log_open_access();
     limits_publish(&region, c);
@@ -575,6 +577,7 @@ static void
 start(struct serve *s)
 {
     int lock_fd;
+    char error[SETTINGS_ERROR_MAX];
     if (settings_number(&settings, PARAM_DAEMONIZE) && !handover_has_come() && !daemon_begin())
         refuse("cannot daemonize: failed to create a process or pipe");
     serve_hold_signals();
@@ -591,6 +594,8 @@ start(struct serve *s)
         log_notice("this is a temporary server, which turns the backup of --restore-from into a snapshot");
     notices_settings(&settings);
     notices_status_page(&settings);
+    if (!filed_users_read(&settings, error))
+        refuse(error);
     if (!handover_has_come()) /* else the region says which users count */
         log_open_access();
     if (allowed_missing()[0])

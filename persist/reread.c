@@ -17,6 +17,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/kept.h"
 #include "lib/base/log/log.h"
+#include "runtime/lua/users_library.h"
 #include "runtime/clients/waiting_kept.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/watch/interest.h"
@@ -259,6 +260,7 @@ run(struct reread *r, const struct buf *waiting)
     if (wants(r, LOADING_RELOAD_COPY)) {
         log_notice("full sync: %u processes loaded %lu keys in %.3f seconds", r->loader.parts, (unsigned long)r->loader.keys,
             loading_progress(r->sh).passed_s);
+        users_library_note_full_sync(&r->p->engine);
         aof_begin_anew(r->p->aof);
     }
     if (!wants(r, LOADING_RELOAD_COPY | LOADING_RELOAD_LOG)) /* if the file is a backup, the next start must not load it a second time */

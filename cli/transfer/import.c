@@ -24,6 +24,7 @@
 #include "lib/format/rdb_module.h"
 #include "lib/format/restore_mark.h"
 #include "lib/format/restore_receipts.h"
+#include "lib/resp/user_list.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -100,7 +101,7 @@ is_word(const struct resp_arg *word, const char *text)
     return word->len == strlen(text) && strncasecmp(word->data, text, word->len) == 0;
 }
 
-/* A log has the mark and the receipts of a restore, which a server takes only from its primary. */
+/* A log has the mark and the receipts of a restore, and users, which a server takes only from its primary. */
 static bool
 skips_restore_step(struct import *m, const struct item *item)
 {
@@ -112,7 +113,9 @@ skips_restore_step(struct import *m, const struct item *item)
     const bool ends = is_command && is_word(&item->argv[1], "delete") && restore_mark_is_name(last->data, last->len);
     struct restore_receipts receipts;
     m->is_marked = marks || (m->is_marked && !ends);
-    return marks || ends || restore_receipts_read(&receipts, last->data, last->len);
+    const bool has_users = user_list_is_library((struct user_text){last->data, last->len}) ||
+        (is_command && is_word(&item->argv[1], "delete") && user_list_is_library_name(last->data, last->len));
+    return marks || ends || has_users || restore_receipts_read(&receipts, last->data, last->len);
 }
 
 /* One item, or a line that cannot be read. False: the end, with *why, or NULL if all is done. */

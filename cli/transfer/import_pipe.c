@@ -17,6 +17,7 @@
 #include "cli/transfer/value_commands.h"
 #include "lib/format/aof_check.h"
 #include "lib/format/restore_receipts.h"
+#include "lib/resp/user_list.h"
 
 #define TEXT_MAX 256u
 #define EXISTS "the key exists (use --replace or --skip-existing)"
@@ -367,7 +368,8 @@ put_function(struct import_pipe *p, const struct item *item)
     struct import_open open = { .purpose = IMPORT_FUNCTION, .place = item->place };
     struct resp_arg word[4] = { import_text("FUNCTION"), import_text("LOAD"), import_text("REPLACE") };
     struct restore_receipts receipts;
-    if (restore_receipts_read(&receipts, item->value.data, item->value.len))
+    if (restore_receipts_read(&receipts, item->value.data, item->value.len) ||
+        user_list_is_library((struct user_text){item->value.data, item->value.len}))
         return true; /* they belong to the servers that wrote the file */
     int argc = p->o->replace ? 4 : 3;
     word[argc - 1] = item->value;

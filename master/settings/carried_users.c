@@ -5,6 +5,7 @@
 
 #include "lib/base/log/log.h"
 #include "lib/acl/acl_file.h"
+#include "master/settings/filed_users.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/acl/acl_store.h"
 #include "runtime/server/control.h"
@@ -131,7 +132,12 @@ carried_users_begin(struct control_sh *c, const struct config_sh *next, bool upg
     acl_store_begin(c, upgraded, edits);
     if (acl_shared(c)->changes == 0)
         return false;
-    log_kept(edits);
+    if (filed_users_count()) {
+        acl_shared(c)->edits = 0;
+        acl_items_clear(acl_start_edited());
+    } else {
+        log_kept(edits);
+    }
     return true;
 }
 

@@ -54,7 +54,7 @@ make_temporary(struct settings *s, const char *work)
 {
     static const enum param_id zero[] = {PARAM_PORT, PARAM_TLS_PORT, PARAM_LEADER_PORT,
         PARAM_DAEMONIZE, PARAM_APPENDONLY, PARAM_REGION_KEEP, PARAM_TLS_REPLICATION,
-        PARAM_OTEL_TRACES_EXPORTER};
+        PARAM_OTEL_TRACES_EXPORTER, PARAM_ACL_REPLICATE};
     static const enum param_id empty[] = {PARAM_UNIXSOCKET, PARAM_PIDFILE, PARAM_REGION,
         PARAM_REPLICAOF, PARAM_QUORUM_MEMBERS, PARAM_GROUP, PARAM_PROMETHEUS_LISTEN};
     for (size_t i = 0; i < sizeof zero / sizeof zero[0]; i++)

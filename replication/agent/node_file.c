@@ -172,6 +172,8 @@ put_facts(struct facts *f)
         (long)config_number(f->e, PARAM_CLUSTER_REPLICA_VALIDITY_FACTOR),
         config_yes(f->e, PARAM_CLUSTER_ALLOW_REPLICA_MIGRATION) ? "yes" : "no",
         (long)config_number(f->e, PARAM_CLUSTER_MIGRATION_BARRIER));
+    buf_printf(
+        f->to, "fact replicates-users %s\n", config_yes(f->e, PARAM_ACL_REPLICATE) ? "yes" : "no");
     config_read_login(f->e, user, password);
     buf_append_str(f->to, "fact user");
     put_word(f, user);

@@ -225,6 +225,28 @@ cluster_tasks_change_catalog(struct cmd *c, uint64_t digest, const struct buf *c
     buf_destroy(&word);
 }
 
+bool
+cluster_tasks_change_users(struct cmd *c, uint64_t version, const struct buf *change)
+{
+    struct buf word = {0};
+    if (change->len > (size_t)CLUSTER_TASK_ANSWER / 4 * 3) {
+        cmd_error(c,
+            "ERR In a cluster the users that one command changes are limited to 48 KiB: change "
+            "fewer at a time");
+        return false;
+    }
+    if (change->len > 0)
+        base64_encode(&word, change->data, change->len);
+    if (buf_failed(&word) || buf_failed(change)) {
+        c->tx->want = SHM_WANT_HEAP;
+    } else {
+        c->session->awaits = add_long(c->engine, &word, "USERS %" PRIu64, version);
+        c->again = c->session->awaits == 0; /* all places are taken */
+    }
+    buf_destroy(&word);
+    return c->session->awaits != 0;
+}
+
 static void
 reply_unless_outdated(struct cmd *c, const char *text)
 {

@@ -62,6 +62,9 @@ enum cluster_task_state cluster_tasks_take(struct engine *e, uint64_t id);
 /* Members of struct fanout. The task is CATALOG digest [the command in base64]. */
 void cluster_tasks_change_catalog(struct cmd *c, uint64_t digest, const struct buf *command);
 void cluster_tasks_await_catalog(struct cmd *c);
+/* The task USERS version [the change in base64]; cluster_tasks_wait_for gets its answer. False: an
+ * error was replied, or the command runs again. */
+bool cluster_tasks_change_users(struct cmd *c, uint64_t version, const struct buf *change);
 
 command_fn cmd_kvstash_task;
 

@@ -6,13 +6,11 @@
 #include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_store.h"
 
-static bool
-change(struct engine *e, const char *password, size_t len)
+bool
+acl_require_put(struct engine *e, const char *password, size_t len)
 {
     struct acl_user *u;
     uint64_t seen;
-    if (!acl_store_enter(e))
-        return false;
     if (acl_store_read(e, ACL_DEFAULT, strlen(ACL_DEFAULT), &u, &seen) != ACL_FOUND) {
         e->tx.want = SHM_WANT_HEAP; /* he cannot be removed */
         return false;
@@ -28,7 +26,7 @@ acl_require(struct engine *e, const char *password, size_t len)
 {
     if (!shm_tx_begin(&e->tx))
         return false;
-    if (change(e, password, len))
+    if (acl_store_enter(e) && acl_require_put(e, password, len))
         return shm_tx_commit(&e->tx);
     shm_tx_abort(&e->tx);
     return false;

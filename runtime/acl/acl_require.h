@@ -14,5 +14,7 @@ struct engine;
 /* The default user has this password and no other; an empty one: he needs none. False: not now, it
  * is to be called again; the transaction's `want` says what for. */
 bool acl_require(struct engine *e, const char *password, size_t len);
+/* The same in a transaction that has called acl_store_enter. */
+bool acl_require_put(struct engine *e, const char *password, size_t len);
 
 #endif

@@ -87,19 +87,13 @@ copy_value(const struct engine *e, const struct shm_entry_sh *entry, struct buf 
 /* The rules were written by acl_text.c: what is wrong with them can only be a want of memory, or a
  * name that a later version of the server knew. Such a rule may forbid something, so its user is
  * switched off. */
-static struct acl_user *
-make(const char *name, size_t len, const struct buf *record)
+struct acl_user *
+acl_store_make_user(const char *name, size_t len, const char *rules, size_t rules_len)
 {
-    struct head head;
     struct acl_user *u = acl_user_new(name, len, false);
     if (!u)
         return NULL;
-    memcpy(&head, record->data, sizeof head);
-    u->id = head.id;
-    u->revoked = head.revoked;
-    u->changed = head.changed;
-    enum acl_wrong wrong = acl_rules_apply_text(
-        u, record->data + sizeof head, record->len - sizeof head);
+    enum acl_wrong wrong = acl_rules_apply_text(u, rules, rules_len);
     if (wrong == ACL_WRONG_NAME)
         acl_rules_apply(u, "reset", strlen("reset"), false);
     if (wrong == ACL_WRONG_MEMORY)
@@ -108,6 +102,21 @@ make(const char *name, size_t len, const struct buf *record)
         return u;
     acl_user_free(u);
     return NULL;
+}
+
+static struct acl_user *
+make(const char *name, size_t len, const struct buf *record)
+{
+    struct head head;
+    struct acl_user *u = acl_store_make_user(
+        name, len, record->data + sizeof head, record->len - sizeof head);
+    if (!u)
+        return NULL;
+    memcpy(&head, record->data, sizeof head);
+    u->id = head.id;
+    u->revoked = head.revoked;
+    u->changed = head.changed;
+    return u;
 }
 
 enum acl_found
@@ -206,6 +215,7 @@ acl_store_list(struct engine *e, struct acl_lines *l)
     buf_init(&l->bytes);
     channels_lock(e);
     l->changes = acl_shared(e->control)->changes;
+    l->version = acl_shared(e->control)->version;
     if (l->changes > 0)
         gather_stored(e, l);
     else
@@ -302,7 +312,9 @@ acl_store_enter(struct engine *e)
     uint64_t *changes = &acl_shared(e->control)->changes;
     if (!channels_enter(e))
         return false;
-    bool first = *changes == 0, ok = shm_tx_set64(&e->tx, changes, *changes + 1);
+    bool first = *changes == 0,
+         ok = shm_tx_set64(&e->tx, changes, *changes + 1) &&
+        shm_tx_set64(&e->tx, &acl_shared(e->control)->version, 0);
     if (first && ok)
         ok = acl_store_clear(e);
     for (unsigned i = 0; first && ok && i < acl_start_count(); i++)

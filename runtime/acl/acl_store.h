@@ -9,7 +9,7 @@
  * The records end with the server, though the region may be kept: as with redis-server, a start has
  * the users of its configuration, and what ACL SETUSER made lasts if ACL SAVE or CONFIG REWRITE
  * wrote it down. An upgrade in place keeps the records, and replaces only those users whom somebody
- * has edited in the configuration (acl_start.h).
+ * has edited in the configuration (acl_start.h). With acl-replicate, acl_list.h has other rules.
  *
  * Process: workers, housekeeper; the master calls acl_store_begin.
  * Locks: the common shard's, CHANNELS (channels.h). Crash: class T.
@@ -29,12 +29,24 @@ enum acl_edits {
         1 << 2, /* an old version does not say what it has read: nothing is applied */
 };
 
+/* What becomes of a list of users that a load has brought with the data. */
+enum acl_loaded {
+    ACL_LOADED_IGNORED,
+    ACL_LOADED_IF_NEWER, /* it is from the server's own files or region */
+    ACL_LOADED_COUNTS,   /* it is from the primary */
+};
+
 /* The part of the control page. */
 struct acl_sh {
     uint64_t changes; /* T, under CHANNELS: of users; 0: they are those of the start */
     uint64_t edits;   /* T, under CHANNELS: enum acl_edits that the records still lack */
     /* S: the change up to which a worker has closed whom it had to */
     _Atomic uint64_t swept[SHM_SLOTS_MAX];
+    /* ---- acl-replicate. A stale read of these only delays the housekeeper. ---- */
+    uint64_t version; /* T, under CHANNELS: of the list that the users are; 0: they are no list */
+    uint64_t sent;    /* T, under CHANNELS: 1 if the data and the stream have that list */
+    uint64_t loaded;  /* T, under CHANNELS: enum acl_loaded */
+    _Atomic uint64_t filed; /* the housekeeper's: the change up to which it has written the file */
 };
 static inline struct acl_sh *
 acl_shared(const struct control_sh *c)
@@ -62,6 +74,10 @@ enum acl_found { ACL_FOUND, ACL_ABSENT, ACL_NO_MEMORY };
 enum acl_found acl_store_read(
     struct engine *e, const char *name, size_t len, struct acl_user **u, uint64_t *seen);
 
+/* A new user with rules as acl_text.h writes them. NULL: no memory. */
+struct acl_user *acl_store_make_user(
+    const char *name, size_t len, const char *rules, size_t rules_len);
+
 /* All, in the order of their names. */
 struct acl_line {
     const char *name, *rules;
@@ -72,6 +88,7 @@ struct acl_lines {
     size_t n;
     struct buf bytes; /* that they point to */
     uint64_t changes; /* how many there had been: later lines have a greater number */
+    uint64_t version; /* struct acl_sh's at that time */
 };
 /* False: no memory. */
 bool acl_store_list(struct engine *e, struct acl_lines *l);
@@ -79,7 +96,7 @@ void acl_lines_close(struct acl_lines *l);
 
 /* ---- changing, in a transaction that is under way. False: tx->want. ---- */
 
-/* Takes the lock for the rest of the transaction, and counts the change. */
+/* Takes the lock for the rest of the transaction, and counts the change. `version` becomes 0. */
 bool acl_store_enter(struct engine *e);
 /* Puts the user in the place of the one with his name, if there is one. */
 bool acl_store_put(struct engine *e, const struct acl_user *u);

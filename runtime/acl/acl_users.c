@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/log/log.h"
+#include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/part.h"
@@ -91,9 +92,18 @@ apply_edits(struct engine *e)
         e->hooks.wake(e->hooks.arg, slot, SHM_PROC_WANTED_KILLS);
 }
 
+/* No command of this server has made a replicated change, so nobody else wakes the workers. */
+static void
+users_regular(struct engine *e)
+{
+    apply_edits(e);
+    if (acl_list_is_on(e) && e->hooks.wake && acl_users_sweep(e) != 0)
+        e->hooks.wake(e->hooks.arg, e->slot, SHM_PROC_WANTED_KILLS);
+}
+
 const struct part part_acl_users = {.name = "acl_users",
     .inherit = apply_edits,
-    .regular = apply_edits,
+    .regular = users_regular,
     .close = acl_users_close,
     .session_end = end_session};
 
@@ -247,8 +257,11 @@ acl_users_await(struct cmd *c)
     struct engine *e = c->engine;
     struct session *s = c->session;
     bool begins = !s->awaits;
-    if (begins)
+    if (begins) { /* under the lock: no worker ever sweeps a change that is undone */
+        channels_lock(e);
         s->awaits = acl_store_changes(e);
+        channels_unlock(e);
+    }
     c->again = false;
     for (unsigned slot = 0; slot < e->control->workers; slot++) {
         if (has_swept(e, slot, s->awaits))

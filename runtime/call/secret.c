@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/resp/user_list.h"
 #include "runtime/config/param.h"
 
 static bool
@@ -61,6 +62,10 @@ secret_is(const struct command_row *row, int argc, const struct resp_arg *argv, 
         return is_migrate_secret(argv, i);
     if (strcmp(row->name, "acl|setuser") == 0)
         return i >= 2;
+    if (strcmp(row->name, "kvstash|users") == 0) /* these two have the hashes of passwords */
+        return i == 3;
+    if (strcmp(row->name, "function|load") == 0)
+        return user_list_is_library((struct user_text){argv[i].data, argv[i].len});
     if (strcmp(row->name, "kvstash|restore") == 0) /* a dictionary has fragments of values */
         return i >= 3 && is_word(&argv[2], "dictionary");
     return strcmp(row->name, "config|set") == 0 && is_config_secret(argv, i);

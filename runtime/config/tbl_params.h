@@ -152,6 +152,9 @@ PARAM_TEXT(ACLFILE, "aclfile", NULL, STRING, "", IMMUTABLE, SERVER,
     "configuration file.")
 PARAM_NUMBER(ACL_PUBSUB_DEFAULT, "acl-pubsub-default", NULL, WORD("allchannels", "resetchannels"),
     "resetchannels", 0, SERVER, "Which channels a new user may use.")
+PARAM_NUMBER(ACL_REPLICATE, "acl-replicate", NULL, BOOL, "no", OWN, SERVER,
+    "Send changes of users to replicas and to all nodes of a cluster, and keep them over restarts; "
+    "replicas refuse such changes.")
 PARAM_NUMBER(PROPAGATION_ERROR_BEHAVIOR, "propagation-error-behavior", NULL,
     WORD("ignore", "panic", "panic-on-replicas"), "ignore", IDLE, SERVER,
     "What to do when a command from the replication stream fails.")

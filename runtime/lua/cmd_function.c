@@ -11,10 +11,12 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "lib/base/glob.h"
 #include "lib/format/rdb_function.h"
 #include "lib/format/restore_mark.h"
+#include "lib/resp/user_list.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "runtime/lua/script_run.h"
@@ -103,6 +105,16 @@ is_from_client(const struct cmd *c)
     return !c->tx->bare && !c->engine->exec.applies;
 }
 
+/* A function of that name would keep replicas from loading the users. */
+static bool
+takes_name_of_users(const struct function_library *l)
+{
+    for (const struct function *f = l->first; f; f = f->next)
+        if (strcasecmp(f->name, USER_LIST_LIBRARY) == 0)
+            return true;
+    return user_list_is_library_name(l->name, strlen(l->name));
+}
+
 /* A client that loaded the mark would keep all others from the data. True: an error was replied. */
 static bool
 refuses_name(struct cmd *c, const struct function_library *l)
@@ -111,6 +123,10 @@ refuses_name(struct cmd *c, const struct function_library *l)
         return false;
     if (restore_receipts_is_name(l->name, strlen(l->name))) {
         cmd_error(c, "ERR The library name " RESTORE_RECEIPTS_NAME " is reserved");
+        return true;
+    }
+    if (takes_name_of_users(l)) {
+        cmd_error(c, "ERR The name " USER_LIST_LIBRARY " is reserved");
         return true;
     }
     if (!restore_mark_is_name(l->name, strlen(l->name)))
@@ -166,7 +182,9 @@ void
 cmd_function_delete(struct cmd *c)
 {
     bool found = false;
-    bool hidden = is_from_client(c) && restore_receipts_is_name(cmd_arg(c, 2), cmd_arg_len(c, 2));
+    bool hidden = is_from_client(c) &&
+        (restore_receipts_is_name(cmd_arg(c, 2), cmd_arg_len(c, 2)) ||
+            user_list_is_library_name(cmd_arg(c, 2), cmd_arg_len(c, 2)));
     if (!function_store_enter(c))
         return;
     struct function_set *set = functions_current(c->engine);

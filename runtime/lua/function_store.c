@@ -2,6 +2,7 @@
 #include "runtime/lua/function_store.h"
 
 #include "lib/format/restore_mark.h"
+#include "runtime/acl/acl_list.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/keyspace_flush.h"
@@ -27,6 +28,8 @@ function_store_wiped(struct engine *e)
     function_store_changed(e);
     restoring_shared(e->control)->marked = 0;
     restoring_shared(e->control)->receipt = 0;
+    restoring_shared(e->control)->users = 0;
+    acl_shared(e->control)->sent = 0;
 }
 
 static bool
@@ -38,6 +41,36 @@ set_word(struct cmd *c, uint64_t *word, uint64_t value)
     return true;
 }
 
+/* A replica has the users in force before it acknowledges their library. */
+static bool
+take_users(struct cmd *c, struct user_text code)
+{
+    struct engine *e = c->engine;
+    struct buf list = {0};
+    uint64_t version;
+    bool ok = true;
+    if (!acl_list_is_on(e))
+        return acl_list_set_version(e, 0);
+    user_list_unwrap(code, &list);
+    if (buf_failed(&list))
+        c->tx->want = SHM_WANT_HEAP;
+    else if (user_list_check(user_text_of(&list), &version) && version != 0)
+        ok = acl_list_take(e, user_text_of(&list), version);
+    buf_destroy(&list);
+    return ok && c->tx->want == SHM_WANT_NOTHING;
+}
+
+static bool
+note_users(struct cmd *c, struct user_text code)
+{
+    struct engine *e = c->engine;
+    const bool is_list = code.bytes && user_list_is_library(code);
+    const bool is_from_primary = !c->tx->bare && e->exec.applies && !acl_list_has_agent(e);
+    return set_word(c, &restoring_shared(e->control)->users, is_list) &&
+        set_word(c, &acl_shared(e->control)->sent, 0) &&
+        (!is_list || !is_from_primary || take_users(c, code));
+}
+
 /* The library of this name has come with this code, or has gone (NULL). */
 static bool
 note_reserved(struct cmd *c, const char *name, size_t len, const char *code, size_t code_len)
@@ -46,6 +79,8 @@ note_reserved(struct cmd *c, const char *name, size_t len, const char *code, siz
     struct restore_receipts receipts;
     if (restore_mark_is_name(name, len))
         return set_word(c, &r->marked, code != NULL);
+    if (user_list_is_library_name(name, len))
+        return note_users(c, (struct user_text){code, code_len});
     if (!restore_receipts_is_name(name, len))
         return true;
     restore_receipts_read(&receipts, code, code_len);
@@ -60,6 +95,15 @@ read_receipts(const struct string_view *v, struct restore_receipts *receipts)
     size_t len = v->len < sizeof code ? v->len : 0;
     type_string_copy(v, 0, code, len);
     return restore_receipts_read(receipts, code, len) && receipts->count > 0;
+}
+
+static bool
+is_users(const struct string_view *v)
+{
+    char head[USER_LIST_LIBRARY_HEAD];
+    const size_t len = v->len < sizeof head ? v->len : sizeof head;
+    type_string_copy(v, 0, head, len);
+    return user_list_is_library((struct user_text){head, len});
 }
 
 bool
@@ -79,8 +123,8 @@ find(struct cmd *c, const char *name, size_t len, struct key_ref *ref)
     return events;
 }
 
-bool
-function_store_put(struct cmd *c, const char *name, size_t len, const char *code, size_t code_len)
+static bool
+put_text(struct cmd *c, const char *name, size_t len, const char *code, size_t code_len)
 {
     struct key_ref ref;
     struct string_plan plan;
@@ -88,7 +132,13 @@ function_store_put(struct cmd *c, const char *name, size_t len, const char *code
     type_string_plan_raw(&plan, code, code_len, type_string_key_part(len));
     bool ok = c->tx->want == SHM_WANT_NOTHING && keyspace_put_string(c, &ref, &plan, -1);
     c->engine->exec.events = events;
-    return ok && note_reserved(c, name, len, code, code_len);
+    return ok;
+}
+
+bool
+function_store_put(struct cmd *c, const char *name, size_t len, const char *code, size_t code_len)
+{
+    return put_text(c, name, len, code, code_len) && note_reserved(c, name, len, code, code_len);
 }
 
 bool
@@ -121,6 +171,26 @@ function_store_put_receipts(struct cmd *c, const struct restore_receipts *receip
 }
 
 bool
+function_store_get_users(struct cmd *c, struct buf *code)
+{
+    struct key_ref ref;
+    struct string_view v;
+    c->engine->exec.events = find(c, USER_LIST_LIBRARY, strlen(USER_LIST_LIBRARY), &ref);
+    if (c->tx->want != SHM_WANT_NOTHING || !keyspace_found(&ref))
+        return c->tx->want == SHM_WANT_NOTHING;
+    type_string_view(&v, c->engine->region, ref.place.entry);
+    if (!is_users(&v))
+        return true;
+    if (!buf_reserve(code, v.len)) {
+        c->tx->want = SHM_WANT_HEAP;
+        return false;
+    }
+    type_string_copy(&v, 0, code->data, v.len);
+    code->len = v.len;
+    return true;
+}
+
+bool
 function_store_delete(struct cmd *c, const char *name, size_t len, bool *found)
 {
     struct key_ref ref;
@@ -131,8 +201,8 @@ function_store_delete(struct cmd *c, const char *name, size_t len, bool *found)
     return ok && note_reserved(c, name, len, NULL, 0);
 }
 
-bool
-function_store_flush(struct cmd *c)
+static bool
+flush_and_keep_restores(struct cmd *c)
 {
     const struct shm_region *r = c->engine->region;
     struct restore_receipts receipts = {0};
@@ -144,6 +214,20 @@ function_store_flush(struct cmd *c)
             return false;
     return (!restoring_is_marked(c->engine->control) || function_store_put_mark(c)) &&
         (receipts.count == 0 || function_store_put_receipts(c, &receipts));
+}
+
+/* The users in force stay as they are, whatever their library says. */
+bool
+function_store_flush(struct cmd *c)
+{
+    struct buf users = {0};
+    const bool has_users = restoring_shared(c->engine->control)->users != 0;
+    const bool ok = (!has_users || function_store_get_users(c, &users)) &&
+        flush_and_keep_restores(c) &&
+        (users.len == 0 ||
+            put_text(c, USER_LIST_LIBRARY, strlen(USER_LIST_LIBRARY), users.data, users.len));
+    buf_destroy(&users);
+    return ok;
 }
 
 /* Needs CHANNELS. */
@@ -169,6 +253,8 @@ look_for_mark(void *arg, uint64_t position, struct shm_place *place)
     type_string_view(&v, e->region, place->entry);
     if (read_receipts(&v, &receipts))
         restoring_shared(e->control)->receipt = receipts.all[0].id;
+    if (is_users(&v))
+        restoring_shared(e->control)->users = 1;
     if (v.len >= sizeof code)
         return;
     type_string_copy(&v, 0, code, v.len);
@@ -228,7 +314,7 @@ copy_one(void *arg, uint64_t position, struct shm_place *place)
     struct restore_receipts receipts;
     (void)position;
     type_string_view(&v, copy->region, place->entry);
-    if (read_receipts(&v, &receipts))
+    if (read_receipts(&v, &receipts) || is_users(&v))
         return;
     buf_append(copy->texts, &v.len, sizeof v.len);
     if (!buf_reserve(copy->texts, v.len))
@@ -255,5 +341,6 @@ function_store_count(const struct engine *e)
     for (unsigned shard = 0; shard < r->nshards; shard++)
         count +=
             *(volatile uint64_t *)&shm_region_dbroot(r, shard, shm_region_functions(r))->tree.count;
+    count -= count > 0 && *(volatile uint64_t *)&restoring_shared(e->control)->users != 0;
     return count - (count > 0 && restoring_receipt(e->control) != 0);
 }

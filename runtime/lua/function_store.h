@@ -28,20 +28,23 @@ bool function_store_put(
     struct cmd *c, const char *name, size_t len, const char *code, size_t code_len);
 /* *found: it was there. */
 bool function_store_delete(struct cmd *c, const char *name, size_t len, bool *found);
-/* Leaves the mark and the receipts of restores, which are libraries too (restore_mark.h). */
+/* Leaves the mark and the receipts of restores, and the users, which are libraries too
+ * (restore_mark.h, users_library.h). */
 bool function_store_flush(struct cmd *c);
 bool function_store_put_mark(struct cmd *c);
 bool function_store_get_receipts(struct cmd *c, struct restore_receipts *receipts);
 bool function_store_put_receipts(struct cmd *c, const struct restore_receipts *receipts);
+/* Fills an empty buffer with the library of users, if the store has it. */
+bool function_store_get_users(struct cmd *c, struct buf *code);
 /* A worker calls it before it serves: a control page that another program has left does not tell
- * whether the store has the mark or receipts. Takes CHANNELS. */
+ * whether the store has the mark, receipts or users. Takes CHANNELS. */
 void function_store_find_mark(struct engine *e);
 
 /* Outside a transaction. Takes CHANNELS. */
 void function_store_copy_receipts(struct engine *e, struct restore_receipts *receipts);
-/* Appends all texts but the receipts, each behind its length (a size_t). False: no memory. */
+/* Appends all texts but receipts and users, each behind its length (a size_t). False: no memory. */
 bool function_store_copy(struct engine *e, struct buf *texts);
-/* How many there are, without the receipts. */
+/* How many there are, without receipts and users. */
 uint64_t function_store_count(const struct engine *e);
 
 #endif

@@ -36,6 +36,7 @@ struct restoring_sh {
      * has had neither since its start. */
     _Atomic int64_t served_ns;
     _Atomic uint64_t spent; /* likewise: its argument, once that is decided; else 0 */
+    uint64_t users; /* T, under CHANNELS: 1 while the store has a list of users (user_list.h) */
 };
 
 static inline struct restoring_sh *

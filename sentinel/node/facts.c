@@ -55,6 +55,8 @@ facts_set(struct sentinel *s, const char *name, const char *value)
         n->self.copies = yes;
     else if (n && strcmp(name, "migrates") == 0 && answers)
         n->migrates = yes;
+    else if (n && strcmp(name, "replicates-users") == 0 && answers)
+        n->replicates_users = yes;
     else if (n && strcmp(name, "domain") == 0)
         need_replace(&s->settings.failure_domain, value);
     else if (n && strcmp(name, "members") == 0)

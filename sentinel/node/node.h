@@ -128,6 +128,8 @@ struct node {
     struct libraries *libraries;
     struct strays *strays;
     struct catalog *catalog;
+    struct acl_spread *acl_spread;
+    bool replicates_users; /* acl-replicate */
     struct restore *restore;
 };
 

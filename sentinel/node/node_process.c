@@ -7,6 +7,7 @@
 #include "lib/base/decimal.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/node/membership/away.h"
+#include "sentinel/node/acl_spread.h"
 #include "sentinel/node/catalog.h"
 #include "sentinel/node/slots/closing.h"
 #include "sentinel/node/membership/discovery.h"
@@ -131,6 +132,7 @@ take_item(struct sentinel *s, const struct store_item *item)
         node_leaders_beat(n, item->key + strlen(BEAT_KEY), item->value);
     away_take(s, item);
     catalog_take(s, item);
+    acl_spread_take(s, item);
     if (strcmp(item->key, NODE_MAP_KEY) != 0)
         return;
     if (n->leaves_ms)
@@ -149,6 +151,7 @@ restart(struct sentinel *s)
     node_leaders_restart(s);
     away_restart(s);
     catalog_restart(s);
+    acl_spread_restart(s);
 }
 
 /* ---- turns ----------------------------------------------------------------------------------- */
@@ -175,7 +178,8 @@ node_turn(struct sentinel *s)
     nodes_conf_turn(s);
     node_address_turn(s);
     probes_turn(s);
-    catalog_turn(s); /* the first map must say whether the catalog is missing */
+    catalog_turn(s);    /* the first map must say whether the catalog is missing */
+    acl_spread_turn(s); /* the users come before a map that lets the server serve */
     home_turn(s);
     closing_turn(s);
     release_turn(s);
@@ -214,6 +218,7 @@ node_start(struct sentinel *s)
     drain_open(s);
     libraries_open(s);
     catalog_open(s);
+    acl_spread_open(s);
     strays_open(s);
     s->node->restore = restore_open(s);
     moves_open(s);
@@ -240,6 +245,7 @@ node_close(struct sentinel *s)
     imports_close(s);
     libraries_close(s);
     catalog_close(s);
+    acl_spread_close(s);
     restore_close(s->node->restore);
     strays_close(s);
     moves_close(s);

@@ -18,6 +18,7 @@
 #include "runtime/memory/cold_share.h"
 #include "runtime/memory/evict.h"
 #include "runtime/exec/exec_refuse.h"
+#include "runtime/lua/users_library.h"
 #include "runtime/memory/expire.h"
 #include "runtime/memory/footprint.h"
 #include "runtime/memory/reserve.h"
@@ -30,6 +31,7 @@
 #include "worker/housekeeper/reloaded.h"
 #include "worker/housekeeper/stream_ids.h"
 #include "worker/housekeeper/suspects.h"
+#include "worker/housekeeper/users_file.h"
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
 #include "runtime/server/process.h"
@@ -72,6 +74,7 @@ struct housekeeper {
     struct stream_ids stream_ids;
     struct refusal_log refusals;
     struct suspects suspects;
+    struct users_file users_file;
     uint64_t audit;            /* next span to audit */
     unsigned reclaim_shard;
     uint64_t owners;           /* generations of all process slots, when dead clients' observers were last removed */
@@ -283,6 +286,8 @@ turn(struct housekeeper *k)
     busy |= shm_gate_is_open(r) && compact_turn(&k->compact, &k->engine, k->pool.stuck, beyond, clock_ns());
     busy |= shm_gate_is_open(r) && shm_trim_step(&k->trim, &k->engine.tx, !pool_grows(&k->pool, clock_ns()), clock_ns());
     shm_span_audit(r, &k->audit, AUDIT_SPANS, shm_epoch_advance(r));
+    users_library_turn(&k->engine, LOCKS_US);
+    users_file_turn(&k->users_file, &k->engine);
     process_turned(slot);
     engine_publish(&k->engine);
     reloaded_take(&k->engine);
@@ -316,6 +321,7 @@ housekeeper_main(const struct heritage *h, unsigned slot)
     slice_set(SLICE_LONG); /* makes way at once for a worker that wakes on its core */
     while (process_orders(h) == PROCESS_GO_ON)
         turn(&k);
+    users_file_close(&k.users_file, &k.engine);
     engine_close(&k.engine);
     process_end(h, slot);
 }

@@ -3,7 +3,9 @@
 
 #include <string.h>
 
+#include "lib/base/log/log.h"
 #include "runtime/acl/acl_audit.h"
+#include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_require.h"
 #include "runtime/server/control.h"
 
@@ -21,6 +23,11 @@ follow_password(struct engine *e)
         memcmp(live, password, len) == 0;
     if (!page->reload_marked[PARAM_REQUIREPASS] || same)
         return true;
+    if (acl_list_is_on(e)) {
+        log_warning("with acl-replicate yes, requirepass in a file changes no user: run CONFIG SET "
+                    "requirepass on the primary");
+        return true;
+    }
     if (!acl_require(e, password, len))
         return false;
     acl_audit_required(e, NULL, len > 0);

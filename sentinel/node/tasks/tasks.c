@@ -90,6 +90,7 @@ answer(struct sentinel *s, const char *how)
     struct task *t = s->node->task;
     struct peer *home = home_peer(s);
     tasks_catalog_end(s);
+    tasks_users_end(s);
     t->step = STEP_ANSWERS;
     t->how = how;
     if (!home || s->node->leaves_ms)
@@ -171,6 +172,7 @@ static const struct verb {
     {"SAVECONFIG", tasks_save},
     {"SETEPOCH", tasks_set_epoch},
     {"SETSLOT", tasks_set_slot},
+    {"USERS", tasks_users},
 };
 
 static void
@@ -333,6 +335,7 @@ tasks_close(struct sentinel *s)
 {
     struct task *t = s->node->task;
     tasks_catalog_end(s);
+    tasks_users_end(s);
     ev_timer_stop(s->loop, &t->timer);
     ev_io_stop(s->loop, &t->wake);
     names_clear(&t->words);

@@ -6,6 +6,7 @@
  *     tasks_reset.c    the node leaves, and what concerns it alone
  *     tasks_moves.c    CLUSTER MIGRATION
  *     tasks_catalog.c  search indexes
+ *     tasks_users.c    users, with acl-replicate
  *     away.c           the server ends, or gets another program
  *
  * A function for an order runs when the order comes, and again in each turn while the step is
@@ -105,5 +106,10 @@ void tasks_away(struct sentinel *s);
 void tasks_catalog(struct sentinel *s);
 /* Frees what that keeps, when any task ends. */
 void tasks_catalog_end(struct sentinel *s);
+
+/* ---- tasks_users.c: likewise ---- */
+
+void tasks_users(struct sentinel *s);
+void tasks_users_end(struct sentinel *s);
 
 #endif

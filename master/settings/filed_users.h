@@ -1,0 +1,22 @@
+/* filed_users.h - acl-replicate: a start has the users of kvstash.users instead of the configured.
+ *
+ * The housekeeper writes that file (worker/housekeeper/users_file.h).
+ *
+ * Process: master, before it forks. Locks: none. Fails: a file that cannot be read stops the
+ * start, because the configuration may have users that were deleted since.
+ */
+#ifndef KVSTASH_MASTER_FILED_USERS_H
+#define KVSTASH_MASTER_FILED_USERS_H
+
+#include "master/settings/settings.h"
+
+struct control_sh;
+
+/* Replaces the users of acl_start.h, if the setting is on and the file exists. False: `error`. */
+bool filed_users_read(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
+/* Has that replaced them? */
+bool filed_users_count(void);
+/* After acl_store_begin. is_restore: this start loads a backup, whose users do not count. */
+void filed_users_begin(struct control_sh *c, const struct settings *s, bool is_restore);
+
+#endif

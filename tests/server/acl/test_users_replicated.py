@@ -1,0 +1,409 @@
+#!/usr/bin/python3
+"""The rules of acl-replicate (docs/security.md), one case for each."""
+import contextlib
+import hashlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_nodes  # noqa: E402
+import harness  # noqa: E402
+import released  # noqa: E402
+import replica_group  # noqa: E402
+import successor  # noqa: E402
+from user_history import CUT, SECRET, can_log_in  # noqa: E402
+
+ON = "--acl-replicate", "yes"
+LIBRARY = "kvstash_replicated_users"
+CODE = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)"
+CLI = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
+RELEASE = "96192b10"
+
+
+def ask(server, *words):
+    """A group's primary runs nothing while a busy machine has cost it its lease."""
+    replies = []
+    harness.wait_for("a lease", lambda: (
+        replies.append(server.command(*words)) or "Error('MASTERDOWN" not in repr(replies[-1])))
+    return replies[-1]
+
+
+def must(server, *words):
+    reply = ask(server, *words)
+    assert not isinstance(reply, harness.Error), (words, reply)
+    return reply
+
+
+def refused(server, text, *words):
+    reply = ask(server, *words)
+    assert isinstance(reply, harness.Error) and text in reply.text, (words, reply)
+
+
+def rules(name):
+    return "on", ">" + SECRET + name, "~*", "&*", "+@all"
+
+
+def create(server, *names):
+    for name in names:
+        must(server, "ACL", "SETUSER", name, *rules(name))
+
+
+def hash_of(name):
+    return hashlib.sha256((SECRET + name).encode()).hexdigest()
+
+
+def users(server):
+    with contextlib.suppress(*CUT):  # a server closes its clients when its role changes
+        return {name.decode() for name in must(server, "ACL", "USERS")} - {"default"}
+    return None
+
+
+def await_users(servers, *names):
+    harness.wait_for("the users %s" % (names,), lambda: all(users(s) == {*names} for s in servers))
+
+
+def follow(replica, primary):
+    must(replica, "REPLICAOF", "127.0.0.1", primary.port)
+    catch_up(replica, primary)
+
+
+def catch_up(replica, primary):
+    mark = os.urandom(8).hex().encode()
+    must(primary, "SET", "mark", mark)
+    harness.wait_for("the replica", lambda: cluster.ask(replica, "GET", "mark") == mark)
+
+
+def log_in(server, name):
+    c = server.connect()
+    assert c.command("AUTH", name, SECRET + name) == "OK"
+    return c
+
+
+def read(server, name):
+    with open(os.path.join(server.dir, name), "rb") as f:
+        return f.read()
+
+
+def write(server, name, text):
+    with open(os.path.join(server.dir, name), "w", encoding="ascii") as f:
+        f.write(text)
+
+
+def restart(server, *options):
+    server.stop()
+    server.options = list(options)
+    server.start()
+
+
+def await_retired(server):
+    path = os.path.join(server.dir, "kvstash.users")
+    harness.wait_for("the file is renamed", lambda: not os.path.exists(path))
+
+
+# ---- a primary and its replica ----
+
+
+def turning_on_sends_the_present_users(primary, replica):
+    create(primary, "ann")
+    create(replica, "own")
+    follow(replica, primary)
+    must(primary, "SAVE")
+    assert LIBRARY.encode() not in read(primary, "dump.rdb")
+    assert "kvstash.users" not in os.listdir(primary.dir)
+    must(primary, "CONFIG", "SET", "acl-replicate", "yes")
+    create(primary, "bob")
+    catch_up(replica, primary)
+    assert users(replica) == {"own"}
+    must(replica, "CONFIG", "SET", "acl-replicate", "yes")
+    await_users([replica], "ann", "bob")
+
+
+def a_replica_refuses_and_closes(primary, replica):
+    for words in ("ACL", "SETUSER", "x"), ("ACL", "DELUSER", "ann"), ("ACL", "LOAD"), (
+            "CONFIG", "SET", "requirepass", "x"):
+        refused(replica, "READONLY", *words)
+    with log_in(replica, "bob") as gone, log_in(replica, "ann") as stays, primary.connect() as c:
+        gone.command("SUBSCRIBE", "channel")
+        replies = c.pipeline([("MULTI",), ("ACL", "DELUSER", "bob", "nobody"), ("SET", "a", 1),
+                              ("ACL", "SETUSER", "ann", "-get"), ("EXEC",), ("WAIT", 1, 0)])
+        assert replies[-2:] == [[1, "OK", "OK"], 1], replies
+        assert not can_log_in(replica, "bob")
+        assert stays.command("GET", "a").text.startswith("NOPERM")
+        assert gone.read_to_end() == b""
+    assert primary.command("ACL", "DELUSER", "bob") == 0
+
+
+def a_change_is_a_write(primary, _replica):
+    with harness.settings({"min-replicas-to-write": 2}, primary):
+        refused(primary, "NOREPLICAS", "ACL", "SETUSER", "x")
+    with primary.connect() as c:
+        assert c.command("CLIENT", "WRITE-QUORUM", 3) == "OK"
+        for words in [("MULTI",), ("ACL", "DELUSER", "nobody")]:
+            c.command(*words)
+        c.sock.settimeout(replica_group.SHORT_S)
+        with contextlib.suppress(TimeoutError):
+            raise AssertionError("no third server has confirmed %r" % c.command("EXEC"))
+    write(primary, "users.acl", "user a\0b on\n")
+    refused(primary, "NUL", "ACL", "LOAD")
+    refused(primary, "1 MiB", "ACL", "SETUSER", "x", "~" + "k" * (1 << 20))
+    assert users(primary) == {"ann"}
+
+
+def nothing_shows_a_hash(primary, replica):
+    with harness.settings({"slowlog-log-slower-than": 0}, primary, replica), \
+            replica.connect() as monitor:
+        monitor.command("MONITOR")
+        create(primary, "cat")
+        must(primary, "SET", "end", 1)
+        shown = [monitor.read()]
+        while '"end"' not in shown[-1]:
+            shown.append(monitor.read())
+        assert "(redacted)" in str(shown)
+        for server in primary, replica:
+            assert server.command("FUNCTION", "LIST", "WITHCODE") == []
+            assert len(server.command("FUNCTION", "DUMP")) == 10  # the footer
+            assert server.info("memory")["number_of_libraries"] == "0"
+            shown += [server.command("SLOWLOG", "GET", -1), server.read_log()]
+    assert SECRET not in str(shown) and hash_of("cat") not in str(shown)
+    refused(primary, "not found", "FCALL", LIBRARY, 0)
+    refused(primary, "not found", "FUNCTION", "DELETE", LIBRARY)
+    for names in (LIBRARY, "f"), ("mine", LIBRARY.upper()):
+        refused(primary, "reserved", "FUNCTION", "LOAD", "REPLACE", CODE % names)
+    assert os.stat(os.path.join(primary.dir, "kvstash.users")).st_mode & 0o077 == 0
+
+
+def data_commands_change_no_user(primary, replica):
+    must(primary, "SAVE")
+    backup = shutil.copy(os.path.join(primary.dir, "dump.rdb"), primary.dir + "/backup.rdb")
+    must(primary, "ACL", "DELUSER", "cat")
+    create(primary, "dan")
+    empty = primary.command("FUNCTION", "DUMP")
+    for words in ("FUNCTION", "FLUSH"), ("FUNCTION", "RESTORE", empty, "FLUSH"), ("FLUSHALL",):
+        must(primary, *words)
+    must(primary, "SAVE")
+    saved = read(primary, "dump.rdb")
+    assert LIBRARY.encode() in saved and hash_of("dan").encode() in saved
+    for tool in ("restore", backup), ("import", "--replace", "--input", backup):
+        subprocess.run([CLI, *tool, "-q", "-p", str(primary.port)], check=True,
+                       timeout=harness.REPLY_S)
+    shutil.copy(backup, primary.dir + "/dump.rdb")
+    must(primary, "DEBUG", "RELOAD", "NOSAVE")
+    with harness.Kvstash(*ON) as late:
+        follow(late, primary)
+        await_users([primary, replica, late], "ann", "dan")
+
+
+def acl_load_applies_the_file(primary, replica):
+    must(primary, "ACL", "SAVE")
+    assert hash_of("dan").encode() in read(primary, "users.acl")
+    write(primary, "users.acl", "user eve %s\n" % " ".join(rules("eve")))
+    must(primary, "ACL", "LOAD")
+    await_users([primary, replica], "eve")
+
+
+def turning_off_removes_the_hashes(primary, replica):
+    must(primary, "CONFIG", "SET", "acl-replicate", "no")
+    await_retired(primary)
+    harness.wait_for("a snapshot without users", lambda: (
+        must(replica, "SAVE") and LIBRARY.encode() not in read(replica, "dump.rdb")))
+    create(primary, "local")
+    catch_up(replica, primary)
+    assert users(replica) == {"eve"}
+    must(primary, "CONFIG", "SET", "acl-replicate", "yes")
+    await_users([replica], "eve", "local")
+
+
+def others_carry_the_users(primary, other):
+    """Through a full sync, a stream and a file; the replica behind it gets them."""
+    with other, harness.Kvstash(*ON) as behind:
+        follow(other, primary)
+        must(behind, "REPLICAOF", "127.0.0.1", other.port)
+        await_users([behind], "eve", "local")
+        must(primary, "FUNCTION", "FLUSH")
+        must(primary, "CONFIG", "SET", "acl-replicate", "no")
+        await_retired(primary)
+        must(primary, "CONFIG", "SET", "acl-replicate", "yes")
+        create(primary, "odd]]'\"\\\u00e9")
+        await_users([behind], "eve", "local", "odd]]'\"\\\u00e9")
+        must(primary, "ACL", "DELUSER", "odd]]'\"\\\u00e9")
+        must(other, "DEBUG", "RELOAD")
+        assert users(other) == set()
+        assert not re.search("CRITICAL|failed with an error", other.read_log())
+
+
+def pair():
+    options = "--aclfile", "users.acl", "--acl-audit", "yes"
+    options += "--rdbcompression", "no"  # the cases search the snapshots
+    servers = [harness.Kvstash(*options) for _ in range(2)]
+    for server in servers:
+        write(server, "users.acl", "")
+    with servers[0], servers[1]:
+        for case in (turning_on_sends_the_present_users, a_replica_refuses_and_closes,
+                     a_change_is_a_write, nothing_shows_a_hash, data_commands_change_no_user,
+                     acl_load_applies_the_file, turning_off_removes_the_hashes):
+            harness.case(case, *servers)
+        redis = harness.Redis("--repl-diskless-sync-delay", 0)
+        redis.any_version = True
+        harness.case(others_carry_the_users, servers[0], redis)
+        old = harness.Kvstash()
+        old.program = released.program(RELEASE)
+        harness.case(others_carry_the_users, servers[0], old)
+
+
+# ---- starts ----
+
+
+def starts_keep_the_users():
+    configured = "--aclfile", "users.acl"
+    server = harness.Kvstash(*ON, *configured)
+    write(server, "users.acl", "user first %s\n" % " ".join(rules("first")))
+    with server, harness.Kvstash(*ON) as stranger:
+        create(server, "ann")
+        must(server, "ACL", "DELUSER", "first")
+        server.kill_everything()
+        os.unlink(server.region)
+        server.start()
+        assert users(server) == {"ann"} and can_log_in(server, "ann")
+
+        create(stranger, "foreign")  # its list is the newer one
+        must(stranger, "SAVE")
+        restart(server, *ON, *configured, "--restore-from", stranger.dir + "/dump.rdb")
+        create(server, "bob")
+        assert users(server) == {"ann", "bob"}
+
+        must(server, "SAVE")
+        server.stop()
+        os.unlink(server.dir + "/kvstash.users")
+        server.start()
+        await_users([server], "ann", "bob")
+
+        server.stop()
+        whole = read(server, "kvstash.users").decode()
+        write(server, "kvstash.users", whole[:-1])
+        done = subprocess.run(server.arguments() + server.options, cwd=server.dir, text=True,
+                              capture_output=True, check=False, timeout=harness.START_S)
+        assert done.returncode == 1 and "it is damaged" in done.stderr, done
+        write(server, "kvstash.users", whole)
+
+        server.options = list(configured)  # the way back in
+        server.start()
+        await_retired(server)
+        assert users(server) == {"first"}
+        must(server, "CONFIG", "SET", "acl-replicate", "yes")
+        create(server, "cat")
+        restart(server, *ON)
+        assert users(server) == {"first", "cat"}
+        former = shutil.copy(server.dir + "/kvstash.users.old", server.dir + "/former.acl")
+        restart(server, "--aclfile", former)
+        assert users(server) == {"ann", "bob"}
+
+
+def upgrades_keep_the_users():
+    server = successor.Upgradable("--aclfile", "users.acl", program=released.program(RELEASE))
+    write(server, "users.acl", "")
+    with server:
+        create(server, "ann")
+        with log_in(server, "ann") as c:
+            server.upgrade(harness.KVSTASH)
+            must(server, "CONFIG", "SET", "acl-replicate", "yes")
+            create(server, "bob")
+            write(server, "users.acl", "user edited on\n")
+            server.upgrade(harness.KVSTASH)
+            create(server, "cat")
+            assert users(server) == {"ann", "bob", "cat"}
+            assert c.command("FUNCTION", "LIST") == []
+
+
+# ---- the servers' own links ----
+
+
+def links_survive_a_new_password():
+    lines = "acl-replicate yes", "requirepass old", "masterauth old", "appendonly yes"
+    members = [replica_group.Member("kvstash", *lines) for _ in range(3)]
+    replica_group.vote(members)
+    with contextlib.ExitStack() as stack:
+        for member in members:
+            stack.callback(member.end)
+            member.password = "old"
+            member.start()
+        replica_group.elected(*members)
+        leader, heir, absent = replica_group.led(members)
+        for words in ("resetpass", ">new"), ("off",), ("-psync",), ("-kvstash",):
+            refused(leader, "lock the servers out", "ACL", "SETUSER", "default", *words)
+        refused(leader, "lock the servers out", "CONFIG", "SET", "requirepass", "new")
+        harness.wait_for("its file", lambda: "kvstash.users" in os.listdir(absent.dir))
+        absent.kill()
+        must(leader, "ACL", "SETUSER", "default", ">new")
+        for member in leader, heir:
+            must(member, "CONFIG", "SET", "masterauth", "new")
+            member.password = "new"
+        refused(leader, "of its own", "CONFIG", "SET", "requirepass", "new", "hz", 10)
+        for member in leader, heir:
+            must(member, "CONFIG", "SET", "requirepass", "new")
+            with member.connect() as c:
+                assert c.command("AUTH", "old").text.startswith("WRONGPASS")
+        leader.kill()
+        absent.append("masterauth new")
+        absent.password = "new"
+        absent.start()
+        replica_group.lead(heir)
+        replica_group.follow(heir, absent)
+        create(heir, "ann")
+        await_users([absent], "ann")
+
+
+# ---- a cluster ----
+
+
+def change(node, *words):
+    """A busy machine's agent may give up waiting; then the node gets the command again."""
+    assert not isinstance(node.ask("ACL", *words), harness.Error)
+
+
+def a_cluster_shares_its_users():
+    first, second = nodes = [cluster.Node(*ON), cluster.Node(*ON)]
+    with first, second, contextlib.ExitStack() as stack:
+        for node in nodes:
+            stack.callback(node.end)
+        change(second, "SETUSER", "ann", *rules("ann"))  # while it knows no other node
+        second.kill_everything()
+        second.start()
+        assert users(second) == {"ann"}
+        cluster_nodes.meet(second, first)
+        await_users(nodes, "ann")
+        with log_in(second, "ann") as c:
+            change(first, "DELUSER", "ann")
+            assert c.read_to_end() == b""
+        refused(first, "48 KiB", "ACL", "SETUSER", "x", "~" + "k" * 50000)
+        refused(first, "lock the servers out", "ACL", "SETUSER", "default", "off")
+        refused(first, "no list", "KVSTASH", "USERS", "TAKE", "user default on\n")
+        change(second, "SETUSER", "bob", *rules("bob"))
+        await_users(nodes, "bob")
+
+        for node in nodes:  # the way back in
+            node.kill_everything()
+            node.options[node.options.index(ON[0]) + 1] = "no"
+        for node in nodes:
+            node.start()
+        await_users(nodes)
+        harness.wait_for("no list in etcd", lambda: any(
+            "emptied the list of users" in node.read_log() for node in nodes))
+        create(second, "cat")
+        must(second, "CONFIG", "SET", "acl-replicate", "yes")
+        change(second, "SETUSER", "dan")
+        must(first, "CONFIG", "SET", "acl-replicate", "yes")
+        await_users(nodes, "cat", "dan")
+
+
+def main():
+    for case in (starts_keep_the_users, links_survive_a_new_password, a_cluster_shares_its_users,
+                 pair, upgrades_keep_the_users):
+        if not sys.argv[1:] or case.__name__ in sys.argv:
+            case()
+
+
+harness.run(main)

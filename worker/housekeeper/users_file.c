@@ -1,0 +1,128 @@
+/* users_file.c - see users_file.h. */
+#include "worker/housekeeper/users_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
+#include "lib/base/log/log.h"
+#include "runtime/acl/acl_list.h"
+
+#define AGAIN_MS 5000
+
+/* Returns an errno, or 0. */
+static int
+users_file_replace(const char *dir, const struct buf *list)
+{
+    char path[PATH_MAX], aside[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" USER_LIST_FILE, dir);
+    snprintf(aside, sizeof aside, "%s/" USER_LIST_FILE ".new", dir);
+    const int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return errno;
+    const bool ok = fd_write_all(fd, list->data, list->len) && fsync(fd) == 0 &&
+        rename(aside, path) == 0 && fd_sync_directory(dir);
+    const int error = ok ? 0 : errno;
+    close(fd);
+    if (!ok)
+        unlink(aside);
+    return error;
+}
+
+static void *
+users_file_write(void *file)
+{
+    struct users_file *f = file;
+    f->error = users_file_replace(f->dir, &f->list);
+    atomic_store(&acl_shared(f->engine->control)->filed, f->changes);
+    return NULL;
+}
+
+static void
+users_file_note_result(struct users_file *f)
+{
+    if (f->error != 0 && f->failed_ms == 0)
+        log_warning("cannot write %s/" USER_LIST_FILE ": %s; check permissions and free disk "
+                    "space. Until then a start may begin with outdated users",
+            f->dir, strerror(f->error));
+    f->failed_ms = f->error != 0 ? clock_ms() : 0;
+    f->has_thread = false;
+    buf_destroy(&f->list);
+}
+
+static void
+users_file_begin(struct users_file *f, struct engine *e)
+{
+    struct acl_sh *a = acl_shared(e->control);
+    struct acl_lines users;
+    const bool is_due = atomic_load(&a->filed) != acl_store_changes(e) ||
+        (f->failed_ms != 0 && clock_ms() - f->failed_ms > AGAIN_MS);
+    if (!is_due || !acl_store_list(e, &users))
+        return;
+    f->engine = e;
+    f->changes = users.changes;
+    config_read_text(e, PARAM_DIR, f->dir);
+    if (users.version == 0) {
+        atomic_store(&a->filed, users.changes); /* they are no list yet */
+    } else if (acl_list_write(&users, users.version, &f->list)) {
+        f->has_thread = pthread_create(&f->thread, NULL, users_file_write, f) == 0;
+        if (!f->has_thread) {
+            users_file_write(f);
+            users_file_note_result(f);
+        }
+    }
+    if (!f->has_thread)
+        buf_destroy(&f->list);
+    acl_lines_close(&users);
+}
+
+static void
+users_file_retire(struct users_file *f, struct engine *e)
+{
+    char path[PATH_MAX], old[PATH_MAX];
+    config_read_text(e, PARAM_DIR, f->dir);
+    snprintf(path, sizeof path, "%s/" USER_LIST_FILE, f->dir);
+    snprintf(old, sizeof old, "%s/" USER_LIST_FILE ".old", f->dir);
+    if (access(path, F_OK) != 0)
+        return;
+    if (rename(path, old) == 0)
+        log_notice("acl-replicate is off: renamed the replicated users to %s", old);
+    else
+        log_warning("acl-replicate is off, but %s cannot be renamed: %s; delete it, or its users "
+                    "come back when you turn the setting on",
+            path, strerror(errno));
+}
+
+static void
+users_file_join(struct users_file *f, bool waits)
+{
+    if (f->has_thread && (waits ? pthread_join : pthread_tryjoin_np)(f->thread, NULL) == 0)
+        users_file_note_result(f);
+}
+
+void
+users_file_turn(struct users_file *f, struct engine *e)
+{
+    const bool is_on = acl_list_is_on(e);
+    users_file_join(f, false);
+    if (f->has_thread)
+        return;
+    if (is_on)
+        users_file_begin(f, e);
+    else if (!f->is_retired)
+        users_file_retire(f, e);
+    f->is_retired = !is_on;
+}
+
+void
+users_file_close(struct users_file *f, struct engine *e)
+{
+    users_file_join(f, true);
+    users_file_turn(f, e);
+    users_file_join(f, true);
+}
