@@ -17,6 +17,7 @@
 #include "runtime/exec/events.h"
 #include "runtime/watch/interest.h"
 #include "runtime/exec/keyspace_flush.h"
+#include "runtime/exec/ttl_rule.h"
 #include "runtime/long/long_read.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
@@ -144,6 +145,9 @@ cmd_swapdb(struct cmd *c)
         return;
     }
     if (!cmd_enter_all(c))
+        return;
+    ttl_rule_apply(c); /* the keys that MULTI or a script has written are still in their databases */
+    if (c->tx->want != SHM_WANT_NOTHING)
         return;
     for (unsigned shard = 0; shard < c->engine->region->nshards && a != b; shard++)
         if (!swap_roots(c, shard, (unsigned)a, (unsigned)b))

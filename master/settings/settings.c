@@ -24,6 +24,7 @@
 #include "master/start/start_dir.h"
 #include "runtime/config/change_rule.h"
 #include "runtime/config/database_limit.h"
+#include "runtime/config/database_ttl.h"
 #include "runtime/config/param_doubt.h"
 #include "shm/shm_layout.h"
 
@@ -58,12 +59,13 @@ settings_warn(struct settings *s, const char *format, ...)
 
 /* Pairs of save from one source add up, as in Redis's files, and the command line's to the file's; an empty text forgets
  * those before. So does, again as in Redis, each line behind an include. Triples of database-limit add up too, also there,
- * and so do the rules of change-stream. */
+ * and so do those of database-ttl and the rules of change-stream. */
 static bool
 is_added(const struct settings *s, int id, enum settings_source source, size_t len)
 {
     bool goes_on = s->source[id] == source || (source == SETTINGS_COMMAND_LINE && s->source[id] == SETTINGS_FILE);
-    bool adds = (id == PARAM_SAVE && !s->included) || id == PARAM_DATABASE_LIMIT || id == PARAM_CHANGE_STREAM;
+    bool adds = (id == PARAM_SAVE && !s->included) || id == PARAM_DATABASE_LIMIT || id == PARAM_DATABASE_TTL ||
+        id == PARAM_CHANGE_STREAM;
     return adds && goes_on && len > 0 && settings_text(s, (enum param_id)id)[0];
 }
 
@@ -498,6 +500,8 @@ settings_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
     char why[PARAM_ERROR_MAX];
     if (!database_limit_fits(settings_text(s, PARAM_DATABASE_LIMIT), (unsigned)settings_number(s, PARAM_DATABASES), why))
         return fail(error, "%s: database-limit: %s", s->where[PARAM_DATABASE_LIMIT], why);
+    if (!database_ttl_fits(settings_text(s, PARAM_DATABASE_TTL), (unsigned)settings_number(s, PARAM_DATABASES), why, sizeof why))
+        return fail(error, "%s: database-ttl: %s", s->where[PARAM_DATABASE_TTL], why);
     if (!change_rule_fits(settings_text(s, PARAM_CHANGE_STREAM), (unsigned)settings_number(s, PARAM_DATABASES),
             settings_number(s, PARAM_CLUSTER_ENABLED) != 0, why))
         return fail(error, "%s: change-stream: %s", s->where[PARAM_CHANGE_STREAM], why);

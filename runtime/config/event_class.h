@@ -42,6 +42,7 @@ enum keyspace_class {
 
 #define EVENTS_STAMPED (1 << 23)  /* maxmemory-policy goes by the time of a key's last change */
 #define EVENTS_STREAMED (1 << 24) /* change-stream has rules (runtime/exec/change_events.h) */
+#define EVENTS_TTL_RULE (1 << 25) /* database-ttl is set (runtime/exec/ttl_rule.h) */
 
 #define KEYSPACE_ALL (KEYSPACE_NEW - 1) /* the classes of the letter A */
 

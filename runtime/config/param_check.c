@@ -23,6 +23,7 @@
 #include "lib/format/aof_manifest.h"
 #include "runtime/config/redis_version.h"
 #include "lib/web/place.h"
+#include "runtime/config/database_ttl.h"
 
 #define WORD_MAX 128 /* of a number as text */
 #define GROUP_MAX 100
@@ -446,4 +447,27 @@ param_check_difference(int argc, const struct param_arg *argv, struct param_valu
     if (!real_read(argv[0].data, argv[0].len, &difference) || difference < 0 || isinf(difference))
         return "argument must be a number that is not negative";
     return put(v, argv[0].data, argv[0].len);
+}
+
+_Static_assert(PARAM_ARGS_MAX >= 2 * DATABASE_TTL_WORDS * DATABASE_TTLS_MAX,
+    "a source may repeat all triples of an earlier one");
+_Static_assert(DATABASE_TTL_TEXT_MAX <= PARAM_TEXT_MAX, "the text has room for all triples");
+
+const char *
+param_check_database_ttl(int argc, const struct param_arg *argv, struct param_value *v)
+{
+    struct database_ttls all = {0};
+    if (argc == 1 && argv[0].len == 0)
+        return NULL;
+    if (argc % DATABASE_TTL_WORDS != 0)
+        return "each database takes three numbers, DB DEFAULT MAX, such as 1 3600 86400";
+    for (const struct param_arg *a = argv; a < argv + argc; a += DATABASE_TTL_WORDS) {
+        const char *const word[] = {a[0].data, a[1].data, a[2].data};
+        const size_t len[] = {a[0].len, a[1].len, a[2].len};
+        const char *wrong = database_ttl_add(&all, word, len);
+        if (wrong)
+            return wrong;
+    }
+    database_ttl_write(&all, v->text);
+    return NULL;
 }

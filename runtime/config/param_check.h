@@ -28,5 +28,7 @@ extern const char *const param_output_classes[PARAM_OUTPUT_CLASSES]; /* as CONFI
 bool param_is_line(const char *text, size_t len);
 /* Bytes with a unit. Beyond 64 bits it is the largest number. */
 bool param_read_memory(const char *text, size_t len, uint64_t *bytes);
+/* Triples DB DEFAULT MAX (database_ttl.h). */
+param_check_fn param_check_database_ttl;
 
 #endif

@@ -359,6 +359,12 @@ PARAM_NUMBER(LAZYFREE_LAZY_USER_FLUSH, "lazyfree-lazy-user-flush", NULL, BOOL, "
 
 /* ---- ttl ---------------------------------------------------------------------------------------------------------------- */
 
+PARAM_TEXT(DATABASE_TTL, "database-ttl", NULL,
+    CHECKED(param_check_database_ttl, "triples of a database, DEFAULT and MAX in seconds"), "",
+    MULTI | OWN, TTL,
+    "Triples of a database, a default and a maximum time to live; 0 is none. A key that a write "
+    "leaves without a time to live gets DEFAULT, or else MAX, and no written key keeps more than "
+    "MAX. Lines of a redis.conf and options add up; CONFIG SET replaces all triples.")
 PARAM_NUMBER(ACTIVE_EXPIRE_EFFORT, "active-expire-effort", NULL, INT(1, 10, ""), "1", 0, TTL,
     "How much work each background cycle may spend on removing expired keys.")
 

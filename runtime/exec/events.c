@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "runtime/exec/change_events.h"
+#include "runtime/exec/ttl_rule.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/control.h"
 #include "runtime/server/restoring.h"
@@ -24,6 +25,7 @@ events_look(struct engine *e)
         !restoring_is_marked(e->control))
         e->exec.events |= (uint32_t)events;
     change_events_look(e);
+    ttl_rule_look(e);
     if (interest_any(e->control))
         e->exec.events |= EVENTS_TRACKED;
 }

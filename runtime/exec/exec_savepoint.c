@@ -12,6 +12,7 @@ exec_savepoint_set(struct exec_savepoint *sp, struct cmd *outer)
     sp->expired = x->expired;
     sp->expired_fields = x->expired_fields;
     sp->ready_count = x->ready_count;
+    sp->ttl = ttl_rule_mark(outer->engine);
     sp->db = outer->session->db;
     sp->in_tx = outer->tx->active;
     if (sp->in_tx)
@@ -38,6 +39,7 @@ exec_savepoint_rollback(const struct exec_savepoint *sp, struct cmd *outer)
     take_back(&x->expired, sp->expired);
     take_back(&x->expired_fields, sp->expired_fields);
     x->ready_count = sp->ready_count;
+    ttl_rule_rollback(outer->engine, sp->ttl);
     outer->session->db = sp->db;
     parts_rolled_back(outer->engine);
 }

@@ -11,12 +11,14 @@
 #define KVSTASH_EXEC_EXEC_SAVEPOINT_H
 
 #include "runtime/call/cmd.h"
+#include "runtime/exec/ttl_rule.h"
 
 struct exec_savepoint {
     bool in_tx;              /* else the transaction begins later, if at all */
     struct shm_savepoint at; /* large, so it is written only with in_tx */
     uint64_t dirty, freed_lazily, expired, expired_fields;
     unsigned ready_count, db;
+    struct ttl_rule_mark ttl;
 };
 
 /* `outer` runs other commands (exec_block.h). A failure stands in tx->want. */

@@ -26,6 +26,7 @@
 #include "runtime/long/long_read.h"
 #include "runtime/exec/looks.h"
 #include "runtime/exec/multi.h"
+#include "runtime/exec/ttl_rule.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/long/prepared.h"
 #include "runtime/long/rerun.h"
@@ -311,16 +312,27 @@ forget_note(const struct cmd *c)
     conn_mark.note ^= 1;
 }
 
+/* A served client may write keys, and an expiry may cause an entry in a change stream. */
+static APART void
+follow_changes(struct cmd *c)
+{
+    serve_waiting(c);
+    ttl_rule_finish(c);
+    change_events_write(c, true);
+}
+
 /* False: the transaction was undone, and tx->want says why. */
 static bool
 commit(struct cmd *c, size_t mark)
 {
+    const struct exec_state *x = &c->engine->exec;
     struct shm_tx *tx = c->tx;
     bool ok = tx->want == SHM_WANT_NOTHING && !buf_failed(c->out->buf) && !type_cold_has_failed();
     if (ok) {
         exec_tx_effect(c);
-        serve_waiting(c);
-        change_events_write(c, true);
+        /* One branch for all three, since most writes need none. */
+        if (__builtin_expect((x->ready_count | x->ttl.list.len | tx->deferred_len) != 0, 0))
+            follow_changes(c);
         ok = tx->want == SHM_WANT_NOTHING;
     }
     if (!tx->active) {

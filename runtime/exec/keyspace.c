@@ -14,6 +14,7 @@
 #include "runtime/exec/change_events.h"
 #include "runtime/watch/interest.h"
 #include "runtime/exec/late.h"
+#include "runtime/exec/ttl_rule.h"
 #include "runtime/long/long_read.h"
 #include "runtime/watch/serve.h"
 #include "runtime/watch/watch_mark.h"
@@ -674,6 +675,9 @@ keyspace_tell_change(
         stamp(c, ref);
     if (c->engine->exec.events & EVENTS_TRACKED)
         tell_caches(c, ref, class);
+    if ((c->engine->exec.events & EVENTS_TTL_RULE) &&
+        !(class & (KEYSPACE_EXPIRED | KEYSPACE_EVICTED)))
+        ttl_rule_note(c, ref);
     if (is_followed(c, ref) && is_in_database(c, ref) && c->tx->want == SHM_WANT_NOTHING)
         (void)parts_key_changed(c, ref, NULL); /* a failure stands in tx->want */
 }

@@ -2,6 +2,7 @@
 #include "runtime/exec/own_write.h"
 
 #include "runtime/exec/change_events.h"
+#include "runtime/exec/ttl_rule.h"
 #include "runtime/watch/serve.h"
 
 static const struct command_row row = {.name = "own-write", .flags = CMD_WRITE};
@@ -14,6 +15,7 @@ own_write_begin(
     struct shm_tx *tx = &e->tx;
     *c = (struct cmd){.row = &row, .engine = e, .tx = tx, .session = &nobody};
     change_events_look(e);
+    ttl_rule_look(e);
     if (!shm_tx_begin(tx))
         return false;
     tx->urgent = true;
@@ -35,6 +37,7 @@ own_write_commit(struct cmd *c)
     struct shm_tx *tx = c->tx;
     if (tx->want == SHM_WANT_NOTHING)
         serve_waiting(c);
+    ttl_rule_finish(c); /* for the clients that were served */
     change_events_write(c, false);
     if (tx->want == SHM_WANT_NOTHING && shm_tx_commit(tx))
         return true;

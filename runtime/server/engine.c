@@ -57,6 +57,7 @@ engine_close(struct engine *e)
     buf_destroy(&e->late);
     buf_destroy(&e->called);
     buf_destroy(&e->event_channel);
+    buf_destroy(&e->exec.ttl.list);
     shm_tx_close(&e->tx);
     free(e->exec.clocks_of);
     free(e->exec.keys);

@@ -8,9 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/base/buf.h"
 #include "lib/base/rand.h"
 #include "runtime/call/request.h"
 #include "runtime/config/database_limit.h"
+#include "runtime/config/database_ttl.h"
 #include "runtime/server/control.h"
 #include "shm/index/shm_ahead.h"
 #include "shm/index/shm_clock.h"
@@ -50,6 +52,17 @@ struct commit_note {
     bool (*may)(void *arg);
     void *arg;
     bool stored; /* there was a commit; the second word was then the client's database */
+};
+
+/* The state of exec/ttl_rule.c. */
+struct exec_ttl {
+    struct buf list;      /* keys that a transaction has written */
+    uint64_t transaction; /* the journal's number for that transaction */
+    size_t applied;       /* bytes of the list whose keys have their expiries */
+    size_t last;          /* where the newest note begins, unless a rollback has dropped it */
+    bool is_applying;
+    uint64_t seen; /* the generation of the parameters that `rules` has, plus 1 */
+    struct database_ttls rules;
 };
 
 struct exec_state {
@@ -169,6 +182,7 @@ struct exec_state {
     uint64_t clocks_seen;                /* limits_seen when clocks_of was filled */
     /* by database, and for function libraries: its index in `clock`; owned */
     uint8_t *clocks_of;
+    struct exec_ttl ttl;
     struct change_events *change_events; /* exec/change_events.h; owned */
     uint64_t dropped_entries; /* change_stream_dropped_entries not yet added to the statistics */
 };

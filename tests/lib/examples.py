@@ -2,7 +2,7 @@
 
 An example is an indented line `COMMAND  -> REPLY`. The command goes to the server inline, which
 has the quoting of redis-cli. A page may show a reply as JSON, or without quotes, or with neither
-quotes nor brackets. `...` stands for any text.
+quotes nor brackets. `...` stands for any text, and `about N` for a time that has run down a little.
 """
 import json
 import os
@@ -31,6 +31,8 @@ def as_text(value, form, between):
 
 
 def is_shown(reply, shown):
+    if about := re.fullmatch(r"about (\d+)", shown.strip()):
+        return isinstance(reply, int) and 0.9 * int(about[1]) <= reply <= int(about[1])
     pattern = ".*".join(re.escape(part.strip()) for part in shown.split("..."))
     value = decoded(reply)
     forms = json.dumps(value), as_text(value, "[%s]", ", "), as_text(value, "%s", " ")
