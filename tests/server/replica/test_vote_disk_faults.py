@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from replica_group import elected, make_group  # noqa: E402
+from replica_group import elected, leads, make_group  # noqa: E402
 
 
 def stop_all(group):
@@ -18,13 +18,14 @@ def stop_all(group):
         assert member.process.wait(harness.STOP_S) == 0
 
 
-def break_disk(member):
+def break_disk(member, make=os.mkdir):
     obstacle = os.path.join(member.dir, "kvstash.token.new")
 
     def is_made():
         with contextlib.suppress(FileExistsError):  # the server is writing the file
-            os.mkdir(obstacle)
-        return os.path.isdir(obstacle)
+            make(obstacle)
+            return True
+        return False
 
     harness.wait_for("the obstacle", is_made)
 
@@ -38,15 +39,19 @@ def expect_key(members):
     harness.wait_for("the key", is_served)
 
 
-def the_others_have_all_confirmed_writes(newest, *others):
+def give_newest_data(member):
     """Its file says that it won an election, after which nobody followed it."""
-    with open(os.path.join(newest.dir, "kvstash.token"), "r+", encoding="utf-8") as f:
+    with open(os.path.join(member.dir, "kvstash.token"), "r+", encoding="utf-8") as f:
         lines = [line.split(" ") for line in f.read().splitlines()]
         f.seek(0)
         for name, *values in lines:
             if name in ("promised", "data", "led"):
                 values[0] = "5000"
             print(name, *values, file=f)
+
+
+def the_others_have_all_confirmed_writes(newest, *others):
+    give_newest_data(newest)
     newest.start()
     break_disk(newest)
     for member in others:
@@ -55,14 +60,37 @@ def the_others_have_all_confirmed_writes(newest, *others):
     newest.expect_logged("kvstash.token cannot be written")
 
 
-def main():
+def its_disk_stands_still(newest, *others):
+    """It tells what it has, but its vote never comes. Returns whether the others have waited and
+    said why. They need not, if a busy machine has delayed its first answer too."""
+    give_newest_data(newest)
+    newest.start()
+    break_disk(newest, os.mkfifo)
+    for member in others:
+        member.start()
+
+    def explains(member):
+        return "%d has the newest data, but has not voted" % newest.port in member.log()
+
+    harness.wait_for("the reason", lambda: any(explains(m) or leads(m) for m in others))
+    newest.kill()  # as the message advises
+    expect_key(others)
+    return any(map(explains, others))
+
+
+def run_in_new_group(case):
     group = make_group(3, "appendonly yes")
     try:
         stop_all(group)
-        harness.case(the_others_have_all_confirmed_writes, *group)
+        return harness.case(case, *group)
     finally:
         for member in group:
             member.end()
+
+
+def main():
+    run_in_new_group(the_others_have_all_confirmed_writes)
+    assert any(run_in_new_group(its_disk_stands_still) for _ in range(5)), "they never wait"
 
 
 harness.run(main)
