@@ -212,6 +212,7 @@ add_receipt(struct cmd *c, struct restore_receipt receipt)
     if (!function_store_put_receipts(c, &all))
         return false;
     xassert(restoring_receipt(c->engine->control) == all.all[0].id);
+    atomic_fetch_and(&restoring_shared(c->engine->control)->awaited, ~RESTORING_ANNOUNCED);
     restore_receipts_write(&all, code);
     cmd_effectf(c, "FUNCTION LOAD REPLACE %s", code);
     return true;
@@ -295,6 +296,12 @@ cmd_kvstash_receipts(struct cmd *c)
     struct engine *e = c->engine;
     struct restore_receipts receipts = {0};
     char code[RESTORE_RECEIPTS_TEXT] = "";
+    if (c->argc > 3 || (c->argc == 3 && !cmd_arg_is(c, 2, "announce"))) {
+        cmd_error_syntax(c);
+        return;
+    }
+    if (c->argc == 3 && votes_on(e) && !votes_has_lease(e) && restoring_served_s(e->control) < 0)
+        atomic_fetch_or(&restoring_shared(e->control)->awaited, RESTORING_ANNOUNCED);
     const bool serves = votes_on(e) && votes_has_lease(e) &&
         atomic_load(&e->region->header->state) == SHM_REGION_READY;
     resp_out_array(c->out, 7);

@@ -14,9 +14,12 @@
  *     BEGIN run NX                refuses if another run goes on
  *     END id argument file        adds this receipt (restore_receipts.h) in the same transaction
  *     RECEIPT id argument file    adds it without a restore; refuses during one
- *     KVSTASH RECEIPTS            returns: is it a primary with a lease; restoring_served_s; the
+ *     KVSTASH RECEIPTS [ANNOUNCE] returns: is it a primary with a lease; restoring_served_s; the
  *                                 argument that it has spent; does a run go on; is the mark
- *                                 there; a primary's list of receipts, and its ancestry
+ *                                 there; a primary's list of receipts, and its ancestry. With
+ *                                 ANNOUNCE, a member that has not served yet keeps its clients out
+ *                                 until it writes a receipt, follows a primary, or has led for some
+ *                                 seconds. Otherwise the restore would replace their first writes
  *
  * Between CLEAR and END the tool sends ordinary writes. MARK, CLEAR and END are ordinary writes too,
  * logged as FUNCTION LOAD, FLUSHALL and FUNCTION DELETE. So each beginning of the stream leaves the

@@ -12,6 +12,7 @@
 #include "cli/interrupt.h"
 #include "cli/plain.h"
 #include "cli/restore/restore_check.h"
+#include "cli/restore/restore_disks.h"
 #include "cli/restore/restore_keep.h"
 #include "cli/transfer/import_pipe.h"
 #include "lib/base/xassert.h"
@@ -109,22 +110,6 @@ drop_indexes(struct restore_servers *s)
         ok = restore_servers_tell(s, s->all, RESTORE_WORDS("FT.DROPINDEX", list->child[i].text));
     resp_value_destroy(list);
     return ok;
-}
-
-/* Without an append-only file, a power cut would bring the former data back. */
-static void
-save_on(struct restore_servers *s, struct restore_server *server)
-{
-    struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "persistence"));
-    struct resp_value *save = restore_servers_ask(
-        s, server, RESTORE_WORDS("CONFIG", "GET", "save"));
-    bool saves = save && save->type == RESP_ARRAY && save->count == 2 && save->child[1].len > 0;
-    if (saves && restore_servers_field(info, "aof_enabled")[0] == '0' &&
-        !restore_servers_tell(s, server, RESTORE_WORDS("SAVE")))
-        plain_printf(
-            stderr, "kvstash-cli: the restored data are not on the disk yet: %s\n", s->error);
-    resp_value_destroy(info);
-    resp_value_destroy(save);
 }
 
 /* ---- the import ------------------------------------------------------------------------------ */
@@ -245,21 +230,29 @@ replace_data(struct restore *r, const struct tool_options *o)
                       : step_on_all(r, "END"));
 }
 
-static void
+/* False: a primary serves the new data, but its disk may lack them. */
+static bool
 finish(struct restore *r)
 {
     struct restore_servers *s = &r->servers;
+    bool is_durable = true;
     xassert(r->has_marked && r->counts.rejected == 0);
     for (unsigned i = 0; i < s->count; i++) /* a server that fails has lost this connection */
         restore_servers_tell(s, &s->all[i], RESTORE_WORDS("KVSTASH", "RESTORE", "LEAVE"));
-    for (unsigned i = 0; i < s->count; i++)
-        save_on(s, &s->all[i]);
+    for (unsigned i = 0; i < s->count; i++) {
+        if (restore_disks_await(s, &s->all[i]))
+            continue;
+        plain_printf(
+            stderr, "kvstash-cli: the restored data are not on the disk yet: %s\n", s->error);
+        is_durable = false;
+    }
     plain_printf(stderr,
         "%s is restored: %" PRIu64 " keys, %" PRIu64 " function libraries, %" PRIu64
         " search indexes; %" PRIu64 " keys had expired\n",
         r->path, r->counts.keys, r->counts.functions, r->counts.indexes, r->counts.expired);
     if (r->loaded->note[0])
         plain_printf(stderr, "kvstash-cli: %s\n", r->loaded->note);
+    return is_durable;
 }
 
 /* The check knows only a lower bound of the memory. The former data have fitted. */
@@ -291,7 +284,7 @@ restore_if(const struct tool_options *o, const char *path, struct restore_condit
     const bool ok = replace_data(&r, o);
     xassert(!condition->is_void || !r.has_marked);
     if (ok)
-        finish(&r);
+        finish(&r); /* the data have the receipt, so another attempt would change nothing */
     else if (!condition->is_void)
         plain_printf(stderr, "this attempt has failed: %s\n", r.servers.error);
     close_run(&r, o, ok);
@@ -309,14 +302,12 @@ restore_main(const struct tool_options *o, int count, char **paths)
     }
     signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL */
     interrupt_catch();
-    bool ok = replace_data(&r, o);
-    if (ok)
-        finish(&r);
-    else
+    const bool ok = replace_data(&r, o), is_durable = ok && finish(&r);
+    if (!ok)
         plain_printf(stderr, "kvstash-cli: %s\nkvstash-cli: %s\n", r.servers.error,
             r.has_marked ? "the restore is not complete, and clients may get LOADING: run it "
                            "again, with this file or with the one that has kept the former data"
                          : "nothing was changed");
     close_run(&r, o, ok);
-    return ok ? EXIT_SUCCESS : EXIT_FAILURE;
+    return is_durable ? EXIT_SUCCESS : EXIT_FAILURE;
 }

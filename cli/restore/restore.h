@@ -6,6 +6,7 @@
  *     4. KVSTASH RESTORE MARK, then CLEAR
  *     5. import the file (import_pipe.h)
  *     6. KVSTASH RESTORE END, then LEAVE
+ *     7. wait for the disks (restore_disks.h)
  *
  * In a cluster all primaries finish a step before any begins the next, and replicas confirm steps 4
  * and 6. So no client gets old data from one shard after new data from another.
@@ -18,7 +19,8 @@
 
 #include "cli/restore/restore_servers.h"
 
-/* Restores paths[0]. Returns the exit status: 0 if the servers have all of the file. */
+/* Restores paths[0]. Returns the exit status: 0 if the servers have all of the file, and the
+ * primaries' disks too. */
 int restore_main(const struct tool_options *o, int count, char **paths);
 
 /* A restore that nobody has ordered just now (restore_member.h). It interrupts no other one, and

@@ -15,9 +15,8 @@
 #include "lib/base/keyslot.h"
 #include "lib/format/restore_mark.h"
 
-#define KEY_BYTES 16u           /* that the smallest key takes beside its name and value */
-#define NAME_SHOWN 100u         /* bytes of a key in a message */
-#define REPLICA_SILENCE_MS 5000 /* a replica may be behind a firewall */
+#define KEY_BYTES 16u   /* that the smallest key takes beside its name and value */
+#define NAME_SHOWN 100u /* bytes of a key in a message */
 
 struct contents {
     struct {
@@ -95,63 +94,38 @@ knows_restore(const struct resp_value *info)
     return restore_servers_field(info, "restoring")[0];
 }
 
-/* `line` is "ip=HOST,port=PORT,...". False: the replica would serve incomplete data. */
+/* False: the replica would serve incomplete data. */
 static bool
-check_replica(struct restore_servers *s, const struct restore_server *primary, const char *line)
+check_replica(struct restore_servers *s, struct restore_replica *replica)
 {
-    struct restore_server replica = {0};
-    struct link_address address = primary->link.address;
-    char host[LINK_HOST_MAX];
-    const char *port = strstr(line, ",port=");
-    if (!port || sscanf(line, "ip=%255[^,]", host) != 1)
-        return true;
-    address.host = host;
-    address.port = strtol(port + strlen(",port="), NULL, 10);
-    address.path = NULL;
-    address.silence_ms = REPLICA_SILENCE_MS;
-    link_name(&address, replica.name, sizeof replica.name);
-    struct resp_value *info = link_open(&replica.link, &address)
-        ? restore_servers_ask(s, &replica, RESTORE_WORDS("INFO", "persistence"))
+    struct resp_value *info = replica->is_open
+        ? restore_servers_ask(s, &replica->server, RESTORE_WORDS("INFO", "persistence"))
         : NULL;
     const bool answers = info && info->type == RESP_BULK, ok = !answers || knows_restore(info);
     resp_value_destroy(info);
-    link_close(&replica.link);
     if (!answers)
         plain_printf(stderr,
             "kvstash-cli: cannot ask the replica %s for its version; if it is older than 0.8.0, "
             "it serves incomplete data during the restore\n",
-            replica.name);
+            replica->server.name);
     return ok ||
         restore_servers_fail(s,
             "the replica %s would serve incomplete data during the restore: upgrade it to kv-stash "
             "0.8.0 or later, or stop it meanwhile",
-            replica.name);
+            replica->server.name);
 }
 
 static bool
 check_replicas(
     struct restore_servers *s, const struct restore_server *server, const struct resp_value *info)
 {
-    char name[24];
-    for (unsigned i = 0;; i++) {
-        snprintf(name, sizeof name, "slave%u", i);
-        const char *line = restore_servers_field(info, name);
-        if (!line[0])
-            return true;
-        if (!check_replica(s, server, line))
-            return false;
+    struct restore_replica replica;
+    bool ok = true;
+    for (unsigned i = 0; ok && restore_servers_open_replica(&replica, server, info, i); i++) {
+        ok = check_replica(s, &replica);
+        link_close(&replica.server.link);
     }
-}
-
-/* The value of a parameter; "" if this user may not ask. */
-static void
-ask_parameter(struct restore_servers *s, struct restore_server *server, const char *name,
-    char value[PATH_MAX])
-{
-    struct resp_value *reply = restore_servers_ask(s, server, RESTORE_WORDS("CONFIG", "GET", name));
-    bool has = reply && reply->type == RESP_ARRAY && reply->count == 2 && reply->child[1].text;
-    snprintf(value, PATH_MAX, "%s", has ? reply->child[1].text : "");
-    resp_value_destroy(reply);
+    return ok;
 }
 
 /* Values that one server has compressed may take almost no memory in another that does so. */
@@ -160,7 +134,7 @@ least_bytes(struct restore_servers *s, unsigned primary, const struct contents *
 {
     char compresses[PATH_MAX] = "";
     if (buf_pending(c->dictionary) > 0)
-        ask_parameter(s, &s->all[primary], "cold-compression", compresses);
+        restore_servers_parameter(s, &s->all[primary], "cold-compression", compresses);
     return c->bytes[primary].names +
         (strcmp(compresses, "yes") == 0 ? 0 : c->bytes[primary].values);
 }
@@ -179,10 +153,9 @@ check_memory(struct restore_servers *s, struct restore_server *server,
         return true;
     progress_bytes(needs, (double)bytes);
     progress_bytes(has, (double)limit);
-    return restore_servers_fail(s,
-        "the keys need at least %s on %s, which has %s: raise %s, or use --ignore-memory if "
-        "cold-compression makes them fit",
-        needs, server->name, has, by_maxmemory ? "maxmemory" : "region-size");
+    return restore_servers_fail(s, "the keys need at least %s on %s, which has %s: raise %s%s",
+        needs, server->name, has, by_maxmemory ? "maxmemory" : "region-size",
+        as_start ? "" : ", or use --ignore-memory if cold-compression makes them fit");
 }
 
 static bool
@@ -205,8 +178,8 @@ check_not_own_file(struct restore_servers *s, struct restore_server *server, con
     struct stat a, b;
     if (!link_is_local(&server->link.address))
         return true;
-    ask_parameter(s, server, "dir", dir);
-    ask_parameter(s, server, "dbfilename", name);
+    restore_servers_parameter(s, server, "dir", dir);
+    restore_servers_parameter(s, server, "dbfilename", name);
     snprintf(own, sizeof own, "%s/%s", dir, name);
     if (stat(path, &a) != 0 || stat(own, &b) != 0 || a.st_dev != b.st_dev || a.st_ino != b.st_ino ||
         a.st_nlink > 1)

@@ -34,11 +34,15 @@ name_beside(char path[PATH_MAX], const char *backup)
 static bool
 save(struct restore_servers *s, const struct tool_options *o, char *path)
 {
+    /* A member's --restore-from runs the tool, and the server has neither option. */
+    const char *remedy = o->members
+        ? "make room in the data directory, or start without --restore-from and run kvstash-cli "
+          "restore, which can keep them elsewhere"
+        : "name a new file with --keep, or use --no-keep";
     if (access(path, F_OK) == 0)
-        return restore_servers_fail(s, "%s exists: name a new file with --keep", path);
+        return restore_servers_fail(s, "%s exists: %s", path, remedy);
     if (snapshot_main(o, 1, &path) != EXIT_SUCCESS)
-        return restore_servers_fail(
-            s, "the former data cannot be kept: name another file with --keep, or use --no-keep");
+        return restore_servers_fail(s, "the former data cannot be kept: %s", remedy);
     plain_printf(stderr, "the former data are kept as %s\n", path);
     return true;
 }

@@ -21,14 +21,17 @@
 #define AGAIN_MS 200
 #define FAILED_MS 1000 /* the reports then show whether the primary was the cause */
 #define FAILURES_MAX 3
+#define UNABLE_MS 5000 /* each refusal goes into the primary's ACL LOG */
 
-enum { EXIT_USAGE = 2, EXIT_AGAIN = 4 };
+/* EXIT_UNABLE: the primary has not told what the decision needs, or has not taken the receipt. */
+enum { EXIT_USAGE = 2, EXIT_AGAIN = 4, EXIT_UNABLE = 5 };
 
 struct member {
     const struct tool_options *o;
     const char *path;
     struct restore_order order;
     struct restore_watch watch;
+    unsigned unable; /* attempts in a row that have ended with EXIT_UNABLE */
     /* ---- of one attempt ---- */
     uint64_t id;
     struct restore_group group;
@@ -118,10 +121,14 @@ attempt(struct member *m, int primary)
     const bool is_over = (m->verdict == RESTORE_SPENT || m->verdict == RESTORE_LATE) &&
         restore_servers_tell_receipt(&s, "RECEIPT", &m->condition.receipt);
     restore_servers_close(&s);
-    if (is_over)
+    if (is_over) {
         tell_verdict(m);
+        return RESTORE_EXIT_NO_EFFECT;
+    }
+    if (s.error[0] && m->unable + 1 == FAILURES_MAX) /* a failover explains one or two */
+        plain_printf(stderr, "waiting, because %s\n", s.error);
     if (m->verdict != RESTORE_DUE)
-        return is_over ? RESTORE_EXIT_NO_EFFECT : EXIT_AGAIN;
+        return s.error[0] ? EXIT_UNABLE : EXIT_AGAIN;
     const bool restored = restore_if(&there, m->path, &m->condition);
     return restored ? EXIT_SUCCESS : m->condition.is_void ? EXIT_AGAIN : EXIT_FAILURE;
 }
@@ -167,7 +174,9 @@ attempt_until_decided(struct member *m)
         if (status == EXIT_SUCCESS || status == RESTORE_EXIT_NO_EFFECT)
             return status;
         failures = primary == asked ? failures + (status == EXIT_FAILURE) : 0;
-        again_ms = clock_ms() + (status == EXIT_FAILURE ? FAILED_MS : AGAIN_MS);
+        m->unable = status == EXIT_UNABLE ? m->unable + 1 : 0;
+        const int pause_ms = status == EXIT_FAILURE ? FAILED_MS : AGAIN_MS;
+        again_ms = clock_ms() + (m->unable >= FAILURES_MAX ? UNABLE_MS : pause_ms);
     }
 }
 
@@ -204,6 +213,8 @@ restore_member_main(const struct tool_options *o, int count, char **paths)
     signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL */
     if (m.order.is_new_file)
         read_stated_receipts(&m);
+    m.watch.announces = m.order.file != 0 &&
+        (!m.order.spent || m.order.is_new_disk || m.order.is_new_file);
     const struct link_address login = cli_address(&options.at);
     return restore_watch_begin(&m.watch, o->members, &login) ? attempt_until_decided(&m)
                                                              : EXIT_AGAIN;

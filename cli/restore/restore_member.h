@@ -6,7 +6,8 @@
  * does (restore.h). It begins again after a failover. Several members may run it at once.
  *
  * Process: kvstash-cli, and a child for each attempt. Crash: as restore.h; the master runs the tool
- * again. Fails: with status 1, if a restore that is due fails three times on one primary.
+ * again. Fails: with status 1, if a restore that is due fails three times on one primary. If the
+ * primary refuses its questions, it says why and waits, because the argument may be a forgotten one.
  */
 #ifndef KVSTASH_CLI_RESTORE_MEMBER_H
 #define KVSTASH_CLI_RESTORE_MEMBER_H

@@ -10,8 +10,9 @@
 #include "lib/base/xassert.h"
 
 #define WORDS_MAX 8
-#define HOPS_MAX 8       /* from a replica to its primary, which may be a replica too */
-#define SILENCE_MS 60000 /* a lost machine closes no connection */
+#define HOPS_MAX 8              /* from a replica to its primary, which may be a replica too */
+#define SILENCE_MS 60000        /* a lost machine closes no connection */
+#define REPLICA_SILENCE_MS 5000 /* a replica may be behind a firewall */
 
 bool
 restore_servers_fail(struct restore_servers *s, const char *format, ...)
@@ -69,6 +70,16 @@ restore_servers_field(const struct resp_value *info, const char *name)
     snprintf(key, sizeof key, "\n%s:", name);
     const char *at = info && info->type == RESP_BULK ? strstr(info->text, key) : NULL;
     return at ? at + strlen(key) : "";
+}
+
+void
+restore_servers_parameter(struct restore_servers *s, struct restore_server *server,
+    const char *name, char value[PATH_MAX])
+{
+    struct resp_value *reply = restore_servers_ask(s, server, RESTORE_WORDS("CONFIG", "GET", name));
+    bool has = reply && reply->type == RESP_ARRAY && reply->count == 2 && reply->child[1].text;
+    snprintf(value, PATH_MAX, "%s", has ? reply->child[1].text : "");
+    resp_value_destroy(reply);
 }
 
 struct tool_options
@@ -141,6 +152,27 @@ restore_servers_open(struct restore_servers *s, const struct tool_options *o)
         if (!connect_to(s, &s->all[i], primaries_address(s->primaries, i)))
             return false;
     }
+    return true;
+}
+
+bool
+restore_servers_open_replica(struct restore_replica *replica, const struct restore_server *primary,
+    const struct resp_value *info, unsigned number)
+{
+    struct link_address address = primary->link.address;
+    char field[24];
+    snprintf(field, sizeof field, "slave%u", number);
+    const char *line = restore_servers_field(info, field), *port = strstr(line, ",port=");
+    *replica = (struct restore_replica){0};
+    if (!port)
+        return false;
+    sscanf(line, "ip=%255[^,]", replica->host);
+    address.host = replica->host;
+    address.port = strtol(port + strlen(",port="), NULL, 10);
+    address.path = NULL;
+    address.silence_ms = REPLICA_SILENCE_MS;
+    link_name(&address, replica->server.name, sizeof replica->server.name);
+    replica->is_open = link_open(&replica->server.link, &address);
     return true;
 }
 

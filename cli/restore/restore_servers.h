@@ -19,6 +19,12 @@ struct restore_server {
     bool marked;                  /* an earlier run has left its data incomplete */
 };
 
+struct restore_replica {
+    struct restore_server server;
+    char host[LINK_HOST_MAX];
+    bool is_open; /* false: the tool cannot reach it */
+};
+
 struct restore_servers {
     struct primaries *primaries; /* NULL: there is no cluster */
     struct restore_server *all;
@@ -34,6 +40,10 @@ bool restore_servers_open(struct restore_servers *s, const struct tool_options *
 void restore_servers_close(struct restore_servers *s);
 /* Does each slot still have the same primary? */
 bool restore_servers_are_current(struct restore_servers *s);
+/* Connects to the replica with this number in the primary's reply to INFO. False: there are no
+ * more. Otherwise the caller closes its link. */
+bool restore_servers_open_replica(struct restore_replica *replica,
+    const struct restore_server *primary, const struct resp_value *info, unsigned number);
 
 /* Sends the words, which end with NULL. The caller destroys the reply, which may be an error. NULL:
  * the connection is lost. Either failure is also put into s->error. */
@@ -49,6 +59,9 @@ bool restore_servers_tell_receipt(
 
 /* The value of a field in a reply to INFO, up to the reply's end; "": it has none. */
 const char *restore_servers_field(const struct resp_value *info, const char *name);
+/* The value of a parameter; "" if this user may not ask. */
+void restore_servers_parameter(struct restore_servers *s, struct restore_server *server,
+    const char *name, char value[PATH_MAX]);
 /* The options with which another tool reaches this server. They borrow from `o` and `server`. */
 struct tool_options restore_servers_options(
     const struct tool_options *o, const struct restore_server *server);

@@ -15,7 +15,7 @@
 #include "lib/base/xassert.h"
 
 #define SILENCE_MS 3000
-#define QUICK_MS 20     /* clients may write to the former data from the first lease on */
+#define QUICK_MS 20     /* clients wait from the first lease on */
 #define SLOW_MS 200     /* the member is down, or has served already */
 #define REFUSED_MS 5000 /* each refusal goes into the member's ACL LOG */
 #define REPLY_FIELDS 7
@@ -74,12 +74,12 @@ ask_earlier_version(
 
 /* Returns the next pause; 0: the connection is lost. */
 static int
-ask_member(struct restore_server *member, struct restore_report *report)
+ask_member(struct restore_server *member, bool announces, struct restore_report *report)
 {
     struct restore_servers s;
     struct restore_group group;
     struct resp_value *reply = restore_servers_ask(
-        &s, member, RESTORE_WORDS("KVSTASH", "RECEIPTS"));
+        &s, member, RESTORE_WORDS("KVSTASH", "RECEIPTS", announces ? "ANNOUNCE" : NULL));
     const char *error = reply && reply->type == RESP_ERROR ? reply->text : "";
     int pause_ms = reply ? SLOW_MS : 0;
     if (restore_watch_read(reply, report, &group) && report->served_s < 0) {
@@ -103,8 +103,9 @@ send_report(int to, const struct restore_report *report, int pause_ms)
 }
 
 static _Noreturn void
-watch_member(const struct link_address *address, unsigned number, int to)
+watch_member(const struct restore_watch *w, unsigned number, int to)
 {
+    const struct link_address *address = &w->address[number];
     const struct restore_report silent = {.member = number, .served_s = -1};
     for (;;) {
         struct restore_server member = {0};
@@ -113,7 +114,7 @@ watch_member(const struct link_address *address, unsigned number, int to)
         const bool refuses = !is_open && strstr(member.link.error, "AUTH");
         for (int pause_ms = is_open; pause_ms != 0;) {
             struct restore_report report = silent;
-            pause_ms = ask_member(&member, &report);
+            pause_ms = ask_member(&member, w->announces, &report);
             send_report(to, &report, pause_ms);
         }
         if (refuses || (!is_open && strstr(member.link.error, "TLS")))
@@ -153,7 +154,7 @@ restore_watch_begin(struct restore_watch *w, const char *members, const struct l
     pid_t pid = pipe(ends) == 0 ? 1 : -1;
     for (unsigned i = 0; i < w->count && pid > 0; i++)
         if ((pid = restore_watch_fork()) == 0)
-            watch_member(&w->address[i], i, ends[1]);
+            watch_member(w, i, ends[1]);
     if (pid < 0) {
         plain_printf(stderr, "cannot start a process: %s\n", strerror(errno));
         return false;

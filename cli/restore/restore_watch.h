@@ -24,6 +24,7 @@ struct restore_report {
 };
 
 struct restore_watch {
+    bool announces; /* the caller's: members learn that a restore may be due */
     unsigned count;
     struct link_address address[RESTORE_WATCH_MEMBERS];
     char host[RESTORE_WATCH_MEMBERS][LINK_HOST_MAX];
@@ -32,8 +33,8 @@ struct restore_watch {
     int pipe;
 };
 
-/* members: "host:port host:port ...". login has the rest of each address. `w` is zeroed. False: the
- * reason is printed. */
+/* members: "host:port host:port ...". login has the rest of each address. `w` is zeroed, but for
+ * `announces`. False: the reason is printed. */
 bool restore_watch_begin(
     struct restore_watch *w, const char *members, const struct link_address *login);
 /* Takes the reports that come within a few milliseconds. Returns the member that has said last that

@@ -25,6 +25,7 @@
 #define KEPT_NAME "kvstash.backup.kept"
 #define WORDS_MAX 32
 #define AGAIN_MS 2000
+#define ANNOUNCED_S 5 /* the member that has announced a restore may be gone */
 #define WRONG_USAGE 2 /* exit statuses */
 #define NO_PROGRAM 127
 #define SECOND_NS 1000000000LL
@@ -274,6 +275,21 @@ is_in_service(const struct control_sh *c, bool ready)
         atomic_load(&replica_shared(c)->leader.state) == LEADER_CONNECTED;
 }
 
+/* Only a primary confirms writes that an announced restore would replace. A candidate that copies
+ * what it lacks has a link too, but no primary. */
+static void
+end_announcement(const struct control_sh *c)
+{
+    _Atomic uint32_t *awaited = &restoring_shared(c)->awaited;
+    if (!(atomic_load(awaited) & RESTORING_ANNOUNCED))
+        return;
+    const struct replica_role role = replica_role(replica_shared(c));
+    const bool follows = role.host[0] && !votes_is_alone(&role) &&
+        atomic_load(&replica_shared(c)->leader.state) == LEADER_CONNECTED;
+    if (follows || atomic_load(&c->members) == 0 || restoring_served_s(c) >= ANNOUNCED_S)
+        atomic_fetch_and(awaited, ~RESTORING_ANNOUNCED);
+}
+
 void
 member_restore_begin(struct member_restore *m)
 {
@@ -282,7 +298,7 @@ member_restore_begin(struct member_restore *m)
     m->output = -1;
     m->is_open = b->argument != 0;
     m->load->undecided = m->is_open && !b->spent;
-    atomic_store(&r->awaited, b->is_awaited);
+    atomic_store(&r->awaited, b->is_awaited ? RESTORING_OWN : 0);
     atomic_store(&r->spent, b->spent ? b->argument : 0);
     if (handover_has_come()) /* the program before this one may have served for years */
         atomic_store(&r->served_ns, (clock_boot_ns() - (RESTORE_WINDOW_S + 2) * SECOND_NS) | 1);
@@ -307,6 +323,7 @@ member_restore_watch(struct member_restore *m, bool ready)
     struct restoring_sh *r = restoring_shared(c);
     if (atomic_load(&r->served_ns) == 0 && is_in_service(c, ready))
         atomic_store(&r->served_ns, clock_boot_ns());
+    end_announcement(c);
     if (m->output >= 0 && m->children->tool == 0)
         end_tool(m);
     else if (m->output >= 0)

@@ -3,7 +3,8 @@
  * Two things keep clients from the data. A connection that has begun a restore does so on this
  * server alone, until it ends; the data are still the old ones then. The mark (restore_mark.h) does
  * so wherever the data go: to replicas, to files, and to the next primary. command/cmd_restore.h
- * has the steps. A member also keeps its own clients out while its --restore-from is undecided.
+ * has the steps. A member also keeps its own clients out while its --restore-from is undecided, and
+ * for the first seconds of its lease while another member's is.
  *
  * Process: any. Locks: readers need none. Crash: the mark is the transaction's; a start forgets
  * the connections.
@@ -18,16 +19,18 @@
 #define RESTORING_TEXT                                                                             \
     "LOADING A restore is replacing the dataset; if it was interrupted, run kvstash-cli restore "  \
     "again"
+/* Whose --restore-from may be about to replace the data; bits. */
+#define RESTORING_OWN 1u       /* the master sets and clears it */
+#define RESTORING_ANNOUNCED 2u /* any member's: a worker sets it, and either clears it */
 
 /* The shared piece of the part `functions`, whose store holds the mark. */
 struct restoring_sh {
     /* T, under CHANNELS: 1 while the store has the mark. A stale 0 is harmless, because no key
      * changes until every reader has seen the 1. */
     uint64_t marked;
-    /* The master writes this. 1: --restore-from may be about to replace the data. */
-    _Atomic uint32_t awaited;
-    _Atomic uint32_t looked; /* C: 0 in a new page, until a worker has searched the store */
-    uint64_t run;            /* under CONFIG: the number that the tool has chosen for its run */
+    _Atomic uint32_t awaited; /* RESTORING_OWN, RESTORING_ANNOUNCED */
+    _Atomic uint32_t looked;  /* C: 0 in a new page, until a worker has searched the store */
+    uint64_t run;             /* under CONFIG: the number that the tool has chosen for its run */
     /* IDs of the tool's connections, 0: none. The first has begun the run. Filled under CONFIG,
      * and cleared by the worker that closes the connection. */
     _Atomic uint64_t client[RESTORING_CLIENTS];
@@ -65,10 +68,11 @@ restoring_runs(const struct control_sh *c)
     return atomic_load_explicit(&restoring_shared(c)->client[0], memory_order_acquire) != 0;
 }
 
+/* Does this member wait for the decision on its own --restore-from? */
 static inline bool
 restoring_is_awaited(const struct control_sh *c)
 {
-    return atomic_load_explicit(&restoring_shared(c)->awaited, memory_order_relaxed) != 0;
+    return (atomic_load(&restoring_shared(c)->awaited) & RESTORING_OWN) != 0;
 }
 
 /* Are other clients than the tool's kept from the data? Each write asks, so it has one branch. The

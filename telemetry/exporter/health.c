@@ -91,7 +91,7 @@ why_group_waits(const struct engine *e)
         return "this node has not joined a cluster yet, or its cluster has no slots assigned";
     if (!votes_needs_lease(e))
         return NULL;
-    if (restoring_is_awaited(e->control))
+    if (atomic_load(&restoring_shared(e->control)->awaited) != 0)
         return "--restore-from has not finished";
     const struct replica_role role = replica_role(r);
     if (!role.host[0])

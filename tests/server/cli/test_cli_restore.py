@@ -171,6 +171,34 @@ def the_log_ends_anywhere(folder):
     assert states == [[b"old"], "closed", [b"new:0", b"new:1"]], seen
 
 
+def success_outlasts_a_power_cut(folder):
+    """A slow snapshot begins during the restore. It has the mark, or keeps the log from syncing."""
+    backup = make_backup(folder, 1000)
+    logs = "--appendonly", "yes", "--appendfsync", "always", "--no-appendfsync-on-rewrite", "yes"
+    for options, command, relief in (
+        (logs, "BGREWRITEAOF", "CONFIG SET no-appendfsync-on-rewrite no"),
+        ((), "BGSAVE", "BGSAVE CANCEL"),
+    ):
+        with harness.Kvstash(*options, saves=True) as server:
+            with stopped_midway(server, backup) as run:
+                assert server.command("CONFIG", "SET", "rdb-key-save-delay", 1000000) == "OK"
+                assert "started" in server.command(command)
+                run.send_signal(signal.SIGCONT)
+                assert any("waiting for the disk" in line for line in run.stderr)
+                assert server.command("DBSIZE") == 1000
+                assert server.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
+                assert isinstance(server.command(*relief.split()), str)
+                assert run.wait(harness.WAIT_S) == 0
+            server.kill_everything()
+            os.unlink(server.region)
+            server.start()
+            assert server.command("DBSIZE") == 1000
+            assert server.command("ACL", "SETUSER", "default", "-bgsave", "-waitaof") == "OK"
+            assert "not on the disk" in tool("restore", server, backup, "--no-keep", status=1)
+    with harness.Kvstash("--appendonly", "yes", "--appendfsync", "no") as server:
+        assert "disk" not in tool("restore", server, backup, "--no-keep")
+
+
 def a_later_run_ends_an_earlier_one(folder):
     backup = make_backup(folder)
     with harness.Kvstash() as server:
@@ -354,6 +382,7 @@ def main():
         a_log_with_a_restore_can_be_imported,
         an_interrupted_restore_serves_nothing,
         the_log_ends_anywhere,
+        success_outlasts_a_power_cut,
         a_later_run_ends_an_earlier_one,
         a_run_outlives_the_idle_timeout,
         a_tool_that_dies_before_the_mark_changes_nothing,

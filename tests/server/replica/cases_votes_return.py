@@ -314,9 +314,6 @@ def a_restored_backup(group):
     leader = led((b, *others))[0]
     harness.wait_for("it serves", lambda: not isinstance(leader.command("DBSIZE"), harness.Error))
     assert leader.command("GET", "state") == b"good", "what the backup was to replace is back"
-    # A restore is ordinary writes, and a later power cut must not take its last second.
-    with leader.connect() as writer:
-        assert writer.pipeline([("SET", "state", "good"), ("WAITAOF", 1, 2, 0)]) == ["OK", [1, 2]]
 
 
 CASES = (

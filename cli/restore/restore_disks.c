@@ -1,0 +1,134 @@
+/* restore_disks.c - see restore_disks.h. */
+#include "cli/restore/restore_disks.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/interrupt.h"
+#include "cli/plain.h"
+
+#define WAIT_MS "1000"   /* of one WAITAOF */
+#define PRIMARY_WAITS 60 /* so often */
+#define REPLICA_WAITS 10
+#define LOOK_MS 20 /* between two questions about a snapshot */
+#define LOOKS_A_SECOND (1000 / LOOK_MS)
+#define QUIET_S 3 /* the tool reports a longer wait */
+
+/* The first character of a field of INFO persistence; 0: there is no answer, see s->error. */
+static char
+ask_field(struct restore_servers *s, struct restore_server *server, const char *name)
+{
+    struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "persistence"));
+    const char first = restore_servers_field(info, name)[0];
+    resp_value_destroy(info);
+    return first;
+}
+
+/* False: the operator has interrupted the wait. */
+static bool
+goes_on(struct restore_servers *s, const struct restore_server *server, bool reports)
+{
+    if (reports)
+        plain_printf(
+            stderr, "clients are served again; waiting for the disk of %s\n", server->name);
+    return !interrupt_seen() || restore_servers_fail(s, "interrupted");
+}
+
+/* ---- snapshots ------------------------------------------------------------------------------- */
+
+static bool
+await_snapshot(struct restore_servers *s, struct restore_server *server)
+{
+    char runs;
+    for (unsigned looks = 0; (runs = ask_field(s, server, "rdb_bgsave_in_progress")) == '1';) {
+        if (!goes_on(s, server, ++looks == QUIET_S * LOOKS_A_SECOND))
+            return false;
+        poll(NULL, 0, LOOK_MS);
+    }
+    return runs == '0';
+}
+
+/* A snapshot that is running may have begun during the restore, but not the one after it. SAVE would
+ * be silent for longer than the link allows. */
+static bool
+save_snapshot(struct restore_servers *s, struct restore_server *server)
+{
+    if (!await_snapshot(s, server))
+        return false;
+    const bool has_begun = restore_servers_tell(s, server, RESTORE_WORDS("BGSAVE")) ||
+        strstr(s->error, "already in progress");
+    return has_begun && await_snapshot(s, server) &&
+        (ask_field(s, server, "rdb_last_bgsave_status") == 'o' ||
+            restore_servers_fail(s, "%s cannot save a snapshot: see its log", server->name));
+}
+
+/* ---- append-only files ----------------------------------------------------------------------- */
+
+static bool
+syncs_log(struct restore_servers *s, struct restore_server *server)
+{
+    char policy[PATH_MAX];
+    if (ask_field(s, server, "aof_enabled") != '1')
+        return false;
+    restore_servers_parameter(s, server, "appendfsync", policy);
+    return strcmp(policy, "no") != 0;
+}
+
+static unsigned
+count_syncing_replicas(struct restore_servers *s, struct restore_server *primary)
+{
+    struct resp_value *info = restore_servers_ask(s, primary, RESTORE_WORDS("INFO", "replication"));
+    struct restore_replica replica;
+    unsigned count = 0;
+    for (unsigned i = 0; restore_servers_open_replica(&replica, primary, info, i); i++) {
+        count += replica.is_open && syncs_log(s, &replica.server);
+        link_close(&replica.server.link);
+    }
+    resp_value_destroy(info);
+    return count;
+}
+
+/* Waits for the logs of so many replicas; with 0, for the primary's own. */
+static bool
+await_logs(struct restore_servers *s, struct restore_server *primary, unsigned replicas)
+{
+    char number[16];
+    snprintf(number, sizeof number, "%u", replicas);
+    for (unsigned waits = 1; waits <= (replicas ? REPLICA_WAITS : PRIMARY_WAITS); waits++) {
+        struct resp_value *reply = restore_servers_ask(
+            s, primary, RESTORE_WORDS("WAITAOF", replicas ? "0" : "1", number, WAIT_MS));
+        const bool answers = reply && reply->type == RESP_ARRAY && reply->count == 2;
+        const bool has = answers &&
+            (replicas ? reply->child[1].integer >= replicas : reply->child[0].integer != 0);
+        resp_value_destroy(reply);
+        if (has || !answers || !goes_on(s, primary, !replicas && waits == QUIET_S))
+            return has;
+    }
+    return restore_servers_fail(s, "%s%s has not synced its append-only file: see its log",
+        replicas ? "a replica of " : "", primary->name);
+}
+
+/* ---- one primary ----------------------------------------------------------------------------- */
+
+static bool
+await_own_disk(struct restore_servers *s, struct restore_server *primary)
+{
+    char rules[PATH_MAX];
+    restore_servers_parameter(s, primary, "save", rules);
+    if (syncs_log(s, primary))
+        return await_logs(s, primary, 0);
+    const char logs = ask_field(s, primary, "aof_enabled");
+    return logs == '0' && rules[0] ? save_snapshot(s, primary) : logs != 0;
+}
+
+bool
+restore_disks_await(struct restore_servers *s, struct restore_server *primary)
+{
+    if (!await_own_disk(s, primary))
+        return false;
+    const unsigned replicas = count_syncing_replicas(s, primary);
+    if (replicas > 0 && !await_logs(s, primary, replicas))
+        plain_printf(stderr, "kvstash-cli: not all replicas have the data on disk: %s\n", s->error);
+    return true;
+}
