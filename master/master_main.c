@@ -59,6 +59,7 @@
 #include "master/settings/users.h"
 #include "persist/last_save.h"
 #include "runtime/observe/trace_ring.h"
+#include "replication/replica/managed.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
 #include "runtime/call/command_table.h"
@@ -380,6 +381,7 @@ open_region(int *lock_fd)
     data.restore_from = handover_has_come() || backup.argument ? NULL : options.restore_from; /* the start before this one took it */
     data.restore_until = options.restore_until;
     data.argument = backup.argument ? backup.argument : options.restore_until ? 0 : restored_checksum_argument(options.restore_from);
+    data.receipt = restored_checksum_argument(options.restore_from) + 2 * restored_checksum_argument(options.restore_until);
     data.awaits_backup = backup.file != 0 && !backup.spent;
     if (!start_data_choose(&data)) {
         if (backup.spent && !handover_has_come())
@@ -630,6 +632,7 @@ start(struct serve *s)
     s->restore = (struct member_restore){.backup = &backup, .settings = &settings, .children = &children, .load = &s->load,
         .named = options.restore_from};
     member_restore_begin(&s->restore);
+    managed_shared(region.shared)->argument = backup.argument ? 0 : data.receipt;
 }
 
 static void

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -25,6 +26,7 @@
 #include "persist/last_save.h"
 #include "persist/load_file.h"
 #include "persist/loader.h"
+#include "replication/replica/votes.h"
 
 #define TAIL_BYTES (1u << 20) /* of an increment, looked at first for its last group; then eight times as much, and so on */
 
@@ -57,13 +59,24 @@ saw(struct survey_file *f, const uint8_t lineage[16], uint64_t ticket)
 
 #define RDB_TAIL (1 + sizeof(uint64_t)) /* RDB_OP_EOF and the checksum */
 
+/* A member states its position in the last field of its snapshot: the name, a byte with the length, and the group's ID first. */
+static uint64_t
+stated_group(const struct load_file *file)
+{
+    char tail[sizeof VOTES_POSITION_AUX + VOTES_POSITION_TEXT + RDB_TAIL + 1] = "";
+    const size_t n = file->n < sizeof tail ? file->n : sizeof tail - 1;
+    memcpy(tail, file->bytes + file->n - n, n);
+    const char *name = memmem(tail, n, VOTES_POSITION_AUX, strlen(VOTES_POSITION_AUX));
+    return name && name + sizeof VOTES_POSITION_AUX < tail + n ? strtoull(name + sizeof VOTES_POSITION_AUX, NULL, 16) : 0;
+}
+
 static void
 look_at_rdb(struct survey_file *f, const struct load_file *file)
 {
     struct rdb_in in;
     uint8_t lineage[16];
     uint64_t ticket = 0;
-    bool has_lineage = false;
+    bool has_lineage = false, has_memory = false;
     enum rdb_in_item item = rdb_in_open(&in, file->bytes, file->n) ? RDB_IN_AUX : RDB_IN_WRONG;
     while (item != RDB_IN_WRONG && (item = rdb_in_next(&in)) == RDB_IN_AUX) {
         f->has_ticket |= rdb_in_aux_is(&in, "kvstash-ticket");
@@ -73,13 +86,15 @@ look_at_rdb(struct survey_file *f, const struct load_file *file)
             f->log_ticket = loader_read_number(rdb_string_bytes(&in.value), in.value.len);
         else if (rdb_in_aux_is(&in, "kvstash-unlogged"))
             f->unlogged = true;
-        else if (rdb_in_aux_is(&in, "kvstash-export"))
-            f->exported = true;
+        else if (rdb_in_aux_is(&in, "used-mem"))
+            has_memory = true;
         else if (rdb_in_aux_is(&in, "kvstash-lineage") && in.value.len == 32)
             has_lineage = loader_read_lineage(rdb_string_bytes(&in.value), lineage);
     }
     rdb_in_close(&in);
     f->looks_whole = item != RDB_IN_WRONG && file->n > RDB_TAIL && (uint8_t)file->bytes[file->n - RDB_TAIL] == RDB_OP_EOF;
+    f->group = f->looks_whole ? stated_group(file) : 0;
+    f->exported = !has_lineage && !has_memory;
     if (has_lineage)
         saw(f, lineage, ticket);
 }

@@ -25,7 +25,9 @@ struct survey_file {
     uint64_t log_ticket;     /* a snapshot contains all of the log that ends with this ticket; 0: it does not say */
     bool unlogged;           /* a snapshot from when the log was off: newer than a log, it has what that never had */
     bool continued;          /* a log whose end another program wrote, whether or not ours wrote what is before it */
-    bool exported;           /* kvstash-cli export wrote it, which does not know whose data these are */
+    /* A tool wrote it, such as kvstash-cli export, which does not know whose data these are. A server states its lineage or used-mem. */
+    bool exported;
+    uint64_t group; /* the ID of the group whose member saved it; 0: it does not say */
     uint64_t bytes;          /* all files of a log together */
     struct kept_file file;   /* of a snapshot */
     bool looks_whole;        /* it begins and ends as a snapshot does */

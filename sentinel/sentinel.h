@@ -21,11 +21,12 @@
 
 #define SENTINEL_ID 40
 #define GROUP_NAME_MAX 255
-#define IDENTITY_MAX 200 /* of an engine (owner.h) */
-#define MEMORY_TEXT 640  /* of what servers keep of their group: ten addresses */
-#define REFUSAL_TEXT 200 /* of a server's error */
-#define OUTCOME_TEXT 512 /* why a change of leaders did not come about (outcome.h) */
-#define PAST_KEPT 10u    /* changes of a group */
+#define IDENTITY_MAX 200  /* of an engine (owner.h) */
+#define MEMORY_TEXT 640   /* of what servers keep of their group: ten addresses */
+#define RECEIPTS_TEXT 171 /* likewise: ten checksums */
+#define REFUSAL_TEXT 200  /* of a server's error */
+#define OUTCOME_TEXT 512  /* why a change of leaders did not come about (outcome.h) */
+#define PAST_KEPT 10u     /* changes of a group */
 #define HELLO_CHANNEL "__sentinel__:hello"
 
 struct group;
@@ -44,6 +45,7 @@ struct orders {
     bool complete, managed, is_leader;
     bool from_files;       /* it started from files, and has not caught up with a leader since */
     bool ends;             /* it is about to end in order */
+    bool restored;         /* `data` is the token of a backup, and no leader's */
     bool is_foreign;       /* a server of another group of the cluster has its address now */
     uint64_t held;         /* the token that it promised to hold for, by this sentinel's order */
     uint64_t extended;     /* the token under which it last took a lease from this sentinel */
@@ -57,6 +59,12 @@ struct orders {
     char members[MEMORY_TEXT], engine_at[MEMORY_TEXT];
     bool names; /* it also keeps these, and how long leases are */
     char known_as[IDENTITY_MAX + 1], sentinels[MEMORY_TEXT];
+    /* ---- checksums of --restore-from (receipts.h); 0: none ---- */
+    bool lists;            /* it states these */
+    uint64_t argument;     /* with which it runs */
+    uint64_t backup;       /* by which it is `restored`, if that was on a new disk */
+    uint64_t backup_token; /* then: `data` as it has stated them, once it has loaded */
+    char receipts[RECEIPTS_TEXT];
 };
 
 /* A data server. */

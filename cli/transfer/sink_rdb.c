@@ -159,7 +159,7 @@ sink_rdb_open(const char *path, bool aof_base, bool timed, char *error)
     rdb_out_aux_int(&r->out.buf, "redis-bits", 64);
     rdb_out_aux_int(&r->out.buf, "ctime", (int64_t)time(NULL));
     rdb_out_aux_int(&r->out.buf, "aof-base", aof_base);
-    rdb_out_aux_int(&r->out.buf, "kvstash-export", 1); /* persist/survey.h */
+    /* no used-mem: a start tells an export from a server's snapshot by that (persist/survey.h) */
     return &r->sink;
 }
 

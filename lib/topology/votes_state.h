@@ -21,9 +21,10 @@
 
 /* ---- the disk: replica/token_file.h explains each line of kvstash.token ---- */
 
-#define TOKEN_FILE_GROUP 101u  /* bytes of a name, including the NUL */
-#define TOKEN_FILE_ENGINE 201u /* likewise */
-#define TOKEN_FILE_TEXT 641u   /* of ten addresses */
+#define TOKEN_FILE_GROUP 101u    /* bytes of a name, including the NUL */
+#define TOKEN_FILE_ENGINE 201u   /* likewise */
+#define TOKEN_FILE_TEXT 641u     /* of ten addresses */
+#define TOKEN_FILE_RECEIPTS 171u /* of ten checksums */
 
 struct token_wish {
     uint64_t checksum; /* 0: the server has had no quorum-members */
@@ -34,7 +35,7 @@ struct token_wish {
 struct token_memory {
     char engine[TOKEN_FILE_ENGINE], engine_at[TOKEN_FILE_TEXT], members[TOKEN_FILE_TEXT];
     char known_as[TOKEN_FILE_GROUP];
-    char sentinels[TOKEN_FILE_TEXT];
+    char sentinels[TOKEN_FILE_TEXT], receipts[TOKEN_FILE_RECEIPTS];
     uint32_t leases_ms; /* 0: not known */
 };
 
@@ -60,7 +61,8 @@ struct token_file {
      * lower one. 0 if the election chose between diverged data, which older files still are. */
     uint64_t ancestry_since;
     bool restored;
-    bool copied; /* a full sync has replaced the data of all files that state no position */
+    uint64_t argument; /* if so, on a disk that was in no group: the checksum of --restore-from */
+    bool copied;       /* a full sync has replaced the data of all files that state no position */
     struct token_end end;
     struct token_memory memory;
     struct token_wish wish;

@@ -210,7 +210,7 @@ find_file(struct member_backup *b, struct settings *s, const struct options *o)
         return MEMBER_BACKUP_READY;
     b->file = o->restore_until || source == LOADING_NOTHING ? b->argument
                                                             : restored_checksum(&named);
-    compare_with_note(b, names.dir, !stages && !named.exported);
+    compare_with_note(b, names.dir, !stages && !restored_may_be_own(&named, names.dir));
     if (!b->spent && !has_tool(b))
         return refuse_backup(b,
             "--restore-from on a member of a group needs %s: install it, or start without that "

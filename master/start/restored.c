@@ -13,6 +13,8 @@
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "lib/base/kept.h"
+#include "master/start/identity.h"
+#include "replication/replica/token_file.h"
 
 #define LINE_BYTES 51                     /* three numbers, each with what follows it */
 #define ARGUMENT_BYTES 19                 /* the second line: a number and a digit */
@@ -48,6 +50,24 @@ uint64_t
 restored_checksum_argument(const char *from)
 {
     return from ? crc64(0, from, strlen(from)) | 1 : 0;
+}
+
+static bool
+has_own_lineage(const struct survey_file *f, const char *dir)
+{
+    struct identity id;
+    struct shm_error e;
+    uint8_t lineage[sizeof f->lineage];
+    return f->ours && identity_read(&id, dir, &e) && identity_lineage(&id, lineage) &&
+        memcmp(lineage, f->lineage, sizeof lineage) == 0;
+}
+
+bool
+restored_may_be_own(const struct survey_file *backup, const char *dir)
+{
+    struct token_file token;
+    return backup->exported || has_own_lineage(backup, dir) ||
+        (backup->group != 0 && token_file_read(&token, dir) && token.list.id == backup->group);
 }
 
 static int

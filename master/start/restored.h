@@ -42,6 +42,8 @@ uint64_t restored_checksum(const struct survey_file *backup);
 uint64_t restored_checksum_until(const char *from, const struct restore_until *until);
 /* Of the text of --restore-from; 0 for NULL. */
 uint64_t restored_checksum_argument(const char *from);
+/* May the file be a backup of this directory's data, or of its group's? An export may be. */
+bool restored_may_be_own(const struct survey_file *backup, const char *dir);
 /* All 0: the directory has had no backup. */
 struct restored restored_read(const char *dir);
 /* The errno of a failed read of the note by this process, or 0. That read has returned zeros, so the

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -187,26 +188,16 @@ is_member(const struct start_data *d)
     return settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0];
 }
 
-static bool
-has_own_lineage(const struct survey_file *f, const char *dir)
-{
-    struct identity id;
-    struct shm_error e;
-    uint8_t lineage[sizeof f->lineage];
-    return f->ours && identity_read(&id, dir, &e) && identity_lineage(&id, lineage) &&
-        memcmp(lineage, f->lineage, sizeof lineage) == 0;
-}
-
-/* Has the server run with this argument, and may the file be a backup of its data? An export may
- * be. Servers that replicate have different lineages, so for them any file may be. */
+/* Has the server run with this argument, and may the file be a backup of its data? Servers that
+ * replicate have different lineages, so for them any file may be. */
 static bool
 is_forgotten(const struct start_data *d, const char *dir, const struct restored *last)
 {
     const struct restored_argument noted = restored_read_argument(dir);
     if (noted.known ? noted.checksum != d->argument : last->checksum == 0)
         return false;
-    return noted.replicated || d->named.exported ||
-        settings_number(d->settings, PARAM_CLUSTER_ENABLED) || has_own_lineage(&d->named, dir);
+    return noted.replicated || settings_number(d->settings, PARAM_CLUSTER_ENABLED) ||
+        restored_may_be_own(&d->named, dir);
 }
 
 /* Sentinels would prefer a backup to the newer data of this server's replicas. */
@@ -622,6 +613,21 @@ check_end(const char *dir)
             dir, strerror(errno));
 }
 
+/* Then the disk is not new, and the operator has deleted the other files in order to restore. */
+static bool
+keeps_node_id(const struct start_data *d)
+{
+    struct stat folder, map;
+    const int dir = open(settings_text(d->settings, PARAM_DIR), O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0)
+        return false;
+    const bool keeps = settings_number(d->settings, PARAM_CLUSTER_ENABLED) &&
+        fstatat(dir, settings_text(d->settings, PARAM_CLUSTER_CONFIG_FILE), &map, 0) == 0 &&
+        fstat(dir, &folder) == 0 && map.st_dev == folder.st_dev;
+    close(dir);
+    return keeps;
+}
+
 bool
 start_data_take(struct start_data *d)
 {
@@ -644,7 +650,8 @@ start_data_take(struct start_data *d)
     if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w)))
         return false;
     /* only now: a start that finds the old region must not take it for the backup */
-    if (restores && !token_file_restore(w.dir, d->choice.ticket + 1))
+    if (restores &&
+        !token_file_restore(w.dir, d->choice.ticket + 1, keeps_node_id(d) ? 0 : d->receipt))
         return abandon(d, TOKEN_FAULT);
     fit_loaders(d);
     fit_indexers(d);

@@ -26,6 +26,7 @@ struct start_data {
     const char *restore_from;  /* a file; NULL: the newest data count */
     const char *restore_until; /* NULL: all of that file counts */
     uint64_t argument;         /* checksum of the text of --restore-from, also in an upgrade */
+    uint64_t receipt;          /* the same with that of --restore-until, for sentinels */
     bool awaits_backup;        /* a member has a new --restore-from (member_backup.h) */
     bool nameless;             /* the data directory can hold nothing, and nothing is asked of it */
     /* what came of it */

@@ -77,6 +77,10 @@ describe(struct cmd *c)
         managed_silent_ms(e));
     buf_printf(&text, "known_as:%s\r\nleases_ms:%u\r\nsentinels:%s\r\n", m->known_as, m->leases_ms,
         m->sentinels);
+    const bool has_backup = m->backup_token != 0 && (loads || a.data == m->backup_token);
+    buf_printf(&text, "restored:%d\r\n", has_backup);
+    buf_printf(&text, "argument:%lx\r\nbackup:%lx\r\nreceipts:%s\r\n", (unsigned long)m->argument,
+        (unsigned long)(has_backup ? m->backup : 0), m->receipts);
     if (buf_failed(&text))
         cmd_error(c, "ERR out of process memory");
     else
@@ -360,7 +364,8 @@ cmd_kvstash_group(struct cmd *c)
             !cmd_arg_int_range(c, 6, 0, MANAGED_LEASE_MAX_MS, &leases_ms,
                 "ERR The lease must last from 1 to 86400000 milliseconds, or 0 if unknown")) ||
         (c->argc > 7 &&
-            !read_text(c, 7, "The list of sentinels is", m.sentinels, sizeof m.sentinels)))
+            !read_text(c, 7, "The list of sentinels is", m.sentinels, sizeof m.sentinels)) ||
+        (c->argc > 8 && !read_text(c, 8, "The list of receipts is", m.receipts, sizeof m.receipts)))
         return;
     m.leases_ms = (uint32_t)leases_ms;
     if (managed_keep(c->engine, &m))

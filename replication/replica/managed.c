@@ -18,6 +18,7 @@ remember(struct managed_sh *m, const struct token_memory *memory)
     memcpy(m->members, memory->members, sizeof m->members);
     memcpy(m->known_as, memory->known_as, sizeof m->known_as);
     memcpy(m->sentinels, memory->sentinels, sizeof m->sentinels);
+    memcpy(m->receipts, memory->receipts, sizeof m->receipts);
     m->leases_ms = memory->leases_ms;
 }
 
@@ -38,8 +39,11 @@ start(struct control_sh *c)
         atomic_store(&votes_shared(c)->acked_ns, clock_boot_ns());
         memcpy(m->engine, f.memory.engine, sizeof m->engine);
     }
-    if (votes_read_file(c, &f) && strcmp(m->engine, f.memory.engine) == 0)
+    const bool has_file = votes_read_file(c, &f);
+    if (has_file && strcmp(m->engine, f.memory.engine) == 0)
         remember(m, &f.memory);
+    m->backup = has_file ? f.argument : 0;
+    m->backup_token = has_file && f.restored ? f.data : 0;
     atomic_store(&m->told, 1); /* an older program may have dropped it from the file */
     atomic_store(&m->spoken_ns, clock_boot_ns());
     atomic_store(&m->looked_ns, clock_boot_ns());
@@ -226,6 +230,7 @@ managed_memory(const struct managed_sh *m)
     snprintf(x.members, sizeof x.members, "%s", m->members);
     snprintf(x.known_as, sizeof x.known_as, "%s", m->known_as);
     snprintf(x.sentinels, sizeof x.sentinels, "%s", m->sentinels);
+    snprintf(x.receipts, sizeof x.receipts, "%s", m->receipts);
     return x;
 }
 

@@ -67,10 +67,14 @@ struct managed_sh {
     _Atomic int64_t spoken_ns;
     /* what it keeps for them, beside `engine`, as token_file.h has it */
     char engine_at[TOKEN_FILE_TEXT], members[TOKEN_FILE_TEXT], known_as[TOKEN_FILE_GROUP];
-    char sentinels[TOKEN_FILE_TEXT];
+    char sentinels[TOKEN_FILE_TEXT], receipts[TOKEN_FILE_RECEIPTS];
     uint32_t leases_ms;
     _Atomic uint64_t told;     /* how often these changed; raised behind them */
     _Atomic int64_t looked_ns; /* when somebody last asked for the server's state (clock_boot_ns) */
+    /* ---- the master writes these before it forks; 0: none ---- */
+    uint64_t argument; /* the checksum of its --restore-from */
+    /* the checksum of the one that has brought a backup to a new disk, and the token of these data */
+    uint64_t backup, backup_token;
 };
 
 static inline struct managed_sh *

@@ -64,12 +64,16 @@ parse(struct token_file *f, const char *text)
         memcpy(f->end.id, id, sizeof id);
     }
     f->restored = strstr(text, "\nrestored\n") != NULL;
+    more = strstr(text, "\nargument ");
+    if (more && f->restored)
+        sscanf(more, "\nargument %16" SCNx64, &f->argument);
     f->copied = strstr(text, "\ncopied\n") != NULL;
     read_line(text, "engine", f->memory.engine, sizeof f->memory.engine);
     read_line(text, "engine-at", f->memory.engine_at, sizeof f->memory.engine_at);
     read_line(text, "members", f->memory.members, sizeof f->memory.members);
     read_line(text, "known-as", f->memory.known_as, sizeof f->memory.known_as);
     read_line(text, "sentinels", f->memory.sentinels, sizeof f->memory.sentinels);
+    read_line(text, "receipts", f->memory.receipts, sizeof f->memory.receipts);
     more = strstr(text, "\nwish ");
     if (more)
         sscanf(more, "\nwish %" SCNx64 " %" SCNd64, &f->wish.checksum, &f->wish.since_ms);
@@ -160,6 +164,9 @@ write_named(const struct token_file *f, const char *dir, const char *name)
     if (f->ancestry)
         n += snprintf(text + n, sizeof text - (size_t)n, "ancestry %" PRIx64 " %" PRIu64 "\n",
             f->ancestry, f->ancestry_since);
+    if (f->restored && f->argument)
+        n += snprintf(text + n, sizeof text - (size_t)n, "argument %" PRIx64 "\n", f->argument);
+    n += write_line(text + n, sizeof text - (size_t)n, "receipts", f->memory.receipts);
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     bool ok = fd >= 0 && fd_write_all(fd, text, (size_t)n) && fsync(fd) == 0;
     if (fd >= 0)
@@ -184,7 +191,8 @@ token_memory_is_same(const struct token_memory *a, const struct token_memory *b)
 {
     return strcmp(a->engine, b->engine) == 0 && strcmp(a->engine_at, b->engine_at) == 0 &&
         strcmp(a->members, b->members) == 0 && strcmp(a->known_as, b->known_as) == 0 &&
-        strcmp(a->sentinels, b->sentinels) == 0 && a->leases_ms == b->leases_ms;
+        strcmp(a->sentinels, b->sentinels) == 0 && a->leases_ms == b->leases_ms &&
+        strcmp(a->receipts, b->receipts) == 0;
 }
 
 bool
@@ -208,13 +216,14 @@ token_file_keep(const char *dir)
 
 /* The server's promise stays, so it can follow a primary that lives. */
 bool
-token_file_restore(const char *dir, uint64_t first)
+token_file_restore(const char *dir, uint64_t first, uint64_t argument)
 {
     struct token_file f;
     if (!token_file_read(&f, dir))
         return false;
     data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000));
     f.from = first;
+    f.argument = f.managed ? 0 : argument;
     return token_file_write(&f, dir);
 }
 

@@ -20,6 +20,8 @@
  *     restored             these data come from a backup by order (--restore-from). Their token is higher
  *                          than all that were given, so sentinels prefer them when the group begins
  *                          again. A member that votes counts them as keys from outside its group
+ *     argument HEX         with `restored`, on a new disk: the checksum of that --restore-from
+ *     receipts HEX ..      those with which the group's servers have run (sentinel/groups/receipts.h)
  *     engine TEXT          the sentinels' engine to which it belongs, for sentinels that have lost all
  *     engine-at ADDRESS .. where the sentinels are that run its members
  *     members ADDRESS ..   servers that may lead, this one too
@@ -56,8 +58,9 @@ bool token_file_check_end(const char *dir, uint64_t region);
 bool token_file_keep(const char *dir);
 /* Call it before a backup is loaded into a region whose log sequence numbers begin at `first`: if
  * the whole group was ended, this server leads next, with these data. On a new disk the server does
- * not know yet whether sentinels manage it. False, with errno: the file is as it was. */
-bool token_file_restore(const char *dir, uint64_t first);
+ * not know yet whether sentinels manage it, so it stores the checksum of its argument for them.
+ * False, with errno: the file is as it was. */
+bool token_file_restore(const char *dir, uint64_t first, uint64_t argument);
 /* The server has only files that end at the log sequence number `last`. If a restore began after
  * that, they get their former token back. False, with errno: the file is as it was. */
 bool token_file_undo_restore(const char *dir, uint64_t last);

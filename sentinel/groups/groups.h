@@ -96,4 +96,11 @@ bool other_watches(const struct other *o, const char *group);
 bool other_holds(const struct other *o, const char *group);
 unsigned other_count(const struct group *g);
 
+/* May the server have a state that this sentinel has not heard yet? */
+static inline bool
+member_is_unheard(const struct member *m)
+{
+    return !m->orders.at_ms && !m->is_mute && (m->speaks || !m->info_ms);
+}
+
 #endif

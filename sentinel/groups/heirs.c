@@ -131,7 +131,8 @@ has_backup(const struct group *g)
     const struct orders *o = &g->leader->orders;
     bool newer = !g->record.leases;
     for (const struct member *m = g->followers; m; m = m->next)
-        newer |= m->orders.data >= g->record.epoch && !orders_say_loading(&m->orders);
+        newer |= m->orders.data >= g->record.epoch && !orders_say_loading(&m->orders) &&
+            !m->orders.restored;
     return newer && !o->managed && o->data && !orders_say_loading(o) && !o->leads;
 }
 
@@ -218,8 +219,7 @@ heirs_may_lead_on(const struct member *leader)
 {
     bool empty = orders_are_blank(&leader->orders);
     for (const struct member *m = leader->group->followers; m && empty; m = m->next)
-        if (!(m->down && has_waited(m->group)) && !m->orders.at_ms && !m->is_mute &&
-            (m->speaks || !m->info_ms))
+        if (!(m->down && has_waited(m->group)) && member_is_unheard(m))
             return false;
     return leader->orders.is_leader && !orders_say_loading(&leader->orders) &&
         !seems_blank(leader) && !has_backup(leader->group);

@@ -18,6 +18,7 @@
 #include "sentinel/groups/orders.h"
 #include "sentinel/groups/lease_time.h"
 #include "sentinel/groups/owner.h"
+#include "sentinel/groups/receipts.h"
 #include "sentinel/peer.h"
 #include "lib/topology/rule.h"
 
@@ -188,18 +189,20 @@ tell(struct group *g)
     const struct engine *e = engine_of(g->sentinel);
     char members[MEMORY_TEXT] = "", engine_at[MEMORY_TEXT] = "", sentinels[MEMORY_TEXT] = "";
     const char *known_as = group_name_for_servers(g);
-    char leases_ms[DIGITS];
+    char leases_ms[DIGITS], receipts[RECEIPTS_TEXT];
     bool settled = group_votes(g) || (g->record.leases && g->beat.revision);
     if (!settled || g->record.changing || !is_to_tell(g) || !name_members(g, members) ||
         !name_engine(g->sentinel, engine_at))
         return;
     name_sentinels(g, sentinels);
+    receipts_list(g, receipts);
     for (struct member *m = NULL; (m = member_next(g, m));) {
         struct orders *o = &m->orders;
         int64_t longest = lease_time_to_keep(m);
         bool knows = !o->names ||
             (strcmp(o->known_as, known_as ? known_as : "") == 0 && m->leases_ms == longest &&
-                strcmp(o->sentinels, sentinels) == 0);
+                strcmp(o->sentinels, sentinels) == 0 &&
+                (!o->lists || strcmp(o->receipts, receipts) == 0));
         if (!m->commands || !o->keeps || !owner_has(m) || clock_ms() - o->reminded_ms < REPEAT_MS ||
             (knows && strcmp(o->members, members) == 0 && strcmp(o->engine_at, engine_at) == 0))
             continue;
@@ -209,7 +212,7 @@ tell(struct group *g)
             !o->names      ? NULL
                 : known_as ? known_as
                            : "",
-            leases_ms, sentinels, NULL);
+            leases_ms, sentinels, o->lists ? receipts : NULL, NULL);
     }
 }
 

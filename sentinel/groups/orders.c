@@ -9,7 +9,9 @@
 #include "lib/base/log/log.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/lease.h"
 #include "sentinel/groups/owner.h"
+#include "sentinel/groups/receipts.h"
 #include "sentinel/groups/watch.h"
 #include "sentinel/lines.h"
 #include "sentinel/peer.h"
@@ -54,6 +56,7 @@ orders_take(struct member *m, const struct resp_value *v)
     o->offset = lines_number(v->text, "offset");
     o->complete = lines_number(v->text, "complete") != 0;
     o->from_files = lines_number(v->text, "from_files") != 0;
+    o->restored = lines_number(v->text, "restored") != 0;
     o->ends = lines_number(v->text, "ends") != 0;
     m->votes = lines_number(v->text, "votes") != 0;
     m->stated = true;
@@ -72,6 +75,7 @@ orders_take(struct member *m, const struct resp_value *v)
     lines_copy(v->text, "known_as", o->known_as, sizeof o->known_as);
     lines_copy(v->text, "sentinels", o->sentinels, sizeof o->sentinels);
     m->leases_ms = (int64_t)lines_number(v->text, "leases_ms");
+    receipts_take(m, v->text, lease_has_begun(m->group));
     if (o->token > m->group->sentinel->epoch && o->token < TOKEN_MOST)
         m->group->sentinel->epoch = o->token; /* the next one is to be higher */
     return true;

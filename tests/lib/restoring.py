@@ -12,9 +12,9 @@ KEYS = 8000
 STOP_OFTEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "stop_often.c")
 
 
-def tool(name, server, *words, status=0, **more):
+def tool(name, server, *words, status=0, program=CLI, **more):
     """Returns what it has printed."""
-    line = [CLI, "-p", str(server.port), name, *map(str, words)]
+    line = [program, "-p", str(server.port), name, *map(str, words)]
     done = subprocess.run(
         line, capture_output=True, text=True, timeout=harness.WAIT_S, check=False, **more
     )

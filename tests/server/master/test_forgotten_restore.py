@@ -3,12 +3,14 @@
 its file. These never replace newer data of the same history; another server's backup loads."""
 import contextlib
 import os
+import shutil
 import sys
 import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from restoring import tool  # noqa: E402
+import released  # noqa: E402
+from restoring import CLI, tool  # noqa: E402
 
 LOG = "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"
 
@@ -43,9 +45,17 @@ def its_own_backup_has_no_effect(path):
 
 def nor_has_an_export(path):
     with restored(path) as (_, server):
-        assert server.command("SET", "k", "nightly") == "OK"
-        tool("export", server, path, "--format", "rdb")
-        assert value_after_restart(server) == b"newest"
+        for program in CLI, released.program("96192b10", "kvstash-cli"):
+            assert server.command("SET", "k", "nightly") == "OK"
+            tool("export", server, path, "--format", "rdb", program=program)
+            assert value_after_restart(server) == b"newest"
+
+
+def a_test_server_gets_a_snapshot_of_redis(path):
+    with restored(path) as (_, server), harness.Redis() as source:
+        assert source.command("SET", "k", "other") == "OK" == source.command("SAVE")
+        shutil.copy(source.dir + "/dump.rdb", path)
+        assert value_after_restart(server) == b"other"
 
 
 def nor_has_a_backup_of_its_replica(path):
@@ -98,6 +108,7 @@ def main():
         nor_has_an_export,
         nor_has_a_backup_of_its_replica,
         a_test_server_gets_each_new_backup,
+        a_test_server_gets_a_snapshot_of_redis,
         a_start_without_the_argument_frees_it,
         an_older_note_counts_for_any_argument,
     ):

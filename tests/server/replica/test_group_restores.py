@@ -70,6 +70,18 @@ def kept_files(member):
     return glob.glob(member.dir + "/dump.rdb.kept-*")
 
 
+def grandchildren(member):
+    return [x for child in member.everybody()[1:] for x in harness.children_of(child)]
+
+
+def count_elections(*members):
+    return sum(member.log().count("is now the primary") for member in members)
+
+
+def has_group_id(member):
+    return "\nid " in pathlib.Path(member.dir, "kvstash.token").read_text("ascii")
+
+
 def the_member_with_the_backup_may_come_last(folder):
     with group_of_three() as (a, b, c):
         backup = back_up(a, folder + "/b")
@@ -81,6 +93,52 @@ def the_member_with_the_backup_may_come_last(folder):
         expect_value(b"old", a, b, c)
         with harness.Kvstash("--restore-from", max(kept_files(a)), workers=1) as kept:
             assert kept.command("GET", "k") == b"meanwhile"
+
+
+def the_others_wait_for_an_announced_restore(folder):
+    """The member with the backup stands still during the election."""
+    with group_of_three() as (a, b, c):
+        backup = back_up(a, folder + "/b")
+        write_and_end((a, b, c))
+        await_decision = begin(a, backup)
+        harness.wait_for("the tool's children", lambda: len(grandchildren(a)) >= 3)
+        a.freeze(signal.SIGSTOP)  # the tool's children go on asking
+        try:
+            for member in b, c:  # no election before both have the news
+                member.start()
+                harness.wait_for("the news", lambda m=member: m.info("all")["restoring"] == "1")
+                member.freeze(signal.SIGSTOP)
+            before = count_elections(b, c)
+            for member in b, c:
+                member.freeze(signal.SIGCONT)
+            primary = elected(b, c)
+            write(primary, "meanwhile", 1)  # it does not wait for good
+            served_s = primary.command("KVSTASH", "RECEIPTS")[1]
+            assert served_s >= 5 or count_elections(b, c) > before + 1
+        finally:
+            a.freeze(signal.SIGCONT)
+        await_decision()
+        expect_value(b"old", a, b, c)
+
+
+def an_earlier_backup_of_the_group_is_no_order(folder):
+    """Such files have no receipts, and may reach the path at any time."""
+    with group_of_three() as group:
+        a, b, c = group
+        harness.wait_for("an ID", lambda: all(map(has_group_id, group)))
+        write(a, "earlier", 2)
+        earlier = [back_up(b, folder + "/copy"), folder + "/export"]
+        old_tool = released.program(LAST_RELEASE, "kvstash-cli")
+        tool("export", a, earlier[1], "--format", "rdb", program=old_tool)
+        backup = other_backup(folder + "/latest", "first")
+        write_and_end(group)
+        start_from_backup(a, (b, c), backup)
+        expect_value(b"first", *group)
+        for file in earlier:
+            shutil.move(file, backup)
+            write_and_end(group)
+            start_from_backup(a, (b, c), backup)
+            expect_value(b"new", *group)
 
 
 def a_forgotten_argument_has_no_effect(folder):
@@ -255,6 +313,30 @@ def the_tool_logs_in_and_must_be_there(folder):
         a.password = "secret"
         begin(a, backup)()
         expect_value(b"saved", a)
+
+
+def the_tool_says_which_right_it_lacks(folder):
+    backup = other_backup(folder + "/b", "saved")
+    login = "user copies on >other ~* +@all -info", "masteruser copies", "masterauth other"
+    with group_of_one(*login) as a:
+        await_decision = begin(a, backup)
+        a.expect_logged("has refused INFO: NOPERM")
+        assert a.command("ACL", "SETUSER", "copies", "+info") == "OK"
+        await_decision()
+        expect_value(b"saved", a)
+
+
+def the_advice_names_no_option_of_the_tool(folder):
+    """The former data cannot be kept, because the tool may not copy them."""
+    backup = other_backup(folder + "/b", "saved")
+    login = "user copies on >other ~* +@all -sync -psync", "masteruser copies", "masterauth other"
+    with group_of_one(*login) as a:
+        a.start()
+        write(elected(a), "own", 0)
+        end(a)
+        a.spawn("--restore-from", backup)
+        assert a.process.wait(harness.WAIT_S) == 1
+        assert "cannot be kept: make room" in a.log() and "-keep" not in a.log()
 
 
 def the_tool_uses_tls_and_the_default_user(folder):
@@ -461,6 +543,8 @@ def only_a_new_disk_has_the_argument_of_the_last_release(folder):
 def main():
     for case in (
         the_member_with_the_backup_may_come_last,
+        the_others_wait_for_an_announced_restore,
+        an_earlier_backup_of_the_group_is_no_order,
         a_forgotten_argument_has_no_effect,
         only_the_new_disk_has_the_argument,
         a_run_without_the_argument_frees_it,
@@ -472,6 +556,8 @@ def main():
         a_group_without_files_gets_it_at_each_start,
         a_backup_that_cannot_be_restored_changes_nothing,
         the_tool_logs_in_and_must_be_there,
+        the_tool_says_which_right_it_lacks,
+        the_advice_names_no_option_of_the_tool,
         the_tool_uses_tls_and_the_default_user,
         a_log_is_restored_into_a_new_directory,
         the_same_file_under_another_path_is_no_order,

@@ -196,7 +196,7 @@ Test(votes, a_promise_outlives_its_server)
     cr_expect(f.led == UINT64_MAX && f.managed);
     full.promised = 100;
     cr_assert(
-        token_file_write(&full, dir) && token_file_restore(dir, 7) && token_file_read(&f, dir));
+        token_file_write(&full, dir) && token_file_restore(dir, 7, 9) && token_file_read(&f, dir));
     cr_expect(f.restored && f.promised == 100 && f.from == 7 && f.led == 0);
     cr_expect(f.data > (uint64_t)time(NULL), "others may have taken the time of day as token");
     cr_expect_leq(time(NULL) - (int64_t)(f.data - ELECTION_FORCED_STEP), 60);
@@ -206,8 +206,8 @@ Test(votes, a_promise_outlives_its_server)
     close(fd);
     cr_expect_not(token_file_read(&f, dir), "another file is not taken for a promise");
     unlink(path);
-    cr_assert(token_file_restore(dir, 7) && token_file_read(&f, dir));
-    cr_expect(f.restored && f.data != 0 && f.promised == 0, "a new disk");
+    cr_assert(token_file_restore(dir, 7, 9) && token_file_read(&f, dir));
+    cr_expect(f.restored && f.data != 0 && f.promised == 0 && f.argument == 9, "a new disk");
     unlink(path);
     rmdir(dir);
     cr_expect_not(token_file_write(&f, dir));

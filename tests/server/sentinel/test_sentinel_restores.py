@@ -1,0 +1,197 @@
+#!/usr/bin/python3
+"""test_sentinel_restores.py - under sentinels a new --restore-from replaces the group's data, also
+from a new disk. A forgotten one does not, nor does it in a shard of a cluster.
+
+    test_sentinel_restores.py [CASE ...]    only the cases of these names
+"""
+import contextlib
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster_nodes  # noqa: E402
+import harness  # noqa: E402
+import managed  # noqa: E402
+import sentinels  # noqa: E402
+from cluster import SLOTS, Node, ask  # noqa: E402
+from replica_group import Member, follows  # noqa: E402
+from restoring import tool  # noqa: E402
+
+
+def make_backup(path, value):
+    with harness.Kvstash(workers=1) as source:
+        assert source.command("SET", "k", value) == "OK"
+        tool("snapshot", source, path)
+    return path
+
+
+def state_of(member):
+    with contextlib.suppress(OSError, EOFError):
+        return managed.state(member)
+    return {}
+
+
+def settle(a, b):
+    """Returns the primary and its replica, once both keep the receipts of their arguments."""
+    found = []
+
+    def is_settled(primary, replica):
+        states = [state_of(primary), state_of(replica)]
+        arguments = {state.get("argument") for state in states} - {"0"}
+        found[:] = primary, replica
+        return (
+            states[0].get("lease_ms", "0") != "0"
+            and follows(replica, primary)
+            and states[1].get("data") == states[0]["leads"]
+            and all(len(state["members"].split()) == 2 for state in states)
+            and all(set(state["receipts"].split()) == arguments for state in states)
+        )
+
+    harness.wait_for("a primary and its replica", lambda: is_settled(a, b) or is_settled(b, a))
+    return found
+
+
+def expect_value(value, *group):
+    def has_answered(member):
+        with contextlib.suppress(OSError, EOFError):
+            got = member.command("GET", "k")
+            assert isinstance(got, harness.Error) or got == value, got
+            return got == value
+        return False
+
+    for member in settle(*group):
+        harness.wait_for("the value", lambda member=member: has_answered(member))
+
+
+def write_and_stop(*group):
+    """Returns the primary and its replica, which ends first and so does not take over."""
+
+    def is_written():
+        found[:] = settle(*group)
+        with contextlib.suppress(OSError, EOFError), found[0].connect() as c:
+            return c.pipeline([("SET", "k", "new"), ("WAIT", 1, 0)]) == ["OK", 1]
+        return False
+
+    found = []
+    harness.wait_for("a write", is_written)
+    for member in reversed(found):
+        member.process.terminate()
+        assert member.process.wait(harness.STOP_S) == 0
+    return found
+
+
+def wipe(member):
+    for path in pathlib.Path(member.dir).iterdir():
+        if path.name not in ("server.conf", "log"):
+            (shutil.rmtree if path.is_dir() else os.unlink)(path)
+
+
+@contextlib.contextmanager
+def restored_group(backup):
+    """Both servers have the argument."""
+    with contextlib.ExitStack() as stack:
+        a, b = (Member("kvstash", "appendonly yes") for _ in range(2))
+        stack.callback(a.end)
+        stack.callback(b.end)
+        a.start(None, "--restore-from", backup)
+        b.start(a, "--restore-from", backup)
+        sentinel = sentinels.Sentinel(a, own=True)
+        stack.callback(sentinel.end)
+        harness.wait_for("the sentinel", sentinel.answers)
+        assert sentinel.command("SENTINEL", "SET", sentinels.NAME, "quorum", 1) == "OK"
+        expect_value(b"first", a, b)
+        yield a, b, sentinel
+
+
+def start_with_new_disk(sentinel, new, other, backup):
+    """Both run before the sentinel, which knows only what its etcd has."""
+    sentinel.kill()
+    wipe(new)
+    new.start(None, "--restore-from", backup)
+    other.start(new)
+    sentinel.start()
+
+
+def a_forgotten_argument_has_no_effect(folder):
+    backup = make_backup(folder + "/b", "first")
+    with restored_group(backup) as (a, b, sentinel):
+        primary, replica = write_and_stop(a, b)
+        start_with_new_disk(sentinel, primary, replica, backup)
+        expect_value(b"new", a, b)
+        primary.expect_logged("the backup restored here will be replaced")
+
+
+def nor_has_it_on_a_replica(folder):
+    """The sentinel has begun a failover when the servers return."""
+    backup = make_backup(folder + "/b", "first")
+    with restored_group(backup) as (a, b, sentinel):
+        primary, replica = write_and_stop(a, b)
+        wipe(replica)
+        replica.start(primary, "--restore-from", backup)
+        harness.wait_for("a failover", lambda: "+try-failover" in sentinel.log())
+        primary.start()
+        expect_value(b"new", a, b)
+
+
+def a_new_argument_counts(folder):
+    """So does an earlier one, after the servers have run without it."""
+    first, second = (make_backup(folder + "/" + name, name) for name in ("first", "second"))
+    with restored_group(first) as (a, b, sentinel):
+        patient = "down-after-milliseconds", 3600000  # no failover while the primary starts
+        assert sentinel.command("SENTINEL", "SET", sentinels.NAME, *patient) == "OK"
+        for backup, value in (second, b"second"), (first, b"first"):
+            start_with_new_disk(sentinel, *write_and_stop(a, b), backup)
+            expect_value(value, a, b)
+
+
+def a_group_that_has_lost_all_disks_gets_the_backup(folder):
+    backup = make_backup(folder + "/b", "first")
+    with restored_group(backup) as (a, b, _):
+        primary, replica = write_and_stop(a, b)
+        wipe(primary)
+        wipe(replica)
+        primary.start(None, "--restore-from", backup)
+        replica.start(primary)
+        expect_value(b"first", a, b)
+
+
+def a_node_on_a_new_disk_does_not_replace_its_shard(folder):
+    backup = make_backup(folder + "/b", "first")
+    with cluster_nodes.started(3, lambda: Node("--appendonly", "yes")) as nodes:
+        _, primary, replica = nodes
+        slots = "CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1
+        harness.wait_for("slots", lambda: primary.command(*slots) == "OK")
+        cluster_nodes.follow(replica, primary)
+        cluster_nodes.three_vote(nodes)
+        cluster_nodes.wait_for_heirs(replica)
+        with primary.connect() as c:
+            harness.wait_for("a write", lambda: c.command("SET", "k", "new") == "OK")
+            assert c.command("WAIT", 1, 0) == 1
+        primary.kill_everything()
+        os.unlink(primary.region)
+        wipe(primary)
+        primary.options += ["--restore-from", backup]
+        primary.start()
+        harness.wait_for("a failover", lambda: ask(replica, "GET", "k") in (b"first", b"new"))
+        assert ask(replica, "GET", "k") == b"new"
+
+
+def main():
+    if not shutil.which("etcd"):
+        raise harness.Skip("etcd is not installed")
+    for case in (
+        a_forgotten_argument_has_no_effect,
+        nor_has_it_on_a_replica,
+        a_new_argument_counts,
+        a_group_that_has_lost_all_disks_gets_the_backup,
+        a_node_on_a_new_disk_does_not_replace_its_shard,
+    ):
+        if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
+            with tempfile.TemporaryDirectory() as folder:
+                harness.case(case, folder)
+
+
+harness.run(main)
