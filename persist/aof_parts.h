@@ -78,6 +78,7 @@ struct aof {
     bool unsynced_write;            /* it was the sync */
     atomic_bool broken;             /* writes that are queued do nothing */
     int64_t looked_ns;              /* last look at the rings */
+    int64_t put_off_ns;             /* when no-appendfsync-on-rewrite last kept the log from syncing */
     int64_t held_up_ns;             /* since then records wait in the rings for a task that makes their file ready; 0: none do */
     /* syncs */
     struct file_job sync_job;

@@ -114,8 +114,13 @@ tell_unsynced(struct aof *a)
     look_at_held_up(a);
     if (a->held_up_ns != 0 && (since == 0 || a->held_up_ns < since))
         since = a->held_up_ns;
-    if (aof_policy(a) != AOF_FSYNC_EVERYSEC)
+    const bool put_off = aof_sync_is_put_off(a);
+    if (put_off)
+        a->put_off_ns = clock_ns();
+    if (aof_policy(a) != AOF_FSYNC_EVERYSEC || put_off)
         since = 0;
+    else if (since != 0) /* the disk is not late for a sync that nobody has asked of it */
+        since = MAX(since, a->put_off_ns);
     atomic_store_explicit(&s->unsynced_since_ns, since, memory_order_relaxed);
     bool late = since != 0 && clock_ns() - since > LATE_NS;
     if (late && !a->late) {

@@ -203,6 +203,23 @@ def disk_is_late(sync_us, from_the_start):
         judge(server)
 
 
+def syncs_are_put_off(command):
+    """With no-appendfsync-on-rewrite no writer waits for the end of a snapshot, however long it takes."""
+    with harness.Kvstash(*ON, "--no-appendfsync-on-rewrite", "yes") as server:
+        wait_for("the first rewrite", lambda: rewritten(server))
+        assert server.command("DEBUG", "POPULATE", 10000) == "OK"
+        assert server.command("CONFIG", "SET", "rdb-key-save-delay", 100000) == "OK"
+        assert "started" in server.command(command)
+        end = time.monotonic() + 3.5  # everysec holds writers after 2 s
+        while time.monotonic() < end:
+            assert server.command("INCR", "n") > 0
+            time.sleep(0.05)
+        info = server.info("persistence")
+        assert "1" in (info["rdb_bgsave_in_progress"], info["aof_rewrite_in_progress"]), info
+        assert server.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
+        assert server.command("WAITAOF", 1, 0, 0) == [1, 0]
+
+
 def goes_on_at_the_next_start():
     """With another increment each time."""
     with harness.Kvstash(*ON) as server:
@@ -224,6 +241,8 @@ def main():
     replies_wait()
     disk_is_late(4000000, False)
     disk_is_late(1000000, True)
+    syncs_are_put_off("BGREWRITEAOF")
+    syncs_are_put_off("BGSAVE")
     goes_on_at_the_next_start()
 
 
