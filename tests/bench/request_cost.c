@@ -141,7 +141,8 @@ open_engine(void)
         .shards = 64,
         .databases = 16,
         .slots = 4,
-        .shared_bytes = control_bytes(1, 16)};
+        /* Not control_bytes: 0.7.0 builds this file too, and there it has other arguments. */
+        .shared_bytes = part_places.workers + part_places.worker + 4096};
     if (!shm_region_create(&region, &options, &error)) {
         fprintf(stderr, "%s\n", error.text);
         return false;
