@@ -161,7 +161,10 @@ delete_main(const struct tool_options *o, int count, char **operands)
         return EXIT_USAGE;
     }
     address.database = o->database;
-    address.auth_may_fail = false; /* the default user may have more rights than the one meant */
+    /* The default user may have more rights than the one meant, so the login must succeed. */
+    address.auth_may_fail = false;
+    if (address.user && !address.password)
+        address.password = "";
     address.reply_ms = address.silence_ms = REPLY_MS;
     enum delete_result result = open_server(&job, &address, &link, &kind);
     link_close(&link);

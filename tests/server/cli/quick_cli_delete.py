@@ -84,7 +84,9 @@ def mistakes_delete_nothing(server):
                          (["--match", "old:1", "old:2"], "in quotes"),
                          (["--match", "*", "--dryrun"], "unknown option")):
         expect(server, ["delete", *words], 2, "", error)
-    expect(server, [*DELETE, "--user", "nobody", "--pass", "x"], 1, "", "WRONGPASS")
+    for login in ["--user", "nobody", "--pass", "x"], ["--user", "nobody"]:
+        expect(server, [*DELETE, *login], 1, "", "WRONGPASS")
+        expect(server, [*login, *DELETE], 1, "", "WRONGPASS")
     expect(server, [*DELETE, "--cluster"], 1, "0 keys deleted", "cluster support disabled")
     assert server.command("EXISTS", "old:1") == 1
 
@@ -97,6 +99,8 @@ def missing_rights_are_reported(server):
                               ("~old:mine:* +scan +del", "5 keys", "may not delete 3 matching")):
         assert server.command("ACL", "SETUSER", "ann", "reset", "on", ">x", *rules.split()) == "OK"
         expect(server, words, 1, out + " deleted", error)
+    assert server.command("ACL", "SETUSER", "ann", "nopass") == "OK"
+    expect(server, [*DELETE, "--user", "ann"], 1, "0 keys deleted", "may not delete 3 matching")
     assert server.command("DBSIZE") == 3
 
 
