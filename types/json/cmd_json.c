@@ -53,11 +53,11 @@ struct setting {
 
 /* Logs the triples of JSON.MSET before number `end` as they were sent, unless they are logged. */
 static void
-log_triples(struct cmd *c, unsigned *logged, unsigned end)
+log_triples(struct json_call *j, unsigned *logged, unsigned end)
 {
     for (; *logged < end; ++*logged) {
-        const struct shm_effect_arg *w = json_log_words(c, 1 + 3 * (int)*logged);
-        cmd_effect(c, 4, (const struct shm_effect_arg[]){{"JSON.MSET", 9}, w[0], w[1], w[2]});
+        const struct shm_effect_arg *w = json_log_words(j->c, 1 + 3 * (int)*logged);
+        json_log_defer(j, 4, (const struct shm_effect_arg[]){{"JSON.MSET", 9}, w[0], w[1], w[2]});
     }
 }
 
@@ -66,7 +66,7 @@ static void
 begin_log(struct json_call *j, const struct setting *s)
 {
     if (s->logged && json_log_is_rewritten(j)) {
-        log_triples(j->c, s->logged, s->triple);
+        log_triples(j, s->logged, s->triple);
         *s->logged = s->triple + 1;
     }
     json_log_begin(j);
@@ -400,7 +400,7 @@ set_all(struct cmd *c, const struct buf *values)
         }
     }
     if (logged > 0)
-        log_triples(c, &logged, c->nkeys);
+        log_triples(&j, &logged, c->nkeys);
     if (json_log_end(&j))
         resp_out_ok(c->out);
 }

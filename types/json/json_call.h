@@ -30,7 +30,8 @@ struct json_call {
     struct type_json doc; /* open if there is an entry */
     struct json_work work;
     struct {
-        uint32_t commands; /* that it has logged */
+        uint32_t commands; /* for places */
+        uint32_t deferred; /* all commands that wait for json_log_end */
         uint64_t bytes;    /* of their paths, and of the words that they repeat */
         bool repeats;      /* one of them has the words of this path's change already */
         bool is_whole;     /* they became too many or too long, so the documents are logged */

@@ -14,6 +14,7 @@
 #define TOKENS_PER_PROGRESS 1024u
 
 static struct buf path, scratch;
+static struct buf deferred; /* for each command: the number of words; each one's length and bytes */
 
 /* For each depth, the element of an array that a path went through last. The next one is counted
  * from there, so all paths together pass over an array once. */
@@ -25,7 +26,7 @@ static struct element {
 bool
 json_log_is_rewritten(const struct json_call *j)
 {
-    return j->work.ambiguous && !j->work.legacy && shm_tx_logging(j->c->tx);
+    return j->work.ambiguous && !j->work.legacy;
 }
 
 static bool
@@ -127,6 +128,49 @@ json_log_locate_member(struct json_call *j, const char *name, size_t len)
         append_name(name, len);
 }
 
+/* ---- commands -------------------------------------------------------------------------------- */
+
+void
+json_log_defer(struct json_call *j, size_t n, const struct shm_effect_arg *words)
+{
+    if (j->log.deferred++ == 0)
+        buf_clear(&deferred, KEEP); /* an undone run may have left some */
+    buf_append(&deferred, &n, sizeof n);
+    for (size_t i = 0; i < n; i++) {
+        buf_append(&deferred, &words[i].len, sizeof words[i].len);
+        buf_append(&deferred, words[i].data, words[i].len);
+    }
+}
+
+static size_t
+take_size(const char **at)
+{
+    size_t n;
+    memcpy(&n, *at, sizeof n);
+    *at += sizeof n;
+    return n;
+}
+
+static void
+log_deferred(struct json_call *j)
+{
+    const char *at = deferred.data;
+    for (; j->log.deferred > 0 && !buf_failed(&deferred); j->log.deferred--) {
+        const size_t n = take_size(&at);
+        buf_truncate(&scratch, 0);
+        for (size_t i = 0; i < n; i++) {
+            const size_t len = take_size(&at);
+            buf_append(&scratch, &(struct shm_effect_arg){at, len}, sizeof(struct shm_effect_arg));
+            at += len;
+        }
+        if (buf_failed(&scratch))
+            break;
+        cmd_effect(j->c, (int)n, (const struct shm_effect_arg *)(const void *)scratch.data);
+    }
+    if (j->log.deferred > 0)
+        json_call_no_memory(j->c);
+}
+
 void
 json_log_command(
     struct json_call *j, const char *command, int n, const struct shm_effect_arg *words)
@@ -145,7 +189,7 @@ json_log_command(
         json_call_no_memory(j->c);
         return;
     }
-    cmd_effect(j->c, 3 + n, (const struct shm_effect_arg *)(const void *)scratch.data);
+    json_log_defer(j, 3 + (size_t)n, (const struct shm_effect_arg *)(const void *)scratch.data);
     for (int i = 0; j->log.repeats && i < n; i++)
         j->log.bytes += words[i].len;
     j->log.repeats = true;
@@ -225,20 +269,23 @@ log_documents(struct cmd *c)
     return ok;
 }
 
-/* A document replaces what the commands before it have made. A write that has logged none has made
- * or deleted the whole document. */
+/* A write that has changed something without a command has made or deleted the whole document. */
 bool
 json_log_end(struct json_call *j)
 {
     struct cmd *c = j->c;
-    if (j->log.bytes > 0) {
+    const bool needs_documents = j->log.is_whole ||
+        (json_log_is_rewritten(j) && j->log.deferred == 0);
+    const bool logs = c->dirty > 0 && shm_tx_logging(c->tx);
+    const bool has_buffers = j->log.bytes > 0 || j->log.deferred > 0;
+    if (logs && !needs_documents)
+        log_deferred(j);
+    if (has_buffers) {
         buf_clear(&path, KEEP);
         buf_clear(&scratch, KEEP);
+        buf_clear(&deferred, KEEP);
     }
-    if (c->tx->want != SHM_WANT_NOTHING)
-        return false;
-    const bool needs_documents = j->log.is_whole || (json_log_is_rewritten(j) && !c->effect_given);
-    return !needs_documents || c->dirty == 0 || log_documents(c);
+    return c->tx->want == SHM_WANT_NOTHING && (!logs || !needs_documents || log_documents(c));
 }
 
 void

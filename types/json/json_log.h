@@ -16,7 +16,10 @@
  *     json_log_end(j);
  *
  * If these commands would be very many, or longer than the document, the log gets the document.
- * For a write that is logged as it was sent, and without a log, all these functions do nothing.
+ * For a write that is logged as it was sent, all these functions do nothing.
+ *
+ * The commands wait in private memory until json_log_end, because a long write changes a copy of
+ * the document and begins its transaction only afterwards (runtime/long/stored.h).
  *
  * Process: all that run commands. Locks: the key's. Fails: tx->want, which json_log_end reports.
  */
@@ -36,7 +39,9 @@ void json_log_locate_member(struct json_call *j, const char *name, size_t len);
 /* Logs a command with the key, that path, and n further words. */
 void json_log_command(
     struct json_call *j, const char *command, int n, const struct shm_effect_arg *words);
-/* Call it after the command's last change. False: tx->want. */
+/* Logs a whole command of n words, in order with those. */
+void json_log_defer(struct json_call *j, size_t n, const struct shm_effect_arg *words);
+/* Call it after the command's last change, and after stored_changed. False: tx->want. */
 bool json_log_end(struct json_call *j);
 
 /* Logs JSON.SET or JSON.MERGE with this value and without options, if it has changed something and

@@ -18,6 +18,7 @@ import replica_pair  # noqa: E402
 RELEASES = "5a9b743c", "e5f2332d", "005182ab", "96192b10"  # all that have JSON
 ITEMS = 1500
 SMALL = 5000  # bytes of the log; the document has more than 200,000
+BLANKS = 400000
 NAMES = ["a", "", 'q"q', "b\\", '\\"', "'", "é\n\0", "\\u0061", "x.y[0]", "n" * 100]
 LARGEST = 2**63 - 1
 
@@ -65,15 +66,15 @@ def draw_write():
         ["JSON.CLEAR", "d", at + ".l..*"]])
 
 
-def logged_bytes(c, words):
+def logged_bytes(c, *commands):
     """What the write adds to the append-only file. WAITAOF answers once the file has it."""
     def size():
         assert c.command("WAITAOF", 1, 0, 0)[0] == 1
         return sum(f.stat().st_size for f in os.scandir(c.folder) if f.name.endswith(".incr.aof"))
 
     before = size()
-    reply = c.command(*words)
-    assert not isinstance(reply, harness.Error), (reply, words)
+    reply = c.pipeline(commands)[-1]
+    assert not isinstance(reply, harness.Error), (reply, "%.1000r" % (commands,))
     return size() - before
 
 
@@ -100,6 +101,32 @@ def small_writes(c):
     assert logged_bytes(c, ["JSON.ARRPOP", "d", "$.odd[?(@.x=~'a')]"]) == 0
 
 
+def long_writes(c):
+    """A long write changes a copy of its document, and begins its transaction afterwards. The
+    work of reading so many blanks makes any write long."""
+    def slow(path):
+        return "$" + " " * BLANKS + path[1:]
+
+    def changes(*commands):
+        before = c.command("JSON.GET", "d")
+        size = logged_bytes(c, *commands)
+        return size, c.command("JSON.GET", "d") != before
+
+    pair = slow("$.items[20,10]")
+    for words in (["JSON.SET", "d", pair + ".n", -7], ["JSON.SET", "d", slow("$.set"), 1],
+                  ["JSON.MSET", "d", pair + ".n", -8], ["JSON.MERGE", "d", pair, '{"m":[1]}'],
+                  ["JSON.MERGE", "d", slow("$.merged"), 1], ["JSON.DEL", "d", slow("$.flat[5,9]")],
+                  ["JSON.ARRAPPEND", "d", pair + ".m", 2, 3], ["JSON.ARRPOP", "d", pair + ".m"],
+                  ["JSON.NUMINCRBY", "d", pair + ".n", 0.5]):
+        size, has_changed = changes(words)
+        assert has_changed and 0 < size < SMALL, (words[0], words[2][-20:], size)
+    size, has_changed = changes(["MULTI"], ["JSON.ARRAPPEND", "d", pair + ".m", 4],
+                                ["JSON.ARRAPPEND", "d", "$.items[10].m", 5], ["EXEC"])
+    assert has_changed and 0 < size < SMALL, size
+    assert changes(["JSON.SET", "d", slow("$.absent"), 1, "XX"]) == (0, False)
+    assert changes(["JSON.DEL", "d", slow("$.items[10,20].absent")]) == (0, False)
+
+
 def large_writes(c):
     """No write logs much more than its document, however many places it changes."""
     most = 3 * len(c.command("JSON.GET", "d"))
@@ -124,6 +151,7 @@ def main():
         with primary.connect() as c:
             c.folder = primary.dir + "/appendonlydir"
             c.pipeline([["JSON.SET", "d", "$", document()], ["PEXPIREAT", "d", 1 << 45]])
+            long_writes(c)
             small_writes(c)
             # The whole documents of large writes would hide a wrong small one.
             assert c.command("COPY", "d", "small") == 1
