@@ -260,7 +260,13 @@ acl_change_await(struct cmd *c)
     wait->is_waiting = false;
     if (wait->changes != 0)
         change_confirm(c, wait->led);
-    return true;
+    const int error = acl_list_is_on(e) ? atomic_load(&acl_shared(e->control)->file_errno) : 0;
+    if (error != 0)
+        cmd_error(c,
+            "MISCONF The users have changed, but a restart may undo that: cannot write %s: %s. "
+            "Correct that, and run the command again",
+            USER_LIST_FILE, strerror(error));
+    return error == 0;
 }
 
 /* ---- CONFIG SET requirepass ------------------------------------------------------------------ */

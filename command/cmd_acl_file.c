@@ -12,6 +12,7 @@
 #include "runtime/acl/acl_audit.h"
 #include "lib/acl/acl_file.h"
 #include "lib/acl/acl_rules.h"
+#include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/acl/acl_users.h"
 #include "command/acl_change.h"
@@ -82,9 +83,31 @@ keep_password(struct engine *e, struct acl_user *first)
 {
     char password[PARAM_TEXT_MAX];
     config_read_text(e, PARAM_REQUIREPASS, password);
-    if ((first->flags & ACL_USER_NOPASS) && password[0])
+    if ((first->flags & ACL_USER_NOPASS) && password[0] && !acl_list_is_on(e))
         acl_rules_require(first, password, (size_t)config_number(e, PARAM_REQUIREPASS));
     explicit_bzero(password, sizeof password);
+}
+
+/* With acl-replicate the passwords in force count instead, because requirepass may have been set on
+ * another server, or before a restart. False: tx->want. */
+static bool
+keep_replicated_passwords(struct engine *e, struct acl_user *first)
+{
+    struct acl_user *stored;
+    uint64_t seen;
+    if (!(first->flags & ACL_USER_NOPASS))
+        return true;
+    if (acl_store_read(e, ACL_DEFAULT, strlen(ACL_DEFAULT), &stored, &seen) != ACL_FOUND) {
+        e->tx.want = SHM_WANT_HEAP; /* it cannot be removed */
+        return false;
+    }
+    if (stored->passwords.n > 0)
+        acl_rules_apply(first, "resetpass", strlen("resetpass"), false);
+    for (unsigned i = 0; i < stored->passwords.n; i++)
+        first->failed |= !acl_items_add(
+            &first->passwords, 0, stored->passwords.at[i]->text, ACL_HASH_DIGITS);
+    acl_user_free(stored);
+    return true;
 }
 
 /* The default user goes on, whoever else is new, whatever his name. */
@@ -115,7 +138,10 @@ take(struct cmd *c, const struct acl_file *f)
     first->id = acl_start_find(ACL_DEFAULT, strlen(ACL_DEFAULT))->id;
     keep_password(c->engine, first);
     struct acl_change tx;
-    bool ok = acl_change_begin(c, &tx) && acl_change_end(c, &tx, put_all(c->engine, f, first));
+    bool ok = acl_change_begin(c, &tx) &&
+        acl_change_end(c, &tx,
+            (!tx.replicates || keep_replicated_passwords(c->engine, first)) &&
+                put_all(c->engine, f, first));
     if (!named)
         acl_user_free(first);
     return ok;

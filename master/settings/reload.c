@@ -68,7 +68,8 @@ renames_equal(const struct settings *a, const struct settings *b)
 static void
 tell_changes(const struct settings *last, const struct settings *now)
 {
-    if (settings_text(last, PARAM_REQUIREPASS)[0] && !settings_text(now, PARAM_REQUIREPASS)[0])
+    if (settings_text(last, PARAM_REQUIREPASS)[0] && !settings_text(now, PARAM_REQUIREPASS)[0] &&
+        !(settings_number(last, PARAM_ACL_REPLICATE) && settings_number(now, PARAM_ACL_REPLICATE)))
         log_warning("requirepass was removed from the configuration: anyone can connect without a password");
     for (unsigned i = 0; i < now->warnings; i++)
         log_warning("%s", now->warning[i]);

@@ -47,6 +47,8 @@ struct acl_sh {
     uint64_t sent;    /* T, under CHANNELS: 1 if the data and the stream have that list */
     uint64_t loaded;  /* T, under CHANNELS: enum acl_loaded */
     _Atomic uint64_t filed; /* the housekeeper's: the change up to which it has written the file */
+    _Atomic int
+        file_errno; /* the housekeeper's, stored before `filed`: why that write has failed */
 };
 static inline struct acl_sh *
 acl_shared(const struct control_sh *c)

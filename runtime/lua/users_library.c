@@ -129,7 +129,8 @@ library_publish(struct cmd *c)
     struct buf list = {0};
     if (!library_may_write(c) || !users_library_take_loaded(c))
         return false;
-    const uint64_t version = a->version != 0 ? a->version : user_list_next_version(0);
+    /* A new version, or the next start might prefer the list in a backup that was just loaded. */
+    const uint64_t version = user_list_next_version(a->version);
     const bool is_written = acl_list_write_current(e, version, &list);
     if (!is_written && !buf_failed(&list))
         unfit_changes = acl_store_changes(e) + 1;

@@ -107,11 +107,15 @@ static bool
 acl_spread_may_offer(const struct sentinel *s, uint64_t own)
 {
     const struct acl_spread *a = s->node->acl_spread;
+    const struct roster *r = &s->node->roster;
+    const bool comes_empty = s->node->is_new && !a->has_matched &&
+        roster_count_slots(r, node_own_group(s)) == 0;
+    const bool others_may_serve = r->count < 2 || roster_has_slots(r); /* a founder comes first */
+    if (comes_empty && (others_may_serve || a->version > LOW_VERSIONS))
+        return false;
     if (a->version == 0)
         return own != 0 || node_leads(s);
-    const bool has_just_joined = s->node->is_new && !a->has_matched;
-    return own > LOW_VERSIONS && own > a->version &&
-        (a->version <= LOW_VERSIONS || !has_just_joined);
+    return own > LOW_VERSIONS && own > a->version;
 }
 
 static void

@@ -5,8 +5,9 @@
  * it has read later. So a new primary has all confirmed changes, whatever its data lack.
  *
  * An agent writes its server's list into etcd if etcd has none, or an older one, as after a loss of
- * etcd. A node that has just joined takes the cluster's list instead. Users that nobody has changed
- * since the setting was turned on get a low version, which replaces no other list.
+ * etcd, or a rebuild of the cluster. Users that nobody has changed since the setting was turned on
+ * get a low version, which replaces no other list. A node that joins without slots takes the
+ * cluster's list, unless that has a low version and the cluster has no slots yet.
  *
  * An agent without the setting empties the key once, and the others fill it again. So no list is
  * left when all have turned the setting off.

@@ -23,7 +23,10 @@ follow_password(struct engine *e)
         memcmp(live, password, len) == 0;
     if (!page->reload_marked[PARAM_REQUIREPASS] || same)
         return true;
-    if (acl_list_is_on(e)) {
+    const bool replicates = page->reload_marked[PARAM_ACL_REPLICATE]
+        ? acl_list_is_on(e) && config_value(&page->reload, PARAM_ACL_REPLICATE) != 0
+        : acl_list_is_on(e);
+    if (replicates) {
         log_warning("with acl-replicate yes, requirepass in a file changes no user: run CONFIG SET "
                     "requirepass on the primary");
         return true;

@@ -38,8 +38,10 @@ static void *
 users_file_write(void *file)
 {
     struct users_file *f = file;
+    struct acl_sh *a = acl_shared(f->engine->control);
     f->error = users_file_replace(f->dir, &f->list);
-    atomic_store(&acl_shared(f->engine->control)->filed, f->changes);
+    atomic_store(&a->file_errno, f->error);
+    atomic_store(&a->filed, f->changes);
     return NULL;
 }
 
@@ -90,6 +92,7 @@ users_file_retire(struct users_file *f, struct engine *e)
     snprintf(old, sizeof old, "%s/" USER_LIST_FILE ".old", f->dir);
     if (access(path, F_OK) != 0)
         return;
+    atomic_store(&acl_shared(e->control)->filed, 0); /* the setting may be on again next turn */
     if (rename(path, old) == 0)
         log_notice("acl-replicate is off: renamed the replicated users to %s", old);
     else

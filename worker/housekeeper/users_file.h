@@ -6,7 +6,7 @@
  *
  * Process: housekeeper; a thread writes, because writers may be waiting for memory. Locks:
  * CHANNELS. Crash: a new file replaces the old one when it is whole; a successor writes again.
- * Fails: logged, and tried again every few seconds; replies do not wait for that.
+ * Fails: logged, and tried again every few seconds; a client that waits gets an error.
  */
 #ifndef KVSTASH_HOUSEKEEPER_USERS_FILE_H
 #define KVSTASH_HOUSEKEEPER_USERS_FILE_H

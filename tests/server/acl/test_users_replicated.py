@@ -5,8 +5,10 @@ import hashlib
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
+import urllib.request
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
@@ -15,6 +17,7 @@ import harness  # noqa: E402
 import released  # noqa: E402
 import replica_group  # noqa: E402
 import successor  # noqa: E402
+from collector import Collector  # noqa: E402
 from user_history import CUT, SECRET, can_log_in  # noqa: E402
 
 ON = "--acl-replicate", "yes"
@@ -254,7 +257,132 @@ def pair():
         harness.case(others_carry_the_users, servers[0], old)
 
 
+def acl_load_keeps_the_password():
+    """The parameter requirepass is neither replicated nor kept over a restart."""
+    server = harness.Kvstash(*ON, "--aclfile", "users.acl", check=False)
+    admin = "user admin %s\n" % " ".join(rules("admin"))
+    write(server, "users.acl", admin)
+    with server:
+        must(server, "CONFIG", "SET", "requirepass", SECRET + "default")
+        for more in (), ("--requirepass", "outdated"):
+            restart(server, *ON, "--aclfile", "users.acl", *more)
+            with log_in(server, "admin") as c:
+                assert c.command("ACL", "LOAD") == "OK"
+            refused(server, "NOAUTH", "GET", "a")
+            refused(server, "WRONGPASS", "AUTH", "outdated")
+            assert can_log_in(server, "default")
+        write(server, "users.acl", admin + "user default %s\n" % " ".join(rules("edited")))
+        with log_in(server, "admin") as c:
+            assert c.command("ACL", "LOAD") == "OK"
+        assert not can_log_in(server, "default")
+
+
+def observers_get_no_secret():
+    port = harness.free_port()
+    with Collector() as collector, harness.Kvstash(
+            *ON, "--otel-traces-exporter", "otlp", "--otel-exporter-otlp-endpoint", collector.url,
+            "--otel-traces-sampler-arg", 1, "--prometheus-listen", "127.0.0.1:%d" % port,
+            "--notify-keyspace-events", "AKEnm") as server, server.connect() as c:
+        must(server, "CONFIG", "SET", "change-stream", "changes 0 * A 100")
+        c.command("PSUBSCRIBE", "__keyspace*")
+        create(server, "ann")
+        must(server, "SET", "end", 1)
+        assert c.read()[2] == b"__keyspace@0__:end"
+        assert must(server, "XLEN", "changes") == 1
+        harness.wait_for("the span", lambda: "setuser" in str(collector.spans))
+        url = "http://127.0.0.1:%d/metrics" % port
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                url, timeout=harness.REPLY_S) as page:
+            shown = str([page.read(), collector.spans, server.read_log()])
+        assert not any(text in shown for text in (SECRET, hash_of("ann"), LIBRARY))
+
+
+def undone_changes_delay_no_reply():
+    """With the setting off. A reply that waited for a refused change would never come."""
+    wrong = "ACL", "SETUSER", "bob", *[">password"] * 100, "no-rule"
+    right = "ACL", "SETUSER", "ann", *[">password"] * 100  # noted between commit and wait
+    with harness.Kvstash("--acl-audit", "yes") as server:
+        first, second = server.connect_all()
+        with first, second:
+            create(server, "ann")
+            for _ in range(100):
+                second.send_raw(harness.encode(*wrong) * 10)
+                assert first.command(*right) == "OK"
+                assert all("no-rule" in second.read().text for _ in range(10))
+
+
 # ---- starts ----
+
+
+def a_change_without_its_file_is_an_error():
+    with harness.Kvstash(*ON) as server:
+        create(server, "ann", "bob")
+        obstacle = server.dir + "/kvstash.users.new"
+        harness.wait_for("no write is under way", lambda: not os.path.exists(obstacle))
+        os.mkdir(obstacle)
+        refused(server, "MISCONF", "ACL", "DELUSER", "ann")
+        assert not can_log_in(server, "ann")
+        os.rmdir(obstacle)
+        must(server, "ACL", "DELUSER", "ann")
+        restart(server, *ON)
+        assert users(server) == {"bob"}
+
+
+def full_memory_stops_no_change():
+    with harness.Kvstash(*ON, "--maxmemory-policy", "noeviction") as server:
+        create(server, "ann")
+        must(server, "CONFIG", "SET", "maxmemory", 1)
+        refused(server, "OOM", "SET", "a", 1)
+        create(server, "bob")
+        must(server, "ACL", "DELUSER", "ann")
+        assert users(server) == {"bob"}
+
+
+def a_backup_brings_no_users_later():
+    """A snapshot from just after the load still has the backup's list."""
+    with harness.Kvstash(*ON) as server, harness.Kvstash(*ON) as stranger:
+        create(server, "ann")
+        create(stranger, "foreign")
+        must(stranger, "SAVE")
+        before = read(server, "kvstash.users")
+        restart(server, *ON, "--restore-from", stranger.dir + "/dump.rdb")
+        harness.wait_for("a new version", lambda: read(server, "kvstash.users") != before)
+        server.stop()
+        shutil.copy(stranger.dir + "/dump.rdb", server.dir)
+        server.options = list(ON)
+        server.start()
+        create(server, "bob")
+        assert users(server) == {"ann", "bob"}
+
+
+def reloads_change_the_password_only_without_the_setting():
+    server = harness.Kvstash("--config", "conf", check=False)
+    write(server, "conf", "acl-replicate yes\nrequirepass %sdefault\n" % SECRET)
+    with server:
+        write(server, "conf", "acl-replicate yes\n")
+        server.process.send_signal(signal.SIGHUP)
+        server.expect_logged("requirepass in a file changes no user")
+        server.expect_logged("configuration was reloaded")
+        refused(server, "NOAUTH", "GET", "a")
+        assert "anyone can connect" not in server.read_log()
+        write(server, "conf", "acl-replicate no\nrequirepass next\n")
+        server.process.send_signal(signal.SIGHUP)
+        harness.wait_for("the new password", lambda: server.command("AUTH", "next") == "OK")
+
+
+def a_failed_upgrade_keeps_the_users():
+    with successor.Upgradable() as server:
+        must(server, "CONFIG", "SET", "acl-replicate", "yes")
+        create(server, "ann")
+        checking = os.path.join(harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"))
+        successor.make(server.dir + "/failing", checking + "/kvstash", children_init="no")
+        server.replace(server.dir + "/failing")
+        server.process.send_signal(signal.SIGUSR2)
+        server.says("the new program did not take over")
+        create(server, "bob")
+        server.replace(harness.KVSTASH)
+        restart(server, *ON)
+        assert users(server) == {"ann", "bob"}
 
 
 def starts_keep_the_users():
@@ -399,9 +527,64 @@ def a_cluster_shares_its_users():
         await_users(nodes, "cat", "dan")
 
 
+def give_slot(node, slot):
+    """Until its file has the slot, which then survives a kill and the loss of etcd."""
+    node.ask("CLUSTER", "ADDSLOTS", slot)
+    harness.wait_for("nodes.conf", lambda: os.path.exists(node.dir + "/nodes.conf") and re.search(
+        b"myself.* connected %d" % slot, read(node, "nodes.conf")))
+
+
+def lose_etcd(*nodes):
+    """Step 2 of the rebuild in docs/cluster.md."""
+    folders = [cluster_nodes.directory(node) for node in nodes]
+    for node in nodes:
+        node.kill_everything()
+    for node, folder in zip(nodes, folders):
+        shutil.rmtree(folder)
+        node.start()
+
+
+def only_nodes_with_slots_bring_users():
+    first, second, new = nodes = [cluster.Node(*ON) for _ in range(3)]
+    first.options[first.options.index(ON[0]) + 1] = "no"
+    with first, second, new, contextlib.ExitStack() as stack:
+        for node in nodes:
+            stack.callback(node.end)
+        create(first, "ann")  # before the setting, so this list gets a low version
+        must(first, "CONFIG", "SET", "acl-replicate", "yes")
+        first.options[first.options.index(ON[0]) + 1] = "yes"
+        give_slot(first, 0)
+        cluster_nodes.meet(first, second)  # the empty node founds etcd
+        await_users([first, second], "ann")
+        give_slot(second, 1)
+        change(new, "SETUSER", "own")
+        cluster_nodes.meet(new, first)
+        await_users(nodes, "ann")
+
+        change(first, "SETUSER", "bob")
+        missed = read(first, "kvstash.users").decode()
+        change(second, "DELUSER", "ann")
+        new.lose()
+        lose_etcd(first, second)
+        first.stop()
+        write(first, "kvstash.users", missed)  # as if it had been down during the deletion
+        first.start()
+        with cluster.Node(*ON) as witness:  # so that the outdated list is the first in etcd
+            cluster_nodes.meet(witness, first)
+            await_users([first, witness], "ann", "bob")
+            cluster_nodes.meet(second, first)
+            await_users([first, second, witness], "bob")
+            witness.lose()
+
+
 def main():
     for case in (starts_keep_the_users, links_survive_a_new_password, a_cluster_shares_its_users,
-                 pair, upgrades_keep_the_users):
+                 pair, upgrades_keep_the_users, acl_load_keeps_the_password,
+                 observers_get_no_secret, undone_changes_delay_no_reply,
+                 a_change_without_its_file_is_an_error, full_memory_stops_no_change,
+                 a_backup_brings_no_users_later, a_failed_upgrade_keeps_the_users,
+                 reloads_change_the_password_only_without_the_setting,
+                 only_nodes_with_slots_bring_users):
         if not sys.argv[1:] or case.__name__ in sys.argv:
             case()
 
