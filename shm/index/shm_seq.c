@@ -782,6 +782,24 @@ shm_seq_splice(const struct shm_seq *s, struct shm_path *p, unsigned gone,
     return true;
 }
 
+/* Hangs the leaf in behind the path's, which is the last, and whose node has room. No child moves. */
+static bool
+append_in_node(const struct shm_seq *s, struct shm_path *p, const struct shm_leaf_sh *leaf,
+    const uint64_t *key)
+{
+    const unsigned l = shm_seq_levels(s->sh) - 1;
+    if (!own_nodes(s, p, l + 1))
+        return false;
+    struct shm_seq_node_sh *n = p->node[l];
+    shm_seq_children(n)[n->n] = shm_off_of(s->region, leaf);
+    shm_seq_counts(n)[n->n] = leaf->count;
+    if (s->words)
+        memcpy(shm_seq_key(n, n->n), key, 8u * s->words);
+    SHM_POINT();
+    return shm_tx_set16(s->tx, &n->n, (uint16_t)(n->n + 1)) &&
+        shm_tx_set64(s->tx, &n->leaves, n->leaves + 1) && add_above(s, p, l, leaf->count, 1);
+}
+
 bool
 shm_seq_append(const struct shm_seq *s, struct shm_leaf_sh *leaf, const uint64_t *key)
 {
@@ -791,6 +809,8 @@ shm_seq_append(const struct shm_seq *s, struct shm_leaf_sh *leaf, const uint64_t
     if (s->sh->root == 0)
         return shm_seq_splice(s, &p, 0, &(struct shm_seq_new){leaf, key}, 1);
     go_down(s, &p, 0, true);
+    if (levels > 0 && p.node[levels - 1]->n < p.node[levels - 1]->room)
+        return append_in_node(s, &p, leaf, key);
     const uint64_t *last_key = key_of(&p, levels);
     const struct shm_seq_new both[] = {{p.leaf, last_key ? last_key : lowest}, {leaf, key}};
     return shm_seq_splice(s, &p, 1, both, 2);

@@ -12,6 +12,7 @@
 #include "types/list/type_list_parts.h"
 
 #define LEAF_OVERHEAD 32u /* bytes of a leaf's head, and of its place in a node */
+#define CACHE_LINE 64u
 
 /* It lies in t->gathered. */
 struct next_leaf {
@@ -42,23 +43,22 @@ fits_leaf(const struct shm_region *r, size_t used, size_t count)
         (count <= TYPE_LIST_LEAF_WIDE_COUNT && used <= type_list_leaf_limit(r, used, count));
 }
 
-/* The sizes of large blocks lie far apart. If the waiting elements would leave much of theirs
- * unused, the plan has only so many of them as fill a smaller one. The others begin the next leaf,
- * or at the list's end they need one of their own. */
+/* The sizes of large blocks lie far apart. If `all` elements would leave much of theirs unused, the
+ * plan has only so many of them as fill a smaller one. The others begin the next leaf, or at the
+ * list's end they need one of their own. It reads `run` only if the leaf is plain. */
 static struct list_leaf_plan
-plan_leaf(const struct next_leaf *b, bool at_end)
+plan_leaf(struct list_leaf_plan all, const uint8_t *run, bool at_end)
 {
-    struct list_leaf_plan plan = {
-        .used = b->used, .count = b->count, .stride = b->stride, .refers = b->refers};
-    size_t least_waste = type_list_leaf_unused(b->used);
+    struct list_leaf_plan plan = all;
+    size_t least_waste = type_list_leaf_unused(all.used);
     if (least_waste <= 2 * LEAF_OVERHEAD)
         return plan;
-    for (size_t used = 0, count = 1; count < b->count; count++) {
-        used += b->stride ? b->stride : type_elements_size(b->run + used);
-        if (used < b->used / 2)
+    for (size_t used = 0, count = 1; count < all.count; count++) {
+        used += all.stride ? all.stride : type_elements_size(run + used);
+        if (used < all.used / 2)
             continue;
         const size_t waste = type_list_leaf_unused(used) + LEAF_OVERHEAD +
-            (at_end ? type_list_leaf_unused(b->used - used) : 0);
+            (at_end ? type_list_leaf_unused(all.used - used) : 0);
         if (waste < least_waste) {
             least_waste = waste;
             plan.used = used;
@@ -68,21 +68,42 @@ plan_leaf(const struct next_leaf *b, bool at_end)
     return plan;
 }
 
+/* Asks for a leaf's memory, which arrives while the builder works on the leaf before it. */
+static void
+prefetch_leaf(const void *leaf)
+{
+    for (size_t at = 0; at < TYPE_LIST_LEAF_BYTES; at += CACHE_LINE)
+        __builtin_prefetch((const char *)leaf + at);
+}
+
+/* Appends a leaf and returns its run, which the caller writes at once. NULL: tx->want. */
+static uint8_t *
+append_leaf(struct type_take *t, struct list_leaf_plan plan)
+{
+    const struct shm_seq s = type_list_seq_of(&t->at);
+    struct list_leaf_sh *f = type_list_leaf_new(&s, plan);
+    if (!f || !shm_seq_append(&s, &f->head, NULL))
+        return NULL;
+    prefetch_leaf(f->bytes + f->room); /* the next leaf mostly gets the next block */
+    return type_list_leaf_run(f);
+}
+
 /* Appends a leaf with at least one of the waiting elements. */
 static bool
 write_leaf(struct type_take *t, struct next_leaf *b, bool at_end)
 {
-    const struct shm_seq s = type_list_seq_of(&t->at);
-    const struct list_leaf_plan plan = plan_leaf(b, at_end);
-    struct list_leaf_sh *f = type_list_leaf_new(&s, plan);
-    if (!f)
+    const struct list_leaf_plan all = {
+        .used = b->used, .count = b->count, .stride = b->stride, .refers = b->refers};
+    const struct list_leaf_plan plan = plan_leaf(all, b->run, at_end);
+    uint8_t *to = append_leaf(t, plan);
+    if (!to)
         return false;
-    memcpy(type_list_leaf_run(f), b->run, plan.used);
+    memcpy(to, b->run, plan.used);
     b->used -= plan.used;
     b->count -= plan.count;
     b->refers = b->refers && b->count > 0;
     memmove(b->run, b->run + plan.used, b->used);
-    return shm_seq_append(&s, &f->head, NULL);
+    return true;
 }
 
 /* Gives each waiting element of a uniform leaf its trailing size. */
@@ -217,22 +238,17 @@ copy_element(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh
     return to && type_list_leaf_unpack(f, at, at + step, to);
 }
 
-/* Adds at once those elements from offset `at` on that the next leaf takes as they are. Returns
- * their bytes. */
+/* Adds at once those elements of a plain leaf, from offset `at` on, that the next leaf takes as they
+ * are. Returns their bytes. */
 static size_t
-copy_run(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f, size_t at)
+copy_plain(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f, size_t at)
 {
     const uint8_t *run = type_list_leaf_run(f) + at;
     const size_t left = type_list_leaf_used(f) - at;
     size_t bytes = 0, count = b->count;
-    if (!t->at.entry || b->stride != f->stride || f->head.refers)
+    if (!t->at.entry || b->stride || f->stride || f->head.refers)
         return 0;
-    if (f->stride) {
-        const size_t room = type_list_leaf_limit(t->at.region, b->used, count) - b->used;
-        bytes = left < room ? left : room - room % f->stride;
-        count += bytes / f->stride;
-    }
-    while (!f->stride && bytes < left) {
+    while (bytes < left) {
         const size_t with = bytes + type_elements_size(run + bytes);
         if (!fits_leaf(t->at.region, b->used + with, count + 1))
             break;
@@ -244,6 +260,48 @@ copy_run(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f,
     b->used += bytes;
     b->count = count;
     return bytes;
+}
+
+/* Adds the elements of a uniform leaf from offset `at` on; the waiting ones have the same stride.
+ * Those that complete a leaf go straight into it, and only the others wait. */
+static bool
+copy_uniform(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f, size_t at)
+{
+    const uint8_t *run = type_list_leaf_run(f);
+    const size_t stride = f->stride, end = type_list_leaf_used(f);
+    const size_t most = type_list_leaf_limit(t->at.region, stride, 1) / stride;
+    const struct list_leaf_plan full = {.used = most * stride, .count = most, .stride = stride};
+    while (b->used + end - at >= full.used) {
+        const struct list_leaf_plan plan = plan_leaf(full, NULL, false);
+        const size_t waiting = b->used < plan.used ? b->used : plan.used;
+        uint8_t *to = append_leaf(t, plan);
+        if (!to)
+            return false;
+        memcpy(to, b->run, waiting);
+        memcpy(to + waiting, run + at, plan.used - waiting);
+        at += plan.used - waiting;
+        b->used -= waiting;
+        memmove(b->run, b->run + waiting, b->used);
+    }
+    xassert(b->used + end - at <= sizeof b->run);
+    memcpy(b->run + b->used, run + at, end - at);
+    b->used += end - at;
+    b->count = b->used / stride;
+    b->stride = stride;
+    return true;
+}
+
+static bool
+copy_leaf(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f)
+{
+    for (size_t at = 0; at < type_list_leaf_used(f); at += copy_plain(t, b, f, at)) {
+        if (t->at.entry && f->stride && (b->count == 0 || b->stride == f->stride))
+            return copy_uniform(t, b, f, at);
+        if (!copy_element(t, b, f, at))
+            return false;
+        at += type_list_leaf_step(f, at);
+    }
+    return true;
 }
 
 static bool
@@ -267,13 +325,12 @@ type_list_build_copy(struct type_take *t, const struct type_at *from)
     if (!b || (outgrows_entry(&s) && !begin_sequence(t, b)))
         return false;
     shm_seq_at(&s, 0, &p);
-    do {
+    for (bool more = true; more;) {
         const struct list_leaf_sh *f = (const void *)p.leaf;
-        for (size_t at = 0; at < type_list_leaf_used(f); at += copy_run(t, b, f, at)) {
-            if (!copy_element(t, b, f, at))
-                return false;
-            at += type_list_leaf_step(f, at);
-        }
-    } while (shm_seq_next(&s, &p));
+        more = shm_seq_next(&s, &p);
+        prefetch_leaf(p.leaf);
+        if (!copy_leaf(t, b, f))
+            return false;
+    }
     return true;
 }

@@ -255,6 +255,21 @@ def each_size_of_leaves(both):
         assert ours <= theirs * 1.03, (length, ours, theirs)
 
 
+def runs_of_one_length(both):
+    """A copy joins and cuts leaves whose elements have one size, wherever such a run begins."""
+    for length in range(1, 131, 3):
+        key = both.new_key("list")
+        for each in (length, length, random.randint(1, 130), length):
+            elements = [random.randbytes(each) for _ in range(random.randint(1, 12000 // each))]
+            both.same(random.choice(("LPUSH", "RPUSH")), key, *elements)
+        copy = both.new_key("list")
+        both.same("COPY", key, copy)
+        both.compare(copy, memory=False)
+        both.same("RENAME", copy, key)  # now from leaves that are all full
+        both.compare(key, memory=False)
+        both.same("DEL", key)
+
+
 def repeated_members(both):
     """RESTORE refuses a payload in which a member stands twice, and leaves no key."""
     for form, behind in ((b"\x02", b""), (b"\x04", b"\x01v"), (b"\x05", bytes(8))):
@@ -285,6 +300,7 @@ def main():
             both = Both(ours, theirs)
             harness.case(repeated_members, both)
             harness.case(each_size_of_leaves, both)
+            harness.case(runs_of_one_length, both)
             harness.case(drawn_values, both, server)
             harness.case(loads, both, server, old)
         harness.case(too_many_to_sort, server)
