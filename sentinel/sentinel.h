@@ -64,7 +64,7 @@ struct orders {
     uint64_t argument;     /* with which it runs */
     uint64_t backup;       /* by which it is `restored`, if that was on a new disk */
     uint64_t backup_token; /* then: `data` as it has stated them, once it has loaded */
-    char receipts[RECEIPTS_TEXT];
+    bool is_reported;      /* the log says that this backup's argument is forgotten */
 };
 
 /* A data server. */
@@ -76,6 +76,7 @@ struct member {
     char name[ENDPOINT_TEXT];
     char former[ENDPOINT_TEXT]; /* its previous address, which only a cluster knows; "": none */
     struct endpoint alias; /* a second address of the same process (group_merge); port 0: none */
+    char receipts[RECEIPTS_TEXT]; /* as it stated them last, so also while it is down */
 
     /* ---- connections ---- */
     struct peer *commands, *hello; /* for questions; for what sentinels tell each other */

@@ -335,9 +335,11 @@ member_restore_watch(struct member_restore *m, bool ready)
     if (!is_late || restoring_runs(c) || restoring_is_marked(c))
         return;
     atomic_store(&r->awaited, 0);
+    /* The tool may still keep the former data on another member, or wait for the disks. */
     if (m->load->undecided && m->backup->file != 0)
-        log_warning("--restore-from has no effect: the restore could not begin in the group's "
-                    "first minute of service. To restore the file now, run kvstash-cli restore");
+        log_warning("--restore-from: the group has served for a minute, so no restore begins any "
+                    "more. One that has begun goes on, and this log then says that the file is "
+                    "restored. Otherwise run kvstash-cli restore");
     if (m->load->undecided)
         note_decision(m, false);
 }

@@ -202,7 +202,7 @@ tell(struct group *g)
         bool knows = !o->names ||
             (strcmp(o->known_as, known_as ? known_as : "") == 0 && m->leases_ms == longest &&
                 strcmp(o->sentinels, sentinels) == 0 &&
-                (!o->lists || strcmp(o->receipts, receipts) == 0));
+                (!o->lists || strcmp(m->receipts, receipts) == 0));
         if (!m->commands || !o->keeps || !owner_has(m) || clock_ms() - o->reminded_ms < REPEAT_MS ||
             (knows && strcmp(o->members, members) == 0 && strcmp(o->engine_at, engine_at) == 0))
             continue;

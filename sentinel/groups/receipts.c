@@ -6,11 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/lines.h"
 
-#define DIGITS 17 /* of a checksum, with the byte that follows it */
+#define DIGITS 17      /* of a checksum, with the byte that follows it */
+#define ABSENT_MS 5000 /* for servers that may have a receipt, as for a blank leader's heirs */
 
 /* The next checksum of a list, which then begins after it; 0: there is none. */
 static uint64_t
@@ -25,7 +28,7 @@ next_receipt(const char **list)
 static bool
 has_receipt(const struct member *m, uint64_t argument)
 {
-    const char *list = m->orders.receipts;
+    const char *list = m->receipts;
     for (uint64_t receipt; (receipt = next_receipt(&list)) != 0;)
         if (receipt == argument)
             return true;
@@ -34,26 +37,53 @@ has_receipt(const struct member *m, uint64_t argument)
 
 /* ---- whether a backup counts ----------------------------------------------------------------- */
 
-/* All servers keep the same receipts, so one with data can answer for those that are silent. */
+static bool
+has_own_data(const struct member *m)
+{
+    return m->orders.managed && m->orders.data != 0 && m->orders.backup == 0;
+}
+
+/* A server that has the receipt for this backup, and has or may have data; NULL: there is none. */
+static const struct member *
+find_keeper(const struct member *restored)
+{
+    for (const struct member *m = NULL; (m = member_next(restored->group, m));)
+        if ((has_own_data(m) || member_is_unheard(m)) && has_receipt(m, restored->orders.backup))
+            return m;
+    return NULL;
+}
+
+/* All servers keep the same receipts, so one with data can answer for those that are silent. Those
+ * may be lost for good, which is when a backup is needed most. */
 static bool
 backup_counts(const struct member *restored, bool had_lease)
 {
     bool is_alone = true, misses_one = false, has_witness = false;
     const struct group *g = restored->group;
+    const bool has_waited = clock_ms() - restored->commands_ms > ABSENT_MS;
     const bool is_shard = g->sentinel->node != NULL;
     xassert(restored->orders.backup != 0);
-    if (is_shard && !had_lease)
-        return true;
     for (const struct member *m = NULL; (m = member_next(g, m));) {
-        const struct orders *o = &m->orders;
-        const bool has_data = o->managed && o->data != 0 && o->backup == 0;
-        if (has_data && (is_shard || has_receipt(m, restored->orders.backup)))
-            return false;
         is_alone &= m == restored;
-        misses_one |= member_is_unheard(m);
-        has_witness |= has_data;
+        misses_one |= member_is_unheard(m) && (is_shard || !m->down || !has_waited);
+        has_witness |= has_own_data(m);
     }
-    return has_witness || (!misses_one && (is_shard || !is_alone));
+    if (is_shard)
+        return !had_lease || !(has_witness || misses_one);
+    return !find_keeper(restored) && (has_witness || !(misses_one || is_alone));
+}
+
+static void
+report_forgotten(struct member *restored)
+{
+    const struct member *keeper = find_keeper(restored);
+    if (!keeper || restored->group->sentinel->node || restored->orders.is_reported)
+        return;
+    restored->orders.is_reported = true;
+    log_warning("%s counts as empty, because the group has run with its --restore-from before, and "
+                "%s may have newer data. To use that backup anyway, give its file a new name, and "
+                "start the server with it on an empty directory while the others are down",
+        restored->name, keeper->name);
 }
 
 static uint64_t
@@ -72,12 +102,13 @@ receipts_take(struct member *m, const char *state, bool had_lease)
     o->argument = read_checksum(state, "argument");
     o->backup = m->votes ? 0 : read_checksum(state, "backup");
     o->backup_token = o->backup != 0 && !lines_number(state, "loading") ? o->data : 0;
-    lines_copy(state, "receipts", o->receipts, sizeof o->receipts);
+    lines_copy(state, "receipts", m->receipts, sizeof m->receipts);
     for (struct member *x = NULL; (x = member_next(m->group, x));) {
         if (x->orders.backup_token == 0)
             continue;
         x->orders.complete = backup_counts(x, had_lease);
         x->orders.data = x->orders.complete ? x->orders.backup_token : 0;
+        report_forgotten(x);
     }
 }
 
@@ -98,7 +129,7 @@ next_to_keep(const struct group *g, uint64_t last)
 {
     uint64_t next = 0;
     for (const struct member *m = NULL; (m = member_next(g, m));) {
-        const char *list = m->orders.receipts;
+        const char *list = m->receipts;
         const uint64_t own = m->orders.backup ? 0 : m->orders.argument;
         for (uint64_t x = own ? own : next_receipt(&list); x != 0; x = next_receipt(&list))
             if (x > last && (next == 0 || x < next) && may_be_in_use(g, x))

@@ -5,7 +5,8 @@
  * keep a receipt for each argument with which a server of the group runs (memory.h), as the data of
  * a group that votes do (lib/format/restore_receipts.h). If a server with data has the receipt, the
  * one with the backup counts as empty for all rules of failovers. A receipt goes when no server runs
- * with its argument any more.
+ * with its argument any more. A sentinel remembers the receipts of servers that are down. If it
+ * knows of none for the argument, it waits for these servers for five seconds at most.
  *
  * A shard needs no receipts. A node on a new disk has a new ID, so it only has the address of one of
  * the shard's nodes, and its backup never counts against their data.

@@ -125,13 +125,15 @@ def a_forgotten_argument_has_no_effect(folder):
 
 
 def nor_has_it_on_a_replica(folder):
-    """The sentinel has begun a failover when the servers return."""
+    """The primary stays away for longer than the sentinel waits for unknown receipts."""
     backup = make_backup(folder + "/b", "first")
     with restored_group(backup) as (a, b, sentinel):
         primary, replica = write_and_stop(a, b)
         wipe(replica)
         replica.start(primary, "--restore-from", backup)
-        harness.wait_for("a failover", lambda: "+try-failover" in sentinel.log())
+        harness.wait_for("the advice", lambda: "counts as empty" in sentinel.log())
+        tried = sentinel.log().count("+try-failover")
+        harness.wait_for("failovers", lambda: sentinel.log().count("+try-failover") >= tried + 3)
         primary.start()
         expect_value(b"new", a, b)
 
@@ -145,6 +147,17 @@ def a_new_argument_counts(folder):
         for backup, value in (second, b"second"), (first, b"first"):
             start_with_new_disk(sentinel, *write_and_stop(a, b), backup)
             expect_value(value, a, b)
+
+
+def a_new_argument_counts_if_the_primary_is_lost_for_good(folder):
+    first, second = (make_backup(folder + "/" + name, name) for name in ("first", "second"))
+    with restored_group(first) as (a, b, sentinel):
+        harness.wait_for("an heir", sentinel.can_change)
+        _, replica = write_and_stop(a, b)
+        wipe(replica)
+        replica.start(None, "--restore-from", second)
+        harness.wait_for("a lease", lambda: state_of(replica).get("lease_ms", "0") != "0")
+        harness.wait_for("the value", lambda: replica.command("GET", "k") == b"second")
 
 
 def a_group_that_has_lost_all_disks_gets_the_backup(folder):
@@ -186,6 +199,7 @@ def main():
         a_forgotten_argument_has_no_effect,
         nor_has_it_on_a_replica,
         a_new_argument_counts,
+        a_new_argument_counts_if_the_primary_is_lost_for_good,
         a_group_that_has_lost_all_disks_gets_the_backup,
         a_node_on_a_new_disk_does_not_replace_its_shard,
     ):
