@@ -115,10 +115,15 @@ static bool
 await_own_disk(struct restore_servers *s, struct restore_server *primary)
 {
     char rules[PATH_MAX];
-    restore_servers_parameter(s, primary, "save", rules);
+    const bool tells_rules = restore_servers_parameter(s, primary, "save", rules);
     if (syncs_log(s, primary))
         return await_logs(s, primary, 0);
     const char logs = ask_field(s, primary, "aof_enabled");
+    if (logs == '0' && !tells_rules) /* a cache must not get a snapshot that its next start loads */
+        plain_printf(stderr,
+            "kvstash-cli: %s does not answer CONFIG GET save; if it saves snapshots, send it "
+            "BGSAVE now, because its disk lacks the restored data\n",
+            primary->name);
     return logs == '0' && rules[0] ? save_snapshot(s, primary) : logs != 0;
 }
 

@@ -72,7 +72,7 @@ restore_servers_field(const struct resp_value *info, const char *name)
     return at ? at + strlen(key) : "";
 }
 
-void
+bool
 restore_servers_parameter(struct restore_servers *s, struct restore_server *server,
     const char *name, char value[PATH_MAX])
 {
@@ -80,6 +80,7 @@ restore_servers_parameter(struct restore_servers *s, struct restore_server *serv
     bool has = reply && reply->type == RESP_ARRAY && reply->count == 2 && reply->child[1].text;
     snprintf(value, PATH_MAX, "%s", has ? reply->child[1].text : "");
     resp_value_destroy(reply);
+    return has;
 }
 
 struct tool_options

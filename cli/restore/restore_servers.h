@@ -59,8 +59,8 @@ bool restore_servers_tell_receipt(
 
 /* The value of a field in a reply to INFO, up to the reply's end; "": it has none. */
 const char *restore_servers_field(const struct resp_value *info, const char *name);
-/* The value of a parameter; "" if this user may not ask. */
-void restore_servers_parameter(struct restore_servers *s, struct restore_server *server,
+/* The value of a parameter. False, and "": the server does not tell it to this user. */
+bool restore_servers_parameter(struct restore_servers *s, struct restore_server *server,
     const char *name, char value[PATH_MAX]);
 /* The options with which another tool reaches this server. They borrow from `o` and `server`. */
 struct tool_options restore_servers_options(

@@ -197,6 +197,8 @@ def success_outlasts_a_power_cut(folder):
             assert "not on the disk" in tool("restore", server, backup, "--no-keep", status=1)
     with harness.Kvstash("--appendonly", "yes", "--appendfsync", "no") as server:
         assert "disk" not in tool("restore", server, backup, "--no-keep")
+    with harness.Kvstash("--rename-command", "CONFIG", "hidden", saves=True) as server:
+        assert "send it BGSAVE" in tool("restore", server, backup, "--no-keep")
 
 
 def a_later_run_ends_an_earlier_one(folder):
