@@ -294,7 +294,10 @@ acl_change_requirepass(struct cmd *c)
     while (i + 1 < c->argc && param_find(cmd_arg(c, i), cmd_arg_len(c, i)) != PARAM_REQUIREPASS)
         i += 2;
     if (c->session->awaits || !acl_list_is_on(c->engine) || i + 1 >= c->argc ||
-        cmd_arg_len(c, i + 1) >= PARAM_TEXT_MAX || default_has_only(c->engine, &c->argv[i + 1]))
+        cmd_arg_len(c, i + 1) >= PARAM_TEXT_MAX)
+        return true;
+    /* A primary writes the same password again, because the first change may be unconfirmed. */
+    if ((c->engine->exec.follows || c->argc != 4) && default_has_only(c->engine, &c->argv[i + 1]))
         return true;
     if (c->argc != 4) { /* another value might be refused after the password has changed */
         cmd_error(c, "ERR With acl-replicate yes, set requirepass in a CONFIG SET of its own");

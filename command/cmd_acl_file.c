@@ -101,7 +101,7 @@ keep_replicated_passwords(struct engine *e, struct acl_user *first)
         e->tx.want = SHM_WANT_HEAP; /* it cannot be removed */
         return false;
     }
-    if (stored->passwords.n > 0)
+    if (!(stored->flags & ACL_USER_NOPASS)) /* also with no password, which lets nobody in */
         acl_rules_apply(first, "resetpass", strlen("resetpass"), false);
     for (unsigned i = 0; i < stored->passwords.n; i++)
         first->failed |= !acl_items_add(

@@ -275,6 +275,30 @@ def acl_load_keeps_the_password():
         with log_in(server, "admin") as c:
             assert c.command("ACL", "LOAD") == "OK"
         assert not can_log_in(server, "default")
+        write(server, "users.acl", admin)
+        with log_in(server, "admin") as c:
+            assert c.command("ACL", "SETUSER", "default", "reset") == "OK"
+            assert c.command("ACL", "LOAD") == "OK"
+        refused(server, "NOAUTH", "GET", "a")
+
+
+def a_repeated_password_is_confirmed_too():
+    """A client repeats the command after an error, when the password is in force already."""
+    words = "CONFIG", "SET", "requirepass", SECRET + "default"
+    with harness.Kvstash(*ON, check=False) as server, server.connect() as c:
+        create(server, "ann")
+        obstacle = server.dir + "/kvstash.users.new"
+        harness.wait_for("no write is under way", lambda: not os.path.exists(obstacle))
+        os.mkdir(obstacle)
+        for _ in range(2):
+            assert "MISCONF" in repr(c.command(*words))
+        os.rmdir(obstacle)
+        assert c.command(*words) == "OK"
+        assert hash_of("default").encode() in read(server, "kvstash.users")
+        assert c.command("CLIENT", "WRITE-QUORUM", 2) == "OK"
+        c.sock.settimeout(replica_group.SHORT_S)
+        with contextlib.suppress(TimeoutError):
+            raise AssertionError("no replica has confirmed %r" % c.command(*words))
 
 
 def observers_get_no_secret():
@@ -584,7 +608,7 @@ def main():
                  a_change_without_its_file_is_an_error, full_memory_stops_no_change,
                  a_backup_brings_no_users_later, a_failed_upgrade_keeps_the_users,
                  reloads_change_the_password_only_without_the_setting,
-                 only_nodes_with_slots_bring_users):
+                 only_nodes_with_slots_bring_users, a_repeated_password_is_confirmed_too):
         if not sys.argv[1:] or case.__name__ in sys.argv:
             case()
 
