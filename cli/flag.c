@@ -43,6 +43,17 @@ set_real(const struct flag *f, double *field, const char *text, char *error)
 }
 
 static bool
+set_once(const struct flag *f, const char **field, const char *text, char *error)
+{
+    if (*field != NULL) {
+        snprintf(error, FLAG_ERROR_MAX, "--%s is given twice; run the program once for each %s", f->name, f->value);
+        return false;
+    }
+    *field = text;
+    return true;
+}
+
+static bool
 set(const struct flag *f, void *options, const char *text, char *error)
 {
     void *field = (char *)options + f->field;
@@ -53,6 +64,8 @@ set(const struct flag *f, void *options, const char *text, char *error)
     case FLAG_TEXT:
         *(const char **)field = text;
         return true;
+    case FLAG_ONCE:
+        return set_once(f, field, text, error);
     case FLAG_NUMBER:
         return set_number(f, field, text, error);
     case FLAG_REAL:

@@ -18,6 +18,7 @@
 enum flag_kind {
     FLAG_ON,     /* no value; the field is a bool */
     FLAG_TEXT,   /* const char *, borrowed from argv */
+    FLAG_ONCE,   /* the same, but a second one is a mistake; it has no default */
     FLAG_NUMBER, /* int64_t from min to max */
     FLAG_REAL,   /* double from min to max */
 };

@@ -45,7 +45,7 @@ static const struct flag check_rows[] = {
 };
 
 static const struct flag delete_rows[] = {
-    { "match", 0, FLAG_TEXT, FIELD(match), "pattern", NULL, 0, 0, "Delete the keys that match the pattern, in the syntax of KEYS; required" },
+    { "match", 0, FLAG_ONCE, FIELD(match), "pattern", NULL, 0, 0, "Delete the keys that match the pattern, in the syntax of KEYS; required" },
     { "dry-run", 0, FLAG_ON, FIELD(dry_run), NULL, NULL, 0, 0, "Only count the keys" },
     { "db", 'n', FLAG_NUMBER, FIELD(database), "number", NULL, 0, INT32_MAX, "The database, instead of 0" },
     { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Fail unless the server is a node of a cluster; a cluster is recognized without it" },

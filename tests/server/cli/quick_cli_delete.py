@@ -82,6 +82,7 @@ def mistakes_delete_nothing(server):
     for words, error in ((["--match"], "needs a value"), (["--match", ""], "needs a pattern"),
                          (["--dry-run"], "needs a pattern"), (["--match="], "needs a pattern"),
                          (["--match", "old:1", "old:2"], "in quotes"),
+                         (["--match", "x", "--match=old:1"], "given twice"),
                          (["--match", "*", "--dryrun"], "unknown option")):
         expect(server, ["delete", *words], 2, "", error)
     for login in ["--user", "nobody", "--pass", "x"], ["--user", "nobody"]:
