@@ -58,6 +58,23 @@ rings(const struct metrics *r, const struct alarm *a, double *number)
     return limit > 0 && value / limit >= a->from && !may_be_full(r, a); /* a limit of 0 is none */
 }
 
+/* Applications are refused before maxclients is reached, if places are reserved. */
+static void
+tell_ordinary_places(json_t *all, const struct metrics *r)
+{
+    const struct engine *e = r->engine;
+    const double reserved = (double)config_number(e, PARAM_MAXCLIENTS_RESERVED);
+    const double places = metrics_number(r, "redis_max_clients") - reserved;
+    const double taken = metrics_number(r, "redis_connected_clients") -
+        metrics_number(r, "kvstash_connected_priority_clients");
+    const bool has_way = config_yes(e, PARAM_PRIORITY_SUBNETS) || config_yes(e, PARAM_UNIXSOCKET);
+    if (reserved > 0 && has_way && taken >= NEARLY * places)
+        json_array_append_new(all,
+            json_sprintf("%.0f %% of the places that maxclients-reserved leaves are taken: at the "
+                         "limit, connections without priority are refused",
+                places > 0 ? 100 * taken / places : 100));
+}
+
 /* Its data are old while the server that it follows is not to be had. */
 static void
 tell_link(json_t *all, const struct engine *e)
@@ -102,6 +119,7 @@ alarms_tell(struct engine *e, bool *refuses)
         if (!(alarms[i].warns_of & refused) && rings(&r, &alarms[i], &number))
             json_array_append_new(all, json_sprintf(alarms[i].text, number));
     }
+    tell_ordinary_places(all, &r);
     tell_link(all, e);
     tell_divergence(all, e);
     return all;

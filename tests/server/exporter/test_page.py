@@ -153,6 +153,18 @@ def nearly_full():
         assert c.command("DBSIZE") > 40 and c.command("SET", "more", "x" * 200000) == "OK"
 
 
+def reserved_places():
+    """The alarm counts the places that applications can get."""
+    with exporting.Exporting() as server, server.connect() as c:
+        for limit, reserved, subnets, share in (
+                (100, 99, "", None), (100, 99, "127.0.0.9", "100"), (100, 98, "127.0.0.9", None),
+                (100, 200, "127.0.0.9", "100"), (100, 0, "127.0.0.9", None)):
+            assert c.command("CONFIG", "SET", "maxclients", limit, "maxclients-reserved", reserved,
+                             "priority-subnets", subnets) == "OK"
+            harness.wait_for("the alarm at %s" % share, lambda s=share: [s] * bool(s) == [
+                a.split()[0] for a in ask_status(server)["alarms"] if "maxclients" in a])
+
+
 def alarms(server):
     """What somebody should look at is told, and only that."""
     def told_now():
@@ -328,6 +340,7 @@ def main():
         prefixes_and_clients(server)
         refused()
         nearly_full()
+        reserved_places()
         if not shutil.which("chromium"):
             raise harness.Skip("chromium is not installed")
         alarms(server)
