@@ -14,6 +14,7 @@ import harness  # noqa: E402
 import released  # noqa: E402
 import replica_pair  # noqa: E402
 import restoring  # noqa: E402
+import successor  # noqa: E402
 import workers  # noqa: E402
 
 DEFAULT, MAX, OTHER = 10000, 100000, 50000
@@ -168,6 +169,11 @@ def replicas(server):
         assert r.command("SET", "local", 1) == "OK"
         for key, seconds in ("old", -1), ("mark", DEFAULT), ("local", -1):
             has(r, key, seconds)
+        c.command("EVAL", "redis.set_repl(redis.REPL_NONE) redis.call('MSET', 'old', 2, 'own', 2)",
+                  0)
+        replica_pair.wait_for_all(replica, server)
+        assert r.command("MGET", "old", "own") == [b"1", None]
+        assert r.command("PEXPIRETIME", "old") == c.command("PEXPIRETIME", "old") > 0
         assert r.command("REPLICAOF", "NO", "ONE") == "OK"
         harness.wait_for("it is a primary", lambda: replica.info("replication")["role"] == "master")
         assert r.command("SET", "new", 1) == "OK"
@@ -242,6 +248,13 @@ def moved_slots():
         assert 0 < must(target, "TTL", "{b}written") <= DEFAULT
 
 
+def an_upgrade_keeps_the_rule():
+    with successor.Upgradable() as server, begin(server) as c:
+        server.upgrade(harness.KVSTASH)
+        assert c.command("SET", "a", 1) == "OK"
+        has(c, "a", DEFAULT)
+
+
 class FiledServer(harness.Kvstash):
     def arguments(self):
         program, *options = super().arguments()
@@ -284,7 +297,7 @@ def main():
         for case in (single_writes, transactions, long_writes, side_effects, events, counts_one_use,
                      loads, replicas, kills):
             harness.case(case, server)
-        for case in parameter, full_memory, moved_slots:
+        for case in parameter, full_memory, moved_slots, an_upgrade_keeps_the_rule:
             harness.case(case)
         harness.case(released_replica, server)
 
