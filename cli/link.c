@@ -217,6 +217,14 @@ link_read(struct link *l)
     }
 }
 
+/* A server that refuses a client sends the reason and closes, maybe before the first request. */
+static bool
+has_unread_error(const struct link *l)
+{
+    char first;
+    return l->tls == NULL && buf_pending(&l->in) == 0 && recv(l->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 1 && first == '-';
+}
+
 struct resp_value *
 link_command(struct link *l, int argc, const struct resp_arg *argv)
 {
@@ -225,7 +233,7 @@ link_command(struct link *l, int argc, const struct resp_arg *argv)
     link_request(&out, argc, argv);
     bool sent = link_send(l, &out);
     buf_destroy(&out);
-    return sent ? link_read(l) : NULL;
+    return sent || has_unread_error(l) ? link_read(l) : NULL;
 }
 
 /* ---- opening ------------------------------------------------------------------------------------ */

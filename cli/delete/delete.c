@@ -35,6 +35,16 @@ hello_says(const struct resp_value *hello, const char *name, const char *value)
     return false;
 }
 
+/* After an error: has the server refused the connection, or only the command? */
+static bool
+is_refused(struct link *link)
+{
+    struct resp_value *reply = link_command(link, 1, &(struct resp_arg){.data = "PING", .len = 4});
+    const bool is_closed = !reply;
+    resp_value_destroy(reply);
+    return is_closed;
+}
+
 /* Every user may send HELLO. A server without it counts as a primary. Close the link in any case. */
 static enum delete_result
 open_server(struct delete_job *job, const struct link_address *address, struct link *link,
@@ -44,6 +54,14 @@ open_server(struct delete_job *job, const struct link_address *address, struct l
     struct resp_value *hello = link_open(link, address) ? link_command(link, 2, words) : NULL;
     if (!hello) {
         snprintf(job->error, sizeof job->error, "%s", link->error);
+        return DELETE_AGAIN;
+    }
+    if (hello->type == RESP_ERROR && is_refused(link)) {
+        char name[LINK_HOST_MAX];
+        link_name(address, name, sizeof name);
+        snprintf(
+            job->error, sizeof job->error, "%s refused the connection: %.400s", name, hello->text);
+        resp_value_destroy(hello);
         return DELETE_AGAIN;
     }
     kind->is_node = hello_says(hello, "mode", "cluster");

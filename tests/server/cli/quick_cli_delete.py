@@ -131,6 +131,24 @@ def an_interruption_reports_the_count(server):
     assert 0 < server.command("DBSIZE") == 2000 - int(out.split()[0])
 
 
+def a_full_server_is_named(server):
+    """Over a unix socket, the refusal may come before the tool can send anything."""
+    path = server.dir + "/socket"
+    server.options += ["--unixsocket", path]
+    with server, server.connect() as c:
+        assert c.command("CONFIG", "SET", "maxclients", 1) == "OK"
+        for way in [], ["-s", path]:
+            for login in [], ["--pass", "x"]:
+                expect(server, [*way, *DELETE, *login], 1, "", "max number of clients reached")
+        assert c.command("CONFIG", "SET", "maxclients", 100) == "OK"
+
+
+def a_server_without_hello_is_served():
+    with harness.Kvstash("--rename-command", "HELLO", "greet") as server:
+        fill(server, named("old", 3))
+        expect(server, DELETE, 0, "3 keys deleted")
+
+
 def other_command_lines_reach_the_server():
     with harness.Kvstash("--rename-command", "DEL", "delete") as server:
         for keys in ["a"], ["-1", "-p", "b"], ["c", "--match", "d"], ["--cluster"]:
@@ -233,6 +251,9 @@ def on_one_server(server):
 
 def main():
     on_one_server(harness.Kvstash())
+    harness.case(a_full_server_is_named, harness.Kvstash(workers=1))
+    harness.case(a_full_server_is_named, harness.Redis())
+    harness.case(a_server_without_hello_is_served)
     harness.case(other_command_lines_reach_the_server)
     with started(3, workers=1, region_size=128 << 20) as cluster:
         harness.case(any_node_leads_to_all_primaries, cluster.begin_anew(3))
