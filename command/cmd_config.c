@@ -338,6 +338,9 @@ cmd_config_set(struct cmd *c)
     config_enter(c->engine);
     struct config_sh *next = config_begin(c->engine);
     bool ok = put_values(c, next) && keeps_one_group(c, next) && fits_memory(c, next) && tls_change_may(c, next);
+    const char *doubt = param_doubt_reserved(next);
+    if (doubt && param_doubt_reserved(&c->engine->control->config.live))
+        doubt = NULL; /* the log has it already */
     if (ok)
         config_publish(c->engine);
     config_leave(c->engine);
@@ -348,6 +351,8 @@ cmd_config_set(struct cmd *c)
             c->session->awaits = 0;
         return;
     }
+    if (doubt)
+        log_warning("CONFIG SET: %s", doubt);
     if (!replicates_users && !follow_password(c)) {
         c->session->awaits = 0; /* of the master: else nothing but its answer would be waited for */
         return;

@@ -22,6 +22,7 @@
 #include "master/start/budget.h"
 #include "master/start/hugetlb.h"
 #include "runtime/server/control.h"
+#include "runtime/config/param_doubt.h"
 
 #define FOLLOW_NS 1000000000
 #define DESCRIPTORS_FEW 48
@@ -291,8 +292,8 @@ limits_own_descriptors(const struct settings *s)
     return own_descriptors(s, limits_let_share(s) ? DESCRIPTORS_WORKER : DESCRIPTORS_APART);
 }
 
-void
-limits_fit_clients(struct settings *s, uint32_t own)
+static void
+fit_descriptors(struct settings *s, uint32_t own)
 {
     struct rlimit l;
     rlim_t clients = (rlim_t)settings_number(s, PARAM_MAXCLIENTS);
@@ -308,4 +309,13 @@ limits_fit_clients(struct settings *s, uint32_t own)
     log_warning("only %lu file descriptors are allowed: maxclients is %lu; raise the limit (ulimit -n) for more", (unsigned long)l.rlim_cur,
         (unsigned long)clients);
     settings_set_number(s, PARAM_MAXCLIENTS, (int64_t)clients);
+}
+
+void
+limits_fit_clients(struct settings *s, uint32_t own)
+{
+    fit_descriptors(s, own);
+    const char *doubt = param_doubt_reserved(&s->values);
+    if (doubt)
+        log_warning("%s", doubt);
 }

@@ -37,7 +37,8 @@ unsigned limits_cores(void);
 bool limits_let_share(const struct settings *s);
 /* Descriptors that a process needs beside its clients': listeners and wake-ups of all slots, channels, files. */
 uint32_t limits_own_descriptors(const struct settings *s);
-/* Raises the process's limit of descriptors; where fewer are allowed than its own and maxclients, lowers maxclients and says so. */
+/* Raises the process's limit of descriptors; where fewer are allowed than its own and maxclients, lowers maxclients and says so.
+ * Warns if maxclients-reserved then takes all places. */
 void limits_fit_clients(struct settings *s, uint32_t own);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "lib/base/address.h"
 #include "lib/base/host_port.h"
+#include "runtime/config/config.h"
 #include "runtime/config/param.h"
 
 const char *
@@ -82,6 +83,17 @@ param_doubt(int id, const char *text, size_t len)
     if (id == PARAM_REPLICA_ANNOUNCE_IP || id == PARAM_CLUSTER_ANNOUNCE_IP)
         return doubt_host(value, strlen(value));
     return id == PARAM_QUORUM_MEMBERS ? doubt_members(value) : NULL;
+}
+
+const char *
+param_doubt_reserved(const struct config_sh *values)
+{
+    if (config_value(values, PARAM_MAXCLIENTS_RESERVED) < config_value(values, PARAM_MAXCLIENTS) ||
+        !(values->text[PARAM_TEXT_PRIORITY_SUBNETS][0] || values->text[PARAM_TEXT_UNIXSOCKET][0]))
+        return NULL;
+    return "maxclients-reserved is not below maxclients, so the server refuses all new clients "
+           "except those of priority-subnets and the unix socket; lower maxclients-reserved, or "
+           "raise maxclients";
 }
 
 bool

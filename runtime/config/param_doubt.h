@@ -18,6 +18,11 @@ const char *param_doubt(int id, const char *text, size_t len);
 /* The same for any text, such as the rules of a user: does it contain ${NAME} or the like? */
 const char *param_doubt_placeholder(const char *text);
 
+struct config_sh;
+/* Returns NULL, or a whole static warning if maxclients-reserved takes all places. Valkey accepts
+ * that too, so that the two parameters can be set in any order. */
+const char *param_doubt_reserved(const struct config_sh *values);
+
 /* Did an earlier release start with any value of this parameter, because it ignored it? Then an
  * invalid value in the configuration is skipped with a warning. CONFIG SET still refuses it. */
 bool param_was_ignored(int id);

@@ -183,6 +183,20 @@ def both_families():
         room.set(100, 0, "")
 
 
+def the_log_warns_if_all_places_are_reserved():
+    warning = "maxclients-reserved is not below maxclients"
+    options = "--maxclients", 50, "--maxclients-reserved", 50, "--priority-subnets", "127.0.0.1"
+    with harness.Kvstash(*options, workers=1) as server, server.connect() as admin:
+        server.expect_logged(warning)
+        for name, harmless, harmful in (("maxclients", 51, 50), ("maxclients-reserved", 49, 60),
+                                        ("priority-subnets", "", "127.0.0.1")):
+            since = len(server.read_log())
+            for value in harmless, harmful, harmful:
+                assert admin.command("CONFIG", "SET", name, value) == "OK"
+            server.expect_logged("CONFIG SET: " + warning, since)
+    assert server.log.count(warning) == 4
+
+
 def leader_port_gets_no_reserved_place():
     """The forwarder connects from the same address as the operator."""
     with own_sentinels.single("priority-subnets 127.0.0.0/8 ::1") as pod, \
@@ -220,6 +234,7 @@ def main():
                 harness.case(case, room, *more)
                 room.set(100, 0, "")
     harness.case(clients_that_move_keep_their_places)
+    harness.case(the_log_warns_if_all_places_are_reserved)
     harness.case(both_families)
     harness.case(leader_port_gets_no_reserved_place)
 
