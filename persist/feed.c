@@ -12,6 +12,7 @@
 #include "persist/log_merge.h"
 #include "replication/replica/managed.h"
 #include "runtime/memory/room.h"
+#include "runtime/server/order.h"
 #include "runtime/server/process.h"
 #include "shm/alloc/shm_back.h"
 #include "shm/shm_proc.h"
@@ -262,6 +263,14 @@ is_ping_due(struct feed *f, int64_t now)
     return true;
 }
 
+/* A sentinel has told this primary to hold, and its successor too, which reads no more. The
+ * replicator first waits for the disk. A PING now would cost this server a full sync. */
+static bool
+is_stepping_down(const struct engine *e)
+{
+    return managed_on(e) && order_is_open(order_of(e->control, ORDER_HOLD));
+}
+
 static void
 add_own(struct feed *f)
 {
@@ -271,7 +280,8 @@ add_own(struct feed *f)
     bool pings = votes_needs_lease(&f->p->engine) || !exec_keeps_all(&f->p->engine);
     if (atomic_load(&f->sh->failover.state) != FAILOVER_NONE && !votes_on(&f->p->engine))
         return;
-    if (is_ping_due(f, now) && replica_followers(f->sh) > 0 && pings) {
+    if (!is_stepping_down(&f->p->engine) && is_ping_due(f, now) && replica_followers(f->sh) > 0 &&
+        pings) {
         f->pinged_ns = now;
         ping(f);
         if (managed_on(&f->p->engine) &&

@@ -2,6 +2,7 @@
 """test_failover_orders.py - each rule of KVSTASH ROLE, LEASE and ENGINE, with two servers."""
 import contextlib
 import os
+import signal
 import sys
 import time
 
@@ -9,6 +10,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from managed import Refused, ask, lease, order, state  # noqa: E402
 from replica_group import Member, follow, follows, is_held  # noqa: E402
+from replica_pair import replicator  # noqa: E402
 from sentinels import NAME, Sentinel  # noqa: E402
 
 LONG_MS, SHORT_MS = 600000, 5000
@@ -214,6 +216,39 @@ def says_that_it_lost_all(b):
     assert [got[f] for f in ("managed", "leads", "led", "data")] == ["0"] * 4, got
 
 
+def is_silent_while_it_steps_down():
+    """The successor holds already, so each PING would be a reason for a full sync. A stopped
+    replicator stands for one that waits for a slow disk."""
+    a, b = Member("kvstash"), Member("kvstash")
+
+    def is_silent():
+        before = a.info()["master_repl_offset"]
+        time.sleep(1)  # four periods of PING
+        return a.info()["master_repl_offset"] == before
+
+    try:
+        a.start()
+        b.start(a)
+        harness.wait_for("the link", lambda: follows(b, a))
+        order(a, 1, "adopt", "m")
+        lease(a, 1, LONG_MS)
+        order(b, 1, "follow", "127.0.0.1", a.port, "m")
+        harness.wait_for("the token in the stream", lambda: state(b)["data"] == "1")
+        pid = replicator(a)
+        with a.connect() as c:
+            os.kill(pid, signal.SIGSTOP)
+            try:
+                c.send("KVSTASH", "ROLE", 2, "hold")
+                harness.wait_for("a stream at rest", is_silent)
+            finally:
+                with contextlib.suppress(ProcessLookupError):  # it held a lock, and was replaced
+                    os.kill(pid, signal.SIGCONT)
+            assert b"role:alone" in c.read()
+    finally:
+        for m in (a, b):
+            m.end()
+
+
 def main():
     a, b = Member("kvstash"), Member("kvstash")
     try:
@@ -234,6 +269,7 @@ def main():
         for m in (a, b):
             m.end()
     a_newer_token_is_no_backup()
+    is_silent_while_it_steps_down()
 
 
 harness.run(main)
