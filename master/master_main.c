@@ -696,9 +696,9 @@ finish(const struct serve *s)
     sigprocmask(SIG_UNBLOCK, &set, NULL);
     bool keep = config_value(&control->config.live, PARAM_REGION_KEEP) != 0;
     int64_t timeout_s = config_value(&control->config.live, PARAM_SHUTDOWN_TIMEOUT);
-    bool partial = loading_is_partial(&control->loading); /* what there is of data is worth nothing, and nobody has anything to finish */
+    bool partial = loading_is_partial(&control->loading); /* what there is of data is worth nothing */
     if (partial)
-        children_kill(&children);
+        children_kill_but_agent(&children);
     timeout_s = timeout_s < SHUTDOWN_MIN_S ? SHUTDOWN_MIN_S : timeout_s > SHUTDOWN_MAX_S ? SHUTDOWN_MAX_S : timeout_s;
     children_end(&children, (unsigned)timeout_s * 1000);
     if (s->load.runs)

@@ -350,11 +350,15 @@ order_drain(struct children *c)
 }
 
 void
-children_kill(struct children *c)
+children_kill_but_agent(struct children *c)
 {
-    for (unsigned i = 0; i < CHILDREN_MAX; i++)
-        if (c->child[i].pid)
+    for (unsigned i = 0; i < CHILDREN_MAX; i++) {
+        if (!c->child[i].pid)
+            continue;
+        const int slot = slot_of(c, c->child[i].pid);
+        if (slot < 0 || heritage_kind(c->heritage, (unsigned)slot) != SHM_PROC_AGENT)
             kill(c->child[i].pid, SIGKILL);
+    }
 }
 
 /* Until all have ended, for a bounded time. */
@@ -377,7 +381,9 @@ await_end(struct children *c, unsigned timeout_ms)
 void
 children_stop(struct children *c)
 {
-    children_kill(c);
+    for (unsigned i = 0; i < CHILDREN_MAX; i++)
+        if (c->child[i].pid)
+            kill(c->child[i].pid, SIGKILL);
     await_end(c, KILLED_MS + 1000 * handover_extra_s());
 }
 

@@ -66,9 +66,10 @@ void children_reap(struct children *c);
 void children_watch(struct children *c, int64_t timeout_ms);
 /* Kills who is still in a batch that began before the epoch, as a script without end is: what it has not answered is undone by its successor. */
 void children_kill_behind(struct children *c, uint64_t epoch);
-/* Kills all: there is nothing that they could finish. children_end reaps them. */
-void children_kill(struct children *c);
-/* The same, and waits for them; also in a signal's handler. */
+/* Kills those that have nothing to finish if the data are worthless. The agent has: other servers depend on its etcd, which hands
+ * its leadership over when it ends in order. children_end follows. */
+void children_kill_but_agent(struct children *c);
+/* Kills all, and waits for them; also in a signal's handler. */
 void children_stop(struct children *c);
 /* Orders all to finish, waits at most timeout_ms, kills who is left. */
 void children_end(struct children *c, unsigned timeout_ms);

@@ -164,6 +164,19 @@ def hosts(nodes):
     assert programs(nodes) == begun
 
 
+def ends_while_it_loads(nodes):
+    """Its sentinel is asked to end. A killed one takes with it an etcd that others depend on."""
+    master, _, node, _ = nodes
+    node.command("CONFIG", "SET", "key-load-delay", 10 * SLOW_US)
+    words = "CLUSTER", "REPLICATE", master.id()
+    harness.wait_for("the order", lambda: node.command(*words) == "OK")
+    harness.wait_for("it loads", lambda: node.info("persistence")["loading"] == "1")
+    before = len(node.read_log())
+    node.process.terminate()
+    assert node.process.wait(harness.STOP_S) == 0
+    assert "User requested shutdown" in node.read_log()[before:]
+
+
 def main():
     nodes = [Away(number) for number in range(2, 6)]
     *first, late = nodes
@@ -174,7 +187,7 @@ def main():
         harness.case(meet, first)
         harness.case(dies_while_it_joins, late, first)
         assert nodes[0].command("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1) == "OK"
-        for test in loading, links, hosts:
+        for test in loading, links, hosts, ends_while_it_loads:
             harness.case(test, nodes)
     finally:
         nodes = [n for n in nodes if n.process]
