@@ -12,7 +12,7 @@
 #define WORDS_MAX 8
 #define HOPS_MAX 8              /* from a replica to its primary, which may be a replica too */
 #define SILENCE_MS 60000        /* a lost machine closes no connection */
-#define REPLICA_SILENCE_MS 5000 /* a replica may be behind a firewall */
+#define REPLICA_SILENCE_MS 5000 /* a replica may hang, or be behind a firewall */
 
 bool
 restore_servers_fail(struct restore_servers *s, const char *format, ...)
@@ -171,7 +171,7 @@ restore_servers_open_replica(struct restore_replica *replica, const struct resto
     address.host = replica->host;
     address.port = strtol(port + strlen(",port="), NULL, 10);
     address.path = NULL;
-    address.silence_ms = REPLICA_SILENCE_MS;
+    address.silence_ms = address.reply_ms = REPLICA_SILENCE_MS;
     link_name(&address, replica->server.name, sizeof replica->server.name);
     replica->is_open = link_open(&replica->server.link, &address);
     return true;

@@ -10,6 +10,7 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 
@@ -18,8 +19,9 @@ import aof_server  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 import workers  # noqa: E402
-from replica_group import elected, follows, make_group  # noqa: E402
-from restoring import KEYS, is_loading, keys_of, make_backup, stopped_midway, tool  # noqa: E402
+from replica_group import elected, follows, freeze, make_group  # noqa: E402
+from restoring import CLI, KEYS, is_loading, keys_of, make_backup  # noqa: E402
+from restoring import stopped_midway, tool  # noqa: E402
 
 LIBRARY = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)"
 MARK = "kvstash_unfinished_restore"
@@ -199,6 +201,23 @@ def success_outlasts_a_power_cut(folder):
         assert "disk" not in tool("restore", server, backup, "--no-keep")
     with harness.Kvstash("--rename-command", "CONFIG", "hidden", saves=True) as server:
         assert "send it BGSAVE" in tool("restore", server, backup, "--no-keep")
+
+
+def a_replica_that_hangs_does_not_stop_the_tool(folder):
+    """Its kernel accepts the connection, but nobody answers."""
+    backup = make_backup(folder, 100)
+    with harness.Kvstash("--repl-timeout", "3600") as primary, harness.Kvstash() as replica:
+        follow(primary, replica)
+        said = pathlib.Path(folder, "said")
+        line = [CLI, "restore", "-p", str(primary.port), backup]
+        freeze(replica, signal.SIGSTOP)
+        with said.open("wb") as to, subprocess.Popen(line, stderr=to) as run:
+            try:
+                harness.wait_for("a warning", lambda: b"cannot ask the" in said.read_bytes())
+            finally:
+                freeze(replica, signal.SIGCONT)
+            assert run.wait(harness.WAIT_S) == 0, said.read_bytes()
+        harness.wait_for("the replica's copy", lambda: replica.command("DBSIZE") == 100)
 
 
 def a_later_run_ends_an_earlier_one(folder):
@@ -385,6 +404,7 @@ def main():
         an_interrupted_restore_serves_nothing,
         the_log_ends_anywhere,
         success_outlasts_a_power_cut,
+        a_replica_that_hangs_does_not_stop_the_tool,
         a_later_run_ends_an_earlier_one,
         a_run_outlives_the_idle_timeout,
         a_tool_that_dies_before_the_mark_changes_nothing,
