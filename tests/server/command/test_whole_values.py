@@ -246,9 +246,11 @@ def each_size_of_leaves(both):
         both.same("DEL", "shape")
         return usage
 
+    # The block of a short member depends on what else its shard holds at that moment.
     for count in range(129, 200):
-        ours, theirs = weights("ZADD", "shape", *(w for i in range(count) for w in (i, i)))
-        assert ours <= theirs * 1.03, (count, ours, theirs)
+        pairs = [word for i in range(count) for word in (i, "m%039d" % i)]
+        ours, theirs = weights("ZADD", "shape", *pairs)
+        assert ours <= theirs * 1.01, (count, ours, theirs)
     for length in range(8, 121, 8):
         members = [random.randbytes(length) for _ in range(6000)]
         ours, theirs = weights("SADD", "shape", *members)
@@ -298,8 +300,8 @@ def main():
     with harness.Kvstash(workers=1) as server, old:
         with server.connect() as ours, old.connect() as theirs:
             both = Both(ours, theirs)
-            harness.case(repeated_members, both)
             harness.case(each_size_of_leaves, both)
+            harness.case(repeated_members, both)
             harness.case(runs_of_one_length, both)
             harness.case(drawn_values, both, server)
             harness.case(loads, both, server, old)
