@@ -64,7 +64,7 @@ struct orders {
     uint64_t argument;     /* with which it runs */
     uint64_t backup;       /* by which it is `restored`, if that was on a new disk */
     uint64_t backup_token; /* then: `data` as it has stated them, once it has loaded */
-    bool is_reported;      /* the log says that this backup's argument is forgotten */
+    bool is_forgotten;     /* a server that may have newer data has the receipt for `backup` */
 };
 
 /* A data server. */
@@ -182,6 +182,8 @@ struct record {
     int64_t seen_ms;           /* when this sentinel first saw it */
     char group[GROUP_ID_TEXT]; /* whose record it is (identity.h); "": it does not say */
     bool is_foreign;           /* another group has the key; all other fields are empty */
+
+    char receipts[RECEIPTS_TEXT]; /* those that the leader keeps (receipts.h) */
 };
 
 /* Why a leader was changed. */

@@ -23,6 +23,7 @@
 #include "sentinel/need.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/past.h"
+#include "sentinel/groups/receipts.h"
 #include "sentinel/front/save.h"
 #include "sentinel/engine/store.h"
 #include "lib/topology/rule.h"
@@ -399,6 +400,7 @@ take_group(struct sentinel *s, const struct store_answer *a, const struct store_
     const char *host = json_string_value(json_object_get(value, "host"));
     const char *by = json_string_value(json_object_get(value, "by"));
     const char *group = json_string_value(json_object_get(value, "group")) ?: "";
+    const char *receipts = json_string_value(json_object_get(value, "receipts")) ?: "";
     if (!g || !host || !by || !store_is_news(a, item, g->record.revision))
         return;
     /* an etcd that sentinels run was checked when they offered it */
@@ -417,6 +419,7 @@ take_group(struct sentinel *s, const struct store_answer *a, const struct store_
     names_read(&g->record.others, json_object_get(value, "others"));
     endpoint_set(&g->record.leader, host, json_integer_value(json_object_get(value, "port")), true);
     snprintf(g->record.by, sizeof g->record.by, "%s", by);
+    snprintf(g->record.receipts, sizeof g->record.receipts, "%s", receipts);
     if (strlen(group) < sizeof g->record.group)
         snprintf(g->record.group, sizeof g->record.group, "%s", group);
     if (g->record.epoch > s->epoch) {
@@ -526,11 +529,11 @@ take_answer(struct sentinel *s, const struct store_answer *a)
 
 /* A write would make a concurrent failover start over, so it waits for a quiet moment. */
 static bool
-should_record_id(const struct group *g)
+should_complete_record(const struct group *g)
 {
     return !g->record.changing && g->change.state == CHANGE_NONE && !g->contest_ms &&
         endpoint_is_same(&g->record.leader, &g->leader->at) && agree_is_keeper(g) &&
-        identity_is_unrecorded(g);
+        (identity_is_unrecorded(g) || receipts_are_unrecorded(g));
 }
 
 /* Of the regular transaction, which has read all that changed. */
@@ -552,7 +555,7 @@ renewed(void *arg, const struct store_answer *a)
     for (struct group *g = s->groups; g; g = g->next)
         if (!g->record.revision)
             name_leader(g, g->epoch);
-        else if (should_record_id(g))
+        else if (should_complete_record(g))
             agree_record(g, &g->record);
 }
 
@@ -687,12 +690,13 @@ agree_record(struct group *g, const struct record *next)
     snprintf(key, sizeof key, GROUP_KEY "%s", g->name);
     store_if(t, key, g->record.revision);
     store_put(t, key,
-        needed(json_pack("{s:I, s:s, s:i, s:s, s:b, s:b, s:o, s:o, s:s}", "epoch",
+        needed(json_pack("{s:I, s:s, s:i, s:s, s:b, s:b, s:o, s:o, s:s, s:s}", "epoch",
             (json_int_t)next->epoch, "host",
             endpoint_shown(&next->leader, s->settings.announce_names), "port", next->leader.port,
             "by", s->id, "changing", next->changing, "leases", next->leases || s->node, "members",
             names_json(next->members), "others", names_json(next->others), "group",
-            identity_for_record(g, group))));
+            identity_for_record(g, group), "receipts",
+            receipts_are_unrecorded(g) ? g->leader->receipts : next->receipts)));
     put_own(s, t); /* others read with the record whether the leader is held for down */
     store_read(t, key, 0);
     snprintf(key, sizeof key, BEAT_KEY "%s", g->name); /* nobody renews behind this */

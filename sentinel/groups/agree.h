@@ -4,7 +4,8 @@
  *                           it holds for down, with their servers that it reaches; written again and again,
  *                           which shows that it lives
  *     PREFIX group/NAME     who leads, and which sentinel made it so or is about to change it; the
- *                           ID of a group whose servers vote (identity.h)
+ *                           ID of a group whose servers vote (identity.h); the leader's receipts
+ *                           (receipts.h)
  *
  * A group's record is only written if it is still as it was read (a compare of revisions). So of
  * several sentinels that want to change a leader one wins, and one that was away for long cannot

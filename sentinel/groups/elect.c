@@ -68,7 +68,7 @@ is_candidate(const struct member *m)
 {
     const struct group *g = m->group;
     return m->speaks && (m->orders.priority > 0 || !RULE(PRIORITY)) && owner_has(m) &&
-        !member_declines(m) &&
+        !member_declines(m) && !m->orders.is_forgotten &&
         (elect_led_last(m) ? !g->change.forced : is_listed(m) || !RULE(KNOWN));
 }
 

@@ -26,9 +26,8 @@ next_receipt(const char **list)
 }
 
 static bool
-has_receipt(const struct member *m, uint64_t argument)
+has_receipt(const char *list, uint64_t argument)
 {
-    const char *list = m->receipts;
     for (uint64_t receipt; (receipt = next_receipt(&list)) != 0;)
         if (receipt == argument)
             return true;
@@ -47,9 +46,13 @@ has_own_data(const struct member *m)
 static const struct member *
 find_keeper(const struct member *restored)
 {
-    for (const struct member *m = NULL; (m = member_next(restored->group, m));)
-        if ((has_own_data(m) || member_is_unheard(m)) && has_receipt(m, restored->orders.backup))
+    const struct group *g = restored->group;
+    const bool is_recorded = has_receipt(g->record.receipts, restored->orders.backup);
+    for (const struct member *m = NULL; (m = member_next(g, m));) {
+        const bool has_stated = has_receipt(m->receipts, restored->orders.backup);
+        if (member_is_unheard(m) ? has_stated || is_recorded : has_stated && has_own_data(m))
             return m;
+    }
     return NULL;
 }
 
@@ -60,7 +63,7 @@ backup_counts(const struct member *restored, bool had_lease)
 {
     bool is_alone = true, misses_one = false, has_witness = false;
     const struct group *g = restored->group;
-    const bool has_waited = clock_ms() - restored->commands_ms > ABSENT_MS;
+    const bool has_waited = g->record.revision && clock_ms() - restored->commands_ms > ABSENT_MS;
     const bool is_shard = g->sentinel->node != NULL;
     xassert(restored->orders.backup != 0);
     for (const struct member *m = NULL; (m = member_next(g, m));) {
@@ -74,12 +77,13 @@ backup_counts(const struct member *restored, bool had_lease)
 }
 
 static void
-report_forgotten(struct member *restored)
+note_forgotten(struct member *restored)
 {
-    const struct member *keeper = find_keeper(restored);
-    if (!keeper || restored->group->sentinel->node || restored->orders.is_reported)
+    const struct member *keeper = restored->group->sentinel->node ? NULL : find_keeper(restored);
+    const bool is_reported = restored->orders.is_forgotten;
+    restored->orders.is_forgotten = keeper != NULL;
+    if (!keeper || is_reported)
         return;
-    restored->orders.is_reported = true;
     log_warning("%s counts as empty, because the group has run with its --restore-from before, and "
                 "%s may have newer data. To use that backup anyway, give its file a new name, and "
                 "start the server with it on an empty directory while the others are down",
@@ -102,13 +106,15 @@ receipts_take(struct member *m, const char *state, bool had_lease)
     o->argument = read_checksum(state, "argument");
     o->backup = m->votes ? 0 : read_checksum(state, "backup");
     o->backup_token = o->backup != 0 && !lines_number(state, "loading") ? o->data : 0;
+    o->is_forgotten &= o->backup_token != 0;
     lines_copy(state, "receipts", m->receipts, sizeof m->receipts);
+    m->receipts[strspn(m->receipts, "0123456789abcdef ")] = '\0'; /* JSON takes only UTF-8 */
     for (struct member *x = NULL; (x = member_next(m->group, x));) {
         if (x->orders.backup_token == 0)
             continue;
         x->orders.complete = backup_counts(x, had_lease);
         x->orders.data = x->orders.complete ? x->orders.backup_token : 0;
-        report_forgotten(x);
+        note_forgotten(x);
     }
 }
 
@@ -145,4 +151,12 @@ receipts_list(const struct group *g, char text[RECEIPTS_TEXT])
     text[0] = '\0';
     for (uint64_t x = 0; n + DIGITS < RECEIPTS_TEXT && (x = next_to_keep(g, x)) != 0;)
         n += (size_t)snprintf(text + n, RECEIPTS_TEXT - n, "%s%" PRIx64, n ? " " : "", x);
+}
+
+bool
+receipts_are_unrecorded(const struct group *g)
+{
+    return g->record.leases && has_own_data(g->leader) &&
+        g->leader->orders.leads == g->record.epoch &&
+        strcmp(g->leader->receipts, g->record.receipts) != 0;
 }

@@ -12,6 +12,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster_engine  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
 import managed  # noqa: E402
@@ -115,6 +116,34 @@ def start_with_new_disk(sentinel, new, other, backup):
     sentinel.start()
 
 
+def lose_site_and_a_disk(sentinel, *group):
+    """Returns the primary and its wiped replica, which are down. The sentinel has restarted."""
+
+    def is_recorded():
+        own = sentinel.folder() + sentinel.command("SENTINEL", "MYID").decode()
+        record = cluster_engine.read(own, "", "group/" + sentinels.NAME)
+        return record.get("receipts") and record["members"]
+
+    harness.wait_for("the receipt and an heir in etcd", is_recorded)
+    primary, replica = write_and_stop(*group)
+    sentinel.kill()
+    wipe(replica)
+    sentinel.start()
+    return primary, replica
+
+
+def expect_vain_failovers(sentinel):
+    harness.wait_for("the advice", lambda: "counts as empty" in sentinel.log())
+    before = len(sentinel.log())
+
+    def has_tried():
+        log = sentinel.log()[before:]
+        assert "+promoted-slave" not in log, log
+        return log.count("+try-failover") >= 3
+
+    harness.wait_for("failovers", has_tried)
+
+
 def a_forgotten_argument_has_no_effect(folder):
     backup = make_backup(folder + "/b", "first")
     with restored_group(backup) as (a, b, sentinel):
@@ -131,11 +160,35 @@ def nor_has_it_on_a_replica(folder):
         primary, replica = write_and_stop(a, b)
         wipe(replica)
         replica.start(primary, "--restore-from", backup)
-        harness.wait_for("the advice", lambda: "counts as empty" in sentinel.log())
-        tried = sentinel.log().count("+try-failover")
-        harness.wait_for("failovers", lambda: sentinel.log().count("+try-failover") >= tried + 3)
+        expect_vain_failovers(sentinel)
         primary.start()
         expect_value(b"new", a, b)
+
+
+def nor_after_a_restart_of_the_sentinel(folder):
+    """The primary returns only after the sentinel has tried to replace it."""
+    backup = make_backup(folder + "/b", "first")
+    with restored_group(backup) as (a, b, sentinel):
+        primary, replica = lose_site_and_a_disk(sentinel, a, b)
+        replica.start(primary, "--restore-from", backup)
+        expect_vain_failovers(sentinel)
+        primary.start()
+        expect_value(b"new", a, b)
+
+
+def the_advice_works_if_the_primary_is_lost_for_good(folder):
+    backup = make_backup(folder + "/b", "first")
+    with restored_group(backup) as (a, b, sentinel):
+        _, replica = lose_site_and_a_disk(sentinel, a, b)
+        replica.start(None, "--restore-from", backup)
+        harness.wait_for("the advice", lambda: "give its file a new name" in sentinel.log())
+        replica.process.terminate()
+        assert replica.process.wait(harness.STOP_S) == 0
+        wipe(replica)
+        os.rename(backup, folder + "/renamed")
+        replica.start(None, "--restore-from", folder + "/renamed")
+        harness.wait_for("a lease", lambda: state_of(replica).get("lease_ms", "0") != "0")
+        harness.wait_for("the value", lambda: replica.command("GET", "k") == b"first")
 
 
 def a_new_argument_counts(folder):
@@ -198,6 +251,8 @@ def main():
     for case in (
         a_forgotten_argument_has_no_effect,
         nor_has_it_on_a_replica,
+        nor_after_a_restart_of_the_sentinel,
+        the_advice_works_if_the_primary_is_lost_for_good,
         a_new_argument_counts,
         a_new_argument_counts_if_the_primary_is_lost_for_good,
         a_group_that_has_lost_all_disks_gets_the_backup,
