@@ -200,7 +200,8 @@ take_out(const struct shm_records *t, struct shm_records_leaf_sh *f, unsigned i,
 /* A fresh leaf with n records, and with room for `spare` more unless it is full; `front`: they are expected in front.
  * NULL: tx->want. */
 static struct shm_leaf_sh *
-leaf_new(const struct shm_records *t, const uint64_t *records, unsigned n, unsigned spare, bool front)
+leaf_new(
+    const struct shm_records *t, const uint64_t *records, unsigned n, unsigned spare, bool front)
 {
     static const size_t sizes[] = {
         SHM_RECORDS_BYTES / 4, SHM_RECORDS_BYTES * 3 / 4, SHM_RECORDS_BYTES};
