@@ -27,13 +27,18 @@ class Result(typing.NamedTuple):
     def name(self) -> str:
         return f"{self.row} [{self.size}]"
 
+    def ratios_to(self, peer: str) -> list[float]:
+        return [ours / theirs for ours, theirs in zip(self.us[OURS], self.us[peer])]
+
     @property
     def peer(self) -> str:
-        return min(self.us.keys() - {OURS}, key=lambda name: statistics.median(self.us[name]))
+        """The one beside which kv-stash does worst, so a row wins only if it beats every peer."""
+        return max(sorted(self.us.keys() - {OURS}),
+                   key=lambda peer: Ratio.of(self.ratios_to(peer)).rank)
 
     @property
     def ratios(self) -> list[float]:
-        return [ours / theirs for ours, theirs in zip(self.us[OURS], self.us[self.peer])]
+        return self.ratios_to(self.peer)
 
     @property
     def ratio(self) -> Ratio:
@@ -46,8 +51,7 @@ def mean(results: list[Result]) -> Ratio:
 
 
 def worst(results: list[Result]) -> Result:
-    """A row whose spread includes 1 is the worst only if none loses."""
-    return max(results, key=lambda result: (result.ratio.loses, result.ratio))
+    return max(results, key=lambda result: result.ratio.rank)
 
 
 def far_behind(results: list[Result]) -> list[Result]:

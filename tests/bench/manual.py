@@ -34,9 +34,13 @@ def line_of(row):
     return "| %s |" % " | ".join(cells)
 
 
+def worst_rows(tables: list[list[dict]]) -> list[dict]:
+    """Of the same row beside each peer, the one that is worst for kv-stash."""
+    return [max(same, key=lambda row: row["spread"].rank) for same in zip(*tables)]
+
+
 def write_table(peers):
-    """Of the same row beside each peer, it writes the one that is worst for kv-stash."""
-    rows = [max(same, key=lambda r: r["ratio"] or 0) for same in zip(*map(rows_beside, peers))]
+    rows = worst_rows([rows_beside(peer) for peer in peers])
     replace_figures(PAGE, ["", "%s; commit %s." % (report.machine(), report.commit()), "",
                            "| what | unit | kv-stash | peer | the better peer | ratio |",
                            "|---" * 6 + "|", *map(line_of, rows)])

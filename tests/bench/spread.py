@@ -30,6 +30,11 @@ class Ratio(typing.NamedTuple):
     def loses(self) -> bool:
         return round(self.low, 2) > 1
 
+    @property
+    def rank(self) -> tuple[bool, bool, float]:
+        """Sorts wins first, then ratios that show no difference, then losses."""
+        return self.loses, not self.wins, self.median
+
     def __str__(self) -> str:
         middle = digits(self.median) if self.wins or self.loses else "≈1"
         return f"{middle} ({digits(self.low)}–{digits(self.high)})"

@@ -14,6 +14,7 @@ import command_chart  # noqa: E402
 import command_rows  # noqa: E402
 import command_table  # noqa: E402
 import harness  # noqa: E402
+import manual  # noqa: E402
 from command_player import Player, Refused  # noqa: E402
 from command_scene import Writer  # noqa: E402
 from command_table import OURS, Result  # noqa: E402
@@ -93,8 +94,18 @@ def only_a_difference_beyond_the_spread_counts():
     command_table.parse_causes(command_table.CAUSES.read_text(encoding="utf-8"))
 
 
+def a_row_wins_only_if_it_beats_every_peer():
+    """The noisy peer has the lower median ratio, but its spread includes 1."""
+    result = Result("f", "ROW", 10, {OURS: [1, 1, 1], "steady": [2, 2, 2], "noisy": [9, 9, 0.9]})
+    assert result.peer == "noisy" and not result.ratio.wins, result.ratio
+    tables = [[{"peer": peer, "spread": Ratio.of(result.ratios_to(peer))}]
+              for peer in ("steady", "noisy")]
+    assert [row["peer"] for row in manual.worst_rows(tables)] == ["noisy"]
+
+
 def main():
     harness.case(each_row_has_three_sizes)
+    harness.case(a_row_wins_only_if_it_beats_every_peer)
     harness.case(only_a_difference_beyond_the_spread_counts)
     server = harness.Kvstash(workers=1)
     server.announced = None
