@@ -249,6 +249,7 @@ fill_control(void)
     atomic_store(&c->config.reload_refused, 0);
     parts_start(c);
     resize_begin(&heritage, c, &settings.values, data.attached);
+    notices_room(&settings, &region, data.attached);
     take_map();
     replica_begin(&region);
     atomic_store(&tracing_shared(c)->on, heritage.count[SHM_PROC_TRACER] > 0 && trace_ring_back(&region));
@@ -400,7 +401,6 @@ open_region(int *lock_fd)
     notices_region(&region, data.attached);
     limits_expect_pages(&region);
     limits_warn_of_page_tables(&region, (uint64_t)settings_number(&settings, PARAM_MAXMEMORY));
-    notices_room(&settings, &region);
 }
 
 /* What leads from process to process. */

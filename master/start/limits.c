@@ -237,32 +237,45 @@ limits_hugetlb_bytes(uint64_t has)
     return least(hugetlb_free_bytes() + has, group_limit("hugetlb", hugetlb_v2, hugetlb_v1));
 }
 
+static struct limits_room
+lesser(struct limits_room a, struct limits_room b)
+{
+    return a.bytes < b.bytes ? a : b;
+}
+
 /* has: what the region takes of the file system already. */
-static uint64_t
-region_bytes(const char *dir, uint64_t has)
+static struct limits_room
+room_in(const char *dir, uint64_t has)
 {
     struct statfs fs;
     struct statvfs v;
     budget.memory = machine_limit();
-    uint64_t limit = budget_region(&budget);
-    if (statfs(dir, &fs) == 0 && fs.f_type == HUGETLBFS_MAGIC)
-        return least(limits_hugetlb_bytes(has), counts_huge_pages() ? limit : UINT64_MAX);
+    const struct limits_room memory = {budget_region(&budget), budget.memory < limits_machine_bytes() ? LIMITS_CONTROL_GROUP : LIMITS_MACHINE};
+    if (statfs(dir, &fs) == 0 && fs.f_type == HUGETLBFS_MAGIC) {
+        const struct limits_room pool = {limits_hugetlb_bytes(has), LIMITS_HUGE_PAGES};
+        return counts_huge_pages() ? lesser(pool, memory) : pool;
+    }
     if (statvfs(dir, &v) == 0 && v.f_blocks > 0) /* 0: it has no limit */
-        limit = least(limit, (uint64_t)v.f_bavail * v.f_frsize + has);
-    return limit;
+        return lesser((struct limits_room){(uint64_t)v.f_bavail * v.f_frsize + has, LIMITS_FILE_SYSTEM}, memory);
+    return memory;
 }
 
 uint64_t
 limits_region_bytes(const char *dir)
 {
-    return region_bytes(dir, 0);
+    return room_in(dir, 0).bytes;
 }
 
-uint64_t
-limits_region_bytes_with(const char *dir, int region)
+struct limits_room
+limits_room(const struct shm_region *r)
 {
+    char dir[sizeof r->path];
     struct stat st;
-    return region_bytes(dir, fstat(region, &st) == 0 ? (uint64_t)st.st_blocks * 512 : 0);
+    snprintf(dir, sizeof dir, "%s", r->path);
+    char *slash = strrchr(dir, '/');
+    if (slash)
+        *slash = '\0';
+    return room_in(slash ? dir : ".", fstat(r->fd, &st) == 0 ? (uint64_t)st.st_blocks * 512 : 0);
 }
 
 /* ---- descriptors --------------------------------------------------------------------------------------------------------- */

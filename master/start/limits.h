@@ -18,8 +18,12 @@ void limits_warn_of_page_tables(const struct shm_region *r, uint64_t maxmemory);
  * file system of `dir`, less the reserve of budget.h. A limit that cannot be read counts as none. A memory control
  * group answers what goes beyond it with SIGKILL, so it must be known before. */
 uint64_t limits_region_bytes(const char *dir);
-/* The same for one that is there, and takes the memory of this open file. */
-uint64_t limits_region_bytes_with(const char *dir, int region);
+/* The same for a region that is there and takes memory already, and which of the limits is the least. */
+struct limits_room {
+    uint64_t bytes;
+    enum { LIMITS_MACHINE, LIMITS_CONTROL_GROUP, LIMITS_FILE_SYSTEM, LIMITS_HUGE_PAGES } bound;
+};
+struct limits_room limits_room(const struct shm_region *r);
 /* All memory that this machine has: a limit of today may be raised up to there. */
 uint64_t limits_machine_bytes(void);
 /* Reads the memory limit again, and gives it to the processes (runtime/memory/reserve.h). */

@@ -8,8 +8,11 @@
 #include "lib/base/text.h"
 #include "lib/web/place.h"
 #include "master/settings/users.h"
+#include "master/start/limits.h"
 #include "master/start/region_open.h"
 #include "shm/alloc/shm_hollow.h"
+
+#define NOTABLE_PART 8u /* a region that lacks less of what the limits allow is at its limit */
 
 /* Is there an address among them that is not this machine's own alone? */
 static bool
@@ -103,13 +106,38 @@ notices_client_access(const struct settings *s, bool only_testing)
             (long)port);
 }
 
+/* What the operator must do for a larger region. */
+static const char *
+remedy_for_room(const struct settings *s, const struct shm_region *region, bool attached)
+{
+    const struct limits_room most = limits_room(region);
+    const uint64_t size = (uint64_t)settings_number(s, PARAM_REGION_SIZE);
+    if (size != 0 && size < most.bytes)
+        return "raise region-size";
+    if (attached && shm_region_room(region) < most.bytes - most.bytes / NOTABLE_PART)
+        return "raise region-size with CONFIG SET: the region has kept its earlier size";
+    switch (most.bound) {
+    case LIMITS_MACHINE:
+        return "add memory to the machine";
+    case LIMITS_CONTROL_GROUP:
+        return "raise the memory limit of the container or control group";
+    case LIMITS_HUGE_PAGES:
+        return "reserve more huge pages (vm.nr_hugepages, and any hugetlb limit of the container)";
+    case LIMITS_FILE_SYSTEM:
+        break;
+    }
+    if (strncmp(region->path, "/dev/shm/", strlen("/dev/shm/")) != 0)
+        return "make the region's file system larger";
+    return "make /dev/shm larger (docker run --shm-size, shm_size in a compose file, in Kubernetes "
+           "a volume of medium Memory there)";
+}
+
 void
-notices_room(const struct settings *s, const struct shm_region *region)
+notices_room(const struct settings *s, const struct shm_region *region, bool attached)
 {
     uint64_t room = shm_region_room(region);
-    bool given = s->source[PARAM_REGION_SIZE] != SETTINGS_DEFAULT,
-         unnamed = shm_region_is_unnamed(region);
-    if (unnamed)
+    bool given = s->source[PARAM_REGION_SIZE] != SETTINGS_DEFAULT;
+    if (shm_region_is_unnamed(region))
         log_notice("/dev/shm is too small for the data, so they are kept in memory that is freed "
                    "when the server stops: if all its processes are "
                    "killed, data not in a snapshot or append-only file are lost, as with "
@@ -117,12 +145,7 @@ notices_room(const struct settings *s, const struct shm_region *region)
     if ((uint64_t)settings_number(s, PARAM_MAXMEMORY) > room ||
         (!given && region_open_is_small(room)))
         log_warning("data are limited to %lu MB, the region's size; for more, %s",
-            (unsigned long)(room >> 20),
-            given         ? "raise region-size"
-                : unnamed ? "raise the memory limit"
-                          : "make /dev/shm larger (docker run --shm-size, shm_size in a compose "
-                            "file, in Kubernetes a volume of medium Memory there), and "
-                            "raise the memory limit if it is lower");
+            (unsigned long)(room >> 20), remedy_for_room(s, region, attached));
 }
 
 void

@@ -21,7 +21,7 @@ void notices_client_access(const struct settings *s, bool only_testing);
 /* Logs the region's file, size and pages. `attached`: the start found it, and did not make it. */
 void notices_region(const struct shm_region *region, bool attached);
 /* Warns if the region holds less than the operator probably expects, as in a container that was
- * made for redis-server. */
-void notices_room(const struct settings *s, const struct shm_region *region);
+ * made for redis-server, and names the limit that causes it. Call it after resize_begin. */
+void notices_room(const struct settings *s, const struct shm_region *region, bool attached);
 
 #endif

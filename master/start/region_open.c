@@ -500,10 +500,10 @@ make(struct shm_region *r, const struct region_wish *w, const char *path, struct
 
 /* Only the first extent has shown which pages the region gets. */
 static void
-leave_room_for_page_tables(struct shm_region *r, const char *folder)
+leave_room_for_page_tables(struct shm_region *r)
 {
     limits_expect_pages(r);
-    uint64_t extents = limits_region_bytes_with(folder, r->fd) / SHM_EXTENT_BYTES;
+    uint64_t extents = limits_room(r).bytes / SHM_EXTENT_BYTES;
     if (extents < atomic_load(&r->header->committed_limit))
         shm_region_limit(r, extents);
 }
@@ -541,7 +541,7 @@ region_open_create(struct shm_region *r, const struct region_wish *w, const stru
     if (!make(r, w, path, e))
         return false;
     if (region_open_claim(r, e) && !huge_pages_missing(r, w, e)) {
-        leave_room_for_page_tables(r, folder);
+        leave_room_for_page_tables(r);
         region_find_note(r->header, w);
         if (w->path || shm_region_is_unnamed(r) || give_name(r, w, place, e))
             return true;

@@ -29,22 +29,11 @@ mb(uint64_t bytes)
     return (unsigned long)(bytes >> 20);
 }
 
-static uint64_t
-machine_bytes(const struct shm_region *r)
-{
-    char dir[sizeof r->path];
-    snprintf(dir, sizeof dir, "%s", r->path);
-    char *slash = strrchr(dir, '/');
-    if (slash)
-        *slash = '\0';
-    return limits_region_bytes_with(slash ? dir : ".", r->fd);
-}
-
 /* For a region-size, where 0 means all that the machine allows. */
 static uint64_t
 extents_for(const struct shm_region *r, uint64_t wanted)
 {
-    uint64_t most = machine_bytes(r);
+    uint64_t most = limits_room(r).bytes;
     return shm_region_extents(r, wanted && wanted < most ? wanted : most);
 }
 
@@ -84,7 +73,7 @@ static const char *
 refuse_size(const struct shm_region *r, uint64_t bytes)
 {
     static char why[256];
-    uint64_t made = shm_region_bytes(r, r->header->extents), machine = machine_bytes(r);
+    uint64_t made = shm_region_bytes(r, r->header->extents), machine = limits_room(r).bytes;
     uint64_t least = least_bytes(r);
     if (bytes < least)
         snprintf(why, sizeof why, "the data need at least %lumb", mb(least) + 1);
@@ -144,7 +133,8 @@ resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct sh
     snprintf(e->text, sizeof e->text,
         "the data need region-size %lumb in this version, and would have %lumb (the machine allows "
         "%lumb): raise region-size or delete keys, then upgrade again",
-        mb(shm_region_bytes(r, needed)) + 1, mb(shm_region_bytes(r, then)), mb(machine_bytes(r)));
+        mb(shm_region_bytes(r, needed)) + 1, mb(shm_region_bytes(r, then)),
+        mb(limits_room(r).bytes));
     return false;
 }
 

@@ -332,6 +332,34 @@ def groups_of_version_2():
             assert limit // 2 < room < limit, "%d of %d" % (room, limit)
 
 
+def advice_names_the_bound():
+    """Of a region that is smaller than maxmemory. The control group is only a file here."""
+    with open("/proc/self/cgroup", encoding="ascii") as f:
+        limit = "memory.max" if "0::" in f.read() else "memory/memory.limit_in_bytes"
+    group = "mount -t tmpfs none /sys/fs/cgroup; mkdir /sys/fs/cgroup/memory; "
+    group += "echo %%d >/sys/fs/cgroup/%s" % limit
+    place = group + "; mount -t tmpfs -o size=%s shm /dev/shm"
+    memory, shm = "raise the memory limit", "make /dev/shm larger"
+    for limit_mb, shm_size, options, advice in (
+        (200, "1g", [], memory),
+        (200, "64m", [], memory),
+        (200, "1g", ["--region-size", "512mb"], memory),
+        (512, "128m", [], shm),
+        (512, "128m", ["--region-size", "256mb"], shm),
+        (512, "1g", ["--region-size", "128mb"], "raise region-size"),
+    ):
+        server = Placed(place % (limit_mb << 20, shm_size), workers=1)
+        server.saves = [*server.saves, "--maxmemory", "1gb", *options]
+        with server:
+            server.expect_logged("for more, " + advice)
+    with Placed(group % (200 << 20), region=True, workers=1) as server:
+        server.kill_everything()
+        server.prepare = group % (512 << 20)
+        server.start()
+        server.expect_logged("for more, raise region-size with CONFIG SET", server.begun)
+        assert server.command("CONFIG", "SET", "region-size", "300mb") == "OK"
+
+
 def main():
     parts = [
         file_size_limit,
@@ -349,6 +377,7 @@ def main():
             full_and_emptied,
             read_only_directory,
             groups_of_version_2,
+            advice_names_the_bound,
         ]
     else:
         print("skipped: no mounts here: places with little shared memory are not tested")
