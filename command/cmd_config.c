@@ -283,11 +283,13 @@ fits_memory(struct cmd *c, const struct config_sh *next)
 static void
 warn_of_values(struct cmd *c)
 {
-    char value[PARAM_TEXT_MAX];
+    char value[PARAM_TEXT_MAX], warning[PARAM_IDLE_WARNING_MAX];
     for (int i = 2; i < c->argc; i += 2) {
         int id = param_find(cmd_arg(c, i), cmd_arg_len(c, i));
-        if (config_tell_idle(&c->engine->control->config, id, value))
-            log_warning(CONFIG_IDLE_TEXT, params[id].name, value, params[id].says);
+        if (config_tell_idle(&c->engine->control->config, id, value)) {
+            param_idle_warning(id, value, warning, sizeof warning);
+            log_warning("%s", warning);
+        }
         const char *doubt = param_doubt(id, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1));
         if (doubt)
             log_warning("CONFIG SET: %s %s", params[id].name, doubt);

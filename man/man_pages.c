@@ -14,6 +14,7 @@
 #include "master/settings/options.h"
 #include "master/settings/synonyms.h"
 #include "runtime/config/param.h"
+#include "runtime/config/param_doubt.h"
 
 /* Plain text that mdoc does not take for anything else; a sentence begins a line. */
 static void
@@ -90,8 +91,13 @@ put_parameter(const struct param *p)
         puts("Can only be set at the start.");
     if (p->flags & PARAM_OWN)
         puts("Not known to Redis 7.0.");
-    if (p->flags & PARAM_IDLE)
+    const char *partial = param_partial_effect((int)(p - params));
+    if (partial) {
+        put_text(partial);
+        putchar('\n');
+    } else if (p->flags & PARAM_IDLE) {
         puts("Kept and shown, without effect in this version.");
+    }
 }
 
 static void

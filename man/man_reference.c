@@ -13,6 +13,7 @@
 #include "runtime/call/command_absent.h"
 #include "runtime/call/command_table.h"
 #include "runtime/config/param.h"
+#include "runtime/config/param_doubt.h"
 
 static void
 put_head(const char *title, const char *table)
@@ -135,8 +136,14 @@ put_parameter(const struct param *p)
     put_text(allowed);
     if (p->kind == PARAM_INT && p->unit[0])
         printf(" (%s)", p->unit);
-    printf(" | %s", p->flags & PARAM_IDLE ? "**No effect.** " : "");
+    const char *partial = param_partial_effect((int)(p - params));
+    const char *mark = partial ? "**Partial effect.** " : "**No effect.** ";
+    printf(" | %s", p->flags & PARAM_IDLE ? mark : "");
     put_text(p->says);
+    if (partial) {
+        putchar(' ');
+        put_text(partial);
+    }
     if (p->alias)
         printf(" Also called `%s`.", p->alias);
     if (p->flags & PARAM_PROTECTED)

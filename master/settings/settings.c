@@ -405,7 +405,8 @@ settings_idle(const struct settings *s, int *id, char text[SETTINGS_ERROR_MAX])
         const struct param *p = &params[*id];
         if ((p->flags & PARAM_VITAL) || s->source[*id] == SETTINGS_DEFAULT || !config_is_idle(&s->values, *id, value))
             continue;
-        snprintf(text, SETTINGS_ERROR_MAX, "%s: " CONFIG_IDLE_TEXT, s->where[*id], p->name, value, p->says);
+        size_t n = (size_t)snprintf(text, SETTINGS_ERROR_MAX, "%s: ", s->where[*id]);
+        param_idle_warning(*id, value, text + n, SETTINGS_ERROR_MAX - n);
         ++*id;
         return true;
     }

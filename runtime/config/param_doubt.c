@@ -96,6 +96,28 @@ param_doubt_reserved(const struct config_sh *values)
            "raise maxclients";
 }
 
+const char *
+param_partial_effect(int id)
+{
+    if (id != PARAM_BIND_SOURCE_ADDR)
+        return NULL;
+    return "Only the sentinel of a group's member or a cluster's node connects from it: to "
+           "servers, to other sentinels and their built-in etcd, and for leader-port. Replication, "
+           "the servers' votes, MIGRATE, slot moves, queries over shards, traces and "
+           "sentinel-engine use the address that the system chooses.";
+}
+
+void
+param_idle_warning(int id, const char *value, char *text, size_t size)
+{
+    const char *partial = param_partial_effect(id);
+    if (partial)
+        snprintf(text, size, "%s is '%s', which has only part of its effect in this version: %s",
+            params[id].name, value, partial);
+    else
+        snprintf(text, size, CONFIG_IDLE_TEXT, params[id].name, value, params[id].says);
+}
+
 bool
 param_was_ignored(int id)
 {

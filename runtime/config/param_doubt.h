@@ -23,6 +23,12 @@ struct config_sh;
  * that too, so that the two parameters can be set in any order. */
 const char *param_doubt_reserved(const struct config_sh *values);
 
+/* What a parameter with PARAM_IDLE does nevertheless, in static sentences. NULL: nothing. */
+const char *param_partial_effect(int id);
+/* The whole warning for such a parameter with this value, cut to `size` bytes. */
+#define PARAM_IDLE_WARNING_MAX 1536
+void param_idle_warning(int id, const char *value, char *text, size_t size);
+
 /* Did an earlier release start with any value of this parameter, because it ignored it? Then an
  * invalid value in the configuration is skipped with a warning. CONFIG SET still refuses it. */
 bool param_was_ignored(int id);

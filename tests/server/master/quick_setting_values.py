@@ -24,6 +24,12 @@ VERDICTS = [
     ("search-max-search-results", "unlimited", 0, "invalid and ignored"),
     ("search-max-prefix-expansions", "200", 0, "no effect below"),
 ]
+# Parameters that affect security or behaviour in Redis or Valkey, and lack that effect here.
+IGNORED = [
+    ("bind-source-addr", "127.0.0.3", 0, "only part of its effect in this version: Only the sent"),
+    ("tls-auto-reload-interval", "60", 0, "is '60', which is kept and shown, but has no effect"),
+    ("propagation-error-behavior", "panic", 0, "'panic', which is kept and shown, but has no eff"),
+]
 MODULES = {
     "JSON.GET": "rejson.so libjson.so libvalkey_json.so",
     "BF.ADD": "redisbloom.so libvalkey_bloom.so valkey-bloom.so",
@@ -41,7 +47,7 @@ def check(folder, *options, text="", **variables):
 
 
 def at_the_start(folder):
-    for name, value, status, words in VERDICTS:
+    for name, value, status, words in VERDICTS + IGNORED:
         forms = '%s "%s"', '%s: "%s"', '%s = "%s"; # no line break follows'
         results = [check(folder, text=form % (name, value)) for form in forms]
         results.append(check(folder, "--" + name, value))
@@ -58,7 +64,7 @@ def at_the_start(folder):
 
 
 def config_set(server):
-    for name, value, _, words in VERDICTS[:4]:
+    for name, value, _, words in VERDICTS[:4] + IGNORED:
         assert server.command("CONFIG", "SET", name, value) == "OK"
         server.expect_logged(words)
     assert "HIDDEN" not in server.read_log()
