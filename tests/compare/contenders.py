@@ -37,8 +37,7 @@ class Contender:
 
 def find(names):
     """This build, and then the named ones; without names the last releases and Redis."""
-    with open(os.path.join(harness.TOP, "tests", "releases.txt"), encoding="ascii") as f:
-        commits = {v: commit for commit, v in re.findall(r"^(\w+) +# (\S+)", f.read(), re.M)}
+    commits = released.commits()
     found = [Contender(verdicts.OURS, os.path.abspath(harness.KVSTASH))]
     for name in names or [*list(commits)[:RELEASES], REDIS]:
         if name == REDIS:

@@ -40,26 +40,43 @@ exec sleep infinity
 """
 
 
-def text_of(page, section=None):
-    """A page of docs/, or one of its sections up to the next heading."""
+class Line(str):
+    """An indented line of a page, without its prompt. It knows where it stands."""
+
+    used = set()  # the places of all that were typed, or given to a file
+
+    def __new__(cls, text, where, place):
+        line = super().__new__(cls, text)
+        line.where, line.place = where, place
+        return line
+
+
+def sections(page):
+    """{heading: text} of a page of docs/; each text ends at the next heading."""
     with open(os.path.join(harness.TOP, "docs", page), encoding="utf-8") as f:
-        text = f.read()
-    parts = re.split(r"^##+ (.+)$", text, flags=re.M)
-    return dict(zip(parts[1::2], parts[2::2]))[section] if section else text
+        parts = re.split(r"^#+ (.+)$", f.read(), flags=re.M)
+    return dict(zip(parts[1::2], parts[2::2]))
+
+
+def lines(page, section):
+    """The section's indented lines; `where` is None for one without a prompt."""
+    found = re.finditer(r"^    (?:(\w+)\$ )?(.+)$", sections(page)[section], re.M)
+    return [Line(m[2], m[1], (page, section, n)) for n, m in enumerate(found)]
 
 
 def commands(page, section):
     """The section's command lines: (machine, command), in order."""
-    found = re.findall(r"^    (\w+)\$ (.+)$", text_of(page, section), re.M)
+    found = [(line.where, line) for line in lines(page, section) if line.where]
     assert found, "%s has no commands in '%s'" % (page, section)
     return found
 
 
-def file_in(page, path, section=None):
-    """The text that the page gives to a file: the lines behind the paragraph that names it."""
-    text = text_of(page, section)
-    found = re.search(r"`%s`.*(?:\n.+)*\n\n((?:    .*\n)+)" % re.escape(path), text)
-    return re.sub(r"^    ", "", found.group(1), flags=re.M)
+def file_in(page, section):
+    """The text that the section gives to a file: its indented lines without a prompt."""
+    found = [line for line in lines(page, section) if not line.where]
+    assert found, "%s has no file in '%s'" % (page, section)
+    Line.used.update(line.place for line in found)
+    return "".join(line + "\n" for line in found)
 
 
 class Machine:
@@ -126,19 +143,23 @@ class Machine:
                     killed.append(pid)
         harness.wait_for("they are gone", lambda: all(harness.is_gone(p) for p in killed))
 
-    def lose_power(self, disk_too=False):
-        """Everything on it ends at once; what it had in memory is gone."""
+    def kill_everything(self):
         for pid in self.processes():
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
         harness.wait_for("its processes are gone", lambda: not self.processes())
+
+    def lose_power(self, disk_too=False):
+        """Everything on it ends at once; what it had in memory is gone."""
+        self.kill_everything()
         self.run("rm -rf /dev/shm/*")
         if disk_too:
             self.run("rm -rf /var/lib/kvstash/* /var/lib/kvstash-sentinel /etc/kvstash/* "
                      "/var/log/kvstash/*")
 
     def end(self):
-        self.lose_power()
+        """Runs no command there, because Ctrl-C has ended the holder of its mounts too."""
+        self.kill_everything()
         self.holder.kill()
         self.holder.wait()
 
@@ -158,10 +179,15 @@ def machines(count=3):
 
 
 def type_all(found, said):
-    """The machines run these lines, (where, command) each, in order; shows what they say."""
+    """The machines run these lines, (where, command) each, in order; shows what they say.
+    Returns the last answer."""
+    answer = ""
     for where, command in said:
         for name in found if where == "each" else [where]:
             print("%s$ %s" % (name, command), flush=True)
             answer = found[name].run(command)
             if answer:
                 print(answer, flush=True)
+        if isinstance(command, Line):
+            Line.used.add(command.place)
+    return answer

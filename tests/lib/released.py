@@ -1,11 +1,18 @@
 """released.py - the programs of released versions, for tests of upgrades and of mixed groups."""
 import os
+import re
 import subprocess
 
 import harness
 
 BUILD_S = 4800  # on a busy machine
 NO_HISTORY = 3  # exit status of scripts/released
+
+
+def commits():
+    """{version: commit} of tests/releases.txt, the newest first."""
+    with open(os.path.join(harness.TOP, "tests", "releases.txt"), encoding="ascii") as f:
+        return {v: commit for commit, v in re.findall(r"^(\w+) +# (\S+)", f.read(), re.M)}
 
 
 def program(commit, name="kvstash", tuned=False):

@@ -2,13 +2,16 @@
 """test_day_pages.py - the commands for groups in docs/group.md, docs/backups.md and
 docs/upgrades.md: three machines are set up as the first page says, then lose what these pages name.
 Their commands bring the group back with every write. A second group does the same with the separate
-sentinels of docs/high-availability.md. Needs root.
+sentinels of docs/high-availability.md. Both kinds are also set up with the last release, and
+upgraded to this build while clients write. A whole run fails if it has left out a line of these
+pages. Needs root.
 
-    test_day_pages.py [SECTION ...]    only these sections, in this order
-    EARLIER=FOLDER test_day_pages.py a_new_version    from the programs of an earlier version
+    test_day_pages.py [SECTION ...]    only these sections
+    EARLIER=FOLDER test_day_pages.py a_new_version    from the programs of another version
 """
 import os
 import re
+import subprocess
 import sys
 import tempfile
 import threading
@@ -17,12 +20,19 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import administrator  # noqa: E402
 import harness  # noqa: E402
+import released  # noqa: E402
 import tls_parts  # noqa: E402
-from administrator import commands, file_in, type_all  # noqa: E402
+from administrator import Line, commands, file_in, type_all  # noqa: E402
 
 GROUP, SEPARATE = "group.md", "high-availability.md"
 FILES = "/etc/kvstash/kvstash.conf", "/etc/kvstash/sentinel.conf"
+# Sections whose lines this test does not type, and the reason.
+NOT_RUN = {
+    (GROUP, "Groups: automatic failover"):
+        "scripts/group needs no three machines; test_failover_group.py runs it on free ports",
+}
 EVERYSEC_S = 2
+WRITE_PAUSE_S, LOOK_PAUSE_S = 0.01, 0.1
 TLS = """tls-port 6390
 tls-cert-file /etc/kvstash/server.crt
 tls-key-file /etc/kvstash/server.key
@@ -40,12 +50,20 @@ FACTS = "%s; redis-cli role; %s; %s" % (
 )
 
 
+def wait_for(what, condition):
+    """Each look starts several programs, so it looks less often than the harness."""
+    harness.wait_for(what, lambda: condition() or time.sleep(LOOK_PAUSE_S))
+
+
 class Group:
     """The three machines, and how many writes were acknowledged."""
 
-    def __init__(self, machines, separate):
-        self.machines, self.separate, self.writes = machines, separate, 0
+    def __init__(self, machines, programs, separate):
+        self.machines, self.programs, self.separate, self.writes = machines, programs, separate, 0
         for m in machines.values():
+            m.install(programs)
+            if "EARLIER" in os.environ:
+                m.run("mkdir /var/lib/kvstash-sentinel")  # 6b70a199 does not make it
             self.set_up(m)
 
     def __getitem__(self, name):
@@ -53,15 +71,15 @@ class Group:
 
     def set_up(self, machine):
         """Its files are as they were at first."""
-        text = file_in(GROUP, FILES[0]).replace("bind 10.0.0.1", "bind " + machine.address)
+        text = file_in(GROUP, "Set up a group").replace("bind 10.0.0.1", "bind " + machine.address)
         if self.separate:
             text = re.sub(r"(?m)^(group|leader-port) .*\n", "", text)
-            machine.write(FILES[1], file_in(SEPARATE, FILES[1]))
+            machine.write(FILES[1], file_in(SEPARATE, "Set up the sentinels"))
         machine.write(FILES[0], text)
 
     def type(self, page, section):
-        """All commands of a section."""
-        type_all(self.machines, commands(page, section))
+        """All commands of a section; returns the last answer."""
+        return type_all(self.machines, commands(page, section))
 
     def start_sentinels(self, *names):
         """A server with `group` starts its own."""
@@ -77,7 +95,7 @@ class Group:
             said = commands(GROUP, "Take a machine down")
             stop, start = said[:1], said[1:]
         type_all(self.machines, [(name, command) for _, command in stop])
-        harness.wait_for("nothing runs on " + name, lambda: not self[name].processes())
+        wait_for("nothing runs on " + name, lambda: not self[name].processes())
         type_all(self.machines, [(name, command) for _, command in start])
 
     def leader(self):
@@ -109,7 +127,7 @@ class Group:
 
     def wait(self):
         try:
-            harness.wait_for("the group is whole", self.is_whole)
+            wait_for("the group is whole", self.is_whole)
         except AssertionError:
             for name, m in self.machines.items():
                 facts = m.run(FACTS, may_fail=True)
@@ -119,29 +137,51 @@ class Group:
 
 
 class Client(threading.Thread):
-    """Writes to the leader over one connection, which stays, until end()."""
+    """Counts in a key of its own over one connection, which stays, until end()."""
 
-    def __init__(self, leader):
+    def __init__(self, machine, port):
         super().__init__(daemon=True)
-        self.leader, self.ends, self.error = leader, False, None
+        self.machine, self.port, self.key = machine, port, "count:%s:%d" % (machine.address, port)
+        self.acknowledged, self.ends, self.error = 0, threading.Event(), None
         self.start()
 
     def run(self):
         try:
-            self.leader.place.take_thread()
-            with harness.Connection(6379, address=self.leader.address) as c:
+            self.machine.place.take_thread()
+            with harness.Connection(self.port, address=self.machine.address) as c:
                 assert c.command("AUTH", "PASSWORD") == "OK"
-                count = c.command("INCR", "count")
-                while not self.ends:
-                    count += 1
-                    assert c.command("INCR", "count") == count
+                while not self.ends.wait(WRITE_PAUSE_S):
+                    reply = c.command("INCR", self.key)
+                    assert reply == self.acknowledged + 1, (reply, self.acknowledged)
+                    self.acknowledged = reply
         except (AssertionError, EOFError, OSError) as e:  # told by the test's own thread
             self.error = e
 
+    def check(self):
+        assert self.error is None, "%s lost its connection or a write: %r" % (self.key, self.error)
+
+    def wait_for_a_write(self):
+        before = self.acknowledged
+        wait_for("a write", lambda: self.error or self.acknowledged > before)
+        self.check()
+
     def end(self):
-        self.ends = True
+        self.ends.set()
         self.join()
-        assert self.error is None, "a client's connection or write is lost: %r" % self.error
+        self.check()
+
+    def has_all_on(self, machine):
+        return machine.run("redis-cli get " + self.key) == str(self.acknowledged)
+
+
+def version_of(folder):
+    return subprocess.check_output([folder + "/kvstash", "--version"], text=True).split()[-1]
+
+
+def versions_on(machine):
+    """Of its running server and sentinel."""
+    ask = "for port in 6379 26379; do redis-cli -p $port info server; done"
+    return re.findall(r"kvstash_version:(\S+)", machine.run(ask, may_fail=True))
 
 
 # ---- what happens on the day of each section ----
@@ -157,7 +197,7 @@ def one_server(group):
         group["db3"].lose_power(disk_too=new_disk)
         if new_disk:
             group.set_up(group["db3"])
-        harness.wait_for("the others serve", group.serves)
+        wait_for("the others serve", group.serves)
         group.type(GROUP, "One server is down")
         group.start_sentinels("db3")
         group.wait()
@@ -177,11 +217,11 @@ def most_servers(group):
     said = commands(GROUP, "Most servers are down")[2:]
     type_all(group.machines, said[:4])
     for m in away:
-        harness.wait_for("it has the data", lambda m=m: "connected" in m.run("redis-cli role"))
+        wait_for("it has the data", lambda m=m: "connected" in m.run("redis-cli role"))
     type_all(group.machines, said[4:])
     group.start_sentinels("db2", "db3")
     for name in () if group.separate else ("db2", "db3"):
-        harness.wait_for("it is a member", lambda n=name: "10.0.0.3" in group[n].run(QUORUM_LIST))
+        wait_for("it is a member", lambda n=name: "10.0.0.3" in group[n].run(QUORUM_LIST))
         group.restart(name)
     group.wait()
 
@@ -190,7 +230,7 @@ def the_sentinels(group):
     for m in group.machines.values():
         m.end_programs("kvstash-sentinel", "etcd")
         m.run("rm -r /var/lib/kvstash-sentinel")
-        m.write(FILES[1], file_in(SEPARATE, FILES[1]))
+        m.write(FILES[1], file_in(SEPARATE, "Set up the sentinels"))
     group.type(SEPARATE, "Lost sentinels")
     group.wait()
 
@@ -205,6 +245,22 @@ def power_everywhere(group):
     group.wait()
 
 
+def one_member_stays_away(group):
+    """All lose their power, and only two return. The command fails until they reach each other."""
+    def takes_over():
+        return group.type(GROUP, "The group waits for one member") == "OK"
+
+    time.sleep(EVERYSEC_S)
+    for m in group.machines.values():
+        m.lose_power()
+    for name in "db1", "db2":
+        group[name].run("kvstash " + FILES[0])
+    wait_for("the takeover", lambda: group.serves() or takes_over())
+    wait_for("the two serve", group.serves)
+    group["db3"].run("kvstash " + FILES[0])
+    group.wait()
+
+
 def the_right_data(group):
     """The backup is one of db2; somebody deletes everything."""
     def has_all():
@@ -212,7 +268,7 @@ def the_right_data(group):
         said = group["db2"].run("redis-cli get writes", may_fail=True)
         return said.isdigit() and int(said) >= group.writes
 
-    harness.wait_for("db2 has every write", has_all)
+    wait_for("db2 has every write", has_all)
     group.type("backups.md", "Back up a group")
     saved = group.writes
     copy = group["db2"].run("base64 /var/backups/kvstash/dump.rdb")
@@ -222,30 +278,46 @@ def the_right_data(group):
         group.leader().run("redis-cli flushall")
         group.type("backups.md", section)
         group.writes = saved
-        harness.wait_for("db2 has the backup", has_all)
+        wait_for("db2 has the backup", has_all)
         group.wait()
         assert group.writes <= saved + 30, "the data are newer than the backup"
 
 
-def a_new_version(group):
-    """The page has the commands for one machine after the other."""
-    def upgrades(machine):
-        return machine.run("grep -c 'took over from' /var/log/kvstash/kvstash.log", may_fail=True)
+def upgrade(group, name):
+    """The page has the commands for one machine."""
+    machine = group[name]
+    install = administrator.lines("upgrades.md", "Upgrade a server")[0]
+    machine.run("cd /run && ln -s %s build && %s" % (administrator.PROGRAMS, install))
+    send_signal, *rest = commands("upgrades.md", "Upgrade a group")
+    if group.separate:
+        rest.insert(0, commands(SEPARATE, "Stop, start and upgrade")[-1])
+    type_all(group.machines, [(name, send_signal[1])])
+    has_ended = "grep 'took over from the program' /var/log/kvstash/kvstash.log"
+    wait_for("the upgrade", lambda: machine.answers(has_ended))
+    type_all(group.machines, [(name, command) for _, command in rest])
 
-    before = group.leader()
-    client = Client(before)
+
+def a_new_version(group):
+    """The group runs earlier programs. Clients write to the primary, and to each leader-port."""
+    old, new = version_of(group.programs), version_of(administrator.PROGRAMS)
+    print("from %s to %s" % (old, new), flush=True)
+    primary = group.leader()
+    clients = [Client(primary, 6379)]
+    if not group.separate:
+        clients += [Client(m, 6400) for m in group.machines.values()]
     for name, m in group.machines.items():
-        m.install(administrator.PROGRAMS)
-        said = commands("upgrades.md", "Upgrade a group")
-        if group.separate:
-            said.insert(1, commands(SEPARATE, "Stop, start and upgrade")[-1])
-        earlier = upgrades(m)
-        type_all(group.machines, [(name, said[0][1])])
-        harness.wait_for("the upgrade", lambda m=m, earlier=earlier: upgrades(m) != earlier)
-        type_all(group.machines, [(name, command) for _, command in said[1:]])
-    client.end()
-    assert group.leader() is before, "another server leads"
+        for c in clients:
+            c.wait_for_a_write()
+        assert versions_on(m) == [old, old], versions_on(m)
+        upgrade(group, name)
+        assert versions_on(m) == [new, new], versions_on(m)
+    for c in clients:
+        c.wait_for_a_write()
+        c.end()
+    assert group.leader() is primary, "another server leads"
     group.wait()
+    for m in group.machines.values():
+        wait_for("every write", lambda m=m: all(c.has_all_on(m) for c in clients))
 
 
 def another_leader(group):
@@ -281,7 +353,7 @@ def new_certificates(group):
             for m in group.machines.values():
                 ask = "openssl s_client -connect %s:6390 -CAfile %s -verify_return_error"
                 ask %= m.address, authority.path("ca.crt")
-                harness.wait_for("the certificate", lambda m=m, ask=ask: m.answers(ask))
+                wait_for("the certificate", lambda m=m, ask=ask: m.answers(ask))
     assert group.serves()
 
 
@@ -293,7 +365,7 @@ def tls_for_a_running_group(group):
         for m in group.machines.values():
             for name in "server.crt", "server.key", "ca.crt":
                 m.run("cp %s /etc/kvstash" % authority.path(name))
-    lines = file_in(GROUP, FILES[0], "Switch a group to TLS")
+    lines = file_in(GROUP, "Switch a group to TLS")
     for m in group.machines.values():
         m.run("cat >>%s <<E\n%s\nE" % (FILES[0], lines))
     stop, start = commands(GROUP, "Switch a group to TLS")
@@ -316,7 +388,7 @@ def a_new_address(group):
     moved.lose_power()
     if not group.separate:
         moved.run("rm -r /var/lib/kvstash/*")
-    harness.wait_for("the others serve", group.serves)
+    wait_for("the others serve", group.serves)
     moved.place.move("10.0.0.4")
     moved.address = moved.place.address
     said = commands(GROUP, "Replace a member")
@@ -326,41 +398,65 @@ def a_new_address(group):
     group.wait()
     leader = group.leader()
     leader.lose_power()
-    harness.wait_for("another one leads", lambda: group.leader() is not leader and group.serves())
+    wait_for("another one leads", lambda: group.leader() is not leader and group.serves())
     leader.run("kvstash /etc/kvstash/kvstash.conf")
     group.start_sentinels(*(name for name, m in group.machines.items() if m is leader))
     group.wait()  # its files have the new address
 
 
-SECTIONS = {
-    f.__name__: f
-    for f in (what_is_missing, one_server, most_servers, the_sentinels, power_everywhere,
-              the_right_data, a_new_version, another_leader, a_new_password,
-              new_certificates, a_new_address, tls_for_a_running_group)
-}  # fmt: skip
+SECTIONS = (
+    what_is_missing, one_server, most_servers, the_sentinels, power_everywhere,
+    one_member_stays_away, the_right_data, a_new_password, new_certificates, a_new_address,
+    tls_for_a_running_group,
+)  # fmt: skip
+FROM_A_RELEASE = a_new_version, another_leader
 
 
-def run(separate):
+def chosen(sections):
+    return [f for f in sections if f.__name__ in sys.argv[1:] or not sys.argv[1:]]
+
+
+def run(sections, programs, separate):
+    """On a new group, which starts with these programs."""
+    sections = [f for f in sections if f != (one_member_stays_away if separate else the_sentinels)]
+    if not sections:
+        return
     with administrator.machines() as machines:
-        for m in machines.values() if "EARLIER" in os.environ else ():
-            m.install(os.environ["EARLIER"])
-            m.run("mkdir /var/lib/kvstash-sentinel")  # 6b70a199 does not make it
-        group = Group(machines, separate)
+        group = Group(machines, programs, separate)
         if separate:
             group.type(SEPARATE, "Set up the sentinels")
         else:
             group.type(GROUP, "Set up a group")
         group.wait()
-        for name in sys.argv[1:] or SECTIONS:
-            if separate or name != "the_sentinels":
-                print("---- %s%s" % (name, ", separate sentinels" * separate), flush=True)
-                harness.case(SECTIONS[name], group)
+        for section in sections:
+            print("---- %s%s" % (section.__name__, ", separate sentinels" * separate), flush=True)
+            harness.case(section, group)
+
+
+def left_out():
+    """The lines on groups that were neither typed nor given to a file."""
+    for page in GROUP, SEPARATE, "backups.md", "upgrades.md":
+        for section in administrator.sections(page):
+            if (page in (GROUP, SEPARATE) or "group" in section) and (page, section) not in NOT_RUN:
+                found = administrator.lines(page, section)
+                yield from ((page, section, line) for line in found if line.place not in Line.used)
 
 
 def main():
-    if "EARLIER" not in os.environ:  # the oldest versions have no `group`
-        run(separate=False)
-    run(separate=True)
+    unknown = set(sys.argv[1:]) - {f.__name__ for f in SECTIONS + FROM_A_RELEASE}
+    assert not unknown, "there is no section %s" % unknown
+    for separate in False, True:
+        run(chosen(SECTIONS), administrator.PROGRAMS, separate)
+    if "EARLIER" in os.environ:  # the oldest versions have no `group`
+        run(chosen(FROM_A_RELEASE), os.environ["EARLIER"], separate=True)
+    elif chosen(FROM_A_RELEASE):
+        version, commit = next(iter(released.commits().items()))
+        programs = os.path.dirname(released.program(commit))
+        assert version_of(programs) == version
+        for separate in False, True:
+            run(chosen(FROM_A_RELEASE), programs, separate)
+    if not sys.argv[1:]:
+        assert not list(left_out()), "no test runs these lines: %s" % list(left_out())
 
 
 harness.run(main)
