@@ -63,6 +63,46 @@ def tasks(cluster):
         error(client.answer(), "ERR no room")
 
 
+def passed_on(node, command, task, answer=()):
+    """The client's reply, when the agent has got this task and has answered so."""
+    with node.server.connect() as agent:
+        client = Asked(node.server, *command)
+        fetched = fetch(agent)
+        assert words(fetched) == task, fetched
+        assert agent.command("KVSTASH", "TASK", fetched[0], "done", *answer) == "OK"
+    return client.answer()
+
+
+def other_tasks(cluster):
+    """Those of an owner of slots, of a replica, and of a node that knows no other."""
+    one, two = cluster.nodes
+    cluster.deal(one)
+    cluster.tell()
+    for command, task, answer, reply in (
+            (("DELSLOTS", 9, 3, 4), "DELSLOTS 3-4 9-9", (), "OK"),
+            (("DELSLOTSRANGE", 7, 8, 0, 5), "DELSLOTS 0-5 7-8", (), "OK"),
+            (("MIGRATESLOTS", "SLOTSRANGE", 1, 5, "NODE", two.id),
+             "MIGRATE EXPORT %s 1-5" % two.id, (), "OK"),
+            (("GETSLOTMIGRATIONS",), "MIGRATE STATUS", (), []),
+            (("MIGRATION", "CANCEL", "ALL"), "MIGRATE CANCEL", ("2",), 2),
+            (("CANCELSLOTMIGRATIONS",), "MIGRATE RECALL", ("1",), "OK")):
+        assert passed_on(one, command, task.split(), answer) == reply, command
+    two.master = one
+    cluster.tell()
+    for command in ["FAILOVER"], ["FAILOVER", "FORCE"], ["FAILOVER", "TAKEOVER"]:
+        assert passed_on(two, command, command) == "OK"
+    for name in "REPLICAS", "SLAVES":
+        [line] = one.server.command("CLUSTER", name, one.id)
+        assert line.decode().split()[:4:3] == [two.id, one.id], line
+    assert two.server.command("CLUSTER", "MYSHARDID") == one.id.encode()
+    two.master, one.epoch, cluster.nodes = None, 0, [one]
+    cluster.tell()
+    assert passed_on(one, ("SET-CONFIG-EPOCH", 4), ["SETEPOCH", "4"]) == "OK"
+    one.epoch, cluster.nodes = 1, [one, two]
+    cluster.owner[:] = [None] * len(cluster.owner)
+    cluster.tell()
+
+
 def a_dead_agent(cluster):
     """The next one gets what had no answer, in its order."""
     server = cluster.nodes[0].server
@@ -143,5 +183,5 @@ def silence(cluster):
     error(reply, "ERR The cluster agent does not answer; see the server log")
 
 
-CASES = tasks, a_dead_agent, too_many, wrong, already_so, silence
+CASES = tasks, other_tasks, a_dead_agent, too_many, wrong, already_so, silence
 NODES = 2

@@ -2,11 +2,13 @@
 """The subcommands that only sentinels, agents and other nodes send, each by itself. Released
 versions send them too, so their replies must stay as they are."""
 import os
+import struct
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from cluster_agent import error, key_slot, started  # noqa: E402
+import managed  # noqa: E402
+from cluster_agent import SLOTS, error, key_slot, started  # noqa: E402
 
 
 def handed_slots_redirect(one, two):
@@ -35,6 +37,60 @@ def a_shard_message_stays_on_the_node(one):
         assert subscriber.read() == [b"smessage", b"c", b"text"]
 
 
+def a_node_has_one_link_for_messages(one, two):
+    with one.server.connect() as subscriber, one.server.connect() as old:
+        assert subscriber.command("SUBSCRIBE", "c")[0] == b"subscribe"
+        assert old.command("KVSTASH", "NODE", two.id) == "OK"
+        with one.server.connect() as new:
+            assert new.command("KVSTASH", "NODE", two.id) == "OK"
+            assert old.read_to_end() == b""
+            assert new.command("KVSTASH", "PUBLISH", "c", "text") == 1
+        assert subscriber.read() == [b"message", b"c", b"text"]
+
+
+def definitions_change_the_catalog(one):
+    empty = one.server.command("KVSTASH", "CATALOG")[0]
+    create = harness.encode("FT.CREATE", "words", "SCHEMA", "t", "TAG")
+    assert one.server.command("KVSTASH", "DEFINE", create) == "OK"
+    assert one.server.command("FT._LIST") == ["words"]
+    assert one.server.command("KVSTASH", "CATALOG")[0] != empty
+    assert b"\r\nwords\r\n" in one.server.command("KVSTASH", "CATALOG", "TEXT")
+    assert one.server.command("KVSTASH", "DEFINE", harness.encode("FT.DROPINDEX", "words")) == "OK"
+    assert one.server.command("KVSTASH", "CATALOG")[0] == empty
+
+
+def parts_keep_to_their_slots(one):
+    """replication/cluster/fanout_part.h has the format of the head, and read_context in
+    search/commands/search_fanout.c that of the context."""
+    slots = 1 << key_slot("b")
+    head = struct.pack("<Q", 1) + slots.to_bytes(SLOTS // 8, "little") + struct.pack("<Q", 0)
+    with one.server.connect() as c:
+        create = harness.encode("FT.CREATE", "tags", "SCHEMA", "t", "TAG")
+        assert c.command("KVSTASH", "DEFINE", create) == "OK"
+        checksum = c.command("KVSTASH", "CATALOG")[0]  # of its only index
+        context = struct.pack("<12q", checksum, 0, 0, 0, 2, 0, 2, 200, 1000, 1000, 0, 0)
+        assert c.command("HSET", "{b}1", "t", "inside") == 1
+        assert c.command("HSET", "{c}1", "t", "outside") == 1
+        part = c.command("KVSTASH", "PART", head, context, "FT.TAGVALS", "tags", "t")
+        assert b"inside" in part and b"outside" not in part, part
+        part = c.command("KVSTASH", "WRITEPART", head, context, "FT.DROPINDEX", "tags", "DD")
+        assert isinstance(part, bytes), part
+        assert c.command("EXISTS", "{b}1") == 0 and c.command("DEL", "{c}1") == 1
+
+
+def slots_are_handed_with_an_offset(one, two):
+    """The offset is one of the stream, which begins when the new owner asks for it."""
+    with one.server.connect() as stream, one.server.connect() as c:
+        assert c.command("CONFIG", "SET", "repl-diskless-sync-delay", 0) == "OK"
+        stream.send("SYNC")
+        harness.wait_for("the stream", lambda: b"state=online" in c.command("INFO", "replication"))
+        offset = c.command("KVSTASH", "HAND", key_slot("c"), two.id)
+        assert c.command("KVSTASH", "REPLICATED") >= offset >= 0
+        assert c.command("KVSTASH", "REPLICATED", offset, 0) == 1, "it has no replica to wait for"
+        assert c.command("KVSTASH", "KEEP", key_slot("c")) == "OK"
+    assert one.server.command("SET", "c", 2) == "OK"
+
+
 def a_part_runs_no_other_command(one):
     assert one.server.command("SET", "c", 1) == "OK"
     for request in ("KVSTASH", "PART"), ("KVSTASH", "WRITEPART"):
@@ -47,27 +103,61 @@ def a_group_is_recorded_once(server):
     assert server.command("KVSTASH", "ENGINE", "", "two").text.startswith("STALE")
     assert server.command("KVSTASH", "GROUP", "two", "127.0.0.1:1", "").text.startswith("STALE")
     assert server.command("KVSTASH", "LEASE", 7, 1, 100).text.startswith("STALE")
+    assert b"members:127.0.0.1:1\r" in server.command("KVSTASH", "GROUP", "one", "127.0.0.1:1", "")
+
+
+def a_primary_serves_with_a_lease(server):
+    assert managed.order(server, 1, "adopt", "m")["leads"] == "1"
+    managed.lease(server, 1, 600_000)
+    assert server.command("SET", "k", 1) == "OK" and managed.state(server)["group"] == "m"
+    managed.order(server, 1, "free")
+
+
+def a_restore_replaces_all_keys(server):
+    with server.connect() as c:
+        assert c.command("SET", "old", 1) == "OK"
+        assert c.command("KVSTASH", "RESTORE", "BEGIN", 7) == 0
+        assert c.command("KVSTASH", "RESTORE", "MARK") == "OK"
+        assert server.command("KVSTASH", "RECEIPTS")[3:5] == [1, 1], "one runs, and has marked"
+        assert server.command("GET", "old").text.startswith("LOADING")
+        assert c.command("KVSTASH", "RESTORE", "CLEAR") == "OK"
+        assert c.command("SET", "new", 1) == c.command("KVSTASH", "RESTORE", "END") == "OK"
+        assert c.command("KVSTASH", "RESTORE", "LEAVE") == "OK"
+    assert server.command("KEYS", "*") == [b"new"]
+
+
+def a_lone_server_refuses_what_groups_do(server):
+    assert "server of quorum-members" in server.command("KVSTASH", "TAKEOVER").text
+    assert "needs a cluster's node" in server.command("KVSTASH", "USERS").text
 
 
 def help_names_all_subcommands(server):
+    helps = {name: server.command(name, "HELP") for name in ("KVSTASH", "COMMANDLOG", "CLUSTER")}
     served = [name.decode().upper().split("|") for name in server.command("COMMAND", "LIST")]
-    for request in ("KVSTASH", "HELP"), ("COMMANDLOG", "HELP"):
-        named = {line.split()[0] for line in server.command(*request)[1::2]}
-        assert named == {words[1] for words in served if words[:-1] == [request[0]]}, named
+    for container, lines in helps.items():
+        named = {line.split()[0] for line in lines[1::2]}
+        assert named == {words[1] for words in served if words[:-1] == [container]}, named
 
 
 def main():
+    with harness.Kvstash() as server:
+        a_lone_server_refuses_what_groups_do(server)
+        a_restore_replaces_all_keys(server)
+        a_primary_serves_with_a_lease(server)
+        a_group_is_recorded_once(server)
     with started(2) as cluster:
         one, two = cluster.nodes
         cluster.deal(one, two)
         cluster.tell()
         a_shard_message_stays_on_the_node(one)
+        a_node_has_one_link_for_messages(one, two)
+        definitions_change_the_catalog(one)
+        parts_keep_to_their_slots(one)
         a_part_runs_no_other_command(one)
+        slots_are_handed_with_an_offset(one, two)
         handed_slots_redirect(one, two)
         strays_are_counted(cluster, one, two)
-    with harness.Kvstash() as server:
-        a_group_is_recorded_once(server)
-        help_names_all_subcommands(server)
+        help_names_all_subcommands(one.server)
 
 
 harness.run(main)

@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """Fields of hashes that expire: replies, events, the sweep, what comes back from the append-only
-file, from a snapshot and from DUMP, and what a replica has."""
+file, from a snapshot and from DUMP, and what a replica has.
+
+With the argument `replies` it checks only the replies.
+"""
 import os
 import sys
 import time
@@ -366,6 +369,8 @@ def main():
             expected.play(server, SCRIPT, version)
             expected.play(server, HIDDEN, version)
         time_left(server)
+        if "replies" in sys.argv:
+            return
         events_are_told(server)
         small_hashes_are_counted_at_once(server)
         sweep_comes(server)

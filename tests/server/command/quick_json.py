@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """JSON documents: replies in both protocols, what a document is after a snapshot, DUMP, COPY, the
-append-only file and on a replica, large documents that change at random, and bad input."""
+append-only file and on a replica, large documents that change at random, and bad input.
+
+With the argument `replies` it checks only the replies.
+"""
 import contextlib
 import functools
 import json
@@ -447,6 +450,8 @@ def main():
         for version in (2, 3):
             expected.play(server, SCRIPT, version)
         assert c.command("JSON.DEBUG", "HELP")[0].startswith(b"MEMORY <key>")
+        if "replies" in sys.argv:
+            return
         check_copies(server, c, "e")
         check_logged_options(server, c)
         check_bad_input(c)

@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """What Redis 7.2 and 7.4 added to older commands, and replies that changed there: the server gives
-those of the version that it announces (redis-version)."""
+those of the version that it announces (redis-version).
+
+With the argument `replies` it checks only the replies.
+"""
 import contextlib
 import os
 import sys
@@ -456,6 +459,8 @@ def main():
     newest.announced = None
     with newest as server:
         replies_are_as_expected(server)
+        if "replies" in sys.argv:
+            return
         large_commands_are_logged(server)
         secrets_are_not_logged(server)
         endless_replies_end(server)

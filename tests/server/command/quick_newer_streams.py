@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """XNACK, XREADGROUP with CLAIM, MAXCOUNT and MAXSIZE, and producers' ids (XADD with IDMP): replies,
-and what comes back from the log, a snapshot, a copy and a replica."""
+and what comes back from the log, a snapshot, a copy and a replica.
+
+With the argument `replies` it checks only the replies.
+"""
 import contextlib
 import os
 import sys
@@ -407,6 +410,8 @@ def main():
         for version in (2, 3):
             for script in (NACK, CLAIM, MOST, IDMP, LAG):
                 expected.play(server, script, version)
+        if "replies" in sys.argv:
+            return
         producers_are_heard_once(server)
         waiting_clients_get_what_is_given_back(server)
         redis_reads_it(server)

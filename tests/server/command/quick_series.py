@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """Time series: replies (series.txt), payloads good and damaged, limits, rights, and what
-the log and snapshots keep of rules."""
+the log and snapshots keep of rules.
+
+With the argument `replies` it checks only the replies.
+"""
 import os
 import random
 import sys
@@ -171,6 +174,8 @@ def main():
     with harness.Kvstash(workers=2) as server, server.connect() as c:
         for version in 2, 3:
             expected.play(server, replies, version)
+        if "replies" in sys.argv:
+            return
         for check in (check_payloads, check_limits, check_expired_destination,
                       check_long):
             c.command("FLUSHALL")

@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """Vector sets: replies, recall beside an exact search, what copies, snapshots and files keep,
-searches while others write, and bad input."""
+searches while others write, and bad input.
+
+With the argument `replies` it checks only the replies.
+"""
 import math
 import os
 import random
@@ -430,6 +433,9 @@ def check_logged():
 
 def main():
     with harness.Kvstash(workers=2) as server, server.connect() as c:
+        if "replies" in sys.argv:
+            check_replies(c)
+            return
         check_many_results(server, c)
         check_long_lists(c)
         check_least_byte(c)
