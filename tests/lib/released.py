@@ -15,6 +15,12 @@ def commits():
         return {v: commit for commit, v in re.findall(r"^(\w+) +# (\S+)", f.read(), re.M)}
 
 
+def since(commit):
+    """The commits of this release and of all later ones, the newest first."""
+    known = list(commits().values())
+    return known[:known.index(commit) + 1]
+
+
 def program(commit, name="kvstash", tuned=False):
     """The path of kvstash or kvstash-sentinel as released with this commit. The first call builds
     them, which takes a minute; `tuned`, for measurements, takes several. Raises harness.Skip in a

@@ -10,8 +10,8 @@ import cluster_listed  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 
-RELEASES = "005182ab", "e5f2332d", "5a9b743c"
-HAS_SEARCH = "005182ab"  # in a cluster
+RELEASES = released.since("5a9b743c")
+HAS_SEARCH = released.since("005182ab")  # in a cluster
 KEEPS_MEMBERS = "5a9b743c"  # it cannot move the members of etcd
 
 
@@ -46,7 +46,7 @@ def upgrade_from(release):
             for key in ("%s-%d" % (node.bus, i) for i in range(20)):
                 harness.wait_for("a write", lambda k=key: client.ask("SET", k, k) == "OK")
                 keys.append(key)
-            if release == HAS_SEARCH:
+            if release in HAS_SEARCH:
                 assert create_index(c, node.bus) == "OK"
             elif node is c.nodes[-1]:
                 assert node.at in create_index(c).text
@@ -61,7 +61,7 @@ def upgrade_from(release):
         )
         assert [client.ask("GET", key) for key in keys] == [key.encode() for key in keys]
         assert create_index(c) == "OK"
-        names = {"i"} | {n.bus for n in c.nodes if release == HAS_SEARCH}
+        names = {"i"} | {n.bus for n in c.nodes if release in HAS_SEARCH}
         harness.wait_for("indexes", lambda: all(set(n.ask("FT._LIST")) == names for n in c.nodes))
         client.close()
 

@@ -18,7 +18,7 @@ import successor  # noqa: E402
 import workers  # noqa: E402
 
 # Earlier ones exit on SIGUSR2.
-RELEASED = "96192b10", "005182ab", "e5f2332d", "5a9b743c", "6b70a199"
+RELEASED = released.since("6b70a199")
 CHECK = os.path.join(harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"), "kvstash")
 MB = 1 << 20
 ENTRY = [b"1-1", [b"f", b"v"]]

@@ -30,7 +30,7 @@ from replica_group import Member, vote  # noqa: E402
 MOVED = "reach this one through the sentinel port"
 LOCKS = "-sentinel|engine", "-sentinel|relay"
 REMEDY = "a user who may run SENTINEL ENGINE there"
-RELEASES = "005182ab", "e5f2332d", "5a9b743c"
+RELEASES = released.since("5a9b743c")
 
 
 class Server(Member):

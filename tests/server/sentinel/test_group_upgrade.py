@@ -1,6 +1,9 @@
 #!/usr/bin/python3
-"""test_group_upgrade.py - the members of a `group` restart in turn from 0.6.0 into this version and
-back, with their disks and without. No operator acts, and a client that writes loses nothing."""
+"""test_group_upgrade.py - the members of a `group` restart in turn from a release into this version
+and back, with their disks and without. No operator acts, and a client that writes loses nothing.
+
+    test_group_upgrade.py [COMMIT ...]
+"""
 import os
 import sys
 import threading
@@ -10,7 +13,7 @@ import harness  # noqa: E402
 import released  # noqa: E402
 from own_sentinels import leader_of, pods, wait_until_ready  # noqa: E402
 
-RELEASE = "005182ab"
+RELEASES = released.since("005182ab")
 
 
 def write(group, confirmed, done):
@@ -36,9 +39,7 @@ def restart_in_turn(group, program, volumes, confirmed):
         assert before <= set(leader_of(group).command("SMEMBERS", "numbers"))
 
 
-def main():
-    old = released.program(RELEASE)
-    released.program(RELEASE, "kvstash-sentinel")
+def upgrade_from(old):
     confirmed, done = set(), threading.Event()
     with pods() as group:
         for pod in group:
@@ -54,6 +55,11 @@ def main():
         finally:
             done.set()
             writer.join()
+
+
+def main():
+    for release in sys.argv[1:] or RELEASES:
+        upgrade_from(released.program(release))
 
 
 harness.run(main)
