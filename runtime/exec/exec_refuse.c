@@ -48,9 +48,22 @@ unknown_command(struct resp_out *out, int argc, const struct resp_arg *argv)
         shown(&argv[0], UNKNOWN_ARGS_MAX), argv[0].data, (int)n, args);
 }
 
-static void
-unknown_subcommand(struct resp_out *out, const struct resp_arg *argv)
+static bool
+is_absent_subcommand(const struct command_row *row, const struct resp_arg *sub)
 {
+    char name[UNKNOWN_ARGS_MAX];
+    int n = snprintf(name, sizeof name, "%s|%.*s", row->name, shown(sub, sizeof name), sub->data);
+    return (size_t)n < sizeof name && command_absent_is(name, (size_t)n);
+}
+
+static void
+unknown_subcommand(struct resp_out *out, const struct command_row *row, const struct resp_arg *argv)
+{
+    if (is_absent_subcommand(row, &argv[1])) {
+        resp_out_errorf(out, "ERR unknown subcommand '%.*s': it is not supported by kv-stash",
+            shown(&argv[1], UNKNOWN_ARGS_MAX), argv[1].data);
+        return;
+    }
     char container[UNKNOWN_ARGS_MAX];
     int n = shown(&argv[0], sizeof container);
     for (int i = 0; i < n; i++)
@@ -83,9 +96,10 @@ row_of(const struct command_row *row, int argc, const struct resp_arg *argv, str
     } else if (!row) {
         unknown_command(out, argc, argv);
     } else if (row->subs && argc > 1) {
-        row = command_find_sub(row, argv[1].data, argv[1].len);
-        if (!row)
-            unknown_subcommand(out, argv);
+        const struct command_row *sub = command_find_sub(row, argv[1].data, argv[1].len);
+        if (!sub)
+            unknown_subcommand(out, row, argv);
+        row = sub;
     }
     return row;
 }

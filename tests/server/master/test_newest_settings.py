@@ -70,9 +70,11 @@ def rules_name_missing_commands():
             rule = name.lower().replace(" ", "|")
             assert rule.encode() not in served, name
             assert c.command("ACL", "SETUSER", "u", "+" + rule, "-" + rule) == "OK", rule
-            expected = "ERR unknown subcommand" if " " in name else (
-                "ERR unknown command '%s': it is not supported" % name)
+            kind = "subcommand" if " " in name else "command"
+            expected = "ERR unknown %s '%s': it is not supported" % (kind, name.split()[-1])
             assert c.command(*name.split()).text.startswith(expected), name
+        for other in "flushslo", "info" + "x" * 200:
+            assert c.command("CLUSTER", other).text.endswith("Try CLUSTER HELP."), other
 
 
 def main():
