@@ -6,7 +6,7 @@
  * modulo the polynomial, until 16 bytes are left with the same remainder as the whole. (V. Gopal and others, "Fast CRC
  * computation for generic polynomials using PCLMULQDQ", Intel 2009; the constants are computed here.)
  *
- * Everything is reflected: bit 63 of a word is its lowest power. Measured on one core of this machine: 0.17 GB/s bit by
+ * Everything is reflected: bit 63 of a word is its lowest power. Measured on one amd64 core: 0.17 GB/s bit by
  * bit, 1.9 GB/s by tables, 14 GB/s folded.
  *
  * Process: all; the tables are filled before main and constant from then on. Locks: none.
