@@ -294,6 +294,15 @@ persistence_log(struct info *i)
         (unsigned long)place.ticket, (unsigned long)atomic_load(&p->durable), (unsigned long)(on && last > place.ticket ? last - place.ticket : 0));
 }
 
+/* For kvstash-cli restore, which must know what to wait for also where CONFIG is renamed. */
+static void
+persistence_policies(struct info *i)
+{
+    static const char *const policies[] = {"everysec", "always", "no"}; /* as in appendfsync's row */
+    FIELD(i, "kvstash_aof_fsync:%s\r\nkvstash_save_enabled:%d", policies[config_number(i->engine, PARAM_APPENDFSYNC) % 3],
+        config_number(i->engine, PARAM_SAVE) > 0);
+}
+
 static void
 info_persistence(struct info *i)
 {
@@ -309,6 +318,7 @@ info_persistence(struct info *i)
     if (config_yes(i->engine, PARAM_APPENDONLY))
         fields(i, "aof_current_size aof_base_size aof_pending_rewrite aof_buffer_length aof_pending_bio_fsync aof_delayed_fsync");
     persistence_log(i);
+    persistence_policies(i);
     fields(i, "restoring");
     if (loading_is_partial(&c->loading))
         persistence_loading(i);

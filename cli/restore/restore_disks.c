@@ -68,11 +68,8 @@ save_snapshot(struct restore_servers *s, struct restore_server *server)
 static bool
 syncs_log(struct restore_servers *s, struct restore_server *server)
 {
-    char policy[PATH_MAX];
-    if (ask_field(s, server, "aof_enabled") != '1')
-        return false;
-    restore_servers_parameter(s, server, "appendfsync", policy);
-    return strcmp(policy, "no") != 0;
+    return ask_field(s, server, "aof_enabled") == '1' &&
+        ask_field(s, server, "kvstash_aof_fsync") != 'n';
 }
 
 static unsigned
@@ -114,17 +111,14 @@ await_logs(struct restore_servers *s, struct restore_server *primary, unsigned r
 static bool
 await_own_disk(struct restore_servers *s, struct restore_server *primary)
 {
-    char rules[PATH_MAX];
-    const bool tells_rules = restore_servers_parameter(s, primary, "save", rules);
     if (syncs_log(s, primary))
         return await_logs(s, primary, 0);
     const char logs = ask_field(s, primary, "aof_enabled");
-    if (logs == '0' && !tells_rules) /* a cache must not get a snapshot that its next start loads */
-        plain_printf(stderr,
-            "kvstash-cli: %s does not answer CONFIG GET save; if it saves snapshots, send it "
-            "BGSAVE now, because its disk lacks the restored data\n",
-            primary->name);
-    return logs == '0' && rules[0] ? save_snapshot(s, primary) : logs != 0;
+    if (logs != '0')
+        return logs != 0;
+    /* A cache must not get a snapshot, which its next start would load. */
+    const char saves = ask_field(s, primary, "kvstash_save_enabled");
+    return saves == '1' ? save_snapshot(s, primary) : saves != 0;
 }
 
 bool

@@ -8,6 +8,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -26,6 +27,7 @@ from restoring import stopped_midway, tool  # noqa: E402
 LIBRARY = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)"
 MARK = "kvstash_unfinished_restore"
 LAST_RELEASE = "96192b10"
+HIDES_CONFIG = "--rename-command", "CONFIG", "hidden"
 
 
 def digest(server):
@@ -36,8 +38,8 @@ def kept_in(folder):
     return glob.glob(folder + "/dump.rdb.kept-*")
 
 
-def follow(primary, replica):
-    assert primary.command("CONFIG", "SET", "repl-diskless-sync-delay", 0) == "OK"
+def follow(primary, replica, config="CONFIG"):
+    assert primary.command(config, "SET", "repl-diskless-sync-delay", 0) == "OK"
     assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
     harness.wait_for("a copy", lambda: replica.info("replication")["master_link_status"] == "up")
     harness.wait_for("it is online", lambda: "online" in primary.info("replication")["slave0"])
@@ -69,6 +71,7 @@ def all_is_replaced_and_kept(folder):
         with harness.Kvstash() as replica, server.connect() as waits, server.connect() as hears:
             follow(server, replica)
             hears.command("PSUBSCRIBE", "*")
+            assert server.command("CONFIG", "SET", "change-stream", "changes 0 * A 100") == "OK"
             waits.send("BLPOP", "new", "absent", 0)
             harness.wait_for("it waits", lambda: server.info("clients")["blocked_clients"] == "1")
             assert "1 function libraries, 1 search indexes" in tool(
@@ -178,17 +181,17 @@ def success_outlasts_a_power_cut(folder):
     backup = make_backup(folder, 1000)
     logs = "--appendonly", "yes", "--appendfsync", "always", "--no-appendfsync-on-rewrite", "yes"
     for options, command, relief in (
-        (logs, "BGREWRITEAOF", "CONFIG SET no-appendfsync-on-rewrite no"),
+        (logs, "BGREWRITEAOF", "hidden SET no-appendfsync-on-rewrite no"),
         ((), "BGSAVE", "BGSAVE CANCEL"),
     ):
-        with harness.Kvstash(*options, saves=True) as server:
+        with harness.Kvstash(*options, *HIDES_CONFIG, saves=True) as server:
             with stopped_midway(server, backup) as run:
-                assert server.command("CONFIG", "SET", "rdb-key-save-delay", 1000000) == "OK"
+                assert server.command("hidden", "SET", "rdb-key-save-delay", 1000000) == "OK"
                 assert "started" in server.command(command)
                 run.send_signal(signal.SIGCONT)
                 assert any("waiting for the disk" in line for line in run.stderr)
                 assert server.command("DBSIZE") == 1000
-                assert server.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
+                assert server.command("hidden", "SET", "rdb-key-save-delay", 0) == "OK"
                 assert isinstance(server.command(*relief.split()), str)
                 assert run.wait(harness.WAIT_S) == 0
             server.kill_everything()
@@ -197,10 +200,19 @@ def success_outlasts_a_power_cut(folder):
             assert server.command("DBSIZE") == 1000
             assert server.command("ACL", "SETUSER", "default", "-bgsave", "-waitaof") == "OK"
             assert "not on the disk" in tool("restore", server, backup, "--no-keep", status=1)
-    with harness.Kvstash("--appendonly", "yes", "--appendfsync", "no") as server:
+
+
+def the_tool_waits_for_no_disk_that_the_settings_leave_out(folder):
+    """Neither on the primary nor on its replica. A cache gets no snapshot."""
+    backup = make_backup(folder, 10)
+    never_syncs = "--appendonly", "yes", "--appendfsync", "no", *HIDES_CONFIG
+    with harness.Kvstash(*HIDES_CONFIG) as cache:
+        assert "disk" not in tool("restore", cache, backup, "--no-keep")
+        assert not os.path.exists(cache.dir + "/dump.rdb")
+    with harness.Kvstash(*never_syncs) as server, harness.Kvstash(*never_syncs) as replica:
+        follow(server, replica, config="hidden")
         assert "disk" not in tool("restore", server, backup, "--no-keep")
-    with harness.Kvstash("--rename-command", "CONFIG", "hidden", saves=True) as server:
-        assert "send it BGSAVE" in tool("restore", server, backup, "--no-keep")
+        assert server.command("DBSIZE") == 10
 
 
 def a_replica_that_hangs_does_not_stop_the_tool(folder):
@@ -231,12 +243,14 @@ def a_later_run_ends_an_earlier_one(folder):
 
 
 def a_run_outlives_the_idle_timeout(folder):
+    """It shows its progress too: without a terminal the first line is due after five seconds."""
     backup = make_backup(folder)
-    with harness.Kvstash("--timeout", "1") as server, stopped_midway(server, backup) as run:
+    with harness.Kvstash("--timeout", "6") as server, stopped_midway(server, backup) as run:
         with server.connect() as idle:
             idle.read_to_end()
         run.send_signal(signal.SIGCONT)
         assert run.wait(harness.WAIT_S) == 0, run.stderr.read()
+        assert re.search(r"^restore [\d.]+% .* keys$", run.stderr.read(), re.M)
         assert server.command("DBSIZE") == KEYS
 
 
@@ -404,6 +418,7 @@ def main():
         an_interrupted_restore_serves_nothing,
         the_log_ends_anywhere,
         success_outlasts_a_power_cut,
+        the_tool_waits_for_no_disk_that_the_settings_leave_out,
         a_replica_that_hangs_does_not_stop_the_tool,
         a_later_run_ends_an_earlier_one,
         a_run_outlives_the_idle_timeout,
