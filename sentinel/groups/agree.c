@@ -419,7 +419,8 @@ take_group(struct sentinel *s, const struct store_answer *a, const struct store_
     names_read(&g->record.others, json_object_get(value, "others"));
     endpoint_set(&g->record.leader, host, json_integer_value(json_object_get(value, "port")), true);
     snprintf(g->record.by, sizeof g->record.by, "%s", by);
-    snprintf(g->record.receipts, sizeof g->record.receipts, "%s", receipts);
+    if (strlen(receipts) < sizeof g->record.receipts) /* JSON would not take half a character */
+        snprintf(g->record.receipts, sizeof g->record.receipts, "%s", receipts);
     if (strlen(group) < sizeof g->record.group)
         snprintf(g->record.group, sizeof g->record.group, "%s", group);
     if (g->record.epoch > s->epoch) {

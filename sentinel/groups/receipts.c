@@ -42,15 +42,25 @@ has_own_data(const struct member *m)
     return m->orders.managed && m->orders.data != 0 && m->orders.backup == 0;
 }
 
+/* The record answers only for servers that may lead. A sentinel's file also names those that have
+ * left long ago, and the group would wait for them for ever. */
+static bool
+is_recorded_for(const struct member *m, uint64_t argument)
+{
+    const struct record *r = &m->group->record;
+    return (endpoint_is_same(&m->at, &r->leader) || member_is_in(r->members, m)) &&
+        has_receipt(r->receipts, argument);
+}
+
 /* A server that has the receipt for this backup, and has or may have data; NULL: there is none. */
 static const struct member *
 find_keeper(const struct member *restored)
 {
-    const struct group *g = restored->group;
-    const bool is_recorded = has_receipt(g->record.receipts, restored->orders.backup);
-    for (const struct member *m = NULL; (m = member_next(g, m));) {
-        const bool has_stated = has_receipt(m->receipts, restored->orders.backup);
-        if (member_is_unheard(m) ? has_stated || is_recorded : has_stated && has_own_data(m))
+    const uint64_t backup = restored->orders.backup;
+    for (const struct member *m = NULL; (m = member_next(restored->group, m));) {
+        const bool has_stated = has_receipt(m->receipts, backup);
+        if (member_is_unheard(m) ? has_stated || is_recorded_for(m, backup)
+                                 : has_stated && has_own_data(m))
             return m;
     }
     return NULL;

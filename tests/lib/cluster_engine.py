@@ -56,6 +56,13 @@ def read_item(directory, url, key):
     return value, int(item["mod_revision"]), int(answer["header"]["cluster_id"])
 
 
+def write(directory, url, key, value):
+    """As an operator does it, whatever the key holds now."""
+    item = {"key": "/kvstash/" + key, "value": json.dumps(value)}
+    question = {name: base64.b64encode(text.encode()).decode() for name, text in item.items()}
+    assert "header" in ask(directory, url, "/v3/kv/put", question)
+
+
 def read(directory, url, key):
     """The engine's value; None: there is none."""
     item = read_item(directory, url, key)

@@ -116,12 +116,16 @@ def start_with_new_disk(sentinel, new, other, backup):
     sentinel.start()
 
 
+def place_of_record(sentinel):
+    own = sentinel.folder() + sentinel.command("SENTINEL", "MYID").decode()
+    return own, "", "group/" + sentinels.NAME
+
+
 def lose_site_and_a_disk(sentinel, *group):
     """Returns the primary and its wiped replica, which are down. The sentinel has restarted."""
 
     def is_recorded():
-        own = sentinel.folder() + sentinel.command("SENTINEL", "MYID").decode()
-        record = cluster_engine.read(own, "", "group/" + sentinels.NAME)
+        record = cluster_engine.read(*place_of_record(sentinel))
         return record.get("receipts") and record["members"]
 
     harness.wait_for("the receipt and an heir in etcd", is_recorded)
@@ -191,6 +195,17 @@ def the_advice_works_if_the_primary_is_lost_for_good(folder):
         harness.wait_for("the value", lambda: replica.command("GET", "k") == b"first")
 
 
+def a_record_with_garbage_does_not_stop_the_sentinel(folder):
+    """Each failover writes the record again. Any limit cuts a character of one of the texts."""
+    with restored_group(make_backup(folder + "/b", "first")) as (a, b, sentinel):
+        write_and_stop(a, b)
+        place = place_of_record(sentinel)
+        for garbage in "\u00e4" * 1000, "a" + "\u00e4" * 1000:
+            record = {**cluster_engine.read(*place), "receipts": garbage, "by": "hand"}
+            cluster_engine.write(*place, record)
+            harness.wait_for("a failover", lambda: cluster_engine.read(*place)["by"] != "hand")
+
+
 def a_new_argument_counts(folder):
     """So does an earlier one, after the servers have run without it."""
     first, second = (make_backup(folder + "/" + name, name) for name in ("first", "second"))
@@ -224,6 +239,23 @@ def a_group_that_has_lost_all_disks_gets_the_backup(folder):
         expect_value(b"first", a, b)
 
 
+def it_does_not_wait_for_a_server_that_has_left(folder):
+    """Only the sentinel's file names that server. The replica returns during a failover."""
+    backup = make_backup(folder + "/b", "first")
+    with restored_group(backup) as (a, b, sentinel):
+        primary, replica = lose_site_and_a_disk(sentinel, a, b)
+        sentinel.kill()
+        wipe(primary)
+        with open(sentinel.file, "a", encoding="utf-8") as file:
+            left = sentinels.NAME, harness.silent_port()
+            file.write("sentinel known-replica %s 127.0.0.1 %d\n" % left)
+        sentinel.start()
+        replica.start(None, "--restore-from", backup)
+        expect_vain_failovers(sentinel)
+        primary.start(replica, "--restore-from", backup)
+        expect_value(b"first", a, b)
+
+
 def a_node_on_a_new_disk_does_not_replace_its_shard(folder):
     backup = make_backup(folder + "/b", "first")
     with cluster_nodes.started(3, lambda: Node("--appendonly", "yes")) as nodes:
@@ -253,9 +285,11 @@ def main():
         nor_has_it_on_a_replica,
         nor_after_a_restart_of_the_sentinel,
         the_advice_works_if_the_primary_is_lost_for_good,
+        a_record_with_garbage_does_not_stop_the_sentinel,
         a_new_argument_counts,
         a_new_argument_counts_if_the_primary_is_lost_for_good,
         a_group_that_has_lost_all_disks_gets_the_backup,
+        it_does_not_wait_for_a_server_that_has_left,
         a_node_on_a_new_disk_does_not_replace_its_shard,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
