@@ -162,13 +162,14 @@ has_loading(const struct group *g)
 /* A server that has lost the data of a group is not asked while another one may have them. It could not win by
  * what it has. But once it is told to hold it counts as managed, and if it is a new node of a cluster its own
  * agent then has it lead, with a token of its own: that would pass for the newest one.
- * Outside a cluster it takes writes until it holds, so it is asked if the failover waits for a load. */
+ * Outside a cluster it takes writes until it holds, so it is asked if the failover waits for a load,
+ * or for the server whose data its forgotten backup must not replace. */
 static bool
 is_left_out(const struct member *m)
 {
     const struct group *g = m->group;
     return lease_has_begun(g) && is_emptied(m) && RULE(LEFT_OUT) && has_rival_with_data(g, m) &&
-        (g->sentinel->node || !has_loading(g));
+        (g->sentinel->node || !(has_loading(g) || m->orders.is_forgotten));
 }
 
 /* Who is asked to hold: the group's servers that obey this engine, or may. Returns how many. */

@@ -205,7 +205,7 @@ seems_blank(const struct member *m)
     const struct group *g = m->group;
     const struct orders *o = &m->orders;
     return RULE(BLANK) && m == group_leading(g) && m->speaks && o->at_ms && orders_are_blank(o) &&
-        (g->sentinel->node ? lease_has_begun(g) : has_heir(g));
+        (g->sentinel->node ? lease_has_begun(g) : o->is_forgotten || has_heir(g));
 }
 
 bool

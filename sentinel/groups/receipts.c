@@ -42,27 +42,26 @@ has_own_data(const struct member *m)
     return m->orders.managed && m->orders.data != 0 && m->orders.backup == 0;
 }
 
-/* The record answers only for servers that may lead. A sentinel's file also names those that have
- * left long ago, and the group would wait for them for ever. */
+/* A silent server counts only if it may lead. A sentinel also knows servers that have left long
+ * ago, and the group would wait for them for ever. */
 static bool
-is_recorded_for(const struct member *m, uint64_t argument)
+keeps_receipt(const struct member *m, uint64_t argument)
 {
     const struct record *r = &m->group->record;
-    return (endpoint_is_same(&m->at, &r->leader) || member_is_in(r->members, m)) &&
-        has_receipt(r->receipts, argument);
+    const bool has_stated = has_receipt(m->receipts, argument);
+    if (!member_is_unheard(m))
+        return has_stated && has_own_data(m);
+    return (has_stated || has_receipt(r->receipts, argument)) &&
+        (endpoint_is_same(&m->at, &r->leader) || member_is_in(r->members, m));
 }
 
 /* A server that has the receipt for this backup, and has or may have data; NULL: there is none. */
 static const struct member *
 find_keeper(const struct member *restored)
 {
-    const uint64_t backup = restored->orders.backup;
-    for (const struct member *m = NULL; (m = member_next(restored->group, m));) {
-        const bool has_stated = has_receipt(m->receipts, backup);
-        if (member_is_unheard(m) ? has_stated || is_recorded_for(m, backup)
-                                 : has_stated && has_own_data(m))
+    for (const struct member *m = NULL; (m = member_next(restored->group, m));)
+        if (keeps_receipt(m, restored->orders.backup))
             return m;
-    }
     return NULL;
 }
 

@@ -4,8 +4,8 @@
  * used. So it loads the backup, whose token is higher than that of any data. But the other servers
  * keep a receipt for each argument with which a server of the group runs (memory.h), as the data of
  * a group that votes do (lib/format/restore_receipts.h). If a server with data has the receipt, the
- * one with the backup counts as empty for all rules of failovers. A receipt goes when no server runs
- * with its argument any more.
+ * one with the backup counts as empty, and does not lead: the group waits for the other one, if that
+ * may lead. A receipt goes when no server runs with its argument any more.
  *
  * A sentinel remembers the receipts of servers that are down. The group's record (agree.h) has a
  * copy of the leader's, for a sentinel that has restarted or lost its disk too. If a sentinel knows

@@ -35,8 +35,15 @@ def state_of(member):
     return {}
 
 
+def has_stored(member, receipts):
+    text = pathlib.Path(member.dir, "kvstash.token").read_text("ascii")
+    kept = [line for line in text.splitlines() if line.startswith("receipts ")]
+    return all(receipt in "".join(kept) for receipt in receipts)
+
+
 def settle(a, b):
-    """Returns the primary and its replica, once both keep the receipts of their arguments."""
+    """Returns the primary and its replica, once both keep the receipts of their arguments.
+    A replica that the sentinel does not manage yet would copy any primary after its restart."""
     found = []
 
     def is_settled(primary, replica):
@@ -47,8 +54,10 @@ def settle(a, b):
             states[0].get("lease_ms", "0") != "0"
             and follows(replica, primary)
             and states[1].get("data") == states[0]["leads"]
+            and states[1]["managed"] == "1"
             and all(len(state["members"].split()) == 2 for state in states)
             and all(set(state["receipts"].split()) == arguments for state in states)
+            and all(has_stored(member, arguments) for member in (primary, replica))
         )
 
     harness.wait_for("a primary and its replica", lambda: is_settled(a, b) or is_settled(b, a))
@@ -169,6 +178,26 @@ def nor_has_it_on_a_replica(folder):
         expect_value(b"new", a, b)
 
 
+def lose_disk_of_primary(sentinel, a, b, backup):
+    """Returns the primary, which runs with the backup and takes no writes, and its dead replica."""
+    primary, replica = write_and_stop(a, b)
+    wipe(primary)
+    primary.start(None, "--restore-from", backup)
+    expect_vain_failovers(sentinel)
+    harness.wait_for("it holds", lambda: state_of(primary).get("managed") == "1")
+    with contextlib.suppress(OSError, EOFError):  # a failover may close the connection
+        assert primary.command("SET", "k", "lost") != "OK"
+    return primary, replica
+
+
+def nor_if_the_replica_returns_late(folder):
+    backup = make_backup(folder + "/b", "first")
+    with restored_group(backup) as (a, b, sentinel):
+        primary, replica = lose_disk_of_primary(sentinel, a, b, backup)
+        replica.start(primary)
+        expect_value(b"new", a, b)
+
+
 def nor_after_a_restart_of_the_sentinel(folder):
     """The primary returns only after the sentinel has tried to replace it."""
     backup = make_backup(folder + "/b", "first")
@@ -180,19 +209,30 @@ def nor_after_a_restart_of_the_sentinel(folder):
         expect_value(b"new", a, b)
 
 
+def follow_advice(sentinel, member, backup):
+    harness.wait_for("the advice", lambda: "give its file a new name" in sentinel.log())
+    member.process.terminate()
+    assert member.process.wait(harness.STOP_S) == 0
+    wipe(member)
+    os.rename(backup, backup + "-renamed")
+    member.start(None, "--restore-from", backup + "-renamed")
+    harness.wait_for("a lease", lambda: state_of(member).get("lease_ms", "0") != "0")
+    harness.wait_for("the value", lambda: member.command("GET", "k") == b"first")
+
+
 def the_advice_works_if_the_primary_is_lost_for_good(folder):
     backup = make_backup(folder + "/b", "first")
     with restored_group(backup) as (a, b, sentinel):
         _, replica = lose_site_and_a_disk(sentinel, a, b)
         replica.start(None, "--restore-from", backup)
-        harness.wait_for("the advice", lambda: "give its file a new name" in sentinel.log())
-        replica.process.terminate()
-        assert replica.process.wait(harness.STOP_S) == 0
-        wipe(replica)
-        os.rename(backup, folder + "/renamed")
-        replica.start(None, "--restore-from", folder + "/renamed")
-        harness.wait_for("a lease", lambda: state_of(replica).get("lease_ms", "0") != "0")
-        harness.wait_for("the value", lambda: replica.command("GET", "k") == b"first")
+        follow_advice(sentinel, replica, backup)
+
+
+def and_if_the_replica_is_lost_for_good(folder):
+    backup = make_backup(folder + "/b", "first")
+    with restored_group(backup) as (a, b, sentinel):
+        primary, _ = lose_disk_of_primary(sentinel, a, b, backup)
+        follow_advice(sentinel, primary, backup)
 
 
 def a_record_with_garbage_does_not_stop_the_sentinel(folder):
@@ -283,8 +323,10 @@ def main():
     for case in (
         a_forgotten_argument_has_no_effect,
         nor_has_it_on_a_replica,
+        nor_if_the_replica_returns_late,
         nor_after_a_restart_of_the_sentinel,
         the_advice_works_if_the_primary_is_lost_for_good,
+        and_if_the_replica_is_lost_for_good,
         a_record_with_garbage_does_not_stop_the_sentinel,
         a_new_argument_counts,
         a_new_argument_counts_if_the_primary_is_lost_for_good,
