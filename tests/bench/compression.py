@@ -4,6 +4,7 @@ import dataclasses
 import pathlib
 import random
 import re
+import statistics
 from collections.abc import Iterable
 
 import compression_cache
@@ -13,8 +14,9 @@ import compression_times
 import manual
 import report
 import sample_values
+import spread
 
-# The manual has the times that compression raises by more than the noise of a short run.
+# The manual has the times that compression raises.
 COSTS = "GET of an idle key", "SET into a full cache", "load, elapsed"
 GOAL = 0.4  # of the memory without compression
 HAS_GOAL = re.compile("api|json|page|model")  # in the name of a kind
@@ -71,15 +73,28 @@ def cache(all_of: list[shared.Contender], halves: shared.Halves,
                   ["peak of real memory, MB", *(r.peak_bytes / MB for r in results)]])
 
 
+def times_note(halves: shared.Halves, kind: str) -> str:
+    return f"Microseconds for a key of {kind} ({mean_bytes(halves.measured[kind])} bytes):"
+
+
 def times(all_of: list[shared.Contender], halves: shared.Halves, kind: str,
-          total: int) -> list[str]:
-    if OPTIONS.writes_manual:  # the peers' times differ from ours by less than the noise
-        all_of = [shared.PLAIN, shared.COLD]
+          total: int) -> None:
     us = {c: compression_times.measure(c, halves, kind, total) for c in all_of}
-    shown = COSTS if OPTIONS.writes_manual else sorted(us[shared.COLD])
-    return table(f"Microseconds for a key of {kind} ({mean_bytes(halves.measured[kind])} bytes):",
-                 ["", *(c.name for c in all_of)],
-                 [[what, *(us[c].get(what) for c in all_of)] for what in shown])
+    table(times_note(halves, kind), ["", *(c.name for c in all_of)],
+          [[what, *(us[c].get(what) for c in all_of)] for what in sorted(us[shared.COLD])])
+
+
+def costs(halves: shared.Halves, kind: str, total: int) -> list[str]:
+    """The manual's times, from rounds that alternate between compression off and on."""
+    both = shared.PLAIN, shared.COLD
+    rounds = [[compression_times.measure(c, halves, kind, total) for c in both]
+              for _ in range(spread.ROUNDS)]
+    rows: list[Row] = []
+    for what in COSTS:
+        pairs = [(plain[what], cold[what]) for plain, cold in rounds]
+        ratio = spread.Ratio.of(cold / plain for plain, cold in pairs)
+        rows.append([what, *map(statistics.median, zip(*pairs)), str(ratio)])
+    return table(times_note(halves, kind), ["", *(c.name for c in both), "ratio"], rows)
 
 
 def run(out: report.Report, short: bool) -> None:
@@ -99,7 +114,10 @@ def run(out: report.Report, short: bool) -> None:
     if strings and out.wants("TIMES"):
         first, largest = next(iter(strings)), max(strings, key=lambda k: mean_bytes(strings[k]))
         for kind in dict.fromkeys([first, largest]):
-            lines += times(all_of, halves, kind, total)
+            if OPTIONS.writes_manual:
+                lines += costs(halves, kind, total)
+            else:
+                times(all_of, halves, kind, total)
     print()
     out.compared_with("without compression")
     if OPTIONS.writes_manual:
