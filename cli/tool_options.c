@@ -90,6 +90,7 @@ static const struct flag import_rows[] = {
     { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0,
       "Send each key to its primary in the server's cluster, and functions to all primaries with slots" },
     FILTER_ROWS,
+    { "slots", 0, FLAG_TEXT, FIELD(slots), "ranges", NULL, 0, 0, "Only keys of these slots of a cluster, such as 0-5460,7000, and all functions" },
     { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands" },
     { "state", 0, FLAG_TEXT, FIELD(state), "file", NULL, 0, 0,
       "File that records progress for --resume; by default FILE.import-state" },

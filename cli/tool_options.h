@@ -20,6 +20,7 @@ struct tool_options {
     const char *file; /* named by a flag instead of an operand */
     int64_t scan_count, pipeline, sample;
     bool replace, skip_existing, resume, commands;
+    const char *slots;           /* import */
     bool dry_run;                /* delete */
     int64_t database;            /* delete; at.database is 0 for all tools */
     const char *keep;            /* restore: the file for the former data */

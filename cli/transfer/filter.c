@@ -172,8 +172,8 @@ filter_takes(const struct filter *f, const struct item *item)
         return filter_takes_db(f, item->db) && filter_takes_key(f, item->key.data, item->key.len) && takes_type(f, item->form);
     case ITEM_FUNCTION:
         return !filter_wants_keys(f) && !f->db.given;
-    case ITEM_INDEX:
-        return !filter_wants_keys(f) && filter_takes_db(f, item->db);
+    case ITEM_INDEX: /* a shard has its own functions, but gets its indexes from the cluster */
+        return !filter_wants_keys(f) && f->slots == NULL && filter_takes_db(f, item->db);
     case ITEM_COMMAND: /* a transaction may lie in several databases */
         return filter_is_bracket(item) || takes_command(f, item);
     }

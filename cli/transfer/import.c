@@ -21,6 +21,7 @@
 #include "cli/plain.h"
 #include "cli/transfer/source.h"
 #include "lib/base/keyslot.h"
+#include "lib/base/slot_set.h"
 #include "lib/format/rdb_module.h"
 #include "lib/format/restore_mark.h"
 #include "lib/format/restore_receipts.h"
@@ -34,6 +35,7 @@ struct import {
     const char *path;
     char rejects[PATH_MAX];
     struct filter filter;
+    struct slot_set slots; /* of --slots; the filter points here */
     struct source *source;
     struct import_state state;
     struct import_pipe pipe;
@@ -78,7 +80,7 @@ take_command(struct import *m, const struct item *item, const char **why)
         *why = "an append-only file cannot be filtered by type: omit --type, or load the file into a server and export from there";
         return false;
     }
-    if (!filter_wants_names(&m->filter) || filter_is_bracket(item))
+    if ((!filter_wants_names(&m->filter) && m->filter.slots == NULL) || filter_is_bracket(item))
         return import_pipe_put(&m->pipe, item);
     switch (command_filter_match(&m->commands, &address, &m->filter, item)) {
     case COMMAND_FILTER_TAKEN:
@@ -279,6 +281,11 @@ import_main(const struct tool_options *o, int count, char **paths)
         plain_printf(stderr, "kvstash-cli import: %s\n", error);
         return EXIT_USAGE;
     }
+    if (o->slots != NULL && !slot_set_read(&m.slots, o->slots, strlen(o->slots))) {
+        plain_printf(stderr, "kvstash-cli import: --slots is '%.60s': must be slots and ranges, such as 0-5460,7000\n", o->slots);
+        return EXIT_USAGE;
+    }
+    m.filter.slots = o->slots != NULL ? &m.slots : NULL;
     const char *file = paths[0];
     if (strcmp(file, "-") == 0) {
         m.path = "standard-input"; /* names the files beside it */

@@ -127,6 +127,21 @@ def beyond_filter(server, top):
     assert get(server, 6, "x") == b"5" and get(server, 3, "x") is None, told
 
 
+def only_some_slots(server, top):
+    """The keys a, b and c are in the slots 15495, 3300 and 7365. A snapshot and a log give the same keys, and no search index."""
+    snapshot, log = os.path.join(top, "slots.rdb"), os.path.join(top, "slots.aof")
+    writes = [["SET", key, key] for key in "abc"]
+    write_log(log, writes)
+    fresh(server, *writes, ["FT.CREATE", "index", "SCHEMA", "f", "TEXT"])
+    run(server, "snapshot", snapshot)
+    for path in snapshot, log:
+        fresh(server)
+        run(server, "import", "--slots", "0-5460,15495", path)
+        assert sorted(server.command("KEYS", "*")) == [b"a", b"b"] and server.command("FT._LIST") == [], path
+    for wrong in "", "16384", "5-x":
+        assert "must be slots and ranges" in run(server, "import", "--slots", wrong, log, status=2)
+
+
 def forms_of_text(server, top):
     """JSON lines as Windows's programs save them: UTF-16 is read, a code page is told from UTF-8 by its line."""
     path = os.path.join(top, "text.json")
@@ -373,6 +388,8 @@ def main():
         cluster(top)
         idle_connection(top)
         transactions_in_their_place(top)
+        with harness.Kvstash(workers=1) as own:
+            only_some_slots(own, top)
 
 
 harness.run(main)
