@@ -105,13 +105,16 @@ lease_beat(struct group *g, const struct store_answer *a, const struct store_ite
     names_read(&g->beat.linked, json_object_get(value, "linked"));
 }
 
+/* The keys of a stranger at a lost node's address are not the group's. If they counted, an empty
+ * leader would seem to have lost its data, and no server could lead. */
 bool
 lease_begins(const struct group *g)
 {
+    const struct node_hooks *hooks = g->sentinel->hooks;
     if (g->beat.revision && !g->beat.begins)
         return false;
     for (const struct member *m = g->followers; m; m = m->next)
-        if (m->orders.complete)
+        if (m->orders.complete && !(hooks && hooks->is_strange(m)))
             return false;
     return true;
 }

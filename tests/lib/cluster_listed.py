@@ -56,7 +56,7 @@ class ListedCluster(contextlib.ExitStack):
             node.end()  # all at once: an engine needs two seconds for that
         return super().__exit__(*failure)
 
-    def start(self, place):
+    def start(self, place, *options):
         """A node with an empty directory. At even places it has its predecessor's address, as on a
         machine; at odd ones another, as in a pod."""
         listed = " ".join("127.0.0.1@%d" % bus for bus in self.buses)
@@ -64,6 +64,7 @@ class ListedCluster(contextlib.ExitStack):
             self.buses[place],
             *("--cluster-members", listed, "--cluster-replicas", self.replicas),
             *("--failure-domain", self.domains[place]),
+            *options,
         )
         if place in self.places and place % 2 == 0:
             node.port = self.places[place].port

@@ -73,10 +73,18 @@ seek_cluster(struct sentinel *s)
 {
     const struct listed *l = s->node->listed;
     enum listed_state states[NODE_LIST_MAX];
-    for (unsigned i = 0; i < l->list.count; i++)
+    bool cluster_exists = false;
+    for (unsigned i = 0; i < l->list.count; i++) {
         states[i] = listed_state_of(s, i);
+        cluster_exists |= states[i] == LISTED_IN_CLUSTER;
+    }
     struct formation_step step = formation_next(states, l->list.count, (unsigned)l->self);
-    if (step.action == FORMATION_WAIT) {
+    if (step.action == FORMATION_WAIT && cluster_exists && states[l->self] == LISTED_HAS_KEYS) {
+        listed_tell(s,
+            "this node has keys, so it does not join the cluster of cluster-members: save them "
+            "with kvstash-cli snapshot, then run FLUSHALL. If its shard has lost all other copies, "
+            "load them afterwards with kvstash-cli import --slots");
+    } else if (step.action == FORMATION_WAIT) {
         tell_delay(s, step.node, states[step.node]);
     } else if (step.action == FORMATION_FOUND) {
         found_cluster(s);

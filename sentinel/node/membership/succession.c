@@ -96,7 +96,8 @@ succeed(struct sentinel *s, struct roster *r, const struct roster_node *of, stru
     } else if (step == SUCCESSION_TAKE_SLOTS) {
         if (roster_count_slots(r, old.group) > 0)
             log_warning("this node replaces the node %s of the same name. All nodes of that shard "
-                        "have lost their data directories, so its %u slots start empty",
+                        "have lost their data directories, so its %u slots start empty. To load a "
+                        "backup into them, run kvstash-cli import --slots",
                 old.id, roster_count_slots(r, old.group));
         take_slots(s, r, old.group);
         xassert(roster_count_slots(r, old.group) == 0);

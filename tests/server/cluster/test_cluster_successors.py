@@ -3,14 +3,17 @@
 cluster-members, and the engine's members follow the masters into different failure domains."""
 import os
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_listed  # noqa: E402
 import harness  # noqa: E402
+from restoring import tool  # noqa: E402
 
 DOMAINS = "aabbcc"
 KEYS = ["key%d" % i for i in range(100)]
+LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
 
 
 def missing_keys(nodes):
@@ -96,12 +99,53 @@ def a_node_finds_members_that_have_all_moved(nodes):
     nodes.wait_ready()
 
 
-def a_lost_shard_begins_empty(nodes):
-    """Its first successor waits as long as the other node may return with the keys."""
+def choose_shard(nodes):
+    """One that etcd can do without: its places, the master's first, and its slots."""
     members = wait_for_best_members(nodes)
     shard = next(s for s in nodes.shards() if len(s) == 2 and len(s & members) < 2)
-    master, replica = sorted(shard, key=lambda place: not nodes.places[place].leads())
-    slots = nodes.places[master].slots()
+    places = sorted(shard, key=lambda place: not nodes.places[place].leads())
+    return places, nodes.places[places[0]].slots()
+
+
+def a_lost_shard_gets_its_backup(nodes):
+    """A node with the backup answers at a lost node's address, and the other one starts empty.
+    The operator does what their logs advise. A key that another shard has deleted stays away."""
+    places, slots = choose_shard(nodes)
+    at_old_address, other = sorted(places, key=lambda place: place % 2)
+    assert at_old_address % 2 == 0
+    client, master = cluster.Client(nodes.nodes), nodes.places[places[0]]
+    deleted = next(key for key in KEYS if cluster.slot_of(key) not in slots)
+    assert master.ask("FUNCTION", "LOAD", LIBRARY) == b"lib"
+    with tempfile.TemporaryDirectory() as folder:
+        tool("snapshot", master, "--cluster", folder + "/backup.rdb")
+        harness.wait_for("a deletion", lambda: client.ask("DEL", deleted) in (0, 1))
+        client.close()
+        for place in places:
+            nodes.places[place].lose()
+        restored = nodes.start(at_old_address, "--restore-from", folder + "/backup.rdb")
+        harness.wait_for("the advice", lambda: "then run FLUSHALL" in restored.read_log())
+        empty = nodes.start(other)
+        harness.wait_for(
+            "its lease", lambda: int(empty.info("replication").get("sentinel_lease_ms", 0)) > 0
+        )
+        assert "run kvstash-cli import --slots" in empty.read_log()
+        tool("snapshot", restored, folder + "/saved.rdb")
+        assert restored.ask("FLUSHALL") == "OK"
+        nodes.wait_ready()
+        ranges = "%d-%d" % (min(slots), max(slots))
+        master = empty if empty.leads() else restored
+        tool("import", master, "--skip-existing", "--slots", ranges, folder + "/saved.rdb")
+    assert set(places) in nodes.shards() and missing_keys(nodes) == {deleted}
+    assert master.ask("FCALL", "one", 0) == 1
+    client = cluster.Client(nodes.nodes)
+    harness.wait_for("a write", lambda: client.ask("SET", deleted, deleted) == "OK")
+    client.close()
+
+
+def a_lost_shard_begins_empty(nodes):
+    """Its first successor waits as long as the other node may return with the keys."""
+    (master, replica), slots = choose_shard(nodes)
+    shard = {master, replica}
     for place in shard:
         nodes.places[place].lose()
     first = nodes.start(master)
@@ -120,6 +164,7 @@ def main():
             shards_and_members_are_spread,
             all_directories_are_lost_in_turn,
             a_killed_master_is_replaced,
+            a_lost_shard_gets_its_backup,
             a_lost_shard_begins_empty,
             a_node_finds_members_that_have_all_moved,
         ):
