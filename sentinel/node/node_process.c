@@ -13,6 +13,7 @@
 #include "sentinel/node/membership/discovery.h"
 #include "sentinel/node/slots/drain.h"
 #include "sentinel/node/slots/emptied.h"
+#include "lib/base/log/log.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/node/facts.h"
 #include "sentinel/node/membership/founding.h"
@@ -207,6 +208,17 @@ node_open(struct sentinel *s)
     listed_open(s);
 }
 
+/* The other members reach a member through the ID of the node that added it. */
+static void
+warn_of_former_member(const struct sentinel *s)
+{
+    const struct engine *e = engine_of(s);
+    if (e->member && strcmp(e->etcd.name, s->id) != 0)
+        log_warning("this node has a new ID, but the etcd member of the node %s: stop the server, "
+                    "and put that node's %s back, or else delete %s",
+            e->etcd.name, s->node->map_file, e->etcd.dir);
+}
+
 void
 node_start(struct sentinel *s)
 {
@@ -226,6 +238,7 @@ node_start(struct sentinel *s)
     discovery_open(s);
     away_open(s);
     tasks_open(s);
+    warn_of_former_member(s);
     if (engine_of(s)->store)
         n->state = NODE_JOINS;
     else

@@ -81,10 +81,29 @@ def a_snapshot_keeps_the_rules(nodes, client, path):
     assert "is moving" in cli(first, "snapshot", "--cluster", path, status=1)
 
 
+def a_node_asks_for_its_lost_map(nodes):
+    """With a new ID it cannot use its member of etcd, and would wait in vain."""
+    harness.wait_for("each node has a member", lambda: nodes.engine_members() == {0, 1, 2})
+    node = nodes.nodes[1]
+    own, path = node.id(), os.path.join(node.dir, "nodes.conf")
+    node.stop()
+    os.rename(path, path + ".away")
+    node.start()
+    advice = "the node %s: stop the server, and put that node's" % own
+    harness.wait_for("the advice", lambda: advice in node.read_log())
+    node.stop()
+    os.rename(path + ".away", path)
+    warnings = node.read_log().count(advice)
+    node.start()
+    nodes.wait_ready()
+    assert node.id() == own and node.read_log().count(advice) == warnings
+
+
 def main():
     with cluster_listed.ListedCluster(3, replicas=0) as nodes:
         harness.case(nodes_wait_for_each_other, nodes)
         harness.case(a_backup_has_all_primaries, nodes)
+        harness.case(a_node_asks_for_its_lost_map, nodes)
 
 
 harness.run(main)
