@@ -63,6 +63,15 @@ take_run(struct cmd *c, uint64_t run, bool only_if_idle)
     return takes;
 }
 
+/* A request of the tool holds a whole value, which may exceed maxmemory-clients. The loss of any
+ * of its connections would leave the data incomplete. */
+static void
+spare_client(struct cmd *c)
+{
+    c->session->flags |= SESSION_NO_EVICT;
+    clients_update(c->engine, c->session);
+}
+
 static void
 restore_begin(struct cmd *c, bool only_if_idle)
 {
@@ -78,6 +87,7 @@ restore_begin(struct cmd *c, bool only_if_idle)
             cmd_error(c, "TRYAGAIN Another restore is running");
             return;
         }
+        spare_client(c);
         if (c->engine->cluster) /* a replica without the mark would bring old data back */
             cmd_self_await_replicas(c);
         log_notice("a restore begins: other clients get LOADING");
@@ -111,12 +121,14 @@ restore_join(struct cmd *c)
     if (is_current && i < RESTORING_CLIENTS)
         atomic_store(&r->client[i], c->session->id);
     config_leave(c->engine);
-    if (!is_current)
+    if (!is_current) {
         refuse_stranger(c);
-    else if (i == RESTORING_CLIENTS)
+    } else if (i == RESTORING_CLIENTS) {
         cmd_error(c, "ERR A restore can have at most %u connections", RESTORING_CLIENTS);
-    else
+    } else {
+        spare_client(c);
         resp_out_ok(c->out);
+    }
 }
 
 /* ---- data ------------------------------------------------------------------------------------ */

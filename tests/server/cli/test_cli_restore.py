@@ -8,6 +8,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import random
 import re
 import shutil
 import signal
@@ -254,6 +255,15 @@ def a_run_outlives_the_idle_timeout(folder):
         assert server.command("DBSIZE") == KEYS
 
 
+def a_value_may_exceed_the_memory_of_clients(folder):
+    with harness.Kvstash("--maxmemory-clients", "1mb") as server, server.connect() as c:
+        for _ in range(30):
+            c.command("RPUSH", "list", random.randbytes(100000))
+        tool("snapshot", server, folder + "/b.rdb")
+        tool("restore", server, folder + "/b.rdb")
+        assert server.command("LLEN", "list") == 30
+
+
 def a_tool_that_dies_before_the_mark_changes_nothing(_):
     with harness.Kvstash() as server:
         server.command("SET", "k", "old")
@@ -422,6 +432,7 @@ def main():
         a_replica_that_hangs_does_not_stop_the_tool,
         a_later_run_ends_an_earlier_one,
         a_run_outlives_the_idle_timeout,
+        a_value_may_exceed_the_memory_of_clients,
         a_tool_that_dies_before_the_mark_changes_nothing,
         a_connection_that_ends_with_its_worker_lets_clients_in,
         refusals_change_nothing,
