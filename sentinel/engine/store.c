@@ -312,6 +312,9 @@ end_call(void *call, long status, const json_t *answer, const char *why)
     struct call *c = call;
     if (status != 200 && !c->url && c->store->at == c->at)
         c->store->at++; /* perhaps another member knows more */
+    /* A restored etcd does not refuse a token that is newer than its log: it waits for that entry. */
+    if (status == 0 && !c->url && c->store->login)
+        http_authorize(c->store->http, NULL);
     c->done(c->arg, status, answer, explain(why));
     json_decref(c->question);
     free(c->path);

@@ -114,7 +114,8 @@ cmd_can_change(const struct group *g, char text[CKQUORUM_TEXT])
             few ? "Not enough available Sentinels to reach the specified quorum for this master"
                 : "",
             few && alone ? ". " : "",
-            alone ? "Not enough available Sentinels to reach the majority and authorize a failover"
+            alone ? "Not enough available Sentinels to reach the majority and authorize a "
+                    "failover, or etcd does not answer: see the log"
                   : "",
             good ? "" : ". ", why); /* sentinels meet at the servers */
     bool can = !few && !alone && good;

@@ -14,7 +14,7 @@ import threading
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import exporting  # noqa: E402
 import harness  # noqa: E402
-from own_sentinels import Pod, wait_until_ready  # noqa: E402
+from own_sentinels import NAME, Pod, wait_until_ready  # noqa: E402
 from replica_group import vote  # noqa: E402
 from sentinels import Etcd  # noqa: E402
 
@@ -131,6 +131,24 @@ def with_a_user(etcd):
         assert "s3cret" not in pod.log()
 
 
+def with_a_shorter_log(etcd):
+    """As after a restore, the sentinel's token names an entry that etcd's log has not reached."""
+    etcd.ask("kv/deleterange", **KEYS)  # the previous group had the same name
+    for _ in range(200):
+        etcd.ask("kv/put", key="eA==")
+    with started([etcd.port], *LOGIN) as pod:
+        wait_until_ready(pod)
+        etcd.end()
+        harness.wait_for(
+            "the cause", lambda: "etcd does not answer" in str(pod.sentinel("CKQUORUM", NAME))
+        )
+        etcd.headers = {}
+        etcd.start()
+        etcd.enable_users()
+        before = etcd.revision()
+        harness.wait_for("two heartbeats", lambda: etcd.revision() > before + 1)
+
+
 def with_newer_members(etcd):
     etcd.ask("kv/deleterange", **KEYS)  # the previous group had the same name
     page = harness.free_port()
@@ -150,6 +168,7 @@ def main():
         etcd.enable_users()
         harness.case(without_a_user, etcd)
         harness.case(with_a_user, etcd)
+        harness.case(with_a_shorter_log, etcd)
         harness.case(with_newer_members, etcd)
     finally:
         etcd.end()
