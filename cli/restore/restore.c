@@ -14,7 +14,7 @@
 #include "cli/restore/restore_check.h"
 #include "cli/restore/restore_disks.h"
 #include "cli/restore/restore_keep.h"
-#include "cli/transfer/import_pipe.h"
+#include "cli/transfer/import_request.h"
 #include "lib/base/xassert.h"
 
 enum { EXIT_USAGE = 2 };
@@ -157,15 +157,26 @@ send_dictionary(struct restore *r)
     return true;
 }
 
+/* Before the deletion, because the server may have no room for more clients. */
 static bool
-import_file(struct restore *r)
+connect_import(struct restore *r, struct import_pipe *pipe, struct import_state *state)
+{
+    struct restore_servers *s = &r->servers;
+    bool ok = import_pipe_begin(pipe, &r->joined, state, NULL);
+    for (unsigned i = 0; ok && i < pipe->links.count; i++)
+        if (s->primaries || (s->links_needed >> i & 1) != 0)
+            ok = import_request_link(pipe, i) != NULL;
+    return ok || restore_servers_fail(s, "%s", pipe->error);
+}
+
+static bool
+clear_and_import(struct restore *r)
 {
     struct restore_servers *s = &r->servers;
     struct import_state state = {.fingerprint = r->loaded->fingerprint};
     struct import_pipe pipe;
-    bool ok = import_pipe_begin(&pipe, &r->joined, &state, NULL) ||
-        restore_servers_fail(s, "%s", pipe.error);
-    ok = ok && send_items(r, &pipe);
+    const bool ok = connect_import(r, &pipe, &state) && mark_all(r) && step_on_all(r, "CLEAR") &&
+        drop_indexes(s) && send_dictionary(r) && send_items(r, &pipe);
     r->counts = pipe.counts;
     import_pipe_end(&pipe);
     if (!ok || r->counts.rejected == 0)
@@ -224,8 +235,7 @@ replace_data(struct restore *r, const struct tool_options *o)
     struct restore_servers *s = &r->servers;
     return open_file(r) && restore_servers_open(s, o) &&
         (r->condition ? begin_if_due(r, o) : check_and_begin(r, o)) &&
-        restore_servers_are_current(s) && mark_all(r) && step_on_all(r, "CLEAR") &&
-        drop_indexes(s) && send_dictionary(r) && import_file(r) && restore_servers_are_current(s) &&
+        restore_servers_are_current(s) && clear_and_import(r) && restore_servers_are_current(s) &&
         (r->condition ? restore_servers_tell_receipt(s, "END", &r->condition->receipt)
                       : step_on_all(r, "END"));
 }

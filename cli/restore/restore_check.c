@@ -11,7 +11,9 @@
 
 #include "cli/interrupt.h"
 #include "cli/plain.h"
+#include "cli/restore/restore_requests.h"
 #include "cli/transfer/import.h"
+#include "cli/transfer/import_links.h"
 #include "lib/base/keyslot.h"
 #include "lib/format/restore_mark.h"
 
@@ -25,6 +27,7 @@ struct contents {
     const struct buf *dictionary;
     uint64_t last_db;
     struct rdb_scratch scratch;
+    struct restore_requests requests;
 };
 
 /* ---- the file -------------------------------------------------------------------------------- */
@@ -49,8 +52,12 @@ count_item(struct restore_servers *s, struct contents *c, const struct item *ite
     if (item->kind == ITEM_FUNCTION && restore_mark_is_code(item->value.data, item->value.len))
         return restore_servers_fail(
             s, "%s was saved during another restore and is incomplete: use another backup", path);
-    if (item->kind != ITEM_FUNCTION && item->db > c->last_db)
-        c->last_db = item->db;
+    if (!restore_requests_add(&c->requests, s, item))
+        return false;
+    if (item->kind != ITEM_FUNCTION) {
+        c->last_db = MAX(c->last_db, item->db);
+        s->links_needed |= 1u << item->db % IMPORT_LINKS_MAX;
+    }
     if (item->kind != ITEM_KEY)
         return true;
     if (s->primaries && import_splits_rule(item))
@@ -203,7 +210,7 @@ check_server(struct restore_servers *s, const struct tool_options *o, unsigned p
         (o->ignore_memory ||
             check_memory(s, server, info, least_bytes(s, primary, c), o->members != NULL)) &&
         check_databases(s, server, c->last_db) && check_not_own_file(s, server, path) &&
-        check_replicas(s, server, info);
+        restore_requests_are_allowed(&c->requests, s, server) && check_replicas(s, server, info);
     resp_value_destroy(info);
     return ok;
 }
@@ -216,9 +223,11 @@ restore_check(
         .bytes = calloc(s->count, sizeof *c.bytes), .dictionary = &file->dictionary};
     if (!c.bytes)
         return restore_servers_fail(s, "out of memory");
+    restore_requests_begin(&c.requests, s);
     bool ok = read_file(s, &c, file, path, o->quiet);
     for (unsigned i = 0; i < s->count && ok; i++)
         ok = check_server(s, o, i, &c, path);
+    restore_requests_end(&c.requests);
     rdb_scratch_free(&c.scratch);
     free(c.bytes);
     return ok;

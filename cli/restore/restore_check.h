@@ -1,8 +1,9 @@
 /* restore_check.h - what can be known before a restore changes anything.
  *
  * The file is read to its end. Each primary must know the restore's commands, let this user write
- * any key, and have the file's databases and the memory for its keys. The memory is a low estimate,
- * so that a full server accepts its own backup. Replicas that answer must know the mark.
+ * any key, accept each request (restore_requests.h), and have the file's databases and the memory
+ * for its keys. The memory is a low estimate, so that a full server accepts its own backup.
+ * Replicas that answer must know the mark.
  *
  * Process: kvstash-cli. Fails: false, with a sentence in s->error.
  */

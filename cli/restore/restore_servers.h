@@ -29,6 +29,7 @@ struct restore_servers {
     struct primaries *primaries; /* NULL: there is no cluster */
     struct restore_server *all;
     unsigned count;
+    uint32_t links_needed;    /* without a cluster: a bit for each of the import's connections */
     char host[LINK_HOST_MAX]; /* of the primary that a replica has named */
     char kept[PATH_MAX];      /* the file with the former data; "": there is none */
     char error[RESTORE_ERROR_MAX];

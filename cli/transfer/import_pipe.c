@@ -362,15 +362,21 @@ put_key(struct import_pipe *p, const struct item *item)
     return field_times_in(item->form) ? put_timed(p, item) : put_value(p, item);
 }
 
+bool
+import_pipe_skips(const struct item *item)
+{
+    struct restore_receipts receipts;
+    return item->kind == ITEM_FUNCTION && (restore_receipts_read(&receipts, item->value.data, item->value.len) ||
+                                           user_list_is_library((struct user_text){item->value.data, item->value.len}));
+}
+
 static bool
 put_function(struct import_pipe *p, const struct item *item)
 {
     struct import_open open = { .purpose = IMPORT_FUNCTION, .place = item->place };
     struct resp_arg word[4] = { import_text("FUNCTION"), import_text("LOAD"), import_text("REPLACE") };
-    struct restore_receipts receipts;
-    if (restore_receipts_read(&receipts, item->value.data, item->value.len) ||
-        user_list_is_library((struct user_text){item->value.data, item->value.len}))
-        return true; /* they belong to the servers that wrote the file */
+    if (import_pipe_skips(item))
+        return true;
     int argc = p->o->replace ? 4 : 3;
     word[argc - 1] = item->value;
     bool ok = !p->after_keys || import_pipe_drain(p);

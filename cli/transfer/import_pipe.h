@@ -92,6 +92,8 @@ struct import_pipe {
 
 /* Connects. False with p->error. */
 bool import_pipe_begin(struct import_pipe *p, const struct tool_options *o, struct import_state *state, const char *rejects_path);
+/* Is it a library with receipts or users? Those belong to the servers that wrote the file, and are not sent. */
+bool import_pipe_skips(const struct item *item);
 /* False with p->error: the import is over. */
 bool import_pipe_put(struct import_pipe *p, const struct item *item);
 /* Something of the source that cannot be read. */

@@ -319,6 +319,37 @@ def refusals_change_nothing(folder):
         assert not kept_in(folder)
 
 
+def what_the_server_would_refuse_is_found_before_the_deletion(folder):
+    def refused(words, *arguments):
+        said = tool("restore", server, backup, "--no-keep", *arguments, status=1)
+        assert words in said and "nothing was changed" in said, said
+        harness.wait_for("the old data", lambda: c.command("KEYS", "*") == [b"old"])
+
+    backup, long = folder + "/backup.rdb", random.randbytes(3 << 19)
+    with harness.Kvstash(workers=1) as source, source.connect() as c:
+        fill(source, "new")
+        c.command("RPUSH", "list", *(random.randbytes(300_000) for _ in range(12)), long)
+        for db in 2, 3, 4:
+            c.pipeline([("SELECT", db), ("SET", "key", db)])
+        tool("snapshot", source, backup)
+        expected = digest(source)
+    with harness.Kvstash(workers=1) as server, server.connect() as c:
+        c.command("SET", "old", 1)
+        for rule in "-function", "-ft.create":
+            assert c.command("ACL", "SETUSER", "u", "on", ">p", "~*", "+@all", rule) == "OK"
+            refused("NOPERM", "--user", "u", "--pass", "p")
+        for name, low, usual, words in (
+            ("maxclients", 5, 100, "max number of clients"),
+            ("client-query-buffer-limit", "2mb", "2mb", "'list' is too long for one request"),
+            ("proto-max-bulk-len", "1mb", "2mb", f"raise proto-max-bulk-len above {len(long)}"),
+        ):
+            assert c.command("CONFIG", "SET", name, low) == "OK"
+            refused(words)
+            assert c.command("CONFIG", "SET", name, usual) == "OK"
+        tool("restore", server, backup, "--no-keep")  # the list arrives in pieces
+        assert digest(server) == expected
+
+
 def a_full_server_takes_its_own_backup(folder):
     for policy in "noeviction", "allkeys-lru":
         options = "--maxmemory", "12mb", "--maxmemory-policy", policy
@@ -436,6 +467,7 @@ def main():
         a_tool_that_dies_before_the_mark_changes_nothing,
         a_connection_that_ends_with_its_worker_lets_clients_in,
         refusals_change_nothing,
+        what_the_server_would_refuse_is_found_before_the_deletion,
         a_full_server_takes_its_own_backup,
         a_full_region_takes_its_own_backup,
         keys_that_do_not_fit_after_all_leave_the_former_data,
