@@ -219,7 +219,7 @@ end(struct import *m, const char *why)
     if (why != NULL)
         plain_printf(stderr, "kvstash-cli: %s\nkvstash-cli: the import is not complete; %s\n", why, m->pipe.refused && m->pipe.counts.commands > 0
                      ? "commands after the refused one may have been run already: empty the server and start again"
-                     : "run `kvstash-cli import --resume` with the same file to continue");
+                     : "run `kvstash-cli import --resume` with the same file and filters to continue");
     tell(m);
     bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules == 0 && m->source->warning[0] == '\0';
     return complete ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -138,6 +138,12 @@ def only_some_slots(server, top):
         fresh(server)
         run(server, "import", "--slots", "0-5460,15495", path)
         assert sorted(server.command("KEYS", "*")) == [b"a", b"b"] and server.command("FT._LIST") == [], path
+    fresh(server)
+    server.command("CONFIG", "SET", "maxmemory", "1")
+    assert "the same file and filters" in run(server, "import", "--slots", "0-5460,15495", snapshot, status=1)
+    server.command("CONFIG", "SET", "maxmemory", "0")
+    run(server, "import", "--resume", "--slots", "0-5460,15495", snapshot)
+    assert sorted(server.command("KEYS", "*")) == [b"a", b"b"]
     for wrong in "", "16384", "5-x":
         assert "must be slots and ranges" in run(server, "import", "--slots", wrong, log, status=2)
 
