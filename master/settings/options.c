@@ -14,6 +14,7 @@
 
 #include "master/settings/directives.h"
 #include "runtime/config/param.h"
+#include "runtime/config/param_doubt.h"
 
 const struct option_row option_rows[] = {
     [OPTION_CONFIG] = {"config", 'c', "FILE", "Read the configuration from FILE, which may be a redis.conf; the same as FILE alone. \"-\" is standard input.", -1},
@@ -357,7 +358,7 @@ options_help(void)
     }
     puts("\nparameters, each an option --NAME VALUE (see kvstash.conf(5)):");
     for (int i = 0; i < PARAM_COUNT; i++) {
-        if (params[i].flags & (PARAM_HIDDEN | PARAM_IDLE))
+        if ((params[i].flags & PARAM_HIDDEN) || ((params[i].flags & PARAM_IDLE) && !param_partial_effect(i)))
             continue;
         printf("  --%s (%s)\n", params[i].name, shown_default(&params[i]));
     }
