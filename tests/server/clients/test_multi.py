@@ -74,12 +74,14 @@ def queue_is_charged(server, clients):
     c.pipeline([["MULTI"]] + [["SET", "k", "x" * 1000]] * 100)
 
     def told():
+        """The count is current at once, but the memory may be that of an earlier look."""
         lines = clients[1].command("CLIENT", "LIST").decode().splitlines()
-        return [line for line in lines if " multi=100 " in line and " multi-mem=0 " not in line]
+        rows = [dict(f.split("=", 1) for f in line.split()) for line in lines]
+        return [row for row in rows if row["multi"] == "100" and int(row["multi-mem"]) > 100000]
 
     harness.wait_for("the worker's regular look", told)
-    fields = dict(f.split("=", 1) for f in told()[0].split())
-    assert "x" in fields["flags"] and int(fields["multi-mem"]) > 100000
+    fields = told()[0]
+    assert "x" in fields["flags"]
     assert int(fields["tot-mem"]) > int(fields["multi-mem"])
     assert c.command("DISCARD") == "OK"
 

@@ -36,12 +36,14 @@ def number(server, field):
     return int(server.info("everything")[field])
 
 
-def fill(c, prefix, shape, batch=100):
-    """Stores shape() under new keys until nine in ten are refused; returns the stored keys."""
+def fill(c, prefix, shape, batch=100, replicas=0):
+    """Stores shape() under new keys until nine in ten are refused; returns the stored keys. It
+    waits for the replicas after each batch, or on a busy machine they would need a full sync."""
     stored = []
     for first in itertools.count(0, batch):
         keys = ["%s:%d" % (prefix, first + i) for i in range(batch)]
         replies = c.pipeline([(s[0], key, *s[1:]) for key in keys for s in [shape()]])
+        assert c.command("WAIT", replicas, 30000) >= replicas
         errors = [r for r in replies if isinstance(r, harness.Error)]
         assert all(e.text.startswith("OOM") for e in errors), errors[0]
         stored += [key for key, r in zip(keys, replies) if not isinstance(r, harness.Error)]
@@ -49,11 +51,12 @@ def fill(c, prefix, shape, batch=100):
             return stored
 
 
-def write(c, prefix, count, size):
+def write(c, prefix, count, size, replicas=0):
     for first in range(0, count, 100):
         replies = c.pipeline([("SET", "%s:%d" % (prefix, i), NOISE[:size])
                               for i in range(first, min(first + 100, count))])
         assert set(replies) == {"OK"}, set(replies)
+        assert c.command("WAIT", replicas, 30000) >= replicas
 
 
 def follow(replica, primary):
@@ -88,7 +91,7 @@ def shapes_replace_each_other():
             for turn, shape in enumerate(SHAPES):
                 doomed = [key for i, key in enumerate(keys) if i % 16]
                 assert c.command("DEL", "absent", *doomed) == len(doomed)
-                keys = fill(c, turn, lambda: shape)
+                keys = fill(c, turn, lambda: shape, replicas=1)
                 idle = number(server, "allocator_frag_bytes")
                 assert idle < REGION / 5, (turn, idle)
             has_followed(replica, server, c)
@@ -101,7 +104,7 @@ def mixed_sizes():
     with harness.Kvstash(*LOG, region_size=REGION) as server:
         with harness.Kvstash(region_size=REGION) as replica, server.connect() as c:
             follow(replica, server)
-            fill(c, "k", lambda: ("SET", NOISE[:int(chance.lognormvariate(7, 1.2))]))
+            fill(c, "k", lambda: ("SET", NOISE[:int(chance.lognormvariate(7, 1.2))]), replicas=1)
             has_followed(replica, server, c)
         loads_again(server)
 
@@ -182,7 +185,7 @@ def busy_cache():
             with harness.Beside(server, lambda other, turn: write(other, turn, 1, 700)):
                 save(server)
                 follow(replica, server)
-            write(c, "new", 10000, 3000)
+            write(c, "new", 10000, 3000, replicas=1)
             for key in range(3):  # about as large as the headroom
                 assert c.command("WAIT", 1, 30000) == 1
                 assert c.command("SET", key, NOISE * 50) == "OK"
