@@ -158,6 +158,8 @@ conf_read_text(const char *text, size_t n, const char *file, conf_entry_fn *fn, 
 {
     struct conf_source source;
     error[0] = '\0';
+    if (n == 0)
+        text = ""; /* the buffer of an empty file has no memory */
     if (memchr(text, '\0', n)) {
         snprintf(error, CONF_ERROR_MAX, "%s: contains NUL bytes; must be UTF-8 text", file);
         return false;
