@@ -117,7 +117,11 @@ observing_add_shards(
 bool
 observing_remove(struct engine *e, const struct observing *o)
 {
-    for (unsigned i = 0; i < o->count; i++) {
+    /* A chain has its watchers newest first, and its waiters oldest first. In the same order each
+     * search ends near the chain's head. */
+    const bool backwards = o->kind == SHM_OBSERVER_WATCHES;
+    for (unsigned n = 0; n < o->count; n++) {
+        const unsigned i = backwards ? o->count - 1 - n : n;
         struct shm_observer_sh *it = observing_find(e, o, &o->key[i]);
         if (it && !shm_observe_remove(&e->tx, shard_of(e, &o->key[i]), it))
             return false;
