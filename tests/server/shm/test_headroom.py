@@ -5,6 +5,7 @@ import itertools
 import os
 import random
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -43,7 +44,7 @@ def fill(c, prefix, shape, batch=100, replicas=0):
     for first in itertools.count(0, batch):
         keys = ["%s:%d" % (prefix, first + i) for i in range(batch)]
         replies = c.pipeline([(s[0], key, *s[1:]) for key in keys for s in [shape()]])
-        assert c.command("WAIT", replicas, 30000) >= replicas
+        assert not replicas or c.command("WAIT", replicas, 30000) == replicas
         errors = [r for r in replies if isinstance(r, harness.Error)]
         assert all(e.text.startswith("OOM") for e in errors), errors[0]
         stored += [key for key, r in zip(keys, replies) if not isinstance(r, harness.Error)]
@@ -56,7 +57,7 @@ def write(c, prefix, count, size, replicas=0):
         replies = c.pipeline([("SET", "%s:%d" % (prefix, i), NOISE[:size])
                               for i in range(first, min(first + 100, count))])
         assert set(replies) == {"OK"}, set(replies)
-        assert c.command("WAIT", replicas, 30000) >= replicas
+        assert not replicas or c.command("WAIT", replicas, 30000) == replicas
 
 
 def follow(replica, primary):
@@ -174,10 +175,23 @@ def refused_writes_spare_the_snapshot():
             save(server)
 
 
+def keys_at_rest(c):
+    """After a burst the housekeeper evicts for a while, until the region has its headroom again."""
+    counts = []
+
+    def rests():
+        time.sleep(0.25)  # to show that nothing happens
+        counts.append(c.command("DBSIZE"))
+        return counts[-4:] == [counts[-1]] * 4
+
+    harness.wait_for("the end of eviction", rests)
+    return counts[-1]
+
+
 def busy_cache():
     with harness.Kvstash(*CACHE, region_size=REGION) as server, server.connect() as c:
         write(c, "old", 30000, 1000)
-        before = c.command("DBSIZE")
+        before = keys_at_rest(c)
         for size in 60, 5000, 40000:
             write(c, "size%d" % size, 1, size)
         assert 0.98 * before < c.command("DBSIZE") < 30000
