@@ -34,6 +34,12 @@ is_functions(const struct rdb_write *w, unsigned db)
     return db == shm_region_functions(w->region);
 }
 
+static bool
+is_left_out(const struct rdb_write *w, unsigned db, const struct shm_entry_sh *key)
+{
+    return w->slots && (is_functions(w, db) || !slot_set_has(w->slots, shm_table_keyslot(shm_table_key_position(w->region, key))));
+}
+
 static void
 choose_db(struct rdb_write *w, unsigned db)
 {
@@ -225,6 +231,10 @@ static bool
 sink_entry(void *arg, unsigned db, const struct shm_entry_sh *e)
 {
     struct rdb_write *w = arg;
+    if (is_left_out(w, db, e)) {
+        w->key_clock = -1;
+        return true;
+    }
     /* without the lock, a record's dictionary might be gone */
     bool alone = !(e->flags & SHM_ENTRY_KEYBLOB) && !type_value_needs_lock(e) && !type_cold_is(e);
     if (w->copies.len > 0 && db != w->copies_db)
@@ -248,6 +258,8 @@ sink_entry(void *arg, unsigned db, const struct shm_entry_sh *e)
 static void
 string_begin(struct rdb_write *w, uint64_t n)
 {
+    xassert_debug(w->now.string == 0 && w->now.bytes_owed == 0);
+    w->now.bytes_owed = n;
     if (w->compress == RDB_PLAIN || n > RDB_WRITE_PACKED_MAX) {
         rdb_out_length(w->out, n);
         return;
@@ -278,6 +290,7 @@ pack_pieces(struct rdb_write *w)
         rdb_out_compressed(w->out, &w->packed, w->now.string);
         w->now.string = 0;
     }
+    w->out->failed |= buf_failed(&w->packed); /* a short last piece would pass for a whole string that does not get shorter */
     buf_truncate(&w->pieces, 0);
     if (w->now.string == 0)
         buf_clear(&w->packed, PACK_BYTES);
@@ -341,7 +354,7 @@ pay_expiry(struct rdb_write *w)
         return;
     w->now.owes_expiry = false;
     buf_truncate(&w->scratch, 0); /* put_view may have left the field's name in it */
-    type_save_timed_behind(&w->scratch, w->large_form, w->now.expiry_ms);
+    type_save_timed_behind(&w->scratch, w->now.form, w->now.expiry_ms);
     put_scratch(w);
 }
 
@@ -349,11 +362,17 @@ static bool
 sink_begin(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count)
 {
     struct rdb_write *w = arg;
+    xassert_debug(!w->now.large);
+    w->now.large = e;
+    w->now.is_left_out = is_left_out(w, db, e);
+    if (w->now.is_left_out)
+        return true;
     render_copies(w); /* records do not mix */
     choose_db(w, db);
     put_head(w, e, true, -1);
     w->copies_db = db;
-    w->now.large = e;
+    w->now.members_owed = type_body(e) == TYPE_BODY_ROOT && type_has_members(e) ? count : 0;
+    w->now.bytes_owed = type_row(e)->module.id && type_body(e) == TYPE_BODY_BLOB ? count : 0;
     w->now.parts_of = type_row(e)->parts ? type_row(e) : NULL;
     if (w->now.parts_of) {
         w->now.string = count;
@@ -361,10 +380,10 @@ sink_begin(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count)
     }
     if (type_row(e)->module.id)
         return module_begin(w, e, count);
-    w->large_form = type_save_form(e, true, w->dialect);
-    w->large_due_ms = shm_entry_due(e);
+    w->now.form = type_save_form(e, true, w->dialect);
+    w->now.due_ms = shm_entry_due(e);
     buf_truncate(&w->scratch, 0);
-    type_save_timed_head(&w->scratch, w->large_form, w->large_due_ms);
+    type_save_timed_head(&w->scratch, w->now.form, w->now.due_ms);
     put_scratch(w);
     if (type_body(e) == TYPE_BODY_BLOB)
         string_begin(w, count);
@@ -380,6 +399,10 @@ sink_member(void *arg, const struct shm_entry_sh *member)
     struct rdb_write *w = arg;
     struct string_view name, value;
     unsigned type = shm_entry_type(w->now.large);
+    if (w->now.is_left_out)
+        return true;
+    xassert_debug(w->now.string == 0 && w->now.bytes_owed == 0);
+    w->now.members_owed--;
     pay_expiry(w);
     size_t at = copy_begin(w);
     if (type_row(w->now.large)->member) {
@@ -387,13 +410,13 @@ sink_member(void *arg, const struct shm_entry_sh *member)
         copy_end(w, at, false);
         return !rdb_write_failed(w);
     }
-    type_save_timed_before(&w->copies, w->large_form, w->large_due_ms, shm_entry_expiry(member));
+    type_save_timed_before(&w->copies, w->now.form, w->now.due_ms, shm_entry_expiry(member));
     type_string_view_key(&name, w->region, member);
     type_save_view(&w->copies, &name);
     if (type == SHM_TYPE_HASH) {
         type_string_view(&value, w->region, member);
         type_save_view(&w->copies, &value);
-        type_save_timed_behind(&w->copies, w->large_form, shm_entry_expiry(member));
+        type_save_timed_behind(&w->copies, w->now.form, shm_entry_expiry(member));
     } else if (type == SHM_TYPE_ZSET) {
         type_save_bytes(&w->copies, shm_entry_value(member), sizeof(double));
     }
@@ -405,6 +428,10 @@ static bool
 sink_part(void *arg, const struct type_at *v, uint64_t *place)
 {
     struct rdb_write *w = arg;
+    if (w->now.is_left_out) {
+        *place = TYPE_SAVE_END;
+        return true;
+    }
     size_t at = copy_begin(w);
     type_save_part(&w->copies, v, place);
     copy_end(w, at, false);
@@ -416,12 +443,15 @@ sink_field_begin(void *arg, const struct shm_entry_sh *field, uint64_t bytes)
 {
     struct rdb_write *w = arg;
     struct string_view name;
+    if (w->now.is_left_out)
+        return true;
+    w->now.members_owed--;
     pay_expiry(w);
     render_copies(w);
     w->now.expiry_ms = shm_entry_expiry(field);
     w->now.owes_expiry = true;
     buf_truncate(&w->scratch, 0);
-    type_save_timed_before(&w->scratch, w->large_form, w->large_due_ms, w->now.expiry_ms);
+    type_save_timed_before(&w->scratch, w->now.form, w->now.due_ms, w->now.expiry_ms);
     put_scratch(w);
     type_string_view_key(&name, w->region, field);
     put_view(w, &name);
@@ -433,6 +463,10 @@ static bool
 sink_piece(void *arg, const char *bytes, size_t n)
 {
     struct rdb_write *w = arg;
+    if (w->now.is_left_out)
+        return true;
+    xassert_debug(n <= w->now.bytes_owed);
+    w->now.bytes_owed -= n;
     if (type_row(w->now.large)->section)
         return type_flat_write_out(&w->now.flat, type_row(w->now.large), bytes, n, w->out);
     buf_append(w->now.string ? &w->pieces : w->out, bytes, n);
@@ -445,6 +479,10 @@ sink_end(void *arg)
 {
     struct rdb_write *w = arg;
     const struct type_ops *row = type_row(w->now.large);
+    w->now.large = NULL;
+    if (w->now.is_left_out)
+        return true;
+    xassert_debug(w->now.members_owed == 0 && w->now.bytes_owed == 0 && w->now.string == 0);
     pay_expiry(w);
     if (!row->module.id || row->save) /* whose parts end it */
         return !buf_failed(w->out);
@@ -455,6 +493,20 @@ sink_end(void *arg)
 }
 
 /* ---- the whole ------------------------------------------------------------------------------------------------------------ */
+
+enum rdb_dialect
+rdb_write_version(struct buf *out, const struct shm_cut *cut, enum rdb_dialect wanted)
+{
+    if (cut->timed_sets > 0) { /* Valkey's files have no form for them */
+        rdb_out_header_timed_sets(out);
+        return RDB_DIALECT_REDIS;
+    }
+    if (cut->timed > 0)
+        rdb_out_header_timed(out, wanted);
+    else
+        rdb_out_header(out);
+    return wanted;
+}
 
 void
 rdb_write_begin(struct rdb_write *w, struct buf *out, const struct shm_region *r, const struct shm_cut *cut, enum rdb_compress compress)

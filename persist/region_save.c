@@ -72,12 +72,7 @@ put_header(struct saver *s)
     char lineage[2 * sizeof h->lineage + 1];
     for (size_t i = 0; i < sizeof h->lineage; i++)
         snprintf(lineage + 2 * i, 3, "%02x", h->lineage[i]);
-    if (s->cut.timed_sets > 0)
-        rdb_out_header_timed_sets(&s->out);
-    else if (s->cut.timed > 0)
-        rdb_out_header_timed(&s->out, RDB_DIALECT_REDIS);
-    else
-        rdb_out_header(&s->out);
+    rdb_write_version(&s->out, &s->cut, RDB_DIALECT_REDIS);
     rdb_out_aux(&s->out, "redis-ver", "7.0.15");
     rdb_out_aux_int(&s->out, "redis-bits", 64);
     rdb_out_aux_int(&s->out, "ctime", clock_wall_ms() / 1000);

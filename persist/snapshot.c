@@ -34,7 +34,6 @@
 #include "lib/format/rdb_out.h"
 #include "persist/feed.h"
 #include "persist/rdb_write.h"
-#include "persist/slot_sink.h"
 #include "replication/replica/replica.h"
 #include "runtime/memory/cold.h"
 #include "runtime/memory/cold_share.h"
@@ -83,7 +82,6 @@ struct snapshot {
     struct shm_cut cut;
     struct type_walk walk;
     struct rdb_write write;
-    struct slot_sink some; /* between the two, if the order names slots */
     struct buf out;
     struct buf indexes; /* the definitions of search indexes at the cut, and the dictionary */
     struct file_aside *file;
@@ -282,7 +280,7 @@ count_shards(const struct control_sh *control)
 }
 
 static void
-put_header(struct snapshot *s, enum rdb_dialect dialect)
+put_aux(struct snapshot *s)
 {
     const struct shm_header_sh *h = s->engine->region->header;
     struct usage_memory m;
@@ -290,12 +288,6 @@ put_header(struct snapshot *s, enum rdb_dialect dialect)
     for (size_t i = 0; i < sizeof h->lineage; i++)
         snprintf(lineage + 2 * i, 3, "%02x", h->lineage[i]);
     usage_memory(s->engine, &m);
-    if (s->cut.timed_sets > 0)
-        rdb_out_header_timed_sets(&s->out);
-    else if (s->cut.timed > 0)
-        rdb_out_header_timed(&s->out, dialect);
-    else
-        rdb_out_header(&s->out);
     rdb_out_aux(&s->out, "redis-ver", "7.0.15");
     rdb_out_aux_int(&s->out, "redis-bits", 64);
     rdb_out_aux_int(&s->out, "ctime", s->cut.second);
@@ -336,12 +328,12 @@ begin_walk(struct snapshot *s)
     s->work = (struct slice_work){0};
     slice_set(SLICE_LONG);
     enum rdb_dialect dialect = (enum rdb_dialect)(s->order.purpose == SNAPSHOT_COPY ? s->order.dialect : config_number(s->engine, PARAM_RDB_DIALECT));
-    if (s->cut.timed_sets > 0) /* Valkey's files have no form for them */
-        dialect = RDB_DIALECT_REDIS;
-    put_header(s, dialect);
+    dialect = rdb_write_version(&s->out, &s->cut, dialect);
+    put_aux(s);
     rdb_write_begin(&s->write, &s->out, s->engine->region, &s->cut,
         config_yes(s->engine, PARAM_RDBCOMPRESSION) ? RDB_COMPRESS_FAST : RDB_PLAIN);
     s->write.dialect = dialect;
+    s->write.slots = s->order.slots;
     evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000));
     s->write.engine = evict_saves_clocks(s->engine) ? s->engine : NULL;
     type_walk_begin(&s->walk, &s->engine->tx, &s->cut);
@@ -489,11 +481,7 @@ tell_progress(struct snapshot *s)
 static bool
 walk_step(struct snapshot *s, size_t budget)
 {
-    struct type_walk_sink sink = rdb_write_sink(&s->write);
-    if (s->order.slots) {
-        s->some.to = sink;
-        sink = slot_sink(&s->some);
-    }
+    const struct type_walk_sink sink = rdb_write_sink(&s->write);
     uint32_t patience = s->engine->tx.patience_us;
     s->engine->tx.patience_us = PATIENCE_US;
     enum type_walk_result got = type_walk_step(&s->walk, &sink, budget);
@@ -511,6 +499,8 @@ walk_step(struct snapshot *s, size_t budget)
             send(s);
         return true;
     case TYPE_WALK_DONE:
+        xassert_debug(s->walk.keys == atomic_load(&s->shared->keys_total) && !s->write.now.large);
+        xassert_debug(!shm_cut_has_leavings(s->engine->region));
         complete(s);
         return false;
     case TYPE_WALK_BUSY:
@@ -690,7 +680,6 @@ snapshot_begin(struct snapshot *s, const struct snapshot_order *o)
     s->short_ns = 0;
     s->checksum = config_yes(s->engine, PARAM_RDBCHECKSUM);
     s->cut.ticket = s->walk.keys = 0;
-    s->some = (struct slot_sink){.region = s->engine->region, .slots = o->slots};
     s->began_ns = s->told_ns = clock_ns();
     buf_init(&s->out);
     go_on(s);
