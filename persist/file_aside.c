@@ -307,10 +307,10 @@ static void
 complete(struct file_aside *f)
 {
     write_block(f);
+    if (!f->error && fsync(f->fd) != 0)
+        fail(f, "sync the file", f->temp);
     if (f->error)
         close(f->fd);
-    else if (fsync(f->fd) != 0)
-        fail(f, "sync the file", f->temp);
     else if (close(f->fd) != 0)
         fail(f, "close the file", f->temp);
     else if (is_memory(f))

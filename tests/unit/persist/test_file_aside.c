@@ -34,6 +34,15 @@ write(int fd, const void *bytes, size_t n)
     return syscall(SYS_write, fd, bytes, takes == TAKES_SHORT_ONES && n > 8192 ? 8192 : n);
 }
 
+static _Atomic bool syncs_fail;
+
+int
+fsync(int fd)
+{
+    errno = ENOSPC;
+    return syncs_fail ? -1 : (int)syscall(SYS_fsync, fd);
+}
+
 static char path[] = "/tmp/kvstash-test-XXXXXX";
 static int dir;
 static struct file_thread *thread;
@@ -205,6 +214,28 @@ Test(file_aside, the_old_file_stays_when_the_disk_is_full, .init = start, .fini 
     cr_assert(strstr(seen.why, "cannot write the file temp-") && strstr(seen.why, strerror(EFBIG)), "%s", seen.why);
     limit.rlim_cur = RLIM_INFINITY;
     setrlimit(RLIMIT_FSIZE, &limit);
+    cr_assert_eq(letter_of_file(), 'a');
+}
+
+static unsigned
+open_files(void)
+{
+    unsigned n = 0;
+    for (int fd = 0; fd < 256; fd++)
+        n += fcntl(fd, F_GETFD) >= 0;
+    return n;
+}
+
+/* A share reports a full disk only at the sync. A file that stayed open would keep its room there. */
+Test(file_aside, a_file_whose_sync_fails_is_closed, .init = start, .fini = end)
+{
+    write_file('a', true);
+    const unsigned before = open_files();
+    syncs_fail = true;
+    struct seen seen = write_file('b', true);
+    syncs_fail = false;
+    cr_assert(seen.error == ENOSPC && !seen.kept && strstr(seen.why, "cannot sync the file temp-"), "%s", seen.why);
+    cr_assert_eq(open_files(), before);
     cr_assert_eq(letter_of_file(), 'a');
 }
 
