@@ -514,13 +514,21 @@ then_renewed(struct aof *a, int error)
     be_running(a);
 }
 
+/* A synced group is held until its records are released, which a stopped worker can delay. It stays in the old file, so the next one must
+ * not get it too. */
+static bool
+holds_synced_group(const struct aof *a)
+{
+    return a->first && a->first->records > 0 && a->first->last <= a->durable;
+}
+
 /* The file that cannot be synced is given up: its groups go into another, or, if they are not held any more, a new base. */
 static void
 renew(struct aof *a)
 {
     if (a->lost || a->let_go > a->durable || !a->published)
         need_base(a);
-    else
+    else if (!holds_synced_group(a))
         aof_begin_task(a, AOF_SYNC_FAILED, work_fresh, then_fresh);
 }
 

@@ -295,6 +295,7 @@ static void
 note_success(struct aof *a, struct log_group *g)
 {
     struct aof_tail *tail = a->phase == AOF_RENEWING ? &a->fresh : &a->tail;
+    xassert_debug((uint64_t)g->write.at == tail->offset && g->first > tail->last); /* the file has no hole, and no record twice */
     g->state = AOF_GROUP_WRITTEN;
     tail->offset = (uint64_t)g->write.at + g->write.n;
     tail->last = g->last;
