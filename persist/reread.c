@@ -139,13 +139,38 @@ refuse(struct reread *r, const char *why)
     answer(r, LOADING_RELOAD_FAILED);
 }
 
-/* The data are gone, and the file does not replace them. The master ends the server. */
+/* To clients with caches it is as if all had been flushed. */
 static void
-lose(struct reread *r)
+tell_caches(struct engine *e)
+{
+    if (!shm_tx_begin(&e->tx))
+        return;
+    interest_tell_all(e, 0);
+    shm_tx_commit(&e->tx);
+}
+
+/* waiting: what waiting_keep has copied; NULL: that went with a predecessor. */
+static void
+go_on_waiting(struct reread *r, const struct buf *waiting)
+{
+    struct engine *e = &r->p->engine;
+    if (waiting && waiting_restore(e, waiting, !wants(r, LOADING_RELOAD_NOFLUSH)))
+        return;
+    log_warning("%s: lost track of blocked clients (out of memory, or a process died): they get an UNBLOCKED error",
+        name(r));
+    waiting_end_all(e);
+}
+
+/* The data are gone, and the file does not replace them. The master ends the server. waiting: as above. */
+static void
+lose(struct reread *r, const struct buf *waiting)
 {
     if (wants(r, LOADING_RELOAD_COPY)) { /* the leader still has them: this server is empty until they come again */
         log_warning("%s: %s; this server is empty until the next full sync", name(r), r->sh->error);
+        r->p->engine.tx.gate = SHM_TX_INSIDE; /* a successor comes here from outside */
         keyspace_wipe(&r->p->engine);
+        go_on_waiting(r, waiting);
+        tell_caches(&r->p->engine);
         atomic_store(&r->sh->phase, LOADING_IDLE);
         shm_gate_open(r->p->engine.region);
         answer(r, LOADING_RELOAD_FAILED);
@@ -202,28 +227,6 @@ go_through(struct reread *r, bool checks)
     return load_team_run(&r->loader, r->p->heritage);
 }
 
-/* To clients with caches it is as if all had been flushed. */
-static void
-tell_caches(struct engine *e)
-{
-    if (!shm_tx_begin(&e->tx))
-        return;
-    interest_tell_all(e, 0);
-    shm_tx_commit(&e->tx);
-}
-
-/* waiting: what waiting_keep has copied; NULL: that went with a predecessor. */
-static void
-go_on_waiting(struct reread *r, const struct buf *waiting)
-{
-    struct engine *e = &r->p->engine;
-    if (waiting && waiting_restore(e, waiting, !wants(r, LOADING_RELOAD_NOFLUSH)))
-        return;
-    log_warning("%s: lost track of blocked clients (out of memory, or a process died): they get an UNBLOCKED error",
-        name(r));
-    waiting_end_all(e);
-}
-
 static enum load_result
 replace_keys(struct reread *r)
 {
@@ -252,7 +255,7 @@ run(struct reread *r, const struct buf *waiting)
     if (result == LOAD_ANEW)
         result = replace_keys(r);
     if (result != LOAD_DONE) {
-        lose(r);
+        lose(r, waiting);
         return;
     }
     go_on_waiting(r, waiting);
@@ -365,7 +368,7 @@ load_again(struct reread *r)
     }
     loading_fail(r->sh, "%s: the process that loaded it for DEBUG RELOAD died; the data in memory are lost: start again from the files", r->sh->path);
     if (wants(r, LOADING_RELOAD_COPY))
-        lose(r);
+        lose(r, NULL);
 }
 
 /* ---- before it ----------------------------------------------------------------------------------------------------------------- */
@@ -418,7 +421,7 @@ begin(struct reread *r)
     if (state == SHM_REGION_LOADING) {
         enum loading_phase phase = atomic_load(&r->sh->phase);
         if (phase == LOADING_FAILED && wants(r, LOADING_RELOAD_COPY))
-            lose(r);
+            lose(r, NULL);
         else if (phase == LOADING_RUNS && atomic_load(&r->sh->quiet))
             load_again(r);
         return;
