@@ -318,6 +318,15 @@ rdb_in_print_key(const struct rdb_in *in, struct buf *text)
     buf_append_str(text, n < in->key.len ? "\"..." : "\"");
 }
 
+/* This server writes RDB_VERSION_TIMED_SETS too, so in such a file only an unknown type points to a newer writer. */
+static bool
+is_from_newer_server(const struct rdb_in *in)
+{
+    if (in->valkey)
+        return in->version > RDB_VERSION_VALKEY;
+    return in->version == RDB_VERSION_TIMED_SETS ? !rdb_form(in->type) : in->version > RDB_VERSION_MAX;
+}
+
 void
 rdb_in_complain(const struct rdb_in *in, struct buf *text)
 {
@@ -325,7 +334,7 @@ rdb_in_complain(const struct rdb_in *in, struct buf *text)
     const char *unread = rdb_form_unread_name(in->type_byte, in->valkey);
     char module[RDB_MODULE_NAME];
     buf_printf(text, "byte %zu: %s", in->r.wrong_at, in->r.wrong ? in->r.wrong : "no error");
-    if (in->version > (in->valkey ? RDB_VERSION_VALKEY : RDB_VERSION_MAX))
+    if (is_from_newer_server(in))
         buf_printf(text, " (the file is from a newer %s: RDB version %u; only the features of version %u can be read)",
             in->valkey ? "Valkey" : "Redis", in->version, in->valkey ? RDB_VERSION_VALKEY : RDB_VERSION_MAX);
     else if (in->valkey)

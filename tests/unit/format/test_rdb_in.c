@@ -225,6 +225,9 @@ Test(rdb_in, says_what_is_wrong)
     COMPLAINS("REDIS00", "byte 0: the file ends within its header");
     COMPLAINS("REDIS0017\x24\1k", "byte 9: unknown value type (the file is from a newer Redis: RDB version 17; only the features of version "
                                    "15 can be read) (key \"k\" in database 0, type 36: rate limiter)");
+    COMPLAINS("REDIS0017", "byte 9: the file ends without an end marker"); /* this server writes that version too */
+    COMPLAINS("REDIS0018", "byte 9: the file ends without an end marker (the file is from a newer Redis: RDB version 18; only the features "
+                           "of version 15 can be read)");
     COMPLAINS("VALKEY080\x18\1k", "byte 9: unknown value type (the file is Valkey's, version 80 of RDB) (key \"k\" in database 0, type 24)");
     COMPLAINS("REDIS00x1", "byte 5: invalid RDB version");
     COMPLAINS("VALKEY001", "byte 6: invalid RDB version (the file is Valkey's, version 1 of RDB)");
