@@ -60,6 +60,7 @@ map_file(struct file_map *m, int fd, size_t n, const char *path, char *error)
     f->map.on_error = end_for_read_error;
     f->map.arg = f;
     if (!rdb_envelope_unpack(&f->map, path, why)) {
+        m->is_damaged = errno == EBADMSG;
         snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: %s", path, why);
         free(f);
         return false;

@@ -17,6 +17,7 @@ struct file_map {
     size_t n;
     int64_t mtime_ns;  /* with size and number what tells this file from another */
     uint64_t device, inode;
+    bool is_damaged;   /* after a failed open: the file was read, but is compressed and cannot be unpacked */
     struct file_mapping *mapping; /* own; NULL: the file is empty, or was decoded */
 };
 

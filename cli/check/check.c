@@ -229,13 +229,25 @@ check_mapped(struct check *c, const char *path, const struct file_map *m, bool l
         check_aof(c, path, m, from, last);
 }
 
+static void
+check_unopened(struct check *c, const struct file_map *m, const char *error)
+{
+    if (!m->is_damaged) {
+        check_unreadable(c, error);
+        return;
+    }
+    plain_printf(stdout, "%s\n", error);
+    if (c->status < CHECK_WRONG)
+        c->status = CHECK_WRONG;
+}
+
 void
 check_data(struct check *c, const char *path, bool last)
 {
     struct file_map m;
     char error[FILE_MAP_ERROR_MAX];
     if (!file_map_open(&m, path, error)) {
-        check_unreadable(c, error);
+        check_unopened(c, &m, error);
         return;
     }
     check_mapped(c, path, &m, last);
@@ -299,13 +311,13 @@ static enum check_status
 check_file(const struct tool_options *o, const char *given)
 {
     struct check c = { .o = o };
-    struct file_map m;
+    struct file_map m = { 0 };
     char path[PATH_MAX], error[FILE_MAP_ERROR_MAX];
     bool named = file_named(path, given, error);
     if (file_manifest_stem(path) > 0 && access(path, F_OK) != 0) {
         check_manifest(&c, path, NULL);
     } else if (!named || !file_map_open(&m, path, error)) {
-        check_unreadable(&c, error);
+        check_unopened(&c, &m, error);
         return c.status;
     } else {
         check_kind(&c, path, &m);

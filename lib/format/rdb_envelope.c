@@ -37,6 +37,7 @@ fail_format(char *why, const char *problem)
 {
     snprintf(why, RDB_ENVELOPE_WHY_MAX, "Valkey's compressed snapshot cannot be read (%.80s); %s",
         problem, SAVE_AGAIN);
+    errno = EBADMSG;
     return false;
 }
 

@@ -19,7 +19,8 @@ bool rdb_envelope_is(const struct mapped *m);
 
 /* If *m, the file at `path`, has an envelope, maps the RDB file in its place, with the same
  * on_error. That takes disk space in the file's directory, or else in the current one,
- * or else in /tmp. False: *m is closed, and `why` has a sentence with a remedy. */
+ * or else in /tmp. False: *m is closed, and `why` has a sentence with a remedy. errno is then
+ * EBADMSG if the file's content is at fault. */
 bool rdb_envelope_unpack(struct mapped *m, const char *path, char why[RDB_ENVELOPE_WHY_MAX]);
 
 #endif

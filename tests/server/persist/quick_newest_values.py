@@ -282,6 +282,11 @@ def compressed_snapshots():
                                (whole[:4] + b"\x09" + whole[5:], "unknown codec")):
             said = refusal({"dump.rdb": content})
             assert words in said and "rdbcompression yes" in said, said
+            with tempfile.NamedTemporaryFile(buffering=0) as f:
+                f.write(content)
+                done = subprocess.run([CLI, "check", f.name], check=False, text=True,
+                                      capture_output=True, timeout=harness.START_S)
+                assert done.returncode == 1 and words in done.stdout, done
 
 
 def unneeded_snapshots_stay_packed():
