@@ -10,7 +10,7 @@
 #include "shm/index/shm_blob.h"
 #include "shm/alloc/shm_alloc.h"
 #include "shm/index/shm_records.h"
-#include "runtime/value/type_hash.h"
+#include "runtime/value/type_hash_timed.h"
 #include "runtime/value/type_root.h"
 
 /* ---- entries --------------------------------------------------------------------------------- */
@@ -187,6 +187,10 @@ type_copy_members(struct type_at *to, const struct shm_entry_sh *from)
     memcpy(value, shm_entry_value(from), vlen);
     memcpy(value, &off, sizeof off);
     memset(value + sizeof off, 0, type_row(from)->blobs * sizeof(struct shm_blob_sh));
+    /* The copy may come back under the original's key. A sweep that went on in it would miss the
+     * fields that it has removed from the original meanwhile. */
+    if (from->flags & SHM_ENTRY_MEMBER_TTL)
+        memset(value + offsetof(struct hash_timed_sh, sweep), 0, sizeof(uint64_t));
     if (sequences > 0 && !begin_notes(&c, type_root(to->region, from)->members.count))
         return false;
     bool ok = copy_root(&c, from, shm_at(to->region, off));

@@ -208,6 +208,48 @@ run(unsigned fields, size_t longest, int steps, const char *encoding)
     fixture_close(&p.f);
 }
 
+static void
+copy(struct play *p, const char *from, const char *to)
+{
+    struct fixture_value source, target;
+    cr_assert(shm_tx_begin(&p->f.tx));
+    shm_tx_enter_all(&p->f.tx);
+    fixture_value(&p->f.tx, to, SHM_TYPE_HASH, &target);
+    cr_assert(!target.at.entry || fixture_value_delete(&target));
+    fixture_value(&p->f.tx, to, SHM_TYPE_HASH, &target);
+    fixture_value(&p->f.tx, from, SHM_TYPE_HASH, &source);
+    struct type_take take = {.at = target.at};
+    cr_assert(type_value_copy(&take, source.at.entry, source.at.shard));
+    cr_assert(shm_tx_commit(&p->f.tx));
+}
+
+Test(hash_timed, an_earlier_copy_takes_the_key_during_a_sweep)
+{
+    struct play p = {.fields = FIELDS, .now_ms = 1000};
+    char name[NAME];
+    fixture_open(&p.f, 60);
+    begin(&p);
+    for (unsigned i = 0; i < FIELDS; i++) {
+        p.m.expiry[i] = i == 0 ? TYPE_MEMBERS_NO_EXPIRY : p.now_ms - 1;
+        p.m.count += type_hash_set_until(&p.h.at, name, name_of(i, name), "v", 1, p.m.expiry[i]);
+    }
+    commit(&p);
+    cr_assert_not(sweep_step(&p));
+    const struct model copied = p.m;
+    copy(&p, "h", "backup");
+    while (p.m.count > FIELDS / 2)
+        cr_assert_not(sweep_step(&p));
+    copy(&p, "backup", "h");
+    p.m = copied;
+    for (int sweeps = 0; sweeps < 2; sweeps++) {
+        while (!sweep_step(&p))
+            ;
+        compare(&p);
+    }
+    cr_assert_eq(p.m.count, 1);
+    fixture_close(&p.f);
+}
+
 Test(hash_timed, pack, .timeout = 600)
 {
     run(8, 60, 6000, "listpackex");
