@@ -293,10 +293,11 @@ type_members_scan(const struct type_at *v, uint64_t cursor, type_members_fn *fn,
     struct shm_tree t = tree_of(v);
     struct tree_walk w = {.value = v, .fn = scan_visit, .arg = &all};
     uint64_t position = cursor << CURSOR_SHIFT;
+    const uint64_t first = position >> CURSOR_SHIFT; /* a client's cursor may have more bits */
     bool more;
     do
         more = shm_table_scan(&t, &position, tree_visit, &w);
-    while (more && position >> CURSOR_SHIFT <= cursor); /* the cursor must move */
+    while (more && position >> CURSOR_SHIFT <= first); /* the cursor must move */
     return more ? position >> CURSOR_SHIFT : 0;
 }
 

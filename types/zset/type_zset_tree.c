@@ -334,10 +334,11 @@ type_zset_tree_scan(const struct type_at *z, uint64_t cursor, type_zset_fn *fn, 
     struct scan s = {z->region, fn, arg};
     struct shm_tree t = members_of(z);
     uint64_t position = cursor << CURSOR_SHIFT;
+    const uint64_t first = position >> CURSOR_SHIFT; /* a client's cursor may have more bits */
     bool more;
     do
         more = shm_table_scan(&t, &position, scan_visit, &s);
-    while (more && position >> CURSOR_SHIFT <= cursor); /* the cursor must move */
+    while (more && position >> CURSOR_SHIFT <= first); /* the cursor must move */
     return more ? position >> CURSOR_SHIFT : 0;
 }
 
