@@ -150,7 +150,7 @@ take(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *
 bool
 data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
 {
-    char path[512];
+    char path[PATH_MAX];
     *lock_fd = -1;
     if (!data_dir_make(w->dir) && !(w->may_lack && is_unwritable(errno)))
         return fail(e, "cannot create the data directory %.200s: %s; choose another with --dir",

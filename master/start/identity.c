@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +16,6 @@
 #include "lib/base/log/log.h"
 #include "shm/shm_home.h"
 
-#define DIR_MAX 512
 #define HEX "0123456789abcdef"
 
 static bool
@@ -38,7 +38,7 @@ take_line(char **text, char *line, size_t size)
 bool
 identity_read(struct identity *id, const char *dir, struct shm_error *e)
 {
-    char path[DIR_MAX], text[sizeof *id + 8] = "", *rest = text;
+    char path[PATH_MAX], text[sizeof *id + 8] = "", *rest = text;
     *id = (struct identity){.lineage = ""};
     snprintf(path, sizeof path, "%s/kvstash.id", dir);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -76,7 +76,7 @@ describe(struct identity *id, const struct shm_region *r)
 static bool
 replace(const struct identity *now, const char *dir, struct shm_error *e)
 {
-    char path[DIR_MAX], aside[DIR_MAX + 8], text[sizeof *now + 8];
+    char path[PATH_MAX], aside[PATH_MAX + 8], text[sizeof *now + 8];
     snprintf(path, sizeof path, "%s/kvstash.id", dir);
     snprintf(aside, sizeof aside, "%s.new", path);
     int n = snprintf(text, sizeof text, "%s\n%s\n%s\n%s%s", now->lineage, now->region, now->path, now->served, now->served[0] ? "\n" : "");

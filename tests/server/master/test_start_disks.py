@@ -51,6 +51,17 @@ def takes_region(server, value):
     server.expect_logged("starting from the region", server.begun)
 
 
+def directory_with_a_long_path():
+    server = harness.Kvstash(saves=True, **SMALL)
+    top = server.dir
+    server.dir = os.path.join(top, *["d" * 99] * 8)
+    os.makedirs(server.dir)
+    with server:
+        takes_region(server, b"after a kill")
+        assert {"kvstash.id", "kvstash.lock"} <= set(os.listdir(server.dir))
+    shutil.rmtree(top)
+
+
 def older_snapshots_that_are_no_restore():
     with harness.Kvstash("--enable-protected-configs", "yes", saves=True, **SMALL) as server:
         dump, backup = server.dir + "/dump.rdb", server.dir + "/backup"
@@ -247,6 +258,7 @@ def main():
     for options in (), ALWAYS:
         for restarts in False, True:
             restored_directory(options, restarts)
+    directory_with_a_long_path()
     older_snapshots_that_are_no_restore()
     new_owner_after_saves_under_other_names()
     foreign_snapshot_with_old_times()
