@@ -281,12 +281,16 @@ dbroot(const struct cmd *c, const struct key_ref *ref)
 }
 
 /* The sweep skips a database in which nothing expires, so its segments may keep times that have
- * passed. Such a segment reports no later expiry, so the database's first one is reported here. */
+ * passed. Such a segment reports no later expiry, so the database's first one is reported here.
+ * Nearer ones may follow a far one, so that asks for a pass now, which corrects the segments. A
+ * near one does not: the shard's rest after that pass could outlast it (memory/expire.c). */
 static void __attribute__((noinline))
 wake_sweep(struct cmd *c, const struct key_ref *ref, int64_t when_ms)
 {
+    enum { LONGEST_REST_MS = 2000 };
+    const bool is_far = when_ms > c->time_ms + LONGEST_REST_MS;
     if (c->engine->region->due)
-        shm_table_lower_due(&c->engine->region->due[ref->shard], when_ms);
+        shm_table_lower_due(&c->engine->region->due[ref->shard], is_far ? c->time_ms : when_ms);
 }
 
 /* An expiry `from` (-1: none) of a key becomes `to`. */

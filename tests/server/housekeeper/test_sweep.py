@@ -30,14 +30,14 @@ def each_expiry_wakes_the_sweep(server, c):
             c.command("DBSIZE") == LASTING and len(server.info("keyspace")) == 1), SOON_S)
 
 
-def the_first_expiry_after_none_wakes_it(request):
+def the_first_expiry_after_none_wakes_it(request, *earlier):
     """A pass skips a database without expiries, and so leaves the times of its segments behind."""
-    with harness.Kvstash() as server, server.connect() as c:
+    with harness.Kvstash("--shards", 1) as server, server.connect() as c:
         c.pipeline([("SET", n, "v") for n in range(1000)])
         assert c.pipeline([["MULTI"], request.split(), ["DEL", "a"], ["EXEC"]])[-1][1] == 1
         time.sleep(1)  # for the pass at the time of the deleted key
-        c.command(*request.split())
-        harness.wait_for("the sweep", lambda: c.command("DBSIZE") == 1000, SOON_S)
+        c.pipeline([words.split() for words in (*earlier, request)])
+        harness.wait_for("the sweep", lambda: c.command("DBSIZE") == 1000 + len(earlier), SOON_S)
 
 
 @contextlib.contextmanager
@@ -95,6 +95,7 @@ def main():
         writers_sweep(server, c)
     for request in "SET a v PX 100", "HSETEX a PX 100 FIELDS 1 f v", "SADDEX a PX 100 MEMBERS 1 m":
         the_first_expiry_after_none_wakes_it(request)
+    the_first_expiry_after_none_wakes_it("SET a v PX 100", "SET far v EX 9999")
     for shape in (40, 60), (2, 1000), (500, 100):  # a pack; trees of one step, and of several
         writers_sweep_fields_before_they_evict(*shape)
 
