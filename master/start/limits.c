@@ -222,13 +222,18 @@ counts_huge_pages(void)
     return budget.memory < limits_machine_bytes() && hugetlb_is_accounted("/proc/self/mounts");
 }
 
+static bool
+counts_region(const struct shm_region *r)
+{
+    return r->header->page_kind != SHM_PAGES_HUGETLB || counts_huge_pages();
+}
+
 void
 limits_publish(const struct shm_region *r, struct control_sh *c)
 {
     budget.memory = machine_limit();
-    const bool counts = r->header->page_kind != SHM_PAGES_HUGETLB || counts_huge_pages();
     c->private_limit = budget_reserve(&budget);
-    atomic_store(&c->budget.counts_region, counts);
+    atomic_store(&c->budget.counts_region, counts_region(r));
     atomic_store(&c->budget.spare, (int64_t)budget_reserve(&budget)); /* until the housekeeper has measured */
     atomic_store(&c->budget.limit, budget.memory);
 }
@@ -307,8 +312,7 @@ uint64_t
 limits_memory_room(const struct shm_region *r)
 {
     budget.memory = machine_limit();
-    return r->header->page_kind != SHM_PAGES_HUGETLB || counts_huge_pages() ? budget_region(&budget)
-                                                                            : UINT64_MAX;
+    return counts_region(r) ? budget_region(&budget) : UINT64_MAX;
 }
 
 /* ---- descriptors --------------------------------------------------------------------------------------------------------- */
