@@ -493,6 +493,8 @@ make_region(struct start_data *d, const struct region_wish *w)
 {
     struct shm_error e;
     struct shm_region *r = d->region;
+    /* the region that was found is removed now, so a file must have its keys */
+    xassert_debug(d->found.keys == 0 || d->nameless || d->kept.name[0]);
     if (d->found.found == BOOT_FOUND_VALID && !d->choice.keep_region)
         log_notice("the region %s is discarded: it has no keys", r->path);
     if (!region_open_create(r, w, &d->place, &e))
@@ -534,6 +536,7 @@ take_region(struct start_data *d, const struct region_wish *w)
 {
     struct shm_error e;
     struct shm_region *r = d->region;
+    xassert_debug(d->found.found == BOOT_FOUND_VALID && !d->restore_from);
     if (!region_open_attach(r, REGION_OPEN_TRIES, &e))
         return fail(d, "%s", e.text);
     const struct shm_home_sh home = *shm_home(r->header);

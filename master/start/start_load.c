@@ -11,6 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/xassert.h"
 #include "master/start/identity.h"
 #include "master/start/restored.h"
 #include "master/start/limits.h"
@@ -71,6 +72,8 @@ void
 start_load_begin(struct start_load *s, const struct boot_choice *c)
 {
     struct loading_sh *l = words_of(s);
+    xassert_debug(c->what == BOOT_LOAD && c->source != LOADING_NOTHING);
+    xassert_debug(s->heritage->count[SHM_PROC_LOADER] > 0 && s->heritage->count[SHM_PROC_LOADER] <= LOADING_PARTS_MAX);
     memset(l, 0, sizeof *l);
     snprintf(l->path, sizeof l->path, "%s", c->path);
     atomic_store(&l->source, c->source);

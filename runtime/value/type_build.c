@@ -128,5 +128,6 @@ type_build_sort(struct type_take *t, type_build_tie_fn *tie)
         t->table[1] = t->table[0];
         t->table[0] = merged;
     }
+    xassert_debug(is_one_run(&s, type_build_items(t), n, false));
     return true;
 }

@@ -76,6 +76,7 @@ type_keep_large(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *parent, s
 {
     bool root = type_body(shell) == TYPE_BODY_ROOT;
     enum shm_keep_kind kind = !root ? SHM_KEEP_BLOB : type_has_members(shell) ? SHM_KEEP_HASH : SHM_KEEP_SEQ;
+    xassert_debug(type_keep_is_large(shell) && shm_entry_age(shell, parent->epoch) > 0);
     /* only a hash's fields can be written in pieces */
     xassert_debug(parent->kind == SHM_KEEP_DB || shm_entry_is(shm_at(tx->region, parent->shell), SHM_TYPE_HASH));
     struct shm_keep_sh *k = shm_keep_add(tx, shard, parent, kind);
@@ -93,6 +94,8 @@ APART bool
 type_keep_copy(struct shm_tx *tx, const struct shm_tree *t, struct shm_entry_sh *e)
 {
     uint32_t now = (uint32_t)atomic_load_explicit(&tx->region->header->snapshot_epoch, memory_order_relaxed);
+    /* an entry that is born now is not kept a second time */
+    xassert_debug(t->sh->keep != 0 && shm_keep_of(tx->region, t->sh)->epoch == now);
     struct shm_entry_sh *copy = type_copy_shell(tx, t->shard, e);
     bool ok = copy != NULL;
     if (ok && type_keep_is_large(e))

@@ -168,6 +168,7 @@ type_rdb_build(struct type_take *t, struct rdb_value *v, unsigned form, struct r
         [SHM_TYPE_ZSET] = "a member appears twice in a sorted set", [SHM_TYPE_HASH] = "a field appears twice in a hash",
         [SHM_TYPE_STREAM] = "a stream's structure is inconsistent"};
     static_assert(RDB_STRING_MAX <= SHM_BLOB_MAX, "what can be read can be kept");
+    xassert_debug(!t->at.entry && t->at.tx->active);
     size_t at = r->at;
     t->version = RDB_MODULE_VERSION(module_of(form, *r));
     t->packed = is_packed(form);

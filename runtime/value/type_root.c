@@ -69,12 +69,23 @@ free_tree(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e, shm_o
         shm_reclaim_expect(tx, shard, type_root_memory(tx->region, e, SAMPLES));
 }
 
+/* The keep of a value that is being freed, or NULL. */
+static struct shm_keep_sh *
+keep_of_value(const struct shm_region *r, const struct shm_entry_sh *e)
+{
+    const struct type_root_sh *root = type_root(r, e);
+    struct shm_keep_sh *k = shm_keep_of(r, &root->members);
+    xassert_debug(!k || (k->home == shm_off_of(r, root) && !k->orphan));
+    xassert_debug(!k || k->kind == (type_has_members(e) ? SHM_KEEP_HASH : SHM_KEEP_SEQ));
+    return k;
+}
+
 static bool
 free_members(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
 {
     static const uint8_t orphan = 1;
     const struct type_root_sh *root = type_root(tx->region, e);
-    struct shm_keep_sh *keep = shm_keep_of(tx->region, &root->members);
+    struct shm_keep_sh *keep = keep_of_value(tx->region, e);
     if (!type_root_free_order(tx, shard, e))
         return false;
     if (keep)
@@ -92,7 +103,7 @@ type_root_free(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
     if (type_has_members(e))
         return free_members(tx, shard, e);
     const struct type_root_sh *root = type_root(tx->region, e);
-    struct shm_keep_sh *keep = shm_keep_of(tx->region, &root->members);
+    struct shm_keep_sh *keep = keep_of_value(tx->region, e);
     const struct shm_shard_sh *s = &tx->region->shards[shard];
     uint64_t before = s->reclaim_head, expected = s->unlinked_bytes,
              bytes = keep ? 0 : type_root_memory(tx->region, e, SAMPLES);

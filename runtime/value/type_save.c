@@ -365,6 +365,7 @@ type_save_timed_head(struct buf *raw, unsigned form, int64_t due_ms)
 void
 type_save_timed_before(struct buf *raw, unsigned form, int64_t due_ms, int64_t expiry_ms)
 {
+    xassert_debug(expiry_ms < 0 || expiry_ms >= due_ms);
     if (has_times_in_front(form))
         type_save_length(raw, expiry_ms < 0 ? 0 : (uint64_t)(expiry_ms - due_ms) + 1);
 }

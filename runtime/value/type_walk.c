@@ -255,6 +255,7 @@ static bool
 step_old(struct step *s)
 {
     struct shm_entry_sh *e = shm_keep_last_old(s->region, s->work.keep);
+    xassert_debug(shm_entry_age(e, s->work.keep->epoch) > 0);
     if (!is_sound_entry(s, e, false) || !shm_keep_take_old(s->tx, s->shard, s->work.keep, goes_in_pieces(s, e)))
         return false;
     if (goes_in_pieces(s, e)) {
@@ -461,6 +462,7 @@ step_blob(struct step *s)
     if (!p)
         p = shm_blob_at(s->region, &k->blob, at, &n);
     n = n < left ? n : left;
+    xassert_debug(n > 0 && n <= sizeof zeros);
     spend(s, n < left ? ENTRY_COST + n : s->left);
     s->met.leaf_bytes += p && n > ENTRY_COST ? n - ENTRY_COST : 0;
     return told(s, s->sink->piece(s->sink->arg, p ? p : zeros, n)) && shm_tx_set64(s->tx, &k->saved_to, at + n);
@@ -503,7 +505,7 @@ static bool
 step_piece(struct step *s)
 {
     struct shm_keep_sh *k = s->work.keep;
-    xassert_debug(is_in_order(s));
+    xassert_debug(is_in_order(s) && k->epoch == (uint32_t)s->w->epoch && k->db == s->db);
     if (k->kind != SHM_KEEP_DB && !k->begun)
         return give_head(s);
     xassert_debug(k->large == 0);
@@ -639,6 +641,7 @@ fail_step(struct step *s)
 static enum type_walk_result
 finish_walk(struct type_walk *w)
 {
+    xassert_debug(!w->in_value);
     for (unsigned shard = 0; shard < w->tx->region->nshards; shard++) {
         if (w->met[shard].missing == 0)
             continue;
