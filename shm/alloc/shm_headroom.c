@@ -3,6 +3,7 @@
 
 #include <sys/param.h>
 
+#include "shm/alloc/shm_class.h"
 #include "shm/tx/shm_mode.h"
 #include "shm/alloc/shm_span.h"
 
@@ -78,11 +79,23 @@ is_loading(const struct shm_tx *tx)
     return tx->bare && !tx->rest;
 }
 
-bool
-shm_headroom_may_claim(const struct shm_tx *tx)
+/* Halfway between the lowest floor for data and the spans that a snapshot begins with. So an entry
+ * that got a block usually gets its place in the index too, and the snapshot's walk finds spans. */
+static uint64_t
+table_floor(const struct shm_region *r)
 {
-    if (is_loading(tx) || (tx->urgent && own_rank == SHM_RANK_SERVER))
+    const uint64_t data = shm_headroom_floor(r, SHM_RANK_SERVER);
+    return (data + MIN(r->nshards, data)) / 2;
+}
+
+bool
+shm_headroom_may_claim(const struct shm_tx *tx, unsigned class)
+{
+    const bool comes_back = class == SHM_CLASS_WHOLE || class == SHM_CLASS_KEEP;
+    if (comes_back || is_loading(tx) || (tx->urgent && own_rank == SHM_RANK_SERVER))
         return true;
+    if (!shm_class_holds_data(class))
+        return shm_span_has_more_than(tx->region, table_floor(tx->region));
     const enum shm_rank rank = tx->urgent ? SHM_RANK_SERVER : own_rank;
     const uint64_t promised = rank == SHM_RANK_CLIENT ? shm_headroom_promised(tx->region) : 0;
     return shm_span_has_more_than(tx->region, shm_headroom_floor(tx->region, rank) + promised);

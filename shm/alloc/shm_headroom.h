@@ -9,8 +9,9 @@
  *     reserve + headroom / 4    search indexes of a primary
  *     reserve                   the replication stream (shm_stream.h)
  *     reserve / 2               a replica's data and indexes; commands that only delete or change.
- *                               With many shards it is more: what a snapshot needs to begin
- *     0                         loaders, housekeeper, persister; journals and key indexes of all
+ *                               With many shards it is more than a snapshot needs to begin
+ *     a little less             the index of keys or members (shm_table.h), in any command
+ *     0                         loaders, housekeeper, persister; journals and a snapshot's lists
  *
  * runtime/memory/room.h refills the headroom.
  *
@@ -41,7 +42,7 @@ void shm_headroom_promise(struct shm_region *r, uint64_t bytes);
 /* In spans. */
 uint64_t shm_headroom_promised(const struct shm_region *r);
 
-/* May the transaction claim a span for data? */
-bool shm_headroom_may_claim(const struct shm_tx *tx);
+/* May the transaction claim a span of this class (shm_class.h)? */
+bool shm_headroom_may_claim(const struct shm_tx *tx, unsigned class);
 
 #endif

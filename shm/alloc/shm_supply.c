@@ -19,11 +19,11 @@
 #define STALLED_NS 1000000000
 #define MUCH 2048u /* ticks: less than a millisecond of work */
 
-/* Are the remaining spans for others? Journals and indexes are never refused for that. */
+/* Are the remaining spans for others? */
 static bool
 is_reserved(const struct shm_tx *tx, unsigned class)
 {
-    return shm_class_holds_data(class) && !shm_headroom_may_claim(tx);
+    return !shm_headroom_may_claim(tx, class);
 }
 
 static uint64_t

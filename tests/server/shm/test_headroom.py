@@ -164,12 +164,16 @@ def save(server):
 
 
 def changes_leave_room_for_a_snapshot():
-    """RENAME is not refused in a full server, and goes on into the headroom. A snapshot needs a
-    span in each shard, and by default a region of 256 MB has 64 of them."""
+    """RENAME is not refused in a full server, and goes on into the headroom. MOVE then finds
+    blocks, but needs spans for the indexes of other databases. A snapshot needs a span in each
+    shard, and a block for each large value. By default a region of 256 MB has 64 shards."""
     for size in 24 * MIB, 64 * MIB:
         with harness.Kvstash("--shards", 64, region_size=size) as server, server.connect() as c:
+            write(c, "large", 2 * size // MIB, 9000)
             keys = fill(c, "k", lambda: ("SET", NOISE[:500]))
             assert any(c.command("RENAME", key, key + "y" * 3000) != "OK" for key in keys)
+            replies = c.pipeline([("MOVE", key, 1 + i % 15) for i, key in enumerate(keys[-2000:])])
+            assert all(reply in (0, 1) or reply.text.startswith("OOM") for reply in replies)
             save(server)
 
 
