@@ -39,7 +39,8 @@ def number(server, field):
 
 def fill(c, prefix, shape, batch=100, replicas=0):
     """Stores shape() under new keys until nine in ten are refused; returns the stored keys. It
-    waits for the replicas after each batch, or on a busy machine they would need a full sync."""
+    waits for the replicas after each batch, because a small region's stream has no room for a
+    burst (see unpaced_burst)."""
     stored = []
     for first in itertools.count(0, batch):
         keys = ["%s:%d" % (prefix, first + i) for i in range(batch)]
@@ -108,6 +109,16 @@ def mixed_sizes():
             fill(c, "k", lambda: ("SET", NOISE[:int(chance.lognormvariate(7, 1.2))]), replicas=1)
             has_followed(replica, server, c)
         loads_again(server)
+
+
+def unpaced_burst():
+    """The client never waits for the replica. When the region stops it, the worker's log ring may
+    still hold 4 MB. A headroom of 6 MB takes these, however late the replica reads them."""
+    with harness.Kvstash(workers=1, region_size=96 * MIB) as server, server.connect() as c:
+        with harness.Kvstash(region_size=96 * MIB) as replica:
+            follow(replica, server)
+            assert len(fill(c, "k", lambda: ("SET", NOISE[:8000]))) * 8000 > 64 * MIB
+            has_followed(replica, server, c)
 
 
 def one_large_set():
@@ -280,7 +291,7 @@ def main():
                  stalled_replica, one_del_for_all, refused_writes_spare_the_snapshot, busy_cache,
                  indexed_cache, sparse_bitmaps, index_keeps_its_room,
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
-                 an_impossible_first_expiry_spares_a_cache):
+                 an_impossible_first_expiry_spares_a_cache, unpaced_burst):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
