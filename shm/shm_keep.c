@@ -27,13 +27,45 @@ keep_at(const struct shm_region *r, shm_off off)
     return k;
 }
 
+/* ---- what checking builds assert --------------------------------------------------------------------------------- */
+
+static bool
+lies_in_shard(const struct shm_tx *tx, unsigned shard, shm_off block)
+{
+    return shm_tx_holds(tx, shard) && tx->region->span_metas[shm_span_of(tx->region, block)].owner == shard;
+}
+
+/* No cut is made while a keep exists, so each belongs to the newest snapshot. */
+static bool
+is_keep_of_shard(const struct shm_tx *tx, unsigned shard, const struct shm_keep_sh *k)
+{
+    return k->magic == SHM_KEEP_MAGIC && lies_in_shard(tx, shard, shm_off_of(tx->region, k)) &&
+        k->epoch == (uint32_t)atomic_load(&tx->region->header->snapshot_epoch);
+}
+
+/* Has the walker given out all of the keep's tree, sequences or bytes, or is the snapshot given up? */
+static bool
+is_spent(const struct shm_region *r, const struct shm_keep_sh *k)
+{
+    return (k->kind == SHM_KEEP_BLOB ? k->saved_to == k->count : k->walked) || shm_cut_is_broken(r, k->epoch);
+}
+
+/* Does the root at the keep's home name the keep? */
+static bool
+is_at_home(const struct shm_region *r, const struct shm_keep_sh *k)
+{
+    const void *root = shm_at(r, k->home);
+    return shm_off_of(r, k) ==
+        (k->kind == SHM_KEEP_BLOB ? ((const struct shm_index_sh *)root)->keep : ((const struct shm_tree_sh *)root)->keep);
+}
+
+/* ---- old versions --------------------------------------------------------------------------------------------- */
+
 APART bool
 shm_keep_needs_slowly(const struct shm_keep_sh *k, const struct shm_region *r, uint64_t position, const struct shm_entry_sh *e)
 {
     return shm_entry_age(e, k->epoch) > 0 && position >= k->saved_to && !k->walked && !shm_cut_is_broken(r, k->epoch);
 }
-
-/* ---- old versions --------------------------------------------------------------------------------------------- */
 
 static shm_entry_memory_fn *entry_memory;
 
@@ -81,6 +113,7 @@ old_bytes(const struct shm_region *r, const struct shm_keep_sh *k, uint64_t word
 bool
 shm_keep_has_alone(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, uint64_t bytes)
 {
+    xassert_debug(is_keep_of_shard(tx, shard, k));
     return shm_tx_set64(tx, &k->alone, k->alone + bytes) && change_kept(tx, shard, bytes, 0);
 }
 
@@ -88,6 +121,8 @@ static bool
 list_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off entry)
 {
     struct shm_limbo_sh *l = k->limbo ? shm_at(tx->region, k->limbo) : NULL;
+    xassert_debug(is_keep_of_shard(tx, shard, k) && lies_in_shard(tx, shard, entry));
+    xassert_debug(!k->walked && !k->orphan); /* only a living key changes, and only ahead of the walker */
     if (!change_kept(tx, shard, old_bytes(tx->region, k, entry), 0))
         return false;
     if (l && l->count < SHM_LIMBO_ENTRIES) {
@@ -107,7 +142,10 @@ list_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off entry
 bool
 shm_keep_old(struct shm_tx *tx, const struct shm_tree *t, struct shm_entry_sh *e)
 {
-    return list_old(tx, t->shard, shm_keep_of(tx->region, t->sh), shm_off_of(tx->region, e));
+    struct shm_keep_sh *k = shm_keep_of(tx->region, t->sh);
+    xassert_debug(k->kind == (shm_entry_is(e, SHM_TYPE_FIELD) ? SHM_KEEP_HASH : SHM_KEEP_DB));
+    xassert_debug(k->home == shm_off_of(tx->region, t->sh) && shm_entry_age(e, k->epoch) > 0);
+    return list_old(tx, t->shard, k, shm_off_of(tx->region, e));
 }
 
 bool
@@ -166,6 +204,7 @@ shm_keep_freeze(struct shm_tx *tx, struct shm_keep_sh *k, struct shm_tree_sh *ho
 bool
 shm_keep_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off off, enum shm_part what)
 {
+    xassert_debug(k->kind == SHM_KEEP_SEQ && off % 8 == 0);
     return list_old(tx, shard, k, off | what);
 }
 
@@ -173,6 +212,7 @@ bool
 shm_keep_drop_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k)
 {
     xassert(k->kind == SHM_KEEP_SEQ);
+    xassert_debug(is_spent(tx->region, k)); /* until then the frozen sequences refer to the part */
     const uint64_t part = last_listed(tx->region, k), bytes = old_bytes(tx->region, k, part);
     shm_off off = part & ~7ull;
     if ((part & 7) == SHM_PART_TREE)
@@ -191,6 +231,7 @@ struct shm_keep_sh *
 shm_keep_add(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *parent, enum shm_keep_kind kind)
 {
     xassert_debug(parent->kind == SHM_KEEP_DB || (parent->kind == SHM_KEEP_HASH && kind == SHM_KEEP_BLOB));
+    xassert_debug(is_keep_of_shard(tx, shard, parent) && !parent->walked);
     shm_off off = shm_tx_alloc_keep(tx, shard, sizeof(struct shm_keep_sh));
     if (!off)
         return NULL;
@@ -242,6 +283,7 @@ bool
 shm_keep_flush(struct shm_tx *tx, unsigned shard, struct shm_dbroot_sh *root, bool *taken)
 {
     struct shm_keep_sh *k = shm_keep_of(tx->region, &root->tree);
+    xassert_debug(!k || (k->kind == SHM_KEEP_DB && k->home == shm_off_of(tx->region, &root->tree)));
     *taken = k != NULL;
     return !k || (shm_keep_has_alone(tx, shard, k, tree_bytes(tx->region, shard, root)) &&
         shm_tx_write(tx, &k->own, &root->tree, sizeof k->own) && shm_tx_set64(tx, &k->home, shm_off_of(tx->region, &k->own)) &&
@@ -252,6 +294,7 @@ bool
 shm_keep_moved(struct shm_tx *tx, struct shm_dbroot_sh *to)
 {
     struct shm_keep_sh *k = shm_keep_of(tx->region, &to->tree);
+    xassert_debug(!k || (k->kind == SHM_KEEP_DB && k->home != shm_off_of(tx->region, &k->own)));
     return !k || shm_tx_set64(tx, &k->home, shm_off_of(tx->region, &to->tree));
 }
 
@@ -346,6 +389,8 @@ shm_keep_end(struct shm_tx *tx, unsigned shard, const struct shm_keep_work *w)
     struct shm_keep_sh *k = w->keep;
     uint64_t *head = w->parent ? &w->parent->large : &tx->region->shards[shard].keeps;
     xassert(k->limbo == 0 && k->large == 0 && *head == shm_off_of(tx->region, k));
+    xassert_debug(is_keep_of_shard(tx, shard, k) && is_spent(tx->region, k));
+    xassert_debug(k->home == 0 || is_at_home(tx->region, k));
     struct shm_shard_sh *s = &tx->region->shards[shard];
     const uint64_t reclaim_head = s->reclaim_head, unlinked = s->unlinked_bytes;
     if (!shm_tx_set64(tx, head, k->next) || !end[k->kind](tx, shard, k))
@@ -364,6 +409,7 @@ bool
 shm_keep_drop_step(struct shm_tx *tx, unsigned shard, unsigned blocks)
 {
     struct shm_keep_work w = shm_keep_work(tx->region, shard);
+    xassert_debug(!w.keep || shm_cut_is_broken(tx->region, w.keep->epoch));
     for (; w.keep && blocks > 0; blocks--) {
         shm_account_pay(tx, shm_payer_of_remains(w.keep->account));
         if (w.keep->limbo && w.keep->kind == SHM_KEEP_SEQ) {

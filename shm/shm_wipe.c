@@ -53,6 +53,7 @@ empty_shard(struct shm_region *r, unsigned shard)
 void
 shm_wipe(struct shm_region *r)
 {
+    xassert_debug(atomic_load(&r->header->state) == SHM_REGION_LOADING); /* no start trusts what a death here leaves */
     shm_cut_abort_any(r); /* what a snapshot still needs goes too */
     shm_damage_forget(r);
     for (unsigned i = 0; i < r->nshards; i++)

@@ -34,6 +34,7 @@ shm_reclaim_push(struct shm_tx *tx, unsigned shard, shm_off thing)
     struct shm_reclaimable_sh *t = shm_at(tx->region, thing);
     xassert(t->magic == SHM_SEGMENT_MAGIC || t->magic == SHM_NODE_MAGIC || t->magic == SHM_INDEX_MAGIC ||
         t->magic == SHM_SEQ_MAGIC);
+    xassert_debug(tx->region->span_metas[shm_span_of(tx->region, thing)].owner == shard);
     uint64_t account = shm_account_number(tx->region, shard, tx->payer);
     shm_own_count_unlinked(tx, shard, thing);
     return shm_tx_set64(tx, &t->next_reclaim, account << SHM_RECLAIM_ACCOUNT_SHIFT | s->reclaim_head) &&

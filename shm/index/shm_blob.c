@@ -242,7 +242,11 @@ static struct shm_keep_sh *
 keep_of(const struct shm_region *r, const struct shm_blob_sh *b)
 {
     uint64_t keep = b->root && level_of(b->len) ? index_at(r, b->root, level_of(b->len))->keep : 0;
-    return keep ? shm_at(r, keep) : NULL;
+    struct shm_keep_sh *k = keep ? shm_at(r, keep) : NULL;
+    /* The walker reads the living blob through the keep's descriptor. */
+    xassert_debug(!k || (k->kind == SHM_KEEP_BLOB && !k->orphan && k->home == b->root && k->blob.root == b->root));
+    xassert_debug(!k || (k->count <= b->len && level_of(k->blob.len) == level_of(b->len)));
+    return k;
 }
 
 /* Does the change of leaf i overwrite bytes that the snapshot has not saved yet? */
@@ -422,6 +426,7 @@ index_is_small(const struct shm_region *r, uint64_t off)
 static bool
 index_free(struct shm_tx *tx, unsigned shard, uint64_t off)
 {
+    xassert_debug(((const struct shm_index_sh *)shm_at(tx->region, off))->keep == 0);
     if (!index_is_small(tx->region, off))
         return shm_reclaim_push(tx, shard, off);
     const struct shm_index_sh *x = index_at(tx->region, off, 1);

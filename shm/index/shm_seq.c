@@ -363,6 +363,7 @@ add_above(const struct shm_seq *s, const struct shm_path *p, unsigned end, uint6
 {
     for (unsigned l = 0; l < end; l++) {
         uint64_t *count = &shm_seq_counts(p->node[l])[p->at[l]];
+        xassert_debug(!is_needed(s, p->node[l]->birth));
         if ((elements && !shm_tx_set64(s->tx, count, *count + elements)) ||
             (leaves && !shm_tx_set64(s->tx, &p->node[l]->leaves, p->node[l]->leaves + leaves)))
             return false;
@@ -373,7 +374,7 @@ add_above(const struct shm_seq *s, const struct shm_path *p, unsigned end, uint6
 bool
 shm_seq_recount(const struct shm_seq *s, const struct shm_path *p)
 {
-    xassert_debug(p->leaf->count >= 1);
+    xassert_debug(p->leaf->count >= 1 && !is_needed(s, p->leaf->birth));
     return add_above(s, p, shm_seq_levels(s->sh), p->leaf->count - counted(s, p), 0);
 }
 
@@ -459,6 +460,7 @@ change_node(const struct shm_seq *s, struct shm_seq_node_sh *n, unsigned at, con
     unsigned old = n->n, from = at + c->gone, to = at + c->n, end = c->gone == c->n ? from : old;
     const unsigned width[] = {1, 1, n->words};
     uint64_t *const column[] = {shm_seq_children(n), shm_seq_counts(n), shm_seq_key(n, 0)};
+    xassert_debug(!is_needed(s, n->birth));
     for (unsigned i = 0; i < 3; i++) {
         uint64_t *p = column[i];
         unsigned w = width[i];

@@ -609,6 +609,8 @@ prepare(struct shm_tx *tx, bool log)
 static APART bool
 commit_bare(struct shm_tx *tx)
 {
+    /* Otherwise others would see its changes, and a start would trust what its death has left. */
+    xassert_debug(tx->nlocked == 0 || atomic_load(&tx->region->header->state) == SHM_REGION_LOADING);
     bool ok = tx->want == SHM_WANT_NOTHING && shm_alloc_settle(tx);
     for (size_t i = 0; i < tx->nclaims && ok; i++) {
         const struct shm_claim *c = &tx->claims[i];

@@ -10,6 +10,7 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/server/part.h"
+#include "shm/tx/shm_gate.h"
 #include "tests/lib/rig.h"
 
 #define DBS 2u
@@ -183,7 +184,10 @@ Test(key_parts, a_load_and_a_wipe)
     load_keys_free(&loader);
     cr_assert_eq(loaded, 1);
     expect_agreement("a load");
+    shm_gate_close(&k.engine.tx);
+    shm_gate_load(&k.region);
     keyspace_wipe(&k.engine);
+    shm_gate_open(&k.region);
     cr_assert_eq(wipes, 1);
     expect_agreement("a wipe");
 }

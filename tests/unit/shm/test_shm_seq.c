@@ -211,11 +211,9 @@ thaw(struct model *m)
             check(m);
     } else {
         static const uint8_t walked = 1;
-        begin(m);
-        cr_assert(shm_tx_write(&m->f.tx, &keep_of(m)->walked, &walked, 1));
-        cr_assert(shm_tx_commit(&m->f.tx));
         while ((w = shm_keep_work(&m->f.region, m->shard)).keep) {
             begin(m);
+            cr_assert(shm_tx_write(&m->f.tx, &w.keep->walked, &walked, 1));
             cr_assert(w.keep->limbo ? shm_keep_drop_part(&m->f.tx, m->shard, w.keep)
                                     : shm_keep_end(&m->f.tx, m->shard, &w));
             cr_assert(shm_tx_commit(&m->f.tx));
