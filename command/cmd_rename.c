@@ -112,14 +112,14 @@ plan_transfer(struct cmd *c, struct type_transfer *t, const struct key_ref *from
 }
 
 /* Before the transaction. A copy that is made now keeps no client waiting, so it is better than much work under the
- * locks. But on a replica the primary's stream waits for either. False: there is no plan. */
+ * locks. False: there is no plan. */
 static bool
 plan_transfer_ahead(struct cmd *c, struct type_transfer *t)
 {
     struct key_ref from;
     return stored_is_ahead(c) && keyspace_peek(c, 0, &from) &&
         !shm_keep_needs(&from.tree, from.position, from.place.entry) &&
-        plan_transfer(c, t, &from, replay_is(c) ? TYPE_TRANSFER_ANY_WORK : WORK_UNDER_LOCKS);
+        plan_transfer(c, t, &from, WORK_UNDER_LOCKS);
 }
 
 /* Takes the value's blocks to the shard of `to`. t: the plan that was made ahead, if any. False: the value has to be

@@ -14,6 +14,8 @@
 #define MOST_COPIES (1u << 20)           /* their notes fill a fifth of the longest journal */
 #define SAMPLES 8u                       /* members that tell how large a value is */
 #define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)
+#define WALKED_BYTES 128u /* of a value; a walk over them takes as long as the copy of one block */
+#define MOST_LISTS 3u
 #define ORDER_WIDTH 2u /* words of a sorted set's record: score, member */
 
 /* ---- blocks ---- */
@@ -121,6 +123,8 @@ slot_of(const struct type_transfer *t, const struct shm_entry_sh *member)
 static void
 list_members(struct type_transfer *t, uint64_t *const *refs, unsigned n, bool in_order)
 {
+    for (unsigned i = 0; t->member_blobs && i < n; i++)
+        __builtin_prefetch(block_at(t, member_of(refs[i])));
     for (unsigned i = 0; i < n; i++) {
         const shm_off member = member_of(refs[i]);
         if (t->member_blobs)
@@ -287,13 +291,24 @@ choose_and_list(struct type_transfer *t, uint64_t most_work)
         (b->copied_blocks == 0 || walk_value(t));
 }
 
+/* Others may allocate in the value's spans while it is listed. The transaction would then have to
+ * walk over all of it again, which is too much work for a very large value. */
+static bool
+list_until_current(struct type_transfer *t, uint64_t most_work)
+{
+    for (unsigned i = 0; i < MOST_LISTS && choose_and_list(t, most_work); i++)
+        if (t->blocks.bytes / WALKED_BYTES <= most_work || shm_transfer_is_current(&t->blocks))
+            return true;
+    return false;
+}
+
 bool
 type_transfer_plan(struct type_transfer *t, struct shm_region *r, unsigned shard,
     struct shm_entry_sh *e, uint64_t most_work)
 {
     *t = (struct type_transfer){.entry = e};
     if (!is_worth_a_walk(r, e) || !shm_transfer_open(&t->blocks, r, shard) || !walk_value(t) ||
-        !choose_and_list(t, most_work))
+        !list_until_current(t, most_work))
         type_transfer_close(t);
     return t->entry != NULL;
 }

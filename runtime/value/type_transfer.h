@@ -3,6 +3,7 @@
  * Planning reads every reference of the value, but allocates and changes nothing. There is no plan,
  * and the caller copies the value as a whole, if
  *   - it is small, or shares so many of its spans that a copy takes less memory;
+ *   - it is very large, and others keep allocating in its spans;
  *   - a snapshot has a keep of it, because keeps belong to the shard;
  *   - it has blocks that cannot move: the members of a vector set, the names of a stream's groups.
  *

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "runtime/exec/keyspace.h"
+#include "runtime/long/exec_threshold.h"
 #include "runtime/value/type_transfer.h"
 #include "tests/lib/rig_cut.h"
 
@@ -109,6 +110,41 @@ begin_snapshot(void)
     rig_cut_begin(&cut, &k);
 }
 
+static unsigned rests_with_writes; /* that are still to come */
+
+/* Stands for region->rest. The neighbour gets members only while the value is listed. */
+static void
+write_meanwhile(void *transfer)
+{
+    static unsigned next = 10000;
+    if (!((struct type_transfer *)transfer)->lists || rests_with_writes == 0)
+        return;
+    rests_with_writes--;
+    k.region.rest = NULL;
+    run("ZADD %s @scored:n:%u:%u", neighbour, next, next + 1);
+    next++;
+    k.region.rest = write_meanwhile;
+}
+
+/* Each span of the value has holes, and a walk over it is more work than the transaction may do. */
+static bool
+plan_beside_writes(struct type_transfer *t, unsigned rests)
+{
+    const uint64_t position = shm_table_position(&k.region, "large", 5, false);
+    const struct shm_tree tree = shm_tree_of_db(&k.region, shard_of("large"), 0);
+    struct shm_place place;
+    run("ZADD %s @scored:n:0:200", neighbour);
+    for (unsigned i = 10000; i < MEMBERS; i += 200)
+        run("ZREM large @names:m:%u:%u", i, i + 8);
+    cr_assert(shm_table_find(&tree, position, "large", 5, &place));
+    rests_with_writes = rests;
+    k.region.rest = write_meanwhile;
+    k.region.rest_arg = t;
+    const bool planned = type_transfer_plan(t, &k.region, tree.shard, place.entry, MEMBERS / 3);
+    k.region.rest = NULL;
+    return planned;
+}
+
 TestSuite(transfer, .init = set_up, .fini = tear_down);
 
 Test(transfer, others_allocate_in_a_span_that_was_to_go)
@@ -119,6 +155,21 @@ Test(transfer, others_allocate_in_a_span_that_was_to_go)
     cr_assert_eq(transfers, 1);
     run("DEL %s; RENAME %s large; !reclaim-all", neighbour, target);
     cr_assert_eq(rig_check(&k, "at the end"), before);
+}
+
+Test(transfer, a_long_walk_is_repeated_before_the_transaction)
+{
+    struct type_transfer t;
+    cr_assert(plan_beside_writes(&t, 40));
+    cr_assert_eq(rests_with_writes, 0);
+    cr_assert(shm_transfer_is_current(&t.blocks));
+    type_transfer_close(&t);
+}
+
+Test(transfer, a_long_walk_is_not_repeated_for_ever)
+{
+    struct type_transfer t;
+    cr_assert_not(plan_beside_writes(&t, UINT32_MAX));
 }
 
 Test(transfer, a_snapshot_begins_after_the_plan)
@@ -143,3 +194,22 @@ Test(transfer, a_value_that_shares_its_spans_is_copied)
     cr_assert_eq(transfers, 1); /* the copy has its spans for itself */
     cr_assert_eq(rig_check(&k, "at the end"), before);
 }
+
+#ifdef KVSTASH_CRASH_POINTS
+static void
+do_nothing(void)
+{
+}
+
+/* Readers of other keys would wait for all that the transaction copies. */
+Test(transfer, a_replica_copies_ahead_what_is_too_much_for_the_transaction)
+{
+    for (unsigned i = MEMBERS; i < MEMBERS + 3000; i += 100)
+        run("ZADD large @scored:m:%u:%u; ZADD %s @scored:n:%u:%u", i, i + 100, neighbour, i,
+            i + 100);
+    exec_threshold_elements = 100; /* 1,000 blocks are too many */
+    k.engine.exec.applies = true;
+    rename_around(do_nothing);
+    cr_assert_eq(transfers, 0);
+}
+#endif
