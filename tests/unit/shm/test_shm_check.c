@@ -75,7 +75,9 @@ Test(check, finds_blocks_that_are_lost_or_counted_wrongly)
     EXPECT_WITH(&f, s->used_bytes, s->used_bytes + 8, "used_bytes");
     struct shm_span_meta_sh *m = &f.region.span_metas[shm_span_of(&f.region, shm_off_of(&f.region, find(&f, "k1").entry))];
     unsigned last = m->blocks - 1;
-    cr_assert_eq(m->bitmap[last / 64] >> (last % 64) & 1, 0, "the last key was removed, or never there");
+    cr_assert_lt(m->used, m->blocks, "some key of the span was removed");
+    while (m->bitmap[last / 64] >> (last % 64) & 1)
+        last--;
     m->bitmap[last / 64] |= 1ull << (last % 64);
     m->used++;
     expect(&f, "nothing refers to it");
