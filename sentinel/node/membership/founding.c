@@ -72,7 +72,7 @@ static void
 seek_cluster(struct sentinel *s)
 {
     const struct listed *l = s->node->listed;
-    enum listed_state states[NODE_LIST_MAX];
+    enum listed_state states[NODE_LIST_MAX] = {0};
     bool cluster_exists = false;
     for (unsigned i = 0; i < l->list.count; i++) {
         states[i] = listed_state_of(s, i);
