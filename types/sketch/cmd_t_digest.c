@@ -13,6 +13,7 @@
 
 #include "lib/base/real.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/exec/replay.h"
 #include "types/sketch/type_t_digest.h"
 
 #define COMPRESSION_DEFAULT 100
@@ -223,7 +224,7 @@ cmd_tdigest_add(struct cmd *c)
         return;
     double few[FEW_NUMBERS] = {0}, *numbers = room_for_numbers(c, few);
     if (numbers && read_numbers(c, "val parameter", numbers) && are_finite(c, numbers)) {
-        added = type_t_digest_add(&v, numbers, (size_t)c->argc - 2);
+        added = type_t_digest_add(&v, numbers, (size_t)c->argc - 2, replay_is(c));
         if (added == T_DIGEST_OVERFLOW)
             error_overflow(c);
     }
@@ -329,6 +330,7 @@ cmd_tdigest_merge(struct cmd *c)
         m.compression = (uint64_t)type_t_digest_head(&v).compression;
     t_digest_init(&sum, m.compression ? m.compression : highest);
     sum.region = c->engine->region;
+    sum.takes_all = replay_is(c);
     bool ok = !there || m.anew || add_key(c, 0, &sum);
     for (unsigned k = 1; k < keys && ok; k++)
         ok = add_key(c, k, &sum);

@@ -48,24 +48,30 @@ t_digest_reserve(struct t_digest *d, size_t n)
 
 /* ---- observations in ------------------------------------------------------------------------- */
 
+static void join_pairs(struct t_digest *d);
+
 enum t_digest_added
 t_digest_add(struct t_digest *d, double mean, int64_t weight)
 {
     struct t_digest_head *h = &d->head;
-    int64_t fresh, all;
+    const int64_t weight_left = INT64_MAX - t_digest_size(h);
     if (h->merged + h->fresh + 1 >= h->room)
         t_digest_merge(d);
-    uint32_t at = h->merged + h->fresh;
-    if (at >= h->room || __builtin_add_overflow(h->fresh_weight, weight, &fresh) ||
-        __builtin_add_overflow(fresh, h->merged_weight, &all))
+    const bool is_full = h->merged + h->fresh >= h->room;
+    if ((is_full || weight > weight_left) && !d->takes_all)
         return T_DIGEST_OVERFLOW;
+    if (is_full)
+        join_pairs(d);
+    uint32_t at = h->merged + h->fresh;
     if (!t_digest_reserve(d, at + 1ul))
         return T_DIGEST_NO_MEMORY;
     h->min = fmin(h->min, mean);
     h->max = fmax(h->max, mean);
-    d->nodes[at] = (struct t_digest_node){mean, weight};
-    h->fresh++;
-    h->fresh_weight = fresh;
+    if (weight_left > 0) {
+        d->nodes[at] = (struct t_digest_node){mean, weight < weight_left ? weight : weight_left};
+        h->fresh++;
+        h->fresh_weight += d->nodes[at].weight;
+    }
     return T_DIGEST_ADDED;
 }
 
@@ -172,6 +178,20 @@ join(struct t_digest_node *nodes, uint32_t n, double all, double compression)
         }
     }
     return last + 1;
+}
+
+/* Halves the centroids of a merged digest, however large they become. */
+static void
+join_pairs(struct t_digest *d)
+{
+    const uint32_t n = d->head.merged;
+    xassert(d->head.fresh == 0);
+    for (uint32_t i = 0; i < n; i += 2) {
+        d->nodes[i / 2] = d->nodes[i];
+        if (i + 1 < n)
+            absorb(&d->nodes[i / 2], d->nodes[i + 1]);
+    }
+    d->head.merged = (n + 1) / 2;
 }
 
 void

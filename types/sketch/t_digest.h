@@ -41,6 +41,9 @@ struct t_digest {
     size_t allocated; /* nodes; behind them lies room for half as many, which a sort uses */
     /* where a sort reports progress, for it may take seconds; NULL: nowhere */
     const struct shm_region *region;
+    /* It never overflows, but loses precision instead. For observations that another copy of the
+     * digest has accepted: a file merges centroids and rounds weights, so copies differ a little. */
+    bool takes_all;
 };
 
 enum t_digest_added { T_DIGEST_ADDED, T_DIGEST_OVERFLOW, T_DIGEST_NO_MEMORY };

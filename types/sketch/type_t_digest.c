@@ -88,16 +88,15 @@ append(struct type_at *v, struct t_digest_head *head, const double *values, size
 }
 
 enum t_digest_added
-type_t_digest_add(struct type_at *v, const double *values, size_t n)
+type_t_digest_add(struct type_at *v, const double *values, size_t n, bool takes_all)
 {
     struct t_digest_head head = type_t_digest_head(v);
     struct t_digest d;
-    if (t_digest_size(&head) > INT64_MAX - (int64_t)n)
-        return T_DIGEST_OVERFLOW;
-    if (head.merged + head.fresh + n < head.room)
+    if (t_digest_size(&head) <= INT64_MAX - (int64_t)n && head.merged + head.fresh + n < head.room)
         return append(v, &head, values, n) ? T_DIGEST_ADDED : T_DIGEST_NO_MEMORY;
     enum t_digest_added added = T_DIGEST_NO_MEMORY;
     if (type_t_digest_read(v, &d)) {
+        d.takes_all = takes_all;
         added = T_DIGEST_ADDED;
         for (size_t i = 0; i < n && added == T_DIGEST_ADDED; i++)
             added = t_digest_add(&d, values[i], 1);

@@ -23,7 +23,8 @@ struct t_digest_head type_t_digest_head(const struct type_at *v);
 bool type_t_digest_read(const struct type_at *v, struct t_digest *d);
 /* Makes the key's value this one, whether it has one or not. */
 bool type_t_digest_write(struct type_at *v, const struct t_digest *d);
-/* Adds observations, all or none. T_DIGEST_NO_MEMORY: tx->want. */
-enum t_digest_added type_t_digest_add(struct type_at *v, const double *values, size_t n);
+/* Adds observations, all or none. takes_all: see struct t_digest. T_DIGEST_NO_MEMORY: tx->want. */
+enum t_digest_added type_t_digest_add(
+    struct type_at *v, const double *values, size_t n, bool takes_all);
 
 #endif

@@ -208,6 +208,47 @@ def check_log(c):
     assert c.command("CF.INFO", "made2")[11] == 3
 
 
+def check_digests_at_their_limits(c):
+    """A log's base merges a t-digest and rounds its weights, so the loaded one overflows at other
+    writes than the server's. The loader must take all that the server has accepted."""
+    def rewrite():
+        harness.wait_for("a rewrite begins", lambda: not is_error(c.command("BGREWRITEAOF")))
+        harness.wait_for("it ends", lambda: all(
+            b"aof_rewrite_%s:0" % state in c.command("INFO", "persistence")
+            for state in (b"in_progress", b"scheduled")))
+
+    def is_error(reply):
+        return isinstance(reply, harness.Error)
+
+    def sizes():
+        return [c.command("TDIGEST.INFO", key)[13] for key in ("heavy", "full", "narrow")]
+
+    def add(count):
+        return c.command("TDIGEST.ADD", "full", *(rng.randrange(5000) for _ in range(count)))
+
+    rng = random.Random(1)
+    c.pipeline([["FLUSHALL"], *(["TDIGEST.CREATE", key] for key in ("heavy", "power", "full"))])
+    # The base rounds 2^63 - 300 observations up to the most that a digest takes.
+    c.command("TDIGEST.ADD", "power", 1)
+    for bit in range(63):
+        if (2**63 - 300) >> bit & 1:
+            assert say(c, "TDIGEST.MERGE heavy 1 power") == "OK"
+        say(c, "TDIGEST.MERGE power 1 power")
+    # Behind 2^53 observations, light centroids may no longer merge, and then fill the room.
+    c.pipeline([["TDIGEST.CREATE", "seed", "COMPRESSION", 5],
+                ["TDIGEST.ADD", "seed", *range(1, 16), *[16] * 48],
+                *[["TDIGEST.MERGE", "seed", 1, "seed"]] * 57, ["TDIGEST.MERGE", "full", 1, "seed"]])
+    assert add(100) == "OK"
+    rewrite()
+    assert say(c, "TDIGEST.ADD heavy 2") == add(1000) == "OK"
+    assert say(c, "TDIGEST.MERGE narrow 1 full COMPRESSION 3") == "OK"
+    assert is_error(say(c, "TDIGEST.ADD heavy" + " 3" * 300))
+    before = sizes()
+    assert c.command("DEBUG", "LOADAOF") == "OK"
+    assert b"aof_load_skipped_commands:0" in c.command("INFO", "persistence")
+    assert all(abs(a - b) < 4096 for a, b in zip(before, sizes())), (before, sizes())
+
+
 def check_long_names(c):
     """A value that fills its entry gets a name that does not fit there."""
     long = "n" * 2047
@@ -336,6 +377,7 @@ def main():
             check_pieces(c)
             check_bad(c)
             check_damaged(c)
+            check_digests_at_their_limits(c)
     with harness.Kvstash("--shards", "1", workers=2) as server, server.connect() as c:
         check_long_names(c)  # where RENAME can let a value lie
         check_equal_items(c)
