@@ -9,14 +9,21 @@ import threading
 import time
 
 import harness
+import load as loads
 
 STALL_S = 60  # without a byte of a reply
-# During a long moment clients slow down after so many batches, or the log would take long to load.
-EAGER, PAUSE_S = 15, 0.1
+# During a long moment clients pause longer after each batch, so a slow machine gets no more work.
+PAUSE_S, PAUSE_MOST_S = 0.015, 1
+END = b"end-of-batch"  # no command: in each state of the server, the error repeats this name
 LEDGER_DB = 3  # no drawn command reaches it; a cluster has only database 0
 COUNT = "redis.pcall('SELECT', %d) return redis.call('INCR', KEYS[1])" % LEDGER_DB
-NOT_NOW = ("OOM ", "LOADING ", "MISCONF ")  # the increment has not run
+NOT_NOW = ("OOM ", "LOADING ", "MISCONF ", "BUSY ")  # the increment has not run
 ELSEWHERE = ("MOVED ", "READONLY ", "CLUSTERDOWN ", "UNBLOCKED ")
+
+
+def encode(commands):
+    return b"".join([b"*%d\r\n%b" % (len(words), b"".join(
+        [b"$%d\r\n%b\r\n" % (len(word), word) for word in words])) for words in commands])
 
 
 class Client(threading.Thread):
@@ -40,11 +47,14 @@ class Client(threading.Thread):
         return True
 
     def _send(self, c):
-        self.batch = [*self.load.batch(), ["EVAL", COUNT, 1, self.key]]
+        self.batch = self.load.batch()
         self.most += 1
-        c.send_raw(b"".join(harness.encode(*command) for command in self.batch))
-        for _ in self.batch[1:]:
-            c.read_raw()
+        c.send_raw(encode([*self.batch, [END]]) + harness.encode("EVAL", COUNT, 1, self.key))
+        replies = 0
+        while END not in c.read_raw():
+            replies += 1
+        assert replies == len(self.batch) or self.batch[-1] == loads.RESET, \
+            "%d replies to %d commands" % (replies, len(self.batch))
         self.clients.batches += 1
         self.clients.commands += len(self.batch)
         return self._confirm(c.read())
@@ -55,8 +65,7 @@ class Client(threading.Thread):
                 with self.sending:
                     if self.clients.may_send.is_set() and not self._send(c):
                         return
-                if self.clients.batches > self.clients.goal + EAGER:
-                    time.sleep(PAUSE_S)
+                self.clients.pace()
 
     def run(self):
         try:
@@ -75,7 +84,7 @@ class Clients:
     def __init__(self, shape, loads):
         self.shape, self.failure = shape, None
         self.batches = self.commands = self.goal = 0
-        self.may_send = threading.Event()
+        self.may_send, self.new_goal = threading.Event(), threading.Condition()
         self.all = [Client(self, load, shape.tag + b"ledger:%d" % number)
                     for number, load in enumerate(loads)]
         self.may_send.set()
@@ -86,8 +95,15 @@ class Clients:
         if self.failure:
             raise self.failure
 
+    def pace(self):
+        with self.new_goal:
+            ahead = self.batches - self.goal
+            self.new_goal.wait(min(ahead * PAUSE_S * len(self.all), PAUSE_MOST_S))
+
     def let_send(self, batches):
-        self.goal = goal = self.batches + batches
+        with self.new_goal:
+            self.goal = goal = self.batches + batches
+            self.new_goal.notify_all()
         harness.wait_for("clients get replies", lambda: self.check() or self.batches >= goal)
 
     def stop(self):
@@ -102,6 +118,7 @@ class Clients:
         self.stop()
         yield
         self.may_send.set()
+        self.let_send(0)
 
     def confirmed(self):
         return {client.key: client.least for client in self.all}

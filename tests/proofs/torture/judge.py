@@ -20,9 +20,11 @@ import servers
 # What a snapshot must hold. data: None if clients wrote at its moment. least, most: their counters.
 Expected = collections.namedtuple("Expected", "data least most")
 
+GET_IN = "redis.call('SELECT', ARGV[1]) return redis.call('GET', KEYS[1])"
 REDIS88 = os.environ.get("REDIS88")
 # Redis 8.8 without modules says so of types and indexes that it lacks, and of members that expire.
-REDIS_LACKS = re.compile(r"module data I can't load|Can't handle RDB format version 17\b")
+# Format 80 is Valkey's.
+REDIS_LACKS = re.compile(r"module data I can't load|Can't handle RDB format version (17|80)\b")
 
 
 def without_estimates(data):
@@ -48,11 +50,16 @@ class Judge:
     def read(self, server):
         """A worker may still die at a crash point, and some of its connections end then."""
         def has_read():
-            server.must("PING")
-            with contextlib.suppress(ConnectionError, EOFError):
+            digest = server.must("DEBUG", "DIGEST") if self.plan.limits else server.must("PING")
+            try:
                 if not (self.has_room and self._is_indexing(server)):
                     found.append(contents.read(server, databases=self.shape.databases,
-                                               indexes=self.has_room))
+                                               indexes=self.has_room, bulk=load.BALLAST))
+            except (ConnectionError, EOFError):
+                pass
+            except Exception:  # of any kind, if a key is evicted between two commands that read it
+                if not self.plan.limits or server.must("DEBUG", "DIGEST") == digest:
+                    raise
             return found
 
         found = []
@@ -117,15 +124,14 @@ class Judge:
     def _check_counters(self, what, server, least, most):
         if self.plan.evicts_any_key:
             return
-        with server.connect() as c:
-            c.command("SELECT", min(clients.LEDGER_DB, self.shape.databases - 1))
-            for key in least:
-                count = int(c.command("GET", key) or 0)
-                assert least[key] <= count <= most[key], "%s: %s is %d, not %d to %d" % (
-                    what, key, count, least[key], most[key])
+        db = min(clients.LEDGER_DB, self.shape.databases - 1)
+        for key in least:
+            count = int(server.must("EVAL_RO", GET_IN, 1, key, db) or 0)
+            assert least[key] <= count <= most[key], "%s: %s is %d, not %d to %d" % (
+                what, key, count, least[key], most[key])
 
     def _give_to_redis(self, path, data):
-        redis = harness.Redis(program=REDIS88)
+        redis = servers.Redis(program=REDIS88)
         try:
             shutil.copy(path, redis.dir + "/dump.rdb")
             redis.start()
@@ -134,7 +140,7 @@ class Judge:
         else:
             self.counts["snapshots loaded by Redis"] += 1
             if data is not None:
-                found = contents.read(redis, False, self.shape.databases, indexes=False)
+                found = contents.read(redis, False, self.shape.databases, False, load.BALLAST)
                 self._compare("snapshot in Redis", plain_values(data), plain_values(found))
         finally:
             redis.discard()
@@ -151,6 +157,20 @@ class Judge:
             if expected and expected.data is not None:
                 self._compare("snapshot", expected.data, self.read(reader))
 
+    def sync_log(self, server):
+        """Clients are paused. From now on the log has each write before its client has a reply."""
+        def has_all():
+            with contextlib.suppress(ConnectionError, EOFError), \
+                    (self.shape.primary if is_replica else server).connect() as c:
+                # A replica's log counts for the writes of this connection.
+                *_, (own, replicas) = c.pipeline([["PUBLISH", "nobody", ""], [
+                    "WAITAOF", *((0, 1) if is_replica else (1, 0)), 1000]])
+                return replicas if is_replica else own
+
+        is_replica = server is self.shape.replica
+        server.must("CONFIG", "SET", "appendfsync", "always")
+        harness.wait_for("the log has all writes", has_all)
+
     def _read_log(self, server):
         def copy(folder):
             source = os.path.join(server.dir, "appendonlydir")
@@ -159,21 +179,13 @@ class Judge:
                 for name in re.findall(r"^file (\S+) .*type [bi]", manifest.read(), re.M):
                     shutil.copy(os.path.join(source, name), folder)
 
-        def has_all():
-            with self.shape.primary.connect() as c:
-                # A replica's log counts for the writes of this connection.
-                *_, (own, replicas) = c.pipeline([["PUBLISH", "nobody", ""], [
-                    "WAITAOF", *((1, 0) if server is self.shape.primary else (0, 1)), 1000]])
-            return own if server is self.shape.primary else replicas
-
         def is_whole():
             facts = server.info("persistence")
             return facts["aof_rewrite_in_progress"] == facts["aof_rewrite_scheduled"] == "0"
 
-        server.must("CONFIG", "SET", "rdb-key-save-delay", 0)
+        server.hurry()
         harness.wait_for("the log has its base", is_whole)
-        server.must("CONFIG", "SET", "appendfsync", "always")
-        harness.wait_for("the log has all writes", has_all)
+        self.sync_log(server)
         server.must("CONFIG", "SET", "appendfsync", server.settings.get("appendfsync", "everysec"))
         with self._loaded(copy, "yes") as reader:
             return self.read(reader)
@@ -181,8 +193,7 @@ class Judge:
     def _read_copies(self):
         shape, copies = self.shape, {}
         if shape.replica:
-            shape.primary.must("CONFIG", "SET", "rdb-key-save-delay", 0)
-            harness.wait_for("the replica has all writes", shape.has_caught_up)
+            shape.catch_up()
             copies["replica"] = self.read(shape.replica)
         for what, server in ("log", shape.primary), ("replica's log", shape.replica):
             if server and server.settings["appendonly"] == "yes":

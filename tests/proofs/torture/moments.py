@@ -4,7 +4,9 @@ A moment is a function of the run, with a line in MOMENTS. It returns as soon as
 next moments meet what it has begun: a snapshot is judged when a later look finds it complete.
 """
 import contextlib
+import glob
 import os
+import re
 import signal
 import time
 
@@ -13,6 +15,7 @@ import harness
 import judge
 import load
 import plan as plans
+import servers
 
 SAVE_US = (0, 20000, 300000, 1000000)  # for how long a snapshot is drawn out
 
@@ -22,13 +25,14 @@ def persister_of(server):
 
 
 class Saves:
-    """Follows the primary's BGSAVE to its end, and has each new dump.rdb judged."""
+    """Follows the primary's BGSAVE to its end, and has each new snapshot judged."""
 
     def __init__(self, run):
         self.run = run
         self.server = self.expected = None  # of the BGSAVE under way
         self.persister = None  # that has begun it
         self.was_flushed = False
+        self.bases = set()  # of logs, that were judged
 
     def begin(self, exact, first=lambda: None):
         """exact: clients pause, so that the data of its moment are known."""
@@ -38,7 +42,8 @@ class Saves:
 
         run, primary = self.run, self.run.shape.primary
         self.finish()
-        draw_out_snapshots(run)
+        self.judge_file(primary)  # it may have one from its time as a replica
+        draw_out_snapshots(run, primary)
         least, self.persister = run.clients.confirmed(), persister_of(primary)
         with run.clients.paused() if exact else contextlib.nullcontext():
             data, began = run.judge.at_rest(order) if exact else (None, order())
@@ -62,8 +67,9 @@ class Saves:
             facts = self.server.info("persistence")
             if facts["rdb_bgsave_in_progress"] == "1":
                 return
-            assert facts["rdb_last_bgsave_status"] == "ok" or self._may_fail(), "a save has failed"
-            self.judge_file(self.server, self.expected)
+            is_saved = facts["rdb_last_bgsave_status"] == "ok"
+            assert is_saved or self._may_fail(), "a save has failed"
+            self.judge_file(self.server, self.expected if is_saved else None)
             self.server = None
 
     def judge_file(self, server, expected=None):
@@ -71,16 +77,26 @@ class Saves:
         if os.path.exists(path):
             self.run.judge.snapshot(path, expected)
 
+    def judge_bases(self, server):
+        """A later rewrite may replace a base before the whole log is compared."""
+        for path in set(glob.glob(server.dir + "/appendonlydir/*.base.rdb")) - self.bases:
+            self.bases.add(path)
+            try:
+                os.link(path, server.dir + "/base")
+            except FileNotFoundError:  # it has been replaced
+                continue
+            self.run.judge.snapshot(server.dir + "/base", None)
+
     def finish(self):
         if self.server:
-            self.server.must("CONFIG", "SET", "rdb-key-save-delay", 0)
+            self.server.hurry()
             harness.wait_for("the save ends", lambda: self.look() or not self.server)
 
 
-def draw_out_snapshots(run):
-    primary = run.shape.primary
-    delay_us = run.rng.choice(SAVE_US) // (primary.must("DBSIZE") + 1)
-    primary.must("CONFIG", "SET", "rdb-key-save-delay", min(delay_us, 50000))
+def draw_out_snapshots(run, server):
+    keys = sum(map(int, re.findall(rb":keys=(\d+)", server.must("INFO", "keyspace"))))
+    delay_us = run.rng.choice(SAVE_US) // (keys + 1)
+    server.must("CONFIG", "SET", "rdb-key-save-delay", min(delay_us, 50000))
 
 
 def save(run):
@@ -91,7 +107,7 @@ def save_expiring_keys(run):
     """Clients pause, so that the housekeeper is the first to touch keys that the snapshot needs."""
     def expire():
         keys = [key for key in primary.must("KEYS", "*:*")
-                if b"ballast:" not in key and b"ledger:" not in key]
+                if load.BALLAST not in key and b"ledger:" not in key]
         with contextlib.suppress(ConnectionError, EOFError), primary.connect() as c:
             c.pipeline([["PEXPIRE", key, load.SOON_MS[-1 - i % 2]] for i, key in enumerate(keys)])
 
@@ -107,9 +123,12 @@ def save_known_data(run):
 
 
 def rewrite(run):
-    draw_out_snapshots(run)
-    if run.shape.primary.settings["appendonly"] == "yes":
-        run.any_server().ask("BGREWRITEAOF")
+    server = run.any_server()
+    if server.settings["appendonly"] == "no":
+        return save(run)
+    run.saves.judge_bases(server)
+    draw_out_snapshots(run, server)
+    server.ask("BGREWRITEAOF")
 
 
 def switch_log(run):
@@ -171,22 +190,35 @@ def kill_child(run):
         os.kill(pid, number)
 
 
+def hold_up(run):
+    """One process after the other stands still for a moment, as on a machine that is too busy."""
+    for _ in range(12):
+        master = run.rng.choice(run.shape.servers).process.pid
+        pids = [master, *harness.children_of(master)]
+        pid = pids[int(run.rng.random() * len(pids))]
+        with contextlib.suppress(ProcessLookupError):
+            harness.suspend(pid)
+            run.clients.let_send(0)
+            time.sleep(run.rng.choice((0.001, 0.01, 0.1)))
+            os.kill(pid, signal.SIGCONT)
+
+
 def die_at_a_store(run):
     """In the middle of a change, which a kill seldom hits. Only a checking build can."""
-    whom = run.rng.choice(([], [], [], ["PERSISTER"], ["REPLICATOR"], ["COOLER"]))
+    whom = run.rng.choice([[]] * 3 + [[helper] for helper in servers.HELPERS])
     server = run.any_server()
     server.ask("DEBUG", "CRASH-POINT", int(10 ** run.rng.uniform(1.5, 4)), *whom)
     run.clients.let_send(5)
 
 
-def interrupt(run, what, act):
+def interrupt(run, what, act, server=None, under_load=0.6):
     """Does act(server) under load, or in a pause that shows whether all data stay."""
     def interrupted():
         act(server)
         run.shape.settle()
 
-    server = run.any_server()
-    if run.rng.random() < 0.6:
+    server = server or run.any_server()
+    if run.rng.random() < under_load:
         return interrupted()
     with run.clients.paused():
         run.judge.unchanged_by(what, interrupted)
@@ -200,17 +232,82 @@ def kill_all(run):
     interrupt(run, "a kill of all processes", act)
 
 
-def restart(run):
+def kill_master(run):
+    """Its children end by themselves."""
     def act(server):
-        run.saves.begins_again(server)
-        server.must("CONFIG", "SET", "shutdown-on-sigterm", "save", "rdb-key-save-delay", 0)
-        server.stop()
+        children = harness.children_of(server.process.pid)
+        server.process.kill()
+        server.wait_end()
+        harness.wait_for("its children end", lambda: all(map(harness.is_gone, children)))
+        server.start()
+
+    interrupt(run, "a kill of the master", act)
+
+
+def reboot(run):
+    """The region is gone, and the log is as the kill has left it, also in a rewrite."""
+    def act(server):
+        server.kill_everything()
+        os.unlink(server.region)
         server.region_size = run.judge.region_bytes
         server.start()
-        run.saves.look()
-        run.saves.judge_file(server)
 
-    interrupt(run, "a restart", act)
+    server = run.any_server()
+    if server.settings["appendonly"] == "no":
+        return kill_all(run)
+    if server is not run.shape.replica:
+        with run.clients.paused():
+            run.judge.sync_log(server)
+        run.clients.let_send(3)
+    interrupt(run, "a reboot", act, server)
+
+
+def stop_and_start(run, server, start):
+    run.saves.begins_again(server)
+    server.spare_helpers()
+    server.must("CONFIG", "SET", "shutdown-on-sigterm", "save", "rdb-key-save-delay", 0)
+    server.stop()
+    server.region_size = run.judge.region_bytes
+    start()
+    run.saves.look()
+    run.saves.judge_file(server)
+
+
+def restart(run):
+    interrupt(run, "a restart", lambda server: stop_and_start(run, server, server.start))
+
+
+def kill_during_a_start(run):
+    """A loader dies, or all processes do."""
+    def start():
+        server.launch()
+        harness.wait_for("it has children", lambda: not server.is_running() or
+                         harness.children_of(server.process.pid))
+        time.sleep(run.rng.choice((0, 0.01, 0.05)))
+        if run.rng.random() < 0.5:
+            server.kill_everything()
+            return server.start()
+        for pid in harness.children_of(server.process.pid)[:1]:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        server.await_start()
+
+    server = run.any_server()
+    interrupt(run, "a kill during a start", lambda _: stop_and_start(run, server, start), server)
+
+
+def leave_the_release(run):
+    """The replica goes first. Each server upgrades in place, or starts from the release's files."""
+    def from_files(server):
+        server.install(harness.KVSTASH)
+        stop_and_start(run, server, server.start)
+
+    for server in reversed(run.shape.servers):
+        run.clients.let_send(20)
+        if run.rng.random() < 0.6:
+            interrupt(run, "an upgrade from the release", servers.Server.upgrade, server)
+        else:  # the release may spoil a snapshot while clients write
+            interrupt(run, "a start from the release's files", from_files, server, under_load=0)
 
 
 def upgrade(run):
@@ -226,17 +323,25 @@ def cut_link(run):
 
 
 def full_sync(run):
-    replica = run.shape.replica
-    draw_out_snapshots(run)
+    primary, replica = run.shape.primary, run.shape.replica
     replica.must("REPLICAOF", "NO", "ONE")
     replica.ask("FLUSHDB")  # its history is no longer the primary's
-    replica.must("REPLICAOF", "127.0.0.1", run.shape.primary.port)
+    if run.rng.random() < 0.2:  # the primary ends its stream, and begins one while clients write
+        primary.hurry()
+        primary.must("CONFIG", "SET", "repl-backlog-ttl", 1)
+        harness.wait_for("the stream ends",
+                         lambda: primary.info("replication")["repl_backlog_active"] == "0")
+        primary.must("CONFIG", "SET", "repl-backlog-ttl", 3600)
+    draw_out_snapshots(run, primary)
+    replica.must("REPLICAOF", "127.0.0.1", primary.port)
+    if run.rng.random() < 0.5:
+        hold_up(run)
 
 
 def swap_roles(run):
     """The former primary goes on from its own data, without a full sync if it can."""
     def act():
-        harness.wait_for("the replica has all writes", shape.has_caught_up)
+        shape.catch_up()
         shape.swap()
 
     shape = run.shape
@@ -265,6 +370,7 @@ def move_slot(run):
     shape.other.region_size = run.judge.region_bytes = run.judge.region_bytes + 8 * plans.MB
     shape.other.must("CONFIG", "SET", "region-size", shape.other.region_size)
     run.saves.finish()
+    shape.primary.hurry()
     if run.rng.random() < 0.6:
         return act()
     with run.clients.paused():
@@ -277,7 +383,8 @@ ALWAYS = {save: 2, save_expiring_keys: 1, save_known_data: 3, rewrite: 2, check_
 OF_SHAPE = {"single": {}, "pair": {cut_link: 1, full_sync: 2, swap_roles: 0.5},
             "cluster": {move_slot: 3}}
 SOMETIMES = {switch_log: 1, reconfigure: 2, resize: 2, compact: 2, flush: 0.5, kill_child: 3,
-             die_at_a_store: 4, kill_all: 1, restart: 1, upgrade: 1}
+             die_at_a_store: 4, kill_all: 1, kill_master: 0.7, reboot: 1.5, restart: 1,
+             kill_during_a_start: 0.7, upgrade: 1, hold_up: 2}
 
 
 def draw(plan, count):

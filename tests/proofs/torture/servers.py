@@ -10,6 +10,7 @@ import subprocess
 
 import cluster
 import cluster_nodes
+import connection
 import crashes
 import harness
 import plan as plans
@@ -17,7 +18,17 @@ import successor
 
 # A server has found its data damaged, or has not been able to repeat a logged command.
 VERDICT = re.compile(r"(damage|faults|failed with an error|switched off|CRITICAL).*")
+ROUTINE = re.compile(r"(.* \* admin command: .*\n)*")
 NOT_NOW = ("LOADING ", "BUSY ")
+HELPERS = ("PERSISTER", "REPLICATOR", "COOLER")  # processes with crash points, beside the workers
+# Logs stay until a moment replaces them, and streams forget no ids while they are compared.
+OWN = {"bind": "127.0.0.1", "auto-aof-rewrite-percentage": 0, "stop-writes-on-bgsave-error": "no",
+       "aof-keep-max-size": 0, "stream-idmp-duration": 86400}
+
+
+class Redis(harness.Redis):
+    def open_connection(self, **more):
+        return connection.Connection(self.port, **more)
 
 
 class Server(harness.Kvstash):
@@ -37,15 +48,22 @@ class Server(harness.Kvstash):
             os.symlink(os.path.abspath(program) + ending, self.program + ".new")
             os.rename(self.program + ".new", self.program + ending)
 
-    def start(self):
+    def open_connection(self, **more):
+        return connection.Connection(self.port, **more)
+
+    def launch(self):
         self.begun = len(self.read_log())
-        own = {"bind": "127.0.0.1", "auto-aof-rewrite-percentage": 0,
-               "stop-writes-on-bgsave-error": "no", "aof-keep-max-size": 0}
-        words = [*self.arguments(), *map(str, plans.options({**own, **self.settings}))]
+        words = [*self.arguments(), *map(str, plans.options({**OWN, **self.settings}))]
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=subprocess.STDOUT, cwd=self.dir)
+
+    def await_start(self):
         assert self._wait_ready(), "%s does not start: %s" % (self.name, self.read_log()[-600:])
+
+    def start(self):
+        self.launch()
+        self.await_start()
 
     def ask(self, *words):
         """Sends the command again if its connection ends, or if the server is loading."""
@@ -76,22 +94,41 @@ class Server(harness.Kvstash):
         self.settings.update(settings if taken else {})
         return taken
 
+    def hurry(self):
+        """Its snapshots are no longer drawn out."""
+        self.must("CONFIG", "SET", "rdb-key-save-delay", 0)
+
+    def spare_helpers(self):
+        """Disarms their crash points, before a save or an upgrade that must succeed."""
+        for helper in HELPERS:
+            self.ask("DEBUG", "CRASH-POINT", 2**62, helper)
+
     def upgrade(self):
         """To the program under test."""
+        self.spare_helpers()
         self.install(harness.KVSTASH)
         since = len(self.read_log())
         self.process.send_signal(signal.SIGUSR2)
         self.expect_logged(successor.TOOK_OVER, since)
 
     def check_log(self):
-        super().check_log()
         text = self.read_log()
-        verdict, self.log_read = VERDICT.search(text, self.log_read), len(text)
+        news, self.log_read = text[self.log_read:], len(text)
+        if ROUTINE.fullmatch(news):
+            return
+        super().check_log()
+        verdict = VERDICT.search(news)
         assert not verdict, "%s logs: ... %s" % (self.name, verdict[0])
         assert not crashes.undeclared(), "undeclared crash: %s" % crashes.undeclared()[0]
 
     def save_evidence(self):
-        """After a failure: its figures and its data, as far as it still answers."""
+        """After a failure: where its processes wait, its figures and its data, as far as it still
+        answers."""
+        with contextlib.suppress(OSError), open(self.dir + "/processes", "wb") as processes:
+            for pid in self.process.pid, *harness.children_of(self.process.pid):
+                for name in "stat", "wchan", "syscall", "stack":
+                    with contextlib.suppress(OSError), open("/proc/%d/%s" % (pid, name), "rb") as f:
+                        processes.write(f.read() + b"\n")
         with contextlib.suppress(OSError, EOFError), self.connect(timeout=10) as c, \
                 open(self.dir + "/info", "wb") as info:
             for reply in c.pipeline([["INFO", "everything"], ["CLIENT", "LIST"]]):
@@ -134,9 +171,13 @@ class Pair(Single):
     def __init__(self, plan, program):
         super().__init__(plan, program)
         self.replica = self.add("replica", replicaof="127.0.0.1 %d" % self.primary.port)
-        harness.wait_for("the replica follows", self.has_caught_up)
+        self.catch_up()
 
-    def has_caught_up(self):
+    def catch_up(self):
+        self.primary.hurry()
+        harness.wait_for("the replica has all writes", self._has_caught_up)
+
+    def _has_caught_up(self):
         offset = int(self.primary.info("replication")["master_repl_offset"])
         link = self.replica.info("replication")
         return link.get("master_link_status") == "up" and int(link["slave_repl_offset"]) >= offset

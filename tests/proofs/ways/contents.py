@@ -56,8 +56,18 @@ def read_series(c, path, info, samples, latest, into):
             assert path[1] in c.command("TS.QUERYINDEX", name + b"=" + value), (path, name)
 
 
-def read_database(c, db, digests, into):
+def read_digested(c, db, keys, into):
+    """Takes a fifth of the time. Redis has the same digests of strings."""
+    sums, *times = c.pipeline([["DEBUG", "DIGEST-VALUE", *keys],
+                               *(["PEXPIRETIME", key] for key in keys)])
+    into.update({(db, key): ("string", *facts) for key, *facts in zip(keys, times, sums)})
+
+
+def read_database(c, db, digests, bulk, into):
     keys = c.pipeline([["SELECT", db], ["KEYS", "*"]])[1]
+    if bulk:
+        read_digested(c, db, [key for key in keys if bulk in key], into)
+        keys = [key for key in keys if bulk not in key]
     kinds = c.pipeline([["TYPE", key] for key in keys])
     asked = [reads(key, kind, digests) for key, kind in zip(keys, kinds)]
     replies = iter(c.pipeline([command for commands in asked for command in commands]))
@@ -94,14 +104,14 @@ def read_indexes(c, db, into):
                                        synonyms, sorted(row["id"] for row in found["results"]))
 
 
-def read(server, digests=True, databases=DATABASES, indexes=True):
+def read(server, digests=True, databases=DATABASES, indexes=True, bulk=None):
     """{(database, key, part ...): value}. digests: False for servers of other makers, whose digests
-    of modules' values are their own."""
+    of modules' values are their own. bulk: a part of the names of many plain strings."""
     found = {}
     with server.connect() as c:
         c.command("HELLO", 3)
         for db in range(databases):
-            read_database(c, db, digests, found)
+            read_database(c, db, digests, bulk, found)
             if indexes:
                 read_indexes(c, db, found)
         for library in c.command("FUNCTION", "LIST", "WITHCODE"):

@@ -140,7 +140,7 @@ BY_NAME = {
     "search field": pool(["f%d %s" % (n, ("TAG", "TEXT", "NUMERIC SORTABLE")[n % 3])
                           for n in range(30)], ["a TAG", "v VECTOR", "\0\r\n TEXT"]),
     "suggestion string": pool("fig fig Fig figs plum", TEXTS[1]),
-    "library-name": pool("one two"),
+    **dict.fromkeys(["library-name", "function"], pool("one two")),
     "function-code": pool([LIBRARY % (n, n, i) for n in ("one", "two", "three") for i in (1, 2)]),
 }
 COORDINATES = pool("0 1 -1 0.5 3", "3e38 -3e38 1e-45 nan inf")

@@ -70,8 +70,9 @@ class Argument:
 
 
 class Row:
-    def __init__(self, name, doc, blocks):
-        self.name, self.group, self.blocks = name, doc[b"group"].decode(), blocks
+    def __init__(self, name, doc, flags):
+        self.name, self.group, self.flags = name, doc[b"group"].decode(), flags
+        self.blocks = "blocking" in flags
         self.words = name.upper().encode().split(b"|")
         self.arguments = [Argument(self, a) for a in doc.get(b"arguments", ())]
         self.marks = {name}.union(*(a.marks() for a in self.arguments))
@@ -87,7 +88,7 @@ def rows_that(server, fit):
         docs = c.command("COMMAND", "DOCS")
     for doc in list(docs.values()):
         docs.update(doc.get(b"subcommands", {}))
-    return [Row(name.decode(), docs[name], "blocking" in flags)
+    return [Row(name.decode(), docs[name], flags)
             for name, _, flags, *_ in sorted(facts) if fit(name.decode(), flags)]
 
 
