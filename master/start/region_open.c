@@ -253,13 +253,31 @@ judge(struct shm_region *r, const struct region_wish *w, const struct region_pla
     return is_servable(r, w, why) ? BOOT_FOUND_VALID : BOOT_FOUND_USELESS;
 }
 
+/* Was its creation cut off before it had a header? Then it has no memory, or only zeros in its first extent. */
+static bool
+is_blank(const char *path)
+{
+    static const char zeros[4096];
+    char page[sizeof zeros];
+    struct stat st;
+    const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool blank = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == geteuid() && (st.st_mode & 0777) == 0600 &&
+        (st.st_blocks == 0 || (st.st_blocks * S_BLKSIZE == SHM_EXTENT_BYTES && lseek(fd, SHM_EXTENT_BYTES, SEEK_DATA) < 0));
+    for (off_t at = 0; blank && at < (st.st_blocks ? SHM_EXTENT_BYTES : 1); at += (off_t)sizeof page)
+        blank = pread(fd, page, sizeof page, at) == (ssize_t)sizeof page && memcmp(page, zeros, sizeof page) == 0;
+    close(fd);
+    return blank;
+}
+
 /* What stands at the place. A server that is ending removes its region, and leaves its lock to who waited: then the place is looked at anew. */
 static enum boot_found
 judge_place(struct shm_region *r, const struct region_wish *w, const struct region_place *p, struct shm_error *why)
 {
     struct stat st;
-    if (p->there && lstat(p->path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0)
-        unlink(p->path); /* a creation's first moment */
+    if (p->there && lstat(p->path, &st) == 0 && S_ISREG(st.st_mode) && (st.st_size == 0 || is_blank(p->path)))
+        unlink(p->path); /* a creation's first moments */
     while (p->there && lstat(p->path, &st) == 0) {
         enum boot_found found = judge(r, w, p, why);
         if (r->fd < 0 ? lstat(p->path, &st) == 0 : !shm_region_was_removed(r))

@@ -23,8 +23,7 @@ Expected = collections.namedtuple("Expected", "data least most")
 GET_IN = "redis.call('SELECT', ARGV[1]) return redis.call('GET', KEYS[1])"
 REDIS88 = os.environ.get("REDIS88")
 # Redis 8.8 without modules says so of types and indexes that it lacks, and of members that expire.
-# Format 80 is Valkey's.
-REDIS_LACKS = re.compile(r"module data I can't load|Can't handle RDB format version (17|80)\b")
+REDIS_LACKS = re.compile(r"module data I can't load|Can't handle RDB format version 17\b")
 
 
 def without_estimates(data):
@@ -148,7 +147,9 @@ class Judge:
 
     def snapshot(self, path, expected):
         """Takes the file away. expected: None if nothing is known of its moment."""
-        if REDIS88:
+        with open(path, "rb") as file:
+            is_for_valkey = file.read(6) == b"VALKEY"
+        if REDIS88 and not is_for_valkey:
             self._give_to_redis(path, expected and expected.data)
         with self._loaded(lambda folder: os.rename(path, folder + "/dump.rdb"), "no") as reader:
             self.counts["snapshots loaded"] += 1
