@@ -338,10 +338,17 @@ def full_sync(run):
         hold_up(run)
 
 
+def enlarge(run, server):
+    """It gets the largest region of all."""
+    server.region_size = run.judge.region_bytes = run.judge.region_bytes + 8 * plans.MB
+    server.must("CONFIG", "SET", "region-size", server.region_size)
+
+
 def swap_roles(run):
     """The former primary goes on from its own data, without a full sync if it can."""
     def act():
         shape.catch_up()
+        enlarge(run, shape.primary)  # it may have shrunk, or be full while its replica is not
         shape.swap()
 
     shape = run.shape
@@ -366,9 +373,7 @@ def move_slot(run):
         shape.settle()
 
     shape = run.shape
-    # An import writes as a client does, so the data of a full node need a larger region.
-    shape.other.region_size = run.judge.region_bytes = run.judge.region_bytes + 8 * plans.MB
-    shape.other.must("CONFIG", "SET", "region-size", shape.other.region_size)
+    enlarge(run, shape.other)  # an import writes as a client does, and leaves the headroom free
     run.saves.finish()
     shape.primary.hurry()
     if run.rng.random() < 0.6:
