@@ -248,6 +248,7 @@ begin_anew_alone(struct loader *l)
     if (atomic_compare_exchange_strong(&l->sh->attempt, &attempt, attempt + 1))
         log_notice("%s: the region is too full to load it in parallel; loading it again with one process", l->sh->path);
     shm_alloc_release_claims(&l->engine->tx, 0);
+    buf_truncate(&l->replies, l->replies.len - buf_pending(&l->replies)); /* it may hold an OOM */
     return LOAD_ANEW;
 }
 
