@@ -8,6 +8,9 @@
  * Process: workers. Locks: exec.c took those of both keys. Crash: changes are the transaction's.
  */
 #include "shm/alloc/shm_account.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/log/shm_ring.h"
 #include "shm/shm_keep.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/long/apart_value.h"
@@ -104,11 +107,25 @@ database_of(struct cmd *c, int arg, unsigned *db)
 
 /* ---- RENAME ------------------------------------------------------------------------------------------------------- */
 
+/* A replica or a loader has other keys in the value's shard, and may have to copy it. They cannot refuse the command, so
+ * a server that logs it must have room for a copy of so many bytes. */
+static bool
+can_be_replayed(const struct cmd *c, uint64_t bytes)
+{
+    const struct shm_region *r = c->engine->region;
+    return replay_is(c) || !shm_ring_logging(r) ||
+        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + bytes / SHM_SPAN_BYTES);
+}
+
 static bool
 plan_transfer(struct cmd *c, struct type_transfer *t, const struct key_ref *from, uint64_t most_work)
 {
-    return from->shard != c->keys[1].shard && fits_any_key(from) &&
-        type_transfer_plan(t, c->engine->region, from->shard, from->place.entry, most_work);
+    if (from->shard == c->keys[1].shard || !fits_any_key(from) ||
+        !type_transfer_plan(t, c->engine->region, from->shard, from->place.entry, most_work))
+        return false;
+    if (!can_be_replayed(c, t->blocks.bytes))
+        type_transfer_close(t);
+    return t->entry != NULL;
 }
 
 /* Before the transaction. A copy that is made now keeps no client waiting, so it is better than much work under the

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """RENAME to another shard leaves a large value's blocks where they are, on replicas and in loaders
-too. So it needs neither the time nor the memory of a copy.
+too. So it does not take the time of a copy, and needs room for one only if it is logged.
 
 The values have a mark in each element. A copy shows as marks at new places of the region's file.
 """
+import contextlib
 import json
 import os
 import random
@@ -208,8 +209,9 @@ def with_a_replica():
         harness.case(beside_a_snapshot, primary, c)
 
 
-def without_room_for_a_copy(policy):
-    """A hash is built again, and replaces the old one. A third one would not fit the region."""
+@contextlib.contextmanager
+def rebuilding(*options):
+    """Yields a server with a hash, and what builds another. A third would not fit the region."""
     def batch(key, number):
         return "HSET", key, *(w for i in range(200) for w in (200 * number + i, "x" * 1000))
 
@@ -218,26 +220,63 @@ def without_room_for_a_copy(policy):
                          lambda: server.info("memory")["mem_not_counted_for_evict"] == "0")
         must(c, *(batch(key, number) for number in range(room * 2 // 5)))
 
-    with harness.Kvstash("--shards", 16, "--appendonly", "yes", "--auto-aof-rewrite-percentage", 0,
-                         region_size=48 * MB) as server, server.connect() as c:
+    with harness.Kvstash("--shards", 16, *options, region_size=48 * MB) as server, \
+            server.connect() as c:
         must(c, *(("SET", "small:%d" % i, "x" * 1000) for i in range(500)))
         room = next(n for n in range(999) if c.command(*batch("probe", n)) != 200)
-        must(c, ("DEL", "probe"),
-             ("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", "99mb"))
+        must(c, ("DEL", "probe"))
         build("catalog")
+        yield server, build
+
+
+def without_room_for_a_copy(policy):
+    with rebuilding() as (server, build):
+        assert server.command(
+            "CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", "99mb") == "OK"
         for name in NAMES[:3]:
             build(name)
-            must(c, ("RENAME", name, "catalog"))
+            assert server.command("RENAME", name, "catalog") == "OK"
         assert server.info("stats")["evicted_keys"] == "0"
-        digest = c.command("DEBUG", "DIGEST")
-        must(c, ("DEBUG", "LOADAOF"))
-        assert c.command("DEBUG", "DIGEST") == digest
+
+
+def a_log_needs_room_for_a_copy():
+    """Loaders and replicas may have to copy. Only names of one shard pass, so it tries several."""
+    with rebuilding("--appendonly", "yes", "--auto-aof-rewrite-percentage", 0) as (server, build):
+        for name in NAMES:
+            build(name)
+            reply = server.command("RENAME", name, "catalog")
+            if reply != "OK":
+                break
+        assert reply != "OK" and reply.text.startswith("OOM "), reply
+        assert server.command("DEL", "catalog") == 1
+        assert server.command("RENAME", name, "catalog") == "OK"
+        digest = server.command("DEBUG", "DIGEST")
+        assert server.command("DEBUG", "LOADAOF") == "OK"
+        assert server.command("DEBUG", "DIGEST") == digest
+
+
+def copies_in_a_log():
+    """Parallel loaders free too late for these copies, so one loader begins again."""
+    with harness.Kvstash("--appendonly", "yes", region_size=48 * MB) as server:
+        with server.connect() as c:
+            must(c, *(("XADD", "k0", "*", "f", "x" * 3000) for _ in range(1000)),
+                 ("XGROUP", "CREATE", "k0", "g", 0))
+            for i in range(40):
+                must(c, ("RENAME", "k%d" % i, "k%d" % (i + 1)))
+        digest = server.command("DEBUG", "DIGEST")
+        server.stop()
+        server.start()
+        assert server.command("DEBUG", "DIGEST") == digest
+        assert "loading it again with one process" in server.read_log()
+        assert "skipped" not in server.read_log()
 
 
 def main():
     with_a_replica()
     for policy in "noeviction", "allkeys-lru":
         harness.case(without_room_for_a_copy, policy)
+    harness.case(a_log_needs_room_for_a_copy)
+    harness.case(copies_in_a_log)
 
 
 harness.run(main)
