@@ -1,11 +1,12 @@
-"""connection.py - a connection that parses long arrays four times as fast as the harness's.
+"""connection.py - a connection to a server that may be away for a moment, and has large values.
 
-Otherwise a seed would spend most of its time on the replies with the members of large values.
+It parses long arrays in runs, or a seed would spend most of its time on them.
 """
 import re
 
 import harness
 
+NOT_NOW = ("LOADING ", "BUSY ", "CLUSTERDOWN ")
 RUN = 64  # items that one match takes
 NUMBERS = re.compile(rb"(?::-?\d+\r\n){%d}" % RUN)
 STRINGS = re.compile(rb"(?:\$\d\d?\r\n[^\r]*\r\n){%d}" % RUN)
@@ -19,6 +20,14 @@ def are_whole(heads, strings):
 
 
 class Connection(harness.Connection):
+    def pipeline(self, commands):
+        """Callers try again after these errors, as they do when a connection ends."""
+        replies = super().pipeline(commands)
+        for reply in replies:
+            if isinstance(reply, harness.Error) and reply.text.startswith(NOT_NOW):
+                raise ConnectionError(reply.text)
+        return replies
+
     def _run(self, at):
         if run := NUMBERS.match(self.have, at):
             return map(int, run[0][1:].split(b":")), run.end()

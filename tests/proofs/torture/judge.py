@@ -39,6 +39,13 @@ def plain_values(data):
     return {path: value for path, value in data.items() if data.get(path[:2], [None])[0] in plain}
 
 
+def has_expired(data):
+    """Since they were read. Only extreme arguments, as of CL.THROTTLE, give a time of seconds."""
+    times = [value[1] if len(path) == 2 else value for path, value in data.items()
+             if path[0] != "library" and (len(path) == 2 or path[2] == "expiry")]
+    return any(-1 != ms <= time.time() * 1000 for ms in times)
+
+
 class Judge:
     def __init__(self, plan, shape, running):
         self.plan, self.shape, self.clients = plan, shape, running
@@ -97,8 +104,8 @@ class Judge:
             expected, found = without_estimates(expected), without_estimates(found)
         ignored = contents.NOT_LOGGED | (set() if self.has_room else {"index"})
         wrong = contents.difference(expected, found, ignored)
-        assert not wrong, "%s: %s" % (what, wrong)
-        self.counts[what] += 1
+        assert not wrong or has_expired(expected), "%s: %s" % (what, wrong)
+        self.counts[what] += not wrong
 
     @contextlib.contextmanager
     def _loaded(self, put_files, appendonly):

@@ -176,7 +176,8 @@ def compact(run):
 def flush(run):
     run.saves.was_flushed = True
     with run.clients.paused():
-        run.shape.primary.must("FLUSHALL", run.rng.choice(("SYNC", "ASYNC")))
+        how = run.rng.choice(("SYNC", "ASYNC"))
+        harness.wait_for("it takes writes", lambda: run.shape.primary.ask("FLUSHALL", how) == "OK")
         run.clients.forget()
 
 

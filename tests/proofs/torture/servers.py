@@ -19,7 +19,6 @@ import successor
 # A server has found its data damaged, or has not been able to repeat a logged command.
 VERDICT = re.compile(r"(damage|faults|failed with an error|switched off|CRITICAL).*")
 ROUTINE = re.compile(r"(.* \* admin command: .*\n)*")
-NOT_NOW = ("LOADING ", "BUSY ")
 HELPERS = ("PERSISTER", "REPLICATOR", "COOLER")  # processes with crash points, beside the workers
 # Logs stay until a moment replaces them, and streams forget no ids while they are compared.
 OWN = {"bind": "127.0.0.1", "auto-aof-rewrite-percentage": 0, "stop-writes-on-bgsave-error": "no",
@@ -66,14 +65,12 @@ class Server(harness.Kvstash):
         self.await_start()
 
     def ask(self, *words):
-        """Sends the command again if its connection ends, or if the server is loading."""
+        """Sends the command again if its connection ends, or if the server cannot run it yet."""
         def is_answered():
             assert self.is_running(), "%s has ended: %s" % (self.name, self.read_log()[-600:])
             with contextlib.suppress(ConnectionError, EOFError):
                 replies.append(self.command(*words))
-                return not (isinstance(replies[-1], harness.Error) and
-                            replies[-1].text.startswith(NOT_NOW))
-            return False
+            return replies
 
         replies = []
         harness.wait_for("%s answers %s" % (self.name, words[0]), is_answered)
