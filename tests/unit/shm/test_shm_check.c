@@ -3,7 +3,10 @@
 #include <stdio.h>
 
 #include "fixture.h"
+#include "shm/alloc/shm_account.h"
 #include "shm/index/shm_blob.h"
+#include "shm/index/shm_observe.h"
+#include "shm/index/shm_timed.h"
 #include "shm/log/shm_ring.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_value.h"
@@ -195,5 +198,80 @@ Test(check, looks_at_journals_and_rings)
     EXPECT_WITH(&f, shm_region_journal(&f.region, 1)->state, 77, "journal of slot 1");
     EXPECT_WITH(&f, f.region.rings[1].head, 1ull << 60, "log ring of slot 1");
     EXPECT_WITH(&f, f.region.locks[1].state, 99, "shard 1 is switched off");
+    fixture_close(&f);
+}
+
+Test(check, compares_a_tree_with_what_it_says_of_itself)
+{
+    struct fixture f;
+    open_filled(&f);
+    struct shm_place p = find(&f, "k1");
+    const unsigned shard = fixture_shard(&f.region, "k1");
+    struct shm_dbroot_sh *db = shm_region_dbroot(&f.region, shard, 0);
+    EXPECT_WITH(&f, p.segment->count, p.segment->count + 1, "segment counts");
+    EXPECT_WITH(&f, p.segment->bucket[0].reach, p.segment->buckets, "reaches beyond it");
+    EXPECT_WITH(&f, p.segment->magic, SHM_INDEX_MAGIC, "has magic");
+    EXPECT_WITH(&f, p.segment->depth, p.segment->depth + 1, "does not match its reference");
+    EXPECT_WITH(&f, db->tree.root, db->tree.root | 1ull << 60, "does not match its reference");
+    EXPECT_WITH(&f, db->expires, 1, "keys with expiry");
+    EXPECT_WITH(&f, db->expiry_sum, 1, "keys with expiry");
+    EXPECT_WITH(&f, f.region.locks[shard].seq, 1, "its sequence is odd");
+    p.entry->birth = 1;
+    expect(&f, "snapshots would leave it out");
+    fixture_close(&f);
+}
+
+/* They come before the keys in the walk, or beside them, and none may be followed unchecked. */
+Test(check, follows_no_damaged_table_of_a_shard)
+{
+    struct fixture f;
+    fixture_open(&f, 8);
+    struct shm_shard_sh *s = &f.region.shards[1];
+    struct shm_cold_sh *cold = &f.region.header->cold;
+    EXPECT_WITH(&f, s->db_bytes, 8, "accounts of databases at 8 lies outside");
+    EXPECT_WITH(&f, s->timed, 8, "whose members expire at 8 lies outside");
+    EXPECT_WITH(&f, s->series_labels, 8, "indexes of labels at 8 lies outside");
+    EXPECT_WITH(&f, s->search, 8, "index marker does not match");
+    EXPECT_WITH(&f, cold->table, 8, "dictionaries lies outside");
+    EXPECT_WITH(&f, f.region.span_words[100], 77, "invalid state word");
+    fixture_close(&f);
+}
+
+Test(check, compares_the_counts_of_databases_with_their_keys)
+{
+    static const uint64_t no_bytes[2];
+    struct fixture f;
+    fixture_open(&f, 8);
+    const uint16_t shard = fixture_shard(&f.region, "k");
+    cr_assert(shm_tx_begin(&f.tx));
+    shm_tx_enter(&f.tx, &shard, 1);
+    cr_assert(shm_account_open(&f.tx, shard, no_bytes) && shm_tx_commit(&f.tx));
+    struct shm_account_sh *account = shm_account_row(&f.region, shard, 1);
+    EXPECT_WITH(&f, account->bytes, 32, "account 2 has 32 bytes");
+    EXPECT_WITH(&f, account->live, 32, "32 of them live");
+
+    cr_assert(shm_tx_begin(&f.tx));
+    shm_tx_enter(&f.tx, &shard, 1);
+    cr_assert(shm_timed_set(&f.tx, shard, 1, 1) && shm_tx_commit(&f.tx));
+    expect(&f, "counts 1 keys whose members expire, has 0");
+    fixture_close(&f);
+}
+
+Test(check, walks_the_chains_of_observers)
+{
+    const struct shm_observer_sh like = {.kind = SHM_OBSERVER_WAITS};
+    struct fixture f;
+    fixture_open(&f, 8);
+    cr_assert(shm_tx_begin(&f.tx));
+    shm_tx_enter_all(&f.tx);
+    struct shm_observer_sh *first = shm_observe_add(&f.tx, 0, &like, "what", 4);
+    struct shm_observer_sh *second = shm_observe_add(&f.tx, 0, &like, NULL, 0);
+    cr_assert(first && second && shm_tx_commit(&f.tx));
+    EXPECT_WITH(&f, first->next, 8, "observer at 8 lies outside");
+    EXPECT_WITH(&f, first->next, 0, "ends at the wrong entry");
+    EXPECT_WITH(&f, first->what.root, 8, "blob at 8 lies outside");
+    EXPECT_WITH(&f, second->prev, 0, "is out of place");
+    EXPECT_WITH(&f, second->position, 1ull << 63, "is out of place");
+    EXPECT_WITH(&f, f.region.locks[0].observers, 1, "counts 1 observers, it has 2");
     fixture_close(&f);
 }
