@@ -516,6 +516,19 @@ Test(mail, waits_for_the_next_reader_after_a_restart_of_everything)
     fixture_close(&f);
 }
 
+Test(mail, of_another_version_is_dropped_with_its_spans)
+{
+    struct fixture f;
+    fixture_open(&f, 2);
+    struct shm_mail_address to = open_receiver(&f, RECEIVER);
+    cr_assert(send_one(&f.tx, to, LONG_KIND, long_bytes, LONG_BYTES));
+    shm_mail_reset(&f.region);
+    cr_assert(send_one(&f.tx, to, SHORT_KIND, "late", 4)); /* nobody reads */
+    expect_none(&f.region, RECEIVER);
+    cr_assert_eq(used_spans(&f.region), 0);
+    fixture_close(&f);
+}
+
 Test(mail, that_nobody_holds_is_found_by_the_check)
 {
     struct fixture f;

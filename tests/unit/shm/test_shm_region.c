@@ -136,6 +136,19 @@ Test(region, is_not_mapped_over_other_memory)
     shm_region_close(&r, false);
 }
 
+Test(region, counts_no_extent_that_got_no_memory)
+{
+    cr_assert(shm_region_create(&r, &options, &e), "%s", e.text);
+    const int writable = r.fd;
+    r.fd = open(path, O_RDONLY); /* on which the file system refuses fallocate */
+    cr_assert_eq(shm_region_commit(&r, 2), 0);
+    cr_assert_eq(atomic_load(&r.header->committed_extents), 0);
+    close(r.fd);
+    r.fd = writable;
+    cr_assert_eq(shm_region_commit(&r, 2), 2);
+    shm_region_close(&r, false);
+}
+
 static void
 never_fill(const void *old, void *new, uint32_t core_version)
 {

@@ -1,6 +1,7 @@
 /* test_shm_ring.c - the log: order of tickets, long records, holes of the dead. */
 #include <criterion/criterion.h>
 #include <criterion/logging.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,6 +55,52 @@ Test(ring, records_come_in_order)
     cr_assert(q.spilled && shm_ring_release(&q, q.cursor, true));
     buf_destroy(&room);
     fixture_check(&f); /* the spill spans came back */
+    fixture_close(&f);
+}
+
+/* From now on the file system refuses all memory, or gives it again: it refuses fallocate on a descriptor for reading. */
+static void
+set_memory_refused(struct shm_region *r, bool refused)
+{
+    const int fd = open(r->path, refused ? O_RDONLY : O_RDWR);
+    cr_assert(fd >= 0 && dup2(fd, r->fd) == r->fd);
+    close(fd);
+}
+
+Test(ring, stays_off_without_memory)
+{
+    struct fixture f;
+    struct shm_error e;
+    fixture_open(&f, 2);
+    set_memory_refused(&f.region, true);
+    cr_assert_not(shm_ring_switch(&f.region, 0, SHM_RING_FILE, true, &e));
+    cr_assert_not(shm_ring_switch_alone(&f.region, f.region.nslots, SHM_RING_FILE, &e));
+    cr_assert(strstr(e.text, "cannot get 360 KB for the log rings"), "%s", e.text);
+    cr_assert(write_one(&f.tx, "a", "1", 1));
+    cr_assert_eq(f.tx.last_ticket, 0);
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
+/* A store into a hole of a full file system would be SIGBUS. The log is switched on after the transaction has begun. */
+Test(ring, gets_no_record_without_memory_for_it)
+{
+    struct fixture f;
+    struct shm_error e;
+    fixture_open(&f, 2);
+    const uint64_t empty = fixture_digest(&f.region);
+    cr_assert(shm_tx_begin(&f.tx));
+    cr_assert(shm_ring_switch(&f.region, 1, SHM_RING_FILE, true, &e), "%s", e.text);
+    set_memory_refused(&f.region, true);
+    shm_tx_enter_all(&f.tx);
+    cr_assert(fixture_put(&f.tx, "a", "1", 1));
+    shm_tx_effect(&f.tx, 0, 1, &(struct shm_effect_arg){"PING", 4});
+    cr_assert(!shm_tx_commit(&f.tx) && f.tx.want == SHM_WANT_RING);
+    cr_assert(!shm_tx_begin(&f.tx) && f.tx.want == SHM_WANT_RING);
+    cr_assert(fixture_digest(&f.region) == empty && atomic_load(&f.region.rings[0].head) == 0);
+    set_memory_refused(&f.region, false);
+    cr_assert(write_one(&f.tx, "a", "1", 1));
+    cr_assert_eq(f.tx.last_ticket, 1);
     fixture_close(&f);
 }
 

@@ -211,4 +211,32 @@ Test(stream, a_writers_death_loses_nothing_that_counted)
     fixture_close(&f);
 }
 
+/* The stream goes on at its old end or at the new place, and no span is lost. */
+Test(stream, goes_on_after_a_death_in_a_reset)
+{
+    struct fixture f;
+    struct shm_stream_sh *sh = shared();
+    struct shm_stream s;
+    int status = 0;
+    fixture_open(&f, 2);
+    shm_stream_take(&s, &f.region, sh, 0);
+    cr_assert(append(&s, 40000));
+    for (uint64_t point = 1; point == 1 || WIFSIGNALED(status); point++) {
+        const uint64_t end = s.at, at = end + 1000000;
+        const pid_t pid = fork();
+        if (pid == 0) {
+            shm_crash_arm(point);
+            shm_stream_reset(&s, at, at + 1);
+            _exit(0);
+        }
+        cr_assert_eq(waitpid(pid, &status, 0), pid);
+        shm_stream_take(&s, &f.region, sh, 0);
+        cr_assert((s.at == end || s.at == at) && atomic_load(&sh->first) == s.at);
+        cr_assert(append(&s, 40000));
+        check(&f.region, sh);
+        check_spans(&f.region, sh);
+    }
+    fixture_close(&f);
+}
+
 #endif

@@ -501,6 +501,45 @@ count_one(void *arg, uint64_t position, struct shm_place *p)
     ++*(unsigned *)arg;
 }
 
+/* As with one hash tag in a cluster, all keys have nearly the same position, so no random position meets their segment. */
+static uint64_t
+crowded_position(const struct shm_region *r, const struct shm_entry_sh *e)
+{
+    return 0x5A5A5Aull << 40 | shm_table_entry_field_position(r, e) >> 24;
+}
+
+Test(table, gives_random_entries_that_crowd_at_one_place)
+{
+    enum { ENTRIES = 1000 };
+    struct fixture f;
+    struct shm_place p;
+    bool drawn[ENTRIES] = {0};
+    unsigned different = 0;
+    fixture_open(&f, 2);
+    struct shm_tree t = shm_tree_of_fields(&f.region, 0, &shm_region_dbroot(&f.region, 0, 0)->tree);
+    t.position_of = crowded_position;
+    cr_assert(shm_tx_begin(&f.tx));
+    shm_tx_enter_all(&f.tx);
+    cr_assert_not(shm_table_random(&t, (uint64_t[]){1, 2}, &p));
+    for (uint32_t i = 0; i < ENTRIES; i++) {
+        const shm_off off = shm_tx_alloc(&f.tx, 0, shm_entry_size_for(sizeof i, 0, false));
+        cr_assert(off);
+        shm_entry_build(shm_at(&f.region, off), SHM_TYPE_FIELD, 0, 0, 0, (const char *)&i, sizeof i, 0, -1);
+        cr_assert(shm_table_insert(&f.tx, &t, crowded_position(&f.region, shm_at(&f.region, off)), off, &p));
+    }
+    for (uint64_t n = 1; n <= 500; n++) {
+        uint32_t i;
+        cr_assert(shm_table_random(&t, (uint64_t[]){n * 0x9E3779B97F4A7C15u, n}, &p));
+        memcpy(&i, shm_entry_key(p.entry), sizeof i);
+        cr_assert_lt(i, ENTRIES);
+        different += !drawn[i];
+        drawn[i] = true;
+    }
+    cr_assert_gt(different, 50);
+    shm_tx_abort(&f.tx);
+    fixture_close(&f);
+}
+
 Test(table, scan_sees_each_key_once_while_nothing_changes)
 {
     struct fixture f;

@@ -5,6 +5,7 @@
 #include "fixture.h"
 #include "shm/alloc/shm_alloc.h"
 #include "shm/alloc/shm_span.h"
+#include "shm/shm_check_slots.h"
 #include "shm/tx/shm_apart.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/log/shm_ring.h"
@@ -181,6 +182,10 @@ Test(tx, an_undo_log_of_many_spans, .timeout = 600)
             cr_assert(shm_tx_write(&f.tx, block, now, BYTES), "write %d: want %d", i, (int)f.tx.want);
         }
         cr_assert_gt(f.tx.undo_end, (uint64_t)SHM_UNDO_CHAIN_MAX * SHM_SPAN_BYTES + SHM_UNDO_FIXED);
+        struct shm_check_result claims = {0};
+        if (round == 0) /* the check finds each span in the journal or in its lists */
+            shm_check_slots_spans(&f.region, false, &claims);
+        cr_assert_eq(claims.faults, 0, "%s", claims.first);
         if (round == 0)
             shm_tx_abort(&f.tx);
         else
@@ -236,6 +241,51 @@ Test(tx, tells_that_it_goes_on_while_it_frees)
     cr_assert(shm_tx_commit(&f.tx));
     shm_apart_close(&apart);
     f.region.progress = NULL;
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
+/* A commit lists more claimed spans than the journal's fixed part holds, and the pool has none left for that list. */
+Test(tx, no_commit_without_room_for_its_redo_items)
+{
+    struct fixture f;
+    uint64_t word, rover = 0;
+    fixture_open(&f, 10);
+    begin(&f);
+    cr_assert(put_keys(&f.tx, 0, 10, "value") && shm_tx_commit(&f.tx));
+    const uint64_t digest = fixture_digest(&f.region), spans = shm_span_available(&f.region);
+    begin(&f);
+    cr_assert(put_keys(&f.tx, 0, 10, "other"));
+    for (uint64_t span; (span = shm_span_claim(&f.region, 0, SHM_CLASS_WHOLE, &rover, &word)) != UINT64_MAX;)
+        cr_assert(shm_alloc_claimed(&f.tx, span, word, 0, SHM_CLASS_WHOLE));
+    cr_assert_gt(f.tx.nclaims, SHM_REDO_FIXED);
+    cr_assert(!shm_tx_commit(&f.tx) && f.tx.want == SHM_WANT_LIMIT);
+    cr_assert_eq(fixture_digest(&f.region), digest);
+    cr_assert_eq(shm_span_available(&f.region), spans);
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
+/* The journal's fixed part is full, and the pool is empty. A caller that overlooks the failure commits nothing. */
+Test(tx, no_change_without_its_note)
+{
+    struct fixture f;
+    uint64_t word, rover = 0;
+    fixture_open(&f, 2);
+    begin(&f);
+    cr_assert(put_keys(&f.tx, 0, 10, "value") && shm_tx_commit(&f.tx));
+    const uint64_t digest = fixture_digest(&f.region);
+    while (shm_span_claim(&f.region, 1, SHM_CLASS_WHOLE, &rover, &word) != UINT64_MAX)
+        ;
+    begin(&f);
+    cr_assert(put_keys(&f.tx, 0, 10, "other"));
+    uint64_t *count = &f.region.shards[0].unlinked_bytes, changes = 0;
+    while (shm_tx_set64(&f.tx, count, changes + 1))
+        changes++;
+    cr_assert(changes > 0 && *count == changes);
+    cr_assert(!shm_tx_commit(&f.tx) && f.tx.want == SHM_WANT_LIMIT);
+    cr_assert(*count == 0 && fixture_digest(&f.region) == digest);
+    shm_span_sweep(&f.region, 1);
     fixture_check(&f);
     fixture_close(&f);
 }
