@@ -5,7 +5,8 @@
  * Private memory (malloc, calloc, realloc: the program is linked with them wrapped) and the region's (the claim of a
  * span, once as if the limit were reached, once as if the housekeeper were late). A command that met a refusal answers
  * -OOM, or asks to be run again, or for its connection to be closed; nothing has changed, the region is whole, and run
- * again with memory it does what it always does. The log is on, so that records are part of it.
+ * again with memory it does what it always does. The log is on, so that records are part of it. Single undo
+ * notes and blocks are refused too (fail_sites.h).
  *
  * Lua asks thousands of times, and once more after it has thrown away what it can. So from the N-th asking on scripts are
  * refused all private memory, for some N. One that ends with an error keeps what it has done; the region is whole then too.
@@ -20,10 +21,9 @@
 #include "runtime/call/command_table.h"
 #include "shm/shm_crash.h"
 #include "tests/proofs/crash/crash_cases.h"
+#include "tests/proofs/crash/fail_sites.h"
 #include "tests/lib/rig.h"
 #include "tests/lib/rig_cut.h"
-
-#ifdef KVSTASH_CRASH_POINTS
 
 #define EXTENTS 56u
 #define TRIES_MAX 3000u
@@ -69,10 +69,13 @@ __wrap_realloc(void *p, size_t n)
     return is_refused() ? NULL : __real_realloc(p, n);
 }
 
+#ifdef KVSTASH_CRASH_POINTS
+
 /* ---- a case -------------------------------------------------------------------------------------------------- */
 
-enum kind { PRIVATE, LIMIT, LATE, KINDS };
-static const char *const kind_names[KINDS] = {"private memory", "spans, at the limit", "spans, too early"};
+enum kind { PRIVATE, LIMIT, LATE, SITE, SITE_KEPT, KINDS };
+static const char *const kind_names[KINDS] = {"private memory", "spans, at the limit", "spans, too early",
+    "notes and blocks", "notes and blocks in a snapshot"};
 
 struct run {
     struct rig rig;
@@ -84,7 +87,7 @@ struct run {
     bool is_script;
     bool snapshot;             /* one is begun before each change */
     struct rig_cut cut;
-    uint64_t refused[KINDS], closed, again, oom;
+    uint64_t refused[KINDS], steps_refused, closed, again, oom;
 };
 
 static void
@@ -107,6 +110,8 @@ arm(struct run *t, enum kind kind, uint64_t n)
     atomic_store(&h->committed_limit, kind == LATE ? extents + 1 : extents);
     if (kind == PRIVATE)
         refuse_at = n;
+    else if (kind >= SITE)
+        fail_sites_arm(SHM_WANT_LIMIT, 1);
     else
         shm_crash_fail(n);
 }
@@ -116,7 +121,7 @@ static bool
 disarm(struct run *t)
 {
     struct shm_header_sh *h = t->rig.region.header;
-    bool met = refuse_at == 0 && !shm_crash_fail_pending();
+    bool met = fail_sites_disarm() == 0 && refuse_at == 0 && !shm_crash_fail_pending();
     refuse_at = 0;
     refused_already = false;
     shm_crash_fail(0);
@@ -156,6 +161,15 @@ run_change(struct run *t, struct buf *reply)
     return rig_line_run(&t->rig, &t->change, reply);
 }
 
+/* The walker takes a refused step again, and the image has the state from before the change. */
+static void
+finish_snapshot(struct run *t)
+{
+    fail_sites_arm(SHM_WANT_POOL, TRIES_MAX);
+    rig_cut_finish(&t->cut, t->change.text);
+    t->steps_refused += TRIES_MAX - fail_sites_disarm();
+}
+
 /* The n-th is refused. False: it was not asked for. */
 static bool
 refuse(struct run *t, enum kind kind, uint64_t n)
@@ -164,14 +178,16 @@ refuse(struct run *t, enum kind kind, uint64_t n)
     buf_init(&reply);
     build(t);
     forget_memory(t);
-    if (t->snapshot)
+    if (t->snapshot || kind == SITE_KEPT)
         rig_cut_begin(&t->cut, &t->rig);
     arm(t, kind, n);
     bool done = run_change(t, &reply), met = disarm(t), closes = buf_failed(&reply);
     bool oom = is_oom(&reply), same = reply.len == t->reply.len && !closes &&
         (reply.len == 0 || memcmp(reply.data, t->reply.data, reply.len) == 0);
     uint64_t now = rig_check(&t->rig, t->change.text);
-    if (t->snapshot)
+    if (kind == SITE_KEPT && !t->c->flushes)
+        finish_snapshot(t);
+    else if (t->snapshot || kind == SITE_KEPT)
         rig_cut_drop(&t->cut, 100, t->change.text);
     t->built = now == t->old && t->old != t->new;
     t->refused[kind] += met;
@@ -252,6 +268,13 @@ static const struct crash_case reading[] = {
     {.before = "SET a @bytes:x:3000; SET b @bytes:y:2000", .change = "LCS a b"},
     {.before = "HSET k @pairs:f:0:2000", .change = "DUMP k"},
     {.before = "HSET k @pairs:f:0:900", .change = "HSCAN k 0 COUNT 100"},
+    {.before = "HSET k @pairs:f:0:50", .change = "DUMP k"},
+    {.before = "HSETEX k EX 100 FIELDS 50 @pairs:f:0:50", .change = "DUMP k"},
+    {.before = "HSETEX k EX 100 FIELDS 3 a @bytes:x:20000 b @bytes:y:30000 c @bytes:z:40000", .change = "DUMP k"},
+    {.before = "SADD k @names:1:0:128", .change = "DUMP k"},
+    {.before = "RPUSH k @names:element:0:100", .change = "DUMP k"},
+    {.before = "RPUSH k a @bytes:x:20000", .change = "DUMP k"},
+    {.before = "BF.RESERVE k 0.01 50000; BF.ADD k a", .change = "DUMP k"},
     {.before = NULL, .change = "CONFIG GET *"},
     {.before = NULL, .change = "COMMAND"},
 };
@@ -271,7 +294,7 @@ main(void)
     rig_log_on(&t.rig);
     for (unsigned i = 0; i < crash_cases_count() + sizeof reading / sizeof reading[0]; i++) {
         t.c = i < crash_cases_count() ? crash_case_at(i) : &reading[i - crash_cases_count()];
-        if (!is_command(t.c))
+        if (i < crash_cases_count() && !is_command(t.c)) /* a read of the same state gets the same reply */
             continue;
         t.is_script = is_scripting(command_find(t.c->change, strcspn(t.c->change, " ")));
         run_case(&t);
@@ -286,10 +309,13 @@ main(void)
     printf("%u cases; refused:", cases);
     for (enum kind k = PRIVATE; k < KINDS; k++)
         printf(" %s %lu,", kind_names[k], (unsigned long)t.refused[k]);
+    printf(" steps of snapshots %lu;", (unsigned long)t.steps_refused);
     printf(" answers: -OOM %lu, again %lu, closed %lu\n", (unsigned long)t.oom, (unsigned long)t.again, (unsigned long)t.closed);
     for (enum kind k = PRIVATE; k < KINDS; k++)
         if (t.refused[k] == 0)
             rig_fail("%s was never refused", kind_names[k]);
+    if (t.steps_refused == 0)
+        rig_fail("no step of a snapshot was refused");
     rig_close(&t.rig);
     return 0;
 }
