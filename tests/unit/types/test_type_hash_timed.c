@@ -250,6 +250,31 @@ Test(hash_timed, an_earlier_copy_takes_the_key_during_a_sweep)
     fixture_close(&p.f);
 }
 
+/* The sweep finds nothing where the command has removed a field, and the undo brings that back. */
+Test(hash_timed, an_undone_command_leaves_nothing_of_its_sweep)
+{
+    struct play p = {.fields = FIELDS, .now_ms = 1000, .sweep.in_command = true};
+    char name[NAME];
+    fixture_open(&p.f, 60);
+    begin(&p);
+    for (unsigned i = 0; i < FIELDS; i++) {
+        p.m.expiry[i] = i == 0 ? p.now_ms - 1 : p.now_ms + 1;
+        p.m.count += type_hash_set_until(&p.h.at, name, name_of(i, name), "v", 1, p.m.expiry[i]);
+    }
+    commit(&p);
+    begin(&p);
+    cr_assert_eq(type_hash_delete(&p.h.at, name, name_of(0, name)), 1);
+    for (bool more = true; more;)
+        cr_assert(type_hash_sweep(&p.h.at, &p.sweep, p.now_ms, see_gone, &p, &more));
+    shm_tx_abort(&p.f.tx);
+    p.sweep = (struct type_hash_sweep){0};
+    while (!sweep_step(&p))
+        ;
+    cr_assert_eq(p.m.count, FIELDS - 1);
+    compare(&p);
+    fixture_close(&p.f);
+}
+
 Test(hash_timed, pack, .timeout = 600)
 {
     run(8, 60, 6000, "listpackex");
