@@ -369,12 +369,14 @@ def move_slot(run):
         return run.clients.check()
 
     def act():
+        shape.other.must("CONFIG", "SET", "maxmemory", 0)
         harness.wait_for("the slot moves", has_moved)
+        shape.other.must("CONFIG", "SET", "maxmemory", shape.other.settings.get("maxmemory", 0))
         shape.primary, shape.other = shape.other, shape.primary
         shape.settle()
 
     shape = run.shape
-    enlarge(run, shape.other)  # an import writes as a client does, and leaves the headroom free
+    enlarge(run, shape.other)  # an import writes as a client does, so it needs room and no limit
     run.saves.finish()
     shape.primary.hurry()
     if run.rng.random() < 0.6:
