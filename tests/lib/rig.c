@@ -778,6 +778,9 @@ rig_child(struct rig *k, enum rig_slot slot)
     shm_crash_races_asked();
     if (!engine_open(&k->engine, &k->region, slot))
         _exit(3);
+    /* A predecessor that proved slow has died with a ticket. A worker removes it in this way. */
+    extern const struct part part_long_queue;
+    part_long_queue.inherit(&k->engine);
 }
 
 /* Small changes are committed by the store that ends their transaction, with no point at which they are committed and not over. */

@@ -28,6 +28,7 @@ LIBRARY = "kvstash_replicated_users"
 CODE = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)"
 CLI = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
 RELEASE = "96192b10"
+CHECKING = os.path.join(harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"))
 
 
 def ask(server, *words):
@@ -506,8 +507,7 @@ def a_failed_upgrade_keeps_the_users():
     with successor.Upgradable() as server:
         must(server, "CONFIG", "SET", "acl-replicate", "yes")
         create(server, "ann")
-        checking = os.path.join(harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"))
-        successor.make(server.dir + "/failing", checking + "/kvstash", children_init="no")
+        successor.make(server.dir + "/failing", CHECKING + "/kvstash", children_init="no")
         server.replace(server.dir + "/failing")
         server.process.send_signal(signal.SIGUSR2)
         server.says("the new program did not take over")

@@ -628,7 +628,6 @@ worker_dies(uint64_t n, const char *line)
     if (pid == 0) {
         rig_child(&k, RIG_VICTIM);
         part_long_read.inherit(&k.engine);
-        part_long_queue.inherit(&k.engine);
         k.engine.exec.reads_long = true;
         shm_lock_take_plain(&k.region.slots[RIG_VICTIM].life, NULL);
         atomic_store(&k.region.slots[RIG_VICTIM].state, SHM_PROC_UP);
