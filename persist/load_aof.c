@@ -374,6 +374,7 @@ count(struct replay *r)
 static enum load_result
 run(struct replay *r, const struct waiting *w)
 {
+    xassert_debug(w->offset >= r->done); /* each command runs once, in the order of the file */
     r->now = w;
     enum load_result result = run_command(r);
     r->done = w->end;
@@ -523,6 +524,7 @@ load_aof(struct loader *l, const struct load_file *f, bool last)
         result = share_out(&r, false);
     if (result == LOAD_DONE)
         result = end_of_file(&r, got, last);
+    xassert_debug(result != LOAD_DONE || (r.n == 0 && !r.alone));
     aof_in_close(&r.in);
     return result;
 }

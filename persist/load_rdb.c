@@ -257,9 +257,11 @@ put_batch(struct load *d)
 static enum load_result
 flush(struct load *d)
 {
+    const uint64_t before = d->l->keys + d->empty;
     loader_rest(d->l, d->n);
     sort_batch(d);
     enum load_result result = leave_shard(d, put_batch(d));
+    xassert_debug(d->wrong_at != SIZE_MAX || d->l->keys + d->empty == before + d->n); /* no key is dropped without an error */
     empty_batch(d);
     return result;
 }
@@ -591,6 +593,7 @@ load_rdb(struct loader *l, const struct load_file *f, bool in_aof, size_t *end)
     if (result == LOAD_FAILED)
         result = tell_wrong(&d);
     if (result == LOAD_DONE) {
+        xassert_debug(d.n == 0 && d.wrong_at == SIZE_MAX);
         *end = d.in.r.at;
         loader_at(l, *end);
         if (!l->checks)

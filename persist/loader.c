@@ -329,6 +329,7 @@ loader_run(struct loader *l)
     default:
         break;
     }
+    xassert_debug(result != LOAD_DONE || !l->engine->tx.active);
     shm_bare_own(1, 1);
     atomic_store(&l->sh->part[l->own].keys, l->keys);
     atomic_store(&l->sh->part[l->own].expired, l->expired);
