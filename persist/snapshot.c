@@ -698,12 +698,6 @@ snapshot_runs(const struct snapshot *s)
     return s->step != IDLE;
 }
 
-enum snapshot_purpose
-snapshot_purpose(const struct snapshot *s)
-{
-    return s->order.purpose;
-}
-
 void
 snapshot_abort(struct snapshot *s)
 {

@@ -74,8 +74,6 @@ void snapshot_free_leavings(struct shm_tx *tx);
 bool snapshot_runs(const struct snapshot *s);
 /* Wall clock of the last snapshot point. */
 int64_t snapshot_second(const struct snapshot *s);
-/* Only if one runs. */
-enum snapshot_purpose snapshot_purpose(const struct snapshot *s);
 /* Ends it without a file; done is called (with aborted set) once the file thread has removed what there was. */
 void snapshot_abort(struct snapshot *s);
 
