@@ -667,12 +667,6 @@ def reloads_of_logs():
         before = state(server)
         path = increment(server)
         good = open(path, "rb").read()
-        os.rename(path, path + ".away")
-        at = len(server.read_log())
-        assert server.command("DEBUG", "LOADAOF") == LOADAOF_ERROR
-        log_since(server, at, "No such file", "nothing was changed")
-        assert state(server) == before
-        os.rename(path + ".away", path)
         for where in (len(good) // 3, len(good) // 2):
             flip(path, where)
             at = len(server.read_log())
@@ -681,6 +675,15 @@ def reloads_of_logs():
             assert state(server) == before
             flip(path, where)
         assert server.command("DEBUG", "LOADAOF") == "OK"
+        assert state(server) == before
+        # The persister looks for its files each second, and then writes a new log. It may do so before the load.
+        at = len(server.read_log())
+        os.unlink(path)
+        reply = server.command("DEBUG", "LOADAOF")
+        assert reply in (LOADAOF_ERROR, "OK")
+        if reply != "OK":
+            log_since(server, at, "No such file", "nothing was changed")
+        server.expect_logged("the append-only file was rewritten", at)
         assert state(server) == before
         server.stop()
         server.options = ["--appendonly", "yes"]
