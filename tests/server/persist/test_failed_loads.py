@@ -1,7 +1,10 @@
 #!/usr/bin/python3
-"""A running server loads a file, and that fails after it has given up its data."""
+"""A load fails half way: the data do not fit, or the processes that load them die."""
+import contextlib
 import os
+import pathlib
 import signal
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -75,13 +78,51 @@ def persister_dies_in_each_load():
         assert replica.command("DEBUG", "DIGEST") == primary.command("DEBUG", "DIGEST")
 
 
+def maps_snapshot(pid):
+    return ".rdb" in pathlib.Path("/proc/%d/maps" % pid).read_text()
+
+
 def is_loading(server, pid):
-    with open("/proc/%d/maps" % pid, encoding="ascii") as maps:
-        return server.info("persistence")["loading"] == "1" and ".rdb" in maps.read()
+    return server.info("persistence")["loading"] == "1" and maps_snapshot(pid)
+
+
+def loaders_die(server, times):
+    """Starts the server, and kills so many loaders while they read the file."""
+    server.port, server.begun, killed = harness.free_port(), len(server.read_log()), []
+    with open(server.log_path, "ab") as log:
+        server.process = subprocess.Popen(server.arguments() + ["--key-load-delay", "100000"],
+                                          stdout=log, stderr=subprocess.STDOUT)
+
+    def kills_reading_loader():
+        for pid in set(harness.children_of(server.process.pid)) - set(killed):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                name = pathlib.Path("/proc/%d/comm" % pid).read_text()
+                if name.startswith("kv-loader") and maps_snapshot(pid):
+                    os.kill(pid, signal.SIGKILL)
+                    killed.append(pid)
+        return len(killed) >= times
+
+    wait_for("the loaders' deaths", kills_reading_loader)
+
+
+def start_outlives_loaders():
+    """The file is small, so one loader reads it. After three deaths the start gives up."""
+    with harness.Kvstash() as server:
+        assert server.command("DEBUG", "POPULATE", 5000) == "OK"
+        digest = server.command("DEBUG", "DIGEST")
+        assert server.command("SAVE") == "OK"
+        server.stop()
+        loaders_die(server, 3)
+        assert server.wait_end() == 1
+        assert "the processes that loaded it died 3 times" in server.read_log()
+        loaders_die(server, 2)
+        assert server.command("CONFIG", "SET", "key-load-delay", 0) == "OK"
+        server.expect_logged(harness.READY, server.begun)
+        assert server.command("DEBUG", "DIGEST") == digest
 
 
 def main():
-    for case in copy_does_not_fit, persister_dies_in_each_load:
+    for case in copy_does_not_fit, persister_dies_in_each_load, start_outlives_loaders:
         harness.case(case)
 
 
