@@ -191,8 +191,9 @@ keep_staged(const struct member_restore *m, const char *staged)
 {
     char kept[LOADING_PATH_MAX];
     snprintf(kept, sizeof kept, "%s/" KEPT_NAME, m->load->dir);
-    if (rename(staged, kept) == 0)
-        log_notice("a backup that this member has not restored is kept as %s", kept);
+    if (rename(staged, kept) != 0)
+        return; /* the next start tries again */
+    log_notice("a backup that this member has not restored is kept as %s", kept);
     unlink(staged); /* rename leaves both names of one file */
 }
 

@@ -136,6 +136,10 @@ def wrong_arguments_change_nothing():
         snapshot.write_bytes(sound)
         assert not glob.glob(server.dir + "/kvstash.backup*") + glob.glob(server.dir + "/*convert*")
         staged = shutil.copy(backup, server.dir + "/kvstash.backup-0000000000000001")
+        os.mkdir(server.dir + "/kvstash.backup.kept")  # so the rename fails
+        server.start()
+        server.kill_everything()
+        os.rmdir(server.dir + "/kvstash.backup.kept")
         server.start()
         assert server.command("GET", "a") == NEWEST
         server.expect_logged("a backup that this member has not restored is kept")
