@@ -119,7 +119,7 @@ welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
     else
         prepare_tcp(w, fd);
     atomic_store(&own->connections, atomic_load(&own->connections) + 1);
-    if (!conn_open(w, fd, flags, tls, has_priority)) {
+    if (!clients_have_room(&w->engine) || !conn_open(w, fd, flags, tls, has_priority)) {
         admission_leave(&w->engine, false);
         refuse(fd, tls, "-OOM no memory for another client\r\n");
     }

@@ -22,6 +22,7 @@
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
+#include "shm/alloc/shm_headroom.h"
 #include "shm/shm_proc.h"
 #include "shm/alloc/shm_span.h"
 
@@ -114,10 +115,18 @@ put_text(char *to, size_t room, const char *from)
     memset(to + n, 0, room - n);
 }
 
+/* Spans of records stay until their process ends, so a crowd must not take those that a snapshot needs. */
+static bool
+may_grow(const struct engine *e)
+{
+    return atomic_load(&e->region->slots[e->slot].own_spans) == 0 ||
+        shm_headroom_admits(e->region, SHM_RANK_SERVER);
+}
+
 bool
 clients_have_room(struct engine *e)
 {
-    return find_free(e) || grow(e);
+    return find_free(e) || (may_grow(e) && grow(e));
 }
 
 void
@@ -130,7 +139,7 @@ clients_reserve(struct engine *e)
     uint64_t off = atomic_load(&e->region->slots[e->slot].own_spans);
     for (; off; off = atomic_load(&((struct clients_span_sh *)shm_at(e->region, off))->own.next))
         records += CLIENTS_PER_SPAN;
-    if (records < wanted && grow(e))
+    if (records < wanted && may_grow(e) && grow(e))
         records += CLIENTS_PER_SPAN;
     atomic_store(&own->client_records, records);
 }
@@ -138,7 +147,8 @@ clients_reserve(struct engine *e)
 bool
 clients_add(struct engine *e, struct session *s)
 {
-    struct client_sh *r = clients_have_room(e) ? find_free(e) : NULL;
+    /* A client that was connected before, as to a worker that died, may take the last span. */
+    struct client_sh *r = find_free(e) || grow(e) ? find_free(e) : NULL;
     if (!r || !hashed_add(&e->sessions, &s->by_id, s->id))
         return false;
     s->record = r;
