@@ -49,7 +49,7 @@ def has_expired(data):
 class Judge:
     def __init__(self, plan, shape, running):
         self.plan, self.shape, self.clients = plan, shape, running
-        self.region_bytes = plan.region_bytes  # the most that a server has had
+        self.region_bytes = max(server.region_size for server in shape.servers)  # of any, ever
         self.has_room = not plan.has_small_region  # in a full region an index may stay unbuilt
         self.counts = collections.Counter()
 
