@@ -26,7 +26,6 @@
 #include "persist/persister.h"
 #include "persist/reread.h"
 #include "persist/seen_watch.h"
-#include "runtime/call/command_table.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/server/process.h"
 #include "runtime/server/report.h"
@@ -278,7 +277,6 @@ persister_main(const struct heritage *h, unsigned slot)
     if (!process_take(h, slot))
         return false;
     process_outlive_master(h);
-    command_names_restore(); /* files have the usual names */
     p.heritage = h;
     p.loop = ev_loop_new(EVBACKEND_EPOLL | EVFLAG_NOENV);
     p.shared = &((struct control_sh *)h->region->shared)->persist;

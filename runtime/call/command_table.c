@@ -222,15 +222,6 @@ command_find_row(const char *name, size_t len)
     return command_find(name, len);
 }
 
-void
-command_names_restore(void)
-{
-    while (renames > 0) {
-        renames--;
-        renamed[renames].slot->len = renamed[renames].len;
-    }
-}
-
 static const struct command_row *
 find_among(const struct command_row *subs, const char *name, size_t len)
 {

@@ -25,10 +25,9 @@ extern const struct command_row *const command_groups[];
 
 /* Finds a command, ignoring case; NULL if there is none. */
 const struct command_row *command_find(const char *name, size_t len);
-/* Gives a command another name, or none if `to` is empty, for this process and those that it forks. What is written to files keeps the old
- * name, so who reads them calls command_names_restore first. False: there is no such command (why is NULL), or the new name is taken. */
+/* Gives a command another name, or none if `to` is empty, for this process and those that it forks. A log may have both names, and a replay
+ * knows both. False: there is no such command (why is NULL), or the new name is taken. */
 bool command_rename(const char *from, const char *to, const char **why);
-void command_names_restore(void);
 /* By the name in its row, whatever it is called now. */
 const struct command_row *command_find_row(const char *name, size_t len);
 /* Finds a subcommand of a container by the name behind the bar, ignoring case; NULL if there is none. */
