@@ -49,6 +49,15 @@ is_directory(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
+/* A server writes its next manifest as temp-NAME, and a crash may leave that beside the valid one. */
+static bool
+is_unfinished_manifest(DIR *dir, const char *name)
+{
+    static const char prefix[] = "temp-";
+    struct stat st;
+    return strncmp(name, prefix, sizeof prefix - 1) == 0 && fstatat(dirfd(dir), name + sizeof prefix - 1, &st, 0) == 0;
+}
+
 bool
 file_named(char path[PATH_MAX], const char *given, char *error)
 {
@@ -59,7 +68,7 @@ file_named(char path[PATH_MAX], const char *given, char *error)
     if (dir == NULL)
         return true; /* a file, or what opening it will tell */
     for (const struct dirent *d; (d = readdir(dir)) != NULL;)
-        if (file_manifest_stem(d->d_name) > 0 && ++manifests == 1)
+        if (file_manifest_stem(d->d_name) > 0 && !is_unfinished_manifest(dir, d->d_name) && ++manifests == 1)
             snprintf(path, PATH_MAX, "%.*s/%s", PATH_MAX - NAME_MAX - 2, given, d->d_name);
         else if (manifests == 0 && log_stem(d->d_name) > 0 && ++loose == 1)
             snprintf(path, PATH_MAX, "%.*s/%.*s.manifest", PATH_MAX - NAME_MAX - 16, given, (int)log_stem(d->d_name), d->d_name);
