@@ -45,7 +45,7 @@ def the_lower_of_high_and_max():
             assert 180 * MB < number(server, "region_bytes") <= 192 * MB
 
 
-def huge_pages_beyond_the_controllers_limit_are_not_chosen():
+def huge_pages_beyond_a_limit_or_reserved_are_not_chosen():
     """The pool is a mock too, so a server that chose it would not start."""
     class Unplaced(Mocked):
         def arguments(self):
@@ -54,9 +54,12 @@ def huge_pages_beyond_the_controllers_limit_are_not_chosen():
     pool = ["mount -t hugetlbfs none /mnt", "mount -t tmpfs none " + POOL,
             "mkdir %s/hugepages-2048kB" % POOL,
             "echo 1000 >%s/hugepages-2048kB/free_hugepages" % POOL]
-    with Unplaced({"memory.max": 256 * MB, "hugetlb.2MB.max": 0}, prepare=pool) as server:
-        assert server.info("server")["region_pages"] != "hugetlb"
-        assert server.command("SET", "a", 1) == "OK"
+    for limit, reserved in (0, 0), ("max", 990), ("max", 1001):
+        taken = "echo %d >%s/hugepages-2048kB/resv_hugepages" % (reserved, POOL)
+        files = {"memory.max": 256 * MB, "hugetlb.2MB.max": limit}
+        with Unplaced(files, prepare=[*pool, taken]) as server:
+            assert server.info("server")["region_pages"] != "hugetlb"
+            assert server.command("SET", "a", 1) == "OK"
 
 
 def page_tables_are_reserved_for():
@@ -323,7 +326,7 @@ def a_script_gets_an_error_before_the_kernel_kills():
 
 
 def main():
-    for case in (the_lower_of_high_and_max, huge_pages_beyond_the_controllers_limit_are_not_chosen,
+    for case in (the_lower_of_high_and_max, huge_pages_beyond_a_limit_or_reserved_are_not_chosen,
                  page_tables_are_reserved_for, page_tables_are_counted,
                  a_feature_without_memory_is_refused_with_its_size, a_full_container_survives,
                  a_raised_limit_counts_at_once, a_lowered_limit_is_followed,
