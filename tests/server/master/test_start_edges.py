@@ -11,7 +11,7 @@ import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from rewinding import server, wait_written  # noqa: E402
+from rewinding import files_of, server, wait_written  # noqa: E402
 
 LOG = "--appendonly", "yes"
 FEW = 1, 0, 2
@@ -71,17 +71,20 @@ def a_backup_counts_once_after_few_writes():
 
 
 def a_restored_log_becomes_the_servers_own():
-    """The server's former log lacks the restored data, so it must not go on."""
+    """By a new base: neither the former log nor the backup goes on, and a torn backup stays so."""
     with server(*LOG) as one, tempfile.TemporaryDirectory() as backup:
         wait_written(one)
         assert one.command("SET", "former", 1) == "OK"
-        one.options = [*LOG, "--restore-from", write_log(backup, harness.encode("SET", "n", 10))]
+        torn = harness.encode("SET", "n", 10) + harness.encode("SET", "n", 20)[:-3]
+        one.options = [*LOG, "--restore-from", write_log(backup, torn)]
+        before = files_of(backup)
         restart(one)
         wait_written(one)
         count_on(one, 10, 1)
         one.options = list(LOG)
         restart(one)
         assert one.command("MGET", "former", "n") == [None, b"11"]
+        assert files_of(backup) == before
 
 
 def only_the_last_file_may_be_cut_short():
