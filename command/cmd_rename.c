@@ -108,13 +108,14 @@ database_of(struct cmd *c, int arg, unsigned *db)
 /* ---- RENAME ------------------------------------------------------------------------------------------------------- */
 
 /* A replica or a loader has other keys in the value's shard, and may have to copy it. They cannot refuse the command, so
- * a server that logs it must have room for a copy of so many bytes. */
+ * a server that logs it must have room for a copy of so many bytes, and of the spans that the transaction has handed
+ * over before: the originals are freed only at the commit. */
 static bool
 can_be_replayed(const struct cmd *c, uint64_t bytes)
 {
     const struct shm_region *r = c->engine->region;
-    return replay_is(c) || !shm_ring_logging(r) ||
-        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + bytes / SHM_SPAN_BYTES);
+    const uint64_t spans = bytes / SHM_SPAN_BYTES + (c->tx->active ? c->tx->nemptied : 0);
+    return replay_is(c) || !shm_ring_logging(r) || shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + spans);
 }
 
 static bool

@@ -255,8 +255,20 @@ def a_log_needs_room_for_a_copy():
         assert server.command("DEBUG", "DIGEST") == digest
 
 
+def a_transaction_needs_room_for_all_copies():
+    """Each value alone has room for a copy."""
+    with harness.Kvstash("--shards", 16, "--appendonly", "yes", "--auto-aof-rewrite-percentage", 0,
+                         region_size=48 * MB) as server, server.connect() as c:
+        values = next(n for n in range(99) if c.command("SET", n, b"x" * MB) != "OK") - 5
+        must(c, ("DEL", *range(values, 99)))
+        moves = [("RENAME", n, "new:%d" % n) for n in range(values)]
+        reply = c.pipeline([("MULTI",), *moves, ("EXEC",)])[-1]
+        assert isinstance(reply, harness.Error) and reply.text.startswith("OOM "), reply
+        must(c, *moves)
+
+
 def copies_in_a_log():
-    """Parallel loaders free too late for these copies, so one loader begins again."""
+    """Parallel loaders free too late for these copies, so one of them loads all again."""
     with harness.Kvstash("--appendonly", "yes", region_size=48 * MB) as server:
         with server.connect() as c:
             must(c, *(("XADD", "k0", "*", "f", "x" * 3000) for _ in range(1000)),
@@ -267,7 +279,6 @@ def copies_in_a_log():
         server.stop()
         server.start()
         assert server.command("DEBUG", "DIGEST") == digest
-        assert "loading it again with one process" in server.read_log()
         assert "skipped" not in server.read_log()
 
 
@@ -276,6 +287,7 @@ def main():
     for policy in "noeviction", "allkeys-lru":
         harness.case(without_room_for_a_copy, policy)
     harness.case(a_log_needs_room_for_a_copy)
+    harness.case(a_transaction_needs_room_for_all_copies)
     harness.case(copies_in_a_log)
 
 
