@@ -24,12 +24,14 @@
 #include "runtime/connections/conn_table.h"
 #include "runtime/connections/handed.h"
 #include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_headroom.h"
 #include "worker/admission.h"
 #include "worker/balance.h"
 #include "worker/conn.h"
 #include "worker/disconnect.h"
 #include "worker/moves.h"
 
+#define CROWD 500 /* clients of one worker */
 #define KEEPALIVE_PROBES 3
 #define KEEPALIVE_MAX_S 32767 /* the kernel takes no more */
 #define ACCEPT_PAUSE_S 0.1  /* after a failure that is not the client's */
@@ -93,6 +95,15 @@ prepare_tcp(const struct worker *w, int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &(int){KEEPALIVE_PROBES}, sizeof(int));
 }
 
+/* Spans of records stay until their worker ends, so a crowd must not take those that a snapshot needs. A full replica
+ * has no others left, and must still let its usual clients in. */
+static bool
+is_crowded_out(const struct worker *w)
+{
+    return atomic_load(&w->engine.control->slot[w->engine.slot].clients) >= CROWD &&
+        !shm_headroom_admits(w->engine.region, SHM_RANK_SERVER);
+}
+
 static void
 welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
 {
@@ -119,7 +130,7 @@ welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
     else
         prepare_tcp(w, fd);
     atomic_store(&own->connections, atomic_load(&own->connections) + 1);
-    if (!clients_have_room(&w->engine) || !conn_open(w, fd, flags, tls, has_priority)) {
+    if ((!has_priority && is_crowded_out(w)) || !conn_open(w, fd, flags, tls, has_priority)) {
         admission_leave(&w->engine, false);
         refuse(fd, tls, "-OOM no memory for another client\r\n");
     }

@@ -115,18 +115,10 @@ put_text(char *to, size_t room, const char *from)
     memset(to + n, 0, room - n);
 }
 
-/* Spans of records stay until their process ends, so a crowd must not take those that a snapshot needs. */
-static bool
-may_grow(const struct engine *e)
-{
-    return atomic_load(&e->region->slots[e->slot].own_spans) == 0 ||
-        shm_headroom_admits(e->region, SHM_RANK_SERVER);
-}
-
 bool
 clients_have_room(struct engine *e)
 {
-    return find_free(e) || (may_grow(e) && grow(e));
+    return find_free(e) || grow(e);
 }
 
 void
@@ -139,7 +131,7 @@ clients_reserve(struct engine *e)
     uint64_t off = atomic_load(&e->region->slots[e->slot].own_spans);
     for (; off; off = atomic_load(&((struct clients_span_sh *)shm_at(e->region, off))->own.next))
         records += CLIENTS_PER_SPAN;
-    if (records < wanted && may_grow(e) && grow(e))
+    if (records < wanted && shm_headroom_admits(e->region, SHM_RANK_SERVER) && grow(e))
         records += CLIENTS_PER_SPAN;
     atomic_store(&own->client_records, records);
 }
@@ -147,8 +139,7 @@ clients_reserve(struct engine *e)
 bool
 clients_add(struct engine *e, struct session *s)
 {
-    /* A client that was connected before, as to a worker that died, may take the last span. */
-    struct client_sh *r = find_free(e) || grow(e) ? find_free(e) : NULL;
+    struct client_sh *r = clients_have_room(e) ? find_free(e) : NULL;
     if (!r || !hashed_add(&e->sessions, &s->by_id, s->id))
         return false;
     s->record = r;
