@@ -108,13 +108,13 @@ database_of(struct cmd *c, int arg, unsigned *db)
 /* ---- RENAME ------------------------------------------------------------------------------------------------------- */
 
 /* A replica or a loader has other keys in the value's shard, and may have to copy it. They cannot refuse the command, so
- * a server that logs it must have room for a copy of so many bytes, and of the spans that the transaction has handed
- * over before: the originals are freed only at the commit. */
+ * a server that logs it must have room for a copy, and for those of the spans that the transaction has handed over
+ * before: the originals are freed only at the commit. */
 static bool
-can_be_replayed(const struct cmd *c, uint64_t bytes)
+can_be_replayed(const struct cmd *c, const struct type_transfer *t)
 {
     const struct shm_region *r = c->engine->region;
-    const uint64_t spans = bytes / SHM_SPAN_BYTES + (c->tx->active ? c->tx->nemptied : 0);
+    const uint64_t spans = t->blocks.bytes / SHM_SPAN_BYTES + (stored_is_ahead(c) ? 0 : c->tx->nemptied);
     return replay_is(c) || !shm_ring_logging(r) || shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + spans);
 }
 
@@ -124,7 +124,7 @@ plan_transfer(struct cmd *c, struct type_transfer *t, const struct key_ref *from
     if (from->shard == c->keys[1].shard || !fits_any_key(from) ||
         !type_transfer_plan(t, c->engine->region, from->shard, from->place.entry, most_work))
         return false;
-    if (!can_be_replayed(c, t->blocks.bytes))
+    if (!can_be_replayed(c, t))
         type_transfer_close(t);
     return t->entry != NULL;
 }
