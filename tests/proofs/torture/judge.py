@@ -49,7 +49,7 @@ def has_expired(data):
 class Judge:
     def __init__(self, plan, shape, running):
         self.plan, self.shape, self.clients = plan, shape, running
-        self.region_bytes = max(server.region_size for server in shape.servers)  # of any, ever
+        self.region_bytes = plan.region_bytes  # the most that a server has had
         self.has_room = not plan.has_small_region  # in a full region an index may stay unbuilt
         self.counts = collections.Counter()
 
@@ -152,11 +152,12 @@ class Judge:
             redis.discard()
             harness.servers.remove(redis)
 
-    def snapshot(self, path, expected):
-        """Takes the file away. expected: None if nothing is known of its moment."""
+    def snapshot(self, path, expected, is_released=False):
+        """Takes the file away. expected: None if nothing is known of its moment. is_released: the
+        last release wrote it, and Redis 8.8 refuses some of its streams."""
         with open(path, "rb") as file:
             is_for_valkey = file.read(6) == b"VALKEY"
-        if REDIS88 and not is_for_valkey:
+        if REDIS88 and not is_for_valkey and not is_released:
             self._give_to_redis(path, expected and expected.data)
         with self._loaded(lambda folder: os.rename(path, folder + "/dump.rdb"), "no") as reader:
             self.counts["snapshots loaded"] += 1

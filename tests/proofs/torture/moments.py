@@ -72,10 +72,10 @@ class Saves:
             self.judge_file(self.server, self.expected if is_saved else None)
             self.server = None
 
-    def judge_file(self, server, expected=None):
+    def judge_file(self, server, expected=None, is_released=False):
         path = os.path.join(server.dir, "dump.rdb")
         if os.path.exists(path):
-            self.run.judge.snapshot(path, expected)
+            self.run.judge.snapshot(path, expected, is_released)
 
     def judge_bases(self, server):
         """A later rewrite may replace a base before the whole log is compared."""
@@ -263,7 +263,7 @@ def reboot(run):
     interrupt(run, "a reboot", act, server)
 
 
-def stop_and_start(run, server, start):
+def stop_and_start(run, server, start, is_released=False):
     run.saves.begins_again(server)
     server.spare_helpers()
     server.must("CONFIG", "SET", "shutdown-on-sigterm", "save", "rdb-key-save-delay", 0)
@@ -271,7 +271,7 @@ def stop_and_start(run, server, start):
     server.region_size = run.judge.region_bytes
     start()
     run.saves.look()
-    run.saves.judge_file(server)
+    run.saves.judge_file(server, is_released=is_released)
 
 
 def restart(run):
@@ -301,7 +301,7 @@ def leave_the_release(run):
     """The replica goes first. Each server upgrades in place, or starts from the release's files."""
     def from_files(server):
         server.install(harness.KVSTASH)
-        stop_and_start(run, server, server.start)
+        stop_and_start(run, server, server.start, is_released=True)
 
     for server in reversed(run.shape.servers):
         run.clients.let_send(20)

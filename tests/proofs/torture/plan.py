@@ -4,6 +4,7 @@ A seed draws a few things of each kind, not all: features that are always on tog
 other's faults. A new parameter that changes how data are stored gets a line in one of the tables.
 """
 import random
+import re
 
 MB = 1 << 20
 CHANGES = b"changes"  # the key of the change stream
@@ -67,6 +68,9 @@ class Plan:
         self.region_bytes = one([24, 32, 256, 256]) * MB
         if self.has_small_region:  # else the shards' half-empty spans alone would fill it
             self.settings["shards"] = min(self.settings["shards"], 16)
+        if self.has_small_region and self.shape == "pair":  # docs/limits.md names the least size
+            self.region_bytes += 16 * MB
+            self.settings["shards"] = min(self.settings["shards"], 8)
         self.indexes = INDEXES if chance() < SHARE else []
         self.begins_released = chance() < 0.2
         self.clients = one([1, 2, 3])
@@ -82,6 +86,10 @@ class Plan:
             for name in "change-stream", "database-ttl", "database-limit":
                 self.settings.pop(name, None)
                 self.limits.pop(name, None)
+        # Under these policies, writes to 0.8.0 wait for ever if a key has the greatest expiry time.
+        if self.begins_released:
+            for name in {"maxmemory-policy", "database-limit"} & set(self.limits):
+                self.limits[name] = re.sub(r"volatile-\w+", "allkeys-lru", self.limits[name])
 
     def _some(self, table):
         return {name: value for line in table if self.rng.random() < SHARE

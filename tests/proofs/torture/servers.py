@@ -152,10 +152,10 @@ class Single:
         self.plan, self.program, self.servers = plan, program, []
         self.primary = self.add("primary")
 
-    def add(self, name, region_bytes=None, **more):
+    def add(self, name, **more):
         plan = self.plan
         server = Server(name, {**plan.settings, **plan.limits, **more}, plan.workers,
-                        region_bytes or plan.region_bytes, self.program)
+                        plan.region_bytes, self.program)
         self.servers.append(server)
         server.start()
         return server
@@ -167,9 +167,7 @@ class Single:
 class Pair(Single):
     def __init__(self, plan, program):
         super().__init__(plan, program)
-        # In a region as small as a full primary's, a replica may lack memory (README.md).
-        self.replica = self.add("replica", 256 * plans.MB,
-                                replicaof="127.0.0.1 %d" % self.primary.port)
+        self.replica = self.add("replica", replicaof="127.0.0.1 %d" % self.primary.port)
         self.catch_up()
 
     def catch_up(self):
