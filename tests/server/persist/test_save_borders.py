@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""A snapshot takes a large filter in pieces, and is exact wherever in a section's head one ends."""
+"""A snapshot at two borders: where a piece of a large filter ends inside a section's head, and
+where no client may take another span. Arguments name cases."""
+import itertools
 import os
 import re
 import sys
@@ -31,4 +33,29 @@ def a_head_lies_across_two_pieces():
         assert send(server, dumps) == before
 
 
-harness.run(a_head_lies_across_two_pieces)
+def the_walk_takes_spans_that_clients_cannot():
+    """It copies the entry of each large value. RENAME has used up all blocks of that size."""
+    def long_name(n):
+        return "%0900d" % n
+
+    for_renaming = range(100, 6000)
+    with harness.Kvstash("--shards", 1, workers=1, region_size=24 << 20) as server:
+        send(server, [("SET", long_name(n), "x" * 20000) for n in range(40)])
+        send(server, [("SET", n, "sixteen bytes...") for n in for_renaming])
+        with server.connect() as c:
+            for n in itertools.count():
+                if c.command("SET", "filler:%d" % n, "x" * 60000) != "OK":
+                    break
+            replies = [c.command("RENAME", n, long_name(n)) for n in for_renaming]
+            assert all(reply == "OK" or reply.text.startswith("OOM") for reply in replies)
+            assert replies.count("OK") < len(replies), "the region has room left"
+            assert c.command("SAVE") == "OK"
+
+
+def main():
+    for case in a_head_lies_across_two_pieces, the_walk_takes_spans_that_clients_cannot:
+        if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
+            harness.case(case)
+
+
+harness.run(main)
