@@ -165,7 +165,7 @@ dump_row(void)
 {
     static struct command_row row;
     if (!row.run) {
-        row = *command_find("dump", 4);
+        row = *command_find_row("dump", 4);
         row.run = dump_key;
         row.arity = 3;
     }
@@ -177,7 +177,7 @@ migrate_dump(struct cmd *c, struct migrate_key *k, struct buf *value, enum migra
 {
     struct buf expiry;
     buf_init(&expiry);
-    enum exec_result result = run_piece(c, command_find("pexpiretime", 11), k, false, &expiry);
+    enum exec_result result = run_piece(c, command_find_row("pexpiretime", 11), k, false, &expiry);
     k->expiry_ms = number_in(&expiry);
     buf_destroy(&expiry);
     if (result == EXEC_DONE)

@@ -359,7 +359,7 @@ answer(struct engine *e, struct session *s, const char *reply, size_t n)
 {
     if (n > 0 && reply[0] == '-') {
         stats_error(e, reply + 1, n - 1, false);
-        stats_failed(e, stats_id(command_find(s->last_command, strlen(s->last_command))));
+        stats_failed(e, stats_id(command_find_row(s->last_command, strlen(s->last_command))));
         e->exec.errors++;
     }
     e->hooks.resume(e->hooks.arg, s, reply, n);

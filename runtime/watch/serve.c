@@ -128,7 +128,7 @@ run(struct cmd *outer, const struct shm_observer_sh *o, const struct wait_words 
         .resp = (int)w->head.resp,
         .db = o->db,
         .flags = SESSION_AUTHENTICATED};
-    struct cmd c = {.row = command_find(w->argv[0].data, w->argv[0].len),
+    struct cmd c = {.row = command_find_row(w->argv[0].data, w->argv[0].len),
         .argc = (int)w->head.argc,
         .argv = w->argv,
         .out = out,

@@ -107,6 +107,28 @@ def renamed_commands():
             assert (b.command("DBSIZE"), b.command("GET", "a")) == (1, b"1"), (first, second)
 
 
+def renamed_commands_that_the_server_uses():
+    """The server finds them for its own purposes, whatever clients call them."""
+    names = {"DUMP": "", "PEXPIRETIME": "", "BLPOP": "pop", "BLMOVE": "shift", "XREADGROUP": "read"}
+    options = [word for pair in names.items() for word in ("--rename-command", *pair)]
+    with harness.Kvstash(*options) as server, harness.Kvstash() as target, server.connect() as c:
+        number = c.command("CLIENT", "ID")
+        server.command("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+        for waits, serves in (
+            (("pop", "l", 0), ("RPUSH", "l", "x")),
+            (("shift", "l", "m", "LEFT", "LEFT", 0), ("RPUSH", "l", "x")),
+            (("read", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "s", ">"), ("XADD", "s", "*", "f", "x")),
+        ):
+            for ends, expected in (serves, "b'x'"), (("CLIENT", "UNBLOCK", number, "ERROR"), "UNBLOCKED"):
+                c.send(*waits)
+                harness.wait_for("it waits", lambda: server.info("clients")["blocked_clients"] == "1")
+                server.command(*ends)
+                assert expected in repr(c.read()), waits
+                harness.wait_for("it has its reply", lambda: server.info("clients")["blocked_clients"] == "0")
+        assert c.command("MIGRATE", "127.0.0.1", target.port, "m", 0, 60000) == "OK"
+        assert target.command("LRANGE", "m", 0, -1) == [b"x"]
+
+
 def endless_script():
     """A script without end costs the data nothing when the server is told to end."""
     with harness.Kvstash("--worker-timeout", "300", saves=True, check=False) as server:
@@ -137,6 +159,7 @@ def main():
     restore_without_a_region()
     others_files_stay()
     renamed_commands()
+    renamed_commands_that_the_server_uses()
     endless_script()
     no_time_to_end()
 
