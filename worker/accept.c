@@ -100,8 +100,14 @@ prepare_tcp(const struct worker *w, int fd)
 static bool
 is_crowded_out(const struct worker *w)
 {
-    return atomic_load(&w->engine.control->slot[w->engine.slot].clients) >= CROWD &&
-        !shm_headroom_admits(w->engine.region, SHM_RANK_SERVER);
+    static uint64_t most = CROWD; /* as many clients as the worker has had need no new records */
+    const uint64_t clients = atomic_load(&w->engine.control->slot[w->engine.slot].clients);
+    if (clients < most)
+        return false;
+    if (!shm_headroom_admits(w->engine.region, SHM_RANK_SERVER))
+        return true;
+    most = clients + 1;
+    return false;
 }
 
 static void
