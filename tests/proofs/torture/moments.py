@@ -160,6 +160,7 @@ def reconfigure(run):
 
 def resize(run):
     size = run.rng.choice((24, 32, 48, 256)) * plans.MB
+    size += plans.LOG_BUFFERS if run.shape.replica else 0
     run.judge.has_room = False
     if run.shape.primary.ask("CONFIG", "SET", "region-size", size) == "OK":
         run.judge.region_bytes = max(run.judge.region_bytes, size)

@@ -7,6 +7,7 @@ import random
 import re
 
 MB = 1 << 20
+LOG_BUFFERS = 16 * MB  # they lie in the region
 CHANGES = b"changes"  # the key of the change stream
 SHARE = 0.25  # of the seeds that have a line of the tables
 
@@ -69,7 +70,7 @@ class Plan:
         if self.has_small_region:  # else the shards' half-empty spans alone would fill it
             self.settings["shards"] = min(self.settings["shards"], 16)
         if self.has_small_region and self.shape == "pair":  # docs/limits.md names the least size
-            self.region_bytes += 16 * MB
+            self.region_bytes += LOG_BUFFERS
             self.settings["shards"] = min(self.settings["shards"], 8)
         self.indexes = INDEXES if chance() < SHARE else []
         self.begins_released = chance() < 0.2
