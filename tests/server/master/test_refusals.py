@@ -109,22 +109,25 @@ def renamed_commands():
 
 def renamed_commands_that_the_server_uses():
     """The server finds them for its own purposes, whatever clients call them."""
+    def blocked():
+        return server.info("clients")["blocked_clients"]
+
     names = {"DUMP": "", "PEXPIRETIME": "", "BLPOP": "pop", "BLMOVE": "shift", "XREADGROUP": "read"}
     options = [word for pair in names.items() for word in ("--rename-command", *pair)]
     with harness.Kvstash(*options) as server, harness.Kvstash() as target, server.connect() as c:
         number = c.command("CLIENT", "ID")
         server.command("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
         for waits, serves in (
-            (("pop", "l", 0), ("RPUSH", "l", "x")),
-            (("shift", "l", "m", "LEFT", "LEFT", 0), ("RPUSH", "l", "x")),
-            (("read", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "s", ">"), ("XADD", "s", "*", "f", "x")),
+            ("pop l 0", "RPUSH l x"),
+            ("shift l m LEFT LEFT 0", "RPUSH l x"),
+            ("read GROUP g c BLOCK 0 STREAMS s >", "XADD s * f x"),
         ):
-            for ends, expected in (serves, "b'x'"), (("CLIENT", "UNBLOCK", number, "ERROR"), "UNBLOCKED"):
-                c.send(*waits)
-                harness.wait_for("it waits", lambda: server.info("clients")["blocked_clients"] == "1")
-                server.command(*ends)
-                assert expected in repr(c.read()), waits
-                harness.wait_for("it has its reply", lambda: server.info("clients")["blocked_clients"] == "0")
+            for ends, reply in (serves, "b'x'"), ("CLIENT UNBLOCK %d ERROR" % number, "UNBLOCKED"):
+                harness.wait_for("nobody waits", lambda: blocked() == "0")
+                c.send(*waits.split())
+                harness.wait_for("it waits", lambda: blocked() == "1")
+                server.command(*ends.split())
+                assert reply in repr(c.read()), waits
         assert c.command("MIGRATE", "127.0.0.1", target.port, "m", 0, 60000) == "OK"
         assert target.command("LRANGE", "m", 0, -1) == [b"x"]
 
