@@ -578,6 +578,7 @@ def a_backup_during_a_rolling_upgrade_is_no_order(folder):
         for member in group:
             member.start(None, "--restore-from", backup)
         expect_value(b"saved", *group)
+        write(elected(*group), "saved", 2)  # a member that has not followed yet could not lead
         end(c)
         lead(a)  # c may have led, and ended before it could hand over
         follow(a, b)
