@@ -98,16 +98,10 @@ prepare_tcp(const struct worker *w, int fd)
 /* Spans of records stay until their worker ends, so a crowd must not take those that a snapshot needs. A full replica
  * has no others left, and must still let its usual clients in. */
 static bool
-is_crowded_out(const struct worker *w)
+may_not_grow(const struct worker *w)
 {
-    static uint64_t most = CROWD; /* as many clients as the worker has had need no new records */
-    const uint64_t clients = atomic_load(&w->engine.control->slot[w->engine.slot].clients);
-    if (clients < most)
-        return false;
-    if (!shm_headroom_admits(w->engine.region, SHM_RANK_SERVER))
-        return true;
-    most = clients + 1;
-    return false;
+    return atomic_load(&w->engine.control->slot[w->engine.slot].clients) >= CROWD &&
+        !shm_headroom_admits(w->engine.region, SHM_RANK_SERVER);
 }
 
 static void
@@ -136,7 +130,7 @@ welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
     else
         prepare_tcp(w, fd);
     atomic_store(&own->connections, atomic_load(&own->connections) + 1);
-    if ((!has_priority && is_crowded_out(w)) || !conn_open(w, fd, flags, tls, has_priority)) {
+    if ((!has_priority && may_not_grow(w) && !clients_have_record(&w->engine)) || !conn_open(w, fd, flags, tls, has_priority)) {
         admission_leave(&w->engine, false);
         refuse(fd, tls, "-OOM no memory for another client\r\n");
     }
@@ -175,7 +169,7 @@ on_accept_again(struct ev_loop *loop, ev_timer *t, int events)
 static bool
 wait_for_room(struct worker *w)
 {
-    if (clients_have_room(&w->engine) || shm_alloc_want(w->engine.region) != SHM_WANT_POOL)
+    if (may_not_grow(w) || clients_have_room(&w->engine) || shm_alloc_want(w->engine.region) != SHM_WANT_POOL)
         return false;
     hold_off(w, POOL_PAUSE_S);
     return true;

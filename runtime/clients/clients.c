@@ -116,6 +116,12 @@ put_text(char *to, size_t room, const char *from)
 }
 
 bool
+clients_have_record(struct engine *e)
+{
+    return find_free(e) != NULL;
+}
+
+bool
 clients_have_room(struct engine *e)
 {
     return find_free(e) || grow(e);
