@@ -8,9 +8,6 @@
  * Process: workers. Locks: exec.c took those of both keys. Crash: changes are the transaction's.
  */
 #include "shm/alloc/shm_account.h"
-#include "shm/alloc/shm_headroom.h"
-#include "shm/alloc/shm_span.h"
-#include "shm/log/shm_ring.h"
 #include "shm/shm_keep.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/long/apart_value.h"
@@ -107,24 +104,13 @@ database_of(struct cmd *c, int arg, unsigned *db)
 
 /* ---- RENAME ------------------------------------------------------------------------------------------------------- */
 
-/* A replica or a loader has other keys in the value's shard, and may have to copy it. They cannot refuse the command, so
- * a server that logs it must have room for a copy, and for those of the spans that the transaction has handed over
- * before: the originals are freed only at the commit. */
-static bool
-can_be_replayed(const struct cmd *c, const struct type_transfer *t)
-{
-    const struct shm_region *r = c->engine->region;
-    const uint64_t spans = t->blocks.bytes / SHM_SPAN_BYTES + (stored_is_ahead(c) ? 0 : c->tx->nemptied);
-    return replay_is(c) || !shm_ring_logging(r) || shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + spans);
-}
-
 static bool
 plan_transfer(struct cmd *c, struct type_transfer *t, const struct key_ref *from, uint64_t most_work)
 {
     if (from->shard == c->keys[1].shard || !fits_any_key(from) ||
         !type_transfer_plan(t, c->engine->region, from->shard, from->place.entry, most_work))
         return false;
-    if (!can_be_replayed(c, t))
+    if (!replay_could_copy(c, t->blocks.bytes))
         type_transfer_close(t);
     return t->entry != NULL;
 }

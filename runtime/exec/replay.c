@@ -8,6 +8,9 @@
 
 #include "runtime/call/command_table.h"
 #include "runtime/config/config.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/log/shm_ring.h"
 
 static bool writer_is_redis;
 
@@ -96,4 +99,15 @@ replay_effectf(struct cmd *c, enum replay_reader reader, const char *format, ...
     cmd_words(&words, format, ap);
     va_end(ap);
     shm_tx_effect(c->tx, c->db | others, words.n, words.arg);
+}
+
+/* A replayed transaction frees the originals only at its commit, and its other commands need room
+ * too. Their size is not known here, so half of the region must be free. */
+bool
+replay_could_copy(const struct cmd *c, uint64_t bytes)
+{
+    const struct shm_region *r = c->engine->region;
+    const uint64_t spans = c->inside ? shm_headroom_region_spans(r) / 2 : bytes / SHM_SPAN_BYTES;
+    return replay_is(c) || !shm_ring_logging(r) ||
+        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + spans);
 }

@@ -28,6 +28,10 @@ replay_is(const struct cmd *c)
     return c->tx->bare || c->engine->exec.applies || cmd_fills(c);
 }
 
+/* May the command take a value of so many bytes to another shard without a copy? A replica or a
+ * loader has other keys in that value's shard. It may have to copy, and cannot refuse. */
+bool replay_could_copy(const struct cmd *c, uint64_t bytes);
+
 /* Do a cluster's limits on databases and patterns apply? A log may be from before the server was a
  * node, so loaders run it as it ran then, and judge the result (persist/load_cluster.h). */
 static inline bool

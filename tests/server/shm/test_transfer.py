@@ -262,8 +262,9 @@ def a_transaction_needs_room_for_all_copies():
         values = next(n for n in range(99) if c.command("SET", n, b"x" * MB) != "OK") - 5
         must(c, ("DEL", *range(values, 99)))
         moves = [("RENAME", n, "new:%d" % n) for n in range(values)]
-        reply = c.pipeline([("MULTI",), *moves, ("EXEC",)])[-1]
-        assert isinstance(reply, harness.Error) and reply.text.startswith("OOM "), reply
+        for commands in moves, [*moves[:4], *(("COPY", n, "copy:%d" % n) for n in range(4, 8))]:
+            reply = c.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
+            assert isinstance(reply, harness.Error) and reply.text.startswith("OOM "), reply
         must(c, *moves)
 
 
