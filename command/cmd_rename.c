@@ -107,7 +107,7 @@ database_of(struct cmd *c, int arg, unsigned *db)
 static bool
 plan_transfer(struct cmd *c, struct type_transfer *t, const struct key_ref *from, uint64_t most_work)
 {
-    if (from->shard == c->keys[1].shard || !fits_any_key(from) ||
+    if (from->shard == c->keys[1].shard || !fits_any_key(from) || !replay_could_copy(c, 0) ||
         !type_transfer_plan(t, c->engine->region, from->shard, from->place.entry, most_work))
         return false;
     if (!replay_could_copy(c, t->blocks.bytes))
