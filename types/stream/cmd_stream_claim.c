@@ -64,6 +64,16 @@ gives_back(const struct claim *m)
         cmd_arg_len(m->c, 3) == 0;
 }
 
+/* Logs and snapshots say "given back" by the time 0 and no name. So a consumer that really has no
+ * name gets the time 1 instead. */
+static int64_t
+time_of_delivery(const struct claim *m)
+{
+    if (gives_back(m))
+        return clock_ns();
+    return m->delivered_ms == 0 && cmd_arg_len(m->c, 3) == 0 ? 1 : m->delivered_ms;
+}
+
 /* Since Redis 7.2 the consumer is there from now on, also if it gets nothing. False: tx->want. */
 static bool
 begin_claiming(struct claim *m)
@@ -88,7 +98,7 @@ take_pending(struct claim *m, struct type_stream_pending *p)
         !stream_consumer_is_active(m->c, s, &m->consumer))
         return false;
     p->consumer = m->consumer.self;
-    p->delivered_ms = gives_back(m) ? clock_ns() : m->delivered_ms;
+    p->delivered_ms = time_of_delivery(m);
     if (m->retry_count >= 0)
         p->deliveries = (uint64_t)m->retry_count;
     else if (!m->just_id)

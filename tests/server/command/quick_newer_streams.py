@@ -291,6 +291,26 @@ def deleted_entries_are_the_same_in_the_log(server):
                 assert [row[0] for row in before[2]] == [b"2-0", b"3-0"], before
 
 
+def a_consumer_without_a_name_keeps_its_entries(server):
+    """Files tell of an entry that was given back by an empty name and the time 0."""
+    def owners(c, key="s"):
+        consumers = c.command("XINFO", "CONSUMERS", key, "g")
+        return [row[:4] for row in consumers], c.command("XPENDING", key, "g", "-", "+", 9, "")
+
+    for options in "TIME 0", "TIME 0 RETRYCOUNT 2 FORCE", "TIME 0 FORCE JUSTID", "TIME 1":
+        expected.play(server, READ, 2)
+        with server.connect() as c:
+            c.command("XCLAIM", "s", "g", "", "0", "2", *options.split())
+            c.command("RESTORE", "dumped", 0, c.command("DUMP", "s"), "REPLACE")
+            found = [owners(c), owners(c, "dumped")]
+            for order in "LOADAOF", "RELOAD":
+                assert c.command("DEBUG", order) == "OK"
+                found.append(owners(c))
+        for consumers, pending in found:
+            assert [b"name", b"", b"pending", 1] in consumers, (options, found)
+            assert [row[0] for row in pending if row[2] > 0] == [b"2-0"], (options, found)
+
+
 def processor_s(server):
     """Seconds that the workers have used."""
     ticks = 0
@@ -432,6 +452,7 @@ def main():
         who_asks_is_there(server)
         it_survives(server)
         deleted_entries_are_the_same_in_the_log(server)
+        a_consumer_without_a_name_keeps_its_entries(server)
         many_may_wait(server)
     idle_streams_free_their_ids()
 
