@@ -11,8 +11,7 @@
 #include "runtime/value/type_field.h"
 #include "runtime/value/type_keep.h"
 #include "runtime/value/type_root.h"
-
-#define CURSOR_SHIFT 11 /* cursors are positions without these bits, so that they stay below 2^53 */
+#include "runtime/value/type_scan.h"
 
 static struct shm_tree
 tree_of(const struct type_at *v)
@@ -292,13 +291,7 @@ type_members_scan(const struct type_at *v, uint64_t cursor, type_members_fn *fn,
     struct scan_visit all = {.fn = fn, .arg = arg};
     struct shm_tree t = tree_of(v);
     struct tree_walk w = {.value = v, .fn = scan_visit, .arg = &all};
-    uint64_t position = cursor << CURSOR_SHIFT;
-    const uint64_t first = position >> CURSOR_SHIFT; /* a client's cursor may have more bits */
-    bool more;
-    do
-        more = shm_table_scan(&t, &position, tree_visit, &w);
-    while (more && position >> CURSOR_SHIFT <= first); /* the cursor must move */
-    return more ? position >> CURSOR_SHIFT : 0;
+    return type_scan_step(&t, cursor, tree_visit, &w);
 }
 
 bool

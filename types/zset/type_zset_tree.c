@@ -13,11 +13,11 @@
 #include "runtime/value/type_field.h"
 #include "runtime/value/type_keep.h"
 #include "runtime/value/type_root.h"
+#include "runtime/value/type_scan.h"
 #include "types/zset/type_zset_parts.h"
 
 #define LEAVING_MAX 32u /* members fetched at once */
 #define WALK_AHEAD 8    /* members between the one that a walk fetches and the one that it reads */
-#define CURSOR_SHIFT 11 /* ZSCAN's cursors are below 2^53: the leading bits of positions */
 
 static struct shm_tree
 members_of(const struct type_at *z)
@@ -333,13 +333,7 @@ type_zset_tree_scan(const struct type_at *z, uint64_t cursor, type_zset_fn *fn, 
 {
     struct scan s = {z->region, fn, arg};
     struct shm_tree t = members_of(z);
-    uint64_t position = cursor << CURSOR_SHIFT;
-    const uint64_t first = position >> CURSOR_SHIFT; /* a client's cursor may have more bits */
-    bool more;
-    do
-        more = shm_table_scan(&t, &position, scan_visit, &s);
-    while (more && position >> CURSOR_SHIFT <= first); /* the cursor must move */
-    return more ? position >> CURSOR_SHIFT : 0;
+    return type_scan_step(&t, cursor, scan_visit, &s);
 }
 
 /* ---- from a run to a tree ---------------------------------------------------------------------------- */
