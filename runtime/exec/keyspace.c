@@ -16,6 +16,7 @@
 #include "runtime/exec/late.h"
 #include "runtime/exec/ttl_rule.h"
 #include "runtime/long/long_read.h"
+#include "runtime/memory/expire_rest.h"
 #include "runtime/watch/serve.h"
 #include "runtime/watch/watch_mark.h"
 #include "runtime/server/control.h"
@@ -287,10 +288,10 @@ dbroot(const struct cmd *c, const struct key_ref *ref)
 static void __attribute__((noinline))
 wake_sweep(struct cmd *c, const struct key_ref *ref, int64_t when_ms)
 {
-    enum { LONGEST_REST_MS = 2000 };
-    const bool is_far = when_ms > c->time_ms + LONGEST_REST_MS;
+    const int64_t now_ms = cmd_now(c);
+    const bool is_far = when_ms > now_ms + EXPIRE_REST_MAX_MS;
     if (c->engine->region->due)
-        shm_table_lower_due(&c->engine->region->due[ref->shard], is_far ? c->time_ms : when_ms);
+        shm_table_lower_due(&c->engine->region->due[ref->shard], is_far ? now_ms : when_ms);
 }
 
 /* An expiry `from` (-1: none) of a key becomes `to`. */
