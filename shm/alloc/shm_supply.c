@@ -19,18 +19,12 @@
 #define STALLED_NS 1000000000
 #define MUCH 2048u /* ticks: less than a millisecond of work */
 
-/* Are the remaining spans for others? */
-static bool
-is_reserved(const struct shm_tx *tx, unsigned class)
-{
-    return !shm_headroom_may_claim(tx, class);
-}
-
 static uint64_t
 claim(struct shm_tx *tx, unsigned class, uint64_t *word)
 {
-    return is_reserved(tx, class) ? UINT64_MAX
-                                  : shm_span_claim(tx->region, tx->slot, class, &tx->rover, word);
+    if (!shm_headroom_may_claim(tx, class))
+        return UINT64_MAX;
+    return shm_span_claim(tx->region, tx->slot, class, &tx->rover, word);
 }
 
 static bool
@@ -71,10 +65,10 @@ shm_supply_span(struct shm_tx *tx, unsigned class, uint64_t *word)
     if (__builtin_expect(span != UINT64_MAX, 1))
         return span;
     if (tx->bare || tx->final || (tx->stays && has_done_much(tx)))
-        for (int64_t since_ns = clock_ns();
-             span == UINT64_MAX && !is_reserved(tx, class) && waits(tx, since_ns) && pause_for(tx);)
+        for (int64_t since_ns = clock_ns(); span == UINT64_MAX &&
+             shm_headroom_may_claim(tx, class) && waits(tx, since_ns) && pause_for(tx);)
             span = claim(tx, class, word);
     if (span == UINT64_MAX)
-        tx->want = is_reserved(tx, class) ? SHM_WANT_LIMIT : shm_alloc_want(tx->region);
+        tx->want = shm_headroom_may_claim(tx, class) ? shm_alloc_want(tx->region) : SHM_WANT_LIMIT;
     return span;
 }
