@@ -36,6 +36,14 @@ copies="-mmemcpy-strategy=libcall:-1:noalign -mmemset-strategy=vector_loop:256:n
 CFLAGS="$CFLAGS $copies -Werror"
 AC_COMPILE_IFELSE([AC_LANG_PROGRAM()], [KV_CFLAGS="$KV_CFLAGS $copies"])
 CFLAGS="$saved_CFLAGS"
+# The hardening of Debian 13, as far as the compiler and the processor have it. Checking builds do without it, because
+# scripts/compare counts their instructions beside those of the last release.
+AS_IF([test "x$enable_debug" != xyes], [
+  for flag in "-Wformat -Werror=format-security" -fstack-clash-protection -fcf-protection -mbranch-protection=standard; do
+    CFLAGS="$saved_CFLAGS $flag -Werror"
+    AC_COMPILE_IFELSE([AC_LANG_PROGRAM()], [KV_CFLAGS="$KV_CFLAGS $flag"])
+  done
+  CFLAGS="$saved_CFLAGS"])
 KV_CPPFLAGS="-D_GNU_SOURCE"
 KV_LDFLAGS="-pie -Wl,-z,relro,-z,now,--build-id"
 AS_IF([test "x$enable_debug" = xyes], [KV_CPPFLAGS="$KV_CPPFLAGS -DKVSTASH_DEBUG"])
