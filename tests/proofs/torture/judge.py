@@ -39,11 +39,11 @@ def plain_values(data):
     return {path: value for path, value in data.items() if data.get(path[:2], [None])[0] in plain}
 
 
-def has_expired(data):
+def expired_keys(data):
     """Since they were read. Only extreme arguments, as of CL.THROTTLE, give a time of seconds."""
-    times = [value[1] if len(path) == 2 else value for path, value in data.items()
+    times = [(path[:2], value[1] if len(path) == 2 else value) for path, value in data.items()
              if path[0] != "library" and (len(path) == 2 or path[2] == "expiry")]
-    return any(-1 != ms <= time.time() * 1000 for ms in times)
+    return {key for key, ms in times if -1 != ms <= time.time() * 1000}
 
 
 class Judge:
@@ -102,10 +102,13 @@ class Judge:
     def _compare(self, what, expected, found):
         if what != "snapshot":
             expected, found = without_estimates(expected), without_estimates(found)
-        ignored = contents.NOT_LOGGED | (set() if self.has_room else {"index"})
+        gone = expired_keys(expected)
+        expected, found = ({path: value for path, value in data.items() if path[:2] not in gone}
+                           for data in (expected, found))
+        ignored = contents.NOT_LOGGED | (set() if self.has_room and not gone else {"index"})
         wrong = contents.difference(expected, found, ignored)
-        assert not wrong or has_expired(expected), "%s: %s" % (what, wrong)
-        self.counts[what] += not wrong
+        assert not wrong, "%s: %s" % (what, wrong)
+        self.counts[what] += 1
 
     @contextlib.contextmanager
     def _loaded(self, put_files, appendonly):
