@@ -26,12 +26,27 @@ def number(connection, field):
     return int(text.split("\n%s:" % field)[1].split()[0])
 
 
+def name_in_another_shard(server):
+    """The stopped worker holds the shards of its keys. SCAN goes through the shards in order, so
+    the name that it lists farthest from those keys is in none of them."""
+    held = [b"k", b"n", LONG[-1].encode()]
+    names = held + [b"other:%d" % i for i in range(200)]
+    server.command("MSET", *(word for name in names for word in (name, 0)))
+    cursor, listed = None, []
+    while cursor != b"0":
+        cursor, some = server.command("SCAN", cursor or 0)
+        listed += some
+    server.command("DEL", *names)
+    return max(listed, key=lambda a: min(abs(listed.index(a) - listed.index(b)) for b in held))
+
+
 class Writer:
     """A client of the first worker, which stops at a store of the long record's transaction."""
 
     def __init__(self, server):
         self.client, self.other = server.connect_all()
         self.pid, self.count = None, 0
+        self.first_ticket = number(self.other, "kvstash_log_ticket")
 
     def stops_at(self, point):
         """False: the transaction has fewer stores."""
@@ -64,10 +79,11 @@ class Writer:
         assert self.reply() == "OK"
 
     def is_synced_and_held(self):
-        if number(self.other, "kvstash_log_ticket") == self.count:
+        ticket = self.first_ticket + self.count
+        if number(self.other, "kvstash_log_ticket") == ticket:
             return False
         time.sleep(0.2)  # at some stores the record never comes; a miss costs another round
-        return (number(self.other, "kvstash_log_durable") > self.count
+        return (number(self.other, "kvstash_log_durable") > ticket
                 and number(self.other, "aof_buffer_length") > 0)
 
     def stop_after_commit_point(self):
@@ -83,10 +99,11 @@ def main():
         server.tap.set_sync(0)
         if isinstance(server.command("DEBUG", "CRASH-POINT", 0), harness.Error):
             raise harness.Skip("%s has no DEBUG CRASH-POINT" % harness.KVSTASH)
+        other = name_in_another_shard(server)
         w = Writer(server)
         w.stop_after_commit_point()
         server.tap.arm(["sync"], times=1, error=errno.EIO, match="appendonlydir/*")
-        w.other.send("INCR", "other")
+        w.other.send("INCR", other)
         wait_for("a failed sync", lambda: server.tap.failed)
         time.sleep(0.5)  # the persister tries again after 0.2 s
         w.finish()
@@ -94,7 +111,7 @@ def main():
         server.expect_logged("continues with incremental file")
         wait_for("the log is written", lambda: written(server))
         assert server.command("DEBUG", "LOADAOF") == "OK"
-        loaded = server.command("MGET", "n", "other")
+        loaded = server.command("MGET", "n", other)
         assert loaded == [b"%d" % w.count, b"1"], (loaded, w.count)
 
 
