@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "lib/format/rdb_in.h"
+#include "shm/shm_cut_abort.h"
 #include "tests/lib/rig.h"
 
 #define COPIES 4u /* of each value, so that many kinds meet in a shard */
@@ -171,4 +172,41 @@ Test(rdb_write, each_key_is_in_the_copy_of_its_slot_alone)
     const unsigned even = compare_with_failing_steps(&halves[0], TYPE_WALK_BUDGET);
     const unsigned odd = compare_with_failing_steps(&halves[1], TYPE_WALK_BUDGET);
     cr_assert(even > 0 && odd > 0 && even + odd == KEYS, "%u and %u", even, odd);
+}
+
+/* Saves the one large string of the region, and finds no private memory to compress it. */
+static bool
+fails_without_memory(void)
+{
+    static struct shm_cut cut;
+    static struct type_walk walk;
+    struct rdb_write w;
+    struct buf out = {0};
+    cr_assert_eq(shm_cut_begin(&k.engine.tx, 1000000, &cut), SHM_CUT_DONE);
+    rdb_write_begin(&w, &out, &k.region, &cut, RDB_COMPRESS_FAST);
+    w.packed.failed = true;
+    const struct type_walk_sink sink = rdb_write_sink(&w);
+    type_walk_begin(&walk, &k.engine.tx, &cut);
+    while (type_walk_step(&walk, &sink, TYPE_WALK_BUDGET) == TYPE_WALK_MORE)
+        rdb_write_settle(&w);
+    const bool has_failed = rdb_write_failed(&w);
+    shm_cut_abort_any(&k.region);
+    for (unsigned shard = 0; shard < k.region.nshards; shard++)
+        while (shm_cut_clean_step(&k.engine.tx, (uint16_t)shard, 1000)) {
+        }
+    rdb_write_end(&w);
+    buf_destroy(&out);
+    return has_failed;
+}
+
+/* At some of these lengths the last piece is too short to be compressed. */
+Test(rdb_write, a_string_that_lacks_private_memory_fails_the_file)
+{
+    char line[64];
+    rig_do(&k, "FLUSHALL", NULL);
+    for (unsigned length = 65000; length < 75000; length += 16) {
+        snprintf(line, sizeof line, "SET v @bytes:s:%u", length);
+        rig_do(&k, line, NULL);
+        cr_assert(fails_without_memory(), "%u bytes", length);
+    }
 }
