@@ -20,7 +20,6 @@ import servers
 # What a snapshot must hold. data: None if clients wrote at its moment. least, most: their counters.
 Expected = collections.namedtuple("Expected", "data least most")
 
-GET_IN = "redis.call('SELECT', ARGV[1]) return redis.call('GET', KEYS[1])"
 REDIS88 = os.environ.get("REDIS88")
 # Redis 8.8 without modules says so of types and indexes that it lacks, and of members that expire.
 REDIS_LACKS = re.compile(r"module data I can't load|Can't handle RDB format version 17\b")
@@ -135,7 +134,7 @@ class Judge:
             return
         db = min(clients.LEDGER_DB, self.shape.databases - 1)
         for key in least:
-            count = int(server.must("EVAL_RO", GET_IN, 1, key, db) or 0)
+            count = int(server.must("GET", key, db=db) or 0)
             assert least[key] <= count <= most[key], "%s: %s is %d, not %d to %d" % (
                 what, key, count, least[key], most[key])
 

@@ -64,20 +64,21 @@ class Server(harness.Kvstash):
         self.launch()
         self.await_start()
 
-    def ask(self, *words):
+    def ask(self, *words, db=0):
         """Sends the command again if its connection ends, or if the server cannot run it yet."""
         def is_answered():
             assert self.is_running(), "%s has ended: %s" % (self.name, self.read_log()[-600:])
-            with contextlib.suppress(ConnectionError, EOFError):
-                replies.append(self.command(*words))
+            with contextlib.suppress(ConnectionError, EOFError), self.connect(greets=False) as c:
+                assert not db or c.command("SELECT", db) == "OK"
+                replies.append(c.command(*words))
             return replies
 
         replies = []
         harness.wait_for("%s answers %s" % (self.name, words[0]), is_answered)
         return replies[-1]
 
-    def must(self, *words):
-        reply = self.ask(*words)
+    def must(self, *words, db=0):
+        reply = self.ask(*words, db=db)
         assert not isinstance(reply, harness.Error), "%s: %s: %s" % (self.name, words, reply.text)
         return reply
 
