@@ -40,7 +40,7 @@
 #include "shm/tx/shm_bare.h"
 
 #define BATCH_ARGS 256u   /* of all commands of a batch */
-#define TOLD_EVERY 8u     /* batches between two looks at the others, and at what is to be freed */
+#define TOLD_EVERY 8u     /* batches between two looks at the others */
 #define ERRORS_TOLD 10u   /* that are told one by one */
 #define COUNTED 1024u     /* commands between two looks at how many of them concerned several loaders */
 #define MEETINGS_MAX 16u  /* more of them, and one loader runs all. Measured: a command takes 1 us, a meeting 1 to 150 */
@@ -381,15 +381,13 @@ run(struct replay *r, const struct waiting *w)
     return result == LOAD_DONE ? count(r) : result;
 }
 
-/* Between batches: now and then tells the others how far it is, frees what is to be freed, and sees whether they gave up. */
+/* Between batches: now and then tells the others how far it is, and sees whether they gave up. */
 static enum load_result
 look_around(struct replay *r)
 {
     if (++r->batches % TOLD_EVERY)
         return LOAD_DONE;
     shm_region_progress(r->l->engine->region);
-    if (!r->l->checks)
-        loader_reclaim(r->l, r->alone);
     loader_at(r->l, r->done);
     return loader_given_up(r->l) ? LOAD_ANEW : LOAD_DONE;
 }

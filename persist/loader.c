@@ -21,12 +21,10 @@
 #include "persist/load_aof.h"
 #include "persist/load_file.h"
 #include "persist/load_rdb.h"
-#include "shm/alloc/shm_reclaim.h"
 #include "shm/tx/shm_bare.h"
 
 #define SPINS 2000u
 #define STEP_NS 20000
-#define RECLAIM_BLOCKS 512u
 
 void
 loader_init(struct loader *l, struct engine *e, unsigned own, unsigned parts)
@@ -100,23 +98,6 @@ loader_met(struct loader *l, uint64_t offset)
 }
 
 /* ---- small things ------------------------------------------------------------------------------------------------------- */
-
-void
-loader_reclaim(struct loader *l, bool alone)
-{
-    struct shm_tx *tx = &l->engine->tx;
-    if (alone && l->own != 0)
-        return;
-    for (unsigned i = l->own; i < l->engine->region->nshards; i += alone ? 1 : l->parts) {
-        uint16_t id = (uint16_t)i;
-        if (l->engine->region->shards[i].reclaim_head == 0)
-            continue;
-        shm_tx_begin(tx);
-        shm_tx_enter(tx, &id, 1);
-        shm_reclaim_step(tx, i, RECLAIM_BLOCKS);
-        shm_tx_commit(tx);
-    }
-}
 
 bool
 loader_make_room(struct loader *l, bool alone, uint64_t bytes)

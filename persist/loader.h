@@ -98,11 +98,8 @@ bool loader_await(struct loader *l, unsigned other, uint64_t place);
 bool loader_meet(struct loader *l, uint32_t parts, uint64_t offset, bool *mine);
 void loader_met(struct loader *l, uint64_t offset);
 
-/* Frees a bounded number of blocks of what was unlinked in this part's shards; the housekeeper stands outside the gate. alone: the first
- * part has all shards now, the others none. */
-void loader_reclaim(struct loader *l, bool alone);
-/* Between transactions, while no other part can enter this one's shards: makes room for about `bytes`. alone: as above. False: no
- * private memory. */
+/* Between transactions, while no other part can enter this one's shards: makes room for about `bytes`. alone: the first part has all
+ * shards now, the others none. False: no private memory. */
 bool loader_make_room(struct loader *l, bool alone, uint64_t bytes);
 /* 32 hexadecimal digits. */
 bool loader_read_lineage(const char text[32], uint8_t lineage[16]);

@@ -233,20 +233,29 @@ room_make_turn(struct room_maker *m, struct engine *e)
 
 /* ---- loaders ---- */
 
-bool
-room_make_tidy(struct engine *e, uint16_t shard)
+static bool
+free_unlinked(struct shm_tx *tx, uint16_t shard, bool with_spare)
 {
-    struct shm_tx *tx = &e->tx;
-    struct gather walk;
-    enum gather_result result = GATHER_MORE;
     for (bool more = true; more;) {
         shm_tx_begin(tx);
         shm_tx_enter(tx, &shard, 1);
-        shm_alloc_give_spare(tx, shard);
+        if (with_spare)
+            shm_alloc_give_spare(tx, shard);
         more = shm_reclaim_step(tx, shard, RECLAIM_BLOCKS);
         if (!shm_tx_commit(tx))
             return false;
+        shm_region_progress(tx->region);
     }
+    return true;
+}
+
+bool
+room_make_tidy(struct engine *e, uint16_t shard)
+{
+    struct gather walk;
+    enum gather_result result = GATHER_MORE;
+    if (!free_unlinked(&e->tx, shard, true))
+        return false;
     gather_open(&walk, e, shard, shm_span_is_scarce(e->region));
     while (walk.move.sources > walk.move.shard_spans / GAIN_PART_PRESSED && result == GATHER_MORE)
         result = gather_step(&walk);
@@ -270,14 +279,8 @@ await_quarantine(struct engine *e, uint64_t spans)
 
 /* Was much deleted? A short command may then have filled that room, as COPY does. */
 static bool
-has_shrunk(struct room_loader *l, const struct shm_region *r, uint64_t much_bytes)
+has_shrunk(struct room_loader *l, uint64_t used, uint64_t much_bytes)
 {
-    uint64_t used = 0, unlinked = 0;
-    for (unsigned i = l->first; i < r->nshards; i += l->step) {
-        used += r->shards[i].used_bytes;
-        unlinked += r->shards[i].unlinked_bytes;
-    }
-    used -= unlinked < used ? unlinked : used;
     const bool shrunk = used + much_bytes < l->used_peak;
     if (shrunk || used > l->used_peak)
         l->used_peak = used;
@@ -291,7 +294,14 @@ room_make_for_loader(struct room_loader *l, struct engine *e, uint64_t bytes)
     const uint64_t headroom_bytes = shm_headroom_spans(r) * SHM_SPAN_BYTES;
     const uint64_t needed = 4 * bytes / SHM_SPAN_BYTES; /* short elements take more than in files */
     xassert(e->tx.bare && !e->tx.active && l->step > 0);
-    if (!has_shrunk(l, r, headroom_bytes / 2) ||
+    uint64_t used = 0;
+    /* A short command may need all that the last one has unlinked, and it cannot run again. */
+    for (unsigned shard = l->first; shard < r->nshards; shard += l->step) {
+        if (r->shards[shard].reclaim_head != 0 && !free_unlinked(&e->tx, (uint16_t)shard, false))
+            return false;
+        used += r->shards[shard].used_bytes;
+    }
+    if (!has_shrunk(l, used, headroom_bytes / 2) ||
         shm_span_has_more_than(r, shm_headroom_region_spans(r) / 2)) {
         if (e->tx.grown - l->grown + bytes < headroom_bytes / LOOKS_PER_HEADROOM)
             return true;

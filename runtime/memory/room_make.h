@@ -51,8 +51,8 @@ struct room_loader {
 
 /* A loader frees what is unlinked in one of its shards, and compacts it. False: as below. */
 bool room_make_tidy(struct engine *e, uint16_t shard);
-/* Between two transactions of a loader, whose next one stores about `bytes`. Cheap while there is
- * room. False: private memory ran out, and the load must end. */
+/* Between two transactions of a loader, whose next one stores about `bytes`. Frees all that is
+ * unlinked; otherwise cheap while there is room. False: private memory ran out, and the load must end. */
 bool room_make_for_loader(struct room_loader *l, struct engine *e, uint64_t bytes);
 
 #endif
