@@ -23,6 +23,7 @@
 #include "shm/alloc/shm_mixed.h"
 #include "shm/alloc/shm_span_list.h"
 #include "shm/alloc/shm_supply.h"
+#include "shm/alloc/shm_waste.h"
 #include "shm/shm_upgrade.h"
 
 #define CACHE_LINE 64u
@@ -322,6 +323,8 @@ shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n)
         unsigned last = last_near(class, NEAR_PART);
         while (room[other] == 0 && other < last)
             other++;
+        if (tx->bare && tx->journal && room[other] && !shm_waste_allow(shard, class, other))
+            other = class;
     }
     return alloc_class(tx, shard, room[other] ? other : class);
 }

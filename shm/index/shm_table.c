@@ -534,7 +534,8 @@ collection_form_for(uint64_t entries)
     return form;
 }
 
-/* Positions spread evenly, so segments of one size do for all but a few, which grow as ever. */
+/* Positions spread evenly, so segments of one size do for all but a few, which grow as ever. They are no more than the tree would
+ * have grown to, or the keys of a full region might not fit it again. */
 static struct form
 form_for(const struct shm_tree *t, uint64_t entries)
 {
@@ -542,7 +543,7 @@ form_for(const struct shm_tree *t, uint64_t entries)
     uint64_t each = entries;
     if (is_collection(t))
         return collection_form_for(entries);
-    for (; each * 100 > SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS * PRESIZE_PERCENT && form.depth < t->skip_bits + PRESIZE_BITS_MAX; each /= 2)
+    for (; each > SURELY_SPLIT && form.depth < t->skip_bits + PRESIZE_BITS_MAX; each /= 2)
         form.depth++;
     form.buckets = ladder_for(each, PRESIZE_PERCENT);
     return form;

@@ -188,6 +188,36 @@ def changes_leave_room_for_a_snapshot():
             save(server)
 
 
+def expiries_in_a_full_region_load_again():
+    """EXPIRE moves keys into larger blocks, and uses up the headroom. A file mixes both sizes."""
+    with harness.Kvstash(region_size=64 * MIB) as server:
+        with server.connect() as c:
+            keys = fill(c, "key", lambda: ("SET", NOISE[:105]), batch=2000)
+            batches = (c.pipeline([("EXPIRE", key, 9999) for key in keys[first:first + 2000]])
+                       for first in range(100000, len(keys), 2000))
+            assert any(sum(reply != 1 for reply in replies) > 1000 for replies in batches)
+        save(server)
+        server.stop()
+        server.start()
+        assert server.command("DBSIZE") == len(keys)
+
+
+def replaced_results_load_again():
+    """Each of these short commands needs the memory that the one before has unlinked, although the
+    free fifth of the region gives a loader no reason to compact."""
+    for request in "ZUNIONSTORE b 1 a", "COPY a b REPLACE", "ZRANGESTORE b a 0 -1":
+        with harness.Kvstash(*LOG, region_size=96 * MIB) as server:
+            with server.connect() as c:
+                for batch in range(40):
+                    names = [b"%d:" % batch + name for name in members(100, 5000)]
+                    c.command("ZADD", "a", *(word for name in names for word in (batch, name)))
+                for _ in range(6):
+                    assert c.command(*request.split()) in (1, 4000)
+            server.stop()
+            server.start()
+            assert server.command("ZCARD", "b") == 4000
+
+
 def first_expiries_leave_room_for_a_snapshot():
     """Each makes a set of integers eight times as large, mostly by an index."""
     for request in "SEXPIRE {0} 999 MEMBERS 1 100000", "SMOVE timed {0} {0}":
@@ -291,7 +321,8 @@ def main():
                  stalled_replica, one_del_for_all, refused_writes_spare_the_snapshot, busy_cache,
                  indexed_cache, sparse_bitmaps, index_keeps_its_room,
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
-                 an_impossible_first_expiry_spares_a_cache, unpaced_burst):
+                 an_impossible_first_expiry_spares_a_cache, unpaced_burst,
+                 expiries_in_a_full_region_load_again, replaced_results_load_again):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
