@@ -24,14 +24,12 @@
 #include "runtime/connections/conn_table.h"
 #include "runtime/connections/handed.h"
 #include "shm/alloc/shm_alloc.h"
-#include "shm/alloc/shm_headroom.h"
 #include "worker/admission.h"
 #include "worker/balance.h"
 #include "worker/conn.h"
 #include "worker/disconnect.h"
 #include "worker/moves.h"
 
-#define CROWD 500 /* clients of one worker */
 #define KEEPALIVE_PROBES 3
 #define KEEPALIVE_MAX_S 32767 /* the kernel takes no more */
 #define ACCEPT_PAUSE_S 0.1  /* after a failure that is not the client's */
@@ -95,15 +93,6 @@ prepare_tcp(const struct worker *w, int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &(int){KEEPALIVE_PROBES}, sizeof(int));
 }
 
-/* Spans of records stay until their worker ends, so a crowd must not take those that a snapshot needs. A full replica
- * has no others left, and must still let its usual clients in. */
-static bool
-may_not_grow(const struct worker *w)
-{
-    return atomic_load(&w->engine.control->slot[w->engine.slot].clients) >= CROWD &&
-        !shm_headroom_admits(w->engine.region, SHM_RANK_SERVER);
-}
-
 static void
 welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
 {
@@ -130,7 +119,7 @@ welcome(struct worker *w, int fd, bool tls, const struct sockaddr_storage *peer)
     else
         prepare_tcp(w, fd);
     atomic_store(&own->connections, atomic_load(&own->connections) + 1);
-    if ((!has_priority && may_not_grow(w) && !clients_have_record(&w->engine)) || !conn_open(w, fd, flags, tls, has_priority)) {
+    if (!conn_open(w, fd, flags, tls, has_priority)) {
         admission_leave(&w->engine, false);
         refuse(fd, tls, "-OOM no memory for another client\r\n");
     }
@@ -169,7 +158,7 @@ on_accept_again(struct ev_loop *loop, ev_timer *t, int events)
 static bool
 wait_for_room(struct worker *w)
 {
-    if (may_not_grow(w) || clients_have_room(&w->engine) || shm_alloc_want(w->engine.region) != SHM_WANT_POOL)
+    if (clients_have_room(&w->engine) || shm_alloc_want(w->engine.region) != SHM_WANT_POOL)
         return false;
     hold_off(w, POOL_PAUSE_S);
     return true;

@@ -22,7 +22,6 @@
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
-#include "shm/alloc/shm_headroom.h"
 #include "shm/shm_proc.h"
 #include "shm/alloc/shm_span.h"
 
@@ -116,12 +115,6 @@ put_text(char *to, size_t room, const char *from)
 }
 
 bool
-clients_have_record(struct engine *e)
-{
-    return find_free(e) != NULL;
-}
-
-bool
 clients_have_room(struct engine *e)
 {
     return find_free(e) || grow(e);
@@ -137,7 +130,7 @@ clients_reserve(struct engine *e)
     uint64_t off = atomic_load(&e->region->slots[e->slot].own_spans);
     for (; off; off = atomic_load(&((struct clients_span_sh *)shm_at(e->region, off))->own.next))
         records += CLIENTS_PER_SPAN;
-    if (records < wanted && shm_headroom_admits(e->region, SHM_RANK_SERVER) && grow(e))
+    if (records < wanted && grow(e))
         records += CLIENTS_PER_SPAN;
     atomic_store(&own->client_records, records);
 }

@@ -56,8 +56,6 @@ struct clients_span_sh {
 #define CLIENTS_PER_SPAN                                                                           \
     ((SHM_SPAN_BYTES - sizeof(struct clients_span_sh)) / sizeof(struct client_sh))
 
-/* Is there a free record? */
-bool clients_have_record(struct engine *e);
 /* Is there a record for one client more? It takes memory from the pool if need be. False: there is none now. */
 bool clients_have_room(struct engine *e);
 /* Adds free records if few are left and there is memory. Publishes client_records (control.h). */
