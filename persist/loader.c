@@ -21,6 +21,7 @@
 #include "persist/load_aof.h"
 #include "persist/load_file.h"
 #include "persist/load_rdb.h"
+#include "shm/alloc/shm_waste.h"
 #include "shm/tx/shm_bare.h"
 
 #define SPINS 2000u
@@ -296,6 +297,7 @@ loader_run(struct loader *l)
     l->room = (struct room_loader){0};
     l->cold = (struct load_cold){.sampled_bytes = l->engine->tx.grown};
     l->engine->tx.broken = false;
+    shm_waste_reset();
     shm_bare_own(1u << l->own, l->parts);
     switch (atomic_load(&l->sh->source)) {
     case LOADING_RDB:

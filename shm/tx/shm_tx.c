@@ -27,7 +27,6 @@
 #include "shm/alloc/shm_own.h"
 #include "shm/shm_crash.h"
 #include "shm/tx/shm_gate.h"
-#include "shm/alloc/shm_waste.h"
 #include "shm/tx/shm_bare.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/shm_mail.h"
@@ -80,7 +79,6 @@ shm_tx_make_bare(struct shm_tx *tx)
     tx->bare = true;
     tx->broken = false;
     tx->gate = SHM_TX_INSIDE;
-    shm_waste_reset();
 }
 
 static APART void
