@@ -123,6 +123,8 @@ claim_first(struct shm_region *r, unsigned slot, unsigned class, uint64_t rover,
     for (uint64_t group = 0, from = 0; from < extents && span == UINT64_MAX; group++, from += each)
         if (free_in_group(r, group) > 0)
             span = claim_among(r, slot, class, from, from + each < extents ? from + each : extents, word);
+    if (span == UINT64_MAX && extents > 0) /* the sums learn of a new extent a moment after it is committed */
+        span = claim_among(r, slot, class, extents - 1, extents, word);
     return span;
 }
 

@@ -19,12 +19,19 @@
 #define STALLED_NS 1000000000
 #define MUCH 2048u /* ticks: less than a millisecond of work */
 
+/* UINT64_MAX: *want says why. The housekeeper may commit the last extent just after the claim has
+ * failed, so the region counts as full only if it was so before too. */
 static uint64_t
-claim(struct shm_tx *tx, unsigned class, uint64_t *word)
+claim(struct shm_tx *tx, unsigned class, uint64_t *word, enum shm_want *want)
 {
+    *want = SHM_WANT_LIMIT;
     if (!shm_headroom_may_claim(tx, class))
         return UINT64_MAX;
-    return shm_span_claim(tx->region, tx->slot, class, &tx->rover, word);
+    *want = shm_alloc_want(tx->region);
+    const uint64_t span = shm_span_claim(tx->region, tx->slot, class, &tx->rover, word);
+    if (span == UINT64_MAX && *want == SHM_WANT_LIMIT)
+        *want = shm_alloc_want(tx->region);
+    return span;
 }
 
 static bool
@@ -39,8 +46,7 @@ has_done_much(const struct shm_tx *tx)
 static bool
 waits(const struct shm_tx *tx, int64_t since_ns)
 {
-    return shm_alloc_want(tx->region) == SHM_WANT_POOL &&
-        (tx->bare || tx->final || clock_ns() - since_ns < STALLED_NS);
+    return tx->bare || tx->final || clock_ns() - since_ns < STALLED_NS;
 }
 
 /* False: the transaction is given up. */
@@ -61,14 +67,15 @@ shm_supply_span(struct shm_tx *tx, unsigned class, uint64_t *word)
         tx->want = SHM_WANT_LOCK;
         return UINT64_MAX;
     }
-    uint64_t span = claim(tx, class, word);
+    enum shm_want want;
+    uint64_t span = claim(tx, class, word, &want);
     if (__builtin_expect(span != UINT64_MAX, 1))
         return span;
     if (tx->bare || tx->final || (tx->stays && has_done_much(tx)))
-        for (int64_t since_ns = clock_ns(); span == UINT64_MAX &&
-             shm_headroom_may_claim(tx, class) && waits(tx, since_ns) && pause_for(tx);)
-            span = claim(tx, class, word);
+        for (int64_t since_ns = clock_ns();
+             span == UINT64_MAX && want == SHM_WANT_POOL && waits(tx, since_ns) && pause_for(tx);)
+            span = claim(tx, class, word, &want);
     if (span == UINT64_MAX)
-        tx->want = shm_headroom_may_claim(tx, class) ? shm_alloc_want(tx->region) : SHM_WANT_LIMIT;
+        tx->want = want;
     return span;
 }

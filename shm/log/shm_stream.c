@@ -146,9 +146,11 @@ claim_soon(struct shm_stream *s, uint64_t *word)
     static bool is_late; /* a process writes at most one stream */
     const unsigned most = is_late ? POOL_TRIES_LATE : POOL_TRIES;
     for (unsigned tries = 0;; tries++) {
+        const bool was_full = shm_alloc_want(s->region) != SHM_WANT_POOL; /* as in shm_supply.c */
         uint64_t span = shm_span_claim(s->region, s->slot, SHM_CLASS_WHOLE, &s->rover, word);
         is_late = span == UINT64_MAX && tries == most;
-        if (span != UINT64_MAX || is_late || shm_alloc_want(s->region) != SHM_WANT_POOL)
+        if (span != UINT64_MAX || is_late ||
+            (was_full && shm_alloc_want(s->region) != SHM_WANT_POOL))
             return span;
         shm_region_progress(s->region);
         nanosleep(&(struct timespec){.tv_nsec = POOL_TRY_NS}, NULL);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
+#include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
 #define EXTENTS 2u
@@ -111,5 +112,53 @@ Test(supply, gives_up)
     cr_assert_eq(f.tx.want, SHM_WANT_LIMIT);
     cr_assert_lt(sleeps() - from, MANY_SLEEPS);
     shm_tx_abort(&f.tx);
+    fixture_close(&f);
+}
+
+/* A claim that fails wakes the housekeeper by a system call. Here the housekeeper is so quick that
+ * it has committed an extent before that call returns. */
+static struct shm_region *tended;
+long __real_syscall(long number, ...);
+long __wrap_syscall(long number, long a, long b, long c, long d, long e, long f);
+long
+__wrap_syscall(long number, long a, long b, long c, long d, long e, long f)
+{
+    static uint64_t seen;
+    if (tended && atomic_load(&tended->header->commit_wanted) != seen) {
+        seen = atomic_load(&tended->header->commit_wanted);
+        shm_region_commit(tended, 1);
+    }
+    return __real_syscall(number, a, b, c, d, e, f);
+}
+
+/* A loader that took the region for full at that moment would end the start. */
+Test(supply, gets_the_last_extent_that_comes_behind_a_failed_claim)
+{
+    struct fixture f;
+    open_to_grow(&f);
+    shm_region_limit(&f.region, EXTENTS + 1);
+    f.tx.urgent = true;
+    shm_headroom_set_rank(SHM_RANK_SERVER); /* as a loader, it has no floor */
+    tended = &f.region;
+    cr_assert_gt(take(&f, UINT32_MAX, WORK), EXTENTS * SHM_SPANS_PER_EXTENT * PER_SPAN);
+    cr_assert_eq(f.tx.want, SHM_WANT_LIMIT);
+    tended = NULL;
+    shm_tx_abort(&f.tx);
+    fixture_close(&f);
+}
+
+/* The housekeeper may lose the processor before it has counted the spans of a new extent. */
+Test(supply, finds_an_extent_that_is_not_counted_yet)
+{
+    struct fixture f;
+    uint64_t word, rover = 0;
+    open_to_grow(&f);
+    while (shm_span_claim(&f.region, 1, 0, &rover, &word) != UINT64_MAX)
+        ;
+    const uint64_t span = EXTENTS * SHM_SPANS_PER_EXTENT - 1;
+    atomic_store(&f.region.span_words[span], shm_span_word(1, 0, 0, SHM_SPAN_FREE));
+    atomic_store(&f.region.extent_hints[EXTENTS - 1], 1);
+    rover = 0;
+    cr_assert_eq(shm_span_claim(&f.region, 1, 0, &rover, &word), span);
     fixture_close(&f);
 }
