@@ -303,6 +303,7 @@ turn(struct housekeeper *k)
     age_turn(&k->age, &k->engine, clock_ns());
     busy |= shm_gate_is_open(r) && stream_ids_turn(&k->stream_ids, &k->engine, clock_ns());
     uint64_t beyond = region_size_turn(r, k->engine.control);
+    k->pool.beyond = beyond;
     if (beyond > 0) /* a region that must shrink keeps nothing for later */
         k->pool.churn = (struct churn){0};
     busy |= shm_gate_is_open(r) && compact_turn(&k->compact, &k->engine, k->pool.stuck, beyond, clock_ns());

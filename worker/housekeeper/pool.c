@@ -214,6 +214,10 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
         p->stuck = 0;
         return commit(p, enough - spare, now_ns);
     }
+    /* Spans that have given their memory back are no surplus, but they still count for the limit. */
+    if (p->beyond > 0 && shm_hollow_spans(h) > 0 &&
+        shm_return_begin(p->region, p->slot, &p->giving, (unsigned)MIN(p->beyond, SHM_RETURN_EXTENTS_MAX)) > 0)
+        return false;
     uint64_t kept = MAX(MAX(large, reused), p->reserve);
     give_back(p, spare > kept ? spare - kept : 0, now_ns);
     return false;

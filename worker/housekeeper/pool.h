@@ -29,6 +29,7 @@ struct pool {
     unsigned slot;
     uint64_t maxmemory;        /* bytes, 0: none; the caller's to set */
     int64_t ahead_bytes;       /* likewise: so many more may be committed before they are needed */
+    uint64_t beyond;           /* likewise: extents that the region has above its limit */
     uint64_t reserve;          /* spans to keep free */
     uint64_t wanted_before;    /* commit_wanted at the last step: somebody who found nothing counts more than counts do */
     uint64_t used_before;      /* spans in use at the beginning of this second */

@@ -152,6 +152,19 @@ def size_changes(server):
         assert fill(c, 120) == "OK"
 
 
+def shrinks_after_a_rest():
+    """Free memory between the keys has gone back to the system before the size changes."""
+    with harness.Kvstash(region_size=128 * MB) as server, server.connect() as c:
+        assert fill(c, 60) == "OK"
+        for first in range(0, 59900, 2995):
+            assert c.command("DEL", *("key:%d" % i for i in range(first, first + 2995))) == 2995
+        harness.wait_for("the memory goes back",
+                         lambda: int(server.info("memory")["region_committed_bytes"]) < 22 * MB)
+        assert c.command("CONFIG", "SET", "region-size", "40mb") == "OK"
+        harness.wait_for("the region shrinks", lambda: room(server) < 41 * MB)
+        assert c.command("DBSIZE") == 100
+
+
 def after_a_crash(server):
     """A region serves as many workers as the start says."""
     server.command("SET", "key", "value")
@@ -182,6 +195,7 @@ def small_region(folder):
 def main():
     with tempfile.TemporaryDirectory() as folder:
         small_region(folder)
+    shrinks_after_a_rest()
     with successor.Upgradable(workers=2) as server:
         size_changes(server)
         workers_change(server)
