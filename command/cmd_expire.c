@@ -4,6 +4,7 @@
  */
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/keyspace.h"
+#include "shm/alloc/shm_headroom.h"
 
 #define EXPIRE_ARGS_MAX 16 /* of a logged PEXPIREAT */
 
@@ -96,6 +97,8 @@ expire_generic(struct cmd *c, bool relative, bool seconds)
         cmd_effectf(c, "DEL %b", ref.name, ref.name_len);
         keyspace_changed(c, &ref, KEYSPACE_GENERIC, "del", 1);
     } else {
+        if (shm_entry_expiry(ref.place.entry) == -1)
+            shm_headroom_limit_growth(c->tx);
         if (!keyspace_set_expiry(c, &ref, when))
             return;
         expire_effect(c, when);

@@ -6,6 +6,7 @@
 #include "runtime/exec/field_events.h"
 #include "runtime/exec/replay.h"
 #include "runtime/memory/expire_fields.h"
+#include "shm/alloc/shm_headroom.h"
 
 #define EXPIRY_MAX ((1ll << 46) - 1) /* ms; the latest that Redis takes */
 #define WORDS 5                      /* most words in front of the members in the log */
@@ -180,6 +181,7 @@ member_expiry_note(struct member_expiry *q, const struct resp_arg *member, bool 
 bool
 member_expiry_set(struct member_expiry *q, const struct resp_arg *member, int64_t when_ms)
 {
+    shm_headroom_limit_growth(q->value.tx);
     xassert(q->of->type == SHM_TYPE_HASH || (q->value.entry->flags & SHM_ENTRY_MEMBER_TTL));
     member_expiry_note(q, member, false);
     return type_hash_expire(&q->value, member->data, member->len, when_ms);

@@ -189,8 +189,7 @@ def changes_leave_room_for_a_snapshot():
 
 
 def expiries_in_a_full_region_load_again():
-    """EXPIRE moves keys into larger blocks, and uses up the headroom. A file mixes both sizes.
-    Chance makes two layouts differ by up to half a MiB, which one more extent covers."""
+    """EXPIRE moves keys into larger blocks, and uses up the headroom. A file mixes both sizes."""
     with harness.Kvstash(region_size=64 * MIB) as server:
         with server.connect() as c:
             keys = fill(c, "key", lambda: ("SET", NOISE[:105]), batch=2000)
@@ -199,10 +198,33 @@ def expiries_in_a_full_region_load_again():
             assert any(sum(reply != 1 for reply in replies) > 1000 for replies in batches)
         save(server)
         server.stop()
-        server.region_size += 2 * MIB
         server.start()
         assert server.command("DBSIZE") == len(keys)
         save(server)
+
+
+def changes_leave_room_for_a_load():
+    """None of these counts as a write that needs memory, and each can enlarge the data. A load
+    takes about a span more for each shard, and the server must be able to save afterwards."""
+    for store, change in (
+            (("SET", NOISE[:105]), "EXPIRE {0} 9999"), (("SET", NOISE[:105]), "GETEX {0} EX 9999"),
+            (("SET", NOISE[:500]), "RENAME {0} {0}" + "y" * 900),
+            (("HSET", *pairs(9, 9)), "HEXPIRE {0} 9999 FIELDS 5 0 1 2 3 4"),
+            (("XGROUP",), "XREADGROUP GROUP g {0} COUNT 9 STREAMS s >")):
+        with harness.Kvstash("--shards", 16, region_size=24 * MIB) as server:
+            with server.connect() as c:
+                if store == ("XGROUP",):
+                    c.pipeline([("XADD", "s", "*", "f", 1)] * 60000)
+                    assert c.command("XGROUP", "CREATE", "s", "g", 0) == "OK"
+                    store = "SET", NOISE[:500]
+                keys = fill(c, "key", lambda store=store: store, batch=500)
+                replies = c.pipeline([change.format(key).split() for key in keys])
+                assert any(isinstance(reply, harness.Error) for reply in replies), change
+            assert number(server, "region_free_bytes") >= 32 * 32768, change
+            save(server)
+            server.stop()
+            server.start()
+            save(server)
 
 
 def replaced_results_load_again():
@@ -325,7 +347,8 @@ def main():
                  indexed_cache, sparse_bitmaps, index_keeps_its_room,
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
-                 expiries_in_a_full_region_load_again, replaced_results_load_again):
+                 expiries_in_a_full_region_load_again, replaced_results_load_again,
+                 changes_leave_room_for_a_load):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
