@@ -4,7 +4,7 @@
  */
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/keyspace.h"
-#include "shm/alloc/shm_headroom.h"
+#include "runtime/memory/room_command.h"
 
 #define EXPIRE_ARGS_MAX 16 /* of a logged PEXPIREAT */
 
@@ -98,7 +98,7 @@ expire_generic(struct cmd *c, bool relative, bool seconds)
         keyspace_changed(c, &ref, KEYSPACE_GENERIC, "del", 1);
     } else {
         if (shm_entry_expiry(ref.place.entry) == -1)
-            shm_headroom_limit_growth(c->tx);
+            room_command_limit_growth(c);
         if (!keyspace_set_expiry(c, &ref, when))
             return;
         expire_effect(c, when);

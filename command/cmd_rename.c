@@ -8,7 +8,7 @@
  * Process: workers. Locks: exec.c took those of both keys. Crash: changes are the transaction's.
  */
 #include "shm/alloc/shm_account.h"
-#include "shm/alloc/shm_headroom.h"
+#include "runtime/memory/room_command.h"
 #include "shm/shm_keep.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/long/apart_value.h"
@@ -177,7 +177,7 @@ static int
 rename_key(struct cmd *c, bool nx)
 {
     struct type_transfer t = {0};
-    shm_headroom_limit_growth(c->tx);
+    room_command_limit_growth(c);
     const int done = rename_with(c, nx, &t);
     type_transfer_close(&t);
     return done;
@@ -274,7 +274,7 @@ cmd_move(struct cmd *c)
         error_same_object(c);
         return;
     }
-    shm_headroom_limit_growth(c->tx);
+    room_command_limit_growth(c);
     if (!keyspace_write(c, 0, &from) || (keyspace_find(c, db, cmd_arg(c, 1), cmd_arg_len(c, 1), true, &to) && !replace)) {
         resp_out_int(c->out, 0);
         return;

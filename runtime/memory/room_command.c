@@ -22,6 +22,7 @@
 #include "shm/alloc/shm_span.h"
 #include "shm/tx/shm_tx_record.h"
 
+#define LOAD_PART 8u           /* of the headroom stays for the next load */
 #define QUICK_ROUNDS 6u        /* that a command runs again without asking the housekeeper */
 #define EVICT_MIN (8u << 10)   /* bytes; the next small writes then need not be undone */
 #define ROUND_NS 200000        /* for freeing or evicting */
@@ -286,4 +287,18 @@ room_command_end(struct engine *e, struct session *s)
     s->short_ns = 0;
     s->short_used = 0;
     s->short_rounds = 0;
+}
+
+void
+room_command_limit_growth(struct cmd *c)
+{
+    struct shm_tx *tx = c->tx;
+    const struct shm_region *r = tx->region;
+    if (!tx->urgent || tx->bare || c->engine->exec.applies)
+        return;
+    const uint64_t floor = shm_span_reserve(r) + shm_headroom_spans(r) / LOAD_PART;
+    /* These hold no data, and come back. */
+    const uint64_t lent = tx->undo_spans + tx->redo_spans +
+        atomic_load(&c->engine->control->stream_bytes) / SHM_SPAN_BYTES;
+    tx->urgent = lent > floor || shm_span_has_more_than(r, floor - lent);
 }

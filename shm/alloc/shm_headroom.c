@@ -51,14 +51,6 @@ shm_headroom_admits(const struct shm_region *r, enum shm_rank rank)
     return shm_span_has_more_than(r, shm_headroom_floor(r, rank));
 }
 
-void
-shm_headroom_limit_growth(struct shm_tx *tx)
-{
-    const struct shm_region *r = tx->region;
-    if (tx->urgent && own_rank != SHM_RANK_SERVER && shm_mode_role(r) != SHM_FOLLOWS)
-        tx->urgent = shm_span_has_more_than(r, shm_span_reserve(r) + shm_headroom_spans(r) / 8);
-}
-
 /* As shm_search_count, whose module builds on the allocator. */
 static bool
 has_indexes(const struct shm_region *r)

@@ -7,7 +7,7 @@
  *     reserve + headroom        a client's write
  *     reserve + headroom / 2    a write that has evicted keys, or whose room a snapshot occupies
  *     reserve + headroom / 4    search indexes of a primary
- *     reserve + headroom / 8    commands that change keys and may enlarge them, such as EXPIRE
+ *     reserve + headroom / 8    commands that enlarge keys, such as EXPIRE (room_command.h)
  *     reserve                   the replication stream (shm_stream.h)
  *     reserve / 2               a replica's data and indexes; commands that only delete or change.
  *                               With many shards it is more than a snapshot needs to begin
@@ -42,10 +42,6 @@ bool shm_headroom_admits(const struct shm_region *r, enum shm_rank rank);
 void shm_headroom_promise(struct shm_region *r, uint64_t bytes);
 /* In spans. */
 uint64_t shm_headroom_promised(const struct shm_region *r);
-
-/* An urgent command is about to enlarge the data. If a primary is at the floor for that, the
- * command stops being urgent. A load lays the same data out differently, so it needs what is left. */
-void shm_headroom_limit_growth(struct shm_tx *tx);
 
 /* May the transaction claim a span of this class (shm_class.h)? */
 bool shm_headroom_may_claim(const struct shm_tx *tx, unsigned class);

@@ -6,7 +6,7 @@
 #include "runtime/exec/field_events.h"
 #include "runtime/exec/replay.h"
 #include "runtime/memory/expire_fields.h"
-#include "shm/alloc/shm_headroom.h"
+#include "runtime/memory/room_command.h"
 
 #define EXPIRY_MAX ((1ll << 46) - 1) /* ms; the latest that Redis takes */
 #define WORDS 5                      /* most words in front of the members in the log */
@@ -181,7 +181,6 @@ member_expiry_note(struct member_expiry *q, const struct resp_arg *member, bool 
 bool
 member_expiry_set(struct member_expiry *q, const struct resp_arg *member, int64_t when_ms)
 {
-    shm_headroom_limit_growth(q->value.tx);
     xassert(q->of->type == SHM_TYPE_HASH || (q->value.entry->flags & SHM_ENTRY_MEMBER_TTL));
     member_expiry_note(q, member, false);
     return type_hash_expire(&q->value, member->data, member->len, when_ms);
@@ -314,6 +313,8 @@ expire_members(struct cmd *c, struct member_expiry *q)
         !member_expiry_parse_time(c, q, &when_ms))
         return;
     const bool over = cmd_is_over(c, when_ms);
+    if (!over)
+        room_command_limit_growth(c);
     if (!member_expiry_begin(c, q, q->of->prepare && !over && will_any_expire(c, q, when_ms)))
         return;
     resp_out_array(c->out, (size_t)q->count);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "runtime/memory/expire_fields.h"
+#include "runtime/memory/room_command.h"
 #include "types/common/cmd_rows.h"
 #include "types/common/member_expiry.h"
 
@@ -99,6 +100,8 @@ get_and_expire(struct cmd *c, struct member_expiry *q)
         !member_expiry_parse(c, q, 2, EXPIRY_TIMES | EXPIRY_PERSIST) ||
         (q->time && !member_expiry_parse_time(c, q, &when_ms)) || !member_expiry_begin(c, q, false))
         return;
+    if (q->time && !cmd_is_over(c, when_ms))
+        room_command_limit_growth(c);
     bool over = q->time && cmd_is_over(c, when_ms), ok = true;
     resp_out_array(c->out, (size_t)q->count);
     for (int i = 0; i < q->count && ok; i++) {

@@ -7,7 +7,7 @@
 
 #include "lib/base/apart.h"
 #include "lib/base/glob.h"
-#include "shm/alloc/shm_headroom.h"
+#include "runtime/memory/room_command.h"
 #include "types/common/cmd_scan.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/stored.h"
@@ -160,7 +160,7 @@ cmd_smove(struct cmd *c)
     struct type_at set[2];
     const char *member = cmd_arg(c, 3);
     size_t len = cmd_arg_len(c, 3);
-    shm_headroom_limit_growth(c->tx);
+    room_command_limit_growth(c);
     if (!open_both(c, ref, set))
         return;
     const int64_t expiry_ms = type_set_expiry(&set[0], member, len);

@@ -7,7 +7,7 @@
  */
 #include "types/stream/stream_reading.h"
 
-#include "shm/alloc/shm_headroom.h"
+#include "runtime/memory/room_command.h"
 #include "types/stream/stream_idle.h"
 #include "runtime/config/redis_version.h"
 #include "runtime/exec/replay.h"
@@ -432,7 +432,7 @@ deliver(struct delivery *d)
         most = out_apart(d, (uint64_t)most);
     if (most < 0)
         return -1;
-    shm_headroom_limit_growth(d->c->tx);
+    room_command_limit_growth(d->c);
     if (!stream_consumer(d->c, d->key, d->group.self, d->r->consumer, &d->consumer, &added))
         return -1;
     cmd_effect_none(d->c); /* but for what is told now */

@@ -6,7 +6,7 @@
  * Process: workers. Locks: exec.c took those of the keys. Crash: changes are the transaction's.
  */
 #include "runtime/value/type_cold.h"
-#include "shm/alloc/shm_headroom.h"
+#include "runtime/memory/room_command.h"
 #include "types/common/cmd_rows.h"
 #include "types/string/cmd_string.h"
 #include "types/string/string_options.h"
@@ -279,7 +279,7 @@ getex_apply(struct cmd *c, struct key_ref *ref, const struct string_options *o, 
         keyspace_changed(c, ref, KEYSPACE_GENERIC, "del", 1);
     } else if (o->time) {
         if (cmd_string_expiry(ref) == -1)
-            shm_headroom_limit_growth(c->tx);
+            room_command_limit_growth(c);
         if (!keyspace_set_expiry(c, ref, when_ms))
             return;
         cmd_effectf(c, "PEXPIREAT %b %l", ref->name, ref->name_len, when_ms);

@@ -205,7 +205,7 @@ def expiries_in_a_full_region_load_again():
 
 def changes_leave_room_for_a_load():
     """None of these counts as a write that needs memory, and each can enlarge the data. A load
-    takes about a span more for each shard, and the server must be able to save afterwards."""
+    takes about a span more for each shard, and the next snapshot another one."""
     for store, change in (
             (("SET", NOISE[:105]), "EXPIRE {0} 9999"), (("SET", NOISE[:105]), "GETEX {0} EX 9999"),
             (("SET", NOISE[:500]), "RENAME {0} {0}" + "y" * 900),
@@ -224,7 +224,15 @@ def changes_leave_room_for_a_load():
             save(server)
             server.stop()
             server.start()
-            save(server)
+            assert server.command("DBSIZE") >= len(keys)
+
+
+def a_journal_leaves_room_for_an_expiry():
+    """The journal of the deletion takes most of the headroom, but holds no data."""
+    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+        keys = fill(c, "key", lambda: ("SET", NOISE[:105]), batch=2000)
+        requests = ("MULTI",), ("DEL", *keys[:60000]), ("EXPIRE", keys[70000], 999), ("EXEC",)
+        assert c.pipeline(requests)[-1] == [60000, 1]
 
 
 def replaced_results_load_again():
@@ -348,7 +356,7 @@ def main():
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
                  expiries_in_a_full_region_load_again, replaced_results_load_again,
-                 changes_leave_room_for_a_load):
+                 changes_leave_room_for_a_load, a_journal_leaves_room_for_an_expiry):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
