@@ -750,9 +750,9 @@ static bool
 trim(const struct target *t, struct outcome *o, bool *changed)
 {
     int64_t count = t->token.count, from = from_end(asked.from, t->token.count),
-            to = from_end(asked.to, t->token.count) + 1;
+            to = from_end(asked.to, t->token.count);
     from = from < 0 ? 0 : from;
-    to = to > count ? count : to;
+    to = to < count ? to + 1 : count; /* the stop may be INT64_MAX */
     if (from >= to)
         from = to = 0;
     *o = (struct outcome){.is = NUMBER, .n = to - from};

@@ -116,6 +116,9 @@ JSON.ARRINDEX d tags 1.0 -> -1
 JSON.ARRPOP d tags -> "{"a":2}"
 JSON.ARRPOP d $.tags 0 -> [""a""]
 JSON.ARRTRIM d tags 1 9 -> 2
+JSON.ARRTRIM d tags 0 9223372036854775807 -> 2
+JSON.ARRTRIM d tags -9223372036854775808 9223372036854775806 -> 2
+JSON.ARRINDEX d tags 7777 -9223372036854775808 9223372036854775807 -> -1
 JSON.GET d tags -> "[1,null]"
 JSON.OBJKEYS d -> ["name" "price" "stock" "tags" "on" "new"]
 JSON.OBJLEN d $.new -> [1]
