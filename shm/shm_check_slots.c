@@ -177,6 +177,7 @@ static bool
 is_lost_mail(const struct shm_region *r, uint64_t span, uint64_t word, bool online, const struct shm_check_result *result)
 {
     unsigned slot = shm_span_word_owner(word) - SHM_MAIL_OWNER, steps = 0;
+    shm_region_progress(r); /* each span costs a walk of its mailbox, which may be long */
     do {
         if (online && any_awaits_recovery(r))
             return false;
