@@ -174,8 +174,11 @@ class Judge:
             with contextlib.suppress(ConnectionError, EOFError), \
                     (self.shape.primary if is_replica else server).connect() as c:
                 # A replica's log counts for the writes of this connection.
-                *_, (own, replicas) = c.pipeline([["PUBLISH", "nobody", ""], [
+                *_, reply = c.pipeline([["PUBLISH", "nobody", ""], [
                     "WAITAOF", *((0, 1) if is_replica else (1, 0)), 1000]])
+                if isinstance(reply, harness.Error) and reply.text.startswith("MASTERDOWN"):
+                    return False  # a node of a cluster that has just started
+                own, replicas = reply
                 return replicas if is_replica else own
 
         is_replica = server is self.shape.replica
