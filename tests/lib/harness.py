@@ -111,6 +111,15 @@ def suspend(pid):
     os.kill(pid, signal.SIGSTOP)
 
 
+def is_in_wait(pid, waits=EPOLL_WAITS):
+    """Is the process between two turns of its loop? True if that cannot be known here."""
+    try:
+        with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
+            return f.read().split()[0] in waits[os.uname().machine]
+    except (FileNotFoundError, PermissionError, KeyError):
+        return True
+
+
 def stop_at_rest(pid, waits=EPOLL_WAITS):
     """SIGSTOP between two turns of its loop, where it has no lock and no epoch that others would
     wait for. A process whose reply has just come may still be in its turn."""
@@ -118,11 +127,7 @@ def stop_at_rest(pid, waits=EPOLL_WAITS):
     def stands_in_its_wait():
         suspend(pid)
         wait_for("process %d stands still" % pid, lambda: state_of(pid) == "T")
-        try:
-            with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
-                if f.read().split()[0] in waits[os.uname().machine]:
-                    return True
-        except (FileNotFoundError, PermissionError, KeyError):  # it cannot be known here
+        if is_in_wait(pid, waits):
             return True
         os.kill(pid, signal.SIGCONT)
         return False

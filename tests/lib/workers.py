@@ -36,13 +36,22 @@ def end(asker, worker):
 
 def have_offload_worker(server, number, *long):
     """Sends this long command until a worker of this number is there for such ones. A busy machine
-    may need more than the second for which a command waits until it runs where it is."""
+    may need more than the second for which a command waits until it runs where it is.
+
+    That worker is free afterwards. Its reply comes before it is, and the next long command would
+    start another offload worker."""
 
     def is_up():
         server.command(*long)
         return ",state=up," in server.info("processes").get("worker%d" % number, "")
 
+    def is_free():
+        line = server.info("processes")["worker%d" % number]
+        facts = dict(fact.split("=") for fact in line.split(","))
+        return facts["clients"] == "0" and harness.is_in_wait(int(facts["pid"]))
+
     harness.wait_for("an offload worker", is_up)
+    harness.wait_for("a free offload worker", is_free)
 
 
 def has_answer(connection):
