@@ -305,6 +305,8 @@ main(int argc, char **argv)
     struct session s = {.id = 1, .resp = 2, .flags = SESSION_AUTHENTICATED};
     config_defaults(&engine.control->config.live);
     config_put(&engine.control->config.live, PARAM_SAVE, &(struct param_value){0}); /* no persister is there to save */
+    /* On a busy machine the slow log would get entries, and their instructions would count. */
+    config_put(&engine.control->config.live, PARAM_SLOWLOG_LOG_SLOWER_THAN, &(struct param_value){.number = 600000000});
     if (argc > 4)
         change_user(&s, argc - 4, argv + 4);
     if (argc <= 3 && !cluster)
