@@ -35,9 +35,9 @@ enum room_answer room_command_ask(struct cmd *c);
 enum shm_rank room_command_rank(struct engine *e);
 /* A command that has asked (s->short_ns != 0) has its reply. */
 void room_command_end(struct engine *e, struct session *s);
-/* A command that may use the headroom is about to enlarge the data. If these have taken seven
- * eighths of it, the command goes on as a write that may not. A load lays the same data out
- * differently, so it needs the rest. */
+/* A command without CMD_DENYOOM calls this before it enlarges the data. Once the data fill seven
+ * eighths of the headroom, it clears tx->urgent, so the command gets no further span. A load lays
+ * the same data out differently, and needs the last eighth for that. */
 void room_command_limit_growth(struct cmd *c);
 
 #endif

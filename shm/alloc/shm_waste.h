@@ -1,8 +1,9 @@
 /* shm_waste.h - bounds what a load wastes by putting entries into blocks of a larger class.
  *
- * That saves a shard one partly filled span, so it pays for a rare size only. A file mixes sizes
- * that the server stored one after the other. Without a bound its keys could take an eighth more
- * than they did there, and no longer fit the region.
+ * If an entry's own class has no free block, the allocator may take a larger block instead of a
+ * new span. That saves memory only if few entries have that size. A file lists entries of all
+ * sizes in mixed order, so a loader would do it often. Without a bound the keys could take an
+ * eighth more than they did in the server that saved them, and no longer fit the region.
  *
  * Process: loaders; the counts are the process's. Locks: none.
  */

@@ -100,9 +100,9 @@ get_and_expire(struct cmd *c, struct member_expiry *q)
         !member_expiry_parse(c, q, 2, EXPIRY_TIMES | EXPIRY_PERSIST) ||
         (q->time && !member_expiry_parse_time(c, q, &when_ms)) || !member_expiry_begin(c, q, false))
         return;
-    if (q->time && !cmd_is_over(c, when_ms))
-        room_command_limit_growth(c);
     bool over = q->time && cmd_is_over(c, when_ms), ok = true;
+    if (q->time && !over)
+        room_command_limit_growth(c);
     resp_out_array(c->out, (size_t)q->count);
     for (int i = 0; i < q->count && ok; i++) {
         const struct resp_arg *field = member_expiry_at(c, q, i);

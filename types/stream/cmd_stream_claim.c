@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
+#include "runtime/memory/room_command.h"
 #include "runtime/watch/serve.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/stream_reading.h"
@@ -194,8 +195,10 @@ claim_id(struct claim *m, struct rdb_id id)
         return !pending || drop_pending(m, &p) ? 0 : -1;
     if (pending ? !is_idle(m, &p) : !m->force)
         return 0;
-    if (!pending)
+    if (!pending) {
+        room_command_limit_growth(m->c);
         p = (struct type_stream_pending){.id = id, .deliveries = 1};
+    }
     return take_pending(m, &p) ? 1 : -1;
 }
 

@@ -7,6 +7,7 @@
  */
 #include "lib/base/clock.h"
 #include "runtime/exec/replay.h"
+#include "runtime/memory/room_command.h"
 #include "runtime/watch/serve.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/stream_reading.h"
@@ -116,8 +117,10 @@ give_back(struct cmd *c, struct stream_key *key, const struct nack *n,
         c->dirty += pending;
         return !pending || stream_drop_pending(c, &at, &key->stream, g, &p) ? 0 : -1;
     }
-    if (!pending)
+    if (!pending) {
+        room_command_limit_growth(c);
         p = (struct type_stream_pending){.id = id};
+    }
     p.consumer = g->self;
     p.delivered_ms = clock_ns();
     p.deliveries = count_deliveries(n, p.deliveries);

@@ -210,15 +210,18 @@ def changes_leave_room_for_a_load():
             (("SET", NOISE[:105]), "EXPIRE {0} 9999"), (("SET", NOISE[:105]), "GETEX {0} EX 9999"),
             (("SET", NOISE[:500]), "RENAME {0} {0}" + "y" * 900),
             (("HSET", *pairs(9, 9)), "HEXPIRE {0} 9999 FIELDS 5 0 1 2 3 4"),
-            (("XGROUP",), "XREADGROUP GROUP g {0} COUNT 9 STREAMS s >")):
+            (("HSET", *pairs(9, 9)), "HGETEX {0} EX 9999 FIELDS 5 0 1 2 3 4"),
+            (("XGROUP",), "XREADGROUP GROUP g {0} COUNT 9 STREAMS s >"),
+            (("XGROUP",), "XCLAIM s g c 0 {1}-0 {1}-1 {1}-2 {1}-3 FORCE JUSTID"),
+            (("XGROUP",), "XNACK s g FAIL IDS 4 {1}-0 {1}-1 {1}-2 {1}-3 FORCE")):
         with harness.Kvstash("--shards", 16, region_size=24 * MIB) as server:
             with server.connect() as c:
                 if store == ("XGROUP",):
-                    c.pipeline([("XADD", "s", "*", "f", 1)] * 60000)
+                    c.pipeline([("XADD", "s", "%d-*" % (1 + n // 4), "f", 1) for n in range(60000)])
                     assert c.command("XGROUP", "CREATE", "s", "g", 0) == "OK"
                     store = "SET", NOISE[:500]
                 keys = fill(c, "key", lambda store=store: store, batch=500)
-                replies = c.pipeline([change.format(key).split() for key in keys])
+                replies = c.pipeline([change.format(key, n).split() for n, key in enumerate(keys)])
                 assert any(isinstance(reply, harness.Error) for reply in replies), change
             assert number(server, "region_free_bytes") >= 32 * 32768, change
             save(server)
