@@ -21,6 +21,8 @@
 
 #include "lib/base/bytes_copy.h"
 #include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_bitmap.h"
+#include "shm/alloc/shm_mixed.h"
 #include "shm/alloc/shm_own.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_keep.h"
@@ -268,11 +270,25 @@ keep_put_leaf(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, size_t i
         (overlay.root == k->overlay.root || shm_tx_set64(tx, &k->overlay.root, overlay.root));
 }
 
+/* A leaf has no magic number. Without a snapshot, freeing the old leaf finds a wrong reference before
+ * the copy is committed. A snapshot frees it later, when the blob has wrong bytes and looks sound. */
+static void
+assert_in_use(const struct shm_region *r, shm_off leaf)
+{
+    const uint64_t span = shm_span_of(r, leaf), byte = leaf - shm_span_off(r, span);
+    const unsigned class = r->span_metas[span].class;
+    const uint32_t size = shm_class_size(class), at = (uint32_t)(byte / size);
+    xassert(class == SHM_CLASS_MIXED ? shm_mixed_is_block(r, leaf)
+                                     : byte % size == 0 && *shm_bitmap_word(r, span, at / 64) >> (at % 64) & 1);
+}
+
 /* Keeps leaf i, and puts a copy in its place for the change to come. */
 static bool
 keep_leaf(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, size_t i, struct ref ref, const struct leaf_change *c)
 {
     uint64_t old = *ref.at;
+    if (old)
+        assert_in_use(tx->region, old);
     size_t size = old ? shm_block_size(tx->region, old) : leaf_bytes(k->count, i);
     shm_off off = shm_tx_alloc(tx, shard, size);
     if (!off || !shm_keep_has_alone(tx, shard, k, size))
@@ -466,6 +482,8 @@ shrink_kept(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, uint64_t l
     for (size_t at = 0, n; at < len; at += n) {
         const char *leaf = shm_blob_at(tx->region, b, at, &n);
         n = min_size(n, len - at);
+        if (leaf)
+            assert_in_use(tx->region, shm_off_of(tx->region, leaf));
         if (leaf && !shm_blob_write(tx, shard, &new, at, leaf, n)) /* a hole stays one */
             return false;
     }

@@ -448,6 +448,28 @@ def reference_to_a_block_of_a_newer_write(kind, place):
         assert snapshot.read_bytes() == sound and "region_data_loss" in server.info()
 
 
+def no_write_copies_through_a_wrong_reference(kind, bit, write):
+    """A write during a save gives the value a copy of the leaf, and the snapshot the old one."""
+    key = kind.encode()
+    with harness.Kvstash("--shards", 1, check=False) as server, server.connect() as c:
+        fill(server)
+        store = {"string": ("SET", key, "".join(map(str, range(20000)))),
+                 "list": ("RPUSH", key, *["e" * 100] * 400)}[kind]
+        digest = c.pipeline([("SELECT", 1), store, ("SAVE",), ("DEBUG", "DIGEST")])[-1]
+        c.pipeline([("CONFIG", "SET", "rdb-key-save-delay", 200000), ("BGSAVE",)])
+        wait_for_info(server, current_save_keys_total=str(KEYS + 2))  # database 0 takes 100 s
+        with region_bits.Region(server.region) as region:
+            region.flip(first_leaf(region, key), bit)
+        crashes.expect("SIGSEGV|ASSERTION FAILED", times=crashes.LINES)
+        with contextlib.suppress(EOFError, ConnectionError):
+            c.command(*write)
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 0)
+        wait_for_info(server, region_damaged="1")
+        server.kill_everything()
+        server.start()
+        assert server.command("DEBUG", "DIGEST") == digest
+
+
 def a_load_ends_a_snapshot_whatever_the_header_says():
     """The word that marks a snapshot as given up is only ever raised."""
     with harness.Kvstash() as server:
@@ -513,6 +535,11 @@ def main():
     harness.case(reference_to_a_block_of_a_newer_write, "string", first_leaf)
     harness.case(reference_to_a_block_of_a_newer_write, "list", first_leaf)
     harness.case(reference_to_a_block_of_a_newer_write, "list", root_block)
+    for bit in 6, 12:
+        harness.case(no_write_copies_through_a_wrong_reference, "string", bit,
+                     ("SETRANGE", "string", 0, "0"))
+    harness.case(no_write_copies_through_a_wrong_reference, "list", 6,
+                 ("LSET", "list", 0, "e" * 100))
     harness.case(a_load_ends_a_snapshot_whatever_the_header_says)
     harness.case(a_fault_that_only_snapshots_see)
 
