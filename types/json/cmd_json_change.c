@@ -15,6 +15,7 @@
 
 #include "lib/base/decimal.h"
 #include "lib/base/sort_steps.h"
+#include "runtime/memory/room_command.h"
 #include "types/json/cmd_json.h"
 #include "types/json/json_log.h"
 #include "types/json/json_reply.h"
@@ -439,6 +440,7 @@ change_numbers(struct cmd *c, int operation, const char *event)
         cmd_error(c, "ERR value is not a number");
         return;
     }
+    room_command_limit_growth(c);
     if (!run(&j, c, 2, &changer))
         return;
     if (lists || !j.path->old) {

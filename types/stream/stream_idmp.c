@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include "runtime/exec/replay.h"
+#include "runtime/memory/room_command.h"
 #include "types/stream/cmd_stream.h"
 
 #define DURATION_MOST 86400 /* seconds */
@@ -170,6 +171,7 @@ cmd_xcfgset(struct cmd *c)
         (wanted.most && wanted.most != m.most);
     m.duration_s = wanted.duration_s ? wanted.duration_s : m.duration_s;
     m.most = wanted.most ? wanted.most : m.most;
+    room_command_limit_growth(c);
     if ((changes && !type_stream_idmp_forget(&key.stream)) ||
         !type_stream_idmp_write(&key.stream, &m))
         return;

@@ -103,6 +103,7 @@ stream_consumer(struct cmd *c, struct stream_key *key, uint64_t group, struct ty
 {
     *added = !type_stream_consumer_find(&key->stream, group, name, consumer);
     if (*added) {
+        room_command_limit_growth(c);
         *consumer = (struct type_stream_consumer){
             .group = group, .name = name, .seen_ms = cmd_now(c), .active_ms = -1};
         stream_changed_aside(c, key, "xgroup-createconsumer", 1);

@@ -17,6 +17,7 @@
 #include "lib/base/real.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/replay.h"
+#include "runtime/memory/room_command.h"
 #include "runtime/server/refusals.h"
 
 #define EFFORT 200u /* EF of VADD */
@@ -398,6 +399,8 @@ cmd_vsetattr(struct cmd *c)
     if (wrong || (e && !fits(c, &s, cmd_arg_len(c, 3))))
         return;
     if (e) {
+        if (cmd_arg_len(c, 3) > 0)
+            room_command_limit_growth(c);
         if (!type_vectors_set_attributes(&s, e, cmd_arg(c, 3), cmd_arg_len(c, 3)))
             return;
         keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);

@@ -203,26 +203,63 @@ def expiries_in_a_full_region_load_again():
         save(server)
 
 
+PLAIN, SMALL, HASH = ("SET", NOISE[:500]), ("SET", NOISE[:105]), ("HSET", *pairs(9, 9))
+STREAM = [("XADD", "s", "%d-*" % (1 + n // 4), "f", 1) for n in range(60000)]
+STREAM += [("XGROUP", "CREATE", "s", "g", 0), "XREADGROUP GROUP g c COUNT 1 STREAMS s >".split()]
+VECTORS = [("VADD", "v", "VALUES", 2, 1, n, n) for n in range(3000)]
+LONG_NAME = "{key}" + "y" * 200
+# What is stored first, what fills the region, and what is sent for each of those keys.
+ENLARGING = (
+    ([], SMALL, "EXPIRE {key} 9999"), ([], SMALL, "GETEX {key} EX 9999"),
+    ([], PLAIN, "RENAME {key} {key}" + "y" * 900),
+    ([], HASH, "HEXPIRE {key} 9999 FIELDS 5 0 1 2 3 4"),
+    ([], HASH, "HGETEX {key} EX 9999 FIELDS 5 0 1 2 3 4"),
+    ([], ("JSON.SET", "$", str([0] * 200)), "JSON.NUMINCRBY {key} $[*] 0.1234567"),
+    ([], ("XADD", "1-1", "f", 1), "XCFGSET {key} IDMP-MAXSIZE 9"),
+    ([], ("TS.CREATE",), "TS.CREATERULE key:{even} key:{odd} AGGREGATION avg 9"),
+    (VECTORS, PLAIN, 'VSETATTR v {n} {{"a":"%s"}}' % ("y" * 1500)),
+    (STREAM, PLAIN, "XREADGROUP GROUP g {key} COUNT 9 STREAMS s >"),
+    (STREAM, PLAIN, "XCLAIM s g c 0 {n}-0 {n}-1 {n}-2 {n}-3 FORCE JUSTID"),
+    (STREAM, PLAIN, "XCLAIM s g %s 0 1-0 JUSTID" % LONG_NAME),
+    (STREAM, PLAIN, "XAUTOCLAIM s g %s 0 0 JUSTID" % LONG_NAME),
+    (STREAM, PLAIN, "XNACK s g FAIL IDS 4 {n}-0 {n}-1 {n}-2 {n}-3 FORCE"))
+# Other cases have these, or they share their code with one above.
+ENLARGING_TOO = """expireat pexpire pexpireat renamenx move smove hexpireat hpexpire hpexpireat
+    json.nummultby json.numpowby""".split()
+# These remove, or replace by something of the same size.
+NOT_ENLARGING = """blmpop blpop brpop bzmpop bzpopmax bzpopmin cf.compact cf.del del delex delifeq
+    flushall flushdb ft.aliasdel ft.aliasdelifx _ft._aliasdelifx ft._aliasdelifx ft.dictdel ft.drop
+    ft.dropindex _ft._dropindexifx ft._dropindexifx ft.sugdel function|delete function|flush getdel
+    hdel hgetdel hpersist json.arrpop json.arrtrim json.clear json.del json.forget json.toggle lmpop
+    lpop lrem ltrim migrate persist rpop spersist spop srem swapdb ts.del ts.deleterule unlink vrem
+    xack xackdel xdel xdelex xgroup|delconsumer xgroup|destroy xgroup|setid xtrim zmpop zpopmax
+    zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore""".split()
+
+
+def each_write_without_denyoom_is_judged():
+    """A new one that can enlarge the data needs room_command_limit_growth, and a row above. The
+    subcommands of KVSTASH are for servers and tools."""
+    with harness.Kvstash() as server:
+        rows = [row for top in server.command("COMMAND") for row in (top, *top[9])]
+    names = {row[0].decode() for row in rows if "write" in row[2] and "denyoom" not in row[2]}
+    names -= {change.split()[0].lower() for _, _, change in ENLARGING}
+    unknown = names - {*ENLARGING_TOO, *NOT_ENLARGING}
+    assert names and all(name.startswith("kvstash|") for name in unknown), unknown
+
+
 def changes_leave_room_for_a_load():
     """None of these counts as a write that needs memory, and each can enlarge the data. A load
-    takes about a span more for each shard, and the next snapshot another one."""
-    for store, change in (
-            (("SET", NOISE[:105]), "EXPIRE {0} 9999"), (("SET", NOISE[:105]), "GETEX {0} EX 9999"),
-            (("SET", NOISE[:500]), "RENAME {0} {0}" + "y" * 900),
-            (("HSET", *pairs(9, 9)), "HEXPIRE {0} 9999 FIELDS 5 0 1 2 3 4"),
-            (("HSET", *pairs(9, 9)), "HGETEX {0} EX 9999 FIELDS 5 0 1 2 3 4"),
-            (("XGROUP",), "XREADGROUP GROUP g {0} COUNT 9 STREAMS s >"),
-            (("XGROUP",), "XCLAIM s g c 0 {1}-0 {1}-1 {1}-2 {1}-3 FORCE JUSTID"),
-            (("XGROUP",), "XNACK s g FAIL IDS 4 {1}-0 {1}-1 {1}-2 {1}-3 FORCE")):
+    takes up to two spans more for each shard. The next snapshot may then lack its own span for
+    each shard (docs/limits.md)."""
+    for first, store, change in ENLARGING:
         with harness.Kvstash("--shards", 16, region_size=24 * MIB) as server:
             with server.connect() as c:
-                if store == ("XGROUP",):
-                    c.pipeline([("XADD", "s", "%d-*" % (1 + n // 4), "f", 1) for n in range(60000)])
-                    assert c.command("XGROUP", "CREATE", "s", "g", 0) == "OK"
-                    store = "SET", NOISE[:500]
+                assert not any(isinstance(reply, harness.Error) for reply in c.pipeline(first))
                 keys = fill(c, "key", lambda store=store: store, batch=500)
-                replies = c.pipeline([change.format(key, n).split() for n, key in enumerate(keys)])
-                assert any(isinstance(reply, harness.Error) for reply in replies), change
+                replies = c.pipeline([change.format(key=key, n=n, even=n & ~1, odd=n | 1).split()
+                                      for n, key in enumerate(keys)])
+                assert any(isinstance(reply, harness.Error) and reply.text.startswith("OOM")
+                           for reply in replies), change
             assert number(server, "region_free_bytes") >= 32 * 32768, change
             save(server)
             server.stop()
@@ -234,8 +271,8 @@ def a_journal_leaves_room_for_an_expiry():
     """The journal of the deletion takes most of the headroom, but holds no data."""
     with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
         keys = fill(c, "key", lambda: ("SET", NOISE[:105]), batch=2000)
-        requests = ("MULTI",), ("DEL", *keys[:60000]), ("EXPIRE", keys[70000], 999), ("EXEC",)
-        assert c.pipeline(requests)[-1] == [60000, 1]
+        requests = ("MULTI",), ("DEL", *keys[:80000]), ("EXPIRE", keys[90000], 999), ("EXEC",)
+        assert c.pipeline(requests)[-1] == [80000, 1]
 
 
 def replaced_results_load_again():
@@ -359,6 +396,7 @@ def main():
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
                  expiries_in_a_full_region_load_again, replaced_results_load_again,
+                 each_write_without_denyoom_is_judged,
                  changes_leave_room_for_a_load, a_journal_leaves_room_for_an_expiry):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
