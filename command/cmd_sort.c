@@ -254,6 +254,7 @@ reach(struct sorting *s)
         }
     for (size_t i = 0; !many && i < s->count; i++) {
         struct text t = element_at(s, i)->text;
+        shm_region_progress(s->c->engine->region);
         if (!s->as_it_is && s->by)
             all &= sort_pattern_reach(s->c, &s->by_pattern, bytes_of(s, t), t.len, &s->name);
         for (size_t k = 0; k < s->ngets; k++)
@@ -413,6 +414,7 @@ copy_results(struct sorting *s, struct buf *results)
     struct string_view v;
     for (size_t i = s->from; i < s->from + s->answered; i++) {
         const struct element *e = s->order[i];
+        shm_region_rest(s->c->engine->region); /* each element may have thousands of GETs */
         if (i % PROGRESS_EVERY == 0)
             cmd_progress(s->c);
         if (s->ngets == 0)

@@ -188,6 +188,8 @@ class Load(writes.Writes):
         if self.rng.random() < 0.15:
             count = self.rng.randint(-1, 1) + self._pick(
                 COUNTS[:2] if has_repeated_keys(row.arguments) else (*COUNTS, self.plan.many))
+        if row.name in ("sort", "sort_ro"):  # its result has elements times patterns entries
+            count = min(count, COUNTS[2])
         self.series = self._names() if count > 4 else None
         return count
 

@@ -26,6 +26,11 @@ LONG = (
     ("ZUNION", 2, "z", "s"),
     ("SORT", "s", "BY", "nosort", "LIMIT", 0, 10),
     ("SORT", "s", "ALPHA", "STORE", "sorted"),
+    # Few elements, and many patterns or keys for each.
+    ("SORT", "few", "BY", "nosort", *("GET", "none*") * 1500, "STORE", "sorted"),
+    ("SINTERCARD", 1000, *("few", "few2") * 500),
+    ("SUNIONSTORE", "t", *("few", "few2") * 500),
+    ("ZINTERSTORE", "t", 1000, *("few", "few2") * 500),
     ("GEOSEARCHSTORE", "near", "g", "FROMLONLAT", 1, 1, "BYRADIUS", 30000, "km", "ASC"),
     ("SUNIONSTORE", "t", "s"),
     ("SRANDMEMBER", "s", ELEMENTS // 2),
@@ -45,6 +50,7 @@ def fill(c):
     assert c.command("XGROUP", "CREATE", "x", "g1", 0) == "OK"
     assert c.command("SADD", "s", *("m%d" % i for i in numbers)) == ELEMENTS
     assert c.command("ZADD", "z", *(x for i in numbers for x in (i, "m%d" % i))) == ELEMENTS
+    assert [c.command("SADD", key, *range(4000)) for key in ("few", "few2")] == [4000] * 2
     places = (x for i in numbers for x in (i % 170, i % 85, "m%d" % i))
     assert c.command("GEOADD", "g", *places) == ELEMENTS
 
