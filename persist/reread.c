@@ -466,10 +466,18 @@ log_rests(const struct reread *r)
     return !wants(r, LOADING_RELOAD_COPY) || aof_is_at_rest(r->p->aof);
 }
 
+/* A copy would break the last save, and the master would then refuse the shutdown. */
+static bool
+yields_to_shutdown(const struct reread *r)
+{
+    return wants(r, LOADING_RELOAD_COPY) &&
+        (atomic_load(&r->p->engine.control->persist.refuse_writes) & PERSIST_REFUSE_ENDING);
+}
+
 static void
 after_save(struct reread *r)
 {
-    if (!r->save_failed && !log_rests(r))
+    if (!r->save_failed && (!log_rests(r) || yields_to_shutdown(r)))
         return;
     if (!r->save_failed) {
         begin_load(r);

@@ -135,8 +135,34 @@ def a_full_sync_fails_the_save_and_no_write():
         assert server.command("SET", "writes", "go on") == "OK"
 
 
+def a_full_sync_yields_to_a_shutdown(is_aborted):
+    """The copy arrives during the last save, which would take 200 s."""
+    slow = "--rdb-key-save-delay", 200000
+    with harness.Kvstash(workers=1) as primary, harness.Kvstash(*slow, saves=True) as server:
+        assert primary.command("SET", "new", 1) == "OK"
+        with server.connect() as c:
+            c.pipeline([("SET", "key%d" % i, i) for i in range(1000)])
+            server.process.terminate()
+            server.expect_logged("saving before shutdown")
+            wait_for_info(server, current_save_keys_total="1000")
+            assert c.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+            server.expect_logged("loading them")
+            if is_aborted:
+                assert c.command("SHUTDOWN", "ABORT") == "OK"
+                harness.wait_for("the copy", lambda: c.command("KEYS", "*") == [b"new"])
+            with contextlib.suppress(EOFError, ConnectionError):
+                assert c.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
+        if not is_aborted:
+            assert server.wait_end() == 0
+            server.options[server.options.index(slow[0]) + 1] = "0"
+            server.start()
+            assert server.command("DBSIZE") == 1000
+
+
 def main():
     harness.case(a_full_sync_fails_the_save_and_no_write)
+    harness.case(a_full_sync_yields_to_a_shutdown, False)
+    harness.case(a_full_sync_yields_to_a_shutdown, True)
     with harness.Kvstash(saves=True) as server:
         for case in (later_commands_wait, it_waits_behind_another_snapshot,
                      a_dead_persister_fails_the_save, a_dead_worker_lets_nothing_pass,
