@@ -212,6 +212,8 @@ region_save(struct shm_region *r, int dir, const char *name, struct region_saved
     }
     shm_headroom_set_rank(SHM_RANK_SERVER);
     s.tx.urgent = true; /* a full region can be saved, too */
+    /* The last server may have ended while its gate was closed. */
+    s.tx.gate = SHM_TX_INSIDE;
     shm_epoch_enter(r, SLOT);
     s.is_damaged = shm_damage_is_known(r);
     if (s.is_damaged)

@@ -412,6 +412,14 @@ wait_for_save(struct reread *r)
         after_full_disk(r);
 }
 
+/* A copy would break the last save, and the master would then refuse the shutdown. */
+static bool
+yields_to_shutdown(const struct reread *r)
+{
+    return wants(r, LOADING_RELOAD_COPY) &&
+        (atomic_load(&r->p->engine.control->persist.refuse_writes) & PERSIST_REFUSE_ENDING);
+}
+
 static void
 begin(struct reread *r)
 {
@@ -427,6 +435,8 @@ begin(struct reread *r)
         return;
     }
     if (state == SHM_REGION_READY) {
+        if (yields_to_shutdown(r)) /* before the gate closes, so that clients can still read */
+            return;
         atomic_store(&r->sh->attempt, 0);
         shm_gate_close(&r->p->engine.tx);
     }
@@ -464,14 +474,6 @@ static bool
 log_rests(const struct reread *r)
 {
     return !wants(r, LOADING_RELOAD_COPY) || aof_is_at_rest(r->p->aof);
-}
-
-/* A copy would break the last save, and the master would then refuse the shutdown. */
-static bool
-yields_to_shutdown(const struct reread *r)
-{
-    return wants(r, LOADING_RELOAD_COPY) &&
-        (atomic_load(&r->p->engine.control->persist.refuse_writes) & PERSIST_REFUSE_ENDING);
 }
 
 static void

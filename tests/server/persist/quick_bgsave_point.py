@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """quick_bgsave_point.py - a snapshot has nothing that its client sent after BGSAVE."""
 import contextlib
+import glob
 import os
 import pathlib
 import re
 import select
+import shutil
 import signal
 import sys
 
@@ -147,6 +149,7 @@ def a_full_sync_yields_to_a_shutdown(is_aborted):
             wait_for_info(server, current_save_keys_total="1000")
             assert c.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
             server.expect_logged("loading them")
+            assert c.command("DBSIZE") == 1000 and c.command("GET", "key1") == b"1"
             if is_aborted:
                 assert c.command("SHUTDOWN", "ABORT") == "OK"
                 harness.wait_for("the copy", lambda: c.command("KEYS", "*") == [b"new"])
@@ -159,7 +162,25 @@ def a_full_sync_yields_to_a_shutdown(is_aborted):
             assert server.command("DBSIZE") == 1000
 
 
+def a_start_saves_a_region_whose_gate_is_closed():
+    """All processes die while DEBUG RELOAD saves. A restore then keeps the region's data."""
+    with harness.Kvstash() as server, server.connect() as c:
+        c.pipeline([("SET", "old", 1), ("SAVE",)])
+        backup = shutil.copy(server.dir + "/dump.rdb", server.dir + "/backup.rdb")
+        c.pipeline([("SET", "key%d" % i, i) for i in range(999)])
+        assert c.command("CONFIG", "SET", "rdb-key-save-delay", 200000) == "OK"
+        c.send("DEBUG", "RELOAD")
+        harness.wait_for("the save", lambda: glob.glob(server.dir + "/temp-*.rdb"))
+        server.kill_everything()
+        server.options += ["--restore-from", backup]
+        server.start()
+        assert server.command("KEYS", "*") == [b"old"]
+        assert any(b"key998" in pathlib.Path(kept).read_bytes()
+                   for kept in glob.glob(server.dir + "/dump.rdb.kept-*"))
+
+
 def main():
+    harness.case(a_start_saves_a_region_whose_gate_is_closed)
     harness.case(a_full_sync_fails_the_save_and_no_write)
     harness.case(a_full_sync_yields_to_a_shutdown, False)
     harness.case(a_full_sync_yields_to_a_shutdown, True)
