@@ -24,6 +24,7 @@
 #include "runtime/server/check.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/persist.h"
+#include "runtime/server/process.h"
 
 #define REFUSAL_BYTES 512
 
@@ -171,7 +172,7 @@ change_commit(struct cmd *c, struct user_text after, uint64_t version, struct ch
         return false;
     e->exec.changes++;
     engine_publish(e);
-    acl_list_wake_housekeeper(e);
+    process_wake_housekeeper(e->region);
     return true;
 }
 
@@ -358,7 +359,7 @@ users_take(struct cmd *c, bool is_forced)
         acl_list_keep_former(e);
     if (!cmd_commit(c))
         return;
-    acl_list_wake_housekeeper(e);
+    process_wake_housekeeper(e->region);
     users_reply_version(c);
 }
 

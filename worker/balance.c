@@ -14,6 +14,7 @@
 #include "runtime/connections/descriptors.h"
 #include "runtime/connections/handed.h"
 #include "runtime/long/exec_timer.h"
+#include "runtime/server/doze.h"
 #include "shm/shm_proc.h"
 #include "worker/beside.h"
 #include "worker/worker.h"
@@ -47,7 +48,7 @@ clients_of(const struct worker *w, unsigned slot)
 bool
 balance_is_late(const struct worker *w, unsigned slot)
 {
-    return clock_ns() - (int64_t)atomic_load_explicit(&w->engine.region->slots[slot].heartbeat_ns, memory_order_relaxed) > LATE_NS;
+    return doze_heartbeat_age_ns(w->engine.region, slot, clock_ns()) > LATE_NS;
 }
 
 /* Is the worker in the middle of something long? Such a one also has few clients. The epoch rises at least every 50 ms. */

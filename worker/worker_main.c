@@ -22,6 +22,7 @@
 #include "runtime/memory/evict.h"
 #include "runtime/memory/expire.h"
 #include "runtime/connections/descriptors.h"
+#include "runtime/server/doze.h"
 #include "runtime/server/order.h"
 #include "runtime/server/part.h"
 #include "runtime/server/process.h"
@@ -52,7 +53,6 @@
 #include "worker/turn.h"
 #include "worker/waits.h"
 
-#define CRON_S 0.1
 #define USAGE_CRONS 5          /* crons from one look at processor time and memory to the next */
 #define ROOMS_CRONS 20         /* crons from one rooms_trim to the next */
 #define DRAIN_S 3.0            /* what a drain waits for slow readers */
@@ -75,6 +75,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     struct worker *w = ev_userdata(loop);
     (void)p;
     (void)events;
+    doze_pace_cron(w->engine.control, loop, &w->cron);
     if (beside_runs(w)) {
         turn_run_beside(w);
         return;
@@ -117,6 +118,9 @@ on_after_wait(struct ev_loop *loop, ev_check *c, int events)
     if (!beside_runs(w))
         w->turn_from = ticks_now(w->engine.control->ns_per_tick);
     atomic_fetch_add_explicit(&slot->progress, 1, memory_order_relaxed);
+    /* libev calls this before the watchers that have ended the wait */
+    if (!doze_is_interrupted(w->engine.control) && ev_pending_count(loop) > (ev_is_pending(&w->cron) ? 1u : 0u))
+        doze_interrupt(w->heritage);
     tls_turn(w);
     if (!beside_runs(w))
         begin_turn(w);
@@ -134,17 +138,10 @@ stop_serving(struct worker *w)
     ev_break(w->loop, EVBREAK_ALL);
 }
 
+/* The work that proceeds by a bounded amount in each round. */
 static void
-on_cron(struct ev_loop *loop, ev_timer *t, int events)
+do_round(struct worker *w)
 {
-    struct worker *w = ev_userdata(loop);
-    int64_t now_ns = clock_ns();
-    (void)t;
-    (void)events;
-    atomic_store_explicit(&w->engine.region->slots[w->engine.slot].heartbeat_ns, (uint64_t)now_ns, memory_order_relaxed);
-    if (beside_runs(w))
-        return;
-    rates_take(&w->rates, &w->engine.control->slot[w->engine.slot], now_ns);
     if (w->crons++ % USAGE_CRONS == 0)
         usage_publish(&w->engine);
     if (w->crons % ROOMS_CRONS == 0) {
@@ -153,6 +150,20 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     }
     sweep_cron(w);
     parts_regular(&w->engine);
+}
+
+static void
+on_cron(struct ev_loop *loop, ev_timer *t, int events)
+{
+    struct worker *w = ev_userdata(loop);
+    int64_t now_ns = clock_ns();
+    (void)events;
+    atomic_store_explicit(&w->engine.region->slots[w->engine.slot].heartbeat_ns, (uint64_t)now_ns, memory_order_relaxed);
+    if (beside_runs(w))
+        return;
+    rates_take(&w->rates, &w->engine.control->slot[w->engine.slot], now_ns);
+    for (unsigned n = doze_rounds(w->engine.control, t); n > 0; n--)
+        do_round(w);
     shm_tx_vacate(&w->engine.tx);
     shm_ring_back_rest(&w->engine.tx, now_ns);
     memory_look(w);
@@ -300,12 +311,11 @@ start_watchers(struct worker *w)
     ev_set_userdata(w->loop, w);
     ev_prepare_init(&w->before_wait, on_before_wait);
     ev_check_init(&w->after_wait, on_after_wait);
-    ev_timer_init(&w->cron, on_cron, CRON_S, CRON_S);
     ev_io_init(&w->orders, on_orders, w->heritage->orders, EV_READ);
     ev_io_init(&w->wake, on_wake, w->heritage->wake[w->engine.slot], EV_READ);
     ev_prepare_start(w->loop, &w->before_wait);
     ev_check_start(w->loop, &w->after_wait);
-    ev_timer_start(w->loop, &w->cron);
+    doze_start_cron(w->loop, &w->cron, on_cron);
     ev_io_start(w->loop, &w->orders);
     ev_io_start(w->loop, &w->wake);
     turn_start(w);

@@ -1,6 +1,6 @@
 /* serve.c - the master's loop (see serve.h).
  *
- * One poll on signals, wake-ups and the pipe of log records, with a tick of 50 ms for what nobody announces: stuck children, the
+ * One poll on signals, wake-ups and the pipe of log records, with a tick (tick.h) for what nobody announces: stuck children, the
  * region's file. Each round looks at everything, because a look costs less than to know what has changed. What is asked for
  * stands in words of the control page (SHUTDOWN, CONFIG REWRITE) and in no message, so a master that is late misses nothing.
  */
@@ -36,7 +36,6 @@
 #include "shm/shm_proc.h"
 #include "shm/shm_upgrade.h"
 
-#define TICK_MS 50
 #define OWN_FDS 4             /* polled beside listeners */
 #define QUICK_MS 1            /* until all are up */
 #define PATIENCE_NS 5000000000LL /* with persisters that end before they serve, at the start */
@@ -207,19 +206,29 @@ workers_vacant(const struct heritage *h)
     return n;
 }
 
+/* In milliseconds. had_event: in the last wait. */
+static int
+longest_wait(struct serve *s, bool had_event)
+{
+    if (!s->ready || s->ending.step == ENDING_HOLDS)
+        return QUICK_MS;
+    bool has_task = s->load.runs || s->reload_waits || s->ending.step != ENDING_NOT || s->upgrade.step != UPGRADE_NOT;
+    return tick_next(&s->tick, s->heritage, had_event || has_task);
+}
+
 const char *
 serve_run(struct serve *s)
 {
     struct pollfd wait_for[OWN_FDS + HERITAGE_LISTENERS_MAX] = {{.fd = s->signals, .events = POLLIN},
         {.fd = s->heritage->master_wake, .events = POLLIN}, {.fd = s->log_pipe, .events = POLLIN}, {.events = POLLIN}};
-    for (;;) {
+    for (int events = 0;;) {
         uint64_t count;
         s->children->vacant = s->ready || s->load.runs ? vacant_look(s->heritage, control_of(s)) : workers_vacant(s->heritage);
         s->children->vacant += vacant_cooler(s->heritage, control_of(s), s->ready);
         s->children->vacant += vacant_indexers(s->heritage) + vacant_loaders(s->heritage, control_of(s), s->load.runs);
         children_keep(s->children);
         wait_for[OWN_FDS - 1].fd = ports_are_full() ? -1 : vacant_poll();
-        poll(wait_for, OWN_FDS + ports_poll(wait_for + OWN_FDS), s->ready && s->ending.step != ENDING_HOLDS ? TICK_MS : QUICK_MS);
+        events = poll(wait_for, OWN_FDS + ports_poll(wait_for + OWN_FDS), longest_wait(s, events != 0));
         ssize_t n = read(s->heritage->master_wake, &count, sizeof count);
         (void)n; /* the words tell what is asked for */
         log_take(s->log_pipe);

@@ -8,6 +8,7 @@
 #include "master/supervise/children.h"
 #include "master/supervise/ending.h"
 #include "master/supervise/repair.h"
+#include "master/supervise/tick.h"
 #include "master/settings/settings.h"
 #include "master/start/member_restore.h"
 #include "master/upgrade.h"
@@ -25,6 +26,7 @@ struct serve {
     int64_t told_ns;             /* the supervisor, that something goes on */
     struct ending ending;
     struct repair repair;
+    struct tick tick;
     int end_signal;              /* that asked for the end; 0: none did */
     bool ready, file_gone, reload_waits;
     bool converts;               /* it is a temporary server, which only loads and saves (member_backup.h) */

@@ -16,6 +16,7 @@
 #include "lib/base/log/log.h"
 #include "runtime/long/long_queue.h"
 #include "runtime/long/long_read.h"
+#include "runtime/server/doze.h"
 #include "runtime/server/process.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_hollow.h"
@@ -217,10 +218,7 @@ static bool
 stands_still(const struct watchdog *w, unsigned slot, int64_t now)
 {
     return atomic_load(&w->heritage->region->slots[slot].state) != SHM_PROC_VACANT &&
-        now -
-            (int64_t)atomic_load_explicit(
-                &w->heritage->region->slots[slot].heartbeat_ns, memory_order_relaxed) >
-        STILL_NS;
+        doze_heartbeat_age_ns(w->heritage->region, slot, now) > STILL_NS;
 }
 
 void

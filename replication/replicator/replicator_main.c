@@ -12,6 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/failover.h"
+#include "replication/replica/managed.h"
 #include "replication/replica/votes.h"
 #include "replication/replicator/broadcast.h"
 #include "replication/replicator/candidate.h"
@@ -20,6 +21,7 @@
 #include "replication/replicator/hold.h"
 #include "replication/replicator/leader.h"
 #include "replication/replicator/role.h"
+#include "runtime/server/doze.h"
 #include "runtime/server/process.h"
 #include "runtime/server/report.h"
 #include "runtime/server/sealed.h"
@@ -30,7 +32,6 @@
 #include "shm/shm_proc.h"
 #include "shm/log/shm_ring_back.h"
 
-#define CRON_S 0.1
 #define USAGE_CRONS 5
 #define SOON_S 0.001
 
@@ -65,6 +66,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     (void)p;
     (void)events;
     engine_publish(&r->engine);
+    doze_pace_cron(r->engine.control, loop, &r->cron);
     if (process_is_orphan()) {
         end_as_orphan(r);
         return;
@@ -99,6 +101,14 @@ on_after_wait(struct ev_loop *loop, ev_check *c, int events)
     atomic_fetch_add_explicit(&own->progress, 1, memory_order_relaxed);
 }
 
+/* Does another server or a sentinel count on this one's timers? */
+static bool
+has_peers(struct replicator *r)
+{
+    return r->followers || replica_role(r->sh).host[0] || r->engine.cluster ||
+        votes_on(&r->engine) || managed_on(&r->engine);
+}
+
 static void
 on_cron(struct ev_loop *loop, ev_timer *t, int events)
 {
@@ -108,6 +118,8 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     (void)events;
     atomic_store_explicit(&r->engine.region->slots[r->engine.slot].heartbeat_ns,
         (uint64_t)clock_ns(), memory_order_relaxed);
+    if (has_peers(r))
+        doze_interrupt(r->heritage);
     if (crons++ % USAGE_CRONS == 0)
         usage_publish(&r->engine);
     shm_ring_back_rest(&r->engine.tx, clock_ns());
@@ -193,13 +205,12 @@ start_watchers(struct replicator *r)
     ev_prepare_init(&r->before_wait, on_before_wait);
     ev_check_init(&r->after_wait, on_after_wait);
     ev_timer_init(&r->soon, on_soon, SOON_S, 0.);
-    ev_timer_init(&r->cron, on_cron, CRON_S, CRON_S);
     ev_io_init(&r->orders, on_orders, r->heritage->orders, EV_READ);
     ev_io_init(&r->wake, on_wake, r->heritage->wake[r->engine.slot], EV_READ);
     ev_io_init(&r->passage, on_passage, r->heritage->passage.take, EV_READ);
     ev_prepare_start(r->loop, &r->before_wait);
     ev_check_start(r->loop, &r->after_wait);
-    ev_timer_start(r->loop, &r->cron);
+    doze_start_cron(r->loop, &r->cron, on_cron);
     ev_io_start(r->loop, &r->orders);
     ev_io_start(r->loop, &r->wake);
     ev_io_start(r->loop, &r->passage);

@@ -1,10 +1,8 @@
 /* acl_list.c - see acl_list.h. */
 #include "runtime/acl/acl_list.h"
 
-#include <linux/futex.h>
 #include <openssl/crypto.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "runtime/pubsub/channels.h"
@@ -108,13 +106,6 @@ bool
 acl_list_keep_former(struct engine *e)
 {
     return shm_tx_set64(&e->tx, &acl_shared(e->control)->replaced, acl_store_changes(e));
-}
-
-/* The count of wishes for memory stays, so a housekeeper that is about to sleep looks a turn later. */
-void
-acl_list_wake_housekeeper(const struct engine *e)
-{
-    syscall(SYS_futex, &e->region->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0);
 }
 
 bool

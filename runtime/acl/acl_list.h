@@ -43,9 +43,6 @@ bool acl_list_take(struct engine *e, struct user_text list, uint64_t version);
  * former one in a file. */
 bool acl_list_keep_former(struct engine *e);
 
-/* Has the housekeeper look at the file and the library now. Call it after the commit. */
-void acl_list_wake_housekeeper(const struct engine *e);
-
 /* Is this the login with which the server connects to other servers, and is the setting on? */
 bool acl_list_is_own_login(struct engine *e, struct user_text name, struct user_text password);
 

@@ -249,6 +249,17 @@ expire_step(struct engine *e, struct expire_sweep *sweep)
     return true;
 }
 
+int64_t
+expire_next_ms(const struct engine *e)
+{
+    int64_t next_ms = SHM_NEVER;
+    for (unsigned shard = 0; shard < e->region->nshards; shard++) {
+        const int64_t first_ms = atomic_load(&expire_shared(e)->due[shard].first_ms);
+        next_ms = first_ms < next_ms ? first_ms : next_ms;
+    }
+    return next_ms;
+}
+
 /* ---- writers ---- */
 
 /* At a random shard, so that writers rarely meet. */

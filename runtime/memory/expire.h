@@ -54,6 +54,8 @@ bool expire_begin(
     struct engine *e, struct expire_sweep *sweep, enum expire_urgency urgency, int64_t before_ms);
 /* One bounded step; the log gets DEL and HDEL. False: the round is over. */
 bool expire_step(struct engine *e, struct expire_sweep *sweep);
+/* The wall clock in milliseconds before which no shard is due, unless a client writes. */
+int64_t expire_next_ms(const struct engine *e);
 
 /* A worker, after each turn. If the sweep is late, it sweeps in proportion to its own writes. */
 void expire_help(struct engine *e);

@@ -62,7 +62,7 @@ struct part {
     void (*inherit)(struct engine *e);
     /* Each turn of the loop, before the process waits. */
     void (*turn)(struct engine *e);
-    /* A worker, ten times a second. */
+    /* A worker, ten times a second; in batches while the server dozes (doze.h). */
     void (*regular)(struct engine *e);
     void (*close)(struct engine *e);
     /* The transaction of a command was undone: what the command left in private memory is taken

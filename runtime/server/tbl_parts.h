@@ -7,6 +7,7 @@
 PART(stats)
 PART(orders)
 PART(offload)
+PART(doze)
 PART(latency)
 PART(slowlog)
 PART(slot_usage)

@@ -8,6 +8,7 @@
  * compare-and-swap; its successor goes on from the region's state.
  */
 #include <linux/futex.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -34,6 +35,7 @@
 #include "worker/housekeeper/users_file.h"
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
+#include "runtime/server/doze.h"
 #include "runtime/server/process.h"
 #include "runtime/server/usage.h"
 #include "shm/alloc/shm_alloc.h"
@@ -45,6 +47,7 @@
 #include "shm/alloc/shm_mixed.h"
 #include "shm/index/shm_observe.h"
 #include "shm/alloc/shm_reclaim.h"
+#include "shm/log/shm_ring.h"
 #include "shm/log/shm_ring_back.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/alloc/shm_trim.h"
@@ -62,8 +65,10 @@
 #define BUSY_SLEEP_NS 1000000
 #define WAY_NS 50000           /* for processes that slept while the housekeeper had their lock */
 #define IDLE_SLEEP_NS 500000000 /* a second's half over hz */
+#define DOZE_TURNS 8            /* in one batch, at most */
 
 struct housekeeper {
+    const struct heritage *heritage;
     struct engine engine;
     struct pool pool;
     struct expire_sweep sweep;
@@ -78,6 +83,7 @@ struct housekeeper {
     struct users_file users_file;
     uint64_t audit;            /* next span to audit */
     unsigned reclaim_shard;
+    long batched;              /* turns since the last idle sleep */
     uint64_t owners;           /* generations of all process slots, when dead clients' observers were last removed */
     uint32_t spared[SHM_SLOTS_MAX]; /* watchers of these generations and later ones stay (shm_observe_sweep) */
     uint32_t noted[SHM_SLOTS_MAX];  /* the generations at noted_ns, which are the next `spared` */
@@ -276,6 +282,27 @@ reserve_turn(struct housekeeper *k)
     k->pool.ahead_bytes = for_region - AHEAD_CUSHIONS * reserve_cushion(k->engine.control);
 }
 
+/* How many idle sleeps it may take in one. It wakes before the next key expires. */
+static long
+batch_turns(const struct housekeeper *k)
+{
+    if (!doze_is_on(k->engine.control))
+        return 1;
+    const int64_t now_ms = clock_wall_ms();
+    const int64_t free_ms = MIN(MAX(expire_next_ms(&k->engine), now_ms) - now_ms, DOZE_MS);
+    return MAX(1, MIN(free_ms * 1000000 / idle_sleep_ns(k), DOZE_TURNS));
+}
+
+static void
+rest(struct housekeeper *k, uint64_t wanted)
+{
+    const long turns = batch_turns(k);
+    if (++k->batched < turns)
+        return;
+    k->batched = 0;
+    sleep_ns(k->engine.region, wanted, turns * idle_sleep_ns(k));
+}
+
 static void
 turn(struct housekeeper *k)
 {
@@ -323,8 +350,12 @@ turn(struct housekeeper *k)
         cold_collect(&k->engine);
         cold_share_log(&k->engine);
     }
-    if (!hungry)
-        sleep_ns(r, wanted, busy ? BUSY_SLEEP_NS : idle_sleep_ns(k));
+    if (shm_ring_logging(r) && shm_ring_filled(&r->rings[k->engine.slot]) > 0)
+        doze_interrupt(k->heritage); /* the persister finds these records by its timer */
+    if (!hungry && busy)
+        sleep_ns(r, wanted, BUSY_SLEEP_NS);
+    else if (!hungry)
+        rest(k, wanted);
 }
 
 bool
@@ -333,6 +364,7 @@ housekeeper_main(const struct heritage *h, unsigned slot)
     static struct housekeeper k; /* the process's only one; too large for the stack */
     if (!process_take(h, slot))
         return false;
+    k.heritage = h;
     if (!engine_open(&k.engine, h->region, slot))
         never_reached("out of memory for the command context of a new process");
     k.engine.tx.gate = SHM_TX_TURNS_BACK; /* who closed the gate may wait for memory */

@@ -1,0 +1,67 @@
+/* tick.c - see tick.h. */
+#include "master/supervise/tick.h"
+
+#include "lib/base/clock.h"
+#include "runtime/server/control.h"
+#include "runtime/server/doze.h"
+#include "runtime/server/process.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/shm_proc.h"
+
+#define TICK_MS 50
+#define MS INT64_C(1000000)
+#define QUIET_NS (2000 * MS) /* INFO's rates, over 1.6 s, are 0 by then */
+/* The watchdog must not take a doze for a stall. It suspects one after a quarter of its timeout. */
+#define TIMEOUT_MIN_MS (5 * DOZE_MS)
+
+/* Is a child in the middle of a turn, or does a slot wait for a successor? */
+static bool
+is_any_at_work(const struct heritage *h)
+{
+    const struct shm_region *r = h->region;
+    for (unsigned slot = 0; slot < heritage_slots(h); slot++) {
+        const uint32_t state = atomic_load(&r->slots[slot].state);
+        if (state == SHM_PROC_VACANT)
+            continue;
+        if (state != SHM_PROC_UP || shm_proc_is_dead(r, slot) ||
+            atomic_load(&r->slots[slot].epoch) != SHM_EPOCH_QUIESCENT)
+            return true;
+    }
+    return false;
+}
+
+static void
+wake_children(const struct heritage *h)
+{
+    for (unsigned slot = 0; slot < heritage_slots(h); slot++)
+        if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
+            process_want(h, slot, 0);
+    process_wake_housekeeper(h->region);
+}
+
+int
+tick_next(struct tick *t, const struct heritage *h, bool is_active)
+{
+    struct control_sh *control = h->region->shared;
+    const int64_t now_ns = clock_ns();
+    if (is_active || is_any_at_work(h) ||
+        config_value(&control->config.live, PARAM_WORKER_TIMEOUT) < TIMEOUT_MIN_MS)
+        doze_interrupt(h);
+    if (doze_take_activity(control, now_ns)) {
+        /* The children get a tick, as their timers would have: the first request has the cores to
+         * itself, and a housekeeper that was about to sleep is asleep when the wake-up comes. */
+        if (t->dozes)
+            t->wake_ns = now_ns + TICK_MS * MS;
+        t->dozes = false;
+        t->active_ns = now_ns;
+    }
+    if (t->wake_ns != 0 && now_ns >= t->wake_ns) {
+        t->wake_ns = 0;
+        wake_children(h);
+    }
+    if (t->wake_ns != 0)
+        return (int)((t->wake_ns - now_ns + MS - 1) / MS);
+    if (!t->dozes && now_ns - t->active_ns >= QUIET_NS)
+        t->dozes = doze_begin(control);
+    return t->dozes ? DOZE_MS : TICK_MS;
+}

@@ -1,0 +1,24 @@
+/* tick.h - how long the master waits for events, and when the server dozes (runtime/server/doze.h).
+ *
+ * Process: master. Locks: none. Crash: a start ends the doze.
+ */
+#ifndef KVSTASH_MASTER_TICK_H
+#define KVSTASH_MASTER_TICK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "runtime/server/heritage.h"
+
+/* Begins with zeros. */
+struct tick {
+    int64_t active_ns; /* when the master last saw activity */
+    int64_t wake_ns;   /* when it is to wake the children after a doze; 0: it need not */
+    bool dozes;
+};
+
+/* Before each wait of a server that is ready. `is_active`: the master itself has had an event, or
+ * has something under way. Returns the longest wait in milliseconds. */
+int tick_next(struct tick *t, const struct heritage *h, bool is_active);
+
+#endif

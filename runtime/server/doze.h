@@ -1,0 +1,53 @@
+/* doze.h - the processes of an idle server wake less often.
+ *
+ * The master lets the server doze after two seconds without activity (master/supervise/tick.h).
+ * Then each process wakes every DOZE_MS, and does the rounds of regular work that it has missed in
+ * one batch, so background work keeps its pace. A process that reports activity wakes the master,
+ * which wakes the others. A replicator with peers reports activity all the time: the timers of
+ * replication and failover never change.
+ *
+ * Process: any. Locks: none. Crash: a process that dies before it has woken the master wakes it by
+ * its death. A lost wake-up costs DOZE_MS.
+ */
+#ifndef KVSTASH_SERVER_DOZE_H
+#define KVSTASH_SERVER_DOZE_H
+
+#include <ev.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "runtime/server/heritage.h"
+
+#define DOZE_CRON_MS 100 /* the period of an event loop's regular work while the server is awake */
+#define DOZE_ROUNDS 4    /* of that work in one batch */
+/* A start allows half a second between a server's last heartbeat and its death (boot.c). */
+#define DOZE_MS (DOZE_ROUNDS * DOZE_CRON_MS)
+
+struct control_sh;
+
+/* Does the server doze, and has no process reported activity since? */
+bool doze_is_on(const struct control_sh *c);
+/* Reports activity. It makes a system call only if the server dozes. */
+void doze_interrupt(const struct heritage *h);
+/* Has a process reported activity since the master's last look? */
+bool doze_is_interrupted(const struct control_sh *c);
+
+/* Starts the timer of a loop's regular work. */
+void doze_start_cron(struct ev_loop *loop, ev_timer *cron,
+    void (*callback)(struct ev_loop *loop, ev_timer *cron, int events));
+/* Before each wait: sets that timer's period. At the end of a doze the timer fires at once. */
+void doze_pace_cron(const struct control_sh *c, struct ev_loop *loop, ev_timer *cron);
+/* How many rounds of regular work are due when that timer fires: 1, or DOZE_ROUNDS. */
+unsigned doze_rounds(const struct control_sh *c, const ev_timer *cron);
+
+/* The age of a slot's heartbeat, without the time by which a doze has lengthened its period. */
+int64_t doze_heartbeat_age_ns(const struct shm_region *r, unsigned slot, int64_t now_ns);
+
+/* ---- the master ---- */
+
+/* Returns whether a process has reported activity since the last call, which ends a doze. */
+bool doze_take_activity(struct control_sh *c, int64_t now_ns);
+/* Begins a doze. False: a process has reported activity since doze_take_activity. */
+bool doze_begin(struct control_sh *c);
+
+#endif

@@ -1,0 +1,161 @@
+#!/usr/bin/python3
+"""test_doze.py - an idle server wakes seldom, and nothing is late for it (runtime/server/doze.h).
+
+The test counts wake-ups in /proc, because a request would end the doze."""
+import concurrent.futures
+import os
+import signal
+import sys
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+
+WINDOW_S = 1.2  # three periods of a doze; twelve of a worker that is awake
+DOZING, AWAKE = 4, 9  # wake-ups in a window: at most, and at least
+QUIET_S = 3  # an idle server dozes by then
+DOZE_S = 0.4
+
+
+def pids_of(server):
+    lines = server.info("processes").items()
+    found = {k: int(v.split("pid=")[1].split(",")[0]) for k, v in lines if "pid=" in v}
+    return {name: pid for name, pid in found.items() if pid} | {"master": server.process.pid}
+
+
+def wakeups(pid):
+    with open("/proc/%d/status" % pid, encoding="utf-8") as f:
+        return int(f.read().split("\nvoluntary_ctxt_switches:")[1].split()[0])
+
+
+def wait_for_window(what, pids, holds):
+    """Until holds(wake-ups by process) is true of one window."""
+    def measure():
+        before = {name: wakeups(pid) for name, pid in pids.items()}
+        time.sleep(WINDOW_S)
+        return holds({name: wakeups(pid) - before[name] for name, pid in pids.items()})
+    harness.wait_for(what, measure, 45)
+
+
+def wait_for_doze(pids):
+    names = [name for name in pids if name.startswith(("worker", "master"))]
+    wait_for_window("a doze", pids, lambda n: all(n[name] <= DOZING for name in names))
+
+
+def expect_awake(pids, name):
+    time.sleep(QUIET_S)
+    wait_for_window(name + " is awake", pids, lambda n: n[name] >= AWAKE)
+
+
+def each_process_dozes_beside_idle_clients():
+    with harness.Kvstash("--appendonly", "yes") as server:
+        pids, clients = pids_of(server), server.connect_all()
+        clients[0].command("SET", "session", 1, "EX", 3600)
+        clients[1].send("BLPOP", "queue", 0)
+        most = {"persister": 2 * DOZING, "housekeeper": 2 * DOZING}  # the file watch; a trim
+        wait_for_window("all doze", pids, lambda n: all(n[k] <= most.get(k, DOZING) for k in n))
+        assert clients[0].command("RPUSH", "queue", "job") == 1
+        assert clients[1].read() == [b"queue", b"job"]
+
+
+def a_request_wakes_each_process():
+    """It is sent right after a process has woken, so that its timer cannot explain the next time."""
+    with harness.Kvstash() as server, server.connect() as c:
+        pids = pids_of(server)
+
+        def wakes_soon(pid):
+            wait_for_doze(pids)
+            seen = wakeups(pid)
+            harness.wait_for("its timer", lambda: wakeups(pid) > seen)
+            began = time.monotonic()
+            time.sleep(0.02)
+            seen = wakeups(pid)
+            assert c.command("PING") == "PONG"
+            time.sleep(0.15)
+            return wakeups(pid) > seen and time.monotonic() - began < DOZE_S * 3 / 4
+
+        for name in ("replicator", "housekeeper"):
+            harness.wait_for(name + " wakes", lambda n=name: wakes_soon(pids[n]), 45)
+
+
+def expire_for_a_minute(server):
+    with server.connect() as c:
+        c.pipeline([["SET", i, 1, "PX", 50 * i] for i in range(1, 1200)])
+
+
+def the_housekeeper_wakes_for_each_expiry():
+    with harness.Kvstash() as server:
+        pids = pids_of(server)
+        expire_for_a_minute(server)
+        wait_for_window("it alone is awake", pids,
+                        lambda n: n["worker1"] <= DOZING and n["housekeeper"] >= AWAKE)
+
+
+def expired_keys_keep_the_log_awake():
+    with harness.Kvstash("--appendonly", "yes") as server:
+        pids = pids_of(server)
+        expire_for_a_minute(server)
+        expect_awake(pids, "worker1")
+
+
+def replication_keeps_its_timers():
+    with harness.Kvstash() as primary, harness.Kvstash() as replica:
+        pids = [pids_of(primary), pids_of(replica)]
+        wait_for_doze(pids[0])
+        assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+        harness.wait_for("the link", lambda: replica.info()["master_link_status"] == "up")
+        expect_awake(pids[0], "worker1")
+        primary.stop()
+        expect_awake(pids[1], "worker1")  # it tries to connect
+        assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        wait_for_doze(pids[1])
+
+
+def a_short_watchdog_timeout_prevents_it():
+    with harness.Kvstash() as server:
+        pids = pids_of(server)
+        wait_for_doze(pids)
+        assert server.command("CONFIG", "SET", "worker-timeout", 1900) == "OK"
+        expect_awake(pids, "master")
+
+
+def timeouts_and_save_points_pass():
+    with harness.Kvstash("--timeout", "6", "--save", "5 1") as server:
+        clients = [server.connect() for _ in range(50)]
+        assert server.command("SET", "a", 1) == "OK"
+        wait_for_doze(pids_of(server))
+        assert all(c.read_to_end() == b"" for c in clients)
+        harness.wait_for("the save", lambda: os.path.exists(os.path.join(server.dir, "dump.rdb")))
+
+
+def stops_and_deaths_are_noticed():
+    with harness.Kvstash() as server, server.connect() as c:
+        assert c.command("SET", "a", 1) == "OK"
+        pids = pids_of(server)
+        wait_for_doze(pids)
+        harness.stop_at_rest(pids["worker0"])  # the kernel gives it all new connections
+        assert server.command("GET", "a") == b"1"
+        os.kill(pids["worker0"], signal.SIGKILL)
+        assert c.command("INCR", "a") == 2
+        harness.wait_for("a successor", lambda: pids_of(server)["worker0"] != pids["worker0"])
+        wait_for_doze(pids_of(server))
+        server.kill_everything()
+        server.start()
+        assert server.command("GET", "a") == b"2"
+        wait_for_doze(pids_of(server))
+
+
+CASES = (a_request_wakes_each_process, replication_keeps_its_timers, stops_and_deaths_are_noticed,
+         each_process_dozes_beside_idle_clients, the_housekeeper_wakes_for_each_expiry,
+         expired_keys_keep_the_log_awake, a_short_watchdog_timeout_prevents_it,
+         timeouts_and_save_points_pass)
+
+
+def main():
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:  # the cases mostly sleep
+        for case, result in zip(CASES, [pool.submit(case) for case in CASES]):
+            result.result()
+            print(case.__name__, flush=True)
+
+
+harness.run(main)
