@@ -33,8 +33,9 @@ doze_start(struct control_sh *c)
     atomic_store(&doze_shared(c)->ended_ns, 0);
 }
 
-const struct part part_doze = {
-    .name = "doze", .shared = sizeof(struct doze_sh), .start = doze_start};
+const struct part part_doze = {.name = "doze",
+    .shared = sizeof(struct doze_sh),
+    .start = doze_start};
 
 bool
 doze_is_on(const struct control_sh *c)

@@ -53,7 +53,7 @@ class Counter:
         answers = range(self.asked + 1, self.asked + n + 1)
         self.expected += b"".join(b":%d\r\n" % i for i in answers)
         self.asked += n
-        with contextlib.suppress(ConnectionError):  # closed behind its last answer: hear() counts it
+        with contextlib.suppress(ConnectionError):  # closed after its last answer: hear() counts it
             self.sock.sendall(harness.encode("INCR", self.key) * n)
 
     def hear(self):

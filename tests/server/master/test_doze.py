@@ -59,7 +59,7 @@ def each_process_dozes_beside_idle_clients():
 
 
 def a_request_wakes_each_process():
-    """It is sent right after a process has woken, so that its timer cannot explain the next time."""
+    """It is sent right after a process has woken, so its timer cannot explain the next time."""
     with harness.Kvstash() as server, server.connect() as c:
         pids = pids_of(server)
 
