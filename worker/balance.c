@@ -51,7 +51,7 @@ balance_is_late(const struct worker *w, unsigned slot)
     return doze_heartbeat_age_ns(w->engine.region, slot, clock_ns()) > LATE_NS;
 }
 
-/* Is the worker in the middle of something long? Such a one also has few clients. The epoch rises at least every 50 ms. */
+/* Is the worker in the middle of something long? Such a one also has few clients. The epoch rises at least every 50 ms, except in a doze. */
 static bool
 is_busy(const struct worker *w, unsigned slot)
 {

@@ -174,6 +174,8 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     sealed_look();
     if (w->strays.n > 0)
         strays_look(w);
+    if (w->offloads || balance_is_to_rest(w)) /* it counts crons until its end */
+        doze_interrupt(w->heritage);
     if (w->offloads ? offload_is_over(w) : moves_are_over(w))
         stop_serving(w);
 }

@@ -23,6 +23,7 @@
 #include "runtime/connections/descriptors.h"
 #include "runtime/server/control.h"
 #include "runtime/server/loading.h"
+#include "runtime/server/doze.h"
 #include "runtime/server/process.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/shm_proc.h"
@@ -377,6 +378,7 @@ static void
 order_drain(struct children *c)
 {
     const char order = HERITAGE_ORDER_DRAIN;
+    doze_interrupt(c->heritage);
     for (unsigned i = 0; i < CHILDREN_MAX; i++) {
         if (!c->child[i].pid)
             continue;
@@ -387,6 +389,7 @@ order_drain(struct children *c)
         ssize_t n = write(c->child[i].orders, &order, 1);
         (void)n;
     }
+    process_wake_housekeeper(c->heritage->region); /* it reads orders only between two sleeps */
 }
 
 void

@@ -210,16 +210,15 @@ workers_vacant(const struct heritage *h)
 static int
 longest_wait(struct serve *s, bool had_event)
 {
-    if (!s->ready || s->ending.step == ENDING_HOLDS)
-        return QUICK_MS;
-    bool has_task = s->load.runs || s->reload_waits || s->ending.step != ENDING_NOT || s->upgrade.step != UPGRADE_NOT;
-    return tick_next(&s->tick, s->heritage, had_event || has_task);
+    bool has_task = !s->ready || s->load.runs || s->reload_waits || s->ending.step != ENDING_NOT || s->upgrade.step != UPGRADE_NOT;
+    int wait_ms = tick_next(&s->tick, s->heritage, had_event || has_task || watchdog_suspects_any(&s->children->watch));
+    return s->ready && s->ending.step != ENDING_HOLDS ? wait_ms : QUICK_MS;
 }
 
 const char *
 serve_run(struct serve *s)
 {
-    struct pollfd wait_for[OWN_FDS + HERITAGE_LISTENERS_MAX] = {{.fd = s->signals, .events = POLLIN},
+    struct pollfd wait_for[OWN_FDS + HERITAGE_LISTENERS_MAX + TICK_POLL_MAX] = {{.fd = s->signals, .events = POLLIN},
         {.fd = s->heritage->master_wake, .events = POLLIN}, {.fd = s->log_pipe, .events = POLLIN}, {.events = POLLIN}};
     for (int events = 0;;) {
         uint64_t count;
@@ -228,7 +227,9 @@ serve_run(struct serve *s)
         s->children->vacant += vacant_indexers(s->heritage) + vacant_loaders(s->heritage, control_of(s), s->load.runs);
         children_keep(s->children);
         wait_for[OWN_FDS - 1].fd = ports_are_full() ? -1 : vacant_poll();
-        events = poll(wait_for, OWN_FDS + ports_poll(wait_for + OWN_FDS), longest_wait(s, events != 0));
+        const int wait_ms = longest_wait(s, events != 0);
+        const unsigned fds = OWN_FDS + ports_poll(wait_for + OWN_FDS);
+        events = poll(wait_for, fds + tick_poll(&s->tick, s->heritage, wait_for + fds), wait_ms);
         ssize_t n = read(s->heritage->master_wake, &count, sizeof count);
         (void)n; /* the words tell what is asked for */
         log_take(s->log_pipe);

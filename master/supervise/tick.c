@@ -2,6 +2,7 @@
 #include "master/supervise/tick.h"
 
 #include "lib/base/clock.h"
+#include "lib/base/xassert.h"
 #include "runtime/server/control.h"
 #include "runtime/server/doze.h"
 #include "runtime/server/process.h"
@@ -64,4 +65,14 @@ tick_next(struct tick *t, const struct heritage *h, bool is_active)
     if (!t->dozes && now_ns - t->active_ns >= QUIET_NS)
         t->dozes = doze_begin(control);
     return t->dozes ? DOZE_MS : TICK_MS;
+}
+
+unsigned
+tick_poll(const struct tick *t, const struct heritage *h, struct pollfd *to)
+{
+    const unsigned n = t->dozes ? heritage_workers(h) * h->addresses : 0;
+    xassert(n <= TICK_POLL_MAX);
+    for (unsigned i = 0; i < n; i++)
+        to[i] = (struct pollfd){.fd = h->listener[i], .events = POLLIN};
+    return n;
 }

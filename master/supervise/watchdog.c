@@ -198,6 +198,15 @@ watchdog_look(struct watchdog *w, int64_t timeout_ms)
 }
 
 bool
+watchdog_suspects_any(const struct watchdog *w)
+{
+    for (unsigned s = 0; s < w->slots; s++)
+        if (w->slot[s].ran_ms >= 0 && in_the_way(w, s))
+            return true;
+    return false;
+}
+
+bool
 watchdog_orphan(struct watchdog *w, int64_t timeout_ms)
 {
     bool any = false;

@@ -34,6 +34,8 @@ struct watchdog {
 void watchdog_init(struct watchdog *w, const struct heritage *h, unsigned slots);
 /* A child to be killed, which made no progress for timeout_ms; 0: none. Call it several times a second. */
 pid_t watchdog_look(struct watchdog *w, int64_t timeout_ms);
+/* Is a child in the way that has made no progress for a quarter of the timeout? */
+bool watchdog_suspects_any(const struct watchdog *w);
 /* True if a slot has been waiting for an heir for so long that the standbys cannot be well. */
 bool watchdog_orphan(struct watchdog *w, int64_t timeout_ms);
 /* Lets the workers that are well accept for those whose loop stands still. */

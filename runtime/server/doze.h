@@ -1,10 +1,11 @@
 /* doze.h - the processes of an idle server wake less often.
  *
  * The master lets the server doze after two seconds without activity (master/supervise/tick.h).
- * Then each process wakes every DOZE_MS, and does the rounds of regular work that it has missed in
- * one batch, so background work keeps its pace. A process that reports activity wakes the master,
- * which wakes the others. A replicator with peers reports activity all the time: the timers of
- * replication and failover never change.
+ * Then the master, workers, housekeeper, persister and replicator wake every DOZE_MS. Workers and
+ * the housekeeper do the rounds of regular work that they have missed in one batch, so background
+ * work keeps its pace. A process that reports activity wakes the master, which wakes the others. A
+ * replicator with peers reports activity all the time, so the timers of replication and failover
+ * never change.
  *
  * Process: any. Locks: none. Crash: a process that dies before it has woken the master wakes it by
  * its death. A lost wake-up costs DOZE_MS.

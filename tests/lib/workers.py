@@ -1,11 +1,14 @@
 """The processes that serve clients, as tests find and end them: asked over a connection with one
 that lives."""
 import contextlib
+import ctypes
 import os
 import select
 import signal
 
 import harness
+
+PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH, PTRACE_O_TRACEEXIT = 0x4206, 0x4207, 17, 0x40
 
 
 def of(asker, worker):
@@ -84,3 +87,20 @@ def all_of(server):
         except OSError:
             pass
     return found
+
+
+@contextlib.contextmanager
+def hanging(pid):
+    """Stops it as if it hung in the kernel: its parent gets no signal, and if it is killed, it
+    stops again in its exit. It goes on, or ends, after the block."""
+    ptrace = ctypes.CDLL(None, use_errno=True).ptrace
+    ptrace.argtypes = [ctypes.c_long, ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p]
+    if ptrace(PTRACE_SEIZE, pid, None, PTRACE_O_TRACEEXIT) != 0:
+        raise harness.Skip("a process that hangs: ptrace: %s" % os.strerror(ctypes.get_errno()))
+    assert ptrace(PTRACE_INTERRUPT, pid, None, None) == 0
+    harness.wait_for("it stops", lambda: harness.state_of(pid) == "t")
+    try:
+        yield
+    finally:
+        harness.wait_for("it stands in its exit", lambda: harness.state_of(pid) == "t")
+        ptrace(PTRACE_DETACH, pid, None, None)

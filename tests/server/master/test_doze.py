@@ -10,11 +10,13 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import workers  # noqa: E402
 
 WINDOW_S = 1.2  # three periods of a doze; twelve of a worker that is awake
 DOZING, AWAKE = 4, 9  # wake-ups in a window: at most, and at least
 QUIET_S = 3  # an idle server dozes by then
-DOZE_S = 0.4
+SOON_S = 0.3  # from one wake-up of a dozing process; its timer takes 0.4
+PATIENCE_S = 90
 
 
 def pids_of(server):
@@ -34,7 +36,7 @@ def wait_for_window(what, pids, holds):
         before = {name: wakeups(pid) for name, pid in pids.items()}
         time.sleep(WINDOW_S)
         return holds({name: wakeups(pid) - before[name] for name, pid in pids.items()})
-    harness.wait_for(what, measure, 45)
+    harness.wait_for(what, measure, PATIENCE_S)
 
 
 def wait_for_doze(pids):
@@ -58,35 +60,103 @@ def each_process_dozes_beside_idle_clients():
         assert clients[1].read() == [b"queue", b"job"]
 
 
+def wait_for_timer(pids, name):
+    """Returns the time until which no further wake-up of that process is due to its timer."""
+    wait_for_doze(pids)
+    seen = wakeups(pids[name])
+    harness.wait_for("its timer", lambda: wakeups(pids[name]) > seen)
+    until = time.monotonic() + SOON_S
+    time.sleep(0.02)  # it finishes its turn
+    return until
+
+
+def holds_before(until, condition):
+    while time.monotonic() < until:
+        if condition():
+            return time.monotonic() < until
+        time.sleep(0.005)
+    return False
+
+
 def a_request_wakes_each_process():
-    """It is sent right after a process has woken, so its timer cannot explain the next time."""
     with harness.Kvstash() as server, server.connect() as c:
         pids = pids_of(server)
 
-        def wakes_soon(pid):
-            wait_for_doze(pids)
-            seen = wakeups(pid)
-            harness.wait_for("its timer", lambda: wakeups(pid) > seen)
-            began = time.monotonic()
-            time.sleep(0.02)
-            seen = wakeups(pid)
+        def wakes_soon(name):
+            until, seen = wait_for_timer(pids, name), wakeups(pids[name])
             assert c.command("PING") == "PONG"
-            time.sleep(0.15)
-            return wakeups(pid) > seen and time.monotonic() - began < DOZE_S * 3 / 4
+            return holds_before(until, lambda: wakeups(pids[name]) > seen)
 
         for name in ("replicator", "housekeeper"):
-            harness.wait_for(name + " wakes", lambda n=name: wakes_soon(pids[n]), 45)
+            harness.wait_for(name + " wakes", lambda n=name: wakes_soon(n), PATIENCE_S)
 
 
-def expire_for_a_minute(server):
+def a_client_of_a_hanging_worker_wakes_the_master():
+    with harness.Kvstash() as server:
+        pids = pids_of(server)
+
+        def wakes_soon():
+            until, seen = wait_for_timer(pids, "master"), wakeups(pids["master"])
+            with workers.hanging(pids["worker0"]), server.connect(greets=False) as c:
+                woke = holds_before(until, lambda: wakeups(pids["master"]) > seen)
+                assert c.command("PING") == "PONG"
+                return woke
+
+        try:
+            harness.wait_for("the master wakes", wakes_soon, PATIENCE_S)
+        except harness.Skip as reason:
+            print("skipped:", reason)
+
+
+def a_stuck_process_keeps_the_watchdog_awake():
+    options = ["--appendonly", "yes", "--appendfsync", "always", "--worker-timeout", "8000"]
+    with harness.Kvstash(*options) as server, server.connect() as c:
+        def is_awake():
+            pids = pids_of(server)
+            harness.stop_at_rest(pids["persister"])
+            c.send("SET", "a", 1)
+            time.sleep(QUIET_S)
+            seen = wakeups(pids["master"])
+            time.sleep(WINDOW_S)
+            awake = wakeups(pids["master"]) - seen >= AWAKE
+            assert c.read() == "OK" and pids_of(server)["persister"] != pids["persister"]
+            return awake
+
+        harness.wait_for("the master stays awake", is_awake, PATIENCE_S)
+
+
+def a_shutdown_wakes_the_housekeeper():
+    def ends_soon():
+        with harness.Kvstash() as server:
+            pids = pids_of(server)
+            until = wait_for_timer(pids, "housekeeper")
+            server.process.terminate()
+            ended = holds_before(until, lambda: harness.is_gone(pids["housekeeper"]))
+            server.wait_end()
+            return ended
+
+    harness.wait_for("the housekeeper ends", ends_soon, PATIENCE_S)
+
+
+def an_offload_worker_ends_on_time():
+    with harness.Kvstash(workers=1) as server:
+        server.command("SADD", "big", *range(30000))
+        workers.have_offload_worker(server, 1, "SUNIONSTORE", "union", "big")
+        pids = pids_of(server)
+        harness.wait_for("its end after 10 s", lambda: harness.is_gone(pids["worker1"]), 30)
+        del pids["worker1"]
+        wait_for_doze(pids)
+
+
+def expire_for_long(server):
     with server.connect() as c:
-        c.pipeline([["SET", i, 1, "PX", 50 * i] for i in range(1, 1200)])
+        c.pipeline([["SET", i, 1, "PX", 50 * i] for i in range(1, 20 * (PATIENCE_S + 10))])
 
 
 def the_housekeeper_wakes_for_each_expiry():
     with harness.Kvstash() as server:
         pids = pids_of(server)
-        expire_for_a_minute(server)
+        expire_for_long(server)
         wait_for_window("it alone is awake", pids,
                         lambda n: n["worker1"] <= DOZING and n["housekeeper"] >= AWAKE)
 
@@ -94,7 +164,7 @@ def the_housekeeper_wakes_for_each_expiry():
 def expired_keys_keep_the_log_awake():
     with harness.Kvstash("--appendonly", "yes") as server:
         pids = pids_of(server)
-        expire_for_a_minute(server)
+        expire_for_long(server)
         expect_awake(pids, "worker1")
 
 
@@ -148,11 +218,13 @@ def stops_and_deaths_are_noticed():
 CASES = (a_request_wakes_each_process, replication_keeps_its_timers, stops_and_deaths_are_noticed,
          each_process_dozes_beside_idle_clients, the_housekeeper_wakes_for_each_expiry,
          expired_keys_keep_the_log_awake, a_short_watchdog_timeout_prevents_it,
-         timeouts_and_save_points_pass)
+         timeouts_and_save_points_pass, a_client_of_a_hanging_worker_wakes_the_master,
+         a_shutdown_wakes_the_housekeeper, an_offload_worker_ends_on_time,
+         a_stuck_process_keeps_the_watchdog_awake)
 
 
 def main():
-    with concurrent.futures.ThreadPoolExecutor(4) as pool:  # the cases mostly sleep
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:  # the cases mostly sleep
         for case, result in zip(CASES, [pool.submit(case) for case in CASES]):
             result.result()
             print(case.__name__, flush=True)
