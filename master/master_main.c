@@ -17,6 +17,7 @@
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "lib/base/build_id.h"
@@ -552,7 +553,8 @@ open_channels(void)
 {
     int channel[2];
     heritage.master_wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (heritage.master_wake < 0 || pipe2(channel, O_CLOEXEC | O_NONBLOCK) != 0)
+    heritage.doze_timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (heritage.master_wake < 0 || heritage.doze_timer < 0 || pipe2(channel, O_CLOEXEC | O_NONBLOCK) != 0)
         refuse("out of file descriptors: raise the limit (ulimit -n)");
     fcntl(channel[1], F_SETPIPE_SZ, LOG_PIPE_BYTES); /* if it may: what does not fit is dropped */
     heritage.log_pipe = channel[1];

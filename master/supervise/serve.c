@@ -36,7 +36,7 @@
 #include "shm/shm_proc.h"
 #include "shm/shm_upgrade.h"
 
-#define OWN_FDS 4             /* polled beside listeners */
+#define OWN_FDS 5             /* polled beside listeners */
 #define QUICK_MS 1            /* until all are up */
 #define PATIENCE_NS 5000000000LL /* with persisters that end before they serve, at the start */
 #define LOOK_NS 1000000000LL  /* how often the region's file is looked at */
@@ -218,8 +218,9 @@ longest_wait(struct serve *s, bool had_event)
 const char *
 serve_run(struct serve *s)
 {
-    struct pollfd wait_for[OWN_FDS + HERITAGE_LISTENERS_MAX + TICK_POLL_MAX] = {{.fd = s->signals, .events = POLLIN},
-        {.fd = s->heritage->master_wake, .events = POLLIN}, {.fd = s->log_pipe, .events = POLLIN}, {.events = POLLIN}};
+    struct pollfd wait_for[OWN_FDS + HERITAGE_LISTENERS_MAX] = {{.fd = s->signals, .events = POLLIN},
+        {.fd = s->heritage->master_wake, .events = POLLIN}, {.fd = s->log_pipe, .events = POLLIN},
+        {.fd = s->heritage->doze_timer, .events = POLLIN}, {.events = POLLIN}};
     for (int events = 0;;) {
         uint64_t count;
         s->children->vacant = s->ready || s->load.runs ? vacant_look(s->heritage, control_of(s)) : workers_vacant(s->heritage);
@@ -227,9 +228,7 @@ serve_run(struct serve *s)
         s->children->vacant += vacant_indexers(s->heritage) + vacant_loaders(s->heritage, control_of(s), s->load.runs);
         children_keep(s->children);
         wait_for[OWN_FDS - 1].fd = ports_are_full() ? -1 : vacant_poll();
-        const int wait_ms = longest_wait(s, events != 0);
-        const unsigned fds = OWN_FDS + ports_poll(wait_for + OWN_FDS);
-        events = poll(wait_for, fds + tick_poll(&s->tick, s->heritage, wait_for + fds), wait_ms);
+        events = poll(wait_for, OWN_FDS + ports_poll(wait_for + OWN_FDS), longest_wait(s, events != 0));
         ssize_t n = read(s->heritage->master_wake, &count, sizeof count);
         (void)n; /* the words tell what is asked for */
         log_take(s->log_pipe);

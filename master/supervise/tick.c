@@ -1,15 +1,15 @@
 /* tick.c - see tick.h. */
 #include "master/supervise/tick.h"
 
+#include <unistd.h>
+
 #include "lib/base/clock.h"
-#include "lib/base/xassert.h"
 #include "runtime/server/control.h"
 #include "runtime/server/doze.h"
 #include "runtime/server/process.h"
 #include "shm/alloc/shm_epoch.h"
 #include "shm/shm_proc.h"
 
-#define TICK_MS 50
 #define MS INT64_C(1000000)
 #define QUIET_NS (2000 * MS) /* INFO's rates, over 1.6 s, are 0 by then */
 /* The watchdog must not take a doze for a stall. It suspects one after a quarter of its timeout. */
@@ -45,34 +45,15 @@ tick_next(struct tick *t, const struct heritage *h, bool is_active)
 {
     struct control_sh *control = h->region->shared;
     const int64_t now_ns = clock_ns();
+    uint64_t firings;
     if (is_active || is_any_at_work(h) ||
         config_value(&control->config.live, PARAM_WORKER_TIMEOUT) < TIMEOUT_MIN_MS)
         doze_interrupt(h);
-    if (doze_take_activity(control, now_ns)) {
-        /* The children get a tick, as their timers would have: the first request has the cores to
-         * itself, and a housekeeper that was about to sleep is asleep when the wake-up comes. */
-        if (t->dozes)
-            t->wake_ns = now_ns + TICK_MS * MS;
-        t->dozes = false;
-        t->active_ns = now_ns;
-    }
-    if (t->wake_ns != 0 && now_ns >= t->wake_ns) {
-        t->wake_ns = 0;
+    if (doze_take_activity(control, now_ns))
+        *t = (struct tick){.active_ns = now_ns};
+    if (read(h->doze_timer, &firings, sizeof firings) > 0)
         wake_children(h);
-    }
-    if (t->wake_ns != 0)
-        return (int)((t->wake_ns - now_ns + MS - 1) / MS);
     if (!t->dozes && now_ns - t->active_ns >= QUIET_NS)
         t->dozes = doze_begin(control);
-    return t->dozes ? DOZE_MS : TICK_MS;
-}
-
-unsigned
-tick_poll(const struct tick *t, const struct heritage *h, struct pollfd *to)
-{
-    const unsigned n = t->dozes ? heritage_workers(h) * h->addresses : 0;
-    xassert(n <= TICK_POLL_MAX);
-    for (unsigned i = 0; i < n; i++)
-        to[i] = (struct pollfd){.fd = h->listener[i], .events = POLLIN};
-    return n;
+    return t->dozes ? (int)(doze_sleep_ns(now_ns - DOZE_TICK_MS * MS) / MS) + 1 : DOZE_TICK_MS;
 }

@@ -1,14 +1,16 @@
 /* doze.c - see doze.h. */
 #include "runtime/server/doze.h"
 
-#include <sys/eventfd.h>
 #include <sys/param.h>
+#include <sys/timerfd.h>
 
+#include "lib/base/clock.h"
 #include "runtime/server/control.h"
 
 #define CRON_S (DOZE_CRON_MS / 1000.)
 #define DOZE_S (DOZE_MS / 1000.)
-#define LONGER_NS ((DOZE_MS - DOZE_CRON_MS) * INT64_C(1000000))
+#define MS INT64_C(1000000)
+#define OVERDUE_NS ((DOZE_MS + DOZE_TICK_MS / 2) * MS) /* before the look of the master */
 
 enum doze_state { DOZE_ACTIVE, DOZE_QUIET, DOZE_ON };
 
@@ -52,9 +54,16 @@ doze_is_interrupted(const struct control_sh *c)
 void
 doze_interrupt(const struct heritage *h)
 {
+    static const struct itimerspec tick = {.it_value.tv_nsec = DOZE_TICK_MS * MS};
     const struct control_sh *c = h->region->shared;
     if (!doze_is_interrupted(c) && atomic_exchange(&doze_shared(c)->state, DOZE_ACTIVE) == DOZE_ON)
-        eventfd_write(h->master_wake, 1);
+        timerfd_settime(h->doze_timer, 0, &tick, NULL);
+}
+
+int64_t
+doze_sleep_ns(int64_t from_ns)
+{
+    return DOZE_MS * MS - from_ns % (DOZE_MS * MS);
 }
 
 void
@@ -77,8 +86,7 @@ doze_pace_cron(const struct control_sh *c, struct ev_loop *loop, ev_timer *cron)
     const bool dozes = doze_is_on(c);
     if (dozes == is_slow(cron))
         return;
-    /* The next period counts from the last firing, so no heartbeat gets older than DOZE_MS. */
-    const ev_tstamp after = dozes ? ev_timer_remaining(loop, cron) + DOZE_S - CRON_S : 0.;
+    const ev_tstamp after = dozes ? (double)doze_sleep_ns(clock_ns()) / 1e9 : 0.;
     ev_timer_stop(loop, cron);
     ev_timer_set(cron, after, dozes ? DOZE_S : CRON_S);
     ev_timer_start(loop, cron);
@@ -93,9 +101,9 @@ doze_rounds(const struct control_sh *c, const ev_timer *cron)
 int64_t
 doze_heartbeat_age_ns(const struct shm_region *r, unsigned slot, int64_t now_ns)
 {
-    const int64_t beat_ns = (int64_t)atomic_load(&r->slots[slot].heartbeat_ns);
-    const int64_t ended_ns = atomic_load(&doze_shared(r->shared)->ended_ns);
-    return now_ns - MAX(beat_ns, MIN(beat_ns + LONGER_NS, ended_ns));
+    const int64_t age_ns = now_ns - (int64_t)atomic_load(&r->slots[slot].heartbeat_ns);
+    const int64_t awake_ns = now_ns - MIN(atomic_load(&doze_shared(r->shared)->ended_ns), now_ns);
+    return age_ns >= OVERDUE_NS ? age_ns : MIN(age_ns, awake_ns);
 }
 
 bool

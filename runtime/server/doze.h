@@ -1,14 +1,18 @@
 /* doze.h - the processes of an idle server wake less often.
  *
  * The master lets the server doze after two seconds without activity (master/supervise/tick.h).
- * Then the master, workers, housekeeper, persister and replicator wake every DOZE_MS. Workers and
- * the housekeeper do the rounds of regular work that they have missed in one batch, so background
- * work keeps its pace. A process that reports activity wakes the master, which wakes the others. A
- * replicator with peers reports activity all the time, so the timers of replication and failover
+ * Then workers, housekeeper, persister and replicator wake only at the multiples of DOZE_MS on the
+ * monotonic clock. The master looks one tick after them, so from the second period on it finds a
+ * stall as soon as when the server is awake. Workers and the housekeeper do the rounds of regular
+ * work that they have missed in one batch, so background work keeps its pace.
+ *
+ * A process that reports activity sets a timer, which wakes the master a tick later; the master
+ * wakes the others. Their usual timers would be no sooner, and the request has the cores to itself.
+ * A replicator with peers reports activity all the time, so the timers of replication and failover
  * never change.
  *
- * Process: any. Locks: none. Crash: a process that dies before it has woken the master wakes it by
- * its death. A lost wake-up costs DOZE_MS.
+ * Process: any. Locks: none. Crash: if a process dies before it has set that timer, the others
+ * wake up to DOZE_MS later.
  */
 #ifndef KVSTASH_SERVER_DOZE_H
 #define KVSTASH_SERVER_DOZE_H
@@ -19,6 +23,7 @@
 
 #include "runtime/server/heritage.h"
 
+#define DOZE_TICK_MS 50  /* the period of the master while the server is awake */
 #define DOZE_CRON_MS 100 /* the period of an event loop's regular work while the server is awake */
 #define DOZE_ROUNDS 4    /* of that work in one batch */
 /* A start allows half a second between a server's last heartbeat and its death (boot.c). */
@@ -33,6 +38,9 @@ void doze_interrupt(const struct heritage *h);
 /* Has a process reported activity since the master's last look? */
 bool doze_is_interrupted(const struct control_sh *c);
 
+/* Nanoseconds from a time of the monotonic clock to the next multiple of DOZE_MS. */
+int64_t doze_sleep_ns(int64_t from_ns);
+
 /* Starts the timer of a loop's regular work. */
 void doze_start_cron(struct ev_loop *loop, ev_timer *cron,
     void (*callback)(struct ev_loop *loop, ev_timer *cron, int events));
@@ -41,7 +49,7 @@ void doze_pace_cron(const struct control_sh *c, struct ev_loop *loop, ev_timer *
 /* How many rounds of regular work are due when that timer fires: 1, or DOZE_ROUNDS. */
 unsigned doze_rounds(const struct control_sh *c, const ev_timer *cron);
 
-/* The age of a slot's heartbeat, without the time by which a doze has lengthened its period. */
+/* The age of a slot's heartbeat. The time of a doze counts only if the beat is overdue. */
 int64_t doze_heartbeat_age_ns(const struct shm_region *r, unsigned slot, int64_t now_ns);
 
 /* ---- the master ---- */

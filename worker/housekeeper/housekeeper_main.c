@@ -282,25 +282,26 @@ reserve_turn(struct housekeeper *k)
     k->pool.ahead_bytes = for_region - AHEAD_CUSHIONS * reserve_cushion(k->engine.control);
 }
 
-/* How many idle sleeps it may take in one. It wakes before the next key expires. */
+/* In a doze it wakes with the other processes, or when the next key expires. */
 static long
-batch_turns(const struct housekeeper *k)
+rest_ns(const struct housekeeper *k)
 {
     if (!doze_is_on(k->engine.control))
-        return 1;
+        return idle_sleep_ns(k);
     const int64_t now_ms = clock_wall_ms();
-    const int64_t free_ms = MIN(MAX(expire_next_ms(&k->engine), now_ms) - now_ms, DOZE_MS);
-    return MAX(1, MIN(free_ms * 1000000 / idle_sleep_ns(k), DOZE_TURNS));
+    const int64_t due_ms = MIN(MAX(expire_next_ms(&k->engine), now_ms) - now_ms, DOZE_MS) + 1;
+    return MAX(idle_sleep_ns(k), MIN(due_ms * 1000000, doze_sleep_ns(clock_ns())));
 }
 
+/* Before a long sleep it does the turns that short ones would have allowed. */
 static void
 rest(struct housekeeper *k, uint64_t wanted)
 {
-    const long turns = batch_turns(k);
-    if (++k->batched < turns)
+    const long ns = rest_ns(k);
+    if (++k->batched < MIN(howmany(ns, idle_sleep_ns(k)), DOZE_TURNS))
         return;
     k->batched = 0;
-    sleep_ns(k->engine.region, wanted, turns * idle_sleep_ns(k));
+    sleep_ns(k->engine.region, wanted, ns);
 }
 
 static void

@@ -91,19 +91,20 @@ def a_request_wakes_each_process():
             harness.wait_for(name + " wakes", lambda n=name: wakes_soon(n), PATIENCE_S)
 
 
-def a_client_of_a_hanging_worker_wakes_the_master():
+def a_hanging_worker_is_noticed_at_its_next_beat():
+    """It hangs just before its timer fires, and the master gets no signal."""
     with harness.Kvstash() as server:
         pids = pids_of(server)
 
-        def wakes_soon():
-            until, seen = wait_for_timer(pids, "master"), wakeups(pids["master"])
+        def is_noticed():
+            beat = wait_for_timer(pids, "worker0") - SOON_S
+            time.sleep(max(0, beat + SOON_S - time.monotonic()))
             with workers.hanging(pids["worker0"]), server.connect(greets=False) as c:
-                woke = holds_before(until, lambda: wakeups(pids["master"]) > seen)
                 assert c.command("PING") == "PONG"
-                return woke
+                return time.monotonic() - beat < 0.55
 
         try:
-            harness.wait_for("the master wakes", wakes_soon, PATIENCE_S)
+            harness.wait_for("another worker accepts", is_noticed, PATIENCE_S)
         except harness.Skip as reason:
             print("skipped:", reason)
 
@@ -218,7 +219,7 @@ def stops_and_deaths_are_noticed():
 CASES = (a_request_wakes_each_process, replication_keeps_its_timers, stops_and_deaths_are_noticed,
          each_process_dozes_beside_idle_clients, the_housekeeper_wakes_for_each_expiry,
          expired_keys_keep_the_log_awake, a_short_watchdog_timeout_prevents_it,
-         timeouts_and_save_points_pass, a_client_of_a_hanging_worker_wakes_the_master,
+         timeouts_and_save_points_pass, a_hanging_worker_is_noticed_at_its_next_beat,
          a_shutdown_wakes_the_housekeeper, an_offload_worker_ends_on_time,
          a_stuck_process_keeps_the_watchdog_awake)
 
