@@ -42,9 +42,9 @@ struct heritage {
     int wake
         [SHM_SLOTS_MAX]; /* eventfd of each slot: written by who wants its owner to look at `wanted` */
     int master_wake; /* eventfd: written by who wants the master to look at what it is asked for */
-    int doze_timer;  /* timerfd on which the master waits: set by the process that ends a doze (doze.h) */
-    int log_pipe;    /* where a child's log records go */
-    int orders; /* this child's end of its channel to the master: bytes are orders, end of file is
+    int doze_timer; /* timerfd on which the master waits: set by the process that ends a doze (doze.h) */
+    int log_pipe; /* where a child's log records go */
+    int orders;   /* this child's end of its channel to the master: bytes are orders, end of file is
                                   the master's death */
     struct report *report; /* what this child tells the master of itself */
     pid_t master;
