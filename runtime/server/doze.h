@@ -2,9 +2,10 @@
  *
  * The master lets the server doze after two seconds without activity (master/supervise/tick.h).
  * Then workers, housekeeper, persister and replicator wake only at the multiples of DOZE_MS on the
- * monotonic clock. The master looks one tick after them, so from the second period on it finds a
- * stall as soon as when the server is awake. Workers and the housekeeper do the rounds of regular
- * work that they have missed in one batch, so background work keeps its pace.
+ * monotonic clock. The master looks one tick after them, so it finds a stall as soon as when the
+ * server is awake; only in a doze's first period it may take one period more. Workers and the
+ * housekeeper do the rounds of regular work that they have missed in one batch, so background work
+ * keeps the pace of the default `hz`.
  *
  * A process that reports activity sets a timer, which wakes the master a tick later; the master
  * wakes the others. Their usual timers would be no sooner, and the request has the cores to itself.

@@ -20,7 +20,7 @@ NUMBERS = {  # otherwise of x86-64
     "sched_yield": 124 if ARM64 else 24,
     "io_uring_setup": 425,
     "futex_waitv": 449,
-    "timerfd_create": 85 if ARM64 else 283,
+    "faccessat2": 439,
     "seccomp": 277 if ARM64 else 317,
 }
 PR_SET_NO_NEW_PRIVS, PR_SET_SECCOMP, SECCOMP_MODE_FILTER = 38, 22, 2

@@ -99,8 +99,11 @@ def a_hanging_worker_is_noticed_at_its_next_beat():
         def is_noticed():
             beat = wait_for_timer(pids, "worker0") - SOON_S
             time.sleep(max(0, beat + SOON_S - time.monotonic()))
-            with workers.hanging(pids["worker0"]), server.connect(greets=False) as c:
-                assert c.command("PING") == "PONG"
+            with workers.hanging(pids["worker0"]):
+                if not harness.is_in_wait(pids["worker0"]):  # too late: it may hold a lock
+                    return False
+                with server.connect(greets=False) as c:
+                    assert c.command("PING") == "PONG"
                 return time.monotonic() - beat < 0.55
 
         try:

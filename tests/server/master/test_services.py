@@ -44,7 +44,7 @@ def luxuries_that_are_refused():
 def necessities_that_kill():
     """Without the persister there is no server: it says so and ends, in bounded time."""
     crashes.expect("Bad system call", times=30)
-    with filtered(filters.KILL, "timerfd_create"):
+    with filtered(filters.KILL, "faccessat2"):  # only the persister calls it
         server = harness.Kvstash()
         server.port = harness.free_port()
         done = subprocess.run(
