@@ -13,7 +13,6 @@
 struct aof;
 struct feed;
 struct reread;
-struct seen_watch;
 
 struct persister {
     const struct heritage *heritage;
@@ -29,7 +28,6 @@ struct persister {
     int memory;                 /* the file of that copy, if it can lie nowhere else; -1: it lies in the data directory */
     bool copies;                /* a full copy for followers is being made, and has its cut (copies.c) */
     struct reread *reread;
-    struct seen_watch *watch;
     struct snapshot *snapshot;
     struct saves saves;
     bool draining;              /* the master has ordered the end */

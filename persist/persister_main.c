@@ -27,7 +27,6 @@
 #include "persist/reread.h"
 #include "persist/seen_watch.h"
 #include "runtime/memory/reserve.h"
-#include "runtime/server/doze.h"
 #include "runtime/server/process.h"
 #include "runtime/server/report.h"
 #include "runtime/server/usage.h"
@@ -38,6 +37,7 @@
 #include "shm/tx/shm_recover.h"
 #include "shm/log/shm_ring_back.h"
 
+#define CRON_S 0.1
 #define DRAIN_S 0.002             /* from one look at who else is there to the next, at the end */
 #define USAGE_CRONS 5            /* crons from one look at processor time and memory to the next */
 #define SOON_S 0.001              /* to the next turn, if something is under way */
@@ -143,7 +143,6 @@ on_before_wait(struct ev_loop *loop, ev_prepare *w, int events)
         ev_timer_set(&p->again, SOON_S, 0.);
         ev_timer_start(loop, &p->again);
     }
-    doze_pace_cron(p->engine.control, loop, &p->cron);
     engine_publish(&p->engine);
     shm_epoch_leave(p->engine.region, p->engine.slot);
 }
@@ -174,7 +173,6 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
         usage_publish(&p->engine);
     shm_ring_back_rest(&p->engine.tx, clock_ns());
     saves_look(&p->saves);
-    seen_watch_start_look(p->watch);
 }
 
 /* Its being started is what wakes the loop. */
@@ -247,13 +245,14 @@ start_watchers(struct persister *p)
     ev_set_userdata(p->loop, p);
     ev_prepare_init(&p->before_wait, on_before_wait);
     ev_check_init(&p->after_wait, on_after_wait);
+    ev_timer_init(&p->cron, on_cron, CRON_S, CRON_S);
     ev_timer_init(&p->again, on_again, SOON_S, 0.);
     ev_timer_init(&p->drain, on_draining, 0., DRAIN_S);
     ev_io_init(&p->orders, on_orders, p->heritage->orders, EV_READ);
     ev_io_init(&p->wake, on_wake, p->heritage->wake[p->engine.slot], EV_READ);
     ev_prepare_start(p->loop, &p->before_wait);
     ev_check_start(p->loop, &p->after_wait);
-    doze_start_cron(p->loop, &p->cron, on_cron);
+    ev_timer_start(p->loop, &p->cron);
     ev_io_start(p->loop, &p->orders);
     ev_io_start(p->loop, &p->wake);
 }
@@ -297,13 +296,13 @@ persister_main(const struct heritage *h, unsigned slot)
     copies_open(&p);
     p.aof = aof_open(&p);
     p.reread = reread_open(&p);
-    p.watch = seen_watch_open(&p);
-    if (!p.aof || !p.reread || !p.watch)
+    struct seen_watch *watch = seen_watch_open(&p);
+    if (!p.aof || !p.reread || !watch)
         give_up(&p, "start", "its threads");
     atomic_store(&p.shared->trouble_since_ns, 0);
     process_up(h, slot);
     ev_run(p.loop, 0);
-    seen_watch_close(p.watch);
+    seen_watch_close(watch);
     reread_close(p.reread);
     aof_close(p.aof);
     feed_close(p.feed);

@@ -14,10 +14,13 @@
 #include "persist/seen.h"
 #include "persist/survey.h"
 
+#define LOOK_S 0.1
+
 struct seen_watch {
     struct file_job job;
     struct persister *p;
     struct file_thread *thread;
+    ev_timer timer;
     ev_io looked;
     char name[PARAM_TEXT_MAX];
     uint64_t logged; /* the fingerprint of the last file that the log has named */
@@ -95,9 +98,12 @@ seen_watch_note(struct file_job *job)
     log_other_file(w, s);
 }
 
-void
-seen_watch_start_look(struct seen_watch *w)
+static void
+seen_watch_on_timer(struct ev_loop *loop, ev_timer *timer, int events)
 {
+    struct seen_watch *w = timer->data;
+    (void)loop;
+    (void)events;
     if (file_thread_jobs(w->thread) == 0)
         file_thread_add(w->thread, &w->job);
 }
@@ -126,16 +132,19 @@ seen_watch_open(struct persister *p)
     w->p = p;
     w->logged = s->arrived != 0 ? s->arrived : s->outdated;
     snprintf(w->name, sizeof w->name, "%.*s", (int)sizeof s->name, s->name);
+    ev_timer_init(&w->timer, seen_watch_on_timer, 0., LOOK_S);
     ev_io_init(&w->looked, seen_watch_on_looked, file_thread_event(w->thread), EV_READ);
+    w->timer.data = w;
     w->looked.data = w->thread;
+    ev_timer_start(p->loop, &w->timer);
     ev_io_start(p->loop, &w->looked);
-    seen_watch_start_look(w);
     return w;
 }
 
 void
 seen_watch_close(struct seen_watch *w)
 {
+    ev_timer_stop(w->p->loop, &w->timer);
     ev_io_stop(w->p->loop, &w->looked);
     file_thread_stop(w->thread);
     free(w);

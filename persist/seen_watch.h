@@ -11,10 +11,8 @@
 struct persister;
 struct seen_watch;
 
-/* Starts the first look; results arrive on p's loop. NULL with errno: no memory or no thread. */
+/* Begins to look ten times a second, on p's loop. NULL with errno: no memory or no thread. */
 struct seen_watch *seen_watch_open(struct persister *p);
-/* Regular work: starts the next look, unless one is still under way. */
-void seen_watch_start_look(struct seen_watch *w);
 void seen_watch_close(struct seen_watch *w);
 
 #endif

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A server that dies may have put files into the directory so long after its last sign of life: its processes give one every 400 ms or sooner (doze.h). */
+/* A server that dies may have put files into the directory so long after its last sign of life: its processes give one ten times a second. */
 #define LATE_NS 500000000LL
 
 /* ---- whose a region is ------------------------------------------------------------------------------------------------------ */

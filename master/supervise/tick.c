@@ -15,7 +15,7 @@
 /* The watchdog must not take a doze for a stall. It suspects one after a quarter of its timeout. */
 #define TIMEOUT_MIN_MS (5 * DOZE_MS)
 
-/* Is a child in the middle of a turn, or does a slot wait for a successor? */
+/* Is a worker in the middle of a turn, or does a slot wait for a successor? */
 static bool
 is_any_at_work(const struct heritage *h)
 {
@@ -24,8 +24,9 @@ is_any_at_work(const struct heritage *h)
         const uint32_t state = atomic_load(&r->slots[slot].state);
         if (state == SHM_PROC_VACANT)
             continue;
-        if (state != SHM_PROC_UP || shm_proc_is_dead(r, slot) ||
-            atomic_load(&r->slots[slot].epoch) != SHM_EPOCH_QUIESCENT)
+        if (state != SHM_PROC_UP || shm_proc_is_dead(r, slot))
+            return true;
+        if (slot < heritage_workers(h) && atomic_load(&r->slots[slot].epoch) != SHM_EPOCH_QUIESCENT)
             return true;
     }
     return false;

@@ -1,16 +1,19 @@
 /* doze.h - the processes of an idle server wake less often.
  *
  * The master lets the server doze after two seconds without activity (master/supervise/tick.h).
- * Then workers, housekeeper, persister and replicator wake only at the multiples of DOZE_MS on the
- * monotonic clock. The master looks one tick after them, so it finds a stall as soon as when the
- * server is awake; only in a doze's first period it may take one period more. Workers and the
- * housekeeper do the rounds of regular work that they have missed in one batch, so background work
- * keeps the pace of the default `hz`.
+ * Then workers, housekeeper and replicator wake only at the multiples of DOZE_MS on the monotonic
+ * clock. The master looks one tick after them, so it finds a stall as soon as when the server is
+ * awake; only in a doze's first period it may take one period more. Workers and the housekeeper do
+ * the rounds of regular work that they have missed in one batch, so background work keeps the pace
+ * of the default `hz`.
  *
  * A process that reports activity sets a timer, which wakes the master a tick later; the master
  * wakes the others. Their usual timers would be no sooner, and the request has the cores to itself.
  * A replicator with peers reports activity all the time, so the timers of replication and failover
  * never change.
+ *
+ * The persister does not doze. A start after a kill could take a snapshot file that the persister
+ * has not seen yet for a backup to restore (persist/seen.h), so its looks must not get rarer.
  *
  * Process: any. Locks: none. Crash: if a process dies before it has set that timer, the others
  * wake up to DOZE_MS later.
@@ -27,7 +30,6 @@
 #define DOZE_TICK_MS 50  /* the period of the master while the server is awake */
 #define DOZE_CRON_MS 100 /* the period of an event loop's regular work while the server is awake */
 #define DOZE_ROUNDS 4    /* of that work in one batch */
-/* A start allows half a second between a server's last heartbeat and its death (boot.c). */
 #define DOZE_MS (DOZE_ROUNDS * DOZE_CRON_MS)
 
 struct control_sh;

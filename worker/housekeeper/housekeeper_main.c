@@ -47,7 +47,6 @@
 #include "shm/alloc/shm_mixed.h"
 #include "shm/index/shm_observe.h"
 #include "shm/alloc/shm_reclaim.h"
-#include "shm/log/shm_ring.h"
 #include "shm/log/shm_ring_back.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/alloc/shm_trim.h"
@@ -68,7 +67,6 @@
 #define DOZE_TURNS 8            /* in one batch, at most */
 
 struct housekeeper {
-    const struct heritage *heritage;
     struct engine engine;
     struct pool pool;
     struct expire_sweep sweep;
@@ -351,8 +349,6 @@ turn(struct housekeeper *k)
         cold_collect(&k->engine);
         cold_share_log(&k->engine);
     }
-    if (shm_ring_logging(r) && shm_ring_filled(&r->rings[k->engine.slot]) > 0)
-        doze_interrupt(k->heritage); /* the persister finds these records by its timer */
     if (!hungry && busy)
         sleep_ns(r, wanted, BUSY_SLEEP_NS);
     else if (!hungry)
@@ -365,7 +361,6 @@ housekeeper_main(const struct heritage *h, unsigned slot)
     static struct housekeeper k; /* the process's only one; too large for the stack */
     if (!process_take(h, slot))
         return false;
-    k.heritage = h;
     if (!engine_open(&k.engine, h->region, slot))
         never_reached("out of memory for the command context of a new process");
     k.engine.tx.gate = SHM_TX_TURNS_BACK; /* who closed the gate may wait for memory */

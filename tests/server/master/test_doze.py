@@ -49,13 +49,14 @@ def expect_awake(pids, name):
     wait_for_window(name + " is awake", pids, lambda n: n[name] >= AWAKE)
 
 
-def each_process_dozes_beside_idle_clients():
+def it_dozes_beside_idle_clients():
     with harness.Kvstash("--appendonly", "yes") as server:
         pids, clients = pids_of(server), server.connect_all()
         clients[0].command("SET", "session", 1, "EX", 3600)
         clients[1].send("BLPOP", "queue", 0)
-        most = {"persister": 2 * DOZING, "housekeeper": 2 * DOZING}  # the file watch; a trim
-        wait_for_window("all doze", pids, lambda n: all(n[k] <= most.get(k, DOZING) for k in n))
+        # The housekeeper also trims spans once a second. The persister must go on watching files.
+        wait_for_window("the others doze", pids, lambda n: n.pop("persister") >= AWAKE and
+                        n.pop("housekeeper") <= 2 * DOZING and max(n.values()) <= DOZING)
         assert clients[0].command("RPUSH", "queue", "job") == 1
         assert clients[1].read() == [b"queue", b"job"]
 
@@ -152,24 +153,12 @@ def an_offload_worker_ends_on_time():
         wait_for_doze(pids)
 
 
-def expire_for_long(server):
-    with server.connect() as c:
-        c.pipeline([["SET", i, 1, "PX", 50 * i] for i in range(1, 20 * (PATIENCE_S + 10))])
-
-
 def the_housekeeper_wakes_for_each_expiry():
-    with harness.Kvstash() as server:
+    with harness.Kvstash("--appendonly", "yes") as server, server.connect() as c:
         pids = pids_of(server)
-        expire_for_long(server)
-        wait_for_window("it alone is awake", pids,
+        c.pipeline([["SET", i, 1, "PX", 50 * i] for i in range(1, 20 * (PATIENCE_S + 10))])
+        wait_for_window("it is awake in a doze", pids,
                         lambda n: n["worker1"] <= DOZING and n["housekeeper"] >= AWAKE)
-
-
-def expired_keys_keep_the_log_awake():
-    with harness.Kvstash("--appendonly", "yes") as server:
-        pids = pids_of(server)
-        expire_for_long(server)
-        expect_awake(pids, "worker1")
 
 
 def replication_keeps_its_timers():
@@ -220,11 +209,10 @@ def stops_and_deaths_are_noticed():
 
 
 CASES = (a_request_wakes_each_process, replication_keeps_its_timers, stops_and_deaths_are_noticed,
-         each_process_dozes_beside_idle_clients, the_housekeeper_wakes_for_each_expiry,
-         expired_keys_keep_the_log_awake, a_short_watchdog_timeout_prevents_it,
-         timeouts_and_save_points_pass, a_hanging_worker_is_noticed_at_its_next_beat,
-         a_shutdown_wakes_the_housekeeper, an_offload_worker_ends_on_time,
-         a_stuck_process_keeps_the_watchdog_awake)
+         it_dozes_beside_idle_clients, the_housekeeper_wakes_for_each_expiry,
+         a_short_watchdog_timeout_prevents_it, timeouts_and_save_points_pass,
+         a_hanging_worker_is_noticed_at_its_next_beat, a_shutdown_wakes_the_housekeeper,
+         an_offload_worker_ends_on_time, a_stuck_process_keeps_the_watchdog_awake)
 
 
 def main():
