@@ -12,6 +12,8 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/keyspace.h"
 
+#define STEPS_PER_REPORT 4096u
+
 struct lcs_options {
     bool idx, len, withmatchlen;
     int64_t min;
@@ -56,19 +58,31 @@ lcs_at(const struct lcs *l, uint32_t i, uint32_t j)
     return &l->table[(size_t)i * (l->blen + 1) + j];
 }
 
+/* The table may have 128 million cells, in rows of any length. Without reports, the master would take this for stuck. */
 static void
-lcs_fill(const struct lcs *l)
+report_step(const struct cmd *c, uint32_t step)
 {
-    for (uint32_t j = 0; j <= l->blen; j++)
+    if (step % STEPS_PER_REPORT == 0)
+        shm_region_progress(c->engine->region);
+}
+
+static void
+lcs_fill(const struct cmd *c, const struct lcs *l)
+{
+    for (uint32_t j = 0; j <= l->blen; j++) {
         *lcs_at(l, 0, j) = 0;
+        report_step(c, j);
+    }
     for (uint32_t i = 1; i <= l->alen; i++) {
         *lcs_at(l, i, 0) = 0;
+        shm_region_progress(c->engine->region);
         for (uint32_t j = 1; j <= l->blen; j++) {
             uint32_t up = *lcs_at(l, i - 1, j), left = *lcs_at(l, i, j - 1);
             if (l->a[i - 1] == l->b[j - 1])
                 *lcs_at(l, i, j) = *lcs_at(l, i - 1, j - 1) + 1;
             else
                 *lcs_at(l, i, j) = up > left ? up : left;
+            report_step(c, j);
         }
     }
 }
@@ -104,6 +118,7 @@ lcs_walk(struct cmd *c, const struct lcs *l, const struct lcs_options *o, char *
     struct lcs_run run = {.a_first = l->alen};
     while (i > 0 && j > 0) {
         bool emit = false;
+        shm_region_progress(c->engine->region);
         if (l->a[i - 1] == l->b[j - 1]) {
             if (result)
                 result[left - 1] = l->a[i - 1];
@@ -206,7 +221,7 @@ cmd_lcs(struct cmd *c)
     cmd_string_view(c, &rb, &b);
     if (lcs_prepare(c, &l, &a, &b)) {
         cmd_leave_read(c); /* the rest is quadratic */
-        lcs_fill(&l);
+        lcs_fill(c, &l);
         lcs_reply(c, &l, &o);
     }
     free(l.text);

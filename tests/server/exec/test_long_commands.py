@@ -37,6 +37,9 @@ LONG = (
     ("SPOP", "t", ELEMENTS // 2),
     ("SPOP", "t", ELEMENTS // 2 - 10),
     ("SPOP", "s", ELEMENTS - 10),
+    ("LCS", "text", "text"),
+    ("LCS", "letter", "long text", "LEN"),
+    ("LCS", "long text", "letter", "IDX"),
     ("JSON.SET", "j", "$", REALS),
     ("JSON.RESP", "j", "$"),
     ("JSON.GET", "j", "$"),
@@ -51,6 +54,8 @@ def fill(c):
     assert c.command("SADD", "s", *("m%d" % i for i in numbers)) == ELEMENTS
     assert c.command("ZADD", "z", *(x for i in numbers for x in (i, "m%d" % i))) == ELEMENTS
     assert [c.command("SADD", key, *range(4000)) for key in ("few", "few2")] == [4000] * 2
+    assert c.command("MSET", "text", "ab" * 3000, "letter", "x") == "OK"
+    assert c.command("SETRANGE", "long text", 4000000, "y") == 4000001
     places = (x for i in numbers for x in (i % 170, i % 85, "m%d" % i))
     assert c.command("GEOADD", "g", *places) == ELEMENTS
 
