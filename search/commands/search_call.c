@@ -20,7 +20,8 @@
 #define STALE_TRIES 3 /* for one batch: another process may publish keys of its shards first */
 /* A command that has done much would lose it if it ran again, so it waits longer for a lock. */
 #define LONG_PATIENCE_US 100000u
-#define SAME_WAIT_NS 10000000000LL /* a parked command comes again far sooner */
+#define SAME_WAIT_NS 10000000000LL    /* a parked command comes again far sooner */
+#define STALLED_WALK_NS 10000000000LL /* as long as a write waits for memory */
 #define SHUTDOWN_PATIENCE_NS 500000000LL
 
 static bool
@@ -281,24 +282,30 @@ take_view(struct search_call *call, uint64_t backlog_max, size_t stale_max)
     return !call->part || search_fanout_narrow(call);
 }
 
-/* The time-out counts from the first try, which the session remembers. */
+/* The time-out counts from the first try, which the session remembers. A command without one, such
+ * as FT.DROPINDEX with DD, gives up if the walk stands still for lack of memory. */
 static bool
 wait_for_walk(struct search_call *call, double share)
 {
     struct search_wait *wait = call->may_wait ? part_session(call->cmd->session, PART_search)
                                               : NULL;
+    const bool is_full = !shm_headroom_admits(call->cmd->engine->region, SHM_RANK_BORROWER) ||
+        search_is_starved(call->cmd->engine);
     if (wait) {
         if (wait->since_ns == 0 || call->began_ns - wait->tried_ns > SAME_WAIT_NS) {
-            wait->since_ns = call->began_ns;
+            wait->since_ns = wait->moved_ns = call->began_ns;
             search_wake_indexer(call->cmd->engine, call->index->ordinal);
         }
+        if (share != wait->share)
+            wait->moved_ns = call->began_ns;
+        wait->share = share;
         wait->tried_ns = call->began_ns;
+        const bool is_stalled = is_full && wait->tried_ns - wait->moved_ns > STALLED_WALK_NS;
         call->began_ns = wait->since_ns;
-        call->cmd->again = !is_over(call);
+        call->cmd->again = call->timeout_ms == 0 ? !is_stalled : !is_over(call);
         if (call->cmd->again)
             return ft_fail_owner(&call->work);
     }
-    const bool is_full = !shm_headroom_admits(call->cmd->engine->region, SHM_RANK_BORROWER);
     return ft_fail(&call->work, "%s: the index is still being built, and has %d%% of the keys; %s",
         wait ? "Timeout limit was reached" : "Index is not ready", (int)(100 * share),
         is_full    ? "the region is full: raise region-size, or delete keys"

@@ -52,6 +52,24 @@ def full_region(_, c):
     play(c, "FLUSHALL")
 
 
+def build_in_full_region(server, c):
+    """Commands that have no time-out do not wait for ever for an index that cannot be built."""
+    c.pipeline([["HSET", "k:%d" % n, "t", " ".join("w%dx%d" % (n, i) for i in range(100))]
+                for n in range(KEYS)])
+    play(c, "FT.CREATE first PREFIX 1 none: SKIPINITIALSCAN SCHEMA n NUMERIC")
+    indexer = searching.stop_indexer(server)
+    play(c, CREATE)
+    fill(c)
+    os.kill(indexer, signal.SIGCONT)
+    with server.connect() as query, server.connect() as old_form:
+        query.send("FT.SEARCH", "i", "*", "TIMEOUT", 0)
+        old_form.send("FT.DROP", "i")
+        for reply in c.command("FT.DROPINDEX", "i", "DD"), query.read(), old_form.read():
+            assert "the region is full" in reply.text, reply
+    assert c.command("EXISTS", *("k:%d" % n for n in range(KEYS))) == KEYS
+    play(c, "FT.DROPINDEX i", "FLUSHALL")
+
+
 def changes_in_full_region(server, c):
     """Changes in place that find no memory for their records hold up no deletion of keys."""
     def counter(field):
@@ -167,7 +185,7 @@ def play_cases(server, *cases):
 
 def main():
     play_cases(harness.Kvstash("--shards", 8, region_size=32 << 20),
-               full_region, changes_in_full_region, deadly_documents)
+               full_region, build_in_full_region, changes_in_full_region, deadly_documents)
     play_cases(harness.Kvstash("--shards", 8),
                many_synonyms, many_fields_expire, large_cursor, endless_query)
 
