@@ -85,6 +85,7 @@ class Clients:
         self.shape, self.failure = shape, None
         self.batches = self.commands = self.goal = 0
         self.may_send, self.new_goal = threading.Event(), threading.Condition()
+        self.renaming = threading.Lock()  # the client of renames.py holds it while it sends
         self.all = [Client(self, load, shape.tag + b"ledger:%d" % number)
                     for number, load in enumerate(loads)]
         self.may_send.set()
@@ -109,8 +110,8 @@ class Clients:
     def stop(self):
         """Returns when each has all its replies."""
         self.may_send.clear()
-        for client in self.all:
-            with client.sending:
+        for sending in self.renaming, *(client.sending for client in self.all):
+            with sending:
                 self.check()
 
     @contextlib.contextmanager

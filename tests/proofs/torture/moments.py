@@ -24,6 +24,16 @@ def persister_of(server):
     return server.info("processes")["persister"]
 
 
+def is_busy(server, *fields):
+    facts = server.info("persistence")
+    return any(facts[field] == "1" for field in fields)
+
+
+def instead(run, moment):
+    run.renames.moment = moment.__name__
+    moment(run)
+
+
 class Saves:
     """Follows the primary's BGSAVE to its end, and has each new snapshot judged."""
 
@@ -48,6 +58,8 @@ class Saves:
         with run.clients.paused() if exact else contextlib.nullcontext():
             data, began = run.judge.at_rest(order) if exact else (None, order())
             if began:
+                run.renames.moment_begins(
+                    primary, lambda: is_busy(primary, "rdb_bgsave_in_progress"))
                 self.server, self.was_flushed = primary, False
                 self.expected = judge.Expected(data, least, run.clients.sent())
 
@@ -125,10 +137,12 @@ def save_known_data(run):
 def rewrite(run):
     server = run.any_server()
     if server.settings["appendonly"] == "no":
-        return save(run)
+        return instead(run, save)
     run.saves.judge_bases(server)
     draw_out_snapshots(run, server)
     server.ask("BGREWRITEAOF")
+    run.renames.moment_begins(
+        server, lambda: is_busy(server, "aof_rewrite_in_progress", "aof_rewrite_scheduled"))
 
 
 def switch_log(run):
@@ -141,8 +155,7 @@ def check_region(run):
     server = run.any_server()
     for _ in range(10):
         server.must("DEBUG", "CHECK-REGION")
-        facts = server.info("persistence")
-        if "1" not in (facts["rdb_bgsave_in_progress"], facts["aof_rewrite_in_progress"]):
+        if not is_busy(server, "rdb_bgsave_in_progress", "aof_rewrite_in_progress"):
             return
         run.clients.let_send(1)
 
@@ -228,7 +241,7 @@ def interrupt(run, what, act, server=None, under_load=0.6):
 
 def kill_all(run):
     def act(server):
-        server.kill_everything()
+        run.renames.kill_everything(server)
         server.start()
 
     interrupt(run, "a kill of all processes", act)
@@ -239,6 +252,7 @@ def kill_master(run):
     def act(server):
         children = harness.children_of(server.process.pid)
         server.process.kill()
+        run.renames.moment_begins(server)
         server.wait_end()
         harness.wait_for("its children end", lambda: all(map(harness.is_gone, children)))
         server.start()
@@ -249,14 +263,14 @@ def kill_master(run):
 def reboot(run):
     """The region is gone, and the log is as the kill has left it, also in a rewrite."""
     def act(server):
-        server.kill_everything()
+        run.renames.kill_everything(server)
         os.unlink(server.region)
         server.region_size = run.judge.region_bytes
         server.start()
 
     server = run.any_server()
     if server.settings["appendonly"] == "no":
-        return kill_all(run)
+        return instead(run, kill_all)
     if server is not run.shape.replica:
         with run.clients.paused():
             run.judge.sync_log(server)
@@ -268,6 +282,7 @@ def stop_and_start(run, server, start, is_released=False):
     run.saves.begins_again(server)
     server.spare_helpers()
     server.must("CONFIG", "SET", "shutdown-on-sigterm", "save", "rdb-key-save-delay", 0)
+    run.renames.moment_begins(server)
     server.stop()
     server.region_size = run.judge.region_bytes
     start()
@@ -304,10 +319,13 @@ def leave_the_release(run):
         server.install(harness.KVSTASH)
         stop_and_start(run, server, server.start, is_released=True)
 
+    def in_place(server):
+        server.upgrade(run.renames.moment_begins)
+
     for server in reversed(run.shape.servers):
         run.clients.let_send(20)
         if run.rng.random() < 0.6:
-            interrupt(run, "an upgrade from the release", servers.Server.upgrade, server)
+            interrupt(run, "an upgrade from the release", in_place, server)
         else:  # the release may spoil a snapshot while clients write
             interrupt(run, "a start from the release's files", from_files, server, under_load=0)
 
@@ -315,7 +333,7 @@ def leave_the_release(run):
 def upgrade(run):
     def act(server):
         run.saves.begins_again(server)
-        server.upgrade()
+        server.upgrade(run.renames.moment_begins)
 
     interrupt(run, "an upgrade", act)
 
@@ -336,6 +354,8 @@ def full_sync(run):
         primary.must("CONFIG", "SET", "repl-backlog-ttl", 3600)
     draw_out_snapshots(run, primary)
     replica.must("REPLICAOF", "127.0.0.1", primary.port)
+    run.renames.moment_begins(
+        primary, lambda: replica.info("replication")["master_link_status"] != "up")
     if run.rng.random() < 0.5:
         hold_up(run)
 
@@ -394,6 +414,7 @@ OF_SHAPE = {"single": {}, "pair": {cut_link: 1, full_sync: 2, swap_roles: 0.5},
 SOMETIMES = {switch_log: 1, reconfigure: 2, resize: 2, compact: 2, flush: 0.5, kill_child: 3,
              die_at_a_store: 4, kill_all: 1, kill_master: 0.7, reboot: 1.5, restart: 1,
              kill_during_a_start: 0.7, upgrade: 1, hold_up: 2}
+PAUSING = (compare, flush, swap_roles)  # no client sends during these
 
 
 def draw(plan, count):

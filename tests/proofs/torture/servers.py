@@ -101,12 +101,13 @@ class Server(harness.Kvstash):
         for helper in HELPERS:
             self.ask("DEBUG", "CRASH-POINT", 2**62, helper)
 
-    def upgrade(self):
-        """To the program under test."""
+    def upgrade(self, begins):
+        """To the program under test. begins(server, goes_on) is called after the signal."""
         self.spare_helpers()
         self.install(harness.KVSTASH)
         since = len(self.read_log())
         self.process.send_signal(signal.SIGUSR2)
+        begins(self, lambda: successor.TOOK_OVER not in self.read_log()[since:])
         self.expect_logged(successor.TOOK_OVER, since)
 
     def check_log(self):
