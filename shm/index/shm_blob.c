@@ -213,7 +213,7 @@ leaf_replace(struct shm_tx *tx, unsigned shard, struct ref ref, const struct lea
     char *leaf = shm_at(tx->region, off);
     if (old)
         memcpy(leaf, shm_at(tx->region, old), c->valid);
-    else if (c->n < c->valid)
+    else if (c->from > 0 || c->n < c->valid) /* the write leaves a part of the hole */
         memset(leaf, 0, c->valid);
     leaf_fill(leaf, c);
     if (old)

@@ -102,6 +102,36 @@ Test(blob, shrinks_to_any_shape_and_grows_back_with_zeros)
         }
 }
 
+/* The blob is a hole of `len` bytes, and gets noise in [from, to). */
+static void
+write_into_hole(size_t len, size_t from, size_t to)
+{
+    const size_t longer = to > len ? to : len;
+    begin(); /* leaves noise in the blocks that the write gets */
+    cr_assert(shm_blob_create(&f.tx, shard, &blob, noise, longer));
+    shm_tx_abort(&f.tx);
+
+    begin();
+    cr_assert(shm_blob_resize(&f.tx, shard, &blob, len));
+    cr_assert(shm_blob_write(&f.tx, shard, &blob, from, noise + from, to - from));
+    expect_bytes(longer, from, to);
+    shm_tx_abort(&f.tx);
+}
+
+Test(blob, the_rest_of_a_hole_stays_zero)
+{
+    static const size_t places[] = {0, 1, 2, 100, 300, LEAF - 1, LEAF, LEAF + 5};
+    const size_t count = sizeof places / sizeof places[0];
+    begin();
+    cr_assert(shm_blob_resize(&f.tx, shard, &blob, 0));
+    commit();
+    for (size_t base = 0; base <= 2 * LEAF; base += 2 * LEAF)
+        for (size_t len = 0; len < count; len++)
+            for (size_t from = 0; from < count; from++)
+                for (size_t to = from + 1; to < count; to++)
+                    write_into_hole(base + places[len], base + places[from], base + places[to]);
+}
+
 static void
 expect_limit(bool done)
 {
