@@ -56,5 +56,7 @@ tick_next(struct tick *t, const struct heritage *h, bool is_active)
         wake_children(h);
     if (!t->dozes && now_ns - t->active_ns >= QUIET_NS)
         t->dozes = doze_begin(control);
-    return t->dozes ? (int)(doze_sleep_ns(now_ns - DOZE_TICK_MS * MS) / MS) + 1 : DOZE_TICK_MS;
+    if (!t->dozes)
+        return DOZE_TICK_MS;
+    return (int)(doze_sleep_ns(control, now_ns - DOZE_TICK_MS * MS) / MS) + 1;
 }

@@ -5,6 +5,7 @@
 #include <sys/timerfd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/rand.h"
 #include "runtime/server/control.h"
 
 #define CRON_S (DOZE_CRON_MS / 1000.)
@@ -19,6 +20,8 @@ struct doze_sh {
     _Atomic uint32_t state;
     /* S of the master: when the last doze ended; monotonic. INT64_MAX: it has not ended. */
     _Atomic int64_t ended_ns;
+    /* Random, set at the start. If all idle servers of a host woke at once, they would stall it. */
+    int64_t phase_ns;
 };
 
 static struct doze_sh *
@@ -33,6 +36,7 @@ doze_start(struct control_sh *c)
 {
     atomic_store(&doze_shared(c)->state, DOZE_ACTIVE);
     atomic_store(&doze_shared(c)->ended_ns, 0);
+    doze_shared(c)->phase_ns = (int64_t)rand_below(&(struct rand){0}, DOZE_MS * MS);
 }
 
 const struct part part_doze = {.name = "doze",
@@ -61,9 +65,9 @@ doze_interrupt(const struct heritage *h)
 }
 
 int64_t
-doze_sleep_ns(int64_t from_ns)
+doze_sleep_ns(const struct control_sh *c, int64_t from_ns)
 {
-    return DOZE_MS * MS - from_ns % (DOZE_MS * MS);
+    return DOZE_MS * MS - (from_ns + doze_shared(c)->phase_ns) % (DOZE_MS * MS);
 }
 
 void
@@ -86,7 +90,7 @@ doze_pace_cron(const struct control_sh *c, struct ev_loop *loop, ev_timer *cron)
     const bool dozes = doze_is_on(c);
     if (dozes == is_slow(cron))
         return;
-    const ev_tstamp after = dozes ? (double)doze_sleep_ns(clock_ns()) / 1e9 : 0.;
+    const ev_tstamp after = dozes ? (double)doze_sleep_ns(c, clock_ns()) / 1e9 : 0.;
     ev_timer_stop(loop, cron);
     ev_timer_set(cron, after, dozes ? DOZE_S : CRON_S);
     ev_timer_start(loop, cron);

@@ -1,11 +1,10 @@
 /* doze.h - the processes of an idle server wake less often.
  *
  * The master lets the server doze after two seconds without activity (master/supervise/tick.h).
- * Then workers, housekeeper and replicator wake only at the multiples of DOZE_MS on the monotonic
- * clock. The master looks one tick after them, so it finds a stall as soon as when the server is
- * awake; only in a doze's first period it may take one period more. Workers and the housekeeper do
- * the rounds of regular work that they have missed in one batch, so background work keeps the pace
- * of the default `hz`.
+ * Then workers, housekeeper and replicator wake together, every DOZE_MS. The master looks one tick
+ * after them, so it finds a stall as soon as when the server is awake; only in a doze's first
+ * period it may take one period more. Workers and the housekeeper do the rounds of regular work
+ * that they have missed in one batch, so background work keeps the pace of the default `hz`.
  *
  * A process that reports activity sets a timer, which wakes the master a tick later; the master
  * wakes the others. Their usual timers would be no sooner, and the request has the cores to itself.
@@ -41,8 +40,8 @@ void doze_interrupt(const struct heritage *h);
 /* Has a process reported activity since the master's last look? */
 bool doze_is_interrupted(const struct control_sh *c);
 
-/* Nanoseconds from a time of the monotonic clock to the next multiple of DOZE_MS. */
-int64_t doze_sleep_ns(int64_t from_ns);
+/* Nanoseconds from a time of the monotonic clock until dozing processes wake next. */
+int64_t doze_sleep_ns(const struct control_sh *c, int64_t from_ns);
 
 /* Starts the timer of a loop's regular work. */
 void doze_start_cron(struct ev_loop *loop, ev_timer *cron,

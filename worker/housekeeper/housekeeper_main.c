@@ -288,7 +288,7 @@ rest_ns(const struct housekeeper *k)
         return idle_sleep_ns(k);
     const int64_t now_ms = clock_wall_ms();
     const int64_t due_ms = MIN(MAX(expire_next_ms(&k->engine), now_ms) - now_ms, DOZE_MS) + 1;
-    return MAX(idle_sleep_ns(k), MIN(due_ms * 1000000, doze_sleep_ns(clock_ns())));
+    return MAX(idle_sleep_ns(k), MIN(due_ms * 1000000, doze_sleep_ns(k->engine.control, clock_ns())));
 }
 
 /* Before a long sleep it does the turns that short ones would have allowed. */

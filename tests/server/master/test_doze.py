@@ -79,6 +79,15 @@ def holds_before(until, condition):
     return False
 
 
+def servers_of_a_host_wake_at_different_times():
+    def phase():
+        with harness.Kvstash(workers=1) as server:
+            return wait_for_timer(pids_of(server), "worker0")
+
+    first = phase()
+    harness.wait_for("another phase", lambda: 0.05 < (phase() - first) % 0.4 < 0.35, PATIENCE_S)
+
+
 def a_request_wakes_each_process():
     with harness.Kvstash() as server, server.connect() as c:
         pids = pids_of(server)
@@ -208,7 +217,8 @@ def stops_and_deaths_are_noticed():
         wait_for_doze(pids_of(server))
 
 
-CASES = (a_request_wakes_each_process, replication_keeps_its_timers, stops_and_deaths_are_noticed,
+CASES = (servers_of_a_host_wake_at_different_times,
+         a_request_wakes_each_process, replication_keeps_its_timers, stops_and_deaths_are_noticed,
          it_dozes_beside_idle_clients, the_housekeeper_wakes_for_each_expiry,
          a_short_watchdog_timeout_prevents_it, timeouts_and_save_points_pass,
          a_hanging_worker_is_noticed_at_its_next_beat, a_shutdown_wakes_the_housekeeper,
