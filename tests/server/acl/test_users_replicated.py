@@ -652,6 +652,8 @@ def a_cluster_shares_its_users():
         await_users(nodes)
         harness.wait_for("no list in etcd", lambda: any(
             "emptied the list of users" in node.read_log() for node in nodes))
+        for slot, node in enumerate(nodes):  # so each has read etcd since, and has no old list
+            give_slot(node, slot)
         create(second, "cat")
         must(second, "CONFIG", "SET", "acl-replicate", "yes")
         change(second, "SETUSER", "dan")
