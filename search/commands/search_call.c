@@ -289,18 +289,18 @@ wait_for_walk(struct search_call *call, double share)
 {
     struct search_wait *wait = call->may_wait ? part_session(call->cmd->session, PART_search)
                                               : NULL;
-    const bool is_full = !shm_headroom_admits(call->cmd->engine->region, SHM_RANK_BORROWER) ||
-        search_is_starved(call->cmd->engine);
+    const bool is_full = !shm_headroom_admits(call->cmd->engine->region, SHM_RANK_BORROWER);
+    const bool is_starved = search_is_starved(call->cmd->engine);
     if (wait) {
         if (wait->since_ns == 0 || call->began_ns - wait->tried_ns > SAME_WAIT_NS) {
             wait->since_ns = wait->moved_ns = call->began_ns;
             search_wake_indexer(call->cmd->engine, call->index->ordinal);
         }
-        if (share != wait->share)
+        if (share != wait->share || !(is_full || is_starved))
             wait->moved_ns = call->began_ns;
         wait->share = share;
         wait->tried_ns = call->began_ns;
-        const bool is_stalled = is_full && wait->tried_ns - wait->moved_ns > STALLED_WALK_NS;
+        const bool is_stalled = wait->tried_ns - wait->moved_ns > STALLED_WALK_NS;
         call->began_ns = wait->since_ns;
         call->cmd->again = call->timeout_ms == 0 ? !is_stalled : !is_over(call);
         if (call->cmd->again)
@@ -308,9 +308,10 @@ wait_for_walk(struct search_call *call, double share)
     }
     return ft_fail(&call->work, "%s: the index is still being built, and has %d%% of the keys; %s",
         wait ? "Timeout limit was reached" : "Index is not ready", (int)(100 * share),
-        is_full    ? "the region is full: raise region-size, or delete keys"
-            : wait ? "try again, or give a longer TIMEOUT"
-                   : "a transaction or a script cannot wait for it");
+        is_full          ? "the region is full: raise region-size, or delete keys"
+            : is_starved ? "the region is full, or the indexer has failed: see the server's log"
+            : wait       ? "try again, or give a longer TIMEOUT"
+                         : "a transaction or a script cannot wait for it");
 }
 
 bool

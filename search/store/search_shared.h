@@ -40,7 +40,7 @@ struct search_shared_sh {
 struct search_wait {
     int64_t since_ns, tried_ns; /* since_ns 0: it does not wait */
     double share;               /* of the keys that the walk had passed at the last try */
-    int64_t moved_ns;           /* when that share last changed, or the wait began */
+    int64_t moved_ns;           /* when that share last changed, or the walk last had memory */
     bool reports_flush;         /* search_cluster_flushed waits for the agent */
 };
 

@@ -62,6 +62,8 @@ class Saves:
                     primary, lambda: is_busy(primary, "rdb_bgsave_in_progress"))
                 self.server, self.was_flushed = primary, False
                 self.expected = judge.Expected(data, least, run.clients.sent())
+            else:
+                run.renames.moment_begins(primary, lambda: False)
 
     def begins_again(self, server):
         """The server is about to save later data."""

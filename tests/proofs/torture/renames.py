@@ -181,7 +181,7 @@ class Renames:
         thread = threading.Thread(target=self._keep_renaming, args=(has_begun, is_over),
                                   daemon=True)
         thread.start()
-        has_begun.wait()  # so even the shortest moment meets a RENAME
+        has_begun.wait()  # or a short moment would be over before the thread runs
         yield
         is_over.set()
         self.wake.set()
