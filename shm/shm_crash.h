@@ -45,6 +45,10 @@ void shm_crash_race(void);
 #else
 #define shm_crash_watch(asked) ((void)(asked))
 #define shm_crash_arm(n) ((void)(n))
+#define shm_crash_arm_stop(n) ((void)(n))
+#define shm_crash_count_from(begun) ((void)(begun))
+#define shm_crash_set_hook(hook) ((void)(hook))
+#define shm_crash_passed() UINT64_C(0)
 #define shm_crash_at_work(ms) ((void)(ms))
 #define shm_crash_races_asked() ((void)0)
 #define SHM_RACE_POINT() ((void)0)
