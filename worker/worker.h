@@ -92,6 +92,7 @@ struct worker {
     unsigned moves_again;      /* `crons` before which there is no use in trying */
     unsigned rested;           /* crons in a row with nobody to serve, for a worker beyond the number */
     unsigned crons;            /* regular looks so far */
+    bool dozed;                /* at the last one (server/doze.h) */
     uint64_t input_max, output_max; /* largest buffers that the sweep has seen in this round */
     uint64_t private_bytes;    /* of all connections; memory.c's, like the next six */
     uint64_t memory_seen;      /* what all workers' connections had at the last look since the regular one; 0: there was none */

@@ -161,6 +161,10 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     atomic_store_explicit(&w->engine.region->slots[w->engine.slot].heartbeat_ns, (uint64_t)now_ns, memory_order_relaxed);
     if (beside_runs(w))
         return;
+    /* The sample that ends a doze weighs as much as the others, so it gets their length. */
+    if (w->dozed && !doze_is_on(w->engine.control))
+        w->rates.last_ns = now_ns - DOZE_CRON_MS * 1000000LL;
+    w->dozed = doze_is_on(w->engine.control);
     rates_take(&w->rates, &w->engine.control->slot[w->engine.slot], now_ns);
     for (unsigned n = doze_rounds(w->engine.control, t); n > 0; n--)
         do_round(w);

@@ -14,6 +14,14 @@
 #define QUIET_NS (2000 * MS) /* INFO's rates, over 1.6 s, are 0 by then */
 /* The watchdog must not take a doze for a stall. It suspects one after a quarter of its timeout. */
 #define TIMEOUT_MIN_MS (5 * DOZE_MS)
+#define HZ_MAX 10 /* with more, the housekeeper's timer is shorter than the tick that ends a doze */
+
+static bool
+may_doze(const struct config_sh *config)
+{
+    return config_value(config, PARAM_WORKER_TIMEOUT) >= TIMEOUT_MIN_MS &&
+        config_value(config, PARAM_HZ) <= HZ_MAX;
+}
 
 /* Is a worker in the middle of a turn, or does a slot wait for a successor? */
 static bool
@@ -47,8 +55,7 @@ tick_next(struct tick *t, const struct heritage *h, bool is_active)
     struct control_sh *control = h->region->shared;
     const int64_t now_ns = clock_ns();
     uint64_t firings;
-    if (is_active || is_any_at_work(h) ||
-        config_value(&control->config.live, PARAM_WORKER_TIMEOUT) < TIMEOUT_MIN_MS)
+    if (is_active || is_any_at_work(h) || !may_doze(&control->config.live))
         doze_interrupt(h);
     if (doze_take_activity(control, now_ns))
         *t = (struct tick){.active_ns = now_ns};

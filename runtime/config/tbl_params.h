@@ -100,8 +100,8 @@ PARAM_NUMBER(ENABLE_MODULE_COMMAND, "enable-module-command", NULL, WORD("no", "y
 PARAM_NUMBER(ENABLE_PROTECTED_CONFIGS, "enable-protected-configs", NULL, WORD("no", "yes", "local"),
     "no", IMMUTABLE, SERVER, "Who may set protected parameters with CONFIG SET.")
 PARAM_NUMBER(HZ, "hz", NULL, INT_WITHIN(0, INT32_MAX, 1, 500, "a second"), "10", 0, SERVER,
-    "How often per second idle background tasks check for work, unless the server dozes; limited "
-    "to between 1 and 500.")
+    "How often per second idle background tasks check for work; limited to between 1 and 500. "
+    "Above 10, an idle server does not doze.")
 PARAM_NUMBER(DYNAMIC_HZ, "dynamic-hz", NULL, BOOL, "yes", IDLE, SERVER,
     "Do background work more often when there are many clients; in kv-stash it always adapts.")
 PARAM_NUMBER(IO_URING, "io-uring", NULL, BOOL, "yes", IMMUTABLE | OWN, SERVER,

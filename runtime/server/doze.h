@@ -4,7 +4,7 @@
  * Then workers, housekeeper and replicator wake together, every DOZE_MS. The master looks one tick
  * after them, so it finds a stall as soon as when the server is awake; only in a doze's first
  * period it may take one period more. Workers and the housekeeper do the rounds of regular work
- * that they have missed in one batch, so background work keeps the pace of the default `hz`.
+ * that they have missed in one batch, so background work keeps its pace.
  *
  * A process that reports activity sets a timer, which wakes the master a tick later; the master
  * wakes the others. Their usual timers would be no sooner, and the request has the cores to itself.

@@ -64,7 +64,6 @@
 #define BUSY_SLEEP_NS 1000000
 #define WAY_NS 50000           /* for processes that slept while the housekeeper had their lock */
 #define IDLE_SLEEP_NS 500000000 /* a second's half over hz */
-#define DOZE_TURNS 8            /* in one batch, at most */
 
 struct housekeeper {
     struct engine engine;
@@ -296,7 +295,7 @@ static void
 rest(struct housekeeper *k, uint64_t wanted)
 {
     const long ns = rest_ns(k);
-    if (++k->batched < MIN(howmany(ns, idle_sleep_ns(k)), DOZE_TURNS))
+    if (++k->batched < howmany(ns, idle_sleep_ns(k)))
         return;
     k->batched = 0;
     sleep_ns(k->engine.region, wanted, ns);

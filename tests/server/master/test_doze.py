@@ -183,12 +183,28 @@ def replication_keeps_its_timers():
         wait_for_doze(pids[1])
 
 
-def a_short_watchdog_timeout_prevents_it():
+def short_timers_prevent_it():
     with harness.Kvstash() as server:
         pids = pids_of(server)
-        wait_for_doze(pids)
-        assert server.command("CONFIG", "SET", "worker-timeout", 1900) == "OK"
-        expect_awake(pids, "master")
+        for name, short, usual in ("worker-timeout", 1900, 5000), ("hz", 11, 10):
+            wait_for_doze(pids)
+            assert server.command("CONFIG", "SET", name, short) == "OK"
+            expect_awake(pids, "master")
+            assert server.command("CONFIG", "SET", name, usual) == "OK"
+
+
+def the_rate_of_a_burst_is_right():
+    """INFO's rate is the mean of 1.6 s. The burst comes just before a timer of the doze."""
+    with harness.Kvstash(workers=1) as server, server.connect() as c:
+        pids = pids_of(server)
+
+        def is_right():
+            time.sleep(max(0, wait_for_timer(pids, "worker0") - time.monotonic()))
+            c.pipeline([["GET", "a"]] * 160)
+            time.sleep(0.3)
+            return 90 <= int(server.info("stats")["instantaneous_ops_per_sec"]) <= 110
+
+        harness.wait_for("100 a second", is_right, PATIENCE_S)
 
 
 def timeouts_and_save_points_pass():
@@ -217,10 +233,10 @@ def stops_and_deaths_are_noticed():
         wait_for_doze(pids_of(server))
 
 
-CASES = (servers_of_a_host_wake_at_different_times,
+CASES = (servers_of_a_host_wake_at_different_times, the_rate_of_a_burst_is_right,
          a_request_wakes_each_process, replication_keeps_its_timers, stops_and_deaths_are_noticed,
          it_dozes_beside_idle_clients, the_housekeeper_wakes_for_each_expiry,
-         a_short_watchdog_timeout_prevents_it, timeouts_and_save_points_pass,
+         short_timers_prevent_it, timeouts_and_save_points_pass,
          a_hanging_worker_is_noticed_at_its_next_beat, a_shutdown_wakes_the_housekeeper,
          an_offload_worker_ends_on_time, a_stuck_process_keeps_the_watchdog_awake)
 
