@@ -12,7 +12,7 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/keyspace.h"
 
-#define STEPS_PER_REPORT 4096u
+#define STEPS_PER_REPORT 256u
 
 struct lcs_options {
     bool idx, len, withmatchlen;
@@ -66,6 +66,19 @@ report_step(const struct cmd *c, uint32_t step)
         shm_region_progress(c->engine->region);
 }
 
+/* The cells of row i from column `first` up to `last`. */
+static void
+lcs_fill_cells(const struct lcs *l, uint32_t i, uint32_t first, uint32_t last)
+{
+    for (uint32_t j = first; j <= last; j++) {
+        uint32_t up = *lcs_at(l, i - 1, j), left = *lcs_at(l, i, j - 1);
+        if (l->a[i - 1] == l->b[j - 1])
+            *lcs_at(l, i, j) = *lcs_at(l, i - 1, j - 1) + 1;
+        else
+            *lcs_at(l, i, j) = up > left ? up : left;
+    }
+}
+
 static void
 lcs_fill(const struct cmd *c, const struct lcs *l)
 {
@@ -75,15 +88,13 @@ lcs_fill(const struct cmd *c, const struct lcs *l)
     }
     for (uint32_t i = 1; i <= l->alen; i++) {
         *lcs_at(l, i, 0) = 0;
-        shm_region_progress(c->engine->region);
-        for (uint32_t j = 1; j <= l->blen; j++) {
-            uint32_t up = *lcs_at(l, i - 1, j), left = *lcs_at(l, i, j - 1);
-            if (l->a[i - 1] == l->b[j - 1])
-                *lcs_at(l, i, j) = *lcs_at(l, i - 1, j - 1) + 1;
-            else
-                *lcs_at(l, i, j) = up > left ? up : left;
-            report_step(c, j);
+        uint32_t j = 1;
+        for (; j + STEPS_PER_REPORT <= l->blen; j += STEPS_PER_REPORT) {
+            lcs_fill_cells(l, i, j, j + STEPS_PER_REPORT - 1);
+            shm_region_progress(c->engine->region);
         }
+        lcs_fill_cells(l, i, j, l->blen);
+        report_step(c, i);
     }
 }
 
@@ -116,9 +127,10 @@ lcs_walk(struct cmd *c, const struct lcs *l, const struct lcs_options *o, char *
 {
     uint32_t i = l->alen, j = l->blen, left = *lcs_at(l, i, j);
     struct lcs_run run = {.a_first = l->alen};
+    uint32_t steps = 0;
     while (i > 0 && j > 0) {
         bool emit = false;
-        shm_region_progress(c->engine->region);
+        report_step(c, steps++);
         if (l->a[i - 1] == l->b[j - 1]) {
             if (result)
                 result[left - 1] = l->a[i - 1];
