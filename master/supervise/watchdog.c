@@ -10,6 +10,7 @@
 #include <linux/futex.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -120,7 +121,7 @@ in_the_way(const struct watchdog *w, unsigned slot)
 
 /* Begins to count anew if the slot has changed. */
 static bool
-has_moved(struct watchdog *w, unsigned slot, int64_t now)
+has_moved(struct watchdog *w, unsigned slot, int64_t when_ns)
 {
     const struct shm_region *r = w->heritage->region;
     const struct shm_slot_sh *s = &r->slots[slot];
@@ -134,7 +135,7 @@ has_moved(struct watchdog *w, unsigned slot, int64_t now)
     if (is.owner != 0 && memcmp(&is, seen, sizeof is) == 0)
         return false;
     is.commit_wanted = atomic_load(&r->header->commit_wanted);
-    is.since_ns = now;
+    is.since_ns = when_ns;
     is.ran_ms = -1;
     *seen = is;
     return true;
@@ -171,11 +172,22 @@ had_no_turn(struct watchdog_slot *seen, int64_t timeout_ms)
     return ran >= 0 && seen->ran_ms >= 0 && ready && ran - seen->ran_ms < timeout_ms / RAN_PART;
 }
 
+/* When did a slot move that has moved since the look before? In a doze that look is long ago, and
+ * only timers run, which leave a heartbeat. */
+static int64_t
+moved_ns(const struct watchdog *w, unsigned slot, int64_t before_ns, int64_t now)
+{
+    const struct shm_region *r = w->heritage->region;
+    if (!doze_is_on(r->shared) || now - before_ns > LATE_NS)
+        return now;
+    return MIN(MAX((int64_t)atomic_load(&r->slots[slot].heartbeat_ns), before_ns), now);
+}
+
 pid_t
 watchdog_look(struct watchdog *w, int64_t timeout_ms)
 {
-    int64_t now = clock_ns();
-    bool late = now - w->looked_ns > LATE_NS;
+    int64_t now = clock_ns(), before_ns = w->looked_ns;
+    bool late = now - before_ns > LATE_NS;
     w->looked_ns = now;
     for (unsigned s = 0; s < w->slots; s++) {
         if (late)
@@ -183,7 +195,8 @@ watchdog_look(struct watchdog *w, int64_t timeout_ms)
         struct watchdog_slot *seen = &w->slot[s];
         bool ready;
         /* An idle child stands still between its timers, and reading /proc is expensive. */
-        if (has_moved(w, s, now) || now - seen->since_ns < timeout_ms * MS / RAN_PART)
+        if (has_moved(w, s, moved_ns(w, s, before_ns, now)) ||
+            now - seen->since_ns < timeout_ms * MS / RAN_PART)
             continue;
         if (seen->ran_ms < 0)
             seen->ran_ms = ran_ms(seen->owner, &ready);

@@ -9,6 +9,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 import workers  # noqa: E402
 
@@ -116,10 +117,25 @@ def a_hanging_worker_is_noticed_at_its_next_beat():
                     assert c.command("PING") == "PONG"
                 return time.monotonic() - beat < 0.55
 
-        try:
-            harness.wait_for("another worker accepts", is_noticed, PATIENCE_S)
-        except harness.Skip as reason:
-            print("skipped:", reason)
+        harness.wait_for("another worker accepts", is_noticed, PATIENCE_S)
+
+
+def the_timeout_counts_from_the_stall():
+    """The persister hangs early in a period of the master, after one more turn."""
+    def is_killed_on_time():
+        with harness.Kvstash("--appendonly", "yes", "--worker-timeout", "2000") as server:
+            pids = pids_of(server)
+            wait_for_timer(pids, "master")
+            time.sleep(0.1)
+            crashes.expect("killed by the master, made no progress", pids["persister"])
+            with workers.hanging(pids["persister"]):
+                began = time.monotonic()
+                time.sleep(0.5)
+                assert server.command("SET", "a", 1) == "OK"
+                server.expect_logged("made no progress")
+                return time.monotonic() - began < 2.2
+
+    harness.wait_for("a kill after 2 s", is_killed_on_time, PATIENCE_S)
 
 
 def a_stuck_process_keeps_the_watchdog_awake():
@@ -238,14 +254,18 @@ CASES = (servers_of_a_host_wake_at_different_times, the_rate_of_a_burst_is_right
          it_dozes_beside_idle_clients, the_housekeeper_wakes_for_each_expiry,
          short_timers_prevent_it, timeouts_and_save_points_pass,
          a_hanging_worker_is_noticed_at_its_next_beat, a_shutdown_wakes_the_housekeeper,
-         an_offload_worker_ends_on_time, a_stuck_process_keeps_the_watchdog_awake)
+         an_offload_worker_ends_on_time, a_stuck_process_keeps_the_watchdog_awake,
+         the_timeout_counts_from_the_stall)
 
 
 def main():
     with concurrent.futures.ThreadPoolExecutor(6) as pool:  # the cases mostly sleep
         for case, result in zip(CASES, [pool.submit(case) for case in CASES]):
-            result.result()
-            print(case.__name__, flush=True)
+            try:
+                result.result()
+                print(case.__name__, flush=True)
+            except harness.Skip as reason:
+                print("skipped:", reason)
 
 
 harness.run(main)
