@@ -290,7 +290,9 @@ wait_for_walk(struct search_call *call, double share)
     struct search_wait *wait = call->may_wait ? part_session(call->cmd->session, PART_search)
                                               : NULL;
     const bool is_full = !shm_headroom_admits(call->cmd->engine->region, SHM_RANK_BORROWER);
-    const bool is_starved = search_is_starved(call->cmd->engine);
+    /* Not search_is_starved: a little free memory does not end the wait until the indexer has
+     * published with it. */
+    const bool is_starved = atomic_load(&search_shared(call->cmd->engine)->starved) != 0;
     if (wait) {
         if (wait->since_ns == 0 || call->began_ns - wait->tried_ns > SAME_WAIT_NS) {
             wait->since_ns = wait->moved_ns = call->began_ns;
@@ -309,7 +311,8 @@ wait_for_walk(struct search_call *call, double share)
     return ft_fail(&call->work, "%s: the index is still being built, and has %d%% of the keys; %s",
         wait ? "Timeout limit was reached" : "Index is not ready", (int)(100 * share),
         is_full          ? "the region is full: raise region-size, or delete keys"
-            : is_starved ? "the region is full, or the indexer has failed: see the server's log"
+            : is_starved ? "the region is full, or the indexer has failed: see the server's log. "
+                           "For a full region, raise region-size or delete keys"
             : wait       ? "try again, or give a longer TIMEOUT"
                          : "a transaction or a script cannot wait for it");
 }

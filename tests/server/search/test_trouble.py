@@ -2,8 +2,10 @@
 """Indexes in trouble: a full region, a document that kills, floods, and an endless query."""
 import itertools
 import os
+import random
 import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -67,6 +69,24 @@ def build_in_full_region(server, c):
         for reply in c.command("FT.DROPINDEX", "i", "DD"), query.read(), old_form.read():
             assert "the region is full" in reply.text, reply
     assert c.command("EXISTS", *("k:%d" % n for n in range(KEYS))) == KEYS
+    play(c, "FT.DROPINDEX i", "FLUSHALL")
+
+
+def build_beside_small_writes(server, c):
+    """Clients have room and free some all the time, but the index's next batch does not fit."""
+    def churn(other, _):
+        for command in ("SET", "job", b"x" * 100000), ("DEL", "job"):
+            other.command(*command)
+            time.sleep(0.1)
+
+    assert c.command("SET", "room", b"x" * 5300000) == "OK"
+    for n in itertools.count():
+        if c.command("HSET", "k:%d" % n, "t", random.randbytes(3500).hex(" ", 5)) != 1:
+            break
+    play(c, "DEL room")
+    harness.wait_for("room for it", lambda: c.command(*CREATE.split()) == "OK")
+    with harness.Beside(server, churn):
+        assert "the region is full" in c.command("FT.DROPINDEX", "i", "DD").text
     play(c, "FT.DROPINDEX i", "FLUSHALL")
 
 
@@ -186,6 +206,7 @@ def play_cases(server, *cases):
 def main():
     play_cases(harness.Kvstash("--shards", 8, region_size=32 << 20),
                full_region, build_in_full_region, changes_in_full_region, deadly_documents)
+    play_cases(harness.Kvstash(region_size=48 << 20), build_beside_small_writes)
     play_cases(harness.Kvstash("--shards", 8),
                many_synonyms, many_fields_expire, large_cursor, endless_query)
 
