@@ -113,7 +113,7 @@ static const struct flag restore_rows[] = {
     { "ignore-shards", 0, FLAG_ON, FIELD(ignore_shards), NULL, NULL, 0, 0, "Restore a file of only some shards, and empty the others" },
     { "ignore-memory", 0, FLAG_ON, FIELD(ignore_memory), NULL, NULL, 0, 0, "Restore even if the file seems too large for the server" },
     { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands" },
-    { "db", 'n', FLAG_NUMBER, FIELD(database), "number", NULL, 0, INT32_MAX, "Refused, because a restore replaces all databases" },
+    { "db", 'n', FLAG_TEXT, FIELD(db), "number", NULL, 0, 0, "Refused, because a restore replaces all databases" },
     CONNECTION_ROWS,
     LINK_TLS_ROWS(at.tls),
     COMMON_ROWS,

@@ -376,11 +376,10 @@ restore_main(const struct tool_options *o, int count, char **paths)
         plain_printf(stderr, "kvstash-cli restore: --keep and --no-keep cannot be used together\n");
         return EXIT_USAGE;
     }
-    if (o->database != 0) {
+    if (o->db || o->database != 0) {
         plain_printf(stderr,
             "kvstash-cli restore: it replaces all databases, so leave out -n; kvstash-cli import "
-            "--db %" PRId64 " --replace brings the keys of one\n",
-            o->database);
+            "--db NUMBER --replace brings the keys of one\n");
         return EXIT_USAGE;
     }
     signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL */
