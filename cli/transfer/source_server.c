@@ -99,6 +99,18 @@ take_databases(struct server *s, const char *text)
     return true;
 }
 
+/* A sentinel, or a server that loads or lacks its data, answers INFO like an empty server. */
+static bool
+allows_reading(struct server *s, char *error)
+{
+    struct resp_value *reply = ask(s, 4, (const char *const[]){ "SCAN", "0", "COUNT", "1" });
+    const bool ok = reply != NULL && reply->type != RESP_ERROR;
+    if (!ok)
+        snprintf(error, SOURCE_ERROR_MAX, "%s%.300s", reply != NULL ? "SCAN: " : "", reply != NULL ? reply->text : s->link.error);
+    resp_value_destroy(reply);
+    return ok;
+}
+
 static bool
 ask_databases(struct server *s, char *error)
 {
@@ -418,7 +430,7 @@ source_open_server(const struct link_address *address, const struct filter *filt
     s->step = 1;
     if (!link_open(&s->link, address))
         snprintf(error, SOURCE_ERROR_MAX, "%s", s->link.error);
-    else if (ask_databases(s, error) && count_indexes(s, error))
+    else if (allows_reading(s, error) && ask_databases(s, error) && count_indexes(s, error))
         return &s->source;
     server_close(&s->source);
     return NULL;
