@@ -9,7 +9,6 @@
 #include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_cold.h"
-#include "runtime/value/type_flat.h"
 #include "runtime/value/type_rdb.h"
 #include "shm/alloc/shm_account.h"
 
@@ -65,17 +64,6 @@ load_collection(struct load_keys *k, const struct load_key *key, struct key_ref 
     return result_of(k, type_rdb_build(&take, &k->value, key->form, &r), &r);
 }
 
-/* Leaves of zeros become holes again: a sparse bitmap must fit the region that it was saved from. */
-static bool
-write_string(struct shm_tx *tx, uint16_t shard, struct string_plan *plan, shm_off entry, char *value)
-{
-    if (plan->len <= SHM_BLOB_LEAF || plan->encoding == TYPE_STRING_COLD_BLOB)
-        return type_string_plan_write(tx, shard, plan, value);
-    struct type_at at = {.region = tx->region, .tx = tx, .entry = shm_at(tx->region, entry), .shard = shard};
-    plan->n = 0; /* its length, and no bytes yet */
-    return type_string_plan_write(tx, shard, plan, value) && type_flat_write(&at, 0, plan->bytes, plan->len);
-}
-
 /* Most values are strings, and need no reader of all forms. */
 static enum load_key_result
 load_string(struct load_keys *k, const struct load_key *key, struct key_ref *ref)
@@ -92,7 +80,7 @@ load_string(struct load_keys *k, const struct load_key *key, struct key_ref *ref
     type_string_plan_set(&plan, rdb_string_bytes(&s), s.len, type_string_key_part(ref->name_len));
     type_cold_plan(&plan, k->cmd.tx, type_string_key_part(ref->name_len));
     shm_off entry = keyspace_build(&k->cmd, ref, SHM_TYPE_STRING, plan.encoding, plan.vlen, key->expires_ms, &value);
-    bool ok = entry && write_string(k->cmd.tx, ref->shard, &plan, entry, value) && keyspace_put(&k->cmd, ref, entry);
+    bool ok = entry && type_string_plan_load(k->cmd.tx, ref->shard, &plan, value) && keyspace_put(&k->cmd, ref, entry);
     return ok ? LOAD_KEY_DONE : LOAD_KEY_MEMORY;
 }
 

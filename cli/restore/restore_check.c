@@ -15,6 +15,7 @@
 #include "cli/restore/restore_values.h"
 #include "cli/transfer/import.h"
 #include "cli/transfer/import_links.h"
+#include "lib/base/bytes.h"
 #include "lib/base/clock.h"
 #include "lib/base/keyslot.h"
 #include "lib/format/rdb_out.h"
@@ -25,8 +26,9 @@
 #define DIGITS_BYTES 3u   /* that the lengths of a longer key and value add */
 #define SHORT_BYTES 20u   /* of a key and its value whose lengths add nothing */
 #define REQUEST_FRAME_BYTES 128u
-#define NAME_SHOWN 100u /* bytes of a key in a message */
-#define TRIAL_PARTS 32u /* the check compresses one of so many bytes */
+#define NAME_SHOWN 100u  /* bytes of a key in a message */
+#define TRIAL_PARTS 32u  /* the check compresses one of so many bytes */
+#define HOLE_BYTES 8192u /* SHM_BLOB_LEAF of the server */
 #define TRIAL_MAX_BYTES (64u << 10)
 #define PACKED_MAX_BYTES (16u << 20) /* a snapshot compresses no longer string */
 
@@ -58,8 +60,18 @@ bytes_of_module_value(const struct item *key)
     return bytes;
 }
 
+/* The zeros of a sparse bitmap take no memory either, except in a server of 0.8.0. */
 static uint64_t
-bytes_of_value(struct contents *c, const struct item *key)
+bytes_of_string(const struct rdb_string *text, bool has_holes)
+{
+    uint64_t bytes = text->len;
+    for (size_t at = 0; has_holes && at + HOLE_BYTES <= text->len; at += HOLE_BYTES)
+        bytes -= bytes_are_zeros(rdb_string_bytes(text) + at, HOLE_BYTES) ? HOLE_BYTES : 0;
+    return bytes;
+}
+
+static uint64_t
+bytes_of_value(struct contents *c, unsigned primary, const struct item *key)
 {
     const struct rdb_form_row *row = rdb_form(key->form);
     if (!row || row->family == RDB_MODULE)
@@ -67,7 +79,8 @@ bytes_of_value(struct contents *c, const struct item *key)
     struct rdb_read r = rdb_read_of(key->value.data, 0, key->value.len);
     struct rdb_string text;
     bool is_text = key->form == RDB_FORM_STRING && rdb_read_string(&r, &text, &c->scratch);
-    return is_text ? text.len : key->value.len;
+    return is_text ? bytes_of_string(&text, restore_values_are_judged(&c->values, primary))
+                   : key->value.len;
 }
 
 /* The file's writer may have had rdbcompression off. Small collections are one string too. A JSON
@@ -105,7 +118,7 @@ count_key(struct restore_servers *s, struct contents *c, const struct item *key)
         ? s->primaries->of_slot[keyslot_of(key->key.data, key->key.len)]
         : 0;
     c->bytes[primary].names += KEY_BYTES + key->key.len;
-    c->bytes[primary].values += bytes_of_value(c, key);
+    c->bytes[primary].values += bytes_of_value(c, primary, key);
     s->all[primary].log_bytes += bytes_in_log(key);
     s->all[primary].snapshot_bytes += c->file->is_rdb ? key->place - c->place
                                                       : key->key.len + key->value.len;
@@ -272,8 +285,8 @@ check_memory(struct restore_servers *s, struct restore_server *server,
     return restore_servers_fail(s, "the keys need at least %s on %s, which has %s: raise %s%s",
         needs, server->name, has, by_maxmemory ? "maxmemory" : "region-size",
         as_start ? ""
-                 : ", or use --ignore-memory if cold-compression makes them fit, or if the server "
-                   "may evict some");
+                 : ", or use --ignore-memory if you know that they fit (numbers, JSON and "
+                   "cold-compression can take less), or if the server may evict some");
 }
 
 /* A save in the middle of the restore would replace the backup with incomplete data. */

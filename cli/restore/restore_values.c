@@ -59,6 +59,12 @@ restore_values_begin(struct restore_values *v, struct restore_servers *s, struct
     return v->batches || restore_servers_fail(s, "out of memory");
 }
 
+bool
+restore_values_are_judged(const struct restore_values *v, unsigned primary)
+{
+    return v->batches[primary].answers;
+}
+
 static void
 add_sample(struct restore_batch *b, const struct question *q, uint64_t value_bytes)
 {

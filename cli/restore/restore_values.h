@@ -25,6 +25,8 @@ struct restore_values {
 /* Call restore_values_end in either case. */
 bool restore_values_begin(struct restore_values *v, struct restore_servers *s,
     struct restore_plan *plan, uint64_t file_bytes, uint64_t payload_max);
+/* False: the primary is of 0.8.0, or this user may not ask it. */
+bool restore_values_are_judged(const struct restore_values *v, unsigned primary);
 /* `key` begins at the place `from` of the file, and takes at least least_bytes of memory. */
 bool restore_values_add(struct restore_values *v, unsigned primary, const struct item *key,
     uint64_t from, uint64_t least_bytes);

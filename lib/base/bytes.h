@@ -48,6 +48,12 @@ bytes_order_mark(const char *text, size_t n)
     return n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 }
 
+static inline bool
+bytes_are_zeros(const char *bytes, size_t n)
+{
+    return n == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, n - 1) == 0);
+}
+
 /* Are n bytes at a and at b the same? */
 static inline bool
 bytes_equal(const char *a, const char *b, size_t n)

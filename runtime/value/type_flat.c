@@ -4,6 +4,7 @@
  */
 #include "runtime/value/type_flat.h"
 
+#include "lib/base/bytes.h"
 #include "lib/format/rdb_module.h"
 #include "lib/format/rdb_out.h"
 #include "runtime/value/type_module.h"
@@ -73,12 +74,6 @@ type_flat_add(struct type_at *v, const char head[TYPE_FLAT_HEAD], const char *by
 }
 
 static bool
-is_zeros(const char *bytes, size_t n)
-{
-    return n == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, n - 1) == 0);
-}
-
-static bool
 is_hole(const struct type_at *v, size_t at)
 {
     struct shm_blob_sh b;
@@ -99,7 +94,7 @@ type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n)
         part = SHM_BLOB_LEAF - at % SHM_BLOB_LEAF;
         part = part < n ? part : n;
         shm_region_progress(v->region); /* a loader writes gigabytes in one call */
-        if (is_zeros(from, part) && is_hole(v, at))
+        if (bytes_are_zeros(from, part) && is_hole(v, at))
             continue;
         enum type_change done = type_string_write(v->tx, v->shard, v->entry, at, from, part);
         xassert(done != TYPE_REPLACE); /* it does not grow */

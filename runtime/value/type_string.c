@@ -291,7 +291,7 @@ cold_leaf(const struct string_view *v, size_t at, size_t *n)
     const char *p = type_string_piece(v, at, n);
     const size_t rest = SHM_BLOB_LEAF - at % SHM_BLOB_LEAF;
     *n = *n < rest ? *n : rest;
-    return p[0] == 0 && memcmp(p, p + 1, *n - 1) == 0 ? NULL : p;
+    return bytes_are_zeros(p, *n) ? NULL : p;
 }
 
 /* Copies [from, to) of the base into a blob; its holes stay holes. */
@@ -340,6 +340,25 @@ type_string_plan_write(struct shm_tx *tx, unsigned shard, const struct string_pl
     if (is_in_blob(p->encoding))
         return plan_write_blob(tx, shard, p, value);
     plan_write_inline(p, value);
+    return true;
+}
+
+bool
+type_string_plan_load(struct shm_tx *tx, unsigned shard, const struct string_plan *p, char *value)
+{
+    if (p->encoding != TYPE_STRING_BLOB || p->len <= SHM_BLOB_LEAF)
+        return type_string_plan_write(tx, shard, p, value);
+    struct shm_blob_sh b = {0, 0};
+    xassert(p->n == p->len);
+    if (!shm_blob_resize(tx, shard, &b, p->len))
+        return false;
+    for (size_t at = 0; at < p->len; at += SHM_BLOB_LEAF) {
+        const size_t n = p->len - at < SHM_BLOB_LEAF ? p->len - at : SHM_BLOB_LEAF;
+        shm_region_progress(tx->region);
+        if (!bytes_are_zeros(p->bytes + at, n) && !shm_blob_write(tx, shard, &b, at, p->bytes + at, n))
+            return false;
+    }
+    memcpy(value, &b, sizeof b);
     return true;
 }
 
@@ -459,7 +478,7 @@ take(struct type_take *t, const struct rdb_piece *p)
     type_string_plan_set(&plan, rdb_string_bytes(&p->value), p->value.len, t->at.klen);
     type_cold_plan(&plan, t->at.tx, t->at.klen);
     return t->at.grow(&t->at, plan.encoding, plan.vlen) &&
-           type_string_plan_write(t->at.tx, t->at.shard, &plan, shm_entry_value(t->at.entry));
+           type_string_plan_load(t->at.tx, t->at.shard, &plan, shm_entry_value(t->at.entry));
 }
 
 static const char *

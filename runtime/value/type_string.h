@@ -132,6 +132,9 @@ type_string_key_part(size_t klen)
 }
 /* Fills the value part (plan.vlen bytes) of a fresh entry of this shard. */
 bool type_string_plan_write(struct shm_tx *tx, unsigned shard, const struct string_plan *p, char *value);
+/* The same for a whole value from a file or from RESTORE. Leaves of zeros become holes again, so a sparse bitmap fits the region
+ * that it was saved from. */
+bool type_string_plan_load(struct shm_tx *tx, unsigned shard, const struct string_plan *p, char *value);
 
 /* ---- changing a present entry; key and expiry stay ---- */
 

@@ -177,6 +177,19 @@ def a_server_that_refuses_leaves_the_last_backup(folder):
                 expect("NOPERM", name, server, "--user", "weak", "--pass", "word", *words)
 
 
+def a_server_without_its_data_leaves_the_last_backup(folder):
+    """INFO shows it with no keys, like an empty one."""
+    backup = folder / "backup.json"
+    backup.write_text("the last backup")
+    with harness.Kvstash("--replica-serve-stale-data", "no", workers=1) as server:
+        assert server.command("REPLICAOF", "127.0.0.1", harness.free_port()) == "OK"
+        with unchanged(backup):
+            for words in (), ("--match", "*"), ("-n", 3), ("--format", "rdb"):
+                expect("MASTERDOWN", "export", server, *words, backup)
+            expect("MASTERDOWN", "export", server, folder / "new.json")
+    assert os.listdir(folder) == [backup.name]
+
+
 def a_wrong_output_is_named(folder):
     backup = pathlib.Path(make_backup(str(folder), 10))
     (folder / "directory").mkdir()
@@ -249,7 +262,8 @@ def an_option_is_obeyed_or_named(folder):
         fill(other, "old:", 10)
         with unchanged(server, other):
             expect("leave out -n", "-n3", other, "restore", backup, status=2)
-            expect("leave out -n", "restore", other, "-n", 3, backup, status=2)
+            for words in ("-n", 3), ("-n", 0), ("--db", 0), ("--db=0",):
+                expect("leave out -n", "restore", other, *words, backup, status=2)
             expect("Nothing was changed", "-n3", other, "import", "--replace", backup)
             for words in (
                 ("-p", other.port, "k1"), ("k1", "-p", other.port), (f"--port={other.port}", "k1"),
@@ -629,6 +643,17 @@ def a_server_takes_its_own_young_sketches(folder):
         assert "warning" not in tool("restore", server, folder / "backup.rdb", "--no-keep")
 
 
+def a_server_takes_its_own_sparse_bitmaps(folder):
+    """With their zeros they would not fit, and a restore would stop halfway."""
+    with harness.Kvstash("--region-size", "48mb", workers=1) as server:
+        for n in range(60):
+            assert server.command("SETBIT", n, 8_000_000 + 65536 * n, n % 2) == 0
+            assert server.command("SETRANGE", n, 8190 * n, "abc") > 1_000_000
+        tool("snapshot", server, folder / "backup.rdb")
+        with unchanged(server):
+            assert "warning" not in tool("restore", server, folder / "backup.rdb", "--no-keep")
+
+
 def large_documents_count_before_the_deletion(folder):
     with harness.Kvstash(workers=1) as source:
         for n in range(6):
@@ -696,6 +721,7 @@ def main():
         a_cut_snapshot_changes_nothing,
         a_server_that_dies_midway_leaves_the_last_backup,
         a_server_that_refuses_leaves_the_last_backup,
+        a_server_without_its_data_leaves_the_last_backup,
         a_wrong_output_is_named,
         check_fixes_no_log_of_a_running_server,
         delete_takes_just_what_was_asked,
@@ -716,6 +742,7 @@ def main():
         keys_that_do_not_fit_are_known_first,
         a_full_region_is_no_plain_success,
         a_server_takes_its_own_young_sketches,
+        a_server_takes_its_own_sparse_bitmaps,
         large_documents_count_before_the_deletion,
         a_restore_frees_the_former_log,
         weighing_values_evicts_nothing,
