@@ -324,6 +324,36 @@ note_result_size(struct algebra *a, enum operation operation)
     tx->needed_bytes = a->bytes + (is_timed ? a->found * TYPE_SET_TIMED_EXTRA : 0);
 }
 
+static bool
+has_no_expiry(void *arg, const struct string_view *member)
+{
+    struct algebra *a = arg;
+    const char *bytes = bytes_of(a, member);
+    return bytes && type_set_expiry(&a->sets[a->walking], bytes, member->len) < 0;
+}
+
+/* May the result get an expiry? The members decide, because a replica or a loader keeps a set's due
+ * time after its last expiry has gone, and must not need more memory than the primary. */
+static bool
+brings_expiry(struct algebra *a, enum operation operation)
+{
+    const struct type_at *smallest = NULL;
+    bool brings = false;
+    for (a->walking = 0; a->walking < (operation == DIFF ? 1 : a->n) && !brings; a->walking++) {
+        const struct type_at *set = &a->sets[a->walking];
+        if (!set->entry || shm_entry_due(set->entry) == SHM_ENTRY_NEVER)
+            continue;
+        if (operation == INTER && !smallest) {
+            smallest = a->sets;
+            for (unsigned i = 1; i < a->n; i++)
+                smallest = by_length(&a->sets[i], smallest) < 0 ? &a->sets[i] : smallest;
+        }
+        brings = !type_set_each(smallest ? smallest : set, has_no_expiry, a);
+    }
+    a->walking = 0;
+    return brings;
+}
+
 static void
 store(struct cmd *c, enum operation operation, const char *event)
 {
@@ -334,8 +364,7 @@ store(struct cmd *c, enum operation operation, const char *event)
     struct type_take result = {.at = s.value};
     a.target = &result;
     const bool opened = c->tx->want == SHM_WANT_NOTHING && open_sets(&a, 1);
-    for (unsigned i = 0; opened && i < (operation == DIFF ? 1 : a.n); i++)
-        result.timed |= a.sets[i].entry && shm_entry_due(a.sets[i].entry) != SHM_ENTRY_NEVER;
+    result.timed = opened && brings_expiry(&a, operation);
     if (opened)
         run(&a, operation);
     a.failed = !type_build_end(&result, opened && !a.failed);

@@ -11,19 +11,37 @@
  */
 #include <stdlib.h>
 
+#include "runtime/exec/replay.h"
 #include "runtime/long/stored.h"
+#include "runtime/value/type_value.h"
 #include "shm/index/shm_timed.h"
 #include "types/common/member_expiry.h"
 #include "types/set/cmd_set.h"
 #include "types/set/type_set.h"
 
+#define SIZE_SAMPLES 64u
+#define LARGE_BYTES (1u << 20) /* the headroom covers the copy of a smaller set */
+
 /* ---- a set's first expiry ---- */
+
+/* A set without expiries is saved as a plain one. A loader or replica may then have packed it, and
+ * must copy it. If the room for that is in doubt, this server tries the copy too. */
+static bool
+needs_copy(const struct cmd *c, const struct shm_entry_sh *e)
+{
+    if (type_set_needs_copy(e))
+        return true;
+    if (shm_entry_due(e) != SHM_ENTRY_NEVER)
+        return false;
+    const uint64_t bytes = type_value_memory(c->engine->region, e, SIZE_SAMPLES);
+    return bytes >= LARGE_BYTES && !replay_has_room(c, bytes);
+}
 
 bool
 cmd_set_prepare(struct cmd *c, struct key_ref *ref, struct type_at *set, bool gives_time)
 {
     struct type_at timed;
-    const bool copies = gives_time && set->entry && type_set_needs_copy(set->entry);
+    const bool copies = gives_time && set->entry && needs_copy(c, set->entry);
     if (copies) /* it may take many times the set's memory, also for SMOVE */
         c->tx->urgent = false;
     if (copies && (!stored_renew(c, ref, &timed) || !type_set_copy_timed(&timed, set)))
@@ -51,7 +69,7 @@ static uint64_t
 members_to_copy(struct cmd *c, unsigned k)
 {
     struct type_at set;
-    return look_at_set(c, k, &set) && type_set_needs_copy(set.entry) ? type_set_length(&set) : 0;
+    return look_at_set(c, k, &set) && needs_copy(c, set.entry) ? type_set_length(&set) : 0;
 }
 
 uint64_t

@@ -98,7 +98,7 @@ int type_set_add_until(struct type_at *v, const char *bytes, size_t n, int64_t e
 bool type_set_become_timed(struct type_at *v);
 /* Must the set be made anew for that, by type_set_copy_timed? */
 bool type_set_needs_copy(const struct shm_entry_sh *e);
-/* Gives a handle without an entry a TIMED set with the members of `from`, which is not TIMED. */
+/* Gives a handle without an entry a TIMED set with the members of `from`, which has no expiry. */
 bool type_set_copy_timed(struct type_at *to, const struct type_at *from);
 /* Bytes that each member of a large set takes more in such a copy. */
 #define TYPE_SET_TIMED_EXTRA 20u

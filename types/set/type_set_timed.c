@@ -75,7 +75,7 @@ type_set_copy_timed(struct type_at *to, const struct type_at *from)
 {
     const uint64_t count = type_set_length(from);
     struct timed_copy copy = {.to = to};
-    xassert(!to->entry && !type_set_is_timed(from));
+    xassert(!to->entry && shm_entry_due(from->entry) == SHM_ENTRY_NEVER);
     const bool begun = count > TYPE_SET_RUN_MAX ? type_members_build_begin(to, TYPE_SET_TREE, count)
                                                 : type_set_become_timed(to);
     const bool ok = begun && type_set_each(from, copy_member, &copy) && type_set_become_timed(to);

@@ -152,6 +152,45 @@ def sparse_bitmaps():
         loads_again(server)
 
 
+def add_members(c, key, count):
+    for first in range(0, count, 1000):
+        assert c.command("SADD", key, *("%024dx" % (first + i) for i in range(1000))) == 1000
+
+
+def lose_last_expiry(server, key):
+    assert server.command("SADDEX", key, "PX", 1, "MEMBERS", 1, "guest") == 1
+    harness.wait_for("the sweep", lambda: "subexpiry=1" not in server.info("keyspace")["db0"])
+
+
+def results_of_a_set_without_expiries_load_again():
+    """The log has only an SREM, which does not tell that it has removed the last expiry."""
+    for command, other in ("SUNIONSTORE", "none"), ("SDIFFSTORE", "none"), ("SINTERSTORE", "set"):
+        with harness.Kvstash(*LOG, region_size=REGION) as server, server.connect() as c:
+            add_members(c, "set", 10000)
+            lose_last_expiry(server, "set")
+            for key in itertools.count():
+                if c.command(command, key, "set", other) != 10000:
+                    break
+            assert key > 30 and c.command("DEL", 0, 1) == 2
+            loads_again(server)
+
+
+def a_second_first_expiry_loads_again():
+    """The rewrite saves a plain set, so the loader must copy it for the expiry."""
+    for is_full in False, True:
+        with harness.Kvstash(*LOG, region_size=2 * REGION) as server, server.connect() as c:
+            add_members(c, "set", 200000)
+            lose_last_expiry(server, "set")
+            if is_full:
+                assert c.command("DEL", *fill(c, "k", lambda: SHAPES[0])[-400:]) == 400
+            c.command("BGREWRITEAOF")
+            harness.wait_for("the rewrite", lambda: number(server, "aof_rewrites") > 0
+                             and number(server, "aof_rewrite_in_progress") == 0)
+            reply = c.command("SADDEX", "set", "EX", 3600, "MEMBERS", 1, "guest")
+            assert reply.text.startswith("OOM") if is_full else reply == 1, reply
+            loads_again(server)
+
+
 def stalled_replica():
     """It reads nothing. It neither empties the cache nor stops it."""
     with harness.Kvstash(*CACHE, region_size=REGION) as server:
@@ -396,6 +435,7 @@ def main():
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
                  expiries_in_a_full_region_load_again, replaced_results_load_again,
+                 results_of_a_set_without_expiries_load_again, a_second_first_expiry_loads_again,
                  each_write_without_denyoom_is_judged,
                  changes_leave_room_for_a_load, a_journal_leaves_room_for_an_expiry):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
