@@ -16,7 +16,6 @@
 #include "runtime/exec/late.h"
 #include "runtime/exec/ttl_rule.h"
 #include "runtime/long/long_read.h"
-#include "runtime/memory/expire_rest.h"
 #include "runtime/watch/serve.h"
 #include "runtime/watch/watch_mark.h"
 #include "runtime/server/control.h"
@@ -281,19 +280,6 @@ dbroot(const struct cmd *c, const struct key_ref *ref)
     return shm_region_dbroot(c->engine->region, ref->shard, ref->db);
 }
 
-/* The sweep skips a database in which nothing expires, so its segments may keep times that have
- * passed. Such a segment reports no later expiry, so the database's first one is reported here.
- * Nearer ones may follow a far one, so that asks for a pass now, which corrects the segments. A
- * near one does not: the shard's rest after that pass could outlast it (memory/expire.c). */
-static void __attribute__((noinline))
-wake_sweep(struct cmd *c, const struct key_ref *ref, int64_t when_ms)
-{
-    const int64_t now_ms = cmd_now(c);
-    const bool is_far = when_ms > now_ms + EXPIRE_REST_MAX_MS;
-    if (c->engine->region->due)
-        shm_table_lower_due(&c->engine->region->due[ref->shard], is_far ? now_ms : when_ms);
-}
-
 /* An expiry `from` (-1: none) of a key becomes `to`. */
 static bool
 account_expiry(struct cmd *c, const struct key_ref *ref, int64_t from, int64_t to)
@@ -302,12 +288,8 @@ account_expiry(struct cmd *c, const struct key_ref *ref, int64_t from, int64_t t
     uint64_t count = root->expires - (from != -1) + (to != -1);
     uint64_t sum = root->expiry_sum - (from != -1 ? (uint64_t)from : 0) +
         (to != -1 ? (uint64_t)to : 0);
-    if (count != root->expires) {
-        if (root->expires == 0)
-            wake_sweep(c, ref, to);
-        if (!shm_tx_set64(c->tx, &root->expires, count))
-            return false;
-    }
+    if (count != root->expires && !shm_tx_set64(c->tx, &root->expires, count))
+        return false;
     return sum == root->expiry_sum || shm_tx_set64(c->tx, &root->expiry_sum, sum);
 }
 
@@ -324,8 +306,6 @@ account_timed(struct cmd *c, const struct key_ref *ref, uint64_t from, uint64_t 
     if (__builtin_expect(from == to, 1))
         return true;
     const struct shm_region *r = c->engine->region;
-    if (shm_timed_count(r, ref->shard, ref->db) == 0)
-        wake_sweep(c, ref, shm_entry_due(ref->place.entry));
     return shm_timed_set(
         c->tx, ref->shard, ref->db, shm_timed_word(r, ref->shard, ref->db) - from + to);
 }
@@ -355,8 +335,15 @@ own_expiry(const struct cmd *c, int64_t when_ms)
 static bool
 note_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
 {
-    return when_ms == -1 || ref->place.segment->min_expiry <= when_ms ||
-        shm_table_note_expiry(c->tx, &ref->place, when_ms);
+    struct shm_due_sh *due = c->engine->region->due;
+    if (when_ms == -1)
+        return true;
+    if (ref->place.segment->min_expiry > when_ms)
+        return shm_table_note_expiry(c->tx, &ref->place, when_ms);
+    /* The sweep skips a database in which nothing expires, so it may not know the segment's time. */
+    if (due)
+        shm_table_lower_due(&due[ref->shard], when_ms);
+    return true;
 }
 
 /* ---- building and changing ------------------------------------------------------------------------------- */
@@ -434,7 +421,8 @@ insert(struct cmd *c, struct key_ref *ref, shm_off entry)
         memory_order_relaxed);
     keyspace_event(c, ref, KEYSPACE_NEW, "new");
     return account_keyslot(c, ref, 1) && (expiry == -1 || account_expiry(c, ref, -1, expiry)) &&
-        note_expiry(c, ref, expiry) && account_timed(c, ref, 0, timed_share(ref->place.entry));
+        note_expiry(c, ref, shm_entry_earliest(ref->place.entry)) &&
+        account_timed(c, ref, 0, timed_share(ref->place.entry));
 }
 
 /* Puts the entry in the present one's place; the old one is still to be freed. */
@@ -446,7 +434,8 @@ replace(struct cmd *c, struct key_ref *ref, shm_off entry)
     if (!shm_table_replace(c->tx, &ref->place, entry))
         return false;
     ref->place.entry = new;
-    return (from == to || account_expiry(c, ref, from, to)) && note_expiry(c, ref, to) &&
+    return (from == to || account_expiry(c, ref, from, to)) &&
+        note_expiry(c, ref, shm_entry_earliest(new)) &&
         account_timed(c, ref, timed_share(old), timed_share(new));
 }
 

@@ -6,7 +6,6 @@
 #include "runtime/exec/events.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/memory/expire_keys.h"
-#include "runtime/memory/expire_rest.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/part.h"
 #include "runtime/server/restoring.h"
@@ -19,7 +18,7 @@
 #define ROUND_STEPS 128u  /* of a worker, before it serves its clients again */
 #define PASS_EVERY_MS 10000
 #define REST_NS 50000 /* for each segment of the server: some 300 times the cost of its head */
-#define REST_MAX_NS (EXPIRE_REST_MAX_MS * INT64_C(1000000))
+#define REST_MAX_NS 2000000000
 #define EVICTION_REST_PART 50
 #define WORTH_A_SEGMENT 8u /* so many deleted keys cancel the rest for one segment */
 #define LATE_MS 100        /* workers help with a shard that has been due for so long, */

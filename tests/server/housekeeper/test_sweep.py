@@ -40,6 +40,25 @@ def the_first_expiry_after_none_wakes_it(request, *earlier):
         harness.wait_for("the sweep", lambda: c.command("DBSIZE") == 1000 + len(earlier), SOON_S)
 
 
+def a_far_expiry_delays_no_near_one():
+    """A pass for the lock would find nothing, and so large a shard would then rest for long."""
+    def delay_s():
+        time.sleep(1)  # for the rest after the last try
+        assert c.command("SET", "lock", 1, "EX", 9999) == "OK"
+        time.sleep(0.15)
+        assert c.command("SET", "timer", 1, "PX", 1) == "OK"
+        begin = time.monotonic()
+        harness.wait_for("the sweep", lambda: c.command("DBSIZE") == keys + 1)
+        assert c.command("DEL", "lock") == 1
+        return time.monotonic() - begin
+
+    keys = 3_000_000
+    with harness.Kvstash("--shards", 1, region_size=512 << 20) as server, server.connect() as c:
+        for prefix in range(10):
+            assert c.command("DEBUG", "POPULATE", keys // 10, prefix, 1) == "OK"
+        assert any(delay_s() < 0.25 for _ in range(15))  # a busy machine only adds time
+
+
 @contextlib.contextmanager
 def stopped_housekeeper(server):
     """It is stopped while it sleeps, and so holds no lock."""
@@ -96,6 +115,10 @@ def main():
     for request in "SET a v PX 100", "HSETEX a PX 100 FIELDS 1 f v", "SADDEX a PX 100 MEMBERS 1 m":
         the_first_expiry_after_none_wakes_it(request)
     the_first_expiry_after_none_wakes_it("SET a v PX 100", "SET far v EX 9999")
+    the_first_expiry_after_none_wakes_it(
+        "EVAL redis.call('select',1);redis.call('hsetex','a','px',100,'fields',1,'f','v');"
+        "redis.call('move','a',0) 0")
+    a_far_expiry_delays_no_near_one()
     for shape in (40, 60), (2, 1000), (500, 100):  # a pack; trees of one step, and of several
         writers_sweep_fields_before_they_evict(*shape)
 
