@@ -36,12 +36,13 @@ goes_on(const struct session *s)
         !s->migration && s->awaits == 0 && !s->returns && !cmd_link_has_begun(s);
 }
 
-/* Is there a place for the names of its channels? Others need pieces for their requests and replies. */
+/* Is there a place for the names of its channels? A quarter of the pieces stays for requests and replies, and resting watchers may
+ * have taken another. */
 static bool
 has_room_for_names(const struct conn *c)
 {
     size_t n = subscriptions_saved_bytes(&c->session);
-    return n <= CONN_TEXT_MAX || (n <= CONN_PIECE_BYTES / 2 && pieces_are_many(&c->worker->pieces));
+    return n <= CONN_TEXT_MAX || (n <= CONN_PIECE_BYTES / 2 && c->worker->pieces.free > CONN_PIECES / 4);
 }
 
 static uint32_t

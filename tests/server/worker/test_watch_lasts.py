@@ -97,10 +97,13 @@ def many_watchers_cost_no_connection(server):
         assert c.command("WATCH", *range(20)) == "OK"
     bystander = server.connect()
     must(bystander, "MULTI; INCR ran")
-    with server.connect() as subscriber:
-        subscriber.pipeline([("SUBSCRIBE", "a long name of a channel %d" % n) for n in range(40)])
-        kill_worker(server)
+    subscribers = [server.connect() for _ in range(1000)]
+    for subscriber in subscribers:
+        subscriber.command("SUBSCRIBE", "a long name of a channel " * 40)
+    kill_worker(server)
+    for subscriber in subscribers:
         assert subscriber.command("PING") == [b"pong", b""]
+        subscriber.close()
     assert runs(bystander, [("EXEC",)])
     ran = [runs(c) for c in clients]
     assert ran[0] and not ran[-1]
