@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/check/check.h"
 #include "cli/delete/delete.h"
@@ -102,7 +103,7 @@ is_restore_command(const struct cli_options *at, int count, char **words)
     if (count < 3 || strcmp(words[0], "restore") != 0)
         return false;
     if (words[1][0] != '-')
-        return words[2][0] != '-' || decimal_read(words[2], strlen(words[2]), &ttl);
+        return (words[2][0] != '-' && access(words[1], F_OK) != 0) || decimal_read(words[2], strlen(words[2]), &ttl);
     /* a key that begins with a dash, unless it is a flag of the tool that takes a number */
     struct tool_options o = { .at = *at };
     char error[FLAG_ERROR_MAX];

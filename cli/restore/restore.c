@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/interrupt.h"
@@ -23,7 +24,8 @@
 enum { EXIT_USAGE = 2 };
 
 struct restore {
-    const char *path;
+    const char *path, *file; /* as messages name it, and as it is opened */
+    struct stat as_opened;
     struct source *checked, *loaded; /* the same file, once for each pass */
     struct restore_servers servers;
     struct restore_plan plan;
@@ -218,6 +220,9 @@ open_file(struct restore *r)
         r->path = "standard input";
         file = file_of_input(error);
     }
+    r->file = file;
+    if (file)
+        stat(file, &r->as_opened); /* source_open names a failure */
     if (!file || !(r->checked = source_open(file, false, error)) ||
         !(r->loaded = source_open(file, false, error)))
         return false;
@@ -227,6 +232,19 @@ open_file(struct restore *r)
             file == r->path ? "" : " (kubectl exec and docker exec need -i)");
     return r->checked->fingerprint == r->loaded->fingerprint ||
         restore_servers_fail(&r->servers, "%s is changing: try again", r->path);
+}
+
+/* A cp or scp onto the file changes what is mapped, and the question may have waited for long. */
+static bool
+is_unchanged(struct restore *r)
+{
+    const struct stat *was = &r->as_opened;
+    struct stat is;
+    if (stat(r->file, &is) != 0 || is.st_dev != was->st_dev || is.st_ino != was->st_ino)
+        return true;
+    return (is.st_size == was->st_size && is.st_mtim.tv_sec == was->st_mtim.tv_sec &&
+               is.st_mtim.tv_nsec == was->st_mtim.tv_nsec) ||
+        restore_servers_fail(&r->servers, "%s has changed since its check: try again", r->path);
 }
 
 static bool
@@ -282,7 +300,7 @@ replace_data(struct restore *r, const struct tool_options *o)
 {
     struct restore_servers *s = &r->servers;
     return open_file(r) && restore_servers_open(s, o) &&
-        (r->condition ? begin_if_due(r, o) : check_and_begin(r, o)) &&
+        (r->condition ? begin_if_due(r, o) : check_and_begin(r, o)) && is_unchanged(r) &&
         restore_servers_are_current(s) && clear_and_import(r) && restore_servers_are_current(s) &&
         (r->condition ? restore_servers_tell_receipt(s, "END", &r->condition->receipt)
                       : step_on_all(r, "END"));

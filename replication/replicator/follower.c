@@ -57,6 +57,7 @@ struct follower {
     int64_t signed_ns;          /* when it was last sent a sign of life, or a part of its copy */
     struct lag lag;             /* while it is online */
     struct members_wish wish;   /* as it has told them; "": it has not */
+    uint64_t too_old;           /* the last copy that it must not join; 0: none */
     bool declines;              /* its priority is 0 */
     unsigned reaches;           /* members, as it has reported for a handover: bits */
     int64_t reported_ms;        /* when it did */
@@ -362,7 +363,8 @@ wants_same(const struct follower *f, const struct replica_copy_sh *c)
 }
 
 /* The copy that runs, if there is one: what followed its cut is kept. If it is one of other keys, the
- * follower's turn comes behind it. */
+ * follower's turn comes behind it. So does that of a backup tool, which gets no stream, if the copy
+ * may lack writes from before its request. */
 static void
 ask_for_copy(struct follower *f)
 {
@@ -372,7 +374,7 @@ ask_for_copy(struct follower *f)
     atomic_store(&f->sh->state, FOLLOWER_WAITS);
     f->syncs = true;
     f->copy = 0;
-    if (runs && !wants_same(f, c))
+    if (runs && (!wants_same(f, c) || asked <= f->too_old))
         return;
     if (!runs) {
         c->some = (f->asked.options & PASSAGE_SLOTS) != 0;
@@ -504,6 +506,8 @@ answer(struct follower *f)
             atomic_fetch_add(&r->sh->full, 1);
         if (p->from != 0)
             atomic_fetch_add(&r->sh->refused, 1);
+        if (p->options & PASSAGE_ONCE)
+            f->too_old = atomic_load(&r->sh->copy.asked);
         ask_for_copy(f);
         log_notice("replica %s:%u is starting a full sync", p->ip, p->port);
     }

@@ -322,6 +322,47 @@ def only_a_terminal_is_asked(folder):
         assert server.command("DBSIZE") == 10
 
 
+def a_file_that_changes_during_the_question_is_refused(folder):
+    backup = pathlib.Path(make_backup(str(folder), 10))
+    whole = backup.read_bytes()
+    with harness.Kvstash(workers=1) as server:
+        fill(server, "old:", 3)
+        for content in b"", whole[:-1] + b"?":
+            backup.write_bytes(whole)
+            os.utime(backup, (1, 1))
+            ours, its = pty.openpty()
+            line = [CLI, "restore", "-p", str(server.port), "--no-keep", backup]
+            with unchanged(server), subprocess.Popen(line, stdin=its, stdout=its, stderr=its) as job:
+                said = b""
+                while b"[y/N]" not in said:
+                    said += os.read(ours, 4096)
+                backup.write_bytes(content)
+                os.write(ours, b"y\n")
+                assert job.wait(harness.WAIT_S) == 1 and b"has changed" in os.read(ours, 4096)
+            os.close(ours)
+            os.close(its)
+        said = subprocess.run([CLI, "-p", str(server.port), "restore", backup, backup],
+                              capture_output=True, text=True, timeout=harness.WAIT_S, check=False)
+        assert said.returncode == 2 and "too many files" in said.stderr, said
+
+
+def a_snapshot_has_all_earlier_writes(folder):
+    """Also if the server is writing an older one for another tool."""
+    with harness.Kvstash(workers=1) as server:
+        fill(server, "k", 20)
+        assert server.command("CONFIG", "SET", "rdb-key-save-delay", 100000) == "OK"
+        line = [CLI, "snapshot", "-q", "-p", str(server.port), folder / "first.rdb"]
+        with subprocess.Popen(line) as first:
+            harness.wait_for("its first key", lambda: first.poll() is not None or int(
+                server.info("persistence")["current_save_keys_total"]) > 0)
+            fill(server, "late:", 3)
+            tool("snapshot", server, folder / "second.rdb")
+        assert first.returncode == 0
+        assert server.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
+        with unchanged(server):
+            tool("restore", server, folder / "second.rdb", "--no-keep")
+
+
 def a_replica_leads_only_to_its_own_primary(folder):
     backup = make_backup(str(folder), 10)
     with harness.Kvstash(workers=1) as primary, harness.Kvstash(workers=1) as replica:
@@ -728,6 +769,8 @@ def main():
         an_option_is_obeyed_or_named,
         a_dry_run_shows_the_plan,
         only_a_terminal_is_asked,
+        a_file_that_changes_during_the_question_is_refused,
+        a_snapshot_has_all_earlier_writes,
         a_replica_leads_only_to_its_own_primary,
         a_replica_out_of_reach_is_tried_once,
         a_wrong_server_leaves_the_last_backup,
