@@ -29,6 +29,7 @@ struct link {
     uint64_t token;  /* that it holds for (votes.h) */
     bool is_own;     /* the follower is this server itself */
     bool is_foreign; /* it belongs to another group, whose leader had this address before */
+    bool copies;     /* it is a candidate that fetches the newest data */
     bool reads_ancestry;
 };
 
@@ -138,6 +139,7 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
             c, 2, 0, INT64_MAX, &token, "ERR value is not an integer or out of range"))
         return;
     l->token = (uint64_t)token;
+    l->copies = copies;
     set_option(l, PASSAGE_VOTES, true);
     bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
     uint64_t end = replica_offset(r);
@@ -308,8 +310,11 @@ has_stream(struct cmd *c, const struct link *l)
 {
     const struct engine *e = c->engine;
     bool has = replica_has_data(replica_shared(e->control)) && !l->is_own;
-    if (atomic_load(&e->control->alone) != 0) /* only who is elected by this server gets its data */
-        has &= l->token != 0 && l->token == atomic_load(&votes_shared(e->control)->promised);
+    /* A server that leads no more gives its data only to the candidate that it has elected. Its
+     * former replicas hold for its last token too, and may have writes that it has lost. */
+    if (atomic_load(&e->control->alone) != 0)
+        has &= l->copies && l->token != 0 &&
+            l->token == atomic_load(&votes_shared(e->control)->promised);
     if (!has)
         cmd_error(c, "NOMASTERLINK Can't SYNC while not connected with my master");
     return has;

@@ -12,6 +12,8 @@ class Refused(Exception):
 def ask(member, *words):
     """KVSTASH with these words; the answer's fields."""
     with member.connect() as c:
+        if getattr(member, "password", ""):
+            assert c.command("AUTH", member.password) == "OK"
         got = c.command("KVSTASH", *words)
     if isinstance(got, harness.Error):
         raise Refused(got.text)

@@ -332,6 +332,37 @@ def a_wiped_primary_stops_before_the_failover(folder):
         assert state_of(replica)["leads"] == "0"
 
 
+def a_primary_after_a_power_cut_gives_its_replica_no_older_data(folder):
+    """It returns before the sentinel has missed it, and its log lacks the last write. With a
+    password, the replica's first PING does not tell it that the server leads no more."""
+    with restored_group(make_backup(folder + "/b", "first")) as (a, b, sentinel):
+        for member in a, b:
+            assert member.command("CONFIG", "SET", "requirepass", "w", "masterauth", "w") == "OK"
+            member.password = "w"
+            member.append("requirepass w")
+            member.append("masterauth w")
+        assert sentinel.command("SENTINEL", "SET", sentinels.NAME, "auth-pass", "w") == "OK"
+        primary, replica = settle(a, b)
+        harness.wait_for("a successor", sentinel.can_change)
+        with primary.connect() as c:
+            assert c.command("AUTH", "w") == "OK"
+            assert c.pipeline([("SET", "k", "synced"), ("WAITAOF", 1, 1, 0)])[1] == [1, 1]
+            (log,) = pathlib.Path(primary.dir, "appendonlydir").glob("*.incr.aof")
+            size = log.stat().st_size
+            assert c.pipeline([("SET", "k", "last"), ("WAIT", 1, 0)]) == ["OK", 1]
+        sentinel.process.send_signal(signal.SIGSTOP)
+        try:
+            primary.kill()
+            primary.forget()
+            os.truncate(log, size)
+            primary.start()
+            harness.wait_for("the replica's attempt", lambda: "NOMASTERLINK" in replica.log()
+                             or primary.info("stats")["sync_full"] != "0")
+        finally:
+            sentinel.process.send_signal(signal.SIGCONT)
+        expect_value(b"last", a, b)
+
+
 def a_primary_that_has_lost_only_its_data_hands_over_at_once(folder):
     """As a cache does at each restart. Its last lease outlasts the test."""
     with restored_group(make_backup(folder + "/b", "first")) as (a, b, sentinel):
@@ -441,6 +472,7 @@ def main():
         a_group_that_has_lost_all_disks_gets_the_backup,
         it_does_not_wait_for_a_server_that_has_left,
         a_wiped_primary_stops_before_the_failover,
+        a_primary_after_a_power_cut_gives_its_replica_no_older_data,
         a_primary_that_has_lost_only_its_data_hands_over_at_once,
         a_restarted_sentinel_does_not_elect_the_wiped_primary,
         the_advice_lets_the_wiped_primary_go_on,
