@@ -103,11 +103,15 @@ stream_consumer(struct cmd *c, struct stream_key *key, uint64_t group, struct ty
 {
     *added = !type_stream_consumer_find(&key->stream, group, name, consumer);
     if (*added) {
+        const bool urgent = c->tx->urgent;
         room_command_limit_growth(c);
         *consumer = (struct type_stream_consumer){
             .group = group, .name = name, .seen_ms = cmd_now(c), .active_ms = -1};
         stream_changed_aside(c, key, "xgroup-createconsumer", 1);
-        return type_stream_consumer_add(&key->stream, consumer);
+        if (!type_stream_consumer_add(&key->stream, consumer))
+            return false;
+        c->tx->urgent = urgent; /* it may claim pending entries, and so drain a full server */
+        return true;
     }
     consumer->seen_ms = cmd_now(c);
     return type_stream_consumer_write(&key->stream, consumer);

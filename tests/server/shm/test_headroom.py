@@ -306,6 +306,23 @@ def changes_leave_room_for_a_load():
             assert server.command("DBSIZE") >= len(keys)
 
 
+def a_new_consumer_drains_a_full_region():
+    """The former one has read without XACK until it got -OOM."""
+    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+        assert c.command("XGROUP", "CREATE", "q", "g", "$", "MKSTREAM") == "OK"
+        while isinstance(c.pipeline([("XADD", "q", "*", "f", NOISE[:100])] * 1000)[-1], bytes):
+            pass
+        for count in 500, 10:
+            while isinstance(
+                c.command("XREADGROUP", "GROUP", "g", "old", "COUNT", count, "STREAMS", "q", ">"),
+                list,
+            ):
+                pass
+        for name in range(3):
+            reply = c.command("XAUTOCLAIM", "q", "g", name, 0, 0, "COUNT", 2000, "JUSTID")
+            assert isinstance(reply, list) and len(reply[1]) == 2000, reply
+
+
 def a_journal_leaves_room_for_an_expiry():
     """The journal of the deletion takes most of the headroom, but holds no data."""
     with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
@@ -436,7 +453,7 @@ def main():
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
                  expiries_in_a_full_region_load_again, replaced_results_load_again,
                  results_of_a_set_without_expiries_load_again, a_second_first_expiry_loads_again,
-                 each_write_without_denyoom_is_judged,
+                 each_write_without_denyoom_is_judged, a_new_consumer_drains_a_full_region,
                  changes_leave_room_for_a_load, a_journal_leaves_room_for_an_expiry):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
