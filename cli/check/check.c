@@ -55,22 +55,30 @@ check_unreadable(struct check *c, const char *error)
     c->status = CHECK_UNREADABLE;
 }
 
-/* Does the file lie in the log's folder of a directory that a server has locked (master/start/data_dir.h)? The end of that log may be
- * in the middle of a write. */
 static bool
-is_in_use(const char *path)
+is_locked_log_folder(const char *folder)
 {
-    char folder[PATH_MAX], real[PATH_MAX], lock[PATH_MAX + 32];
-    snprintf(folder, sizeof folder, "%s", path);
-    char *slash = realpath(dirname(folder), real) ? strrchr(real, '/') : NULL;
-    if (slash == NULL || strcmp(slash + 1, FILE_LOG_DIRECTORY) != 0)
+    char lock[PATH_MAX + 32];
+    const char *slash = strrchr(folder, '/'), *name = slash ? slash + 1 : folder;
+    if (strcmp(name, FILE_LOG_DIRECTORY) != 0)
         return false;
-    snprintf(lock, sizeof lock, "%.*s/kvstash.lock", (int)(slash - real), real);
+    snprintf(lock, sizeof lock, "%.*skvstash.lock", (int)(name - folder), folder);
     const int fd = open(lock, O_RDONLY | O_CLOEXEC);
     const bool is_locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
     if (fd >= 0)
         close(fd);
     return is_locked;
+}
+
+/* Does the file lie in the log's folder of a directory that a server has locked (master/start/data_dir.h)? The end of that log may be
+ * in the middle of a write. The folder may be a link to another disk. */
+static bool
+is_in_use(const char *path)
+{
+    char copy[PATH_MAX], real[PATH_MAX];
+    snprintf(copy, sizeof copy, "%s", path);
+    const char *folder = dirname(copy);
+    return is_locked_log_folder(folder) || (realpath(folder, real) != NULL && is_locked_log_folder(real));
 }
 
 bool

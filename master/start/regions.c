@@ -109,6 +109,15 @@ ask_there(const struct region_file *f)
     return access(f->home.dir, F_OK) == 0 ? BOOT_HOME_EMPTIED : BOOT_HOME_GONE;
 }
 
+/* Somebody has moved the directory to another disk, and left a link at its former path. */
+static bool
+leads_here(const struct region_file *f, const struct region_seeker *s)
+{
+    struct stat former, own;
+    return stat(s->home.dir, &own) == 0 && stat(f->home.dir, &former) == 0 &&
+        former.st_dev == own.st_dev && former.st_ino == own.st_ino;
+}
+
 enum boot_home
 regions_home(const struct region_file *f, const struct region_seeker *s)
 {
@@ -126,7 +135,7 @@ regions_home(const struct region_file *f, const struct region_seeker *s)
             return BOOT_HOME_HERE;
         return f->home.nameless ? BOOT_HOME_THERE : ask_there(f);
     case HOME_GONE: /* a copy of it may stand in its place */
-        if (home_is_same(&f->home, &s->home))
+        if (home_is_same(&f->home, &s->home) || leads_here(f, s))
             return BOOT_HOME_HERE;
         return f->home.nameless ? BOOT_HOME_GONE : ask_there(f);
     }

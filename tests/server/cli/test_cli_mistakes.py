@@ -214,6 +214,10 @@ def check_fixes_no_log_of_a_running_server(_):
         with unchanged(server, log):
             for path in server.dir, log:
                 expect("a running server", "check", server, "--fix", "--yes", path)
+            log.parent.rename(log.parent.with_name("elsewhere"))
+            log.parent.symlink_to("elsewhere")
+            for path in server.dir, log.parent, log:
+                expect("a running server", "check", server, "--fix", "--yes", path)
         os.truncate(log, size)
 
 

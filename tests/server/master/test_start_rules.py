@@ -63,14 +63,20 @@ class ContainerOfPod(Container):
     mounted = OWN_ROOT
 
 
-class FirstProcess(harness.Kvstash):
-    """A server with process number 1, as in most containers. Nobody says where its region is."""
+class Unnamed(harness.Kvstash):
+    """Nobody says where its region is."""
 
     def arguments(self):
         arguments = super().arguments()
         at = arguments.index("--region")
-        del arguments[at:at + 2]
-        return [*in_namespace(), "-pf", "--mount-proc", "--kill-child", *arguments]
+        return arguments[:at] + arguments[at + 2:]
+
+
+class FirstProcess(Unnamed):
+    """A server with process number 1, as in most containers."""
+
+    def arguments(self):
+        return [*in_namespace(), "-pf", "--mount-proc", "--kill-child", *super().arguments()]
 
 
 def in_namespace():
@@ -253,6 +259,22 @@ def emptied_by_others():
             server.start()
             assert server.command("GET", "a") == (None if remove else b"old")
             goes_back(server, a=b"new")
+
+
+def moved_directory_with_a_link():
+    """It has gone to another disk, and the configuration still has the former path."""
+    with tempfile.TemporaryDirectory() as parent:
+        old, new = parent + "/old", parent + "/new"
+        os.makedirs(old + "/data")
+        with Unnamed("--dir", old + "/data", saves=True) as server:
+            assert server.command("SET", "a", "old") == server.command("SAVE") == "OK"
+            assert server.command("SET", "a", "new") == "OK"
+            server.kill_everything()
+            shutil.copytree(old, new)
+            shutil.rmtree(old)
+            os.symlink(new, old)
+            server.start()
+            assert server.command("GET", "a") == b"new"
 
 
 def copied_directory():
@@ -667,7 +689,7 @@ def main():
     if may_mount():
         parts += [containers_of_a_pod, container_without_a_volume, another_disk]
         parts += [containers_at_once, copy_of_a_volume, region_of_no_use]
-        parts += [disk_that_is_not_mounted, shared_disk]
+        parts += [disk_that_is_not_mounted, shared_disk, moved_directory_with_a_link]
     else:
         print("skipped: no mounts here: containers and shared disks are not tested")
     only = sys.argv[1:]
