@@ -27,21 +27,23 @@
 /* A set without expiries is saved as a plain one. A loader or replica may then have packed it, and
  * must copy it. If the room for that is in doubt, this server tries the copy too. */
 static bool
-needs_copy(const struct cmd *c, const struct shm_entry_sh *e)
+needs_copy(const struct cmd *c, const struct type_at *set)
 {
+    const struct shm_entry_sh *e = set->entry;
     if (type_set_needs_copy(e))
         return true;
     if (shm_entry_due(e) != SHM_ENTRY_NEVER)
         return false;
     const uint64_t bytes = type_value_memory(c->engine->region, e, SIZE_SAMPLES);
-    return bytes >= LARGE_BYTES && !replay_has_room(c, bytes);
+    const uint64_t times = type_set_is_timed(set) ? type_set_length(set) * TYPE_SET_TIMED_EXTRA : 0;
+    return bytes >= times + LARGE_BYTES && !replay_has_room(c, bytes - times);
 }
 
 bool
 cmd_set_prepare(struct cmd *c, struct key_ref *ref, struct type_at *set, bool gives_time)
 {
     struct type_at timed;
-    const bool copies = gives_time && set->entry && needs_copy(c, set->entry);
+    const bool copies = gives_time && set->entry && needs_copy(c, set);
     if (copies) /* it may take many times the set's memory, also for SMOVE */
         c->tx->urgent = false;
     if (copies && (!stored_renew(c, ref, &timed) || !type_set_copy_timed(&timed, set)))
@@ -69,7 +71,7 @@ static uint64_t
 members_to_copy(struct cmd *c, unsigned k)
 {
     struct type_at set;
-    return look_at_set(c, k, &set) && needs_copy(c, set.entry) ? type_set_length(&set) : 0;
+    return look_at_set(c, k, &set) && needs_copy(c, &set) ? type_set_length(&set) : 0;
 }
 
 uint64_t
