@@ -319,6 +319,8 @@ check_server(struct restore_servers *s, const struct tool_options *o, unsigned p
         ok = restore_servers_fail(s,
             "%s is not kv-stash 0.8.0 or later: upgrade it, or use kvstash-cli import",
             server->name);
+    if (ok && !o->members) /* a member has sent BEGIN already, whose reply tells it */
+        server->marked = restore_servers_field(info, "restoring")[0] == '1';
     ok = ok &&
         (o->ignore_memory ||
             check_memory(s, server, info, least_bytes(s, primary, c), o->members != NULL)) &&

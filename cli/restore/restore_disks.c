@@ -46,10 +46,10 @@ struct disk {
 };
 
 /* The restore succeeds without a replica's snapshot. A member has no option to go on all the same,
- * so it insists only on the primary's log. */
+ * so it insists only on the primary's log. After an unfinished restore no data are left to protect. */
 static bool
 disk_has_room(struct restore_servers *s, const struct tool_options *o,
-    const struct restore_server *server, bool is_primary, const struct disk *d)
+    const struct restore_server *server, const struct restore_server *primary, const struct disk *d)
 {
     const uint64_t bytes = d->log_bytes + d->snapshot_bytes;
     char needs[24], has[24];
@@ -58,7 +58,7 @@ disk_has_room(struct restore_servers *s, const struct tool_options *o,
     progress_bytes(needs, (double)bytes);
     progress_bytes(has, (double)d->free_bytes);
     const bool log_fits = d->log_bytes <= (uint64_t)d->free_bytes;
-    if (is_primary ? o->members && log_fits : o->members || log_fits) {
+    if (primary->marked || (server == primary ? o->members && log_fits : o->members || log_fits)) {
         plain_printf(stderr,
             "kvstash-cli: warning: the data need about %s on the disk of %s, which has %s free\n",
             needs, server->name, has);
@@ -88,8 +88,8 @@ has_room(struct restore_servers *s, const struct tool_options *o, struct restore
         disks[count - 1].log_bytes = primary->log_bytes + primary->log_bytes / MARGIN_PARTS;
     if (ask_field(s, server, "kvstash_save_enabled") == '1')
         disks[0].snapshot_bytes = primary->snapshot_bytes;
-    return disk_has_room(s, o, server, server == primary, &disks[0]) &&
-        disk_has_room(s, o, server, server == primary, &disks[1]);
+    return disk_has_room(s, o, server, primary, &disks[0]) &&
+        disk_has_room(s, o, server, primary, &disks[1]);
 }
 
 static bool

@@ -99,12 +99,12 @@ take_databases(struct server *s, const char *text)
     return true;
 }
 
-/* A sentinel, or a server that loads or lacks its data, answers INFO like an empty server. */
+/* A sentinel, or a server that loads or lacks its data, answers INFO like an empty server. A user may lack the right to database 0. */
 static bool
 allows_reading(struct server *s, char *error)
 {
     struct resp_value *reply = ask(s, 4, (const char *const[]){ "SCAN", "0", "COUNT", "1" });
-    const bool ok = reply != NULL && reply->type != RESP_ERROR;
+    const bool ok = reply != NULL && (reply->type != RESP_ERROR || strncmp(reply->text, "NOPERM", 6) == 0);
     if (!ok)
         snprintf(error, SOURCE_ERROR_MAX, "%s%.300s", reply != NULL ? "SCAN: " : "", reply != NULL ? reply->text : s->link.error);
     resp_value_destroy(reply);

@@ -177,6 +177,14 @@ def a_server_that_refuses_leaves_the_last_backup(folder):
                 expect("NOPERM", name, server, "--user", "weak", "--pass", "word", *words)
 
 
+def a_user_of_one_database_exports_it(folder):
+    with harness.Kvstash(workers=1) as server:
+        fill(server, "k", 5, db=1)
+        assert server.command("ACL", "SETUSER", "one", "on", ">w", "~*", "+@all", "db=1") == "OK"
+        words = "--user", "one", "--pass", "w", "--db", 1, folder / "one.json"
+        expect("5 keys", "export", server, *words, status=0)
+
+
 def a_server_without_its_data_leaves_the_last_backup(folder):
     """INFO shows it with no keys, like an empty one."""
     backup = folder / "backup.json"
@@ -342,7 +350,11 @@ def a_file_that_changes_during_the_question_is_refused(folder):
                     said += os.read(ours, 4096)
                 backup.write_bytes(content)
                 os.write(ours, b"y\n")
-                assert job.wait(harness.WAIT_S) == 1 and b"has changed" in os.read(ours, 4096)
+                assert job.wait(harness.WAIT_S) == 1
+                os.write(its, b"the end")
+                while b"the end" not in said:
+                    said += os.read(ours, 4096)
+                assert b"has changed" in said, said
             os.close(ours)
             os.close(its)
         said = subprocess.run([CLI, "-p", str(server.port), "restore", backup, backup],
@@ -515,6 +527,10 @@ def a_full_disk_of_a_server_is_known_first(folder):
             assert server.command("SET", "k", 1) == "OK"
             expect("on the disk of", "restore", server, backup, "--dry-run")
             tool("restore", server, backup, "--dry-run", "--ignore-disk")
+            with server.connect() as c:  # as a tool that is then interrupted
+                for step in ("BEGIN", 2), ("MARK",):
+                    assert not isinstance(c.command("KVSTASH", "RESTORE", *step), harness.Error)
+            expect("warning: the data need", "restore", server, backup, "--dry-run", status=0)
 
 
 def a_snapshot_that_fits_or_is_a_replica_s_stops_nothing(folder):
@@ -766,6 +782,7 @@ def main():
         a_cut_snapshot_changes_nothing,
         a_server_that_dies_midway_leaves_the_last_backup,
         a_server_that_refuses_leaves_the_last_backup,
+        a_user_of_one_database_exports_it,
         a_server_without_its_data_leaves_the_last_backup,
         a_wrong_output_is_named,
         check_fixes_no_log_of_a_running_server,
