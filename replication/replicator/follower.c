@@ -227,6 +227,14 @@ follower_inherit(struct replicator *r)
     tell_needed(r);
 }
 
+void
+follower_forget_absent(struct replicator *r)
+{
+    r->owed_until_ns = 0;
+    tell_needed(r);
+    replica_trim(r->sh, &r->stream, (uint64_t)config_number(&r->engine, PARAM_REPL_BACKLOG_SIZE));
+}
+
 static void
 wait_for(struct follower *f, int events)
 {

@@ -18,6 +18,8 @@
 
 /* A predecessor's followers are gone. The stream is kept for them for a while: they come again. */
 void follower_inherit(struct replicator *r);
+/* Keeps it for no absent follower any more: a full sync needs that memory, and ends the stream. */
+void follower_forget_absent(struct replicator *r);
 /* Takes the connection over. */
 void follower_begin(struct replicator *r, const struct passage *p, int fd);
 /* A full copy's file has come. */

@@ -55,6 +55,7 @@ load_copy(struct leader *l)
         hold_note_copy(l->r);
     }
     l->sh->copy = l->copy;
+    follower_forget_absent(l->r);
     l->loads = order_ask(&l->r->engine, ORDER_RELOAD,
                    LOADING_RELOAD_COPY | (l->keeps ? 0 : LOADING_RELOAD_NOSAVE)) != 0;
     if (!l->loads) {

@@ -4,11 +4,14 @@ every shape of value. A cache evicts in proportion to a write. Arguments select 
 import itertools
 import os
 import random
+import signal
 import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import replica_pair  # noqa: E402
+from replica_group import freeze  # noqa: E402
 
 MIB = 1 << 20
 REGION = 32 * MIB
@@ -119,6 +122,25 @@ def unpaced_burst():
             follow(replica, server)
             assert len(fill(c, "k", lambda: ("SET", NOISE[:8000]))) * 8000 > 64 * MIB
             has_followed(replica, server, c)
+
+
+def a_full_sync_just_after_a_start():
+    """A new replicator keeps its stream for ten seconds, in case that it has replicas itself."""
+    with harness.Kvstash(workers=1, region_size=96 * MIB) as server, server.connect() as c:
+        with harness.Kvstash(region_size=48 * MIB) as replica:
+            assert c.command("CONFIG", "SET", "repl-backlog-size", "16kb") == "OK"
+            follow(replica, server)
+            os.kill(replica_pair.replicator(replica), signal.SIGKILL)
+            for _ in range(20):
+                write(c, "passing", 150, 8000)
+                assert c.command("WAIT", 1, 30000) == 1
+            freeze(replica, signal.SIGSTOP)
+            assert c.command("CLIENT", "KILL", "TYPE", "replica") == 1
+            assert c.command("DEBUG", "CHANGE-REPL-ID") == "OK"
+            write(c, "k", 3600, 8000)
+            freeze(replica, signal.SIGCONT)
+            assert c.command("WAIT", 1, 60000) == 1
+            assert "out of memory" not in replica.read_log()
 
 
 def one_large_set():
@@ -451,6 +473,7 @@ def main():
                  indexed_cache, sparse_bitmaps, index_keeps_its_room,
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
+                 a_full_sync_just_after_a_start,
                  expiries_in_a_full_region_load_again, replaced_results_load_again,
                  results_of_a_set_without_expiries_load_again, a_second_first_expiry_loads_again,
                  each_write_without_denyoom_is_judged, a_new_consumer_drains_a_full_region,
