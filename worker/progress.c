@@ -42,7 +42,8 @@ static bool
 has_room_for_names(const struct conn *c)
 {
     size_t n = subscriptions_saved_bytes(&c->session);
-    return n <= CONN_TEXT_MAX || (n <= CONN_PIECE_BYTES / 2 && c->worker->pieces.free > CONN_PIECES / 4);
+    return n <= CONN_TEXT_MAX ||
+        (n <= CONN_PIECE_BYTES / 2 && c->worker->pieces.free > CONN_PIECES / 4);
 }
 
 static uint32_t

@@ -344,7 +344,8 @@ def a_file_that_changes_during_the_question_is_refused(folder):
             os.utime(backup, (1, 1))
             ours, its = pty.openpty()
             line = [CLI, "restore", "-p", str(server.port), "--no-keep", backup]
-            with unchanged(server), subprocess.Popen(line, stdin=its, stdout=its, stderr=its) as job:
+            terminal = {"stdin": its, "stdout": its, "stderr": its}
+            with unchanged(server), subprocess.Popen(line, **terminal) as job:
                 said = b""
                 while b"[y/N]" not in said:
                     said += os.read(ours, 4096)
