@@ -234,13 +234,15 @@ open_file(struct restore *r)
         restore_servers_fail(&r->servers, "%s is changing: try again", r->path);
 }
 
-/* A cp or scp onto the file changes what is mapped, and the question may have waited for long. */
+/* A cp or scp onto the file changes what is mapped, and the question may have waited for long. A
+ * directory changes with the kept file. */
 static bool
 is_unchanged(struct restore *r)
 {
     const struct stat *was = &r->as_opened;
     struct stat is;
-    if (stat(r->file, &is) != 0 || is.st_dev != was->st_dev || is.st_ino != was->st_ino)
+    if (!S_ISREG(was->st_mode) || stat(r->file, &is) != 0 || is.st_dev != was->st_dev ||
+        is.st_ino != was->st_ino)
         return true;
     return (is.st_size == was->st_size && is.st_mtim.tv_sec == was->st_mtim.tv_sec &&
                is.st_mtim.tv_nsec == was->st_mtim.tv_nsec) ||

@@ -111,6 +111,18 @@ allows_reading(struct server *s, char *error)
     return ok;
 }
 
+/* For a server without keys. By default a replica answers reads also before its first copy. */
+static bool
+is_truly_empty(struct server *s, char *error)
+{
+    struct resp_value *info = ask(s, 2, (const char *const[]){ "INFO", "replication" });
+    const bool ok = info != NULL && (info->text == NULL || strstr(info->text, "master_link_status:down") == NULL);
+    if (!ok)
+        snprintf(error, SOURCE_ERROR_MAX, "%s", info == NULL ? s->link.error : "the server is a replica without keys whose link is down: export its primary");
+    resp_value_destroy(info);
+    return ok;
+}
+
 static bool
 ask_databases(struct server *s, char *error)
 {
@@ -120,6 +132,7 @@ ask_databases(struct server *s, char *error)
         snprintf(error, SOURCE_ERROR_MAX, "%s", s->link.error);
     else if (!ok)
         snprintf(error, SOURCE_ERROR_MAX, "INFO keyspace: %.300s", info->text != NULL ? info->text : "unexpected reply");
+    ok = ok && (strstr(info->text, ":keys=") != NULL || is_truly_empty(s, error));
     resp_value_destroy(info);
     if (!ok)
         return false;

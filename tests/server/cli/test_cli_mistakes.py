@@ -195,6 +195,8 @@ def a_server_without_its_data_leaves_the_last_backup(folder):
             for words in (), ("--match", "*"), ("-n", 3), ("--format", "rdb"):
                 expect("MASTERDOWN", "export", server, *words, backup)
             expect("MASTERDOWN", "export", server, folder / "new.json")
+            assert server.command("CONFIG", "SET", "replica-serve-stale-data", "yes") == "OK"
+            expect("export its primary", "export", server, backup)
     assert os.listdir(folder) == [backup.name]
 
 
@@ -361,6 +363,17 @@ def a_file_that_changes_during_the_question_is_refused(folder):
         said = subprocess.run([CLI, "-p", str(server.port), "restore", backup, backup],
                               capture_output=True, text=True, timeout=harness.WAIT_S, check=False)
         assert said.returncode == 2 and "too many files" in said.stderr, said
+
+
+def a_directory_may_get_the_kept_file(folder):
+    with harness.Kvstash(workers=1) as server:
+        fill(server, "k", 5)
+        assert server.command("CONFIG", "SET", "appendonly", "yes") == "OK"
+        harness.wait_for("the base", lambda: server.info("persistence")["aof_rewrites"] != "0"
+                         and server.info("persistence")["aof_rewrite_in_progress"] == "0")
+        shutil.copytree(server.dir + "/appendonlydir", folder / "log")
+        with unchanged(server):
+            tool("restore", server, f"{folder}/log/")
 
 
 def a_snapshot_has_all_earlier_writes(folder):
@@ -792,6 +805,7 @@ def main():
         a_dry_run_shows_the_plan,
         only_a_terminal_is_asked,
         a_file_that_changes_during_the_question_is_refused,
+        a_directory_may_get_the_kept_file,
         a_snapshot_has_all_earlier_writes,
         a_replica_leads_only_to_its_own_primary,
         a_replica_out_of_reach_is_tried_once,
