@@ -213,6 +213,26 @@ def a_second_first_expiry_loads_again():
             loads_again(server)
 
 
+def first_expiries_of_one_transaction_load_again():
+    """The loader frees the packed sets only at the commit."""
+    with harness.Kvstash(*LOG, region_size=2 * REGION) as server, server.connect() as c:
+        for key in range(40):
+            assert c.command("SADDEX", key, "EX", 3600, "MEMBERS", 1, "guest") == 1
+            add_members(c, key, 10000)
+            assert c.command("SPEXPIRE", key, 1, "MEMBERS", 1, "guest") == [1]
+        harness.wait_for("the sweep", lambda: "subexpiry=" not in server.info("keyspace")["db0"]
+                         .replace("subexpiry=0", ""))
+        assert c.command("DEL", *fill(c, "k", lambda: SHAPES[0])[-1200:]) == 1200
+        c.command("BGREWRITEAOF")
+        harness.wait_for("the rewrite", lambda: number(server, "aof_rewrites") > 0
+                         and number(server, "aof_rewrite_in_progress") == 0)
+        guests = [("SADDEX", key, "EX", 3600, "MEMBERS", 1, "guest") for key in range(40)]
+        reply = c.pipeline([("MULTI",), *guests, ("EXEC",)])[-1]
+        assert "OOM" in reply.text, reply
+        assert c.pipeline([("MULTI",), guests[0], ("EXEC",)])[-1] == [1]
+        loads_again(server)
+
+
 def stalled_replica():
     """It reads nothing. It neither empties the cache nor stops it."""
     with harness.Kvstash(*CACHE, region_size=REGION) as server:
@@ -473,7 +493,7 @@ def main():
                  indexed_cache, sparse_bitmaps, index_keeps_its_room,
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
-                 a_full_sync_just_after_a_start,
+                 a_full_sync_just_after_a_start, first_expiries_of_one_transaction_load_again,
                  expiries_in_a_full_region_load_again, replaced_results_load_again,
                  results_of_a_set_without_expiries_load_again, a_second_first_expiry_loads_again,
                  each_write_without_denyoom_is_judged, a_new_consumer_drains_a_full_region,
