@@ -22,6 +22,8 @@
 
 #define PORT_MAX 65535
 
+#define NO_LINK "NOMASTERLINK Can't SYNC while not connected with my master"
+
 /* What the follower has said of itself. */
 struct link {
     struct passage passage;
@@ -316,8 +318,19 @@ has_stream(struct cmd *c, const struct link *l)
         has &= l->copies && l->token != 0 &&
             l->token == atomic_load(&votes_shared(e->control)->promised);
     if (!has)
-        cmd_error(c, "NOMASTERLINK Can't SYNC while not connected with my master");
+        cmd_error(c, NO_LINK);
     return has;
+}
+
+/* A replica whose link is down may have started from files that are older than the follower. */
+static bool
+may_replace_newer(const struct cmd *c, const struct link *l)
+{
+    const struct replica_sh *r = replica_shared(c->engine->control);
+    const uint32_t state = atomic_load(&r->leader.state);
+    return state != LEADER_NONE && state != LEADER_CONNECTED && !l->copies &&
+        !(l->passage.options & PASSAGE_ONCE) &&
+        !replica_has_all_before(r, l->passage.id, l->passage.from);
 }
 
 /* The connection is the replicator's as soon as the worker has nothing more to say on it. */
@@ -371,8 +384,12 @@ cmd_psync(struct cmd *c)
         return;
     size_t n = cmd_arg_len(c, 1) < REPLICA_ID ? cmd_arg_len(c, 1) : REPLICA_ID;
     memcpy(l->passage.id, cmd_arg(c, 1), n);
+    l->passage.id[n] = '\0'; /* it may ask again after a refusal */
     l->passage.from = from > 0 ? (uint64_t)from : 0;
-    go(c, l);
+    if (may_replace_newer(c, l))
+        cmd_error(c, NO_LINK);
+    else
+        go(c, l);
 }
 
 void

@@ -194,6 +194,16 @@ replica_ask_role(struct engine *e, const struct replica_role *role)
     return awaits;
 }
 
+bool
+replica_has_all_before(const struct replica_sh *r, const char *id, uint64_t from)
+{
+    struct replica_ids ids;
+    replica_ids(r, &ids);
+    const bool now = strcmp(id, ids.id) == 0;
+    const bool before = strcmp(id, ids.id2) == 0 && from <= ids.second;
+    return from != 0 && (now || before) && replica_has_data(r) && from - 1 <= replica_offset(r);
+}
+
 /* Where the copy that is being made ends: those who get it need the rest. */
 static uint64_t
 copy_needs(const struct replica_copy_sh *c)

@@ -199,6 +199,8 @@ replica_offset(const struct replica_sh *r)
     return shm_stream_place(&r->stream).end;
 }
 void replica_ids(const struct replica_sh *r, struct replica_ids *ids);
+/* Do this server's data include all of a follower that sends PSYNC with these arguments? */
+bool replica_has_all_before(const struct replica_sh *r, const char *id, uint64_t from);
 void replica_set_ids(struct replica_sh *r, const struct replica_ids *ids);
 struct replica_role replica_role(const struct replica_sh *r);
 /* Do both name the same server, or nobody? */

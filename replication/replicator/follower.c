@@ -455,13 +455,8 @@ static bool
 can_go_on(const struct replicator *r, const struct passage *p)
 {
     const struct replica_sh *sh = r->sh;
-    struct replica_ids ids;
-    replica_ids(sh, &ids);
-    bool now = strcmp(p->id, ids.id) == 0;
-    bool before = strcmp(p->id, ids.id2) == 0 && p->from <= ids.second;
-    if (p->from == 0 || (!now && !before) || !replica_has_data(sh) || !is_kept(sh))
-        return false;
-    return p->from - 1 >= atomic_load(&sh->stream.first) && p->from - 1 <= replica_offset(sh);
+    return replica_has_all_before(sh, p->id, p->from) && is_kept(sh) &&
+        p->from - 1 >= atomic_load(&sh->stream.first);
 }
 
 static struct follower_sh *

@@ -2,6 +2,7 @@
 """quick_replica_restarts.py - leader and follower start again, after an end and after kill -9 of
 everything: what the region kept is not copied again, and each has the role that it had."""
 import os
+import pathlib
 import sys
 import time
 
@@ -104,6 +105,28 @@ def nothing_to_pass_on():
         assert "cannot create the snapshot" not in middle.read_log()
 
 
+def older_files_replace_nothing():
+    """The leader stays down, and the middle one returns from a snapshot that lacks a write."""
+    with Again() as leader, Again("--replicaof", "127.0.0.1 %d" % leader.port) as middle:
+        with harness.Kvstash() as last:
+            pair.wait_for_all(middle, leader)
+            assert last.command("REPLICAOF", "127.0.0.1", middle.port) == "OK"
+            pair.wait_for_all(last, leader)
+            assert middle.command("SAVE") == "OK"
+            older = pathlib.Path(middle.dir, "dump.rdb").read_bytes()
+            assert leader.command("SET", "k", "newer") == "OK"
+            pair.wait_for_all(last, leader)
+            leader.end(False)
+            middle.end(False)
+            pathlib.Path(middle.dir, "dump.rdb").write_bytes(older)
+            middle.start()
+            harness.wait_for("its attempt", lambda: "NOMASTERLINK" in last.read_log()
+                             or pair.full_copies(middle))
+            assert not pair.full_copies(middle) and last.command("GET", "k") == b"newer"
+            leader.start()
+            pair.wait_for_all(last, leader)
+
+
 def from_files(*options):
     """Neither has a region: a follower asks for the byte behind what its files have, and a leader's
     followers may go on."""
@@ -132,6 +155,7 @@ def main():
         follower.command("REPLICAOF", "NO", "ONE")
     promotion_lasts()
     nothing_to_pass_on()
+    older_files_replace_nothing()
     from_files()
     from_files("--appendonly", "yes")
 
