@@ -36,14 +36,12 @@ goes_on(const struct session *s)
         !s->migration && s->awaits == 0 && !s->returns && !cmd_link_has_begun(s);
 }
 
-/* Is there a place for the names of its channels? A quarter of the pieces stays for requests and replies, and resting watchers may
- * have taken another. */
+/* Is there a place for the names of its channels? Others need pieces for their requests and replies. */
 static bool
 has_room_for_names(const struct conn *c)
 {
     size_t n = subscriptions_saved_bytes(&c->session);
-    return n <= CONN_TEXT_MAX ||
-        (n <= CONN_PIECE_BYTES / 2 && c->worker->pieces.free > CONN_PIECES / 4);
+    return n <= CONN_TEXT_MAX || (n <= CONN_PIECE_BYTES / 2 && pieces_are_many(&c->worker->pieces));
 }
 
 static uint32_t
@@ -82,7 +80,7 @@ put_words(struct buf *to, const struct conn *c, const struct resp_request *waits
     buf_append(to, user, strlen(user) + 1);
     buf_append(to, name, strlen(name) + 1);
     /* Resting watchers must leave pieces for the clients that cannot go on without one. */
-    const bool has_room = s->multi || c->worker->pieces.free > CONN_PIECES / 4 * 3;
+    const bool has_room = s->multi || c->worker->pieces.free > CONN_PIECES / 16 * 15;
     saved_write(&c->worker->engine, s, has_room, &out);
     if (waits)
         waiting_write_request(s, waits->argc, waits->argv, &out);

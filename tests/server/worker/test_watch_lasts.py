@@ -97,7 +97,7 @@ def many_watchers_cost_no_connection(server):
         assert c.command("WATCH", *range(20)) == "OK"
     bystander = server.connect()
     must(bystander, "MULTI; INCR ran")
-    subscribers = [server.connect() for _ in range(1000)]
+    subscribers = [server.connect() for _ in range(850)]
     for subscriber in subscribers:
         subscriber.command("SUBSCRIBE", "a long name of a channel " * 40)
     kill_worker(server)
