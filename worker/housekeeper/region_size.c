@@ -1,7 +1,11 @@
 /* region_size.c - see region_size.h. */
 #include "worker/housekeeper/region_size.h"
 
+#include <sys/param.h>
+
 #include "lib/base/log/log.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
 
 static unsigned long
 mb(const struct shm_region *r, uint64_t extents)
@@ -20,6 +24,16 @@ limit(struct shm_region *r, uint64_t extents)
         atomic_store(&h->committed_limit, extents);
 }
 
+/* A region that cannot shrink enough keeps the part of its headroom that lets it save, delete and
+ * accept clients. Clients' writes still find it full. */
+static uint64_t
+extents_with_headroom(const struct shm_region *r)
+{
+    const uint64_t all = shm_headroom_region_spans(r), unused = shm_span_available(r);
+    const uint64_t spans = all - MIN(unused, all) + shm_headroom_floor(r, SHM_RANK_INDEX);
+    return MIN(howmany(spans, SHM_SPANS_PER_EXTENT), atomic_load(&r->header->allowed_extents));
+}
+
 uint64_t
 region_size_turn(struct shm_region *r, const struct control_sh *c)
 {
@@ -28,6 +42,8 @@ region_size_turn(struct shm_region *r, const struct control_sh *c)
     uint64_t now = wanted > has ? wanted : has;
     if (wanted == 0)
         return 0;
+    if (now < atomic_load(&r->header->allowed_extents))
+        now = MAX(now, extents_with_headroom(r));
     static uint64_t told;
     if (now > wanted && told != wanted)
         log_notice("the region uses %lu MB, above its limit of %lu MB; memory is released as it "

@@ -1,7 +1,8 @@
 /* region_size.h - the region takes no more memory than region-size says, also when that changes.
  *
  * A larger size counts at once. For a smaller one, data move out of the last extents (compact.h),
- * and these go back to the system (pool.h); until then what the region has is the limit.
+ * and these go back to the system (pool.h); until then the limit is what the region has, and a
+ * part of its headroom.
  *
  * Process: housekeeper. Locks: none. Crash: its successor goes on.
  */

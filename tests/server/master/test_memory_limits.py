@@ -165,6 +165,23 @@ def a_lowered_limit_is_followed():
         remove_limit()
 
 
+def a_region_above_its_limit_still_saves_and_deletes():
+    with Mocked({"memory.max": 600 * MB}, "--shards", 128) as server, server.connect() as c:
+        former = number(server, "region_limit_bytes")
+        for first in range(0, 90000, 1000):
+            assert set(c.pipeline([("SET", first + n, "x" * 2000) for n in range(1000)])) == {"OK"}
+        change_limit(server, "memory.max", 235 * MB)
+        harness.wait_for("it shrinks", lambda: number(server, "region_limit_bytes") < former)
+        time.sleep(3)  # the housekeeper gives back what it can
+        assert c.command("SET", "large", bytes(MB)).text.startswith("OOM")
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(server.connect()) for _ in range(200)]
+            assert all(other.command("PING") == "PONG" for other in clients)
+        assert c.command("SAVE") == "OK"
+        assert c.command("DEL", *range(40000)) == 40000
+        harness.wait_for("it takes writes again", lambda: c.command("SET", "k", "x" * 2000) == "OK")
+
+
 def a_limit_that_was_taken_back_leaves_no_trace():
     """The operator sets it too low, the kernel kills the server, and the operator takes it back."""
     for options, is_back in itertools.product(((), ("--region-size", "150mb")), (True, False)):
@@ -330,6 +347,7 @@ def main():
                  page_tables_are_reserved_for, page_tables_are_counted,
                  a_feature_without_memory_is_refused_with_its_size, a_full_container_survives,
                  a_raised_limit_counts_at_once, a_lowered_limit_is_followed,
+                 a_region_above_its_limit_still_saves_and_deletes,
                  a_limit_that_was_taken_back_leaves_no_trace, a_full_file_system_shrinks_no_region,
                  a_full_cache_serves_values_of_a_sixteenth_of_its_limit,
                  a_full_container_has_room_for_a_large_script_and_many_uploads,
