@@ -46,7 +46,7 @@ struct disk {
 };
 
 /* The restore succeeds without a replica's snapshot. A member has no option to go on all the same,
- * so it insists only on the primary's log. After an unfinished restore no data are left to protect. */
+ * so it insists only on the primary's log. So does the repetition of an unfinished restore. */
 static bool
 disk_has_room(struct restore_servers *s, const struct tool_options *o,
     const struct restore_server *server, const struct restore_server *primary, const struct disk *d)
@@ -58,7 +58,7 @@ disk_has_room(struct restore_servers *s, const struct tool_options *o,
     progress_bytes(needs, (double)bytes);
     progress_bytes(has, (double)d->free_bytes);
     const bool log_fits = d->log_bytes <= (uint64_t)d->free_bytes;
-    if (primary->marked || (server == primary ? o->members && log_fits : o->members || log_fits)) {
+    if (server == primary ? (o->members || primary->marked) && log_fits : o->members || log_fits) {
         plain_printf(stderr,
             "kvstash-cli: warning: the data need about %s on the disk of %s, which has %s free\n",
             needs, server->name, has);

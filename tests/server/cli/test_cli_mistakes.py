@@ -11,6 +11,7 @@ import json
 import os
 import pathlib
 import pty
+import re
 import shutil
 import socketserver
 import subprocess
@@ -539,12 +540,20 @@ def a_full_disk_of_a_server_is_known_first(folder):
             assert server.command("CONFIG", "SET", "auto-aof-rewrite-percentage", 0) == "OK"
             tool("restore", server, backup)
             assert server.command("SET", "k", 1) == "OK"
-            expect("on the disk of", "restore", server, backup, "--dry-run")
+            said = expect("on the disk of", "restore", server, backup, "--dry-run")
+            log_bytes = float(re.search(r"needs about ([\d.]+) MiB", said)[1]) * 2**20
             tool("restore", server, backup, "--dry-run", "--ignore-disk")
             with server.connect() as c:  # as a tool that is then interrupted
                 for step in ("BEGIN", 2), ("MARK",):
                     assert not isinstance(c.command("KVSTASH", "RESTORE", *step), harness.Error)
+            (disk / "ballast").unlink()
+            use_up(disk, but=int(log_bytes + size / 2))  # for the log, but not for a snapshot too
+            assert server.command("CONFIG", "SET", "save", "3600 1") == "OK"
             expect("warning: the data need", "restore", server, backup, "--dry-run", status=0)
+            (disk / "ballast").unlink()
+            use_up(disk, but=size)
+            expect("make room", "restore", server, backup, "--dry-run")
+            assert server.command("CONFIG", "SET", "save", "") == "OK"
 
 
 def a_snapshot_that_fits_or_is_a_replica_s_stops_nothing(folder):
