@@ -197,6 +197,7 @@ rewrite_file(
         ok = settings_read_text(&in_file, "", 0, path, redis, error) && edit_text(&text, path, redis, all);
     }
     if (ok && redis && buf_pending(users)) {
+        snprintf(error, sizeof error, "see above, or there is no memory");
         ok = rewrite_users(&text, users) && settings_read_text(&in_file, buf_head(&text), buf_pending(&text), path, redis, error);
         if (!ok)
             log_warning("the users cannot be written to the configuration file: %s", error);

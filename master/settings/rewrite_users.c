@@ -48,6 +48,25 @@ append_word(struct buf *to, const char *word, size_t n)
         buf_append(to, word, n);
 }
 
+/* Would a start read these lines as they are meant? It ends a selector at the first word that ends
+ * with ')', and skips an empty name. Selectors are the last rules of a line. */
+static bool
+are_readable(const char *at, const char *end)
+{
+    for (const char *line_end; at < end; at = line_end + 1) {
+        line_end = memchr(at, '\n', (size_t)(end - at));
+        line_end = line_end ? line_end : end;
+        if (at + strlen(WORD) < line_end && at[strlen(WORD)] == ' ')
+            return false;
+        const char *rules = memchr(at + strlen(WORD), ' ', (size_t)(line_end - at) - strlen(WORD));
+        const char *p = rules ? memmem(rules, (size_t)(line_end - rules), " (", 2) : NULL;
+        for (; p && p + 2 < line_end; p++)
+            if (p[0] == ')' && p[1] == ' ' && p[2] != '(')
+                return false;
+    }
+    return true;
+}
+
 bool
 rewrite_users(struct buf *text, const struct buf *users)
 {
@@ -55,6 +74,11 @@ rewrite_users(struct buf *text, const struct buf *users)
     const char *at = buf_head(users), *end = at + buf_pending(users);
     if (buf_pending(users) < sizeof WORD)
         return true;
+    if (!are_readable(at, end)) {
+        log_warning("a configuration cannot hold a user with an empty name, or with a selector in "
+                    "which a pattern ends with ')': change that user");
+        return false;
+    }
     buf_init(&value);
     end--; /* the last line's end comes with the setting */
     for (at += strlen(WORD); at < end;) {

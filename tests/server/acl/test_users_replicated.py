@@ -463,6 +463,21 @@ def a_file_that_cannot_hold_the_users_is_rewritten():
             server.expect_logged("leaves the replicated users out")
 
 
+def a_user_that_no_line_can_hold_stops_no_start():
+    for name, rule in ("app", "(~cache:(eu) +get)"), ("", "on"):
+        for replicates in "yes", "no":
+            server = harness.Kvstash("--config", "conf")
+            write(server, "conf", "acl-replicate %s\n" % replicates)
+            with server:
+                must(server, "ACL", "SETUSER", "(fine)", "~a(b)", "(~c +get)", "(~d +set)")
+                must(server, "CONFIG", "REWRITE")
+                must(server, "ACL", "SETUSER", name, rule)
+                assert (server.command("CONFIG", "REWRITE") == "OK") == (replicates == "yes")
+                server.expect_logged("change that user")
+                restart(server, "--config", "conf")
+                assert b"(fine)" in server.command("ACL", "USERS")
+
+
 def a_user_of_the_command_line_is_not_written_twice():
     """A sentinel sends CONFIG REWRITE unasked."""
     for options in ("--user", "app", *rules("app")), ("--include", "users.conf"):
@@ -725,6 +740,7 @@ def main():
                  a_replaced_list_is_kept, a_rewritten_file_has_the_users,
                  a_file_that_cannot_hold_the_users_is_rewritten,
                  a_user_of_the_command_line_is_not_written_twice,
+                 a_user_that_no_line_can_hold_stops_no_start,
                  a_confirmed_change_is_on_the_disk,
                  only_nodes_with_slots_bring_users, a_repeated_password_is_confirmed_too):
         if not sys.argv[1:] or case.__name__ in sys.argv:
