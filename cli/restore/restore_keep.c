@@ -18,7 +18,8 @@ static void
 name_beside(char path[PATH_MAX], const char *backup)
 {
     const time_t now = time(NULL);
-    const char *slash = strrchr(backup, '/');
+    const bool is_input = strcmp(backup, "/dev/stdin") == 0; /* /dev outlasts no reboot */
+    const char *slash = is_input ? NULL : strrchr(backup, '/');
     char when[32], more[16] = "";
     struct tm tm;
     strftime(when, sizeof when, "%Y%m%d-%H%M%S", gmtime_r(&now, &tm));

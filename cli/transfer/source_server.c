@@ -255,6 +255,8 @@ read_key(struct server *s, struct item *item, bool *gone)
         return SOURCE_ITEM;
     *item = (struct item){ .kind = ITEM_KEY, .db = s->db[s->at_db], .expires_ms = -1 };
     item->key = (struct resp_arg){ .data = key->text, .len = key->len };
+    if (s->when->type == RESP_ERROR)
+        snprintf(s->source.warning, SOURCE_ERROR_MAX, "expiry times are missing: %.300s", s->when->text);
     if (s->when->type == RESP_INT && s->when->integer >= 0)
         item->expires_ms = s->when->integer + (s->has_time ? 0 : clock_wall_ms());
     s->bytes += s->dump->len;

@@ -184,6 +184,11 @@ def a_user_of_one_database_exports_it(folder):
         assert server.command("ACL", "SETUSER", "one", "on", ">w", "~*", "+@all", "db=1") == "OK"
         words = "--user", "one", "--pass", "w", "--db", 1, folder / "one.json"
         expect("5 keys", "export", server, *words, status=0)
+        with open(folder / "one.json", "rb") as file:
+            expect("kept as dump.rdb", "restore", server, "/dev/stdin", stdin=file, cwd=folder,
+                   status=0)
+        assert server.command("ACL", "SETUSER", "one", "-pttl", "-pexpiretime") == "OK"
+        expect("expiry times are missing", "export", server, *words)
 
 
 def a_server_without_its_data_leaves_the_last_backup(folder):
