@@ -101,19 +101,13 @@ replay_effectf(struct cmd *c, enum replay_reader reader, const char *format, ...
     shm_tx_effect(c->tx, c->db | others, words.n, words.arg);
 }
 
-bool
-replay_has_room(const struct cmd *c, uint64_t bytes)
-{
-    const struct shm_region *r = c->engine->region;
-    return replay_is(c) || !shm_ring_logging(r) ||
-        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + bytes / SHM_SPAN_BYTES);
-}
-
 /* A replayed transaction frees the originals only at its commit, and its other commands need room
  * too. Their size is not known here, so half of the region must be free. */
 bool
 replay_could_copy(const struct cmd *c, uint64_t bytes)
 {
-    const uint64_t half = shm_headroom_region_spans(c->engine->region) / 2;
-    return replay_has_room(c, c->inside ? half * SHM_SPAN_BYTES : bytes);
+    const struct shm_region *r = c->engine->region;
+    const uint64_t spans = c->inside ? shm_headroom_region_spans(r) / 2 : bytes / SHM_SPAN_BYTES;
+    return replay_is(c) || !shm_ring_logging(r) ||
+        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + spans);
 }

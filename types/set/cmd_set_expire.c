@@ -20,7 +20,6 @@
 #include "types/set/type_set.h"
 
 #define SIZE_SAMPLES 64u
-#define LARGE_BYTES (1u << 20) /* the headroom covers the copy of a smaller set */
 
 /* ---- a set's first expiry ---- */
 
@@ -34,11 +33,9 @@ needs_copy(const struct cmd *c, const struct type_at *set)
         return true;
     if (shm_entry_due(e) != SHM_ENTRY_NEVER)
         return false;
-    if (c->inside) /* it may do the same to any number of other sets */
-        return !replay_could_copy(c, 0);
     const uint64_t bytes = type_value_memory(c->engine->region, e, SIZE_SAMPLES);
     const uint64_t times = type_set_is_timed(set) ? type_set_length(set) * TYPE_SET_TIMED_EXTRA : 0;
-    return bytes >= times + LARGE_BYTES && !replay_has_room(c, bytes - times);
+    return !replay_could_copy(c, bytes > times ? bytes - times : 0);
 }
 
 bool
