@@ -28,8 +28,8 @@ replay_is(const struct cmd *c)
     return c->tx->bare || c->engine->exec.applies || cmd_fills(c);
 }
 
-/* May the command do without a copy of a value of so many bytes? A replica or a loader has another
- * layout, such as other keys in that value's shard. It may have to copy, and cannot refuse. */
+/* May the command take a value of so many bytes to another shard without a copy? A replica or a
+ * loader has other keys in that value's shard. It may have to copy, and cannot refuse. */
 bool replay_could_copy(const struct cmd *c, uint64_t bytes);
 
 /* Do a cluster's limits on databases and patterns apply? A log may be from before the server was a

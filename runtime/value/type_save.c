@@ -357,8 +357,9 @@ has_times_in_front(unsigned form)
 void
 type_save_timed_head(struct buf *raw, unsigned form, int64_t due_ms)
 {
+    const int64_t least_ms = due_ms == SHM_ENTRY_NEVER ? (INT64_C(1) << 48) - 1 : due_ms; /* that stands for none */
     if (has_times_in_front(form))
-        type_save_bytes(raw, &due_ms, sizeof due_ms);
+        type_save_bytes(raw, &least_ms, sizeof least_ms);
 }
 
 /* How much later than the earliest it is, and 1; 0: it does not expire. */
@@ -433,7 +434,7 @@ type_save_form(const struct shm_entry_sh *e, bool in_parts, enum rdb_dialect dia
     unsigned type = shm_entry_type(e);
     if (type_row(e)->module.id)
         return RDB_FORM_MODULE_2;
-    if (shm_entry_due(e) != SHM_ENTRY_NEVER && type == SHM_TYPE_SET)
+    if ((e->flags & SHM_ENTRY_MEMBER_TTL) && type == SHM_TYPE_SET)
         return RDB_FORM_SET_METADATA;
     if (shm_entry_due(e) != SHM_ENTRY_NEVER)
         return dialect == RDB_DIALECT_VALKEY ? RDB_FORM_HASH_VALKEY : RDB_FORM_HASH_METADATA;

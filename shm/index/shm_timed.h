@@ -14,8 +14,8 @@
 #include "shm/index/shm_db_words.h"
 #include "shm/index/shm_entry.h"
 
-/* A database's word has the number of such keys in its lower half, and the number of the sets among
- * them in its upper half, because a file with such a set needs a still newer version. */
+/* A database's word has the number of such keys in its lower half, and in its upper half the
+ * number of sets that have room for expiries, because a file with one needs a still newer version. */
 #define SHM_TIMED_SETS_SHIFT 32
 
 static inline uint64_t
@@ -39,9 +39,10 @@ shm_timed_sets(const struct shm_region *r, unsigned shard, unsigned db)
 static inline uint64_t
 shm_timed_share(const struct shm_entry_sh *e, int64_t due_ms)
 {
-    if (__builtin_expect(due_ms == SHM_ENTRY_NEVER, 1))
+    if (__builtin_expect(!(e->flags & SHM_ENTRY_MEMBER_TTL), 1))
         return 0;
-    return 1 + ((uint64_t)shm_entry_is(e, SHM_TYPE_SET) << SHM_TIMED_SETS_SHIFT);
+    return (due_ms != SHM_ENTRY_NEVER) +
+        ((uint64_t)shm_entry_is(e, SHM_TYPE_SET) << SHM_TIMED_SETS_SHIFT);
 }
 /* Sets the word of a database. */
 bool shm_timed_set(struct shm_tx *tx, unsigned shard, unsigned db, uint64_t word);

@@ -4,45 +4,28 @@
  * The log gets SADD, SPEXPIREAT, SPERSIST and SREM with the members that have changed. So a server
  * without these commands can follow as long as no member gets an expiry.
  *
- * A packed set has no room for times, and is made anew for its first one. For a large set an
- * offload worker does that beside the old value (long/stored.h). Source: the manual of Redis 8.12.
+ * A packed set has no room for times, and is made anew for its first one. So is a tree, because a
+ * loader or replica may have packed it, and must not need more memory than this server. For a large
+ * set an offload worker does that beside the old value (long/stored.h). Source: the manual of
+ * Redis 8.12.
  *
  * Process: workers. Locks: exec took those of the keys. Crash: changes are the transaction's.
  */
 #include <stdlib.h>
 
-#include "runtime/exec/replay.h"
 #include "runtime/long/stored.h"
-#include "runtime/value/type_value.h"
 #include "shm/index/shm_timed.h"
 #include "types/common/member_expiry.h"
 #include "types/set/cmd_set.h"
 #include "types/set/type_set.h"
 
-#define SIZE_SAMPLES 64u
-
 /* ---- a set's first expiry ---- */
-
-/* A set without expiries is saved as a plain one. A loader or replica may then have packed it, and
- * must copy it. If the room for that is in doubt, this server tries the copy too. */
-static bool
-needs_copy(const struct cmd *c, const struct type_at *set)
-{
-    const struct shm_entry_sh *e = set->entry;
-    if (type_set_needs_copy(e))
-        return true;
-    if (shm_entry_due(e) != SHM_ENTRY_NEVER)
-        return false;
-    const uint64_t bytes = type_value_memory(c->engine->region, e, SIZE_SAMPLES);
-    const uint64_t times = type_set_is_timed(set) ? type_set_length(set) * TYPE_SET_TIMED_EXTRA : 0;
-    return !replay_could_copy(c, bytes > times ? bytes - times : 0);
-}
 
 bool
 cmd_set_prepare(struct cmd *c, struct key_ref *ref, struct type_at *set, bool gives_time)
 {
     struct type_at timed;
-    const bool copies = gives_time && set->entry && needs_copy(c, set);
+    const bool copies = gives_time && set->entry && !type_set_is_timed(set);
     if (copies) /* it may take many times the set's memory, also for SMOVE */
         c->tx->urgent = false;
     if (copies && (!stored_renew(c, ref, &timed) || !type_set_copy_timed(&timed, set)))
@@ -70,7 +53,7 @@ static uint64_t
 members_to_copy(struct cmd *c, unsigned k)
 {
     struct type_at set;
-    return look_at_set(c, k, &set) && needs_copy(c, &set) ? type_set_length(&set) : 0;
+    return look_at_set(c, k, &set) && !type_set_is_timed(&set) ? type_set_length(&set) : 0;
 }
 
 uint64_t

@@ -16,8 +16,8 @@
  *
  * Members may expire, as fields of a hash do and by the same code (type_hash_timed.h). Invariants:
  *  1. Only a set that has got an expiry is TIMED. It stays so, and its region has format 16.
- *  2. No member expires before the entry's due time. Only a set with such a time is saved in a form
- *     of RDB version 17.
+ *  2. No member expires before the entry's due time. A TIMED set is saved in a form of RDB version
+ *     17, also without any expiry, so that it is TIMED after a load too.
  *  3. No function here shows a member that expired before v->now_ms, but type_set_length counts it.
  *  4. The log and replicas see all members. So a command removes an expired member, and logs that,
  *     before it logs anything whose effect depends on that member (memory/expire_fields.h).
@@ -96,9 +96,7 @@ int64_t type_set_expiry(const struct type_at *v, const char *bytes, size_t n);
 int type_set_add_until(struct type_at *v, const char *bytes, size_t n, int64_t expiry_ms);
 /* Makes a tree, or a handle without an entry, TIMED. It takes constant time. */
 bool type_set_become_timed(struct type_at *v);
-/* Must the set be made anew for that, by type_set_copy_timed? */
-bool type_set_needs_copy(const struct shm_entry_sh *e);
-/* Gives a handle without an entry a TIMED set with the members of `from`, which has no expiry. */
+/* Gives a handle without an entry a TIMED set with the members of `from`, which is not TIMED. */
 bool type_set_copy_timed(struct type_at *to, const struct type_at *from);
 /* Bytes that each member of a large set takes more in such a copy. */
 #define TYPE_SET_TIMED_EXTRA 20u

@@ -33,18 +33,12 @@ type_set_add_until(struct type_at *v, const char *bytes, size_t n, int64_t expir
 }
 
 bool
-type_set_needs_copy(const struct shm_entry_sh *e)
-{
-    const unsigned encoding = shm_entry_encoding(e);
-    return encoding == TYPE_SET_INTS || encoding == TYPE_SET_RUN || encoding == TYPE_SET_SEQ;
-}
-
-bool
 type_set_become_timed(struct type_at *v)
 {
     if (type_set_is_timed(v))
         return true;
-    xassert(!v->entry || !type_set_needs_copy(v->entry));
+    xassert(!v->entry || shm_entry_encoding(v->entry) == TYPE_SET_TREE ||
+        shm_entry_encoding(v->entry) == TYPE_SET_TREE_INTS);
     if (v->entry && !type_entry_set_shape(v->tx, v->entry, TYPE_SET_TREE, shm_entry_vlen(v->entry)))
         return false;
     return type_hash_become_timed(v);
@@ -75,7 +69,7 @@ type_set_copy_timed(struct type_at *to, const struct type_at *from)
 {
     const uint64_t count = type_set_length(from);
     struct timed_copy copy = {.to = to};
-    xassert(!to->entry && shm_entry_due(from->entry) == SHM_ENTRY_NEVER);
+    xassert(!to->entry && !type_set_is_timed(from));
     const bool begun = count > TYPE_SET_RUN_MAX ? type_members_build_begin(to, TYPE_SET_TREE, count)
                                                 : type_set_become_timed(to);
     const bool ok = begun && type_set_each(from, copy_member, &copy) && type_set_become_timed(to);

@@ -324,6 +324,9 @@ def times_come_back(server):
         server.check_region()
         for shape in SHAPES:  # the way back, as the manual tells it
             must(c, "SPERSIST", shape, *counted(c.command("SMEMBERS", shape)))
+            must(c, "DEBUG", "RELOAD")  # it forgets the times that are gone, but not the form
+            assert c.command("DUMP", shape)[0] == 35 and saved_magic(server) == b"REDIS0017"
+            must(c, "RESTORE", shape, 0, c.command("DUMP", shape), "REPLACE")
             must(c, "SUNIONSTORE", shape, shape)
         assert saved_magic(server) == b"REDIS0012"
         must(c, "DEL", "hash")

@@ -197,39 +197,21 @@ def results_of_a_set_without_expiries_load_again():
             loads_again(server)
 
 
-def a_second_first_expiry_loads_again():
-    """The rewrite saves a plain set, so the loader must copy it for the expiry."""
-    for is_full in False, True:
-        with harness.Kvstash(*LOG, region_size=2 * REGION) as server, server.connect() as c:
-            add_members(c, "set", 200000)
-            lose_last_expiry(server, "set")
-            if is_full:
-                assert c.command("DEL", *fill(c, "k", lambda: SHAPES[0])[-400:]) == 400
-            c.command("BGREWRITEAOF")
-            harness.wait_for("the rewrite", lambda: number(server, "aof_rewrites") > 0
-                             and number(server, "aof_rewrite_in_progress") == 0)
-            reply = c.command("SADDEX", "set", "EX", 3600, "MEMBERS", 1, "guest")
-            assert reply.text.startswith("OOM") if is_full else reply == 1, reply
-            loads_again(server)
-
-
-def first_expiries_of_one_transaction_load_again():
-    """The loader frees the packed sets only at the commit."""
+def later_expiries_load_again():
+    """The sets have none at the rewrite. A loader that packed them would have to copy them all."""
     with harness.Kvstash(*LOG, region_size=2 * REGION) as server, server.connect() as c:
-        for key in range(40):
+        for key, count in enumerate([100000] + [5000] * 40):
             assert c.command("SADDEX", key, "EX", 3600, "MEMBERS", 1, "guest") == 1
-            add_members(c, key, 10000)
+            add_members(c, key, count)
             assert c.command("SPEXPIRE", key, 1, "MEMBERS", 1, "guest") == [1]
         harness.wait_for("the sweep", lambda: "subexpiry=" not in server.info("keyspace")["db0"]
                          .replace("subexpiry=0", ""))
-        assert c.command("DEL", *fill(c, "k", lambda: SHAPES[0])[-1200:]) == 1200
+        assert c.command("DEL", *fill(c, "k", lambda: SHAPES[0])[-800:]) == 800
         c.command("BGREWRITEAOF")
         harness.wait_for("the rewrite", lambda: number(server, "aof_rewrites") > 0
                          and number(server, "aof_rewrite_in_progress") == 0)
-        guests = [("SADDEX", key, "EX", 3600, "MEMBERS", 1, "guest") for key in range(40)]
-        reply = c.pipeline([("MULTI",), *guests, ("EXEC",)])[-1]
-        assert "OOM" in reply.text, reply
-        assert c.pipeline([("MULTI",), guests[0], ("EXEC",)])[-1] == [1]
+        guests = [("SADDEX", key, "EX", 3600, "MEMBERS", 1, "guest") for key in range(41)]
+        assert c.pipeline([("MULTI",), *guests, ("EXEC",)])[-1] == [1] * 41
         loads_again(server)
 
 
@@ -493,9 +475,9 @@ def main():
                  indexed_cache, sparse_bitmaps, index_keeps_its_room,
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
-                 a_full_sync_just_after_a_start, first_expiries_of_one_transaction_load_again,
+                 a_full_sync_just_after_a_start,
                  expiries_in_a_full_region_load_again, replaced_results_load_again,
-                 results_of_a_set_without_expiries_load_again, a_second_first_expiry_loads_again,
+                 results_of_a_set_without_expiries_load_again, later_expiries_load_again,
                  each_write_without_denyoom_is_judged, a_new_consumer_drains_a_full_region,
                  changes_leave_room_for_a_load, a_journal_leaves_room_for_an_expiry):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
