@@ -310,6 +310,17 @@ awaits_others(struct group *g, struct member *const all[ELECTION_MEMBERS], unsig
     return awaits;
 }
 
+/* A sentinel that has just started, as that of a restarted node, does not know its servers yet. One
+ * that may lead, and has not been silent for long, may have all data. */
+static bool
+has_unheard_heir(const struct group *g)
+{
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (member_is_unheard(m) && !m->down && is_listed(m))
+            return true;
+    return false;
+}
+
 /* A primary on a new disk knows of no lease, and serves until it is told to hold. It stays out of
  * the election, because the former process may still serve at another address. If no successor
  * answers, the group may have lost all data, and must then go on with this server. */
@@ -358,6 +369,8 @@ elect_choose(struct group *g)
     if (result == ELECTION_NEEDS_MEMBERS)
         explain(g, n);
     if (result != ELECTION_WON)
+        return NULL;
+    if (lease_has_begun(g) && !all[r.winner]->orders.data && has_unheard_heir(g))
         return NULL;
     xassert(!orders_say_loading(&all[r.winner]->orders));
     if (r.may_lack)

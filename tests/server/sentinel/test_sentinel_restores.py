@@ -456,6 +456,29 @@ def a_node_on_a_new_disk_does_not_replace_its_shard(folder):
         assert ask(replica, "GET", "k") == b"new"
 
 
+def a_node_that_restarts_empty_waits_for_its_silent_replica(_):
+    with cluster_nodes.started(3, lambda: Node("--cluster-node-timeout", 120000)) as nodes:
+        _, primary, replica = nodes
+        slots = "CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1
+        harness.wait_for("slots", lambda: primary.command(*slots) == "OK")
+        cluster_nodes.follow(replica, primary)
+        cluster_nodes.three_vote(nodes)
+        cluster_nodes.wait_for_heirs(replica)
+        with primary.connect() as c:
+            harness.wait_for("a write", lambda: c.command("SET", "k", "new") == "OK")
+            assert c.command("WAIT", 1, 0) == 1
+        with replica.connect() as paused:
+            primary.kill_everything()
+            os.unlink(primary.region)
+            assert paused.command("CLIENT", "PAUSE", 8000, "ALL") == "OK"
+            primary.start()
+            assert paused.command("PING") == "PONG"
+        harness.wait_for("a primary", lambda: any(
+            not isinstance(ask(node, "GET", "k"), (harness.Error, OSError, EOFError))
+            for node in (primary, replica)))
+        assert b"new" in (ask(primary, "GET", "k"), ask(replica, "GET", "k"))
+
+
 def main():
     if not shutil.which("etcd"):
         raise harness.Skip("etcd is not installed")
@@ -478,6 +501,7 @@ def main():
         the_advice_lets_the_wiped_primary_go_on,
         a_wiped_primary_keeps_what_it_has_confirmed,
         a_node_on_a_new_disk_does_not_replace_its_shard,
+        a_node_that_restarts_empty_waits_for_its_silent_replica,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             with tempfile.TemporaryDirectory() as folder:
