@@ -4,6 +4,8 @@
 #include <sys/param.h>
 
 #include "lib/base/log/log.h"
+#include "runtime/config/config.h"
+#include "runtime/memory/evict_rule.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
@@ -25,7 +27,7 @@ limit(struct shm_region *r, uint64_t extents)
 }
 
 /* A region that cannot shrink enough keeps the part of its headroom that lets it save, delete and
- * accept clients. Clients' writes still find it full. */
+ * accept clients. Clients' writes still find it full. A cache makes that room by itself. */
 static uint64_t
 extents_with_headroom(const struct shm_region *r)
 {
@@ -42,14 +44,15 @@ region_size_turn(struct shm_region *r, const struct control_sh *c)
     uint64_t now = wanted > has ? wanted : has;
     if (wanted == 0)
         return 0;
-    if (now < atomic_load(&r->header->allowed_extents))
+    const unsigned policy = (unsigned)config_value(&c->config.live, PARAM_MAXMEMORY_POLICY);
+    if (now < atomic_load(&r->header->allowed_extents) && !evict_rule_takes_any_key(policy))
         now = MAX(now, extents_with_headroom(r));
     static uint64_t told;
-    if (now > wanted && told != wanted)
+    if (has > wanted && told != wanted)
         log_notice("the region uses %lu MB, above its limit of %lu MB; memory is released as it "
                    "becomes free",
-            mb(r, now), mb(r, wanted));
-    told = now > wanted ? wanted : 0;
+            mb(r, has), mb(r, wanted));
+    told = has > wanted ? wanted : 0;
     if (now != atomic_load(&r->header->allowed_extents)) {
         limit(r, now);
         if (now == wanted)
