@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,8 +19,13 @@
 #include "cli/restore/restore_keep.h"
 #include "cli/restore/restore_pings.h"
 #include "cli/transfer/import_request.h"
+#include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "lib/base/xassert.h"
+
+#define LINE_SHOWN 400u /* bytes */
+#define SYNC_LOOK_MS 100
+#define REPL_TIMEOUT_S 60 /* its default */
 
 enum { EXIT_USAGE = 2 };
 
@@ -53,11 +59,58 @@ step_on_all(struct restore *r, const char *step)
 /* A group that votes confirms each write by a majority, and in a cluster BEGIN has asked for the
  * shard's replicas. Elsewhere any replica may take over. */
 static bool
+has_quorum(const struct restore_servers *s, const struct resp_value *info)
+{
+    return s->primaries || restore_servers_field(info, "quorum_members")[0];
+}
+
+/* Copies the line of INFO about a replica in its full sync. Backup tools have no port. */
+static bool
+find_syncing_replica(struct restore_servers *s, char line[LINE_SHOWN])
+{
+    struct resp_value *info = restore_servers_ask(s, s->all, RESTORE_WORDS("INFO", "replication"));
+    bool syncs = false;
+    for (unsigned i = 0; !syncs && !has_quorum(s, info); i++) {
+        char field[24];
+        snprintf(field, sizeof field, "slave%u", i);
+        const char *value = restore_servers_field(info, field);
+        if (!value[0])
+            break;
+        snprintf(line, LINE_SHOWN, "%.*s", (int)strcspn(value, "\r\n"), value);
+        syncs = !strstr(line, "state=online") && !strstr(line, ",port=0,");
+    }
+    resp_value_destroy(info);
+    return syncs;
+}
+
+/* Such a replica confirms nothing, so the restore would stop after repl-timeout, and leave its
+ * mark. Clients are served during this wait. */
+static bool
+await_full_syncs(struct restore_servers *s)
+{
+    char line[LINE_SHOWN], timeout[PATH_MAX];
+    if (!find_syncing_replica(s, line))
+        return true;
+    plain_printf(stderr, "waiting for the full sync of a replica: %s\n", line);
+    const bool tells = restore_servers_parameter(s, s->all, "repl-timeout", timeout);
+    const int64_t end_ms = clock_ms() + 1000 * (tells ? atoll(timeout) : REPL_TIMEOUT_S);
+    while (find_syncing_replica(s, line)) {
+        if (interrupt_seen())
+            return restore_servers_fail(s, "interrupted");
+        if (clock_ms() > end_ms)
+            return restore_servers_fail(
+                s, "a replica is still in its full sync: try again later, or stop it: %s", line);
+        poll(NULL, 0, SYNC_LOOK_MS);
+    }
+    return true;
+}
+
+static bool
 ask_for_confirmations(struct restore_servers *s, struct restore_server *server)
 {
     struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "replication"));
     bool ok = info && info->type != RESP_ERROR;
-    bool confirms = s->primaries || restore_servers_field(info, "quorum_members")[0];
+    bool confirms = has_quorum(s, info);
     resp_value_destroy(info);
     return ok &&
         (confirms ||
@@ -279,8 +332,8 @@ static bool
 check_and_begin(struct restore *r, const struct tool_options *o)
 {
     struct restore_servers *s = &r->servers;
-    return check_and_show(r, o) && (o->yes || restore_plan_confirm(s)) && begin_on_all(r, o) &&
-        (o->no_keep || keep_former(r, o, r->path));
+    return check_and_show(r, o) && (o->yes || restore_plan_confirm(s)) && await_full_syncs(s) &&
+        begin_on_all(r, o) && (o->no_keep || keep_former(r, o, r->path));
 }
 
 static bool

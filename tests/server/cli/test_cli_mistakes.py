@@ -382,6 +382,19 @@ def a_directory_may_get_the_kept_file(folder):
             tool("restore", server, f"{folder}/log/")
 
 
+def a_long_full_sync_leaves_the_server_serving(folder):
+    backup = make_backup(str(folder), 10)
+    with harness.Kvstash(workers=1) as server, harness.Kvstash(workers=1) as replica:
+        fill(server, "old:", 5000)
+        with harness.settings({"rdb-key-save-delay": 100000, "repl-timeout": 2}, server):
+            assert replica.command("REPLICAOF", "127.0.0.1", server.port) == "OK"
+            harness.wait_for("its request", lambda: "slave0" in server.info("replication"))
+            with unchanged(server):
+                expect("still in its full sync", "restore", server, backup, "--no-keep")
+        tool("restore", server, backup, "--no-keep")
+        assert server.command("DBSIZE") == 10
+
+
 def a_snapshot_has_all_earlier_writes(folder):
     """Also if the server is writing an older one for another tool."""
     with harness.Kvstash(workers=1) as server:
@@ -820,6 +833,7 @@ def main():
         only_a_terminal_is_asked,
         a_file_that_changes_during_the_question_is_refused,
         a_directory_may_get_the_kept_file,
+        a_long_full_sync_leaves_the_server_serving,
         a_snapshot_has_all_earlier_writes,
         a_replica_leads_only_to_its_own_primary,
         a_replica_out_of_reach_is_tried_once,
