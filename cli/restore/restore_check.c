@@ -229,14 +229,35 @@ check_replica(struct restore_servers *s, struct restore_replica *replica)
             replica->server.name);
 }
 
+/* A replica obeys no maxmemory. Without room it confirms nothing, and a group then stops. */
 static bool
-check_replicas(
-    struct restore_servers *s, struct restore_server *server, const struct resp_value *info)
+check_replica_memory(struct restore_servers *s, struct restore_replica *replica, uint64_t bytes)
+{
+    struct resp_value *info = replica->is_open && bytes > 0
+        ? restore_servers_ask(s, &replica->server, RESTORE_WORDS("INFO"))
+        : NULL;
+    const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
+    char needs[24], has[24];
+    resp_value_destroy(info);
+    if (region == 0 || bytes <= region)
+        return true;
+    progress_bytes(needs, (double)bytes);
+    progress_bytes(has, (double)region);
+    return restore_servers_fail(s,
+        "the keys need at least %s on the replica %s, which has %s: raise region-size there too, "
+        "or use --ignore-memory if you know that they fit",
+        needs, replica->server.name, has);
+}
+
+/* bytes: that the keys need; 0: do not check. */
+static bool
+check_replicas(struct restore_servers *s, struct restore_server *server,
+    const struct resp_value *info, uint64_t bytes)
 {
     struct restore_replica replica;
     bool ok = true;
     for (unsigned i = 0; ok && restore_servers_open_replica(&replica, server, info, i); i++) {
-        ok = check_replica(s, &replica);
+        ok = check_replica(s, &replica) && check_replica_memory(s, &replica, bytes);
         if (i < RESTORE_SILENT_MAX)
             server->is_silent[i] = !replica.is_open;
         link_close(&replica.server.link);
@@ -321,12 +342,12 @@ check_server(struct restore_servers *s, const struct tool_options *o, unsigned p
             server->name);
     if (ok && !o->members) /* a member has sent BEGIN already, whose reply tells it */
         server->marked = restore_servers_field(info, "restoring")[0] == '1';
-    ok = ok &&
-        (o->ignore_memory ||
-            check_memory(s, server, info, least_bytes(s, primary, c), o->members != NULL)) &&
+    const uint64_t bytes = ok && !o->ignore_memory ? least_bytes(s, primary, c) : 0;
+    ok = ok && check_memory(s, server, info, bytes, o->members != NULL) &&
         restore_plan_add_primary(c->plan, s, primary, info) &&
         check_not_own_file(s, server, path) &&
-        restore_requests_are_allowed(&c->requests, s, server) && check_replicas(s, server, info);
+        restore_requests_are_allowed(&c->requests, s, server) &&
+        check_replicas(s, server, info, o->members ? 0 : bytes);
     resp_value_destroy(info);
     return ok;
 }

@@ -3,7 +3,7 @@
  * The file is read to its end. Each primary must know the restore's commands, let this user write
  * any key, accept each request (restore_requests.h), and have the file's databases and the memory
  * for its keys, and take each value (restore_values.h). The memory is a low estimate, so that a full server accepts its own backup.
- * Replicas that answer must know the mark.
+ * Replicas that answer must know the mark, and have that memory too.
  *
  * Process: kvstash-cli. Fails: false, with a sentence in s->error.
  */

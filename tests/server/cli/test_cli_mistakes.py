@@ -724,6 +724,20 @@ def keys_that_do_not_fit_are_known_first(folder):
             expect("database-limit", "restore", server, backup, "--no-keep", status=0)
 
 
+def a_replica_that_is_too_small_is_known_first(folder):
+    backup = folder / "backup.rdb"
+    with harness.Kvstash(workers=1) as server:
+        for n in range(600):
+            assert server.command("SETRANGE", f"k:{n}", 0, "x" * 100000) == 100000
+        tool("snapshot", server, backup)
+        assert server.command("FLUSHALL") == "OK"
+        with harness.Kvstash(workers=1, region_size=40 << 20) as replica:
+            follow(server, replica)
+            with unchanged(server):
+                expect(f"the replica 127.0.0.1:{replica.port}", "restore", server, backup)
+            tool("restore", server, backup, "--dry-run", "--ignore-memory")
+
+
 def a_full_region_is_no_plain_success(folder):
     """A few more keys than clients could write still fit, because a restore may borrow."""
     with harness.Kvstash("--region-size", "64mb", workers=1) as server, server.connect() as c:
@@ -847,6 +861,7 @@ def main():
         a_restore_rewrites_only_to_make_room,
         a_type_is_judged_as_at_a_start,
         keys_that_do_not_fit_are_known_first,
+        a_replica_that_is_too_small_is_known_first,
         a_full_region_is_no_plain_success,
         a_server_takes_its_own_young_sketches,
         a_server_takes_its_own_sparse_bitmaps,
