@@ -289,16 +289,30 @@ room_command_end(struct engine *e, struct session *s)
     s->short_rounds = 0;
 }
 
-void
-room_command_limit_growth(struct cmd *c)
+/* Clears tx->urgent unless that part of the headroom is free. */
+static void
+leave_part(struct cmd *c, unsigned part)
 {
     struct shm_tx *tx = c->tx;
     const struct shm_region *r = tx->region;
     if (!tx->urgent || tx->bare || c->engine->exec.applies)
         return;
-    const uint64_t floor = shm_span_reserve(r) + shm_headroom_spans(r) / LOAD_PART;
+    const uint64_t floor = shm_span_reserve(r) + shm_headroom_spans(r) / part;
     /* These hold no data, and come back. */
     const uint64_t lent = tx->undo_spans + tx->redo_spans +
         atomic_load(&c->engine->control->stream_bytes) / SHM_SPAN_BYTES;
     tx->urgent = lent > floor || shm_span_has_more_than(r, floor - lent);
+}
+
+void
+room_command_limit_growth(struct cmd *c)
+{
+    leave_part(c, LOAD_PART);
+}
+
+void
+room_command_end_growth(struct cmd *c, bool was_urgent)
+{
+    c->tx->urgent = was_urgent;
+    leave_part(c, 2 * LOAD_PART);
 }

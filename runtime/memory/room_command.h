@@ -39,5 +39,8 @@ void room_command_end(struct engine *e, struct session *s);
  * eighths of the headroom, it clears tx->urgent, so the command gets no further span. A load lays
  * the same data out differently, and needs the last eighth for that. */
 void room_command_limit_growth(struct cmd *c);
+/* The rest of the command only moves data, and gets tx->urgent back as it was before that call. Half
+ * of the last eighth stays free, because later growth fills the spans that a move has begun. */
+void room_command_end_growth(struct cmd *c, bool was_urgent);
 
 #endif

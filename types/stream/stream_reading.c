@@ -110,7 +110,7 @@ stream_consumer(struct cmd *c, struct stream_key *key, uint64_t group, struct ty
         stream_changed_aside(c, key, "xgroup-createconsumer", 1);
         if (!type_stream_consumer_add(&key->stream, consumer))
             return false;
-        c->tx->urgent = urgent; /* it may claim pending entries, and so drain a full server */
+        room_command_end_growth(c, urgent); /* it may claim entries, and so drain a full server */
         return true;
     }
     consumer->seen_ms = cmd_now(c);
