@@ -6,7 +6,6 @@
  * Process: all that run commands. Locks: exec took those of both keys; older links ask for more.
  */
 #include "lib/base/decimal.h"
-#include "runtime/memory/room_command.h"
 #include "types/series/cmd_series.h"
 #include "types/series/series_links.h"
 
@@ -79,7 +78,8 @@ cmd_ts_createrule(struct cmd *c)
     struct series_rule rule;
     if (!read_rule(c, &rule) || !open_unlinked_ends(c, &source, &destination))
         return;
-    room_command_limit_growth(c);
+    /* It gets no headroom: a load builds such series in steps, and needs all of that. */
+    c->tx->urgent = false;
     series_pack_rule(&source.rules, &rule);
     source.meta.rules = series_packed(&source.rules);
     destination.meta.source = series_arg(c, 1);
