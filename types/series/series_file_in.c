@@ -250,7 +250,7 @@ series_file_exceeds(struct rdb_read *r, unsigned version)
 
 /* ---- samples --------------------------------------------------------------------------------- */
 
-/* Fills frames with the samples that come. The last of all becomes the tail. */
+/* Fills frames with the samples that come. The last ones become the tail. */
 struct filler {
     struct series series;
     struct sample waiting[FRAME_SAMPLES];
@@ -273,12 +273,31 @@ fill(struct filler *f, struct sample sample)
     return true;
 }
 
+/* How many of the last samples are to become a frame. The server that saved them had up to
+ * SERIES_TAIL_MAX in the tail, and its data must fit again, so that frame must save memory. */
+static unsigned
+count_framed(const struct filler *f)
+{
+    uint8_t frame[FRAME_BYTES_MAX];
+    const unsigned n = f->n > SERIES_TAIL_STEP ? f->n - SERIES_TAIL_STEP : 0;
+    if (n == 0 || f->n > SERIES_TAIL_MAX)
+        return n;
+    const bool is_second = f->series.frames.sh->count == FRAME_SAMPLES; /* it needs a node too */
+    const size_t bytes = sizeof(struct series_leaf_sh) + (is_second ? SHM_SEQ_NODE_BYTES / 8 : 0) +
+        frame_write(frame, f->waiting, n, f->series.head.settings.uncompressed);
+    return bytes < series_tail_bytes(n) ? n : 0;
+}
+
 static bool
 finish(struct filler *f)
 {
-    if (f->n > 1 && !series_append_frame(&f->series, f->waiting, f->n - 1))
+    const unsigned framed = count_framed(f);
+    if (framed > 0 && !series_append_frame(&f->series, f->waiting, framed))
         return false;
-    return f->n == 0 || series_put(&f->series, f->waiting[f->n - 1]);
+    for (unsigned i = framed; i < f->n; i++)
+        if (isnan(f->waiting[i].value) && !series_note_nan(&f->series))
+            return false;
+    return series_set_tail(&f->series, f->waiting + framed, f->n - framed);
 }
 
 static bool

@@ -9,7 +9,6 @@
 
 #define HEAD_AT sizeof(shm_off)
 #define META_AT (HEAD_AT + sizeof(struct series_head_sh))
-#define TAIL_STEP 8u /* the room for the tail grows and shrinks by so many samples */
 #define VALUE_MAX (META_AT + SERIES_META_MAX + SERIES_TAIL_MAX * sizeof(struct sample))
 
 _Static_assert(sizeof(struct series_head_sh) == 40 && sizeof(struct series_rule_sh) == 72,
@@ -27,8 +26,7 @@ tail_offset(const struct series_head_sh *h)
 static size_t
 value_bytes(const struct series_head_sh *h)
 {
-    size_t room = (h->tail + TAIL_STEP - 1) / TAIL_STEP * TAIL_STEP;
-    return tail_offset(h) + room * sizeof(struct sample);
+    return tail_offset(h) + series_tail_bytes(h->tail);
 }
 
 static char *
@@ -211,7 +209,7 @@ series_push_tail(struct series *s, struct sample sample)
 {
     unsigned n = s->head.tail;
     xassert(n < SERIES_TAIL_MAX);
-    if (n % TAIL_STEP == 0) {
+    if (n % SERIES_TAIL_STEP == 0) {
         struct sample tail[SERIES_TAIL_MAX];
         tail[series_tail(s, tail)] = sample;
         return series_set_tail(s, tail, n + 1);

@@ -4,7 +4,15 @@
 
 #include "types/series/type_series.h"
 
-#define SERIES_ENCODING 0u /* the only one */
+#define SERIES_ENCODING 0u  /* the only one */
+#define SERIES_TAIL_STEP 8u /* the room for the tail grows and shrinks by so many samples */
+
+/* The room that a tail of n samples takes in the entry. */
+static inline size_t
+series_tail_bytes(size_t n)
+{
+    return (n + SERIES_TAIL_STEP - 1) / SERIES_TAIL_STEP * SERIES_TAIL_STEP * sizeof(struct sample);
+}
 
 /* ---- type_series.c ---- */
 
