@@ -507,6 +507,7 @@ then_renewed(struct aof *a, int error)
         aof_fail(a, AOF_SYNC_FAILED, error, a->dir.why);
         return;
     }
+    a->others += a->durable_end;
     aof_use_tail(a, &a->fresh);
     aof_publish_place(a);
     aof_set_durable(a, a->tail.last, a->tail.offset);

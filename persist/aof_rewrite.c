@@ -26,6 +26,7 @@
 #define RESTORE_FRAME_BYTES 45u      /* that a key takes more as a RESTORE than in a base */
 #define PATIENCE_NS 2000000000LL     /* replies wait so long for a base that replaces a lost file */
 #define AUTO_AGAIN_NS 60000000000LL  /* of one that growth asked for */
+#define AUTO_AGAIN_MAX 10u           /* times that, after as many failures: each may fill the disk */
 
 static struct persist_sh *
 shared(const struct aof *a)
@@ -53,7 +54,7 @@ ended(struct aof *a, bool ok)
     if (ok)
         atomic_store(&s->rewrites, atomic_load(&s->rewrites) + 1);
     atomic_store(&s->rewrite_runs, 0);
-    a->base_again_ns = ok ? 0 : clock_ns() + (a->published && a->phase == AOF_RUNNING ? AUTO_AGAIN_NS : AGAIN_NS);
+    a->base_again_ns = ok ? 0 : clock_ns() + AGAIN_NS;
 }
 
 static void
@@ -175,6 +176,7 @@ then_switched(struct aof *a, int error)
         aof_rewrite_abort(a);
         return;
     }
+    a->others += a->tail.offset; /* it remains a part of the log if the rewrite fails */
     aof_use_tail(a, &a->fresh);
     aof_publish_place(a);
     aof_set_durable(a, a->tail.last, a->tail.offset);
@@ -271,6 +273,14 @@ makes_room(const struct aof *a, uint64_t log_bytes)
     return 2 * base_bytes < (uint64_t)disk.f_bavail * disk.f_frsize;
 }
 
+/* Only a rewrite for growth waits long after a failure. A log without a base must not. */
+static bool
+has_failed_lately(const struct aof *a)
+{
+    const int64_t failures = (int64_t)MIN(atomic_load(&shared(a)->rewrite_failures), AUTO_AGAIN_MAX);
+    return a->base_again_ns != 0 && clock_ns() < a->base_again_ns + failures * AUTO_AGAIN_NS;
+}
+
 /* Has the file grown enough? */
 static bool
 has_grown(const struct aof *a)
@@ -278,7 +288,7 @@ has_grown(const struct aof *a)
     const struct engine *e = &a->p->engine;
     uint64_t now = atomic_load(&shared(a)->aof_current_size), base = atomic_load(&shared(a)->aof_base_size);
     uint64_t percent = (uint64_t)config_number(e, PARAM_AUTO_AOF_REWRITE_PERCENTAGE);
-    if (percent == 0 || now <= (uint64_t)config_number(e, PARAM_AUTO_AOF_REWRITE_MIN_SIZE) || clock_ns() < a->base_again_ns)
+    if (percent == 0 || now <= (uint64_t)config_number(e, PARAM_AUTO_AOF_REWRITE_MIN_SIZE) || has_failed_lately(a))
         return false;
     return now >= base && (now - base) / (base / 100 + 1) >= percent && (!restoring_is_marked(e->control) || makes_room(a, now));
 }

@@ -169,7 +169,30 @@ def successor_writes_the_log_before_it_loads_it():
         assert c.read() == "OK" and c.command("GET", "a") == b"2"
 
 
+def failed_rewrites_delay_no_new_log():
+    """A full sync ends the log too. After five failures an automatic rewrite waits five minutes."""
+    with harness.Kvstash(*ON, **SMALL) as server, harness.Kvstash(**SMALL) as primary:
+        wait_for("its log", lambda: rewritten(server))
+        count(server)
+        assert server.command("CONFIG", "SET", "rdb-key-save-delay", 200000) == "OK"
+        obstacle = os.path.join(log_of(server), "appendonly.aof.1.base.rdb")  # for its last step
+        os.mkdir(obstacle)
+        for failures in "12345":
+            server.command("BGREWRITEAOF")
+            wait_for("the failure", lambda: rewritten(server) and failures
+                     == server.info("persistence")["aof_rewrites_consecutive_failures"])
+        os.rmdir(obstacle)
+        count(primary)
+        n = count(primary)
+        assert server.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+        wait_for("the copy", lambda: server.command("GET", "n") == n)
+        wait_for("the new log", lambda: server.info("persistence")["aof_last_bgrewrite_status"]
+                 == "ok")
+        files_have(server, n)
+
+
 def main():
+    failed_rewrites_delay_no_new_log()
     confirmed_writes_are_in_files()
     earlier_state_copied_over()
     for error in 0, errno.EBUSY, errno.EXDEV:
