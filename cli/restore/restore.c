@@ -66,11 +66,13 @@ has_quorum(const struct restore_servers *s, const struct resp_value *info)
 
 /* Copies the line of INFO about a replica in its full sync. Backup tools have no port. */
 static bool
-find_syncing_replica(struct restore_servers *s, char line[LINE_SHOWN])
+find_syncing_replica(
+    struct restore_servers *s, struct restore_server *server, char line[LINE_SHOWN])
 {
-    struct resp_value *info = restore_servers_ask(s, s->all, RESTORE_WORDS("INFO", "replication"));
+    struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "replication"));
+    const bool needs_all = s->primaries || !has_quorum(s, info);
     bool syncs = false;
-    for (unsigned i = 0; !syncs && !has_quorum(s, info); i++) {
+    for (unsigned i = 0; !syncs && needs_all; i++) {
         char field[24];
         snprintf(field, sizeof field, "slave%u", i);
         const char *value = restore_servers_field(info, field);
@@ -86,15 +88,15 @@ find_syncing_replica(struct restore_servers *s, char line[LINE_SHOWN])
 /* Such a replica confirms nothing, so the restore would stop after repl-timeout, and leave its
  * mark. Clients are served during this wait. */
 static bool
-await_full_syncs(struct restore_servers *s)
+await_full_syncs(struct restore_servers *s, struct restore_server *server)
 {
     char line[LINE_SHOWN], timeout[PATH_MAX];
-    if (!find_syncing_replica(s, line))
+    if (!find_syncing_replica(s, server, line))
         return true;
     plain_printf(stderr, "waiting for the full sync of a replica: %s\n", line);
-    const bool tells = restore_servers_parameter(s, s->all, "repl-timeout", timeout);
+    const bool tells = restore_servers_parameter(s, server, "repl-timeout", timeout);
     const int64_t end_ms = clock_ms() + 1000 * (tells ? atoll(timeout) : REPL_TIMEOUT_S);
-    while (find_syncing_replica(s, line)) {
+    while (find_syncing_replica(s, server, line)) {
         if (interrupt_seen())
             return restore_servers_fail(s, "interrupted");
         if (clock_ms() > end_ms)
@@ -332,8 +334,10 @@ static bool
 check_and_begin(struct restore *r, const struct tool_options *o)
 {
     struct restore_servers *s = &r->servers;
-    return check_and_show(r, o) && (o->yes || restore_plan_confirm(s)) && await_full_syncs(s) &&
-        begin_on_all(r, o) && (o->no_keep || keep_former(r, o, r->path));
+    bool ok = check_and_show(r, o) && (o->yes || restore_plan_confirm(s));
+    for (unsigned i = 0; ok && i < s->count; i++)
+        ok = await_full_syncs(s, &s->all[i]);
+    return ok && begin_on_all(r, o) && (o->no_keep || keep_former(r, o, r->path));
 }
 
 static bool
@@ -408,8 +412,9 @@ bring_former_back(const struct tool_options *o, char *kept)
     again.keep = NULL;
     again.yes = again.no_keep = again.ignore_memory = again.ignore_shards = true;
     again.ignore_disk = true; /* the servers have no other data to lose */
-    plain_printf(
-        stderr, "kvstash-cli: the keys do not fit: raise region-size; restoring %s\n", kept);
+    plain_printf(stderr,
+        "kvstash-cli: the keys do not fit: raise region-size, on replicas too; restoring %s\n",
+        kept);
     restore_main(&again, 1, &kept);
 }
 

@@ -35,6 +35,7 @@
 struct contents {
     struct {
         uint64_t names, values;
+        uint64_t peak; /* the most that these took together with the request for the last key */
         uint64_t plain, tried, compressed; /* of strings that the file has not compressed */
     } * bytes;                             /* for each primary */
     const struct source *file;
@@ -119,6 +120,9 @@ count_key(struct restore_servers *s, struct contents *c, const struct item *key)
         : 0;
     c->bytes[primary].names += KEY_BYTES + key->key.len;
     c->bytes[primary].values += bytes_of_value(c, primary, key);
+    const bool is_one_request = key->value.len < c->values.payload_max;
+    c->bytes[primary].peak = MAX(c->bytes[primary].peak,
+        c->bytes[primary].names + c->bytes[primary].values + (is_one_request ? key->value.len : 0));
     s->all[primary].log_bytes += bytes_in_log(key);
     s->all[primary].snapshot_bytes += c->file->is_rdb ? key->place - c->place
                                                       : key->key.len + key->value.len;
@@ -310,6 +314,29 @@ check_memory(struct restore_servers *s, struct restore_server *server,
                    "cold-compression can take less), or if the server may evict some");
 }
 
+/* The log and the replication stream copy each request into the region. The snapshot for the kept
+ * file starts that stream. bytes: that the keys need; 0: do not check. */
+static bool
+check_room_for_copies(struct restore_servers *s, const struct tool_options *o, unsigned primary,
+    const struct contents *c, const struct resp_value *info, uint64_t bytes)
+{
+    const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
+    const uint64_t counted = c->bytes[primary].names + c->bytes[primary].values;
+    const uint64_t peak = c->bytes[primary].peak - counted + MIN(bytes, counted);
+    const bool copies = !o->no_keep || restore_servers_field(info, "aof_enabled")[0] == '1' ||
+        restore_servers_field(info, "repl_backlog_active")[0] == '1';
+    char needs[24], has[24];
+    if (bytes == 0 || !copies || peak <= region)
+        return true;
+    progress_bytes(needs, (double)peak);
+    progress_bytes(has, (double)region);
+    return restore_servers_fail(s,
+        "the keys and a copy of a large value need at least %s on %s, which has %s: raise "
+        "region-size, start a single server with --restore-from, or use --ignore-memory if you "
+        "know that they fit (numbers and JSON can take less)",
+        needs, s->all[primary].name, has);
+}
+
 /* A save in the middle of the restore would replace the backup with incomplete data. */
 static bool
 check_not_own_file(struct restore_servers *s, struct restore_server *server, const char *path)
@@ -344,6 +371,7 @@ check_server(struct restore_servers *s, const struct tool_options *o, unsigned p
         server->marked = restore_servers_field(info, "restoring")[0] == '1';
     const uint64_t bytes = ok && !o->ignore_memory ? least_bytes(s, primary, c) : 0;
     ok = ok && check_memory(s, server, info, bytes, o->members != NULL) &&
+        check_room_for_copies(s, o, primary, c, info, o->members ? 0 : bytes) &&
         restore_plan_add_primary(c->plan, s, primary, info) &&
         check_not_own_file(s, server, path) &&
         restore_requests_are_allowed(&c->requests, s, server) &&

@@ -136,6 +136,14 @@ free_bytes(const char *path, uint64_t more)
         : (long long)(disk.f_bavail * disk.f_frsize + more);
 }
 
+/* The server never deletes a kept file, or an operator's copy such as *.aof.bak. */
+static bool
+has_log_suffix(const char *name)
+{
+    const char *suffix = strrchr(name, '.');
+    return suffix && (strcmp(suffix, ".aof") == 0 || strcmp(suffix, ".rdb") == 0);
+}
+
 /* Of the logs that a rewrite has replaced, which the server deletes when the disk gets full. */
 static uint64_t
 replaced_bytes(const struct control_sh *control, const struct settings *asked, const char *log)
@@ -150,7 +158,7 @@ replaced_bytes(const struct control_sh *control, const struct settings *asked, c
     if (!dir)
         return 0;
     for (const struct dirent *file; (file = readdir(dir));)
-        if (strncmp(file->d_name, prefix, strlen(prefix)) == 0 &&
+        if (strncmp(file->d_name, prefix, strlen(prefix)) == 0 && has_log_suffix(file->d_name) &&
             fstatat(dirfd(dir), file->d_name, &st, 0) == 0)
             bytes += (uint64_t)st.st_size;
     closedir(dir);

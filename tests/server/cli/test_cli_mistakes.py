@@ -395,6 +395,20 @@ def a_long_full_sync_leaves_the_server_serving(folder):
         assert server.command("DBSIZE") == 10
 
 
+def a_long_full_sync_leaves_the_cluster_serving(folder):
+    backup = make_backup(str(folder), 10)
+    with cluster_agent.started(2, workers=1) as cluster, harness.Kvstash(workers=1) as replica:
+        cluster.deal(*cluster.nodes)
+        cluster.tell()
+        a, b = (node.server for node in cluster.nodes)
+        fill(b, "{a}", 5000)
+        with harness.settings({"rdb-key-save-delay": 100000, "repl-timeout": 2}, b):
+            assert replica.command("REPLICAOF", "127.0.0.1", b.port) == "OK"
+            harness.wait_for("its request", lambda: "slave0" in b.info("replication"))
+            with unchanged(a, b):
+                expect("still in its full sync", "restore", a, "--cluster", backup, "--no-keep")
+
+
 def a_snapshot_has_all_earlier_writes(folder):
     """Also if the server is writing an older one for another tool."""
     with harness.Kvstash(workers=1) as server:
@@ -574,6 +588,25 @@ def a_full_disk_of_a_server_is_known_first(folder):
             assert server.command("CONFIG", "SET", "save", "") == "OK"
 
 
+def the_log_of_a_failed_rewrite_is_no_room(folder):
+    backup = make_backup(str(folder), 20000)
+    logs = "--appendonly", "yes", "--appendfsync", "always"
+    with small_disk(folder, "32m") as disk:
+        with harness.Kvstash(*logs, "--dir", str(disk), workers=1) as server:
+            assert server.command("SET", "large", os.urandom(16 << 20)) == "OK"
+            use_up(disk, but=os.path.getsize(backup) // 2)
+            for failures in 1, 2:
+                server.command("BGREWRITEAOF")
+                harness.wait_for("the failure", lambda: failures == int(
+                    server.info()["aof_rewrites_consecutive_failures"]))
+                harness.wait_for("a write", lambda: server.command("SET", "k", 1) == "OK")
+                files = sum(f.stat().st_size for f in disk.glob("appendonlydir/appendonly.aof.*.*"))
+                assert abs(int(server.info()["aof_current_size"]) - files) < 4096
+                expect("make room", "restore", server, backup, "--dry-run")
+            (disk / "ballast").rename(disk / "appendonlydir/appendonly.aof.1.incr.aof.bak")
+            expect("make room", "restore", server, backup, "--dry-run")
+
+
 def a_snapshot_that_fits_or_is_a_replica_s_stops_nothing(folder):
     plain, saves = folder / "plain.rdb", ("--save", "3600 1")
     with small_disk(folder, "512k") as disk:
@@ -738,6 +771,25 @@ def a_replica_that_is_too_small_is_known_first(folder):
             tool("restore", server, backup, "--dry-run", "--ignore-memory")
 
 
+def a_value_without_room_for_its_copy_is_known_first(folder):
+    backup = folder / "backup.rdb"
+    with harness.Kvstash(workers=1, region_size=64 << 20) as server, server.connect() as c:
+        elements = int(server.info()["region_limit_bytes"]) * 6 // 10 // 4000
+        for _ in range(elements):
+            c.command("RPUSH", "list", os.urandom(4000))
+        assert c.command("SAVE") == "OK"
+        shutil.copy(pathlib.Path(server.dir, "dump.rdb"), backup)
+        with unchanged(server):
+            expect("a copy of a large value", "restore", server, backup)
+            tool("restore", server, backup, "--no-keep")  # nothing copies the request then
+            tool("snapshot", server, backup)
+            expect("a copy of a large value", "restore", server, backup, "--no-keep")
+        assert server.command("LTRIM", "list", 0, elements // 2) == "OK"
+        tool("snapshot", server, backup)
+        with unchanged(server):
+            tool("restore", server, backup)
+
+
 def a_full_region_is_no_plain_success(folder):
     """A few more keys than clients could write still fit, because a restore may borrow."""
     with harness.Kvstash("--region-size", "64mb", workers=1) as server, server.connect() as c:
@@ -848,6 +900,7 @@ def main():
         a_file_that_changes_during_the_question_is_refused,
         a_directory_may_get_the_kept_file,
         a_long_full_sync_leaves_the_server_serving,
+        a_long_full_sync_leaves_the_cluster_serving,
         a_snapshot_has_all_earlier_writes,
         a_replica_leads_only_to_its_own_primary,
         a_replica_out_of_reach_is_tried_once,
@@ -855,6 +908,7 @@ def main():
         one_node_s_file_does_not_empty_the_other_shards,
         a_full_disk_of_the_tool_changes_nothing,
         a_full_disk_of_a_server_is_known_first,
+        the_log_of_a_failed_rewrite_is_no_room,
         a_snapshot_that_fits_or_is_a_replica_s_stops_nothing,
         a_log_on_its_own_disk_leaves_the_snapshot_out,
         a_replaced_log_counts_as_room,
@@ -862,6 +916,7 @@ def main():
         a_type_is_judged_as_at_a_start,
         keys_that_do_not_fit_are_known_first,
         a_replica_that_is_too_small_is_known_first,
+        a_value_without_room_for_its_copy_is_known_first,
         a_full_region_is_no_plain_success,
         a_server_takes_its_own_young_sketches,
         a_server_takes_its_own_sparse_bitmaps,
