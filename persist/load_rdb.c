@@ -327,6 +327,7 @@ take_stream(struct load *d, struct loading_stream *s)
         s->offset = loader_read_number(rdb_string_bytes(value), value->len);
     else if (is_named(&d->in.key, "repl-stream-db"))
         s->db = loader_read_number(rdb_string_bytes(value), value->len);
+    s->has_offset |= is_named(&d->in.key, "repl-offset");
 }
 
 static void

@@ -268,7 +268,7 @@ replica_loaded(struct shm_region *region, unsigned rings)
         r->leader.applied = votes_shared(c)->end.next ? votes_shared(c)->end.offset : 0;
         atomic_store(&r->leader.data, LEADER_DATA_APPLIED);
     }
-    if (!knows)
+    if (!knows || (token == 0 && !s->has_offset))
         return;
     if (replica_role(r).host[0]) {
         memset(ids.id2, '0', REPLICA_ID);

@@ -41,6 +41,7 @@ enum loading_phase {
 /* Which replication stream goes on behind the data, as the file says. */
 struct loading_stream {
     char id[41]; /* "": it says none */
+    bool has_offset; /* set by a loader; a replica that lacks its copy saves only an id */
     uint64_t offset, db;
 };
 

@@ -105,6 +105,21 @@ def nothing_to_pass_on():
         assert "cannot create the snapshot" not in middle.read_log()
 
 
+def a_restart_is_no_copy():
+    """A follower that has never got its copy has none after a start from its snapshot either."""
+    with Again() as leader:
+        leader.end(False)
+        with Again("--replicaof", "127.0.0.1 %d" % leader.fixed) as follower:
+            assert follower.command("SAVE") == "OK"
+            restart(follower, False)
+            harness.wait_for("its attempt", lambda: follower.info().get("master_link_error"))
+            with follower.connect() as c:
+                assert c.command("REPLCONF", "rdb-only", 1) == "OK"
+                assert "NOMASTERLINK" in str(c.command("PSYNC", "?", -1))
+            leader.start()
+            pair.wait_for_all(follower, leader)
+
+
 def older_files_replace_nothing():
     """The leader stays down, and the middle one returns from a snapshot that lacks a write."""
     with Again() as leader, Again("--replicaof", "127.0.0.1 %d" % leader.port) as middle:
@@ -155,6 +170,7 @@ def main():
         follower.command("REPLICAOF", "NO", "ONE")
     promotion_lasts()
     nothing_to_pass_on()
+    a_restart_is_no_copy()
     older_files_replace_nothing()
     from_files()
     from_files("--appendonly", "yes")
