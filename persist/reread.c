@@ -33,6 +33,7 @@
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
 #include "runtime/server/order.h"
+#include "runtime/server/report.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_damage.h"
@@ -420,6 +421,15 @@ yields_to_shutdown(const struct reread *r)
         (atomic_load(&r->p->engine.control->persist.refuse_writes) & PERSIST_REFUSE_ENDING);
 }
 
+/* An upgrade kills this process, and cannot take over a region in the middle of a load. The master
+ * asks for this step and then looks at the gate; the persister closes the gate and then looks here.
+ * So at least one of them sees the other, and a master that sees the gate takes the step back. */
+static bool
+yields_to_upgrade(const struct reread *r)
+{
+    return atomic_load(&r->p->heritage->report->step_asked) >= QUIESCE_STOP;
+}
+
 static void
 begin(struct reread *r)
 {
@@ -435,7 +445,8 @@ begin(struct reread *r)
         return;
     }
     if (state == SHM_REGION_READY) {
-        if (yields_to_shutdown(r)) /* before the gate closes, so that clients can still read */
+        /* Before the gate closes, so that clients can still read, and workers can save them. */
+        if (yields_to_shutdown(r) || yields_to_upgrade(r))
             return;
         atomic_store(&r->sh->attempt, 0);
         shm_gate_close(&r->p->engine.tx);
@@ -506,6 +517,8 @@ reread_turn(struct reread *r)
         wait_for_save(r);
     if ((r->step == WRITING || r->step == SAVED) && long_read_any(&r->p->engine))
         return true; /* the data are to stay until it has ended */
+    if (yields_to_upgrade(r))
+        return true;
     if (r->step == WRITING)
         wait_for_log(r);
     if (r->step == SAVED)

@@ -108,7 +108,14 @@ class Server(harness.Kvstash):
         since = len(self.read_log())
         self.process.send_signal(signal.SIGUSR2)
         begins(self, lambda: successor.TOOK_OVER not in self.read_log()[since:])
-        self.expect_logged(successor.TOOK_OVER, since)
+        answer = re.compile(successor.TOOK_OVER + "|does not take over: (.*)")
+        harness.wait_for("the answer to SIGUSR2", lambda: answer.search(self.read_log(), since))
+        if refusal := answer.search(self.read_log(), since)[1]:
+            # Only a replica that loads a full sync may refuse (docs/upgrades.md).
+            assert "is incomplete" in refusal and self.info()["role"] == "slave", refusal
+            harness.wait_for("its full sync", lambda: self.info()["master_link_status"] == "up")
+            self.process.send_signal(signal.SIGUSR2)
+            self.expect_logged(successor.TOOK_OVER, since)
 
     def check_log(self):
         text = self.read_log()
