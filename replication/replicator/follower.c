@@ -811,12 +811,14 @@ watch(struct follower *f, int64_t now)
 }
 
 /* Without followers the stream is kept for repl-backlog-ttl. A server that follows another one
- * keeps it: it may lead one day, and the others then go on from there. */
+ * keeps it: it may lead one day, and the others then go on from there. It also stays while a copy
+ * is made, because the next follower joins that copy, and needs all writes since its cut. */
 static void
 keep_stream(struct replicator *r, int64_t now)
 {
     int64_t ttl = config_number(&r->engine, PARAM_REPL_BACKLOG_TTL);
-    if (r->followers || atomic_load(&r->sh->wanted) == 0 || atomic_load(&r->sh->leader.reads))
+    if (r->followers || atomic_load(&r->sh->wanted) == 0 || atomic_load(&r->sh->leader.reads) ||
+        replica_copies(r->sh))
         r->alone_since_ns = 0;
     else if (r->alone_since_ns == 0)
         r->alone_since_ns = now;
