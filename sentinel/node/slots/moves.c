@@ -394,6 +394,15 @@ moves_has(const struct sentinel *s, unsigned slot)
     return false;
 }
 
+bool
+moves_may_write(const struct sentinel *s, unsigned slot)
+{
+    for (const struct slot_move *m = s->node->moves->first; m; m = m->next)
+        if ((!is_over(m) || m->program.pid) && slot_set_has(&m->facts.slots, slot))
+            return true;
+    return false;
+}
+
 /* What speaks against it; NULL: nothing. */
 static const char *
 refusal(const struct sentinel *s, const struct slot_set *slots)

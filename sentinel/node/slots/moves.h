@@ -31,6 +31,8 @@ void moves_turn(struct sentinel *s);
 const char *moves_take(struct sentinel *s, char *const *ranges, const char **why);
 /* Is the slot on its way here? */
 bool moves_has(const struct sentinel *s, unsigned slot);
+/* May keys of it still arrive? The program of a cancelled move waits for its last writes. */
+bool moves_may_write(const struct sentinel *s, unsigned slot);
 
 /* Other nodes are to get own slots: their names, each followed by ranges, ended by NULL. To be called
  * until it returns true: they have answered. why: "": they take them; or as clients are told. */

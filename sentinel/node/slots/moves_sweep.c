@@ -63,7 +63,7 @@ is_due(const struct sentinel *s, const char *group, unsigned slot)
     const char *owner = roster_owner(r, (int)slot);
     const struct roster_node *leader = owner ? node_leader(s, owner) : NULL;
     return leader && strcmp(owner, group) != 0 && !imports_from(s, (int)slot) &&
-        !moves_has(s, slot) && !node_is_down(s, leader, false);
+        !moves_may_write(s, slot) && !node_is_down(s, leader, false);
 }
 
 /* False: nothing is. */
@@ -86,7 +86,7 @@ strike_off(struct sentinel *s, struct roster *r, void *arg)
 {
     const struct moves_sweep *w = arg;
     for (int slot = -1; (slot = slot_set_next(&w->slots, slot)) >= 0;)
-        if (!moves_has(s, (unsigned)slot)) /* else a new copy comes */
+        if (!moves_may_write(s, (unsigned)slot)) /* else a new copy comes */
             roster_drop_leftover(r, node_group_in(s, r), (unsigned)slot);
     return NULL;
 }

@@ -6,6 +6,7 @@ import os
 import shutil
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
@@ -173,13 +174,16 @@ def recall(one, two):
         assert again == harness.Error("ERR I am already migrating slot 1000."), again
         harness.wait_for("a copy", lambda: state(one) == "snapshotting")
         assert state(two) == "receiving-snapshot", moves(two)
+        harness.wait_for("a paused write", lambda: b"cmd=restore" in two.command("CLIENT", "LIST"))
         assert one.command("CLUSTER", *cancel) == expected
         assert state(one) == state(two) == "cancelled"
+        time.sleep(1.5)  # the agent looks for copies twice a second, and these have yet to come
         assert two.command("CLIENT", "UNPAUSE") == "OK"
         for name in names:
             assert one.command("GET", name) == name.encode()
         assert one.command("CLUSTER", "CANCELSLOTMIGRATIONS") == harness.Error(NONE)
         assert two.command(*importing) == "OK", "the copies are still there"
+        assert {two.command("CLUSTER", "COUNTKEYSINSLOT", n) for n in range(1000, 1010)} == {0}
         assert two.command("CLUSTER", "SETSLOT", 1000, "STABLE") == "OK"
 
 
