@@ -151,7 +151,8 @@ enum change_state {
 
 struct change {
     enum change_state state;
-    bool forced; /* somebody ordered it */
+    bool forced;   /* somebody ordered it, */
+    bool may_lose; /* and accepts the loss of writes that the chosen follower lacks */
     uint64_t epoch;
     int64_t since_ms;      /* in this state */
     int64_t started_ms;    /* this sentinel's last attempt; 0: none */

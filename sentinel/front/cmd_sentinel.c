@@ -181,7 +181,7 @@ void
 cmd_failover(struct client *c, const struct request *q)
 {
     struct group *g = cmd_group(c, q->argv[2]);
-    const char *wrong = g ? change_order(g, NULL) : NULL;
+    const char *wrong = g ? change_order(g, NULL, false) : NULL;
     if (wrong)
         resp_out_error(&c->out, wrong);
     if (wrong || !g)

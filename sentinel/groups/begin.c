@@ -97,8 +97,8 @@ begin_judge(struct group *g)
 
 /* Does another sentinel change this leader, and live? SENTINEL REMOVE there ends what it was doing. One of 6b70a199
  * may know no follower, and does not learn of any (memory.h). */
-static bool
-is_in_good_hands(const struct group *g)
+bool
+begin_is_in_good_hands(const struct group *g)
 {
     const struct other *by = other_find(g->sentinel, g->record.by);
     /* in a cluster, that agent may not reach the server that has to lead */
@@ -128,8 +128,8 @@ pause_ms(const struct group *g)
 bool
 begin_may(const struct group *g)
 {
-    return g->odown && g->record.revision && agree_is_fresh(g->sentinel) && !is_in_good_hands(g) &&
-        owner_allows(g) && could_end(g) && !awaits_order(g) &&
+    return g->odown && g->record.revision && agree_is_fresh(g->sentinel) &&
+        !begin_is_in_good_hands(g) && owner_allows(g) && could_end(g) && !awaits_order(g) &&
         (!g->change.started_ms || clock_ms() - g->change.started_ms > pause_ms(g));
 }
 
@@ -139,7 +139,7 @@ begin_settle(struct group *g)
     const struct member *leader = g->leader;
     bool own = strcmp(g->record.by, g->sentinel->id) == 0; /* the keeper leaves it to this one */
     if (!g->record.changing || leader->down || leader->reported != ROLE_LEADER ||
-        !leader->info_ms || is_in_good_hands(g) || !agree_is_fresh(g->sentinel) ||
+        !leader->info_ms || begin_is_in_good_hands(g) || !agree_is_fresh(g->sentinel) ||
         !(own || agree_is_keeper(g)) || clock_ms() - g->change.since_ms < ASK_AGAIN_MS)
         return;
     g->change.since_ms = clock_ms();
@@ -155,7 +155,7 @@ begin_who_is_elected(const struct group *g)
 {
     const struct member *best = NULL;
     uint64_t newest = 0;
-    if (g->record.leases || is_in_good_hands(g) || !RULE(ELECTED))
+    if (g->record.leases || begin_is_in_good_hands(g) || !RULE(ELECTED))
         return NULL;
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         const struct orders *o = &m->orders;
@@ -178,7 +178,7 @@ begin_who_leads(const struct group *g)
 {
     const struct member *leader = g->leader;
     bool never = leader->down && !leader->info_ms;
-    if (g->record.leases || is_in_good_hands(g) ||
+    if (g->record.leases || begin_is_in_good_hands(g) ||
         !(never || (leader->orders.at_ms && !leader->orders.leads)))
         return NULL;
     for (const struct member *m = g->followers; m; m = m->next)

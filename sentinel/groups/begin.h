@@ -13,6 +13,8 @@
 bool begin_is_idle(const struct member *m);
 /* Each turn: do enough sentinels hold the leader for down (g->odown)? */
 void begin_judge(struct group *g);
+/* Does another sentinel change the leader, live, and still have time for that? */
+bool begin_is_in_good_hands(const struct group *g);
 /* Is it time for this sentinel to change the leader? */
 bool begin_may(const struct group *g);
 /* If a change was given up, or its sentinel died, and the leader is well, the leader stays. */

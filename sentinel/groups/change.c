@@ -18,6 +18,7 @@
 #include "sentinel/groups/heirs.h"
 #include "sentinel/groups/elect.h"
 #include "sentinel/groups/lease.h"
+#include "sentinel/groups/lease_time.h"
 #include "sentinel/lines.h"
 #include "sentinel/names.h"
 #include "sentinel/groups/outcome.h"
@@ -138,11 +139,24 @@ prolong_pause(struct group *g)
     pause_writers(g, NULL);
 }
 
+/* A late leader may answer an earlier attempt during the next one. Its writers may have gone on
+ * since it told that end. */
+static void
+forget_end(void *arg, const struct resp_value *v)
+{
+    struct change *c = &((struct group *)arg)->change;
+    (void)v;
+    if (c->state != CHANGE_CATCHES)
+        return;
+    c->catches = 0;
+    c->stream[0] = '\0';
+}
+
 static void
 let_write(struct group *g)
 {
     if (g->change.forced && g->leader->commands)
-        peer_ask(g->leader->commands, NULL, NULL, group_command(g, "CLIENT"), "UNPAUSE", NULL);
+        peer_ask(g->leader->commands, forget_end, g, group_command(g, "CLIENT"), "UNPAUSE", NULL);
 }
 
 /* Tells the engine who leads, or who is about to change that. */
@@ -171,7 +185,9 @@ give_up(struct group *g, const char *event)
     outcome_stays(g);
     if (is_mine(g))
         past_fail(g);
-    if (c->state >= CHANGE_CATCHES)
+    if (c->state == CHANGE_CATCHES && g->sentinel->node && g->leader->orders.ends)
+        pause_writers(g, forget_end); /* or they would outrun the follower in each attempt */
+    else if (c->state >= CHANGE_CATCHES)
         let_write(g);
     if (c->chosen)
         c->chosen->promoted = false;
@@ -330,8 +346,9 @@ has_caught_up(const struct group *g)
     return c->catches && c->chosen->offset >= c->catches && strcmp(stream, c->stream) == 0;
 }
 
-/* One that does not catch up leads all the same if the servers see to it that no confirmed write is lost, or if
- * the leader does not answer. */
+/* A follower that does not catch up leads all the same if the servers vote, because it then copies
+ * what it lacks; if the order accepts the loss; or if the leader does not answer. With leases it
+ * must be down for that: the next leader would have to wait about as long anyway. */
 static void
 catch_up(struct group *g)
 {
@@ -341,9 +358,11 @@ catch_up(struct group *g)
         promote(g);
         return;
     }
-    if (clock_ms() - c->since_ms < (is_unguarded(g) ? SYNC_MS : CATCH_MS))
+    const bool must_catch_up = !c->may_lose && !g->leader->votes;
+    if (clock_ms() - c->since_ms < (must_catch_up ? SYNC_MS : CATCH_MS))
         return;
-    bool stays = is_unguarded(g) && c->catches && g->leader->commands;
+    const bool is_late = g->record.leases && !c->stream[0] && !g->leader->down;
+    bool stays = must_catch_up && (c->catches || is_late) && g->leader->commands;
     log_warning("%s has not caught up with the primary of %s in time: %s", c->chosen->name, g->name,
         stays ? "keeping the current primary" : "promoting it anyway");
     if (stays)
@@ -599,10 +618,21 @@ change_heard(struct member *m)
     }
 }
 
-const char *
-change_order(struct group *g, struct member *wanted)
+/* Nobody renews a lease during a change. So failed attempts in a row would end it, and the leader
+ * would drop the follower for which they wait. */
+static bool
+awaits_renewal(const struct group *g)
 {
-    if (g->change.state != CHANGE_NONE)
+    const int64_t left_ms = lease_time_left(&g->leader->orders);
+    return g->record.leases && g->change.failed > 0 && !g->leader->down && left_ms > 0 &&
+        left_ms < lease_time_given(g) / 2 + SYNC_MS &&
+        (g->record.changing || g->leader->orders.leads != g->record.epoch);
+}
+
+const char *
+change_order(struct group *g, struct member *wanted, bool may_lose)
+{
+    if (g->change.state != CHANGE_NONE || (!may_lose && awaits_renewal(g)))
         return "INPROG Failover already in progress";
     if (wanted ? !select_may_lead(wanted) : !select_best(g))
         return "NOGOODSLAVE No suitable replica to promote";
@@ -619,6 +649,7 @@ change_order(struct group *g, struct member *wanted)
     log_warning("Executing user requested FAILOVER of '%s'", g->name);
     claim(g, true);
     g->change.wanted = wanted; /* it is chosen when the engine has answered */
+    g->change.may_lose = may_lose;
     return NULL;
 }
 

@@ -26,8 +26,9 @@ void change_heard(struct member *m);
 /* The engine has a new record of the group (g->record). */
 void change_recorded(struct group *g);
 /* SENTINEL FAILOVER. wanted: only this follower is to lead, however old its data are; NULL: the best one.
+ * may_lose: go on also if the leader answers, and has writes that the follower does not get in time.
  * NULL, or an error as redis-sentinel has it. */
-const char *change_order(struct group *g, struct member *wanted);
+const char *change_order(struct group *g, struct member *wanted, bool may_lose);
 /* SENTINEL RESET. A failover that the engine has recorded ends with its new leader: the engine would
  * not name that one again. Any other is dropped. */
 void change_reset(struct group *g);

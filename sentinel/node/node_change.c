@@ -12,6 +12,7 @@
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/node/home.h"
+#include "sentinel/node/slots/emptied.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/mesh.h"
 #include "sentinel/node/membership/node_join.h"
@@ -42,6 +43,7 @@ static void
 adopted(struct sentinel *s)
 {
     imports_look(s);
+    emptied_look(s);
     home_touch(s);
 }
 

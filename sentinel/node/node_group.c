@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/begin.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/elect.h"
@@ -207,13 +208,14 @@ is_strange(const struct member *m)
                 .late_ms = 2 * agree_period_ms(s)});
 }
 
-/* By what it said last. All others of the group are to be known: one may have newer data. */
+/* By what it said last. All others of the group are to be known: one may have newer data. A change
+ * stays open in etcd if its agent has stopped, and only an election can end it then. */
 static bool
 waits_to_lead(const struct group *g)
 {
     const struct member *m = g->leader;
     if (!m->speaks || m->orders.at_ms <= g->record.seen_ms || !m->orders.managed ||
-        m->orders.is_leader || g->record.changing || !g->record.revision)
+        m->orders.is_leader || begin_is_in_good_hands(g) || !g->record.revision)
         return false;
     for (const struct member *f = g->followers; f; f = f->next)
         if (!f->down && (!f->speaks || !f->orders.at_ms))
@@ -339,7 +341,7 @@ take_over(struct sentinel *s, struct group *g)
         log_warning("the primary %s is cut off from the rest of the cluster: this replica requests "
                     "a failover",
             g->leader->name);
-        const char *refusal = change_order(g, own);
+        const char *refusal = change_order(g, own, false);
         if (refusal)
             log_warning("cannot fail over yet: %s", refusal);
     }

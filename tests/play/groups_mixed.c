@@ -70,7 +70,7 @@ Test(groups_mixed, redis_servers_lose_no_write_when_their_leader_is_changed_by_o
         servers[0].process++;
         play_run_ms(play_between(0, 1500));
         play_actor = 0;
-        cr_assert(change_order(sentinels[0].groups, NULL) == NULL);
+        cr_assert(change_order(sentinels[0].groups, NULL, false) == NULL);
         play_run_ms(5000);
         cr_assert(world_leader() > 0, "seed %lu: the leader stays", (unsigned long)seed);
         cr_assert(servers[world_leader()].content == DATA_FIRST,
@@ -89,7 +89,7 @@ Test(groups_mixed, redis_servers_lose_no_write_when_the_next_leader_stands_still
             sentinels[i].groups->down_after_ms = 30000;
         play_run_ms(BEGIN_MS);
         play_actor = 0;
-        cr_assert(change_order(g, NULL) == NULL);
+        cr_assert(change_order(g, NULL, false) == NULL);
         while (g->change.state != CHANGE_PROMOTES && g->change.state != CHANGE_NONE)
             play_run_ms(1);
         cr_assert(g->change.chosen != NULL, "seed %lu: nobody is chosen", (unsigned long)seed);
@@ -116,7 +116,7 @@ Test(groups_mixed, a_redis_server_follows_whoever_leads)
         server_start(0, play_chance() % 2 ? KEPT_REGION : KEPT_FILES);
         expect_followers();
         play_actor = 0;
-        cr_assert(change_order(sentinels[0].groups, NULL) == NULL);
+        cr_assert(change_order(sentinels[0].groups, NULL, false) == NULL);
         play_run_ms(5000);
         expect_leader(SOON_MS);
         cr_assert(world_leader() == 0, "seed %lu: the order was in vain", (unsigned long)seed);

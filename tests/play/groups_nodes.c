@@ -18,6 +18,7 @@
 #include "sentinel/node/membership/away.h"
 #include "sentinel/node/health/probes.h"
 #include "sentinel/node/home.h"
+#include "sentinel/node/slots/emptied.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/mesh.h"
 #include "sentinel/node/node_address.h"
@@ -153,6 +154,11 @@ home_touch(struct sentinel *s)
 
 void
 home_strikes(struct sentinel *s)
+{
+}
+
+void
+emptied_look(struct sentinel *s)
 {
 }
 

@@ -264,10 +264,10 @@ put_info(int i, char *text)
             n += snprintf(text + n, (size_t)(TEXT - n),
                 "slave%d:ip=%s,port=%d,state=online,offset=%" PRIu64 ",lag=0\r\n", f,
                 server_host(f), server_port(f), servers[f].offset);
-    if (x->role == LEADS && (x->redis || shard_nodes))
+    if (x->role == LEADS) {
         snprintf(text + n, (size_t)(TEXT - n), "master_repl_offset:%" PRIu64 "\r\n", x->offset);
-    if (x->role == LEADS)
         return RESP_BULK;
+    }
     n += snprintf(text + n, (size_t)(TEXT - n),
         "master_host:%s\r\nmaster_port:%d\r\nmaster_link_status:%s\r\nslave_repl_offset:%" PRIu64
         "\r\nslave_priority:%d\r\nreplica_announced:1\r\n",

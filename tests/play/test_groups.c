@@ -474,7 +474,7 @@ PLAY(a_leader_that_is_cut_off_is_changed_by_order)
 {
     play_isolate(SERVER(0), true);
     play_actor = 0;
-    cr_assert(change_order(sentinels[0].groups, NULL) == NULL);
+    cr_assert(change_order(sentinels[0].groups, NULL, false) == NULL);
     play_run_ms(10000);
     expect_leader(0);
     play_isolate(SERVER(0), false);

@@ -220,7 +220,7 @@ hands_over(struct sentinel *s)
     if (ready && agree_is_fresh(s) && now - x->begun_ms > LOOKS_MS &&
         now - x->ordered_ms > ORDER_MS) {
         x->ordered_ms = x->led_ms = now;
-        change_order(g, NULL); /* if it is refused, again */
+        change_order(g, NULL, false); /* if it is refused, again */
     }
     bool names_replicas = names_count(g->beat.linked) > 0 && agree_is_fresh(s); /* lease.c */
     return ready || has_successor(s) || names_replicas;

@@ -88,10 +88,13 @@ counted(void *arg, const struct resp_value *v)
         node_change_led(s, s->node->served, join, joined, NULL);
 }
 
-/* Each roster that comes is looked at, so that no slot is overlooked which is here for a moment. */
-static void
-note_slot(struct node *n, const struct roster_node *own)
+void
+emptied_look(struct sentinel *s)
 {
+    struct node *n = s->node;
+    if (!n->migrates || n->roster.revision == n->served_revision)
+        return;
+    const struct roster_node *own = roster_find(&n->roster, s->id);
     int slot = own ? find_slot(&n->roster, own->group) : -1;
     n->served_revision = n->roster.revision;
     n->emptied_ms = clock_ms();
@@ -108,6 +111,8 @@ void
 emptied_by_order(struct sentinel *s)
 {
     s->node->served[0] = '\0';
+    s->node->served_revision = 0;
+    emptied_look(s); /* the node may have kept other slots */
 }
 
 void
@@ -119,8 +124,7 @@ emptied_turn(struct sentinel *s)
         n->served_revision = 0;
         return;
     }
-    if (n->roster.revision != n->served_revision)
-        note_slot(n, roster_find(&n->roster, s->id));
+    emptied_look(s); /* the setting may just have been turned on */
     if (n->state != NODE_MEMBER || !home_peer(s) || clock_ms() - n->emptied_ms < QUIET_MS)
         return;
     n->emptied_ms = clock_ms();

@@ -17,6 +17,8 @@
 
 #include "sentinel/node/node.h"
 
+/* With each new roster, because a slot can come and go between two turns. */
+void emptied_look(struct sentinel *s);
 /* Each turn. */
 void emptied_turn(struct sentinel *s);
 /* This node was told to give slots up (CLUSTER DELSLOTS), which another one may get later. */

@@ -14,6 +14,7 @@
 #include "sentinel/node/node_leaders.h"
 
 #define FORCE_MS 8000 /* a master that has just died is not known to be down yet */
+#define LINK_MS 7000  /* a replica that has just started is told its master, and syncs */
 
 /* A node that looks for its cluster gets a map only when it has met enough others. */
 static void
@@ -153,6 +154,8 @@ tasks_failover(struct sentinel *s)
     struct endpoint at;
     const struct roster_node *own = roster_find(&s->node->roster, s->id);
     struct member *m = NULL;
+    if (!g && own && own->ip[0])
+        return; /* the next turn makes the group */
     if (own)
         node_endpoint(s, own, &at);
     if (g && own)
@@ -164,9 +167,17 @@ tasks_failover(struct sentinel *s)
     }
     if (m && m != g->leader && !tasks_leader_knows(m))
         return;
-    const char *wrong = m ? change_order(g, m)
-                          : "ERR You should send CLUSTER FAILOVER to a replica";
     bool force = t->words[1] != NULL; /* or TAKEOVER */
+    /* It cannot catch up without a link, and nobody tells it its master while a change is open. */
+    if (m && m != g->leader && !m->link_up && !force) {
+        if (clock_ms() - t->since_ms > LINK_MS)
+            tasks_fail(s,
+                "NOGOODSLAVE This replica is not in sync with its master: try again when INFO "
+                "shows master_link_status:up. If the master is lost, use CLUSTER FAILOVER FORCE");
+        return;
+    }
+    const char *wrong = m ? change_order(g, m, force)
+                          : "ERR You should send CLUSTER FAILOVER to a replica";
     if (node_leads(s))
         tasks_succeed(s); /* by itself, meanwhile: the server takes the order only for a replica */
     else if (wrong && force && m && clock_ms() - t->since_ms < FORCE_MS)

@@ -84,7 +84,7 @@ hands_over(struct sentinel *s)
         known |= !m->down && tasks_leader_knows(m);
     if (!known || g->change.state != CHANGE_NONE || !agree_is_fresh(s))
         return true;
-    const char *wrong = change_order(g, NULL);
+    const char *wrong = change_order(g, NULL, false);
     if (wrong && clock_ms() - t->now.hands_ms > HAND_MS)
         tasks_fail(s,
             "ERR Other nodes replicate this one, and none of them can be promoted now: %s", wrong);

@@ -3,6 +3,7 @@
 the same two nodes."""
 import base64
 import os
+import re
 import signal
 import sys
 import time
@@ -172,6 +173,106 @@ def record_written_anew(replica):
     harness.wait_for("it leads", replica.leads)
 
 
+def new_agent_knows_its_role(master, replica):
+    """An order that waits for a replica's new agent is not refused as if it went to a master."""
+
+    def is_ordered():
+        said = replica.command("CLUSTER", "FAILOVER")
+        assert "to a replica" not in str(said), said
+        return said == "OK"
+
+    for _ in range(2):
+        harness.wait_for("a copy", lambda: has_copy(replica, master))
+        wait_for_heirs(replica)
+        harness.wait_for("its server has the new map", lambda: not replica.leads())
+        os.kill(process_of(replica, "kvstash-sentinel"), signal.SIGKILL)
+        harness.wait_for("the order", is_ordered)
+        harness.wait_for("it leads", replica.leads)
+        master, replica = replica, master
+
+
+def ends_in_its_handover(master, replica):
+    """etcd still has the open change when the master returns, and the replica may not take over."""
+    with harness.settings({"cluster-replica-no-failover": "yes"}, replica):
+        harness.wait_for("its flag", lambda: "nofailover" in master.nodes()[replica.id()][1])
+        harness.wait_for("a copy", lambda: has_copy(replica, master))
+        wait_for_heirs(replica)
+        pid = process_of(replica, "kvstash replicator")
+        harness.stop_at_rest(pid)
+        harness.wait_for("the write", lambda: master.command("SET", KEY, "saved") == "OK")
+        assert master.command("SAVE") == "OK"
+        since = len(master.read_log())
+        master.process.terminate()
+        master.expect_logged("CLIENT PAUSE", since)
+        master.kill_everything()
+        os.unlink(master.region)
+        os.kill(pid, signal.SIGCONT)
+        master.start()
+        harness.wait_for("it serves", lambda: read(master) == (b"master", b"saved"))
+
+
+def lease_ms(node):
+    return int(re.search(rb"\blease_ms:(\d+)", node.command("KVSTASH", "STATE"))[1])
+
+
+def planned_failover_loses_nothing(master, replica):
+    """The master stays while its replica lacks a write, after an order and after SIGTERM. It keeps
+    its lease although the attempts take longer than that."""
+
+    def refusals():
+        return sum(n.read_log().count("keeping the current primary") for n in (master, replica))
+
+    def order():
+        harness.wait_for("the order", lambda: replica.command("CLUSTER", "FAILOVER") == "OK")
+
+    for node in master, replica:
+        settings = "cluster-node-timeout", 15000, "shutdown-timeout", 120
+        assert node.command("CONFIG", "SET", *settings) == "OK"
+    for value, late, begin, attempts, owner in (
+        (b"unsent", (master, "kvstash persister"), order, 1, master),
+        (b"unread", (replica, "kvstash replicator"), order, 1, master),
+        (b"last", (replica, "kvstash replicator"), master.process.terminate, 7, replica),
+    ):
+        harness.wait_for("a whole lease", lambda: lease_ms(master) > 10000)
+        harness.wait_for("a write", lambda: master.command("SET", KEY, "old") == "OK")
+        harness.wait_for("a copy", lambda: has_copy(replica, master))
+        wait_for_heirs(replica)
+        pid, before = process_of(*late), refusals()
+        harness.stop_at_rest(pid)
+        harness.wait_for("the write", lambda: master.command("SET", KEY, value) == "OK")
+        since = len(master.read_log())
+        begin()
+        harness.wait_for("the refusals", lambda: refusals() >= before + attempts)
+        harness.wait_for("its lease", lambda: lease_ms(master) > 0)
+        if owner is replica:  # writers would outrun it between the attempts
+            assert "CLIENT UNPAUSE" not in master.read_log()[since:]
+        os.kill(pid, signal.SIGCONT)
+        harness.wait_for("the value", lambda: read(owner) == (b"master", value))
+    assert master.wait_end() == 0
+    master.start()
+
+
+def order_waits_for_the_link(master, replica):
+    """A replica that has just started leads if it answers OK. Until then no writer is paused."""
+    harness.wait_for("a copy", lambda: has_copy(replica, master))
+    wait_for_heirs(replica)
+    replica.kill_everything()
+    pid, since = process_of(master, "kvstash replicator"), len(master.read_log())
+    harness.stop_at_rest(pid)
+    replica.start()
+
+    def is_refused():
+        said = replica.command("CLUSTER", "FAILOVER")
+        assert said != "OK", "it has no link"
+        return "master_link_status:up" in said.text
+
+    harness.wait_for("the refusal", is_refused)
+    assert "CLIENT PAUSE" not in master.read_log()[since:]
+    os.kill(pid, signal.SIGCONT)
+    harness.wait_for("the order", lambda: replica.command("CLUSTER", "FAILOVER") == "OK")
+    harness.wait_for("it leads", lambda: read(replica) == (b"master", b"last"))
+
+
 def main():
     with started(2, FiledNode) as (first, second):  # the first one has the engine
         harness.case(silent_for_a_moment, first, second)
@@ -186,6 +287,10 @@ def main():
         harness.case(reads_go_on, first, second)
         harness.case(rewritten_file, first, second)
         harness.case(record_written_anew, second)
+        harness.case(new_agent_knows_its_role, second, first)
+        harness.case(ends_in_its_handover, second, first)
+        harness.case(planned_failover_loses_nothing, second, first)
+        harness.case(order_waits_for_the_link, first, second)
 
 
 harness.run(main)

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""test_cluster_replicas.py - nodes that go to another master by themselves, case by case with the
-same five nodes."""
+"""test_cluster_replicas.py - nodes that go to another master by themselves."""
 import os
 import subprocess
 import sys
@@ -9,7 +8,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from cluster import SLOTS, import_slots, is_late, slot_of  # noqa: E402
-from cluster_nodes import follow, info, started  # noqa: E402
+from cluster_nodes import follow, info, started, three_vote  # noqa: E402
 
 LOOKS_S = 5  # an agent looks every three seconds
 DELAY_S = 9  # a replica would have gone by then: an agent waits 5 s
@@ -64,6 +63,7 @@ def master_without_replicas(rich, poor, stays, late, dies):
     import_slots(poor, 0, HALF - 1)
     follow(dies, poor)
     stays.command("CONFIG", "SET", "cluster-migration-barrier", 0)
+    three_vote(nodes)  # an etcd of two members would stop with this node
     dies.kill_everything()
     time.sleep(DELAY_S)
     assert replicas(nodes, rich) == [stays], "a master has given its only replica away"
@@ -142,7 +142,24 @@ def last_slot(small, large, replica):
     goes(replica, large)
 
 
+def slots_for_a_moment(large, *others):
+    """A slot comes and goes between two turns of an agent; with several nodes that is likely.
+    The last node deletes one of its two slots, and loses the other one."""
+    for slot, node in enumerate(others):
+        node.ask("CLUSTER", "ADDSLOTS", slot)
+        if node is others[-1]:
+            node.ask("CLUSTER", "ADDSLOTS", SLOT)
+            harness.wait_for("both slots", lambda n=node: SLOT in n.slots())
+            node.ask("CLUSTER", "DELSLOTS", SLOT)
+        harness.wait_for("the owner", lambda n=node, s=slot: large.nodes()[n.id()][-1] == str(s))
+        assert large.ask("CLUSTER", "SETSLOT", slot, "NODE", large.id()) == "OK"
+    harness.wait_for("all are replicas", lambda: not any(node.leads() for node in others))
+
+
 def main():
+    with started(5) as nodes:
+        three_vote(nodes)
+        harness.case(slots_for_a_moment, *nodes)
     with started(5) as (large, small, late, a, b):
         harness.case(masters_without_slots, a, b, large)
         replica = harness.case(master_without_replicas, large, small, a, late, b)
