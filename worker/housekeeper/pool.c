@@ -177,6 +177,21 @@ secure_rings(struct pool *p)
     }
 }
 
+/* Must data move below a lowered limit, where nearly all their room has given its memory back? The
+ * reserve does not help them, because it lies in the spans that they have left. */
+static bool
+lacks_room_in_front(const struct pool *p, uint64_t used)
+{
+    if (p->beyond == 0 || p->ahead_bytes < (int64_t)SHM_EXTENT_BYTES)
+        return false;
+    const uint64_t extents = atomic_load(&p->region->header->committed_extents);
+    const uint64_t front = extents - MIN(p->beyond, extents);
+    uint64_t spare = 0;
+    for (uint64_t i = 0; i < front && spare < SPANS(POOL_REST); i++)
+        spare += atomic_load_explicit(&p->region->extent_hints[i], memory_order_relaxed);
+    return spare < SPANS(POOL_REST) && used + SPANS(POOL_REST) < front * SHM_SPANS_PER_EXTENT;
+}
+
 bool
 pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
 {
@@ -213,6 +228,10 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
     if (spare < enough) {
         p->stuck = 0;
         return commit(p, enough - spare, now_ns);
+    }
+    if (lacks_room_in_front(p, used)) {
+        p->hollow.filled = 0; /* the search begins there */
+        shm_hollow_fill(p->region, &p->hollow);
     }
     /* Spans that have given their memory back are no surplus, but they still count for the limit. */
     if (p->beyond > 0 && shm_hollow_spans(h) > 0 &&

@@ -165,6 +165,20 @@ def shrinks_after_a_rest():
         assert c.command("DBSIZE") == 100
 
 
+def moves_after_a_rest():
+    """The same with many keys, all of which lie beyond the new size."""
+    with harness.Kvstash(region_size=256 * MB) as server, server.connect() as c:
+        assert c.command("DEBUG", "POPULATE", 50000, "key", 4000) == "OK"
+        for first in range(0, 40000, 2000):
+            assert c.command("DEL", *("key:%d" % i for i in range(first, first + 2000))) == 2000
+        digest = c.command("DEBUG", "DIGEST")
+        harness.wait_for("the memory goes back",
+                         lambda: int(server.info("memory")["region_committed_bytes"]) < 60 * MB)
+        assert c.command("CONFIG", "SET", "region-size", "128mb") == "OK"
+        harness.wait_for("the region shrinks", lambda: room(server) < 129 * MB)
+        assert c.command("DEBUG", "DIGEST") == digest
+
+
 def after_a_crash(server):
     """A region serves as many workers as the start says."""
     server.command("SET", "key", "value")
@@ -196,6 +210,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         small_region(folder)
     shrinks_after_a_rest()
+    moves_after_a_rest()
     with successor.Upgradable(workers=2) as server:
         size_changes(server)
         workers_change(server)
