@@ -70,12 +70,16 @@ report_step(const struct cmd *c, uint32_t step)
 static void
 lcs_fill_cells(const struct lcs *l, uint32_t i, uint32_t first, uint32_t last)
 {
-    for (uint32_t j = first; j <= last; j++) {
-        uint32_t up = *lcs_at(l, i - 1, j), left = *lcs_at(l, i, j - 1);
-        if (l->a[i - 1] == l->b[j - 1])
-            *lcs_at(l, i, j) = *lcs_at(l, i - 1, j - 1) + 1;
-        else
-            *lcs_at(l, i, j) = up > left ? up : left;
+    /* Copies, because the compiler must assume that each store of a cell changes `l`. */
+    const uint32_t *above = lcs_at(l, i - 1, 0);
+    uint32_t *row = lcs_at(l, i, 0), length = row[first - 1];
+    const char byte = l->a[i - 1], *b = l->b;
+    for (size_t j = first; j <= last; j++) {
+        if (byte == b[j - 1])
+            length = above[j - 1] + 1;
+        else if (above[j] > length)
+            length = above[j];
+        row[j] = length;
     }
 }
 
