@@ -1,6 +1,7 @@
 /* acl_file.c - see acl_file.h. */
 #include "lib/acl/acl_file.h"
 
+#include <search.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -70,6 +71,15 @@ apply(struct acl_file *f, struct acl_user *u, const struct line *l, const struct
     }
 }
 
+static int
+compare_names(const void *left, const void *right)
+{
+    const struct acl_user *a = left, *b = right;
+    if (a->name_len != b->name_len)
+        return a->name_len < b->name_len ? -1 : 1;
+    return memcmp(a->name, b->name, a->name_len);
+}
+
 static bool
 add(struct acl_file *f, struct acl_user *u)
 {
@@ -89,6 +99,8 @@ add(struct acl_file *f, struct acl_user *u)
         f->user = more;
         f->room = room;
     }
+    if (!tsearch(u, &f->by_name, compare_names))
+        return false;
     f->user[f->n++] = u;
     return true;
 }
@@ -138,6 +150,22 @@ take_line(struct acl_file *f, const struct line *l, bool channels)
 /* ---- the text -------------------------------------------------------------------------------- */
 
 static void
+keep_user(void *user)
+{
+    (void)user;
+}
+
+/* The array owns the users, because a caller may have taken some from its end. */
+static void
+free_users(struct acl_file *f)
+{
+    tdestroy(f->by_name, keep_user);
+    f->by_name = NULL;
+    while (f->n > 0)
+        acl_user_free(f->user[--f->n]);
+}
+
+static void
 read_lines(struct acl_file *f, const char *text, size_t n, const char *name, bool channels)
 {
     size_t len = 0;
@@ -171,25 +199,22 @@ acl_file_read(struct acl_file *f, const char *text, size_t n, const char *name, 
     read_lines(f, text, n, name, channels);
     if (!buf_failed(&f->errors) && buf_pending(&f->errors) == 0)
         return true;
-    while (f->n > 0)
-        acl_user_free(f->user[--f->n]);
+    free_users(f);
     return false;
 }
 
 struct acl_user *
 acl_file_find(const struct acl_file *f, const char *name, size_t len)
 {
-    for (unsigned i = 0; i < f->n; i++)
-        if (f->user[i]->name_len == len && memcmp(f->user[i]->name, name, len) == 0)
-            return f->user[i];
-    return NULL;
+    const struct acl_user key = {.name = (char *)(uintptr_t)name, .name_len = len};
+    void *const *found = tfind(&key, &f->by_name, compare_names);
+    return found ? *found : NULL;
 }
 
 void
 acl_file_close(struct acl_file *f)
 {
-    while (f->n > 0)
-        acl_user_free(f->user[--f->n]);
+    free_users(f);
     free(f->user);
     buf_destroy(&f->errors);
     *f = (struct acl_file){0};

@@ -18,6 +18,7 @@
 struct acl_file {
     struct acl_user **user; /* in the order of the lines */
     unsigned n, room;
+    void *by_name;     /* a tsearch(3) tree of the same users, which it does not own */
     bool partial;      /* acl_file_read_known */
     struct buf errors; /* sentences, each with a blank behind it; empty: there was no mistake */
 };

@@ -98,7 +98,7 @@ def functions(n):
 
 CASES = ((watch, 20000), (watch_one_by_one, 5000), (subscribe, 5000), (users, 500),
          (rules, 4000), (selectors, 500), (scripts, 2000), (libraries, 500), (functions, 4000),
-         (prefixes, 4000), (restore, 500), (users_file, 2000))
+         (prefixes, 4000), (restore, 500), (users_file, 4000))
 
 
 def run_once(server, case, n):
