@@ -5,6 +5,7 @@ with the options and the compiler of the build under test."""
 import collections
 import os
 import re
+import statistics
 import subprocess
 
 import contenders
@@ -14,6 +15,10 @@ import verdicts
 
 SHORT = "GET", "SET", "SET-maxmemory", "HSET", "ZADD", "RPUSH"
 FACTOR = 1.03
+# Two runs of one program differ: by up to 6 % because eviction samples at random, and by 1.5 %
+# because the tree of a JSON object's members sometimes has one level more.
+VARYING = re.compile(r"evicting|JSON.*member")
+VARYING_RUNS = 9
 
 Case = collections.namedtuple("Case", "name")
 
@@ -46,11 +51,16 @@ def programs_of(name, everyone):
     return {ours: os.path.join(build, "tests", "bench", name), release: os.path.join(theirs, name)}
 
 
+def mean_count(program, kind):
+    runs = VARYING_RUNS if VARYING.search(kind) else 1
+    return statistics.fmean(instructions.count(program, kind) for _ in range(runs))
+
+
 def measure(wanted, everyone):
     if not (programs := programs_of("exec_cost", everyone)):
         return
     _, release = programs
     known = kinds_in(output("git", "show", "%s:%s.c" % (release.commit, instructions.PROGRAM)))
     for kind in (case.name for case in wanted if case.name in known):
-        counts = contenders.each(programs, lambda who: instructions.count(programs[who], kind))
+        counts = contenders.each(programs, lambda who: mean_count(programs[who], kind))
         yield verdicts.Row(kind + ": a request", counts, FACTOR)
