@@ -42,6 +42,7 @@ STEPS = {
     "scripts/compare": "",
 }
 ALL = [os.path.basename(path) for path in STEPS]
+ALL.insert(ALL.index("torture"), "peers")
 
 
 class Repository:
