@@ -33,7 +33,9 @@ harness.KVSTASH = os.path.join(  # only a build for tests can die where it is to
 SEED = seeds.SEED
 BUSY, IDLE = 12, 100
 AT_ONCE = 100  # requests on their way, at most
-WORK_MS = 8  # of work, to three times as many, in a worker's life
+# A worker lives for one to three times this processor time. That must exceed a takeover, because
+# the server closes the connections after four successors have died in theirs.
+WORK_MS = 24
 SLOWEST_S = 20  # until an answer
 ALL = 500  # from so many deaths on, each store has its turn
 STEP = 25  # stores from one death to the next, at most, with fewer
