@@ -13,13 +13,13 @@ import harness
 
 def members(nodes):
     """The ids that the engine's record lists; none while one joins, or if it does not answer."""
-    (path,) = glob.glob(os.path.join(nodes[0].dir, "kvstash-sentinel-*[0-9]", "engine.json"))
-    with open(path, encoding="ascii") as f:
-        url = json.load(f)["urls"].split(",")[0]
-    with contextlib.suppress(OSError, http.client.HTTPException):
-        record = cluster_engine.read(os.path.dirname(path) + "/", url, "engine")
-        if record and not record["joins"]:
-            return {member["id"] for member in record["members"]}
+    for path in glob.glob(os.path.join(nodes[0].dir, "kvstash-sentinel-*[0-9]", "engine.json")):
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            with open(path, encoding="ascii") as f:
+                url = json.load(f)["urls"].split(",")[0]
+            record = cluster_engine.read(os.path.dirname(path) + "/", url, "engine")
+            if record and not record["joins"]:
+                return {member["id"] for member in record["members"]}
     return set()
 
 

@@ -734,7 +734,8 @@ def case(function, *arguments):
 def told(failure):
     """A failure in one line: where the test was, what was wrong, the last remarks."""
     frames = traceback.extract_tb(failure.__traceback__)
-    at = [f for f in frames if f.filename == os.path.abspath(sys.argv[0])] or frames
+    folder = os.path.dirname(os.path.abspath(sys.argv[0]))  # its modules of cases are there too
+    at = [f for f in frames if os.path.dirname(f.filename) == folder] or frames
     what = str(failure)
     if len(what) > 600:
         what = what[:200] + " ... " + what[-400:]

@@ -125,6 +125,14 @@ def follow(follower, leader):
         "OK Already connected to specified master",
     )
     wait_for_all(follower, leader)
+    # A replica serves the keys of a full sync a moment before it has their offset.
+    harness.wait_for("its link", lambda: has_link(follower))
+
+
+def has_link(follower):
+    with contextlib.suppress(OSError, EOFError):
+        return follower.info("replication").get("master_link_status") == "up"
+    return False
 
 
 def wait_for_all(follower, leader):

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """The manual pages of kvstash-cli and kvstash-benchmark: each flag of --help is in the page with the same words, and no other;
 mandoc finds nothing to complain about. The shell completes each tool and its flags. --help fits a terminal."""
-import contextlib
 import fcntl
 import os
 import re
@@ -55,14 +54,15 @@ def on_terminal(command, columns):
     ours, theirs = os.openpty()
     fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("4H", 24, columns, 0, 0))
     text = b""
-    with subprocess.Popen(command, stdout=theirs) as process:
-        os.close(theirs)
-        with contextlib.suppress(OSError):  # EIO: the program has ended
-            while piece := os.read(ours, 65536):
-                text += piece
+    # A zero byte marks the end: once a terminal closes, Linux can answer EIO before the last lines.
+    marked = ["sh", "-c", r'"$@"; status=$?; printf "\0"; exit $status', "sh", *command]
+    with subprocess.Popen(marked, stdout=theirs) as process:
+        while not text.endswith(b"\0"):
+            text += os.read(ours, 65536)
+    os.close(theirs)
     os.close(ours)
     assert process.returncode == 0, command
-    return text.decode()
+    return text[:-1].decode()
 
 
 def check_width():

@@ -14,9 +14,10 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
+import cluster_listed  # noqa: E402
 import harness  # noqa: E402
 import slot_writers  # noqa: E402
-from cluster_nodes import bus, directory, three_vote, wait_for_heirs  # noqa: E402
+from cluster_nodes import bus, directory, wait_for_heirs  # noqa: E402
 
 ROUNDS = int(sys.argv[1]) if len(sys.argv) > 1 else 1
 KEYS = 2000  # so a master with 50 slots gets some
@@ -43,6 +44,23 @@ def check(c, keys=KEYS):
     for n in range(keys):
         harness.wait_for("a write", lambda key="key:%d" % n: increments(client, key))
     client.close()
+
+
+def with_etcds(c):
+    return [n for n in c.nodes if os.path.isdir(directory(n) + "data")]
+
+
+def etcd_is_complete(c):
+    """No node suspects another one, no member joins, and just the three members have etcd data."""
+    if any("fail" in words[1] for n in c.nodes for words in n.nodes().values()):
+        return False
+    has = with_etcds(c)
+    return len(has) == 3 and cluster_listed.members(has) == {n.id() for n in has}
+
+
+def wait_for_etcd(c):
+    """After a restart of all nodes, they replace the member of a node that is 10 s late."""
+    harness.wait_for("three members of etcd", lambda: etcd_is_complete(c))
 
 
 def add_and_remove(c):
@@ -104,7 +122,7 @@ def log_time(log, words):
 def upgrade(c):
     """All at once. Each one keeps its role, and the engine its majority: of the nodes with an etcd
     one waits until the last one is back."""
-    three_vote(c.nodes)
+    wait_for_etcd(c)
     wait_for_copies(c)
     masters = {n.at for n in c.nodes if n.leads()}
     since = {n: len(n.read_log()) for n in c.nodes}
@@ -182,7 +200,7 @@ def power_cut(c):
 
 
 def restart(c):
-    three_vote(c.nodes)
+    wait_for_etcd(c)
     for n in c.nodes:
         n.kill_everything()
     for n in c.nodes:
@@ -191,10 +209,6 @@ def restart(c):
 
 
 # ---- the engine is lost --------------------------------------------------------------------------
-
-
-def with_etcds(c):
-    return [n for n in c.nodes if os.path.isdir(directory(n) + "data")]
 
 
 def have_master_with_etcd(c):
@@ -228,7 +242,7 @@ def salvage(c):
     client = cluster.Client(c.nodes)
     written = {"key:%d" % n: client.ask("GET", "key:%d" % n) for n in range(KEYS)}
     client.close()
-    three_vote(c.nodes)
+    wait_for_etcd(c)
     have_master_with_etcd(c)
     wait_for_copies(c)
     lost, masters = choose_lost(c)

@@ -355,15 +355,15 @@ def check_changes(server, c):
 
 def check_logged_options(server, c):
     """A replica of version 0.4.0 would refuse FORMAT."""
+    def expect_last(*words):
+        harness.wait_for("%s at the end of the log" % words[0], lambda: any(
+            file.read_bytes().endswith(harness.encode(*words))
+            for file in pathlib.Path(server.dir, "appendonlydir").glob("*.incr.aof")))
+
     assert c.command("JSON.SET", "logged", "$", "[1]", "NX", "FORMAT", "JSON") == "OK"
+    expect_last("JSON.SET", "logged", "$", "[1]")
     assert c.command("JSON.MERGE", "logged", "$[0]", "2", "FORMAT", "JSON") == "OK"
-    expected_end = harness.encode("JSON.SET", "logged", "$", "[1]") + \
-        harness.encode("JSON.MERGE", "logged", "$[0]", "2")
-    folder = pathlib.Path(server.dir, "appendonlydir")
-    # The two may be written in different groups, each after a line of annotation.
-    harness.wait_for("both in the log", lambda: any(
-        re.sub(rb"(?m)^#.*\n", b"", file.read_bytes()).endswith(expected_end)
-        for file in folder.glob("*.incr.aof")))
+    expect_last("JSON.MERGE", "logged", "$[0]", "2")
 
 
 def check_strings(server, c):

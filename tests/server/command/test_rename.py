@@ -242,8 +242,11 @@ def refused(server):
     fill(c, "small", MEMBERS // 5)
     fill(c, "large", 4 * MEMBERS)
     for target in "x0", "x1", "x2", "x3":
+        logged = len(server.read_log())
         c.send("EVAL", "while true do end", 1, target)
-        # Until it is busy, the script may be undone to move, and RENAME would go first.
+        # Until its worker logs this, the script may be undone to move, and RENAME would go first.
+        # Others can get BUSY earlier, while that worker waits for a processor.
+        server.expect_logged("has been running", logged)
         harness.wait_for("BUSY", lambda: server.command("DEL", target) != 0)
         answer = other.command("RENAME", "large", target)
         assert isinstance(answer, harness.Error) and "BUSY" in answer.text, answer

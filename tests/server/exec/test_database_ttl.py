@@ -42,8 +42,12 @@ def atomic(c, *commands):
 
 
 def all_expire(server):
-    facts = dict(x.split("=") for x in server.info("keyspace")["db0"].split(","))
-    assert facts["keys"] == facts["expires"], facts
+    """INFO reads `keys` and `expires` without a lock, so they can differ during an eviction."""
+    with server.connect() as c:
+        keys = c.command("KEYS", "*")
+        ttls = c.pipeline([["TTL", key] for key in keys])
+    assert max(ttls) > 0
+    assert -1 not in ttls, keys[ttls.index(-1)]
 
 
 def single_writes(server):

@@ -9,6 +9,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import aof_server  # noqa: E402
 import crashes  # noqa: E402
 import harness  # noqa: E402
 import workers  # noqa: E402
@@ -133,7 +134,10 @@ def the_timeout_counts_from_the_stall():
                 time.sleep(0.5)
                 assert server.command("SET", "a", 1) == "OK"
                 server.expect_logged("made no progress")
-                return time.monotonic() - began < 2.2
+                took_s = time.monotonic() - began
+            # An earlier shutdown would leave the write in the region, and exit with status 1.
+            harness.wait_for("the successor has written", lambda: aof_server.written(server))
+            return took_s < 2.2
 
     harness.wait_for("a kill after 2 s", is_killed_on_time, PATIENCE_S)
 

@@ -112,7 +112,9 @@ def a_busy_script_ends_the_wait(server, c):
     c.pipeline([("CONFIG", "SET", "busy-reply-threshold", 100), ("SET", "scheduled", 1)])
     runner, saver = server.connect_all()
     with runner, saver:
+        logged = len(server.read_log())
         runner.send("EVAL", "redis.call('GET', KEYS[1]) while true do end", 1, "scheduled")
+        server.expect_logged("has been running", logged)  # it can no longer be undone to move
         harness.wait_for("BUSY", lambda: saver.command("GET", "scheduled") != b"1" or
                          saver.command("SET", "scheduled", 1) != "OK")
         assert saver.command("BGSAVE").text.startswith("BUSY")

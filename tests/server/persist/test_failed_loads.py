@@ -100,7 +100,8 @@ def loaders_die(server, times):
                 if name.startswith("kv-loader") and maps_snapshot(pid):
                     os.kill(pid, signal.SIGKILL)
                     killed.append(pid)
-        return len(killed) >= times
+                    break  # a spare process in this list may be the next loader already
+        return len(killed) == times
 
     wait_for("the loaders' deaths", kills_reading_loader)
 

@@ -72,6 +72,10 @@ def save_while_the_increment_fails():
         harness.wait_for(
             "a key", lambda: server.info("persistence")["current_save_keys_processed"] != "0"
         )
+        increment = os.path.join(server.dir, "appendonlydir/appendonly.aof.1.incr.aof")
+        harness.wait_for(
+            "its head", lambda: os.path.exists(increment) and os.path.getsize(increment) > 0
+        )
         server.tap.arm(["write"], error=errno.ENOSPC, match="appendonlydir/*incr*")
         assert server.command("SET", "last", 1) == "OK"
         harness.wait_for("a failed write", lambda: server.tap.failed)

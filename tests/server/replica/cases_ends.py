@@ -111,9 +111,6 @@ def kill_one(follower, number):
     """Returns how many writes its clients were told of."""
     with harness.Kvstash() as leader:
         pair.follow(follower, leader)
-        # what comes during its first copy is only sent behind that
-        link = "master_link_status"
-        harness.wait_for("the link", lambda: follower.info("replication")[link] == "up")
         writers = [Writer(leader, "count:%d:%d" % (number, n)) for n in range(WRITERS)]
         harness.wait_for("each is told of writes", lambda: all(w.told > 20 for w in writers))
         os.kill(leader.process.pid, signal.SIGKILL)

@@ -286,11 +286,9 @@ def change_of_leader(s):
     with harness.settings({"repl-backlog-ttl": 1}, middle), harness.Kvstash() as last:
         pair.follow(middle, leader)
         pair.follow(last, leader)
-        harness.wait_for(
-            "equal offsets",
-            lambda: len({s.info("replication")["master_repl_offset"] for s in (middle, last)}) == 1,
-        )
-        last.command("REPLICAOF", "127.0.0.1", middle.port)
+        with pair.at_rest(leader, middle, last):
+            last.command("REPLICAOF", "127.0.0.1", middle.port)
+            last.expect_logged("replicating from 127.0.0.1:%d" % middle.port)
         pair.wait_for_all(last, leader)
         assert pair.full_copies(middle) == 0
         last.command("REPLICAOF", "NO", "ONE")

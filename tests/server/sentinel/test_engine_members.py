@@ -12,6 +12,7 @@ lost its data joins again.
 
     test_engine_members.py [all]
 """
+import contextlib
 import os
 import signal
 import sys
@@ -28,6 +29,7 @@ SOON = ["engine-member-timeout 5000"]
 CHANGES = 4
 LOOK_MS, USUAL_MS = 20, 10000  # from one INFO to the next; the engine is read once a second
 NEVER_MS = 10**6  # failover-timeout
+HELLO_MS = 2000
 
 
 def urls(sentinel):
@@ -86,6 +88,24 @@ def leader_changes_again_and_again(members, sentinels):
     return leader
 
 
+@contextlib.contextmanager
+def idle_stream(leader, sentinels):
+    """The leader replicates neither the sentinels' hellos nor its own pings."""
+
+    def publish_each(ms):
+        for s in sentinels:
+            assert s.command("SENTINEL", "DEBUG", "PUBLISH-PERIOD", ms) == "OK"
+
+    publish_each(NEVER_MS)
+    with harness.settings({"repl-ping-replica-period": NEVER_MS // 1000}, leader):
+        yield
+    publish_each(HELLO_MS)
+
+
+def offsets(members):
+    return {m.info("replication")["master_repl_offset"] for m in members}
+
+
 def no_other_one_can_lead(leader, others, sentinel):
     """They answer, but cannot change their role: the old leader soon leads on, and not only when
     failover-timeout is over; and who gave the order is told why."""
@@ -95,8 +115,10 @@ def no_other_one_can_lead(leader, others, sentinel):
     assert sentinel.command("SENTINEL", "SET", NAME, "failover-timeout", NEVER_MS) == "OK"
     since, before = len(sentinel.log()), len(leader.log())
     replicators = [process_of(m, "kvstash replicator") for m in others]
+    # The sentinel would give up earlier, and for another reason, if they lacked a write.
+    harness.wait_for("they have all writes", lambda: len(offsets([leader, *others])) == 1)
     for pid in replicators:
-        os.kill(pid, signal.SIGSTOP)
+        harness.stop_at_rest(pid)
     with sentinel.connect() as c:
         c.send("SENTINEL", "FAILOVER", NAME)
         tried, down = "+selected-slave slave", "is no longer the primary"
@@ -202,7 +224,8 @@ def main():
         first = wait_for_members("three members", sentinels)
         leader = harness.case(leader_changes_again_and_again, members, sentinels)
         others = [m for m in members if m is not leader]
-        harness.case(no_other_one_can_lead, leader, others, sentinels[0])
+        with idle_stream(leader, sentinels):
+            harness.case(no_other_one_can_lead, leader, others, sentinels[0])
         dead, leader = harness.case(the_elected_one_dies, members, leader, sentinels)
         harness.case(is_set_up_anew, dead, sentinels, first)
         if sys.argv[1:] == ["all"]:

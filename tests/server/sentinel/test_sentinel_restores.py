@@ -317,6 +317,14 @@ def it_does_not_wait_for_a_server_that_has_left(folder):
         expect_value(b"first", a, b)
 
 
+def has_refused(member, *words):
+    """False: it has closed the connection, as a server does just after it has ceased to lead."""
+    with contextlib.suppress(ConnectionError, EOFError):
+        assert isinstance(member.command(*words), harness.Error), words
+        return True
+    return False
+
+
 def a_wiped_primary_stops_before_the_failover(folder):
     """Its last lease outlasts the test, so only an order of its own can stop it."""
     with restored_group(make_backup(folder + "/b", "first")) as (a, b, sentinel):
@@ -327,7 +335,7 @@ def a_wiped_primary_stops_before_the_failover(folder):
         write_on_new_disk(sentinel, primary)
         harness.wait_for("it stops", lambda: state_of(primary).get("role") == "alone")
         for words in ("GET", "k"), ("SET", "k", "wrong"):
-            assert isinstance(primary.command(*words), harness.Error), words
+            harness.wait_for("its refusal", lambda words=words: has_refused(primary, *words))
         time.sleep(1)  # the former process might still serve elsewhere
         assert state_of(replica)["leads"] == "0"
 

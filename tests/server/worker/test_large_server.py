@@ -89,18 +89,24 @@ def quiet_connections():
 
 
 def shards_cost_a_load_little():
-    def cost_ns(shards):
-        with harness.Kvstash("--shards", shards, check=False) as server:
+    """Both servers load at the same time on one processor, because a virtual processor's speed
+    can halve from one second to the next."""
+    processor = min(os.sched_getaffinity(0))
+    with contextlib.ExitStack() as stack:
+        clients, persisters = [], []
+        for shards in 64, 512:
+            server = stack.enter_context(harness.Kvstash("--shards", shards, check=False))
             server.command("DEBUG", "POPULATE", 100000)
             server.command("SAVE")
-            persister, costs = pair.pids(server)["persister"], []
-            for _ in range(3):
-                before = run_ns(persister)
-                assert server.command("DEBUG", "RELOAD", "NOSAVE") == "OK"
-                costs.append(run_ns(persister) - before)
-            return min(costs)
-
-    few, many = cost_ns(64), cost_ns(512)
+            clients.append(stack.enter_context(server.connect()))
+            persisters.append(pair.pids(server)["persister"])
+            os.sched_setaffinity(persisters[-1], {processor})
+        before = {pid: run_ns(pid) for pid in persisters}
+        for _ in range(3):
+            for c in clients:
+                c.send("DEBUG", "RELOAD", "NOSAVE")
+            assert [c.read() for c in clients] == ["OK", "OK"]
+        few, many = (run_ns(pid) - before[pid] for pid in persisters)
     assert many < 2 * few, (few, many)
 
 
