@@ -116,6 +116,15 @@ def begin_save(server):
                      lambda: server.info("persistence")["current_save_keys_total"] != "0")
 
 
+def start_script(server, runner):
+    """A script that turns out to be slow lets older requests go first, and waits for the lock
+    itself. This returns after that moment, which depends on the script's processor time."""
+    pid = int(re.search(r"pid=(\d+)", server.info("processes")["worker1"])[1])
+    before_s = harness.busy_s([pid])
+    runner.send("EVAL", ENDLESS, 1, "key")
+    harness.wait_for("the script is slow", lambda: harness.busy_s([pid]) - before_s > 0.2)
+
+
 def kill_script(asker, runner):
     asker.command("CONFIG", "SET", "busy-reply-threshold", 1)  # it may get BUSY by its own effect
     harness.wait_for("SCRIPT KILL", lambda: asker.command("SCRIPT", "KILL") == "OK")
@@ -129,7 +138,7 @@ def lock():
     with harness.Kvstash("--offload-workers", 0, "--busy-reply-threshold", 0) as server:
         client, runner = server.connect_all()
         with client, runner, workers.connect_to(server, 0) as asker:
-            runner.send("EVAL", ENDLESS, 1, "key")
+            start_script(server, runner)
             provoke("lock", asker, client, always(SET))
             kill_script(asker, runner)
 
