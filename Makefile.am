@@ -30,7 +30,7 @@ dist_docreference_DATA = docs/reference/commands.md docs/reference/metrics.md do
 docpicturesdir = $(docpagesdir)/pictures
 dist_docpictures_DATA = docs/pictures/cache-misses.svg docs/pictures/commands.svg \
 	docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
-EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm packaging/m4 shm/README.md runtime/clients/README.md scripts .ci tests/README.md tests/cold.txt tests/libraries.txt tests/moving.txt tests/optimized.txt tests/releases.txt tests/short.txt tests/skips.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
+EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm packaging/m4 shm/README.md runtime/clients/README.md scripts .ci tests/README.md tests/cold.txt tests/formats.txt tests/libraries.txt tests/moving.txt tests/optimized.txt tests/releases.txt tests/short.txt tests/skips.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 EXTRA_DIST += .github packaging/commit
 EXTRA_DIST += \

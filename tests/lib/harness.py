@@ -88,6 +88,13 @@ def wait_for(what, condition, seconds=WAIT_S):
         time.sleep(0.01)
 
 
+def assert_within(limit_s, took_s, what):
+    """A limit of elapsed time in a quick_* program. A busy machine can miss any such limit, so the
+    gate of .ci/run leaves it to the whole run."""
+    if os.environ.get("KVTEST_UNTIMED") != "1":
+        assert took_s < limit_s, "%s took %.2f s; the limit is %g s" % (what, took_s, limit_s)
+
+
 def state_of(pid):
     """The letter of proc(5): R, S, D, T, Z ..; X: it is not there."""
     try:

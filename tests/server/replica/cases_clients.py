@@ -31,7 +31,7 @@ def waits(leader, followers):
             took.append(time.monotonic() - begin)
             assert all(f.command("GET", "mine") == b"%d" % i for f in followers)
         # who is not asked tells once a second what it has, so all but the first would wait
-        assert min(took[1:]) < 0.5, "followers are asked at once: %s" % took
+        harness.assert_within(0.5, min(took[1:]), "the quickest WAIT")
         assert c.command("WAIT", 0, 0) == n
         begin = time.monotonic()
         assert c.command("WAIT", n + 1, 300) == n

@@ -30,8 +30,7 @@ def nobody_waits(server, follower, name_server):
     begun = time.monotonic()
     assert server.command("REPLICAOF", "NO", "ONE") == "OK"
     pair.wait_for_all(follower, server)
-    took = time.monotonic() - begun
-    assert took < SOON_S, "it took %.1f s" % took
+    harness.assert_within(SOON_S, time.monotonic() - begun, "REPLICAOF NO ONE during a look-up")
     follower.command("REPLICAOF", "NO", "ONE")
 
 

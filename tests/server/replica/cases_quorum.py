@@ -46,7 +46,7 @@ def one_chooses(s):
             assert chooses.command("SET", "a", i) == "OK" and b.command("GET", "a") == b"%d" % i
             took.append(time.monotonic() - begin)
         # one that is not asked tells once a second what it has, so all but the first would wait
-        assert min(took[1:]) < SHORT_S, "the follower is asked at once: %s" % took
+        harness.assert_within(SHORT_S, min(took[1:]), "the quickest confirmed write")
         freeze(b, signal.SIGSTOP)
         assert other.command("SET", "a", "seen") == "OK"
         assert chooses.command("PING") == "PONG"

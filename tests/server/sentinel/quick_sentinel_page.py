@@ -131,7 +131,8 @@ def nobody_waits(sentinel):
             c.sendall(b"GET /metrics HTTP/1.1\r\n" + (b"Host: localhost\r\n\r\n" if n % 2 else b""))
         client, begin = open_.enter_context(sentinel.connect()), time.monotonic()
         assert client.pipeline([("PING",)] * 100) == ["PONG"] * 100
-        assert client.command("PING") == "PONG" and time.monotonic() - begin < SLOW_S
+        assert client.command("PING") == "PONG"
+        harness.assert_within(SLOW_S, time.monotonic() - begin, "PING beside slow readers")
         harness.wait_for("a free place", sentinel.is_ready)
 
 

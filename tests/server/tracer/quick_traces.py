@@ -213,7 +213,8 @@ def comes_again_when_asked():
                 c.command("ECHO", "x")
                 wait_for_root(collector, 0xabf1, "echo")
             waited = collector.met[1] - collector.met[0]
-            assert 2.9 < waited < 10, (headers, collector.met)
+            assert waited > 2.9, (headers, collector.met)
+            harness.assert_within(10, waited, "the second attempt after %s" % headers)
 
 
 def rejected_spans_are_counted(port, more):
@@ -254,7 +255,7 @@ def gone_costs_nothing():
         for _ in range(30):
             assert c.command("MSET", *["x"] * 100) == "OK"
         c.command("DEBUG", "POPULATE", "10")
-        assert time.monotonic() - begin < 5
+        harness.assert_within(5, time.monotonic() - begin, "requests without a collector")
         server.expect_logged("cannot send traces to http://127.0.0.1:%d/v1/traces" % port)
         with Collector(port) as late:
             wait_for_root(late, 0xabc7, "echo")

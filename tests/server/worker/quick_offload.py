@@ -157,7 +157,8 @@ def a_listener_takes_no_place(server):
                          lambda: int(server.info("stats")["process_restarts"]) > died)
         began = time.monotonic()
         assert c.command("SUNIONSTORE", "union", "set") == ELEMENTS
-        assert time.monotonic() - began < 9, "it has waited in vain for an offload worker: 10 s"
+        # A command that finds no offload worker waits for 10 s.
+        harness.assert_within(9, time.monotonic() - began, "SUNIONSTORE")
 
 
 def other_keys_are_sorted_by(server):

@@ -1,5 +1,5 @@
-# Runs all long tests of groups and clusters each night, with a new seed.
-name: soak
+# Runs every test each night. The long tests of groups and clusters get a new seed.
+name: nightly
 
 on:
   schedule:
@@ -10,9 +10,17 @@ permissions:
   contents: read
 
 jobs:
-  soak:
+  nightly:
     runs-on: ubuntu-latest
     timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: all
+            command: ./.ci/run all
+          - name: soak
+            command: ./scripts/soak
     container:
       image: debian:12
       # Tests kill servers, so process 1 must reap orphans. Regions lie in /dev/shm. Partitions need
@@ -27,9 +35,9 @@ jobs:
           persist-credentials: false
       - name: Let root use the runner's checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: ./scripts/soak
+      - run: ${{ matrix.command }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: logs-soak
+          name: logs-${{ matrix.name }}
           path: build-logs
