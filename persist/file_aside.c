@@ -25,6 +25,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,6 +39,14 @@
 #include "lib/base/xassert.h"
 #include "persist/last_save.h"
 #include "persist/seen.h"
+
+/* Linux 6.1 added two fields to struct statx. A program that is built with older headers finds them by their offset. */
+#define DIO_ALIGN_AT 0x98
+#ifdef STATX_DIOALIGN
+_Static_assert(offsetof(struct statx, stx_dio_mem_align) == DIO_ALIGN_AT, "statx(2)");
+#else
+#define STATX_DIOALIGN 0x2000u
+#endif
 
 #define HUGE_PAGE (2u << 20)      /* written at once past the cache, if it is one */
 #define SMALL_PAGES (128u << 10)  /* else: 256 take a little less altogether, and hold others up longer */
@@ -132,8 +141,13 @@ static bool
 is_on_disk(int fd)
 {
     struct statx st;
-    return statx(fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &st) == 0 && (st.stx_mask & STATX_DIOALIGN) && st.stx_dio_offset_align > 0 &&
-        st.stx_dio_offset_align <= BLOCK_ALIGN && st.stx_dio_mem_align <= BLOCK_ALIGN;
+    struct {
+        uint32_t memory, offset;
+    } align;
+    if (statx(fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &st) != 0 || !(st.stx_mask & STATX_DIOALIGN))
+        return false;
+    memcpy(&align, (const char *)&st + DIO_ALIGN_AT, sizeof align);
+    return align.offset > 0 && align.offset <= BLOCK_ALIGN && align.memory <= BLOCK_ALIGN;
 }
 
 /* Has what comes go past the cache. Without memory for a block it does not. */

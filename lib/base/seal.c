@@ -38,6 +38,10 @@
 #include <ucontext.h>
 #include <unistd.h>
 
+#ifndef SYS_futex_waitv /* Linux 5.16 */
+#define SYS_futex_waitv 449
+#endif
+
 #define CALLS_MAX 1024 /* numbers that are told by name */
 #define SOCK_TYPES 0xf /* of socket(2): the rest are flags */
 #define ANY_PID                                                                                    \
@@ -62,9 +66,9 @@ static const int free_calls[] = {
     SCMP_SYS(fallocate), SCMP_SYS(fstat), SCMP_SYS(lseek), SCMP_SYS(pread64), SCMP_SYS(pwrite64),
     SCMP_SYS(timerfd_settime),
     /* time (gettimeofday and time: where the vDSO cannot tell it), locks, chance */
-    SCMP_SYS(clock_nanosleep), SCMP_SYS(futex_waitv), SCMP_SYS(get_robust_list),
-    SCMP_SYS(getrandom), SCMP_SYS(gettimeofday), SCMP_SYS(nanosleep), SCMP_SYS(restart_syscall),
-    SCMP_SYS(rseq), SCMP_SYS(sched_yield), SCMP_SYS(set_robust_list), SCMP_SYS(time),
+    SCMP_SYS(clock_nanosleep), SYS_futex_waitv, SCMP_SYS(get_robust_list), SCMP_SYS(getrandom),
+    SCMP_SYS(gettimeofday), SCMP_SYS(nanosleep), SCMP_SYS(restart_syscall), SCMP_SYS(rseq),
+    SCMP_SYS(sched_yield), SCMP_SYS(set_robust_list), SCMP_SYS(time),
     /* the process itself */
     SCMP_SYS(exit), SCMP_SYS(exit_group), SCMP_SYS(getpid), SCMP_SYS(getppid), SCMP_SYS(getrusage),
     SCMP_SYS(gettid), SCMP_SYS(rt_sigaction), SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigreturn),

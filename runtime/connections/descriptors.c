@@ -1,10 +1,12 @@
 /* descriptors.c - see descriptors.h. Sources: clone(2), close_range(2), set_robust_list(2). */
 #include "runtime/connections/descriptors.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/close_range.h>
 #include <poll.h>
+#include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -36,18 +38,33 @@ most(void)
     return getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur > MOST ? MOST : (unsigned)l.rlim_cur;
 }
 
+/* Where the C library keeps this thread's id; NULL if that is unknown. Since 2.34 glibc describes
+ * the field for debuggers. Before 2.43 it is also the word that the kernel clears at an exit. */
+static int *
+find_thread_id(void)
+{
+    const struct {
+        uint32_t bits, count, offset;
+    } *field = dlsym(RTLD_DEFAULT, "_thread_db_pthread_tid");
+    int *word = NULL;
+    if (field && field->bits == 32 && field->count == 1)
+        word = (int *)(pthread_self() + field->offset);
+    else
+        prctl(PR_GET_TID_ADDRESS, &word);
+    return word && *word == gettid() ? word : NULL;
+}
+
 /* The C library does not know this way to fork. It keeps the thread's number for robust locks, and
  * has told the kernel where their list is: the child needs both anew. -1: errno. */
 static pid_t
 clone_sharing(void)
 {
-    int *tid = NULL;
+    int *tid = find_thread_id();
     void *locks;
     size_t size;
-    if (prctl(PR_GET_TID_ADDRESS, &tid) != 0 || !tid || *tid != gettid() ||
-        syscall(SYS_get_robust_list, 0, &locks, &size) != 0)
+    if (!tid || syscall(SYS_get_robust_list, 0, &locks, &size) != 0)
         return -1;
-    const unsigned long flags = CLONE_FILES | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID | SIGCHLD;
+    const unsigned long flags = CLONE_FILES | CLONE_CHILD_SETTID | SIGCHLD;
     /* processors differ in which of the last two is the place of the child's number */
     long pid = syscall(SYS_clone, flags, 0, NULL, tid, tid);
     if (pid != 0)

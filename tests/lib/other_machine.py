@@ -1,0 +1,58 @@
+"""other_machine.py - servers that believe they run on another machine (other_machine.c)."""
+import atexit
+import functools
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+
+import harness
+import successor
+import workers
+
+
+@functools.cache
+def library():
+    folder = tempfile.mkdtemp(prefix="kvstash-machine-")
+    atexit.register(shutil.rmtree, folder)
+    os.chmod(folder, 0o755)
+    path, source = folder + "/other_machine.so", harness.TOP + "/tests/lib/other_machine.c"
+    subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", path, source], check=True)
+    return path
+
+
+def imitate(processors=0, page_bytes=0, lacks=""):
+    """The words in front of a program."""
+    asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    return ["env", "LD_PRELOAD=" + library(), "ASAN_OPTIONS=" + asan, "OTHER_LACKS=" + lacks,
+            "OTHER_PROCESSORS=%d" % processors, "OTHER_PAGE_BYTES=%d" % page_bytes]
+
+
+class Server(successor.Upgradable):
+    """Its program runs behind the words of `machine`."""
+
+    def __init__(self, machine, *options, **more):
+        super().__init__(*options, **more)
+        self.machine = machine
+
+    def arguments(self):
+        return [*self.machine, *super().arguments()]
+
+    def fallbacks(self):
+        return set(filter(None, self.info("server")["fallbacks"].split(",")))
+
+    def kill_workers(self):
+        """One after the other, each when the successor of the last one has its place."""
+        for n in range(int(self.info("server")["workers"])):
+            pid = workers.pid_by_name(self, n)
+            os.kill(pid, signal.SIGKILL)
+            harness.wait_for("a successor", lambda: workers.pid_by_name(self, n) not in (None, pid))
+
+    def refusal(self):
+        """The message of a start that must fail."""
+        self.port = harness.free_port()
+        done = subprocess.run(self.arguments() + self.options, capture_output=True, text=True,
+                              timeout=harness.START_S, check=False)
+        assert done.returncode == 1, done
+        return done.stderr
