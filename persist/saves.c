@@ -61,10 +61,11 @@ note_success(struct saves *s, int64_t now_s)
 
 /* Of a save that nobody waits for: INFO tells it, and writes may be refused. Whoever waits for one is told and decides himself. */
 static void
-note_failure(struct saves *s)
+note_failure(struct saves *s, const struct snapshot_result *r)
 {
     atomic_store(&s->shared->last_failed, 1);
-    atomic_fetch_or(&s->engine->control->persist.refuse_writes, PERSIST_REFUSE_RDB);
+    if (!r->lacked_room) /* MISCONF would also refuse the deletions that make room */
+        atomic_fetch_or(&s->engine->control->persist.refuse_writes, PERSIST_REFUSE_RDB);
 }
 
 /* The save had another dbfilename than the last one. A start will mostly have the name from before the first such change, and must not
@@ -100,7 +101,7 @@ on_done(void *arg, const struct snapshot_result *r)
         note_success(s, now_ms / 1000);
     }
     else if (!r->aborted && background)
-        note_failure(s);
+        note_failure(s, r);
     if (!r->ok && r->fingerprint == 0) /* it has not come as far as the rename */
         atomic_store(&s->engine->control->persist.seen.saving, s->was_saving);
     if (background)

@@ -30,6 +30,7 @@
 #include "lib/base/slice.h"
 #include "replication/cluster/cluster.h"
 #include "replication/replica/votes.h"
+#include "runtime/long/long_queue.h"
 #include "runtime/memory/evict.h"
 #include "lib/format/rdb_out.h"
 #include "persist/feed.h"
@@ -58,6 +59,8 @@
 #define AGAIN_S 0.001            /* from a lock that was not to be had to the next try */
 #define CHUNK_BYTES (256u << 10) /* given to the file thread at once */
 #define TELL_NS 5000000000LL     /* from one line of progress to the next */
+#define HANGS_NS 8000000000LL    /* without progress; less than a write waits (WAIT_REGION_LIMIT_MS), so that it still succeeds */
+#define HANGS_DOUBLINGS 3u
 #define CLEAN_BLOCKS 512u
 #define SLOW_BUDGET 64u          /* bytes a step where tests want it slow */
 
@@ -75,6 +78,7 @@ struct snapshot {
     ev_io rested;    /* a nap is over: its descriptor is the timer's, finer than the loop's own */
     uint64_t served; /* commands of all workers, when they were looked at last */
     int64_t served_ns; /* when it had changed */
+    unsigned given_up; /* snapshots since the last complete one, up to HANGS_DOUBLINGS */
     /* the one that runs */
     enum step step;
     struct snapshot_order order;
@@ -85,13 +89,15 @@ struct snapshot {
     struct buf out;
     struct buf indexes; /* the definitions of search indexes at the cut, and the dictionary */
     struct file_aside *file;
-    bool checksum, aborted, failed;
+    bool checksum, aborted, failed, lacked_room;
     uint64_t file_ticket;
     bool walked; /* all keys are written */
     char why[FILE_ASIDE_WHY_MAX];
     uint64_t crc, bytes;
     int64_t began_ns, told_ns;
     int64_t short_ns; /* since when it waits for memory; 0: it does not */
+    int64_t waits_since_ns; /* for slow work (long_queue.h) */
+    int64_t next_cut_ns;    /* no try before then, unless it gets its turn */
     struct slice_work work;
 };
 
@@ -142,6 +148,13 @@ nap(struct snapshot *s)
         rest(s);
 }
 
+/* A disk may stall for some time during each snapshot. So the next one gets longer when one was given up. */
+static void
+note_progress(const struct snapshot *s)
+{
+    room_note_snapshot_progress(s->engine, HANGS_NS << s->given_up, s->order.purpose == SNAPSHOT_COPY);
+}
+
 /* ---- the end --------------------------------------------------------------------------------------------------------------- */
 
 static const char *
@@ -161,6 +174,8 @@ report(struct snapshot *s, const struct snapshot_result *r)
         log_notice("%s %s: cancelled at key %lu", purpose_name(s), s->name, (unsigned long)r->keys);
     else
         log_warning("%s %s failed: %s", purpose_name(s), s->name, r->why);
+    s->given_up = r->ok ? 0 : s->given_up;
+    note_progress(s);
     s->step = IDLE;
     atomic_store(s->engine->doing, NULL);
     atomic_store(&s->shared->keys_total, 0);
@@ -176,6 +191,7 @@ on_file_end(void *arg, const struct file_aside_end *end)
     struct snapshot *s = arg;
     struct snapshot_result r = {.ok = end->kept, .aborted = s->aborted && !end->kept, .error = end->error,
         .why = s->failed ? s->why : end->why, .ticket = s->cut.ticket, .keys = s->walk.keys, .bytes = end->bytes, .file = end->file};
+    r.lacked_room = s->lacked_room;
     r.found_fault = s->walk.check.result.faults > 0;
     r.faulty_shard = s->walk.check.shard;
     r.file_ticket = s->file_ticket;
@@ -189,6 +205,7 @@ static void
 finish(struct snapshot *s, bool keep)
 {
     rest(s);
+    long_queue_snapshot_leave(s->engine);
     slice_set(SLICE_USUAL);
     rdb_write_end(&s->write);
     buf_destroy(&s->out);
@@ -208,7 +225,8 @@ drop(struct snapshot *s)
         return;
     }
     rest(s);
-    report(s, &(struct snapshot_result){.aborted = s->aborted, .why = s->why});
+    long_queue_snapshot_leave(s->engine);
+    report(s, &(struct snapshot_result){.aborted = s->aborted, .lacked_room = s->lacked_room, .why = s->why});
 }
 
 __attribute__((format(printf, 2, 3))) static void
@@ -244,7 +262,8 @@ awaits_room(struct snapshot *s)
         s->short_ns = clock_ns();
     room_ask(s->engine, 0); /* even without hope: a large command's journal may hold the reserve for a moment */
     rest_for(s, AGAIN_S);
-    return clock_ns() - s->short_ns < ROOM_PATIENCE_NS;
+    s->lacked_room = clock_ns() - s->short_ns >= ROOM_PATIENCE_NS;
+    return !s->lacked_room;
 }
 
 /* ---- the cut --------------------------------------------------------------------------------------------------------------- */
@@ -383,12 +402,26 @@ suspect_leavings(struct shm_region *r)
             shm_damage_suspect(r, shard, SHM_SUSPECT_EVIDENCE);
 }
 
+/* Clients wait during a try, so tries are rare. But slow work waits during the snapshot's turn, so that is used at once. */
+static bool
+is_cut_due(struct snapshot *s)
+{
+    const bool has_waited = s->waits_since_ns != 0;
+    const enum long_queue_turn turn = long_queue_snapshot_turn(s->engine, LONG_QUEUE_ALL_SHARDS, &s->waits_since_ns);
+    return (has_waited && turn == LONG_QUEUE_HAS_TURN) || clock_ns() >= s->next_cut_ns;
+}
+
 static void
 try_cut(struct snapshot *s)
 {
     int64_t patience_ns = cut_patience_ns(s);
     if (fails_for_damage(s)) /* also: nobody frees the last snapshot's leavings in a shard that is off */
         return;
+    if (!is_cut_due(s)) {
+        rest_for(s, AGAIN_S);
+        return;
+    }
+    note_progress(s);
     feed_before_cut(s->feed);
     switch (shm_cut_begin_with(&s->engine->tx, (uint32_t)(patience_ns / 1000), &s->cut, write_definitions, s)) {
     case SHM_CUT_DONE:
@@ -397,7 +430,8 @@ try_cut(struct snapshot *s)
     case SHM_CUT_BUSY:
         suspect_leavings(s->engine->region);
         snapshot_free_leavings(&s->engine->tx);
-        rest_for(s, AGAIN_S + CUT_REST * (double)patience_ns / 1e9);
+        s->next_cut_ns = clock_ns() + CUT_REST * patience_ns;
+        rest_for(s, AGAIN_S);
         return;
     case SHM_CUT_FAILED:
         if (awaits_room(s))
@@ -507,7 +541,9 @@ walk_step(struct snapshot *s, size_t budget)
         rest_for(s, AGAIN_S);
         return false;
     case TYPE_WALK_BROKEN:
-        fail(s, "no memory for old versions of keys changed during the snapshot, or the data were reloaded");
+        s->lacked_room = true;
+        s->given_up += s->given_up < HANGS_DOUBLINGS;
+        fail(s, "it made no progress while writes needed its memory, or the data were reloaded");
         return false;
     case TYPE_WALK_DAMAGED:
         fail(s, "the data in memory seem damaged (%s); if saves keep failing, restart the server", s->walk.check.result.first);
@@ -537,7 +573,9 @@ walk_turn(struct snapshot *s)
 {
     int64_t until = clock_ns() + TURN_NS, delay_us = config_number(s->engine, PARAM_RDB_KEY_SAVE_DELAY);
     const enum room_snapshot pressure = room_snapshot_pressure(s->engine);
-    bool hurries = pressure >= ROOM_SNAPSHOT_HURRIES;
+    const enum long_queue_turn turn = long_queue_snapshot_turn(s->engine, type_walk_next_shard(&s->walk), &s->waits_since_ns);
+    bool hurries = pressure >= ROOM_SNAPSHOT_HURRIES || turn == LONG_QUEUE_HAS_TURN;
+    note_progress(s); /* also while it waits for a lock: a client's script must not end it */
     s->walk.old_first = pressure >= ROOM_SNAPSHOT_OLD_FIRST;
     evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000)); /* clocks are told as they are now */
     if (s->walked)
@@ -595,6 +633,7 @@ on_finished(struct ev_loop *loop, ev_io *w, int events)
     struct snapshot *s = w->data;
     (void)loop;
     (void)events;
+    note_progress(s);
     file_thread_collect(s->thread);
     walk_on(s);
 }
@@ -674,10 +713,10 @@ snapshot_begin(struct snapshot *s, const struct snapshot_order *o)
     snprintf(s->name, sizeof s->name, "%s", o->name);
     s->step = CUTS;
     atomic_store(s->engine->doing, doing[o->purpose]);
-    s->aborted = s->failed = s->walked = false;
+    s->aborted = s->failed = s->lacked_room = s->walked = false;
     s->why[0] = '\0';
     s->crc = s->bytes = 0;
-    s->short_ns = 0;
+    s->short_ns = s->waits_since_ns = s->next_cut_ns = 0;
     s->checksum = config_yes(s->engine, PARAM_RDBCHECKSUM);
     s->cut.ticket = s->walk.keys = 0;
     s->began_ns = s->told_ns = clock_ns();

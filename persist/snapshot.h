@@ -31,6 +31,7 @@ enum snapshot_purpose { SNAPSHOT_RDB, SNAPSHOT_AOF_BASE, SNAPSHOT_COPY /* for fo
 struct snapshot_result {
     bool ok;
     bool aborted;      /* by snapshot_abort: nobody's fault */
+    bool lacked_room;  /* it has failed because the region is full */
     bool found_fault;  /* the walk has refused the data, */
     unsigned faulty_shard; /* in this shard */
     int error;         /* errno of the file's failure, 0: none, or another one */

@@ -44,9 +44,6 @@ typedef void shm_cut_fn(const struct shm_region *r, void *arg);
 enum shm_cut_result shm_cut_begin_with(struct shm_tx *tx, uint32_t patience_us, struct shm_cut *cut, shm_cut_fn *fn, void *arg);
 /* Frees a piece of what a given-up snapshot left in a shard, in a transaction of its own. True if more is left. Housekeeper, persister. */
 bool shm_cut_clean_step(struct shm_tx *tx, uint16_t shard, unsigned blocks);
-/* A command has come to maxmemory: does a snapshot keep memory of a region that has only its reserve left? Then the snapshot is given
- * up, if it is not yet: true. Needs no lock; the process is within an epoch. */
-bool shm_cut_make_room(struct shm_region *r);
 /* Does any shard keep anything? Without locks: a running snapshot's end is for its walker to know. */
 bool shm_cut_has_leavings(const struct shm_region *r);
 /* Enters one shard, also a read-only one, within tx->patience_us. False: tx->want. */

@@ -3,8 +3,10 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 
+#include "lib/base/clock.h"
 #include "runtime/call/command_keys.h"
 #include "runtime/exec/multi.h"
 #include "runtime/long/key_filter.h"
@@ -15,6 +17,8 @@
 #define PLACES 16u /* tickets that a process shows */
 #define NO_PLACE PLACES
 #define STREAM_NUMBER 1u /* the replicator's; clients' numbers are higher */
+#define SNAPSHOT_TURN_MIN_NS 10000000
+#define SNAPSHOT_TURN_MAX_NS 250000000
 
 struct ticket_keys {
     struct key_filter named, written;
@@ -44,10 +48,19 @@ struct places_sh {
     struct place_sh place[PLACES];
 };
 
+/* The persister writes it, and others read it like a place. It expires, so a persister that dies or
+ * waits for the disk holds nobody back. */
+struct snapshot_ticket_sh {
+    _Atomic int64_t until_ns; /* monotonic */
+    _Atomic uint64_t number;
+    struct shard_set shards;
+};
+
 struct long_queue_sh {
     _Atomic uint64_t drawn;               /* tickets that clients have taken so far */
     _Atomic uint8_t shown[SHM_SLOTS_MAX]; /* places in use, for each slot */
     struct places_sh replicator;          /* it has no worker's piece of the control page */
+    struct snapshot_ticket_sh snapshot;
 };
 
 /* Private memory, owned by a session. */
@@ -232,8 +245,6 @@ takes_part(const struct engine *e, unsigned slot)
 static uint64_t
 draw_number(const struct engine *e)
 {
-    if (e->slot >= e->control->workers)
-        return STREAM_NUMBER;
     return STREAM_NUMBER + 1 + atomic_fetch_add(&queue_of(e->control)->drawn, 1);
 }
 
@@ -252,7 +263,7 @@ take_ticket(const struct engine *e, struct session *s)
 {
     struct long_ticket *t = ticket_of(s);
     if (t && t->number == 0) {
-        t->number = draw_number(e);
+        t->number = e->slot < e->control->workers ? draw_number(e) : STREAM_NUMBER;
         place_ticket(e, t);
     }
     return t;
@@ -328,6 +339,15 @@ is_held(const struct engine *e, const struct shard_set *shards, uint64_t below)
     return false;
 }
 
+static bool
+is_snapshot_older(const struct engine *e, uint64_t own, const struct shard_set *shards)
+{
+    const struct snapshot_ticket_sh *t = &queue_of(e->control)->snapshot;
+    const uint64_t number = atomic_load(&t->number);
+    return number < own && shards_overlap(&t->shards, shards) &&
+        clock_ns() < atomic_load(&t->until_ns) && !is_held(e, &t->shards, number);
+}
+
 /* A request that still waits for older slow work does not count. It would gain nothing, and one
  * DBSIZE behind a long script would stop the slow work on all other keys. */
 static bool
@@ -344,7 +364,7 @@ has_older_waiter(const struct engine *e, uint64_t own, const struct shard_set *s
                 return true;
         }
     }
-    return false;
+    return is_snapshot_older(e, own, shards);
 }
 
 bool
@@ -452,6 +472,41 @@ long_queue_is_slow(const struct session *s)
 {
     const bool *expected = part_session_look(s, PART_long_queue);
     return (expected && *expected) || (s->ticket && s->ticket->slow);
+}
+
+/* ---- a snapshot's turn ------------------------------------------------------------------------ */
+
+/* With a single step in each turn, a large shard would take hours. So the turn lasts as long as the
+ * wait for it has. */
+enum long_queue_turn
+long_queue_snapshot_turn(const struct engine *e, unsigned shard, int64_t *waits_since_ns)
+{
+    struct snapshot_ticket_sh *t = &queue_of(e->control)->snapshot;
+    struct shard_set shards = shards_among(e, &(uint16_t){(uint16_t)shard}, 1);
+    const int64_t now_ns = clock_ns();
+    if (shard == LONG_QUEUE_ALL_SHARDS)
+        memset(&shards, 0xff, sizeof shards);
+    const bool waits = is_held(e, &shards, UINT64_MAX);
+    if (waits && *waits_since_ns == 0) {
+        *waits_since_ns = now_ns;
+        atomic_store(&t->number, draw_number(e));
+    }
+    if (*waits_since_ns != 0) {
+        const int64_t turn_ns = MAX(now_ns - *waits_since_ns, SNAPSHOT_TURN_MIN_NS);
+        atomic_store(&t->until_ns,
+            now_ns + (waits ? SNAPSHOT_TURN_MAX_NS : MIN(turn_ns, SNAPSHOT_TURN_MAX_NS)));
+        *waits_since_ns = waits ? *waits_since_ns : 0;
+    }
+    if (now_ns >= atomic_load(&t->until_ns))
+        return LONG_QUEUE_NO_TICKET;
+    t->shards = shards;
+    return waits ? LONG_QUEUE_WAITS : LONG_QUEUE_HAS_TURN;
+}
+
+void
+long_queue_snapshot_leave(const struct engine *e)
+{
+    atomic_store(&queue_of(e->control)->snapshot.until_ns, 0);
 }
 
 /* ---- the end of a try ------------------------------------------------------------------------ */
@@ -563,6 +618,7 @@ open_queue(struct engine *e)
 static void
 start_queue(struct control_sh *c)
 {
+    atomic_store(&queue_of(c)->snapshot.until_ns, 0);
     for (unsigned slot = 0; slot < SHM_SLOTS_MAX; slot++)
         if (atomic_exchange(&queue_of(c)->shown[slot], 0) != 0)
             clear_places(piece_of(c, slot));

@@ -14,6 +14,7 @@
  *   3. A request that is parked for a busy lock takes a ticket too, which names its shards.
  *   4. Slow work does not begin to hold a shard that an older ticket names, unless that ticket
  *      still waits for slow work that came before it.
+ *   5. A snapshot takes a ticket too, when slow work holds a shard that it needs.
  *
  * So the oldest ticket waits only for the long commands that already run, and nobody starves. Short
  * commands never wait for a ticket. (The numbers are no log sequence numbers, which older code calls
@@ -85,6 +86,22 @@ void long_queue_expect_slow(struct session *s, bool is_slow);
 bool long_queue_is_slow(const struct session *s);
 /* False: a try of the session's parked request would only find that others come first. */
 bool long_queue_is_due(const struct engine *e, const struct session *s);
+
+/* ---- for the persister ---- */
+
+#define LONG_QUEUE_ALL_SHARDS UINT16_MAX
+
+enum long_queue_turn {
+    LONG_QUEUE_NO_TICKET, /* no slow work is in the way */
+    LONG_QUEUE_WAITS,     /* slow work holds the shard */
+    LONG_QUEUE_HAS_TURN,  /* new slow work leaves the shard alone, for 250 ms at most */
+};
+/* The snapshot needs this shard next, or all. It calls this before each try; without further calls
+ * its ticket expires. The caller sets *waits_since_ns to 0 at first, and keeps it between calls. */
+enum long_queue_turn long_queue_snapshot_turn(
+    const struct engine *e, unsigned shard, int64_t *waits_since_ns);
+/* The snapshot needs no more shards. */
+void long_queue_snapshot_leave(const struct engine *e);
 
 /* ---- for exec ---- */
 

@@ -21,7 +21,6 @@
 #include "runtime/server/usage.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_reclaim.h"
-#include "shm/shm_cut.h"
 
 const struct part part_evict = {.name = "evict",
     .shared = sizeof(struct room_sh),
@@ -233,10 +232,7 @@ refuse_unless_freed(struct engine *e, const struct evict_job *j, const struct se
     const struct evict_usage u = measure_limit(e, j->group);
     if (u.used + j->room <= u.limit)
         return EVICT_ENOUGH;
-    if (!swept)
-        return EVICT_LATER;
-    const bool cancels_snapshot = !j->group->of && j->room == 0 && shm_cut_make_room(e->region);
-    return cancels_snapshot ? EVICT_ENOUGH : EVICT_NOTHING;
+    return swept ? EVICT_NOTHING : EVICT_LATER;
 }
 
 static enum evict_result

@@ -7,10 +7,12 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log/log.h"
 #include "runtime/memory/evict_policy.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_cut.h"
+#include "shm/shm_cut_abort.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
@@ -251,6 +253,32 @@ room_snapshot_pressure(struct engine *e)
     return is_near ? ROOM_SNAPSHOT_OLD_FIRST : ROOM_SNAPSHOT_AT_EASE;
 }
 
+void
+room_note_snapshot_progress(const struct engine *e, int64_t patience_ns, bool is_full_sync)
+{
+    struct room_sh *sh = room_shared(e->control);
+    const int64_t hangs_ns = clock_ns() + patience_ns;
+    atomic_store(&sh->snapshot_hangs_ns, hangs_ns);
+    if (is_full_sync)
+        atomic_store(&sh->full_sync_hangs_ns, hangs_ns);
+}
+
+/* The persister notes progress before it raises the epoch, so the time is of no earlier snapshot. */
+bool
+room_ask_snapshot(const struct engine *e)
+{
+    const uint64_t epoch = atomic_load(&e->region->header->snapshot_epoch);
+    const int64_t now_ns = clock_ns();
+    if (shm_cut_is_broken(e->region, epoch))
+        return false;
+    if (now_ns < atomic_load(&room_shared(e->control)->snapshot_hangs_ns))
+        return true;
+    shm_cut_abort(e->region, epoch);
+    log_warning("the snapshot makes no progress and writes need its memory, so it is given up; "
+                "check the disk");
+    return false;
+}
+
 /* ---- the replication stream ---- */
 
 void
@@ -298,7 +326,9 @@ room_ask_stream(struct engine *e, int64_t waited_ns)
         return false;
     if (cut_ns != 0)
         return clock_ns() - cut_ns < REPORT_NS; /* later, the stream has no writer */
-    if (waited_ns > ROOM_PATIENCE_NS)
+    /* Without the writes since its point, a full sync's snapshot would be in vain. */
+    const bool syncs = clock_ns() < atomic_load(&sh->full_sync_hangs_ns);
+    if (waited_ns > ROOM_PATIENCE_NS && (!syncs || room_stream_is_too_long(e)))
         atomic_store(&sh->stream_cut_ns, clock_ns());
     return true;
 }

@@ -15,7 +15,7 @@
 #include "runtime/server/engine.h"
 #include "runtime/server/wait_event.h"
 
-/* A write waits this long for a snapshot or a slow replica; then these lose their memory. */
+/* A write waits this long for a slow replica, which then loses its memory. */
 #define ROOM_PATIENCE_NS 5000000000LL
 
 /* In the control page, as the piece of part_evict. C; times are monotonic. */
@@ -34,6 +34,9 @@ struct room_sh {
     /* For maxmemory, then for each database-limit: it is exceeded, and no key may go. Any process
      * that measures writes it. A worker's credit (evict_account.h) does not count meanwhile. */
     _Atomic bool refuses[1 + DATABASE_LIMITS_MAX];
+    /* room_note_snapshot_progress writes it often, and every write reads the words above. */
+    _Alignas(64) _Atomic int64_t snapshot_hangs_ns;
+    _Atomic int64_t full_sync_hangs_ns; /* the same of the last snapshot for a replica */
 };
 
 /* Asks for room for `bytes` besides the headroom. False: the housekeeper can free nothing. */
@@ -83,6 +86,10 @@ enum room_snapshot {
 };
 /* How the running snapshot has to bound its old versions. Reads every shard's counts. */
 enum room_snapshot room_snapshot_pressure(struct engine *e);
+/* The persister: the snapshot works. It hangs if `patience_ns` pass without another such call. */
+void room_note_snapshot_progress(const struct engine *e, int64_t patience_ns, bool is_full_sync);
+/* A command needs the memory of the running snapshot: gives that up if it hangs. True: it works. */
+bool room_ask_snapshot(const struct engine *e);
 /* How many writes have waited for a snapshot since the start. */
 uint64_t room_throttled_writes(const struct control_sh *c);
 /* The housekeeper, at each of its turns: refills the writers' tokens. */
@@ -96,7 +103,8 @@ void room_for_stream(struct engine *e, uint64_t bytes);
 uint64_t room_stream_keeps(const struct shm_region *r, uint64_t backlog, uint64_t needed);
 /* Does a replica lag so far that no more keys should be evicted for it? */
 bool room_stream_is_too_long(const struct engine *e);
-/* Will the stream give memory back? After ROOM_PATIENCE_NS this call makes it do so. */
+/* Will the stream give memory back? After ROOM_PATIENCE_NS this call makes it do so, unless a full
+ * sync is writing its snapshot or has just done so, and the stream is not too long. */
 bool room_ask_stream(struct engine *e, int64_t waited_ns);
 
 #endif

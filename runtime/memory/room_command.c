@@ -16,7 +16,6 @@
 #include "runtime/server/restoring.h"
 #include "shm/alloc/shm_alloc.h"
 #include "shm/shm_cut.h"
-#include "shm/shm_cut_abort.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_reclaim.h"
 #include "shm/alloc/shm_span.h"
@@ -142,18 +141,18 @@ ask_housekeeper(struct cmd *c, uint64_t bytes)
     return room_ask(c->engine, wanted);
 }
 
-/* True: the command waits for a snapshot's memory. A write that would be refused anyway leaves the
- * snapshot alone, because a failed one stops all writes (MISCONF). */
+/* True: the command waits for a snapshot's memory. It never ends a snapshot that works, because the
+ * next one would meet the same load. A replica's stream waits as long as the snapshot works: if it
+ * were refused, the replica would ask for a full sync. */
 static bool
-ask_snapshot(struct cmd *c, bool has_hope, int64_t waited_ns)
+ask_snapshot(struct cmd *c, bool has_hope, int64_t now_ns)
 {
-    struct shm_region *r = c->engine->region;
-    const bool tended = room_is_tended(c->engine);
-    if (!shm_cut_has_leavings(r) ||
-        (tended && !has_hope && !c->tx->urgent && !is_displaced_by_snapshot(r)))
+    const struct engine *e = c->engine;
+    if (!shm_cut_has_leavings(e->region) ||
+        (room_is_tended(e) && !has_hope && !c->tx->urgent && !is_displaced_by_snapshot(e->region)))
         return false;
-    if (!tended || waited_ns > ROOM_PATIENCE_NS)
-        shm_cut_abort_any(r);
+    if (room_ask_snapshot(e) && e->exec.applies)
+        c->session->short_ns = MAX(c->session->short_ns, now_ns - ROOM_PATIENCE_NS);
     return true;
 }
 
@@ -165,7 +164,7 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
     bool waits = !evict_may(e) && !expire_before_refusal(e, c->session->room.since_ms);
     /* A replica's refusal ends its link, and its indexer may yet free memory. */
     waits |= ask_housekeeper(c, bytes) || (e->exec.applies && waited_ns < ROOM_PATIENCE_NS);
-    waits |= ask_snapshot(c, waits || e->exec.applies, waited_ns);
+    waits |= ask_snapshot(c, waits || e->exec.applies, now_ns);
     waits |= room_ask_stream(e, waited_ns);
     waits |= shm_headroom_promised(e->region) > 0 && fits_rank(e->region, SHM_RANK_CLIENT, bytes);
     if (waits && c->session->short_rounds >= QUICK_ROUNDS)

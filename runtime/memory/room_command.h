@@ -12,7 +12,8 @@
  *
  * It is refused when none of these can help, and after WAIT_REGION_LIMIT_MS at the latest. With
  * cold-compression it may wait for the cooler before step 2 (cold.h), and in a cache for a log that
- * lags behind this process's long records. That time comes on top.
+ * lags behind this process's long records. That time comes on top. The primary's command waits
+ * until the replica's snapshot has ended.
  *
  * Process: workers, replicator. Locks: none is held; takes one shard at a time. Crash: see evict.h.
  */

@@ -658,6 +658,14 @@ type_walk_begin(struct type_walk *w, struct shm_tx *tx, const struct shm_cut *cu
     *w = (struct type_walk){.tx = tx, .epoch = cut->epoch, .check = {.region = tx->region, .entry = type_value_check, .is_brief = true}};
 }
 
+unsigned
+type_walk_next_shard(const struct type_walk *w)
+{
+    if (w->awaits_check)
+        return w->check.shard;
+    return w->in_value && w->detour ? w->old_shard : w->shard;
+}
+
 enum type_walk_result
 type_walk_step(struct type_walk *w, const struct type_walk_sink *sink, size_t budget)
 {

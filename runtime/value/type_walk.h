@@ -97,5 +97,7 @@ struct type_walk {
 
 void type_walk_begin(struct type_walk *w, struct shm_tx *tx, const struct shm_cut *cut);
 enum type_walk_result type_walk_step(struct type_walk *w, const struct type_walk_sink *sink, size_t budget);
+/* The shard without whose lock the walk cannot go on; at its end, the number of shards. */
+unsigned type_walk_next_shard(const struct type_walk *w);
 
 #endif

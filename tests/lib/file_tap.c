@@ -61,6 +61,7 @@ struct page {
     _Atomic uint32_t flags;
     _Atomic uint32_t count[16]; /* calls by op, whatever their path */
     char match[160];           /* the path below the directory, a pattern; "": all */
+    _Atomic uint32_t write_rate; /* bytes a second for each write to a snapshot; 0: no limit */
     _Atomic uint32_t ready;    /* 1: the lock is made */
     pthread_mutex_t lock;
 };
@@ -320,6 +321,17 @@ closedir(DIR *d)
 
 /* ---- content ------------------------------------------------------------------------------------------------------------------ */
 
+/* Reads the rate again and again, so that a test can end a write that hangs. */
+static void
+delay_write(int fd, size_t n)
+{
+    char room[PATH_MAX];
+    if (page->write_rate == 0 || fnmatch("*temp-*", path_of(fd, room), 0) != 0)
+        return;
+    for (size_t done = 0, rate; done < n && (rate = page->write_rate) != 0; done += rate / 200)
+        nanosleep(&(struct timespec){.tv_nsec = 1000000000 / 200}, NULL);
+}
+
 /* at < 0: where the descriptor stands. */
 static ssize_t
 write_at(int fd, const void *data, size_t n, off_t at)
@@ -327,6 +339,7 @@ write_at(int fd, const void *data, size_t n, off_t at)
     char room[PATH_MAX];
     uint32_t error;
     ssize_t done = -1;
+    delay_write(fd, n);
     take();
     if (fails(OP_WRITE, path_of(fd, room), &error)) {
         if (error == 0)

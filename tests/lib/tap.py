@@ -22,6 +22,7 @@ HEAD = struct.Struct("<IIQQQIIII")
 MAGIC = 0x3150414b
 PAGE_BYTES = 4096
 COUNTS_AT, MATCH_AT, MATCH_BYTES = 32, 96, 160
+RATE_AT, HANGS = 256, 1
 
 Record = collections.namedtuple("Record", "op at_ns file offset flags data second pid")
 
@@ -58,6 +59,10 @@ class Tap:
 
     def disarm(self):
         self.page[0:4] = bytes(4)
+
+    def set_write_rate(self, bytes_per_s):
+        """Snapshots are written at most so fast. 0: no limit; HANGS: not at all, until the next call."""
+        struct.pack_into("<I", self.page, RATE_AT, bytes_per_s)
 
     def be_a_share(self):
         """flock fails with ENOLCK, and fsync of a directory with EINVAL."""

@@ -1,10 +1,9 @@
-/* test_shm_keep.c - snapshots in trouble: damage in what they keep or walk, shards that are not
- * on, and a region that has only its reserve left. */
+/* test_shm_keep.c - snapshots in trouble: damage in what they keep or walk, and shards that are
+ * not on. */
 #include <criterion/criterion.h>
 
 #include "runtime/value/type_root.h"
 #include "runtime/value/type_value.h"
-#include "shm/alloc/shm_span.h"
 #include "shm/index/shm_seq.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_damage.h"
@@ -198,35 +197,4 @@ Test(keep, nothing_is_freed_in_a_shard_that_is_off)
     cr_assert(!k.engine.tx.active && database_keep()->limbo != 0);
     atomic_store(&k.region.locks[shard].state, SHM_SHARD_ON);
     rig_cut_drop(&snapshot, 100, "on again");
-}
-
-/* ---- a full region ---- */
-
-/* Leaves only the reserve for a moment. */
-static bool
-is_given_up_for_room(void)
-{
-    uint64_t word, rover = 0;
-    cr_assert_not(shm_cut_make_room(&k.region), "the region still has room");
-    while (!shm_span_is_scarce(&k.region))
-        cr_assert_neq(
-            shm_span_claim(&k.region, RIG_VICTIM, SHM_CLASS_WHOLE, &rover, &word), UINT64_MAX);
-    const bool makes_room = shm_cut_make_room(&k.region);
-    cr_assert_eq(shm_cut_is_broken(&k.region, snapshot.cut.epoch), makes_room);
-    shm_span_sweep(&k.region, RIG_VICTIM);
-    return makes_room;
-}
-
-Test(keep, a_snapshot_is_given_up_for_room_only_if_it_keeps_data)
-{
-    static const char *const keeping[] = {"DEL k", "HDEL large f1", "FLUSHDB"};
-    const char *before = "SET k old; HSET large @pairs:f:0:600; !db 1; SET k other; !db 0";
-    for (size_t i = 0; i < sizeof keeping / sizeof keeping[0]; i++) {
-        change_during_a_snapshot(before, keeping[i]);
-        cr_assert(is_given_up_for_room(), "%s", keeping[i]);
-        rig_cut_drop(&snapshot, 100, keeping[i]);
-    }
-    change_during_a_snapshot(before, "SET new 1");
-    cr_assert_not(is_given_up_for_room());
-    rig_cut_finish(&snapshot, "nothing was kept");
 }
