@@ -1,0 +1,165 @@
+#!/usr/bin/python3 -B
+"""The pure parts of scripts/storm: seeds draw sound rounds, the table is complete, and the judges
+accept right results and find each fault that is planted in them. It starts no server."""
+import os
+import sys
+
+sys.path.insert(1, os.path.abspath(__file__ + "/../../../lib"))
+import draw  # noqa: E402
+import grid  # noqa: E402
+import harness  # noqa: E402
+import reasons  # noqa: E402
+import storm_judge  # noqa: E402
+import table  # noqa: E402
+import table_judge  # noqa: E402
+
+CASE = table.Case("cluster", "log+", "region", "replica")
+
+
+def outcome(alone, final, **changes):
+    ages = [age for age in (alone, final) if age is not None]
+    return table.Outcome(alone, 5, final, min(ages, default=None), [1, 2, 3],
+                         [1, 2, 3][:final or 0], [1, 2, 3], [])._replace(**changes)
+
+
+def kinds(lineup, ours, has_reason=False, case=CASE, **others):
+    return sorted(table_judge.judge(case, {lineup: ours, **others}, has_reason)[lineup])
+
+
+def seeds_draw_sound_rounds():
+    for shape in draw.SERVERS:
+        assert draw.storm(shape, 7, 6)["rounds"][:4] == draw.storm(shape, 7, 4)["rounds"]
+        texts = [text for seed in range(100) for text in draw.storm(shape, seed, 4)["rounds"]]
+        assert len(set(texts)) > 390
+        rounds = [draw.parse_round(shape, text) for text in texts]
+        for events in rounds:
+            assert sum(event.verb == "wipe" for event in events) <= 1, events
+            for n, event in enumerate(events):
+                later = [e.verb for e in events[n:] if e.servers[0] == event.servers[0]]
+                assert draw.ENDS.get(event.verb, event.verb) in later, events
+        verbs = {event.verb for events in rounds for event in events}
+        assert verbs >= {*draw.PLANNED, *draw.FAILURES}
+        assert ({"move", "cancel", "reshard"} <= verbs) == (shape == "cluster")
+        assert 10 < sum(draw.is_planned(shape, events) for events in rounds) < 200
+        overlaps = [a.verb in draw.ENDS and b.verb in draw.ENDS for a, b, *_ in rounds]
+        assert sum(overlaps) > 100
+
+
+def bad_input_is_refused():
+    def is_refused(function, *arguments):
+        try:
+            function(*arguments)
+        except ValueError as e:
+            return "'%s'" % arguments[-1] in str(e)
+        return False
+
+    assert draw.parse_seeds("3,8,20-22") == [3, 8, 20, 21, 22]
+    for text in "", "x", "5-3", "1,", "-1":
+        assert is_refused(draw.parse_seeds, text), text
+    for text in "", "kill a0", "0 kill b0", "0 move a0", "nan kill a0", "0 burn a0":
+        assert is_refused(draw.parse_round, "group", text), text
+
+
+def the_table_is_complete():
+    four = "region,log,snapshot,nothing"
+    assert sum(case.matches("*/%s/%s" % (four, four)) for case in table.CASES) == 2 * 4 * 4 * 3
+    assert CASE.matches(str(CASE)) and not CASE.matches("cluster/log")
+    assert not CASE.matches(str(CASE) + "/more")
+    for primary, replica, batches in (("log+", "nothing", {1, 2, 3}), ("nothing", "log", {1, 2}),
+                                      ("new-disk", "snapshot", {1}), ("nothing", "nothing", set())):
+        assert CASE._replace(primary=primary, replica=replica).surviving() == batches
+
+
+def the_table_judge_finds_losses():
+    right = outcome(None, 3)
+    assert kinds("build", right, redis=right) == []
+    assert kinds("build", outcome(2, 2), redis=outcome(2, 2)) == []
+    assert kinds("build", outcome(2, 2), redis=right) == ["OLDER"]
+    assert kinds("build", outcome(0, 3), redis=right) == ["OLDER"]
+    assert kinds("build", outcome(2, 2), redis=outcome(2, 3)) == ["OLDER"]
+    assert kinds("build", outcome(2, 2, confirmed=[1, 2], kept=[]), redis=right) == []
+    assert kinds("build", outcome(2, 2, kept=[1, 2])) == ["DESTROYED"]
+    assert kinds("build", outcome(2, 3, confirmed=[1, 2, 3, 4])) == ["DESTROYED"]
+    assert kinds("build", outcome(None, None)) == ["STUCK"]
+    assert kinds("build", outcome(None, 3, crashes=["SIGSEGV"])) == ["CRASH"]
+
+
+def the_table_judge_finds_waits():
+    waits, serves = outcome(None, 3), outcome(0, 0)
+    assert kinds("build", waits, redis=serves) == ["WAITS"]
+    assert kinds("build", waits, True, redis=serves, release=waits) == []
+    assert kinds("build", waits, True, redis=serves, release=serves) == ["WAITS"]
+    assert kinds("build", waits, redis=waits, release=serves) == []
+    assert kinds("build", outcome(0, 0, alone_s=30), redis=serves, release=serves) == ["LATE"]
+
+
+def mixed_nodes_may_have_only_the_faults_of_the_release():
+    right, older = outcome(None, 3), outcome(2, 2)
+    assert kinds("release", older, redis=right) == ["OLDER"]
+    assert kinds("old-primary", older, redis=right, release=older) == []
+    assert kinds("old-primary", older, redis=right, release=right) == ["OLDER"]
+    assert kinds("old-primary", outcome(1, 1), redis=right, release=older) == ["OLDER"]
+    assert kinds("old-replica", outcome(2, 2, kept=[]), release=older) == ["DESTROYED"]
+
+
+def the_manual_has_each_reason():
+    for pattern, page, quotation in reasons.rows():
+        assert any(case.matches(pattern) for case in table.CASES), pattern
+        assert reasons.is_in_manual(page, quotation), "%s lacks '%s'" % (page, quotation)
+
+
+def the_grid_puts_each_case_in_its_place():
+    both = CASE._replace(primary="nothing", first="both")
+    cells = {CASE: grid.cell(CASE, outcome(None, 2), {"OLDER": ""}),
+             both: grid.cell(both, outcome(None, 3), {})}
+    assert list(grid.draw("cluster", cells)) == ["          | region",
+                                                 "          | prim.  both   repl.",
+                                                 "log+      |               ->2kO",
+                                                 "nothing   |        3"]
+
+
+def storm_kinds(items, writes, p=(), r=(), **changes):
+    """p and r: what the primary and the replica lose."""
+    history = storm_judge.History({"old"}, writes, {"doubtful"}, [["p", "r"]])
+    facts = storm_judge.Facts(False, False, False, {"p": p, "r": r}, b"")._replace(**changes)
+    return sorted(storm_judge.faults(history, items.split(), facts))
+
+
+def the_storm_judge_finds_losses():
+    alone = storm_judge.Write("new", False, 100, "p", 1, ())
+    copied, power, disk = alone._replace(copies=2), [(101, "power")], [(101, "disk")]
+    deletion = copied._replace(item="old", deletes=True)
+    assert storm_kinds("old new doubtful", [copied]) == storm_kinds("", [deletion]) == []
+    assert storm_kinds("new", [copied]) == storm_kinds("old deleted", []) == ["OLD"]
+    assert storm_kinds("old new new", [copied]) == ["TWICE"]
+    assert storm_kinds("old", [deletion]) == ["LOST"]
+    assert storm_kinds("old", [alone]) == ["DESTROYED"]
+    assert storm_kinds("old", [alone], kept=b"new") == storm_kinds("old", [alone], power) == []
+    assert storm_kinds("old", [alone], kept=b"new", is_planned=True) == ["LOST"]
+    assert storm_kinds("old", [copied], power) == ["LOST"]
+    assert storm_kinds("old", [copied], power, [(99, "disk")]) == ["LOST"]
+    assert storm_kinds("old", [copied], power, power) == []
+    assert storm_kinds("old", [copied], disk, power, syncs_always=True) == []
+    assert storm_kinds("old", [copied], disk, power, syncs_always=True, votes=True) == ["LOST"]
+    assert storm_kinds("old", [copied], power, kept=b"new") == []
+    assert storm_kinds("old", [copied], power, kept=b"new", votes=True) == ["LOST"]
+    assert storm_kinds("old", [copied], (), power, kept=b"new") == ["LOST"]
+
+
+def the_storm_judge_finds_a_stale_successor():
+    for seconds, down, expected in (9, ("r",), ["STALE"]), (3, ("r",), []), (9, (), []):
+        writes = [storm_judge.Write("w%d" % n, False, n, "p", 1, down) for n in (0, seconds)]
+        writes.append(storm_judge.Write("new", False, 20, "r", 1, ()))
+        assert storm_kinds("old new", writes, kept=b"w0 w3 w9") == expected
+
+
+def main():
+    for case in (seeds_draw_sound_rounds, bad_input_is_refused, the_table_is_complete,
+                 the_table_judge_finds_losses, the_table_judge_finds_waits,
+                 mixed_nodes_may_have_only_the_faults_of_the_release, the_manual_has_each_reason,
+                 the_grid_puts_each_case_in_its_place, the_storm_judge_finds_losses,
+                 the_storm_judge_finds_a_stale_successor):
+        harness.case(case)
+
+
+harness.run(main)

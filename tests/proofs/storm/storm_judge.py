@@ -1,0 +1,98 @@
+"""storm_judge.py - judges what a round has left of one slot. Pure. Faults are {kind: explanation}.
+
+An item is a key, or an element of the slot's list. A writer adds each item once, and deletes only
+keys that were there before the round.
+"""
+import time
+from typing import NamedTuple
+
+STALE_S = 5  # a server that was down for less may still count as linked
+SYNCED_S = 30  # a replica that does not vote confirms a write before its disk has it
+
+
+class Write(NamedTuple):
+    """A confirmed write."""
+
+    item: str
+    deletes: bool
+    sent: float  # seconds since the epoch
+    primary: str
+    copies: int  # servers that had it, according to WAIT or the quorum
+    down: tuple  # servers that did not run
+
+
+class History(NamedTuple):
+    old: set  # the items that all servers had saved before the round
+    writes: list
+    doubtful: set  # the items of writes that got an error, or no reply
+    shards: list  # the servers of each shard that may have had the slot
+
+
+class Facts(NamedTuple):
+    votes: bool
+    is_planned: bool
+    syncs_always: bool
+    losses: dict  # {server: [(time, "power" or "disk")]}
+    kept: bytes  # the contents of all kept files
+
+
+def may_forget(facts, server, write):
+    def is_synced(when):
+        at_once = facts.votes or server == write.primary
+        return facts.syncs_always and (at_once or when > write.sent + SYNCED_S)
+
+    return any(when > write.sent and (what == "disk" or not is_synced(when))
+               for when, what in facts.losses[server])
+
+
+def is_promised(facts, shards, write):
+    """Planned events lose nothing. Otherwise a voting majority, or else the whole shard, must have
+    had the write, and one of these copies must be left."""
+    return facts.is_planned or all(
+        (facts.votes or write.copies >= len(shard))
+        and sum(may_forget(facts, server, write) for server in shard) < write.copies
+        for shard in shards)
+
+
+def undone(history, items):
+    have = set(items)
+    return [write for write in history.writes if (write.item in have) == write.deletes]
+
+
+def _describe(writes):
+    first, last = (time.strftime("%T", time.localtime(writes[n].sent)) for n in (0, -1))
+    return "%d writes from %s to %s, the first one %s at %s" % (
+        len(writes), first, last, writes[0].item, writes[0].primary)
+
+
+def faults(history, items, facts):
+    """items: those of the slot's primary after the round."""
+    def is_kept(write):
+        return write.deletes or write.item.encode() in facts.kept
+
+    def primary_had(write):
+        return not may_forget(facts, write.primary, write)
+
+    def is_set_aside(write):
+        """Without votes, a primary that has forgotten writes may lead while its replicas are
+        away, as in Redis. They then keep their data in a file."""
+        return not facts.votes and not primary_had(write) and facts.kept and is_kept(write)
+
+    def successor(write):
+        return next((w.primary for w in history.writes
+                     if w.sent > write.sent and w.primary != write.primary), None)
+
+    found, have, gone = {}, set(items), undone(history, items)
+    if changed := (have ^ history.old) - {w.item for w in history.writes} - history.doubtful:
+        found["OLD"] = "%d of %d saved items are gone, and %d deleted ones are back" % (
+            len(changed - have), len(history.old), len(changed & have))
+    if len(have) < len(items):
+        found["TWICE"] = "%d writes took effect twice" % (len(items) - len(have))
+    if lost := [w for w in gone if is_promised(facts, history.shards, w) and not is_set_aside(w)]:
+        found["LOST"] = _describe(lost)
+    if destroyed := [w for w in gone if primary_had(w) and not is_kept(w)]:
+        found["DESTROYED"] = _describe(destroyed)
+    stale = [w for w in gone if primary_had(w) and successor(w) in w.down]
+    if stale and stale[-1].sent - stale[0].sent > STALE_S:
+        found["STALE"] = "%s; then %s led" % (_describe(stale), successor(stale[0]))
+    return found

@@ -1,0 +1,72 @@
+"""table_judge.py - compares the outcomes of one case. Pure. Faults are {kind: explanation}."""
+from table import ALONE
+
+SLOWER_S = 10  # more than a busy machine and an election in etcd add
+
+
+def _is_older(ours, theirs):
+    return ours is not None and theirs is not None and ours < theirs
+
+
+def waits(ours, other):
+    return ours.alone is None and other.alone is not None
+
+
+def faults(case, ours, redis=None):
+    """What no version may do."""
+    found = {}
+    if ours.crashes:
+        found["CRASH"] = "; ".join(ours.crashes)
+    due = (case.surviving() | {ALONE}) & set(ours.confirmed)
+    if ours.final is None:
+        found["STUCK"] = "both servers are back, but are no primary with its replica"
+    elif gone := due - set(ours.served) - set(ours.kept):
+        found["DESTROYED"] = "the batches %s are neither served nor in a kept file" % sorted(gone)
+    if redis:
+        newest = max(set(ours.confirmed) - {ALONE})  # `write-quorum` may have refused a batch
+        for when, a, b in (("for a while", ours.oldest, redis.oldest),
+                           ("in the end", ours.final, redis.final)):
+            if _is_older(a, b) and a < newest:
+                found["OLDER"] = "%s it serves %d batches, and Redis %d" % (when, a, b)
+    return found
+
+
+def delays(ours, redis, release, has_reason):
+    """Where this build comes back later than it should. release may be None. has_reason: the
+    manual explains why a server waits in this case."""
+    if not redis or redis.alone is None:
+        return {}
+    both_serve = release and release.alone is not None
+    if ours.alone is None and both_serve:
+        return {"WAITS": "it waits, although Redis and the release serve"}
+    if ours.alone is None:
+        return {} if has_reason else {"WAITS": "Redis serves, and waits.txt names no reason"}
+    if both_serve and ours.alone_s > max(release.alone_s, redis.alone_s) + SLOWER_S:
+        return {"LATE": "it serves after %d s, the release after %d s, and Redis after %d s"
+                % (ours.alone_s, release.alone_s, redis.alone_s)}
+    return {}
+
+
+def mixed_faults(case, mixed, release, redis):
+    """Where mixed nodes do worse than the release alone."""
+    known = faults(case, release, redis)
+    found = {kind: text for kind, text in faults(case, mixed, redis).items() if kind not in known}
+    if _is_older(mixed.final, release.final):
+        found["OLDER"] = "they serve %d batches, and the release %d" % (mixed.final, release.final)
+    return found | delays(mixed, redis, release, has_reason=True)
+
+
+def judge(case, outcomes, has_reason):
+    """Takes {lineup: Outcome}, and returns {lineup: faults}."""
+    redis, release = outcomes.get("redis"), outcomes.get("release")
+
+    def of(lineup, ours):
+        if lineup == "redis":
+            return {}
+        if lineup == "build":
+            return faults(case, ours, redis) | delays(ours, redis, release, has_reason)
+        if lineup == "release" or not release:
+            return faults(case, ours, redis)
+        return mixed_faults(case, ours, release, redis)
+
+    return {lineup: of(lineup, ours) for lineup, ours in outcomes.items()}
