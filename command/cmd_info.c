@@ -274,6 +274,7 @@ persistence_saves(struct info *i)
     fields(i, "rdb_changes_since_last_save rdb_bgsave_in_progress rdb_last_save_time");
     FIELD(i, "rdb_last_bgsave_status:%s", failed ? "err" : "ok");
     fields(i, "rdb_last_bgsave_time_sec rdb_current_bgsave_time_sec rdb_saves rdb_last_cow_size");
+    fields(i, "kvstash_received_unsaved");
 }
 
 static void

@@ -26,6 +26,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/offload.h"
 #include "runtime/server/order.h"
+#include "runtime/server/received.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/stats.h"
@@ -415,6 +416,11 @@ NUMBER(save_takes_s)
     int64_t since_ms = atomic_load(&persist(r)->save.since_ms);
     int64_t whole = since_ms ? (r->now_ms - since_ms) / 1000 : 0; /* as in INFO */
     return save_runs(r) ? (double)whole : -1;
+}
+
+NUMBER(received_unsaved)
+{
+    return received_is_unsaved(r->engine->control);
 }
 
 NUMBER(save_is_well)

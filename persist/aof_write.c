@@ -23,6 +23,7 @@
 #include "replication/replica/votes.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/memory/room.h"
+#include "runtime/server/received.h"
 #include "runtime/server/process.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
@@ -519,7 +520,7 @@ aof_look_at_syncs(struct aof *a)
         tell_durable(a, a->tail.last); /* as in Redis, nobody waits for the disk then, nor who has waited since before */
     if (a->syncing || a->failed)
         return;
-    bool syncs = policy != AOF_FSYNC_NO && !put_off;
+    bool syncs = (policy != AOF_FSYNC_NO || received_is_unsaved(a->p->engine.control)) && !put_off;
     bool unsynced = a->tail.last > a->durable, due = now - a->synced_ns >= SYNC_NS;
     if (syncs && unsynced && (policy == AOF_FSYNC_ALWAYS ? a->flying == 0 : due))
         begin_sync(a, now);

@@ -266,6 +266,7 @@ run(struct reread *r, const struct buf *waiting)
             loading_progress(r->sh).passed_s);
         users_library_note_full_sync(&r->p->engine);
         aof_begin_anew(r->p->aof);
+        received_save_note_copy(&r->p->saves.received, r->loader.keys);
     }
     if (!wants(r, LOADING_RELOAD_COPY | LOADING_RELOAD_LOG)) /* if the file is a backup, the next start must not load it a second time */
         atomic_store(&r->p->shared->save.known.name, 0);

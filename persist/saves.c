@@ -12,12 +12,14 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "persist/last_save.h"
 #include "persist/seen.h"
+#include "replication/replica/replica.h"
 #include "runtime/server/bgsave.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
@@ -102,13 +104,19 @@ on_done(void *arg, const struct snapshot_result *r)
     }
     else if (!r->aborted && background)
         note_failure(s, r);
+    else if (!r->aborted && s->is_extra)
+        atomic_store(&s->shared->last_failed, 1);
+    if (r->ok || !r->aborted) {
+        s->made_way = false;
+        received_save_note_result(&s->received, s->received_number, r->ok, now_ms - atomic_load(&s->shared->since_ms));
+    }
     if (!r->ok && r->fingerprint == 0) /* it has not come as far as the rename */
         atomic_store(&s->engine->control->persist.seen.saving, s->was_saving);
     if (background)
         atomic_store(&s->shared->last_took_s, (now_ms - atomic_load(&s->shared->since_ms)) / 1000);
     atomic_store(&s->shared->since_ms, 0);
     order_answer(order(s, ORDER_BGSAVE), s->bgsave, 0);
-    if (!r->aborted) /* who waits gets another one */
+    if (!r->aborted && !s->is_extra) /* who waits gets another one */
         order_answer(order(s, ORDER_SAVE), s->wait, r->found_fault ? SAVE_FAULT_IN_SHARD + r->faulty_shard : !r->ok);
     wake_master(s);
     saves_look(s);
@@ -129,9 +137,12 @@ begin(struct saves *s)
 {
     struct snapshot_order o = {.purpose = SNAPSHOT_RDB, .dir = s->dir, .name = s->name, .replaces = &s->shared->file,
         .cut = on_cut, .done = on_done, .arg = s};
+    unsigned answer;
     config_read_text(s->engine, PARAM_DBFILENAME, s->name);
     s->wait = order_last(order(s, ORDER_SAVE)).number;
     s->bgsave = order_last(order(s, ORDER_BGSAVE)).number;
+    s->is_extra = order_is_done(order(s, ORDER_SAVE), s->wait, &answer) && order_is_done(order(s, ORDER_BGSAVE), s->bgsave, &answer);
+    s->received_number = atomic_load(&s->engine->control->persist.received.asked);
     s->changes = control_changes(s->engine->control);
     s->tried_s = clock_wall_ms() / 1000;
     s->was_saving = atomic_load(&s->engine->control->persist.seen.saving) != 0;
@@ -183,6 +194,9 @@ is_due(struct saves *s)
 {
     uint64_t changes = control_changes(s->engine->control) - atomic_load(&s->shared->changes);
     int64_t passed_s = clock_wall_ms() / 1000 - atomic_load(&s->shared->last_s);
+    /* A save point that fails locks clients out, so a full sync alone must not reach one. */
+    const uint64_t copied = atomic_load(&s->engine->control->persist.received.changes);
+    changes -= MIN(changes, copied);
     read_points(s);
     for (unsigned i = 0; i < s->points; i++) {
         if (changes < s->point[i].changes || passed_s <= s->point[i].seconds || !may_try(s))
@@ -232,6 +246,29 @@ first_base_runs(const struct persist_sh *p)
     return atomic_load(&p->rewrite_runs) && atomic_load(&p->aof_state) == PERSIST_AOF_STARTING;
 }
 
+static bool
+is_ordered(const struct saves *s)
+{
+    return order_is_open(order(s, ORDER_SAVE)) || order_is_open(order(s, ORDER_BGSAVE));
+}
+
+static bool
+copy_waits(const struct saves *s)
+{
+    const struct replica_sh *r = replica_shared(s->engine->control);
+    return replica_copies(r) && replica_keeps(r);
+}
+
+/* Only once for copies: many in a row would never let it end. */
+static void
+make_way(struct saves *s)
+{
+    if (!s->runs || !s->is_extra || !(is_ordered(s) || (copy_waits(s) && !s->made_way)))
+        return;
+    s->made_way = true;
+    snapshot_abort(s->snapshot);
+}
+
 void
 saves_look(struct saves *s)
 {
@@ -239,16 +276,21 @@ saves_look(struct saves *s)
     bool waits = atomic_load(&p->rewrite_runs) || order_is_open(order(s, ORDER_REWRITE)) || restoring_bars_saves(s->engine->control);
     take_end(s);
     take_cancel(s);
+    make_way(s);
+    received_save_look(&s->received);
     if (snapshot_runs(s->snapshot) || first_base_runs(p) ||
         loading_is_partial(&s->engine->control->loading))
         return;
-    if (order_is_open(order(s, ORDER_SAVE)) || order_is_open(order(s, ORDER_BGSAVE))) {
+    if (is_ordered(s)) {
         begin(s);
     } else if (!waits && atomic_load(&s->shared->scheduled) && may_try(s)) {
         atomic_store(&s->shared->scheduled, 0);
         begin_background(s);
     } else if (!waits && is_due(s)) {
         begin_background(s);
+    } else if (!waits && received_save_is_due(&s->received) && !copy_waits(s)) {
+        log_notice("saving after a full sync, a slot move or a restore");
+        begin(s);
     }
 }
 
@@ -256,6 +298,8 @@ void
 saves_abandon(struct saves *s)
 {
     unsigned answer;
+    if (s->runs && s->is_extra)
+        snapshot_abort(s->snapshot);
     if (!s->runs || order_is_done(order(s, ORDER_BGSAVE), s->bgsave, &answer))
         return; /* SAVE is to fail, and not to begin again with other data */
     atomic_store(&s->shared->last_failed, 1); /* a save that still gets its name clears it */
@@ -280,7 +324,7 @@ void
 saves_open(struct saves *s, const struct heritage *h, struct engine *e, struct snapshot *snapshot, int dir)
 {
     *s = (struct saves){.heritage = h, .engine = e, .shared = &e->control->persist.save, .snapshot = snapshot, .dir = dir,
-        .generation = UINT64_MAX, .tried_s = clock_wall_ms() / 1000};
+        .received.engine = e, .generation = UINT64_MAX, .tried_s = clock_wall_ms() / 1000};
     atomic_store(&s->shared->since_ms, 0);
     fail_interrupted_bgsave(s);
 }

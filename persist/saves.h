@@ -5,6 +5,9 @@
  * Redis, only a save that nobody waits for makes the server refuse writes when it fails; it is not tried again by save
  * points for some seconds, and none begins while an append-only file is rewritten.
  *
+ * A save of received data (received_save.h) is no order, so no client is refused or waits because of it: it gives way to SAVE and BGSAVE,
+ * and once to a full sync snapshot.
+ *
  * Process: persister, main thread. Locks: CONFIG for moments. Crash: what is asked for and not answered is seen by the
  * successor, who begins anew, except for a client's BGSAVE that had its snapshot point (server/bgsave.h).
  * Fails: a failed save is told in the words and the log.
@@ -12,6 +15,7 @@
 #ifndef KVSTASH_PERSIST_SAVES_H
 #define KVSTASH_PERSIST_SAVES_H
 
+#include "persist/received_save.h"
 #include "persist/snapshot.h"
 #include "runtime/server/heritage.h"
 
@@ -33,11 +37,14 @@ struct saves {
     int64_t tried_s;              /* wall clock of the last save's beginning, for the delay after a failure */
     bool disk_full;               /* the last save failed for lack of room */
     uint64_t former_name;         /* last_save_name of the file in LAST_SAVE_FORMER; 0: that line is free */
+    struct received_save received;
+    bool made_way;                /* a save of received data has given way to a full sync snapshot, and none has ended since */
     /* the save that runs: what it answers, and what it covers */
     bool runs;
+    bool is_extra;                /* it runs only for received data */
     bool was_saving;              /* persist_seen_sh.saving before it: a predecessor may have died in a save */
     uint64_t wait, bgsave;        /* numbers asked for when it began */
-    uint64_t changes;
+    uint64_t changes, received_number;
     char name[PARAM_TEXT_MAX];    /* of its file */
 };
 

@@ -50,6 +50,7 @@ static const struct control_last_sh lasting[] = {
     ONE(LAST_SUMS_OFF, sums_off),
     ONE(LAST_SCRIPTS_CALL_ALL, scripts_call_all),
     ONE(LAST_FORMER_EXTENTS, region_former_extents),
+    ONE(LAST_RECEIVED, persist.received),
 };
 #define LASTING (sizeof lasting / sizeof lasting[0])
 _Static_assert(LASTING <= CONTROL_LASTS_MAX, "they have room in each page");

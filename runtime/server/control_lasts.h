@@ -56,6 +56,8 @@ enum control_last {
     LAST_SYNC_IS_OPEN,
     LAST_SEEN_FILES,
     LAST_FORMER_EXTENTS,
+    LAST_RECEIVED,
+    LAST_REPLICA_HISTORY, /* a row of its part */
 };
 
 /* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */

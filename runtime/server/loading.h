@@ -72,6 +72,7 @@ enum loading_reload {
     LOADING_RELOAD_NOFLUSH = 4, /* what is there stays */
     LOADING_RELOAD_MERGE = 8,   /* and gives way to what is read */
     LOADING_RELOAD_COPY = 16,   /* read what came from a leader */
+    LOADING_RELOAD_ANYWAY = 32, /* even if the data that it replaces cannot be kept */
 };
 enum loading_reloaded { LOADING_RELOADED, LOADING_RELOAD_FAILED, LOADING_SAVE_FAILED };
 

@@ -87,6 +87,22 @@ struct persist_snapshot_sh {
     _Atomic uint64_t bytes;                   /* S: rendered */
 };
 
+/* Requests to save received data, by their numbers (received.h). The layout lasts through upgrades. */
+struct persist_received_sh {
+    _Atomic uint64_t asked;   /* C: the last request */
+    _Atomic uint64_t saved;   /* S: the last one whose data are on the disk */
+    _Atomic uint64_t tried;   /* S: the last one for which an attempt has ended */
+    _Atomic uint64_t copy;    /* S: that of the last full sync */
+    _Atomic uint64_t changes; /* S: the unsaved changes that stand for keys of full syncs */
+};
+
+/* Snapshots of data that a full sync has replaced (persist/replaced.h). */
+struct persist_replaced_sh {
+    _Atomic uint64_t files, bytes; /* S: in the data directory */
+    _Atomic uint64_t failures;     /* S: full syncs that went on without one */
+    _Atomic uint64_t wants_room;   /* C: 1: a full sync has found the disk full */
+};
+
 #define PERSIST_TROUBLE_MAX 512u
 
 struct persist_sh {
@@ -130,6 +146,8 @@ struct persist_sh {
     _Atomic uint64_t aof_kept_size;        /* S: bytes of the logs that were moved aside (persist/aof_aside.c) */
     _Atomic uint64_t filed_ticket;         /* S: the last one that the file shows; the place also counts records for replicas alone. 0: not known */
     _Atomic uint32_t sync_is_open;         /* S: 1: a sync for a rewrite, a takeover or the end has begun, and has not succeeded yet */
+    struct persist_received_sh received;
+    struct persist_replaced_sh replaced;
 };
 
 /* The place that is whole. Exact for the persister; others may read one that is being overwritten, which is good enough to show. */

@@ -9,6 +9,7 @@
 #include "replication/replica/remedy.h"
 #include "replication/replica/votes.h"
 #include "runtime/server/control.h"
+#include "runtime/server/received.h"
 #include "runtime/server/restoring.h"
 #include "search/store/search_ready.h"
 
@@ -119,6 +120,14 @@ why_group_waits(const struct engine *e)
     return NULL;
 }
 
+/* A promoted replica must get its clients, and no server saves during a restore. */
+static bool
+saves_copy(const struct control_sh *c)
+{
+    return received_saves_copy(c) && replica_role(replica_shared(c)).host[0] &&
+        !restoring_is_marked(c);
+}
+
 bool
 health_is_ready(const struct engine *e, struct buf *why)
 {
@@ -128,6 +137,8 @@ health_is_ready(const struct engine *e, struct buf *why)
     const char *waits = why_group_waits(e);
     if (!waits && waits_for_sentinel(e))
         waits = "this server's sentinel has not joined the etcd cluster yet";
+    if (!waits && saves_copy(c))
+        waits = "this replica is still saving its full sync to the disk";
     unsigned up = 0;
     for (unsigned w = 0; w < c->workers; w++)
         up += atomic_load(&e->region->slots[w].state) == SHM_PROC_UP;

@@ -18,7 +18,7 @@ void health_look(const struct engine *e);
 bool health_is_live(const struct engine *e, struct buf *why);
 /* False: clients would not be served now: data are loaded or their indexes built, the server ends,
  * no worker is up. A server of a group or a cluster must also lead with a lease, or follow with a
- * complete copy. Likewise. */
+ * complete copy. A replica must have tried to save its last full sync. Likewise. */
 bool health_is_ready(const struct engine *e, struct buf *why);
 
 #endif
