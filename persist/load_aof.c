@@ -252,6 +252,15 @@ begin_anew_alone(struct loader *l)
     return LOAD_ANEW;
 }
 
+/* It assumes that the rest of the log adds as much for each byte as its beginning has. */
+static const char *
+memory_remedy(const struct replay *r)
+{
+    const struct loader *l = r->l;
+    const double part = (double)(l->base + r->now->end) / (double)atomic_load(&l->sh->total_bytes);
+    return loader_memory_remedy(l, (double)shm_region_used(l->engine->region) / part);
+}
+
 static enum load_result
 run_now(struct replay *r, struct cmd *c)
 {
@@ -259,13 +268,13 @@ run_now(struct replay *r, struct cmd *c)
     struct shm_tx *tx = &l->engine->tx;
     replay_set_from_redis(!r->now->grouped);
     if ((c->row->flags & CMD_WRITE) && !loader_make_room(l, r->alone, r->now->end - r->now->offset))
-        return tx->want == SHM_WANT_LIMIT ? refuse_for(r, "does not fit the region", load_cold_remedy(l))
+        return tx->want == SHM_WANT_LIMIT ? refuse_for(r, "does not fit the region", memory_remedy(r))
                                           : refuse_for(r, "needs more private memory than there is", "free memory");
     enum exec_result result = exec_replay(c);
     if (tx->want == SHM_WANT_LIMIT && l->parts > 1 && l->attempt == 1)
         return begin_anew_alone(l);
     if (tx->want == SHM_WANT_LIMIT || tx->want == SHM_WANT_HEAP || buf_failed(&l->replies)) {
-        loading_fail(l->sh, "%s: byte %lu: out of memory; %s", r->f->path, (unsigned long)r->now->offset, load_cold_remedy(l));
+        loading_fail(l->sh, "%s: byte %lu: out of memory; %s", r->f->path, (unsigned long)r->now->offset, memory_remedy(r));
         return LOAD_FAILED;
     }
     if (tx->broken)

@@ -139,11 +139,3 @@ load_cold_take(struct loader *l, struct resp_arg dictionary, uint64_t offset, bo
     l->cold.is_given = true;
     return true;
 }
-
-const char *
-load_cold_remedy(const struct loader *l)
-{
-    return cold_is_asked(l->engine->control) ? LOADER_REMEDY_MEMORY
-                                             : LOADER_REMEDY_MEMORY
-        "; if the data come from a server with cold-compression, set that";
-}

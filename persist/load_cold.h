@@ -35,7 +35,5 @@ bool load_cold_tend(struct loader *l);
 /* Each loader calls this when it comes to a dictionary, at this offset of the current file. They
  * meet there, unless the first one has all shards (alone). False: the load was given up. */
 bool load_cold_take(struct loader *l, struct resp_arg dictionary, uint64_t offset, bool alone);
-/* What to do about a load that does not fit, as the end of a message. */
-const char *load_cold_remedy(const struct loader *l);
 
 #endif

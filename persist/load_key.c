@@ -61,7 +61,9 @@ load_collection(struct load_keys *k, const struct load_key *key, struct key_ref 
     xassert(type_rdb_type(key->form, key->module, &type));
     keyspace_new_value(&k->cmd, ref, type, &take.at);
     ref->expiry_ms = key->expires_ms;
-    return result_of(k, type_rdb_build(&take, &k->value, key->form, &r), &r);
+    const enum type_rdb_result built = type_rdb_build(&take, &k->value, key->form, &r);
+    k->read_bytes = r.at - key->from;
+    return result_of(k, built, &r);
 }
 
 /* Most values are strings, and need no reader of all forms. */
@@ -77,6 +79,7 @@ load_string(struct load_keys *k, const struct load_key *key, struct key_ref *ref
         k->wrong_at = r.wrong_at;
         return r.wrong == rdb_no_memory ? LOAD_KEY_MEMORY : LOAD_KEY_DAMAGED;
     }
+    k->read_bytes = r.at - key->from;
     type_string_plan_set(&plan, rdb_string_bytes(&s), s.len, type_string_key_part(ref->name_len));
     type_cold_plan(&plan, k->cmd.tx, type_string_key_part(ref->name_len));
     shm_off entry = keyspace_build(&k->cmd, ref, SHM_TYPE_STRING, plan.encoding, plan.vlen, key->expires_ms, &value);

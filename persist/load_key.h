@@ -37,6 +37,7 @@ struct load_keys {
     bool absent;             /* a check looks whether the key is there */
     const char *wrong;
     size_t wrong_at;
+    size_t read_bytes;       /* of the last value, as far as load_key came */
 };
 
 void load_keys_init(struct load_keys *k, struct engine *e, struct session *s, const void *image, size_t n);

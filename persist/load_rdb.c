@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
@@ -37,6 +38,8 @@
 #define ROOM_BYTES 16384u /* of the file between two looks at the free memory */
 #define GROUP 16u
 #define BYTES_A_KEY 16u  /* of a file, at least, where the index is made for all of them */
+#define KEY_FRAME_BYTES 2u /* of a file: the type of a key, and the length of its name */
+#define EXPIRY_BYTES 9u
 #define PRESIZE_MIN 64u  /* keys of a shard that the index is made for at once */
 #define TOLD_EVERY 1024u /* records between two looks at the others */
 #define NAMED_MAX 20u    /* of what a loader leaves out, the log names so many, and counts the rest */
@@ -54,6 +57,7 @@ struct load {
     unsigned n;
     uint16_t order[BATCH]; /* of the batch, by shard */
     uint64_t records, skipped, empty;
+    uint64_t stored; /* bytes of the file that this part has turned into keys */
     uint64_t sized; /* keys that the index was made for */
     uint8_t lineage[16]; /* as the file says */
     bool has_lineage;
@@ -61,7 +65,7 @@ struct load {
     enum load_result translated; /* what became of the last index of RediSearch */
     size_t wrong_at; /* the lowest place where something is wrong; SIZE_MAX: nothing is */
     struct buf wrong;
-    char remedy[256];
+    char remedy[LOADER_REMEDY_MAX];
 };
 
 /* ---- errors ------------------------------------------------------------------------------------------------------------------- */
@@ -140,12 +144,25 @@ take_foreign(struct load *d, const struct load_foreign *f, const struct load_key
 
 /* ---- keys --------------------------------------------------------------------------------------------------------------------- */
 
+/* A kv-stash has noted its memory in the file. Otherwise the keys so far tell how much a byte of the file takes. more: bytes of the file
+ * that this part has read for a value that it could not finish. */
+static const char *
+memory_remedy(const struct load *d, uint64_t more)
+{
+    const struct loader *l = d->l;
+    const uint64_t noted = atomic_load(&l->sh->used_memory), used = loader_used_bytes(l), stored = d->stored + MIN(more, used);
+    if (d->has_lineage && noted > shm_region_used(l->engine->region))
+        return loader_memory_remedy(l, (double)noted);
+    return loader_memory_remedy(l, (double)d->f->n * (stored > 0 ? (double)used / (double)stored : 1));
+}
+
 static enum load_result
 took(struct load *d, const struct load_key *key, enum load_key_result got)
 {
     switch (got) {
     case LOAD_KEY_DONE:
         d->l->keys++;
+        d->stored += KEY_FRAME_BYTES + (key->expires_ms != -1 ? EXPIRY_BYTES : 0) + key->name.len + (key->to - key->from);
         return LOAD_DONE;
     case LOAD_KEY_EMPTY:
         d->empty++;
@@ -157,7 +174,7 @@ took(struct load *d, const struct load_key *key, enum load_key_result got)
     case LOAD_KEY_MEMORY:
         break;
     }
-    return fail_key(d, key, key->from, "out of memory", load_cold_remedy(d->l));
+    return fail_key(d, key, key->from, "out of memory", memory_remedy(d, d->keys.read_bytes));
 }
 
 /* Lists the batch by shard; keys of one shard stay in the order of the file. */
@@ -365,7 +382,7 @@ fail_memory(struct load *d)
     struct buf text;
     buf_init(&text);
     buf_printf(&text, "byte %lu: out of memory", (unsigned long)d->in.r.at);
-    return fail(d, d->in.r.at, &text, LOADER_REMEDY_MEMORY);
+    return fail(d, d->in.r.at, &text, memory_remedy(d, 0));
 }
 
 /* How many keys a database has stands in front of them: the index is made for so many at once. The numbers are believed only as far as the

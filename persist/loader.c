@@ -9,23 +9,30 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/base/pause.h"
+#include "runtime/memory/borrow.h"
+#include "runtime/memory/cold.h"
 #include "runtime/memory/evict.h"
 #include "lib/format/aof_manifest.h"
 #include "lib/format/aof_group.h"
 #include "persist/load_aof.h"
 #include "persist/load_file.h"
 #include "persist/load_rdb.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/alloc/shm_supply.h"
 #include "shm/alloc/shm_waste.h"
 #include "shm/tx/shm_bare.h"
 
 #define SPINS 2000u
 #define STEP_NS 20000
+#define MEGA 1048576.0
+#define WITH_HEADROOM 1.2 /* times the data: with the headroom, and the unused ends of spans */
 
 void
 loader_init(struct loader *l, struct engine *e, unsigned own, unsigned parts)
@@ -107,6 +114,41 @@ loader_make_room(struct loader *l, bool alone, uint64_t bytes)
     if (l->room.step != step)
         l->room = (struct room_loader){.first = l->own, .step = step};
     return (alone && l->own != 0) || (load_cold_tend(l) && room_make_for_loader(&l->room, l->engine, bytes));
+}
+
+static bool
+loader_borrow(void *arg)
+{
+    struct loader *l = arg;
+    l->is_full = !borrow_for_data(l->engine);
+    return !l->is_full;
+}
+
+uint64_t
+loader_used_bytes(const struct loader *l)
+{
+    const struct shm_region *r = l->engine->region;
+    uint64_t used = 0;
+    for (unsigned shard = l->own; shard < r->nshards; shard += l->parts)
+        used += r->shards[shard].used_bytes + (l->engine->tx.active ? (uint64_t)l->engine->tx.used_delta[shard] : 0);
+    return used;
+}
+
+const char *
+loader_memory_remedy(const struct loader *l, double data_bytes)
+{
+    static char text[LOADER_REMEDY_MAX];
+    const struct shm_region *r = l->engine->region;
+    const uint64_t filled = atomic_load(&r->header->committed_limit);
+    const uint64_t has = shm_region_bytes(r, MIN(filled, atomic_load(&l->engine->control->region_extents)));
+    const double needs = MAX(data_bytes, (double)(filled * SHM_EXTENT_BYTES)) * WITH_HEADROOM +
+        (double)(shm_region_bytes(r, 0) + shm_span_reserve(r) * SHM_SPAN_BYTES);
+    const int n = !l->is_full ? 0 : snprintf(text, sizeof text, "the region has %.0f MB, and about %.0f MB are missing: ", (double)has / MEGA,
+        (needs - (double)has) / MEGA);
+    snprintf(text + n, sizeof text - (size_t)n, "raise region-size, enlarge /dev/shm, raise the cgroup limit, %sor add memory%s",
+        config_number(l->engine, PARAM_WORKERS) > 2 ? "lower workers, " : "",
+        cold_is_asked(l->engine->control) ? "" : "; if the data come from a server with cold-compression, set that");
+    return text;
 }
 
 bool
@@ -291,13 +333,14 @@ loader_run(struct loader *l)
 {
     enum load_result result = LOAD_DONE;
     l->base = l->met = 0;
-    l->torn = l->served = false;
+    l->torn = l->served = l->is_full = false;
     l->keys = l->expired = l->commands = l->errors = 0;
     l->session.db = 0;
     l->room = (struct room_loader){0};
     l->cold = (struct load_cold){.sampled_bytes = l->engine->tx.grown};
     l->engine->tx.broken = false;
     shm_waste_reset();
+    shm_supply_on_full(l->checks ? NULL : loader_borrow, l);
     shm_bare_own(1u << l->own, l->parts);
     switch (atomic_load(&l->sh->source)) {
     case LOADING_RDB:
@@ -313,6 +356,7 @@ loader_run(struct loader *l)
         break;
     }
     xassert_debug(result != LOAD_DONE || !l->engine->tx.active);
+    shm_supply_on_full(NULL, NULL);
     shm_bare_own(1, 1);
     atomic_store(&l->sh->part[l->own].keys, l->keys);
     atomic_store(&l->sh->part[l->own].expired, l->expired);

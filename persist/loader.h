@@ -17,7 +17,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 
-#define LOADER_REMEDY_MEMORY "raise region-size, enlarge /dev/shm, raise the cgroup limit, or add memory"
+#define LOADER_REMEDY_MAX 256u
 #define LOADER_REMEDY_CHECK "inspect it with kvstash-cli check, move it away, or load another file with --restore-from"
 
 struct loader {
@@ -40,6 +40,7 @@ struct loader {
     uint64_t base;          /* bytes of the files before the current one */
     uint64_t met;           /* just past the place of this part's last meeting, of all files together */
     uint64_t keys, expired, commands, errors; /* done by this part */
+    bool is_full;           /* the region could borrow no more when this part last asked */
     bool torn;              /* the last file's tail is not whole, and was left out from torn_at on */
     uint64_t torn_at;
     char torn_path[LOADING_PATH_MAX];
@@ -101,6 +102,10 @@ void loader_met(struct loader *l, uint64_t offset);
 /* Between transactions, while no other part can enter this one's shards: makes room for about `bytes`. alone: the first part has all
  * shards now, the others none. False: no private memory. */
 bool loader_make_room(struct loader *l, bool alone, uint64_t bytes);
+/* Bytes that the shards which this part fills hold now. */
+uint64_t loader_used_bytes(const struct loader *l);
+/* What to do after a failure for want of memory; good until the next call. data_bytes: an estimate of all the data in memory. */
+const char *loader_memory_remedy(const struct loader *l, double data_bytes);
 /* 32 hexadecimal digits. */
 bool loader_read_lineage(const char text[32], uint8_t lineage[16]);
 /* The decimal number at the front of n bytes; 0: there is none. */

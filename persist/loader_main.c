@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "runtime/memory/borrow.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "persist/load_cluster.h"
@@ -104,6 +105,8 @@ finish(struct load *p)
                 return false;
     if (l->own == 0 && !(load_cluster_check(l) && loader_cut_torn(l)))
         return false;
+    if (l->own == 0)
+        borrow_for_headroom(l->engine);
     atomic_store(&own_words(p)->finished, l->attempt);
     return true;
 }

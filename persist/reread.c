@@ -19,6 +19,7 @@
 #include "lib/base/log/log.h"
 #include "runtime/lua/users_library.h"
 #include "runtime/clients/waiting_kept.h"
+#include "runtime/memory/borrow.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/watch/interest.h"
 #include "runtime/long/long_read.h"
@@ -239,6 +240,8 @@ replace_keys(struct reread *r)
     shm_epoch_leave(region, r->p->engine.slot); /* what was wiped is free when nobody is inside */
     db_usage_count(&r->p->engine, INT64_MAX); /* while there is nothing to count */
     enum load_result result = go_through(r, false);
+    if (result == LOAD_DONE)
+        borrow_for_headroom(&r->p->engine);
     shm_epoch_enter(region, r->p->engine.slot);
     tx->bare = false;
     if (result != LOAD_DONE)

@@ -30,9 +30,21 @@ budget_page_tables(const struct budget *b, uint64_t region)
 }
 
 /* Page tables may fill half of the reserve, so they cost a server with few workers no data. */
+static uint64_t
+region_beside(const struct budget *b, uint64_t reserve)
+{
+    const uint64_t with_tables = b->memory - reserve / 2;
+    return MIN(b->memory - reserve, with_tables / (TABLE_PART + table_owners(b)) * TABLE_PART);
+}
+
 uint64_t
 budget_region(const struct budget *b)
 {
-    const uint64_t reserve = budget_reserve(b), with_tables = b->memory - reserve / 2;
-    return MIN(b->memory - reserve, with_tables / (TABLE_PART + table_owners(b)) * TABLE_PART);
+    return region_beside(b, budget_reserve(b));
+}
+
+uint64_t
+budget_load(const struct budget *b)
+{
+    return region_beside(b, budget_reserve(b) / 2);
 }

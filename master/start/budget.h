@@ -1,6 +1,6 @@
 /* budget.h - divides the memory of a machine or container between the region and the processes.
  *
- * The reserve is the part that the region never takes, for heaps, log rings and clients' buffers.
+ * The reserve is the part that the region leaves, for heaps, log rings and clients' buffers.
  * Without huge pages each process also has page tables for all the data.
  *
  * Process: master. These functions are pure, and all sizes are bytes.
@@ -21,6 +21,8 @@ struct budget {
 uint64_t budget_reserve(const struct budget *b);
 /* The most that the region may take. */
 uint64_t budget_region(const struct budget *b);
+/* The most that loaded data may take: they borrow half of the reserve (runtime/memory/borrow.h). */
+uint64_t budget_load(const struct budget *b);
 /* The page tables of all processes for a full region of this size; 0 with huge pages. */
 uint64_t budget_page_tables(const struct budget *b, uint64_t region);
 

@@ -24,6 +24,7 @@
 #include "master/start/hugetlb.h"
 #include "runtime/server/control.h"
 #include "runtime/config/param_doubt.h"
+#include "shm/alloc/shm_hollow.h"
 
 #define FOLLOW_NS 1000000000
 #define DESCRIPTORS_FEW 48
@@ -313,6 +314,15 @@ limits_memory_room(const struct shm_region *r)
 {
     budget.memory = machine_limit();
     return counts_region(r) ? budget_region(&budget) : UINT64_MAX;
+}
+
+/* The region's front does not count: most of it has no memory, and the housekeeper measures the rest. */
+uint64_t
+limits_load_extents(const struct shm_region *r)
+{
+    const uint64_t pool = r->header->page_kind == SHM_PAGES_HUGETLB
+        ? shm_region_extents(r, limits_hugetlb_bytes(shm_region_fixed(r) + shm_hollow_backed_bytes(r->header))) : r->header->extents;
+    return counts_region(r) ? least(pool, budget_load(&budget) / SHM_EXTENT_BYTES) : pool;
 }
 
 /* ---- descriptors --------------------------------------------------------------------------------------------------------- */

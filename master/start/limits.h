@@ -26,6 +26,8 @@ struct limits_room {
 struct limits_room limits_room(const struct shm_region *r);
 /* What the memory limit alone leaves it; UINT64_MAX if that limit does not count its pages. */
 uint64_t limits_memory_room(const struct shm_region *r);
+/* The extents that the memory limit and the pool of huge pages allow a load, which may borrow from the reserve. */
+uint64_t limits_load_extents(const struct shm_region *r);
 /* All memory that this machine has: a limit of today may be raised up to there. */
 uint64_t limits_machine_bytes(void);
 /* Reads the memory limit again, and gives it to the processes (runtime/memory/reserve.h). */

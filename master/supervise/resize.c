@@ -10,6 +10,7 @@
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
 #include "runtime/connections/descriptors.h"
+#include "runtime/memory/borrow.h"
 #include "runtime/memory/evict_rule.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
@@ -19,6 +20,7 @@
 #define SPARE_PART 8u
 #define SPARE_EXTENTS 4u
 #define FRAGMENTED_PART 2u
+#define LOAD_PART 8u         /* of region-size: a load may take that much more */
 #define REHEARSAL_LOOKS 100u /* 4 of the 10 seconds that a rehearsal has */
 #define REHEARSAL_PAUSE_US 40000
 
@@ -38,13 +40,23 @@ extents_for(const struct shm_region *r, uint64_t wanted)
     return shm_region_extents(r, wanted && wanted < most ? wanted : most);
 }
 
+static void
+set_load_ceiling(const struct shm_region *r, struct control_sh *control)
+{
+    const uint64_t most = limits_load_extents(r);
+    const uint64_t by_size = ((uint64_t)size + (uint64_t)size / LOAD_PART) / SHM_EXTENT_BYTES;
+    borrow_set_ceiling(control, size ? MIN(by_size, most) : most);
+}
+
 /* Writers who wait for a larger one need not wait for the housekeeper. */
 static void
 set_limit(struct shm_region *r, struct control_sh *control, uint64_t extents)
 {
     atomic_store(&control->region_extents, extents > 0 ? extents : 1);
+    shm_headroom_limit_clients(r, extents > 0 ? extents : 1);
     if (extents > atomic_load(&r->header->allowed_extents))
         shm_region_limit(r, extents);
+    set_load_ceiling(r, control);
 }
 
 /* What the memory limit leaves of the region's former size. Others may fill its file system for a
@@ -70,11 +82,12 @@ resize_begin(
     const struct heritage *h, struct control_sh *control, const struct config_sh *c, bool found)
 {
     size = config_value(c, PARAM_REGION_SIZE);
-    atomic_store(&control->region_extents, 0);
     if (found && size)
         set_limit_until_former(h->region, control, extents_for(h->region, (uint64_t)size));
     else if (found && control->region_former_extents != 0)
         set_limit_until_former(h->region, control, extents_within_limit(h->region, control));
+    else
+        set_limit(h->region, control, atomic_load(&h->region->header->allowed_extents));
 }
 
 /* ---- what cannot be -------------------------------------------------------------------------- */
@@ -234,12 +247,13 @@ void
 resize_follow_limit(struct shm_region *r, struct control_sh *control)
 {
     const enum limits_change change = limits_follow(r, control);
-    if (change == LIMITS_SAME || (change == LIMITS_RAISED && control->region_former_extents == 0))
-        return;
-    const uint64_t wanted = atomic_load(&control->region_extents);
-    const uint64_t before = wanted ? wanted : atomic_load(&r->header->allowed_extents);
-    if (control->region_former_extents == 0)
+    const uint64_t before = atomic_load(&control->region_extents);
+    /* A start that finds this region must know its size without what a load has borrowed. */
+    const bool has_borrowed = atomic_load(&r->header->allowed_extents) > before;
+    if (control->region_former_extents == 0 && (has_borrowed || change != LIMITS_SAME))
         control->region_former_extents = before;
+    if (change == LIMITS_SAME)
+        return;
     const uint64_t fits = extents_within_limit(r, control);
     const uint64_t extents = change == LIMITS_RAISED ? MAX(before, fits) : MIN(before, fits);
     if (change == LIMITS_LOWERED)

@@ -1,7 +1,8 @@
 /* resize.h - region-size and workers change while the server runs.
  *
  * The region has addresses for all memory of the machine, so its size is only a limit, which the
- * housekeeper keeps (housekeeper/region_size.h).
+ * housekeeper keeps (housekeeper/region_size.h). A load may exceed it (runtime/memory/borrow.h), by
+ * half of the reserve and an eighth of region-size at most.
  *
  * Each worker has a place, with sockets that all processes inherit. If there are enough, a change
  * needs nothing of the master: workers beyond the number give their clients to the others

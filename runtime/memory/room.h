@@ -18,6 +18,14 @@
 /* A write waits this long for a slow replica, which then loses its memory. */
 #define ROOM_PATIENCE_NS 5000000000LL
 
+/* The words of borrow.h. */
+struct room_borrow_sh {
+    _Atomic uint64_t ceiling_extents; /* the master writes it */
+    _Atomic uint64_t asked, answered; /* numbers of loaders' requests; the housekeeper answers */
+    _Atomic bool for_headroom;        /* a loader stores it before `asked` */
+    _Atomic bool has_room;            /* the housekeeper stores it before `answered` */
+};
+
 /* In the control page, as the piece of part_evict. C; times are monotonic. */
 struct room_sh {
     _Atomic uint64_t wanted_spans; /* that should be free; the largest request */
@@ -37,6 +45,7 @@ struct room_sh {
     /* room_note_snapshot_progress writes it often, and every write reads the words above. */
     _Alignas(64) _Atomic int64_t snapshot_hangs_ns;
     _Atomic int64_t full_sync_hangs_ns; /* the same of the last snapshot for a replica */
+    struct room_borrow_sh borrow;
 };
 
 /* Asks for room for `bytes` besides the headroom. False: the housekeeper can free nothing. */

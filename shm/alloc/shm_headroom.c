@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "shm/alloc/shm_class.h"
+#include "shm/alloc/shm_hollow.h"
 #include "shm/tx/shm_mode.h"
 #include "shm/alloc/shm_span.h"
 
@@ -31,12 +32,27 @@ shm_headroom_spans(const struct shm_region *r)
     return shm_headroom_region_spans(r) / HEADROOM_PART;
 }
 
+void
+shm_headroom_limit_clients(struct shm_region *r, uint64_t extents)
+{
+    atomic_store(&shm_hollow_of(r->header)->client_extents, extents);
+}
+
+static uint64_t
+client_floor(const struct shm_region *r)
+{
+    const uint64_t all = shm_headroom_region_spans(r);
+    const uint64_t extents = atomic_load(&shm_hollow_of(r->header)->client_extents);
+    const uint64_t usable = extents ? MIN(extents * SHM_SPANS_PER_EXTENT, all) : all;
+    return all - usable + shm_span_reserve(r) + usable / HEADROOM_PART;
+}
+
 uint64_t
 shm_headroom_floor(const struct shm_region *r, enum shm_rank rank)
 {
-    const uint64_t reserve = shm_span_reserve(r), headroom = shm_headroom_spans(r);
     if (rank == SHM_RANK_CLIENT)
-        return reserve + headroom;
+        return client_floor(r);
+    const uint64_t reserve = shm_span_reserve(r), headroom = shm_headroom_spans(r);
     if (rank == SHM_RANK_BORROWER)
         return reserve + headroom / 2;
     if (rank == SHM_RANK_INDEX && shm_mode_role(r) != SHM_FOLLOWS)

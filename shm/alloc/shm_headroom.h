@@ -32,6 +32,9 @@ enum shm_rank shm_headroom_set_rank(enum shm_rank rank);
 /* The spans that the region may have, and the headroom among them. */
 uint64_t shm_headroom_region_spans(const struct shm_region *r);
 uint64_t shm_headroom_spans(const struct shm_region *r);
+/* The master: the region should have so many extents. While it has more, clients leave these free
+ * too. Otherwise they would refill a region that cannot return its last extent. */
+void shm_headroom_limit_clients(struct shm_region *r, uint64_t extents);
 /* The spans that a rank leaves free. */
 uint64_t shm_headroom_floor(const struct shm_region *r, enum shm_rank rank);
 /* Are more spans free than that? */

@@ -31,6 +31,7 @@ struct shm_hollow_sh {
     _Atomic uint64_t tail_bytes; /* S: what trimmed spans lack (shm_trim.h), as of a second ago */
     _Atomic uint32_t crowded;    /* S: the file system has little room left (shm_ring_back.h) */
     _Atomic uint64_t ring_limit; /* S: bytes that the memory limit leaves log rings; 0: unknown */
+    _Atomic uint64_t client_extents; /* S of the master: shm_headroom_limit_clients; 0: all */
 };
 #define SHM_HOLLOW_OFF (4096u - 64u)
 _Static_assert(sizeof(struct shm_header_sh) <= SHM_HOLLOW_OFF, "it lies behind the header");

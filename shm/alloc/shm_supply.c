@@ -19,6 +19,18 @@
 #define STALLED_NS 1000000000
 #define MUCH 2048u /* ticks: less than a millisecond of work */
 
+static struct {
+    bool (*enlarge)(void *arg);
+    void *arg;
+} on_full;
+
+void
+shm_supply_on_full(bool (*enlarge)(void *arg), void *arg)
+{
+    on_full.enlarge = enlarge;
+    on_full.arg = arg;
+}
+
 /* UINT64_MAX: *want says why. The housekeeper may commit the last extent just after the claim has
  * failed, so the region counts as full only if it was so before too. */
 static uint64_t
@@ -31,6 +43,9 @@ claim(struct shm_tx *tx, unsigned class, uint64_t *word, enum shm_want *want)
     const uint64_t span = shm_span_claim(tx->region, tx->slot, class, &tx->rover, word);
     if (span == UINT64_MAX && *want == SHM_WANT_LIMIT)
         *want = shm_alloc_want(tx->region);
+    if (span == UINT64_MAX && *want == SHM_WANT_LIMIT && on_full.enlarge &&
+        on_full.enlarge(on_full.arg))
+        *want = SHM_WANT_POOL;
     return span;
 }
 

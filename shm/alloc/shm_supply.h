@@ -17,4 +17,7 @@
  * says why. */
 uint64_t shm_supply_span(struct shm_tx *tx, unsigned class, uint64_t *word);
 
+/* While this process loads, it calls `enlarge` before it takes the region for full. True from that: there is room again. NULL ends it. */
+void shm_supply_on_full(bool (*enlarge)(void *arg), void *arg);
+
 #endif

@@ -9,6 +9,7 @@
 #include "runtime/server/data_loss.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
+#include "shm/alloc/shm_hollow.h"
 
 #define NEARLY 0.9 /* of a limit */
 #define LATE_S 5
@@ -85,7 +86,7 @@ static void
 tell_oversize(json_t *all, const struct engine *e)
 {
     const uint64_t wanted = atomic_load(&e->control->region_extents);
-    const uint64_t has = atomic_load(&e->region->header->committed_extents);
+    const uint64_t has = shm_hollow_backed_bytes(e->region->header) / SHM_EXTENT_BYTES;
     if (wanted != 0 && has > wanted)
         json_array_append_new(all,
             json_sprintf("the region takes %lu MB more than region-size or the memory limit now "

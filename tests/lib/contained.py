@@ -38,6 +38,9 @@ class Contained(harness.Kvstash):
         super().__init__(*options, region_size=None, **more)
         self.group = os.path.join(parent, os.path.basename(self.dir))
         os.mkdir(self.group)
+        self.set_limit(limit_bytes)
+
+    def set_limit(self, limit_bytes):
         limits = {"memory.limit_in_bytes": limit_bytes, "memory.swappiness": 0,
                   "memory.max": limit_bytes, "memory.swap.max": 0}
         for name, value in limits.items():

@@ -15,6 +15,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/slice.h"
+#include "runtime/memory/borrow.h"
 #include "runtime/memory/cold.h"
 #include "runtime/memory/cold_share.h"
 #include "runtime/memory/evict.h"
@@ -78,6 +79,7 @@ struct housekeeper {
     struct refusal_log refusals;
     struct suspects suspects;
     struct users_file users_file;
+    int copy_fd;               /* heritage.copy_memory */
     uint64_t audit;            /* next span to audit */
     unsigned reclaim_shard;
     long batched;              /* turns since the last idle sleep */
@@ -310,6 +312,7 @@ turn(struct housekeeper *k)
     k->engine.tx.patience_sum_us = LOCKS_US;
     k->pool.maxmemory = (uint64_t)config_number(&k->engine, PARAM_MAXMEMORY);
     shm_mixed_set_limit(r, k->pool.maxmemory);
+    borrow_turn(&k->engine, k->copy_fd);
     reserve_turn(k);
     bool checks = shm_gate_is_open(r) && suspects_turn(&k->suspects, &k->engine.tx); /* first: all that follows may crash on the damage */
     bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
@@ -364,6 +367,7 @@ housekeeper_main(const struct heritage *h, unsigned slot)
         never_reached("out of memory for the command context of a new process");
     k.engine.tx.gate = SHM_TX_TURNS_BACK; /* who closed the gate may wait for memory */
     shm_headroom_set_rank(SHM_RANK_SERVER);
+    k.copy_fd = h->copy_memory;
     k.sweep.is_housekeeper = true;
     k.engine.tx.urgent = true; /* what it does makes room */
     config_settle(&k.engine);

@@ -2,7 +2,7 @@
  *
  * A larger size counts at once. For a smaller one, data move out of the last extents (compact.h),
  * and these go back to the system (pool.h); until then the limit is what the region has, and a
- * part of its headroom.
+ * part of its headroom. A load keeps what it has borrowed (runtime/memory/borrow.h) until its end.
  *
  * Process: housekeeper. Locks: none. Crash: its successor goes on.
  */

@@ -1,0 +1,207 @@
+#!/usr/bin/python3
+"""A full server loads its data with less room than it had, and then gives the difference back."""
+import os
+import random
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import replica_pair as pair  # noqa: E402
+from contained import Contained  # noqa: E402
+from harness import wait_for  # noqa: E402
+
+MB = 1 << 20
+NOISE = random.Random(0).randbytes(30000)
+PLAIN = "--rdbcompression", "no"
+CACHE = "--maxmemory-policy", "allkeys-lru"
+LOG = "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0"
+
+
+def write(c, first, count=50):
+    keys = range(first, first + count)
+    return c.pipeline([("SET", i, NOISE[:2000 + i * 7919 % 28000]) for i in keys])
+
+
+def fill(server):
+    """Until it refuses or evicts. Returns the number of keys."""
+    with server.connect() as c:
+        first = 0
+        while set(write(c, first)) == {"OK"} and server.info("stats")["evicted_keys"] == "0":
+            first += 50
+        return c.command("DBSIZE")
+
+
+def region_mb(server):
+    return int(server.info("memory")["region_bytes"]) // MB
+
+
+def usual_mb(server):
+    """The size that the last start has given its region."""
+    return int(re.findall(r"made, takes \d+ MB now and up to (\d+) MB", server.read_log())[-1])
+
+
+def gives_back(server):
+    """A client's record or the backlog may keep the last extent, so this counts real memory."""
+    def has_usual_size():
+        return int(server.info("memory")["region_committed_bytes"]) // MB <= usual_mb(server)
+
+    wait_for("the usual size", has_usual_size)
+
+
+def save_and_stop(server):
+    assert server.command("SAVE") == "OK"
+    server.stop()
+
+
+def drains(server, keys):
+    """It has all keys, takes no more, saves and deletes. Nobody refills the borrowed room."""
+    assert server.command("DBSIZE") == keys and region_mb(server) > usual_mb(server)
+    with server.connect() as c:
+        assert c.command("SET", "more", NOISE * 30).text.startswith("OOM")
+        assert c.command("SAVE") == "OK"
+        assert c.command("DEL", *range(0, keys, 2)) > keys * 0.45
+        wait_for("room for writes", lambda: set(write(c, 0)) == {"OK"})
+    assert fill(server) < keys * 0.95
+    gives_back(server)
+
+
+def cache_evicts(limit_mb, workers):
+    with Contained(160 * MB, *PLAIN, *CACHE) as server:
+        keys = fill(server)
+        save_and_stop(server)
+        server.set_limit(limit_mb * MB)
+        server.workers = workers
+        server.start()
+
+        def keeps_writing(c, turn):
+            assert set(write(c, 100000 + turn, 1)) == {"OK"}
+
+        with harness.Beside(server, keeps_writing):
+            assert server.command("SAVE") == "OK"
+            wait_for("evictions", lambda: server.command("DBSIZE") < keys * 0.95)
+        gives_back(server)
+        assert server.command("DBSIZE") > keys * 0.6
+
+
+def store_keeps_all(options):
+    """A kill does not make the borrowed room its own."""
+    with Contained(160 * MB, *PLAIN, *options) as server:
+        keys = fill(server)
+        save_and_stop(server)
+        server.set_limit(144 * MB)
+        server.start()
+        for _ in range(2):
+            server.kill_everything()
+            server.start()
+        drains(server, keys)
+
+
+def region_size_with_more_workers():
+    with harness.Kvstash(*PLAIN, region_size=64 * MB) as server:
+        keys = fill(server)
+        save_and_stop(server)
+        server.workers = 12
+        server.start()
+        drains(server, keys)
+
+
+class InSmallFileSystem(harness.Kvstash):
+    size_mb = 96
+
+    def __init__(self, *options):
+        super().__init__(*options, region_size=None)
+        os.mkdir(self.dir + "/shm")
+        self.region = self.dir + "/shm/region"
+
+    def arguments(self):
+        mount = 'mount -t tmpfs -o size=%dm none "$0"; exec "$@"' % self.size_mb
+        return ["unshare", "-m", "sh", "-ec", mount, os.path.dirname(self.region),
+                *super().arguments()]
+
+
+def small_file_system():
+    """It lends only what it has."""
+    if subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode:
+        raise harness.Skip("it needs a mount namespace")
+    with InSmallFileSystem(*PLAIN) as server:
+        keys = fill(server)
+        save_and_stop(server)
+        server.workers = 8
+        server.start()
+        assert server.command("DBSIZE") == keys
+        save_and_stop(server)
+        server.size_mb = 64
+        server.size_mb += missing_mb(server)
+        server.start()
+        assert server.command("DBSIZE") == keys
+
+
+def smaller_replica_follows():
+    with Contained(160 * MB, *PLAIN) as primary, Contained(144 * MB) as replica:
+        keys = fill(primary)
+        pair.follow(replica, primary)
+        assert region_mb(replica) > usual_mb(replica)
+        with primary.connect() as c:
+            for first in range(0, 500, 10):
+                c.command("DEL", *range(first, first + 10))
+                write(c, first, 9)
+            pair.wait_for_all(replica, primary)
+            assert replica.command("DBSIZE") == c.command("DBSIZE")
+            c.command("DEL", *range(0, keys, 2))
+        gives_back(replica)
+        assert pair.full_copies(primary) == 1
+
+
+def restarts_add_no_room():
+    with harness.Kvstash(*PLAIN, region_size=48 * MB) as server:
+        for _ in range(3):
+            fill(server)
+            save_and_stop(server)
+            server.start()
+            assert region_mb(server) == usual_mb(server)
+
+
+def missing_mb(server):
+    """Of a start that must fail."""
+    done = subprocess.run(server.arguments() + server.options, capture_output=True, text=True,
+                          timeout=harness.START_S, check=False)
+    found = re.search(r"about (\d+) MB are missing", done.stdout + done.stderr)
+    assert done.returncode == 1 and found, done
+    return int(found[1])
+
+
+def advice_suffices(options):
+    with harness.Kvstash(*PLAIN, *options, region_size=80 * MB) as server:
+        keys = fill(server)
+        save_and_stop(server)
+        server.region_size = 32 * MB
+        server.region_size += missing_mb(server) * MB
+        assert server.region_size < 100 * MB
+        server.start()
+        assert server.command("DBSIZE") == keys and server.command("SET", "more", NOISE) == "OK"
+
+
+def kernel_kills_no_load():
+    with Contained(160 * MB, *PLAIN) as server:
+        fill(server)
+        save_and_stop(server)
+        for limit_mb, server.workers in (112, 2), (128, 16):
+            server.set_limit(limit_mb * MB)
+            assert missing_mb(server) > 0
+        server.set_limit(160 * MB)
+        server.start()
+
+
+def main():
+    for case, *arguments in (
+            (region_size_with_more_workers,), (restarts_add_no_room,), (advice_suffices, ()),
+            (advice_suffices, LOG), (small_file_system,), (cache_evicts, 144, 2),
+            (cache_evicts, 160, 12), (store_keeps_all, ()), (store_keeps_all, LOG),
+            (smaller_replica_follows,), (kernel_kills_no_load,)):
+        if case.__name__ in (sys.argv[1:] or [case.__name__]):
+            harness.case(case, *arguments)
+
+
+harness.run(main)
