@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,7 @@
 #include <sys/epoll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -434,13 +436,26 @@ patience(const struct load *l, uint64_t now)
     return time_of(left < PROGRESS_NS ? left : PROGRESS_NS);
 }
 
+/* Only Linux 5.11 has epoll_pwait2, and only glibc 2.35 has a function for it. */
+static int
+wait_for_events(int epoll, struct epoll_event events[EVENTS], const struct timespec *timeout)
+{
+#ifdef SYS_epoll_pwait2
+    int n = (int)syscall(SYS_epoll_pwait2, epoll, events, EVENTS, timeout, NULL, (size_t)0);
+    if (n >= 0 || errno == EINTR)
+        return n;
+#endif
+    int ready = ppoll(&(struct pollfd){.fd = epoll, .events = POLLIN}, 1, timeout, NULL);
+    return ready > 0 ? epoll_wait(epoll, events, EVENTS, 0) : ready;
+}
+
 static bool
 turn(struct load *l)
 {
     struct epoll_event events[EVENTS];
     uint64_t now = (uint64_t)clock_ns();
     struct timespec timeout = patience(l, now);
-    int n = epoll_pwait2(l->epoll, events, EVENTS, &timeout, NULL);
+    int n = wait_for_events(l->epoll, events, &timeout);
     if (!on_events(l, events, n))
         return false;
     now = (uint64_t)clock_ns();

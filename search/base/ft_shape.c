@@ -87,12 +87,19 @@ snap_to_grid(double degrees)
     return rint(degrees / GRID) * GRID;
 }
 
+/* Degrees are too small to overflow, and hypot would make the program need glibc 2.35. */
+static double
+distance_in_degrees(struct ft_point a, struct ft_point b)
+{
+    return sqrt((b.x - a.x) * (b.x - a.x) + (b.y - a.y) * (b.y - a.y));
+}
+
 /* Both directions give the same points, so neighbours with a common edge neither overlap nor leave
  * a gap. */
 static bool
 draw_arc(struct shape_reader *r, struct ft_point a, struct ft_point b, double error, unsigned depth)
 {
-    const double width = fabs(b.x - a.x), length = hypot(width, b.y - a.y);
+    const double width = fabs(b.x - a.x), length = distance_in_degrees(a, b);
     if (width <= ARC_ERROR_MIN || depth == ARC_HALVINGS_MAX)
         return draw_line(r, b);
     const struct ft_point middle = {snap_to_grid((a.x + b.x) / 2),
@@ -129,7 +136,7 @@ draw_edge(struct shape_reader *r, struct ft_point b)
         return ft_fail(r->work,
             "Invalid shape: the edge before offset %zu spans 180 degrees; add a point to it",
             r->at);
-    return draw_arc(r, a, b, fmax(ARC_ERROR_MIN, ARC_ERROR_SHARE * hypot(b.x - a.x, b.y - a.y)), 0);
+    return draw_arc(r, a, b, fmax(ARC_ERROR_MIN, ARC_ERROR_SHARE * distance_in_degrees(a, b)), 0);
 }
 
 /* Sets the shape's box from the outer ring. On a sphere, that ring is moved to begin between -180
