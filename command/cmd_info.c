@@ -18,6 +18,7 @@
 #include "lib/base/build_id.h"
 #include "lib/base/built.h"
 #include "lib/base/clock.h"
+#include "lib/base/tls/tls_expiry.h"
 #include "lib/base/transfer.h"
 #include "lib/base/version.h"
 #include "runtime/memory/db_usage.h"
@@ -543,6 +544,18 @@ info_databases(struct info *i)
     }
 }
 
+/* The fields of Valkey 9.1. */
+static void
+info_tls(struct info *i)
+{
+    const struct tls_expiry expiry = metrics_tls_expiry(i->engine);
+    for (enum tls_role role = 0; role < TLS_ROLES; role++) {
+        const long left_s = expiry.at[role] - clock_wall_ms() / 1000;
+        FIELD(i, "tls_%s_cert_serial:%s", tls_role_name(role), expiry.at[role] ? expiry.serial[role] : "none");
+        FIELD(i, "tls_%s_cert_expires_in_seconds:%ld", tls_role_name(role), left_s > 0 ? left_s : 0);
+    }
+}
+
 static void
 info_processes(struct info *i)
 {
@@ -584,6 +597,7 @@ static const struct section {
     {"errorstats", "Errorstats", info_errorstats, true},
     {"latencystats", "Latencystats", info_latencystats, false},
     {"waits", "Waits", info_waits, false},
+    {"tls", "TLS", info_tls, false},
     {"cluster", "Cluster", info_cluster, true},
     {"keyspace", "Keyspace", info_keyspace, true},
     {"databases", "Databases", info_databases, true},

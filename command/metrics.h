@@ -36,6 +36,7 @@ struct metric_sample {
 };
 
 struct metric;
+struct tls_expiry;
 /* One look at the server. The caller fills engine, give and arg, and metrics_look() the rest. */
 struct metrics {
     struct engine *engine;
@@ -73,11 +74,15 @@ double metrics_number(const struct metrics *r, const char *name);
 /* The row of what INFO calls so. There must be one. Only for a process's main thread. */
 const struct metric *metrics_of_field(const char *field, size_t len);
 
+/* The dates of the certificates in use; none while the server uses no TLS. */
+struct tls_expiry metrics_tls_expiry(const struct engine *e);
+
 /* metrics_each.c's: metrics with labels. */
 double metrics_refused_for(const struct metrics *r, bool disk); /* else memory */
 typedef void metric_each_fn(struct metrics *r, const struct metric *m);
 metric_each_fn metrics_instance, metrics_db_keys, metrics_db_expiring, metrics_db_ttl,
     metrics_db_usage, metrics_errors, metrics_refused;
+metric_each_fn metrics_certificates;
 metric_each_fn metrics_calls, metrics_call_seconds, metrics_rejected, metrics_failed;
 metric_each_fn metrics_spike_last, metrics_spike_seconds, metrics_waits, metrics_wait_seconds;
 metric_each_fn metrics_latency_us, metrics_latency_s, metrics_percentiles;

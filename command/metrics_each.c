@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/utsname.h>
 
+#include "lib/base/tls/tls_vault.h"
 #include "lib/base/version.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/observe/latency.h"
@@ -51,6 +52,21 @@ metrics_instance(struct metrics *r, const struct metric *m)
         {"redis_version", c->redis_version}, {"role", follows ? "slave" : "master"},
         {"run_id", c->run_id}, {"tcp_port", port}, {0}};
     r->give(r->arg, m, &(struct metric_sample){.labels = labels, .value = 1});
+}
+
+struct tls_expiry
+metrics_tls_expiry(const struct engine *e)
+{
+    return tls_vault_expiry(tls_is_spoken(&e->control->config.live) ? e->tls : NULL);
+}
+
+void
+metrics_certificates(struct metrics *r, const struct metric *m)
+{
+    const struct tls_expiry expiry = metrics_tls_expiry(r->engine);
+    for (enum tls_role role = 0; role < TLS_ROLES; role++)
+        if (expiry.at[role])
+            give(r, m, "certificate", tls_role_name(role), (double)expiry.at[role]);
 }
 
 /* ---- commands, errors ------------------------------------------------------------------------ */

@@ -18,6 +18,9 @@ GAUGE("redis_up", NULL, NULL, "1 if the server is reachable.", .number = one),
         .number = started_s),
     GAUGE(
         "redis_process_id", "process_id", NULL, "Process id of the master.", .number = master_pid),
+    GAUGE("kvstash_tls_certificate_expiry_timestamp_seconds", NULL, "seconds",
+        "Unix time at which a certificate in use expires: server, client, or the earliest ca.",
+        .each = metrics_certificates),
     /* clients */
     GAUGE("redis_connected_clients", "connected_clients", NULL, "Connected clients.",
         SLOTS(clients)),

@@ -13,6 +13,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/base/tls/tls_vault.h"
+#include "lib/base/tls/tls_watch.h"
 #include "master/ports.h"
 #include "master/supervise/resize.h"
 #include "master/settings/tls_files.h"
@@ -31,6 +32,7 @@ static struct {
     const struct tls_vault *vault; /* NULL: nothing is in force yet */
     struct tls_ends ends;          /* of the certificates in force */
     time_t told;                   /* that it ends */
+    struct tls_watch watch;
     int64_t looked_ns, turned_ns;
 } keeper;
 
@@ -169,20 +171,45 @@ answer(const struct heritage *h, struct control_sh *control, uint64_t number)
     order_answer(order_of(control, ORDER_TRY_CONFIG), number, 0);
 }
 
+static void
+use_found(struct tls_vault *vault, const struct tls_ends *ends)
+{
+    tls_vault_put(vault, &keeper.found);
+    keeper.ends = *ends;
+    keeper.told = 0;
+    log_notice("TLS: certificate and key were reloaded");
+    tell_ended();
+}
+
 /* What cannot be used changes nothing. */
 static void
 read_anew(struct tls_vault *vault)
 {
     struct tls_trouble trouble;
     struct tls_ends ends;
-    if (tls_files_read(&keeper.found, &keeper.config, in_force(), &ends, &trouble)) {
-        tls_vault_put(vault, &keeper.found);
-        keeper.ends = ends;
-        keeper.told = 0;
-        log_notice("TLS: certificate and key were reloaded");
-        tell_ended();
-    } else {
+    if (tls_files_read(&keeper.found, &keeper.config, in_force(), &ends, &trouble))
+        use_found(vault, &ends);
+    else
         log_warning("TLS reload failed, keeping the current certificate: %s", trouble.text);
+    wipe();
+}
+
+static void
+reload_if_renewed(struct tls_vault *vault, struct control_sh *control)
+{
+    struct tls_trouble trouble;
+    struct tls_ends ends;
+    const int64_t interval_s = config_value(&control->config.live, PARAM_TLS_AUTO_RELOAD_INTERVAL);
+    if (!in_force() || !tls_watch_is_due(&keeper.watch, interval_s, clock_ms()) ||
+        !config_snapshot(&control->config, &keeper.config) || !tls_is_spoken(&keeper.config))
+        return;
+    const bool readable = tls_files_collect(&keeper.found, &keeper.config, &trouble);
+    if (tls_watch_has_change(&keeper.watch, readable ? &keeper.found : NULL, in_force())) {
+        if (readable &&
+            tls_files_check_renewal(&keeper.found, &keeper.config, in_force(), &ends, &trouble))
+            use_found(vault, &ends);
+        else
+            tls_watch_warn(&keeper.watch, trouble.text);
     }
     wipe();
 }
@@ -236,8 +263,9 @@ warn(time_t now)
     if (keeper.ends.own == 0 || now - keeper.told < DAY_S)
         return;
     warn_of("", keeper.ends.own, now);
-    if (keeper.ends.client != keeper.ends.own)
-        warn_of(" of tls-client-cert-file", keeper.ends.client, now);
+    const time_t client = keeper.vault->expiry.at[TLS_ROLE_CLIENT];
+    if (client && client != keeper.ends.own)
+        warn_of(" of tls-client-cert-file", client, now);
 }
 
 void
@@ -249,6 +277,7 @@ tls_keeper_look(const struct heritage *h, struct control_sh *control)
     /* in this order: a question makes ready other listeners than those of the change before it */
     if (follow(h, control) && asked)
         answer(h, control, order_last(order).number);
+    reload_if_renewed(h->tls, control);
     if (!h->tls || now_ns - keeper.looked_ns < SECOND_NS)
         return;
     keeper.looked_ns = now_ns;

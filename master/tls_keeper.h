@@ -20,7 +20,7 @@ void tls_keeper_leave(const struct heritage *h);
 /* The same in that program, when it has the table of connections. */
 void tls_keeper_resume(const struct heritage *h);
 /* Several times a second: answers workers that want to change something (config/tls_change.h),
- * reads anew what was changed, changes the tickets' key, and warns before a certificate ends. */
+ * reads changed and renewed files, changes the tickets' key, and warns before a certificate ends. */
 void tls_keeper_look(const struct heritage *h, struct control_sh *control);
 
 #endif

@@ -10,7 +10,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
-#include "lib/base/tls/tls_context.h"
+#include "lib/base/tls/tls_check.h"
+#include "lib/base/tls/tls_watch.h"
 #include "sentinel/need.h"
 #include "lib/web/https.h"
 
@@ -41,7 +42,11 @@ struct tls {
     enum tls_clients clients;
     bool own_order;
     SSL_CTX *server, *client, *page;
-    int64_t told_ms; /* when the log was last told that a certificate ends */
+    struct tls_material *in_use; /* the texts of these contexts; NULL: there are none */
+    struct tls_expiry expiry;    /* of their certificates */
+    struct tls_watch watch;
+    int64_t reload_s; /* tls-auto-reload-interval */
+    int64_t told_ms;  /* when the log was last told that a certificate ends */
 };
 
 static struct tls *
@@ -78,6 +83,12 @@ tls_set(struct sentinel *s, const char *name, const char *value, char *why, size
     if (!yes && !no)
         snprintf(why, size, "'%.64s' is not a valid value", value);
     return yes || no;
+}
+
+void
+tls_set_reload_interval(struct sentinel *s, int64_t seconds)
+{
+    settings_of(s)->reload_s = seconds;
 }
 
 /* A whole file; its length, -1 with errno. */
@@ -120,6 +131,34 @@ collect(const struct tls *t, struct tls_material *m, char *why, size_t size)
     return good;
 }
 
+static void
+free_material(struct tls_material *m)
+{
+    if (m)
+        OPENSSL_cleanse(m, tls_material_bytes(m));
+    free(m);
+}
+
+static bool
+explain_fault(const struct tls *t, const struct tls_fault *fault, char *why, size_t size)
+{
+    snprintf(why, size, "%s '%s' %s", parts[fault->part].name,
+        t->value[fault->part] ? t->value[fault->part] : "", fault->why);
+    return false;
+}
+
+static bool
+needs_client(const struct sentinel *s)
+{
+    return s->settings.tls_links || s->settings.tls_server || (s->node && s->settings.tls_port);
+}
+
+static bool
+needs_tls(const struct sentinel *s)
+{
+    return s->settings.tls_port || s->settings.page_tls || needs_client(s);
+}
+
 /* Connections that have the old one go on with it. */
 static void
 replace(SSL_CTX **place, SSL_CTX *next)
@@ -128,34 +167,49 @@ replace(SSL_CTX **place, SSL_CTX *next)
     *place = next;
 }
 
+/* Replaces all contexts, or none. A renewal is a reload that no operator has asked for. */
+static bool
+use_material(struct sentinel *s, const struct tls_material *m, bool renewal, char *why, size_t size)
+{
+    const struct settings *x = &s->settings;
+    struct tls *t = s->tls;
+    struct tls_fault fault;
+    SSL_CTX *server = NULL, *client = NULL, *page = NULL;
+    bool good = (!x->tls_port || (server = tls_context_make(m, &fault))) &&
+        (!needs_client(s) || (client = tls_context_make_client(m, &fault))) &&
+        (!x->page_tls || (page = tls_context_make(m, &fault)));
+    if (good && renewal)
+        good = tls_check_renewal(m, t->in_use, &fault) &&
+            tls_check(server ?: page ?: client, m, t->in_use, &fault);
+    if (!good) {
+        SSL_CTX_free(server);
+        SSL_CTX_free(client);
+        SSL_CTX_free(page);
+        return explain_fault(t, &fault, why, size);
+    }
+    if (page)
+        https_prepare(page);
+    replace(&t->server, server);
+    replace(&t->client, client);
+    replace(&t->page, page);
+    if (t->in_use)
+        log_notice("TLS: certificate and key were reloaded");
+    free_material(t->in_use);
+    t->in_use = memcpy(need(sizeof *m), m, tls_material_bytes(m));
+    t->expiry = tls_expiry_of(m);
+    t->told_ms = 0;
+    return true;
+}
+
 bool
 tls_open(struct sentinel *s, char *why, size_t size)
 {
-    const struct settings *x = &s->settings;
-    struct tls *t = settings_of(s);
-    struct tls next = {0};
-    struct tls_fault fault;
-    bool asks = x->tls_links || x->tls_server || (s->node && x->tls_port);
-    if (!x->tls_port && !asks && !x->page_tls)
+    const struct tls *t = settings_of(s);
+    if (!needs_tls(s))
         return true;
     struct tls_material *m = need(sizeof *m);
-    bool good = collect(t, m, why, size);
-    if (good) {
-        next.server = x->tls_port ? tls_context_make(m, &fault) : NULL;
-        next.client = asks ? tls_context_make_client(m, &fault) : NULL;
-        next.page = x->page_tls ? tls_context_make(m, &fault) : NULL;
-        good = !next.server == !x->tls_port && !next.client == !asks && !next.page == !x->page_tls;
-        if (!good)
-            snprintf(why, size, "%s '%s' %s", parts[fault.part].name,
-                t->value[fault.part] ? t->value[fault.part] : "", fault.why);
-    }
-    if (next.page)
-        https_prepare(next.page);
-    replace(good ? &t->server : &next.server, good ? next.server : NULL);
-    replace(good ? &t->client : &next.client, good ? next.client : NULL);
-    replace(good ? &t->page : &next.page, good ? next.page : NULL);
-    OPENSSL_cleanse(m, sizeof *m);
-    free(m);
+    const bool good = collect(t, m, why, size) && use_material(s, m, false, why, size);
+    free_material(m);
     return good;
 }
 
@@ -165,23 +219,36 @@ tls_read_anew(struct sentinel *s)
     char why[PATH_MAX + TLS_PEM_WHY_MAX];
     if (!tls_open(s, why, sizeof why))
         log_warning("TLS reload failed, keeping the current certificate: %s", why);
-    else if (s->tls->server || s->tls->client || s->tls->page)
-        log_notice("TLS: certificate and key were reloaded");
-    s->tls->told_ms = 0;
+}
+
+static void
+reload_if_renewed(struct sentinel *s)
+{
+    struct tls *t = s->tls;
+    char why[PATH_MAX + TLS_PEM_WHY_MAX];
+    if (!t->in_use || !needs_tls(s) || !tls_watch_is_due(&t->watch, t->reload_s, clock_ms()))
+        return;
+    struct tls_material *m = need(sizeof *m);
+    const bool readable = collect(t, m, why, sizeof why);
+    if (tls_watch_has_change(&t->watch, readable ? m : NULL, t->in_use) &&
+        !(readable && use_material(s, m, true, why, sizeof why)))
+        tls_watch_warn(&t->watch, why);
+    free_material(m);
+}
+
+struct tls_expiry
+tls_dates(const struct sentinel *s)
+{
+    return needs_tls(s) ? s->tls->expiry : (struct tls_expiry){0};
 }
 
 bool
 tls_ends(const struct sentinel *s, char text[TLS_ENDS_TEXT])
 {
-    SSL_CTX *const all[] = {s->tls->server, s->tls->client, s->tls->page};
-    time_t now = time(NULL), end = 0;
+    const struct tls_expiry expiry = tls_dates(s);
+    const time_t now = time(NULL), end = tls_expiry_own(&expiry);
     char day[32];
     struct tm tm;
-    for (unsigned i = 0; i < sizeof all / sizeof *all; i++) {
-        const X509 *x = all[i] ? SSL_CTX_get0_certificate(all[i]) : NULL;
-        time_t one = x ? tls_certificate_end(x) : 0;
-        end = one && (!end || one < end) ? one : end;
-    }
     if (!end || end - now > TLS_WARN_S)
         return false;
     strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", gmtime_r(&end, &tm));
@@ -195,6 +262,7 @@ void
 tls_turn(struct sentinel *s)
 {
     char text[TLS_ENDS_TEXT];
+    reload_if_renewed(s);
     if (s->tls->told_ms && clock_ms() - s->tls->told_ms < DAY_MS)
         return;
     s->tls->told_ms = clock_ms();

@@ -1,22 +1,28 @@
 /* tls.h - TLS with clients, and with data servers and sentinels (`tls-replication yes`).
  *
- * Process: sentinel; files are read at its start, and anew at SIGHUP. Fails: returned, as a sentence.
+ * Process: sentinel; it reads the files at its start, at SIGHUP, and by tls-auto-reload-interval.
+ * Fails: returned, as a sentence.
  */
 #ifndef KVSTASH_SENTINEL_TLS_H
 #define KVSTASH_SENTINEL_TLS_H
 
+#include "lib/base/tls/tls_expiry.h"
 #include "sentinel/sentinel.h"
 
 /* A tls- directive. */
 bool tls_set(struct sentinel *s, const char *name, const char *value, char *why, size_t size);
+/* How often tls_turn looks for renewed files; 0: never. */
+void tls_set_reload_interval(struct sentinel *s, int64_t seconds);
 /* Makes what the directives ask for. */
 bool tls_open(struct sentinel *s, char *why, size_t size);
 /* What the same files have now, for connections from now on. */
 void tls_read_anew(struct sentinel *s);
+/* When the certificates in use expire. */
+struct tls_expiry tls_dates(const struct sentinel *s);
 #define TLS_ENDS_TEXT 160
 /* Does a certificate end soon, or has it ended? A sentence. */
 bool tls_ends(const struct sentinel *s, char text[TLS_ENDS_TEXT]);
-/* Tells that in the log, once a day. */
+/* Loads renewed files, and logs that sentence once a day. */
 void tls_turn(struct sentinel *s);
 SSL_CTX *tls_server(const struct sentinel *s);
 /* For the page (web/https.h); NULL: prometheus-tls is no. */

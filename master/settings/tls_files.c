@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "lib/base/buf.h"
-#include "master/settings/tls_files_check.h"
+#include "lib/base/tls/tls_check.h"
 #include "runtime/config/tls_change.h"
 
 #define FILE_MAX TLS_TEXT_MAX
@@ -64,7 +64,7 @@ is_as_before(int fd, const struct stat *before)
 static const char *
 add_file(struct buf *to, const char *path)
 {
-    struct stat st;
+    struct stat st = {0};
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     const char *why = NULL;
     if (fd < 0 || fstat(fd, &st) != 0)
@@ -229,11 +229,10 @@ has_names(const struct config_sh *c, struct tls_trouble *t)
 /* Of what is sent along clients take what they need (RFC 8446 4.4.2): an old root that has signed a
  * newer one may have ended long ago. */
 static struct tls_ends
-ends_of(SSL_CTX *ctx, SSL_CTX *client)
+ends_of(SSL_CTX *ctx)
 {
     STACK_OF(X509) *chain = NULL;
-    struct tls_ends ends = {.own = tls_certificate_end(SSL_CTX_get0_certificate(ctx)),
-        .client = tls_certificate_end(SSL_CTX_get0_certificate(client))};
+    struct tls_ends ends = {.own = tls_certificate_end(SSL_CTX_get0_certificate(ctx))};
     ends.others = ends.own;
     SSL_CTX_get0_chain_certs(ctx, &chain);
     for (int i = 0; i < sk_X509_num(chain); i++) {
@@ -243,38 +242,60 @@ ends_of(SSL_CTX *ctx, SSL_CTX *client)
     return ends;
 }
 
+static const enum param_id part_params[TLS_PARTS] = {[TLS_CERT] = PARAM_TLS_CERT_FILE,
+    [TLS_KEY] = PARAM_TLS_KEY_FILE,
+    [TLS_PASSWORD] = PARAM_TLS_KEY_FILE_PASS,
+    [TLS_TRUSTED] = PARAM_TLS_CA_CERT_FILE,
+    [TLS_DH_PARAMS] = PARAM_TLS_DH_PARAMS_FILE,
+    [TLS_PROTOCOLS] = PARAM_TLS_PROTOCOLS,
+    [TLS_CIPHERS] = PARAM_TLS_CIPHERS,
+    [TLS_SUITES] = PARAM_TLS_CIPHERSUITES,
+    [TLS_CLIENT_CERT] = PARAM_TLS_CLIENT_CERT_FILE,
+    [TLS_CLIENT_KEY] = PARAM_TLS_CLIENT_KEY_FILE,
+    [TLS_CLIENT_PASSWORD] = PARAM_TLS_CLIENT_KEY_FILE_PASS};
+
 bool
-tls_files_read(struct tls_material *m, const struct config_sh *c,
+tls_files_collect(struct tls_material *m, const struct config_sh *c, struct tls_trouble *trouble)
+{
+    return has_names(c, trouble) && collect(m, c, trouble);
+}
+
+static bool
+check_material(const struct tls_material *m, const struct config_sh *c,
     const struct tls_material *in_force, struct tls_ends *ends, struct tls_trouble *trouble)
 {
-    static const enum param_id ids[TLS_PARTS] = {[TLS_CERT] = PARAM_TLS_CERT_FILE,
-        [TLS_KEY] = PARAM_TLS_KEY_FILE,
-        [TLS_PASSWORD] = PARAM_TLS_KEY_FILE_PASS,
-        [TLS_TRUSTED] = PARAM_TLS_CA_CERT_FILE,
-        [TLS_DH_PARAMS] = PARAM_TLS_DH_PARAMS_FILE,
-        [TLS_PROTOCOLS] = PARAM_TLS_PROTOCOLS,
-        [TLS_CIPHERS] = PARAM_TLS_CIPHERS,
-        [TLS_SUITES] = PARAM_TLS_CIPHERSUITES,
-        [TLS_CLIENT_CERT] = PARAM_TLS_CLIENT_CERT_FILE,
-        [TLS_CLIENT_KEY] = PARAM_TLS_CLIENT_KEY_FILE,
-        [TLS_CLIENT_PASSWORD] = PARAM_TLS_CLIENT_KEY_FILE_PASS};
     struct tls_fault fault;
     char day[32];
     struct tm tm;
-    if (!has_names(c, trouble) || !collect(m, c, trouble))
-        return false;
     SSL_CTX *ctx = tls_context_make(m, &fault);
     SSL_CTX *client = ctx ? tls_context_make_client(m, &fault) : NULL;
-    bool good = client && tls_files_check(ctx, m, in_force, &fault);
+    bool good = client && tls_check(ctx, m, in_force, &fault);
     if (good)
-        *ends = ends_of(ctx, client);
+        *ends = ends_of(ctx);
     SSL_CTX_free(ctx);
     SSL_CTX_free(client);
     if (!good)
-        return fail(trouble, c, ids[fault.part], "%s", fault.why);
+        return fail(trouble, c, part_params[fault.part], "%s", fault.why);
     if (ends->own > time(NULL))
         return true;
     strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", gmtime_r(&ends->own, &tm));
     return fail(
         trouble, c, PARAM_TLS_CERT_FILE, "has a certificate that expired on %s UTC: renew it", day);
+}
+
+bool
+tls_files_read(struct tls_material *m, const struct config_sh *c,
+    const struct tls_material *in_force, struct tls_ends *ends, struct tls_trouble *trouble)
+{
+    return tls_files_collect(m, c, trouble) && check_material(m, c, in_force, ends, trouble);
+}
+
+bool
+tls_files_check_renewal(const struct tls_material *m, const struct config_sh *c,
+    const struct tls_material *in_force, struct tls_ends *ends, struct tls_trouble *trouble)
+{
+    struct tls_fault fault;
+    if (!tls_check_renewal(m, in_force, &fault))
+        return fail(trouble, c, part_params[fault.part], "%s", fault.why);
+    return check_material(m, c, in_force, ends, trouble);
 }

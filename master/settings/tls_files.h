@@ -21,13 +21,19 @@ struct tls_trouble {
 /* When certificates end. */
 struct tls_ends {
     time_t own;    /* the server's; behind it clients refuse it */
-    time_t client; /* that which it shows to other servers; it may be the same one */
     time_t others; /* the first of those that it sends along, which clients may not need */
 };
 
 /* Reads all, and makes a context of it to see that it can be used. in_force: what it would take the
  * place of; NULL: nothing. False with the trouble. */
 bool tls_files_read(struct tls_material *m, const struct config_sh *c,
+    const struct tls_material *in_force, struct tls_ends *ends, struct tls_trouble *trouble);
+
+/* The same in two steps, for tls-auto-reload-interval. The first only reads, which costs little. The
+ * second checks what it has read, also by tls_check_renewal; in_force must not be NULL. */
+bool tls_files_collect(
+    struct tls_material *m, const struct config_sh *c, struct tls_trouble *trouble);
+bool tls_files_check_renewal(const struct tls_material *m, const struct config_sh *c,
     const struct tls_material *in_force, struct tls_ends *ends, struct tls_trouble *trouble);
 
 #endif

@@ -68,8 +68,8 @@ PARAM_NUMBER(SUPERVISED, "supervised", NULL, WORD("upstart", "systemd", "auto", 
 PARAM_NUMBER(DATABASES, "databases", NULL, INT(1, INT32_MAX, ""), "16", IMMUTABLE, SERVER,
     "Number of databases that SELECT can choose; at most 16384.")
 PARAM_NUMBER(WORKERS, "workers", NULL, INT(0, 100, "processes"), "0", ASKED | OWN, SERVER,
-    "Number of processes that serve clients; 0 starts one per core. Clients stay connected when it "
-    "changes.")
+    "Number of processes that serve clients; 0 starts one per core, as far as memory and limits "
+    "allow. Clients stay connected when it changes.")
 PARAM_NUMBER(WORKER_BALANCE, "worker-balance", NULL, WORD("load", "even"), "load", OWN, SERVER,
     "With load, clients share as few workers as their load needs, which saves processor time. With "
     "even, all workers get the same number of clients.")
@@ -701,8 +701,8 @@ PARAM_NUMBER(RDB_VERSION_CHECK, "rdb-version-check", NULL, WORD("strict", "relax
     "Whether to try snapshots of unknown versions; kv-stash always reads them, as far as it "
     "knows their types.")
 PARAM_NUMBER(TLS_AUTO_RELOAD_INTERVAL, "tls-auto-reload-interval", NULL,
-    INT(0, INT32_MAX, "seconds"), "0", IDLE | OWN, TLS,
-    "How often certificates are read again; in kv-stash at SIGHUP and CONFIG SET.")
+    INT(0, INT32_MAX, "seconds"), "0", OWN, TLS,
+    "How often the server looks for renewed certificates and keys; 0 for never.")
 
 /* ---- tls ---------------------------------------------------------------------------------------------------------------- */
 

@@ -422,6 +422,16 @@ take_tls(struct reading *r)
 }
 
 static bool
+take_tls_reload(struct reading *r)
+{
+    int64_t seconds = 0;
+    if (!number(r, r->argv[1], 0, INT32_MAX, &seconds))
+        return false;
+    tls_set_reload_interval(r->s, seconds);
+    return true;
+}
+
+static bool
 take_node(struct reading *r)
 {
     return node_set(r->s, r->argc - 1, r->argv + 1, r->why, sizeof r->why);
@@ -484,6 +494,7 @@ static const struct directive of_all[] = {
     {"tls-ciphers", 1, 1, FIRST, take_tls, "LIST"},
     {"tls-ciphersuites", 1, 1, FIRST, take_tls, "LIST"},
     {"tls-auth-clients", 1, 1, FIRST, take_tls, "yes|no|optional"},
+    {"tls-auto-reload-interval", 1, 1, FIRST, take_tls_reload, "SECONDS"},
     {"tls-prefer-server-ciphers", 1, 1, FIRST, take_tls, "yes|no"},
     {"node", 2, 8, FIRST, take_node, "NAME WORD ..."},
     {"fact", 2, 2, FIRST, take_fact, "NAME VALUE"},
@@ -569,7 +580,7 @@ directive_renewals(const struct sentinel *s, const char *name)
     const struct directive *d = FIND(of_all, name);
     if (!d)
         return 0;
-    if (d->take == take_tls)
+    if (d->take == take_tls || d->take == take_tls_reload)
         return RENEW_TLS;
     if (!s->settings.is_member)
         return 0;

@@ -18,6 +18,7 @@
 #include "sentinel/groups/past.h"
 #include "sentinel/groups/scripts.h"
 #include "sentinel/groups/told.h"
+#include "sentinel/tls.h"
 
 #define LABELS_MAX 4
 
@@ -123,6 +124,15 @@ static void
 version(struct look *l)
 {
     GIVE(l, 1, {"version", KVSTASH_VERSION}, {"id", l->sentinel->id});
+}
+
+static void
+certificates(struct look *l)
+{
+    const struct tls_expiry expiry = tls_dates(l->sentinel);
+    for (enum tls_role role = 0; role < TLS_ROLES; role++)
+        if (expiry.at[role])
+            GIVE(l, (double)expiry.at[role], {"certificate", tls_role_name(role)});
 }
 
 static void
@@ -377,6 +387,8 @@ static const struct row rows[] = {
     {"kvstash_sentinel_cpu_seconds_total", COUNTER, "seconds", "CPU time used by this sentinel",
         .number = cpu},
     {"kvstash_sentinel_clients", GAUGE, NULL, "Connected clients", .number = clients},
+    {"kvstash_sentinel_tls_certificate_expiry_timestamp_seconds", GAUGE, "seconds",
+        "When a certificate in use expires, as Unix time", .each = certificates},
     {"kvstash_sentinel_other_up", GAUGE, NULL,
         "1 if the other sentinel is alive (it is writing to etcd)", .each = others},
 

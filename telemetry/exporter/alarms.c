@@ -2,6 +2,7 @@
 #include "telemetry/exporter/alarms.h"
 
 #include "lib/base/clock.h"
+#include "lib/base/tls/tls_expiry.h"
 #include "runtime/memory/evict.h"
 #include "telemetry/exporter/refused.h"
 #include "command/metrics.h"
@@ -13,6 +14,7 @@
 
 #define NEARLY 0.9 /* of a limit */
 #define LATE_S 5
+#define EXPIRY_HOURS (7 * 24) /* as in the alert KvstashCertificateExpires */
 
 /* A metric, or its share of a limit, that is as large as `from`, or a status that is 0. */
 static const struct alarm {
@@ -121,6 +123,18 @@ tell_divergence(json_t *all, const struct engine *e)
                 (double)(clock_ms() - then_ms) / 1e3));
 }
 
+static void
+tell_expiry(json_t *all, const struct engine *e)
+{
+    const struct tls_expiry expiry = metrics_tls_expiry(e);
+    const time_t end = tls_expiry_own(&expiry);
+    const double hours = difftime(end, time(NULL)) / 3600;
+    if (end && hours < EXPIRY_HOURS)
+        json_array_append_new(all,
+            hours > 0 ? json_sprintf("a TLS certificate expires in %.1f hours: renew it", hours)
+                      : json_string("a TLS certificate has expired: renew it"));
+}
+
 json_t *
 alarms_tell(struct engine *e, bool *refuses)
 {
@@ -143,6 +157,7 @@ alarms_tell(struct engine *e, bool *refuses)
     }
     tell_ordinary_places(all, &r);
     tell_oversize(all, e);
+    tell_expiry(all, e);
     tell_link(all, e);
     tell_divergence(all, e);
     return all;

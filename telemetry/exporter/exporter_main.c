@@ -58,6 +58,7 @@ exporter_main(const struct heritage *h, unsigned slot)
     if (!process_take(h, slot))
         return false;
     bool opened = engine_open(&x.engine, h->region, slot);
+    x.engine.tls = h->tls;
     bool tls = opened && config_yes(&x.engine, PARAM_PROMETHEUS_TLS) && h->tls;
     if (!opened || !pages_open(&x, h->metrics_listener, tls ? certificate_context : NULL, h->tls)) {
         log_warning("the exporter cannot start its HTTP server: out of memory or file descriptors; "

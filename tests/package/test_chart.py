@@ -82,7 +82,16 @@ def each_shape_renders(folder):
             config = check_configuration(manifests, folder)
         for line in "maxmemory 100000000", "appendonly no", "save 60 1000", PROBES:
             assert line in config.splitlines(), config
+        assert "tls-auto-reload-interval 60" in config.splitlines(), config
+        assert "subPath" not in manifests, "Kubernetes would not update the certificates"
         assert "alert: KvstashDown" in manifests
+
+
+def openshift_can_choose_the_ids():
+    ids = "runAsUser", "runAsGroup", "fsGroup"
+    without = "".join(",podSecurityContext.%s=null" % i for i in ids)
+    manifests = helm("template", EVERYTHING + without)
+    assert "runAsNonRoot: true" in manifests and not any(i + ":" in manifests for i in ids)
 
 
 def only_a_kubernetes_that_can_sleep_is_asked_to():
@@ -174,6 +183,7 @@ def main():
         harness.case(each_shape_renders, folder)
         harness.case(it_can_be_a_dependency, folder + "/parent")
         harness.case(an_upgrade_stops_one_pod_at_a_time, folder + "/copy")
+    harness.case(openshift_can_choose_the_ids)
     harness.case(wrong_names_are_refused)
     harness.case(only_a_kubernetes_that_can_sleep_is_asked_to)
     harness.case(wrong_values_are_refused)

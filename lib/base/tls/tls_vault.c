@@ -3,6 +3,7 @@
 
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
+#include <sched.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -43,7 +44,9 @@ end(struct tls_vault *v)
 void
 tls_vault_put(struct tls_vault *v, const struct tls_material *m)
 {
+    const struct tls_expiry expiry = tls_expiry_of(m);
     begin(v);
+    v->expiry = expiry;
     v->materials++;
     memcpy(&v->material, m, tls_material_bytes(m));
     end(v);
@@ -89,4 +92,19 @@ tls_vault_copy(const struct tls_vault *v, struct tls_vault *to)
         memcpy(to->material.text, v->material.text, bytes - n);
     atomic_thread_fence(memory_order_acquire);
     return atomic_load_explicit(&v->sequence, memory_order_relaxed) == sequence ? sequence : 0;
+}
+
+struct tls_expiry
+tls_vault_expiry(const struct tls_vault *v)
+{
+    if (!v)
+        return (struct tls_expiry){0};
+    for (;; sched_yield()) {
+        /* the same two looks as in tls_vault_copy */
+        const uint64_t sequence = atomic_load_explicit(&v->sequence, memory_order_acquire);
+        const struct tls_expiry expiry = v->expiry;
+        atomic_thread_fence(memory_order_acquire);
+        if (sequence % 2 == 0 && !tls_vault_is_newer(v, sequence))
+            return expiry;
+    }
 }

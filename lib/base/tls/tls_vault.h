@@ -19,6 +19,7 @@
 #include <stdatomic.h>
 
 #include "lib/base/tls/tls_context.h"
+#include "lib/base/tls/tls_expiry.h"
 
 #define TLS_TICKET_KEYS 2 /* the one in use, and the one before */
 
@@ -31,6 +32,7 @@ struct tls_vault {
     uint64_t materials;        /* raised by each new material */
     uint32_t tickets;          /* keys that there are */
     struct tls_ticket_key ticket[TLS_TICKET_KEYS]; /* newest first */
+    struct tls_expiry expiry; /* of the material; tls_vault_copy leaves it out */
     struct tls_material material;
 };
 
@@ -55,5 +57,7 @@ tls_vault_is_newer(const struct tls_vault *v, uint64_t seen)
 }
 /* Copies it whole, and returns its sequence; 0: it is just being written. */
 uint64_t tls_vault_copy(const struct tls_vault *v, struct tls_vault *to);
+/* The dates of the certificates in use; none if the vault is NULL or empty. */
+struct tls_expiry tls_vault_expiry(const struct tls_vault *v);
 
 #endif

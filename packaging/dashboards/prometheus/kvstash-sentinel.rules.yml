@@ -47,6 +47,18 @@ groups:
         annotations:
           summary: "the sentinel {{ $labels.instance }} does not answer"
           description: Restart it. If another sentinel fails, failover may become impossible.
+      - alert: KvstashSentinelCertificateExpires
+        # A list of CAs often keeps expired ones that nobody needs.
+        expr: >-
+          kvstash_sentinel_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          unless kvstash_sentinel_tls_certificate_expiry_timestamp_seconds{certificate="ca"} < time()
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the {{ $labels.certificate }} certificate of {{ $labels.instance }} has less than 7 days left"
+          description: >-
+            Renew it, and send SIGHUP unless tls-auto-reload-interval is set. If the files are new already,
+            the log says why they are not in use.
       - alert: KvstashEngineMemberDown
         expr: max by (member) (kvstash_sentinel_engine_member_up) == 0
         for: 2m

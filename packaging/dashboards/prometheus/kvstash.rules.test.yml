@@ -3,6 +3,18 @@ rule_files:
   - kvstash.rules.yml
 evaluation_interval: 1m
 tests:
+  - name: certificates that expire soon or have expired; a renewed one, and an old CA
+    interval: 1m
+    input_series:
+      - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="a", certificate="server"}', values: 500000x20}
+      - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="a", certificate="client"}', values: 1x20}
+      - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="a", certificate="ca"}', values: 500000x20}
+      - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="b", certificate="server"}', values: 500000x12 700000x8}
+      - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="b", certificate="ca"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="KvstashCertificateExpires", alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{labels: '{instance="a"}', value: 3}]
   - name: a server that is well wakes nobody
     interval: 1m
     input_series:

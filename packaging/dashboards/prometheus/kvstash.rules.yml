@@ -89,6 +89,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} skipped {{ $value | humanize }} commands of its append-only file"
           description: They failed during loading. The log lists them and shows where the original file is kept.
+      - alert: KvstashCertificateExpires
+        # A list of CAs often keeps expired ones that nobody needs.
+        expr: >-
+          kvstash_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          unless kvstash_tls_certificate_expiry_timestamp_seconds{certificate="ca"} < time()
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the {{ $labels.certificate }} certificate of {{ $labels.instance }} has less than 7 days left"
+          description: >-
+            Renew it, and send SIGHUP unless tls-auto-reload-interval is set. If the files are new already,
+            the log says why they are not in use.
       - alert: KvstashIndexingFailures
         expr: delta(kvstash_search_indexing_failures[15m]) > 0
         labels: {severity: ticket}

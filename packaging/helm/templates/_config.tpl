@@ -13,6 +13,7 @@ tls-key-file /tls/tls.key
 tls-ca-cert-file /tls/ca.crt
 tls-auth-clients {{ ternary "yes" "no" .Values.tls.authClients }}
 tls-replication yes
+tls-auto-reload-interval 60
 {{- else }}
 port 6379
 {{- end }}

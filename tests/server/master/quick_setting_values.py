@@ -27,7 +27,6 @@ VERDICTS = [
 # Parameters that affect security or behaviour in Redis or Valkey, and lack that effect here.
 IGNORED = [
     ("bind-source-addr", "127.0.0.3", 0, "only part of its effect in this version: Only the sent"),
-    ("tls-auto-reload-interval", "60", 0, "is '60', which is kept and shown, but has no effect"),
     ("propagation-error-behavior", "panic", 0, "'panic', which is kept and shown, but has no eff"),
 ]
 MODULES = {

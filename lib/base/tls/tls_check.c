@@ -1,10 +1,10 @@
-/* tls_files_check.c - what can be proven of certificates (see tls_files_check.h).
+/* tls_check.c - what can be proven of certificates (see tls_check.h).
  *
  * A certificate is signed by its issuer's key, and no two certificates have the same signature. So a
  * damaged one shows where its issuer stands beside it, where it signs itself, or where it was whole
  * before. A file that was cut between two certificates shows by what was sent along before.
  */
-#include "master/settings/tls_files_check.h"
+#include "lib/base/tls/tls_check.h"
 
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
@@ -16,6 +16,9 @@
 #include <string.h>
 
 typedef STACK_OF(X509) certificates;
+
+static const char no_issuer[] =
+    "lacks an issuer certificate that is currently sent to clients: is the file truncated?";
 
 static bool
 fail(struct tls_fault *f, enum tls_part part, const char *why)
@@ -183,14 +186,11 @@ compare(const certificates *sent, const certificates *trusted, const certificate
         return fail(f, TLS_CERT, damaged);
     if (are_damaged(trusted, trusted_before))
         return fail(f, TLS_TRUSTED, damaged);
-    return !lacks_issuer(sent, trusted, sent_before) ||
-        fail(f, TLS_CERT,
-            "lacks an issuer certificate that is currently sent to clients: is the file "
-            "truncated?");
+    return !lacks_issuer(sent, trusted, sent_before) || fail(f, TLS_CERT, no_issuer);
 }
 
 bool
-tls_files_check(SSL_CTX *ctx, const struct tls_material *next, const struct tls_material *in_force,
+tls_check(SSL_CTX *ctx, const struct tls_material *next, const struct tls_material *in_force,
     struct tls_fault *f)
 {
     struct tls_fault ignored;
@@ -208,4 +208,52 @@ tls_files_check(SSL_CTX *ctx, const struct tls_material *next, const struct tls_
         good = fail(f, TLS_DH_PARAMS, "is damaged: its modulus is not prime");
     ERR_clear_error();
     return good;
+}
+
+/* ---- renewals -------------------------------------------------------------------------------- */
+
+/* Why peers would refuse the new chain; NULL if there is no known reason. */
+static const char *
+renewal_fault(const certificates *sent, const certificates *trusted, const certificates *before)
+{
+    if (sk_X509_num(sent) <= 0)
+        return NULL;
+    if (lacks_issuer(sent, trusted, before))
+        return no_issuer;
+    const X509 *own = sk_X509_value(sent, 0);
+    if (sk_X509_num(before) > 0 && X509_cmp(own, sk_X509_value(before, 0)) == 0)
+        return NULL;
+    const time_t now = time(NULL);
+    if (ASN1_TIME_cmp_time_t(X509_get0_notBefore(own), now) > 0)
+        return "has a certificate that is not valid yet";
+    return tls_certificate_end(own) > now ? NULL : "has a certificate that has expired: renew it";
+}
+
+static bool
+check_renewed_chain(const struct tls_material *next, const struct tls_material *in_force,
+    enum tls_part part, struct tls_fault *f)
+{
+    certificates *sent = read_part(next, part, f), *before = read_part(in_force, part, f);
+    certificates *trusted = read_part(next, TLS_TRUSTED, f);
+    const char *why = renewal_fault(sent, trusted, before);
+    sk_X509_pop_free(sent, X509_free);
+    sk_X509_pop_free(before, X509_free);
+    sk_X509_pop_free(trusted, X509_free);
+    ERR_clear_error();
+    return !why || fail(f, part, why);
+}
+
+bool
+tls_check_renewal(
+    const struct tls_material *next, const struct tls_material *in_force, struct tls_fault *f)
+{
+    for (enum tls_part part = 0; part < TLS_PARTS; part++) {
+        size_t len, len_before;
+        tls_material_text(next, part, &len);
+        tls_material_text(in_force, part, &len_before);
+        if (len == 0 && len_before > 0)
+            return fail(f, part, "is empty");
+    }
+    return check_renewed_chain(next, in_force, TLS_CERT, f) &&
+        check_renewed_chain(next, in_force, TLS_CLIENT_CERT, f);
 }
