@@ -4,12 +4,20 @@ from table import ALONE
 SLOWER_S = 10  # more than a busy machine and an election in etcd add
 
 
-def _is_older(ours, theirs):
-    return ours is not None and theirs is not None and ours < theirs
-
-
 def waits(ours, other):
     return ours.alone is None and other.alone is not None
+
+
+def older(ours, other, name):
+    """other: the outcome of Redis or of the release, or None."""
+    if not other:
+        return {}
+    newest = max(set(ours.confirmed) - {ALONE})  # `write-quorum` may have refused a batch
+    for when, a, b in (("in the end", ours.final, other.final),
+                       ("for a while", ours.oldest, other.oldest)):
+        if a is not None and b is not None and a < min(b, newest):
+            return {"OLDER": "%s it serves %d of the batches, and %s %d" % (when, a, name, b)}
+    return {}
 
 
 def faults(case, ours, redis=None):
@@ -22,13 +30,7 @@ def faults(case, ours, redis=None):
         found["STUCK"] = "both servers are back, but are no primary with its replica"
     elif gone := due - set(ours.served) - set(ours.kept):
         found["DESTROYED"] = "the batches %s are neither served nor in a kept file" % sorted(gone)
-    if redis:
-        newest = max(set(ours.confirmed) - {ALONE})  # `write-quorum` may have refused a batch
-        for when, a, b in (("for a while", ours.oldest, redis.oldest),
-                           ("in the end", ours.final, redis.final)):
-            if _is_older(a, b) and a < newest:
-                found["OLDER"] = "%s it serves %d batches, and Redis %d" % (when, a, b)
-    return found
+    return found | older(ours, redis, "Redis")
 
 
 def delays(ours, redis, release, has_reason):
@@ -51,9 +53,7 @@ def mixed_faults(case, mixed, release, redis):
     """Where mixed nodes do worse than the release alone."""
     known = faults(case, release, redis)
     found = {kind: text for kind, text in faults(case, mixed, redis).items() if kind not in known}
-    if _is_older(mixed.final, release.final):
-        found["OLDER"] = "they serve %d batches, and the release %d" % (mixed.final, release.final)
-    return found | delays(mixed, redis, release, has_reason=True)
+    return found | older(mixed, release, "the release") | delays(mixed, redis, release, True)
 
 
 def judge(case, outcomes, has_reason):
@@ -64,7 +64,8 @@ def judge(case, outcomes, has_reason):
         if lineup == "redis":
             return {}
         if lineup == "build":
-            return faults(case, ours, redis) | delays(ours, redis, release, has_reason)
+            return (older(ours, release, "the release") | faults(case, ours, redis)
+                    | delays(ours, redis, release, has_reason))
         if lineup == "release" or not release:
             return faults(case, ours, redis)
         return mixed_faults(case, ours, release, redis)
