@@ -1,10 +1,10 @@
 /* acl_file.c - see acl_file.h. */
 #include "lib/acl/acl_file.h"
 
-#include <search.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/acl/acl_names.h"
 #include "lib/acl/acl_rules.h"
 #include "lib/base/text.h"
 
@@ -71,15 +71,6 @@ apply(struct acl_file *f, struct acl_user *u, const struct line *l, const struct
     }
 }
 
-static int
-compare_names(const void *left, const void *right)
-{
-    const struct acl_user *a = left, *b = right;
-    if (a->name_len != b->name_len)
-        return a->name_len < b->name_len ? -1 : 1;
-    return memcmp(a->name, b->name, a->name_len);
-}
-
 static bool
 add(struct acl_file *f, struct acl_user *u)
 {
@@ -99,7 +90,7 @@ add(struct acl_file *f, struct acl_user *u)
         f->user = more;
         f->room = room;
     }
-    if (!tsearch(u, &f->by_name, compare_names))
+    if (!acl_names_add(&f->by_name, u))
         return false;
     f->user[f->n++] = u;
     return true;
@@ -149,18 +140,11 @@ take_line(struct acl_file *f, const struct line *l, bool channels)
 
 /* ---- the text -------------------------------------------------------------------------------- */
 
-static void
-keep_user(void *user)
-{
-    (void)user;
-}
-
 /* The array owns the users, because a caller may have taken some from its end. */
 static void
 free_users(struct acl_file *f)
 {
-    tdestroy(f->by_name, keep_user);
-    f->by_name = NULL;
+    hashed_close(&f->by_name);
     while (f->n > 0)
         acl_user_free(f->user[--f->n]);
 }
@@ -206,9 +190,7 @@ acl_file_read(struct acl_file *f, const char *text, size_t n, const char *name, 
 struct acl_user *
 acl_file_find(const struct acl_file *f, const char *name, size_t len)
 {
-    const struct acl_user key = {.name = (char *)(uintptr_t)name, .name_len = len};
-    void *const *found = tfind(&key, &f->by_name, compare_names);
-    return found ? *found : NULL;
+    return acl_names_find(&f->by_name, name, len);
 }
 
 void

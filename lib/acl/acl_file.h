@@ -18,9 +18,9 @@
 struct acl_file {
     struct acl_user **user; /* in the order of the lines */
     unsigned n, room;
-    void *by_name;     /* a tsearch(3) tree of the same users, which it does not own */
-    bool partial;      /* acl_file_read_known */
-    struct buf errors; /* sentences, each with a blank behind it; empty: there was no mistake */
+    struct hashed by_name; /* the same users; not usable once a caller has taken one */
+    bool partial;          /* acl_file_read_known */
+    struct buf errors;     /* sentences, each with a blank behind it; empty: there was no mistake */
 };
 
 /* name: of the file, for the errors. all_channels: as for acl_rules_apply. False: there are errors,

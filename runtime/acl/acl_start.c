@@ -4,38 +4,52 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/acl/acl_names.h"
 #include "lib/acl/acl_rules.h"
 #include "lib/base/xassert.h"
 
 /* Inherited by all processes; only references are counted in it after the master's fork. */
 static struct acl_user **users;
-static unsigned count;
+static unsigned count, room;
+static struct hashed by_name;
 static struct acl_items edited;
 
-static int
-find(const char *name, size_t len)
+static bool
+make_room(void)
 {
-    for (unsigned i = 0; i < count; i++)
-        if (users[i]->name_len == len && memcmp(users[i]->name, name, len) == 0)
-            return (int)i;
-    return -1;
+    if (count < room)
+        return true;
+    struct acl_user **more = realloc(users, (2 * room + 1) * sizeof(void *));
+    if (!more)
+        return false;
+    users = more;
+    room = 2 * room + 1;
+    return true;
+}
+
+/* The search is short: a valid configuration replaces only 'default', which is the first. */
+static void
+replace(struct acl_user *earlier, struct acl_user *u)
+{
+    unsigned at = 0;
+    while (users[at] != earlier)
+        at++;
+    hashed_remove(&by_name, &earlier->node);
+    acl_user_free(earlier);
+    users[at] = u;
 }
 
 static bool
 put(struct acl_user *u)
 {
-    int at = find(u->name, u->name_len);
-    u->refs = 1; /* it is never freed by those who use it */
-    if (at >= 0) {
-        acl_user_free(users[at]);
-        users[at] = u;
-        return true;
-    }
-    struct acl_user **more = realloc(users, (count + 1) * sizeof(void *));
-    if (!more)
+    struct acl_user *earlier = acl_names_find(&by_name, u->name, u->name_len);
+    if (!make_room() || !acl_names_add(&by_name, u))
         return false;
-    users = more;
-    users[count++] = u;
+    u->refs = 1; /* it is never freed by those who use it */
+    if (earlier)
+        replace(earlier, u);
+    else
+        users[count++] = u;
     return true;
 }
 
@@ -71,6 +85,7 @@ acl_start_put(struct acl_user *u)
 void
 acl_start_clear(void)
 {
+    hashed_close(&by_name);
     while (count > 0)
         acl_user_free(users[--count]);
     have_default();
@@ -80,8 +95,7 @@ struct acl_user *
 acl_start_find(const char *name, size_t len)
 {
     have_default();
-    int at = find(name, len);
-    return at >= 0 ? users[at] : NULL;
+    return acl_names_find(&by_name, name, len);
 }
 
 unsigned

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "lib/acl/acl_names.h"
 #include "lib/base/log/log.h"
 #include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_start.h"
@@ -111,17 +112,6 @@ const struct part part_acl_users = {.name = "acl_users",
 
 /* ---- users in use ---------------------------------------------------------------------------- */
 
-static struct acl_user *
-find(const struct engine *e, const char *name, size_t len, uint64_t hash)
-{
-    for (struct hashed_node *n = hashed_find(&e->users, hash); n; n = hashed_again(n)) {
-        struct acl_user *u = HASHED_OWNER(n, struct acl_user, node);
-        if (u->name_len == len && memcmp(u->name, name, len) == 0)
-            return u;
-    }
-    return NULL;
-}
-
 /* Others find him no more; who refers to him still may. */
 static void
 unlist(struct engine *e, struct acl_user *u)
@@ -141,7 +131,7 @@ acl_users_refer(struct acl_user *u)
 
 /* `was`: as this process knew him; NULL: not at all. */
 static struct acl_user *
-read_anew(struct engine *e, const char *name, size_t len, uint64_t hash, struct acl_user *was)
+read_anew(struct engine *e, const char *name, size_t len, struct acl_user *was)
 {
     struct acl_user *u;
     uint64_t seen;
@@ -156,7 +146,7 @@ read_anew(struct engine *e, const char *name, size_t len, uint64_t hash, struct 
     if (was)
         unlist(e, was);
     if (u)
-        u->listed = hashed_add(&e->users, &u->node, hash);
+        u->listed = acl_names_add(&e->users, u);
     return u;
 }
 
@@ -171,10 +161,9 @@ acl_users_take(struct engine *e, const char *name, size_t len)
     }
     if (changes == 0)
         return acl_users_refer(acl_start_find(name, len));
-    uint64_t hash = shm_table_field_position(e->region, name, len);
-    struct acl_user *u = find(e, name, len, hash);
+    struct acl_user *u = acl_names_find(&e->users, name, len);
     if (!u || u->seen != changes)
-        u = read_anew(e, name, len, hash, u);
+        u = read_anew(e, name, len, u);
     return acl_users_refer(u);
 }
 

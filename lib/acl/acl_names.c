@@ -1,0 +1,25 @@
+/* acl_names.c - see acl_names.h. */
+#include "lib/acl/acl_names.h"
+
+#include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+/* The hash needs no secret, because only administrators name users. */
+bool
+acl_names_add(struct hashed *table, struct acl_user *u)
+{
+    return hashed_add(table, &u->node, XXH3_64bits(u->name, u->name_len));
+}
+
+struct acl_user *
+acl_names_find(const struct hashed *table, const char *name, size_t len)
+{
+    const uint64_t hash = XXH3_64bits(name, len);
+    for (struct hashed_node *n = hashed_find(table, hash); n; n = hashed_again(n)) {
+        struct acl_user *u = HASHED_OWNER(n, struct acl_user, node);
+        if (u->name_len == len && memcmp(u->name, name, len) == 0)
+            return u;
+    }
+    return NULL;
+}
