@@ -1,10 +1,17 @@
 #!/usr/bin/python3
 """What becomes long lists in a server's own books (watched keys, channels, users and their rules,
 scripts, libraries of functions) costs in proportion: four times as many take four times the
-processor time, not sixteen times."""
+work, not sixteen times.
+
+Callgrind counts the instructions of the commands, and of reading an ACL file. It cannot run a whole
+server, so processor time covers what the other processes and the kernel do."""
 import glob
 import os
+import re
+import shutil
+import subprocess
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -12,6 +19,8 @@ import harness  # noqa: E402
 FACTOR = 8  # between 4, in proportion, and 16, with the square
 SPARE_S = 0.1  # what the server does besides, and the first touch of memory
 TRIES = 3
+COUNTED_FACTOR = 5  # counts have no noise; sorting takes a little more than 4
+REQUEST_COST = os.path.join(harness.TOP, "build-check/tests/bench/request_cost")
 
 
 def cpu_s(server):
@@ -80,7 +89,8 @@ def restore(n, server):
     with server.connect() as c:
         c.pipeline([["FUNCTION", "LOAD", library(i)] for i in range(n)])
         dump = c.command("FUNCTION", "DUMP")
-    return [["FUNCTION", "RESTORE", dump, how] for how in ("REPLACE", "FLUSH")] + [
+        c.command("FUNCTION", "FLUSH")
+    return [["FUNCTION", "RESTORE", dump, how] for how in ("APPEND", "REPLACE", "FLUSH")] + [
         ["FUNCTION", "FLUSH"]]
 
 
@@ -115,10 +125,47 @@ def run_once(server, case, n):
         return cpu_s(server) - before
 
 
+def instructions(*command):
+    """The count of a command under callgrind, and its output."""
+    done = subprocess.run(["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null",
+                           *command], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr[-2000:]
+    return int(re.search(r"Collected : (\d+)", done.stderr)[1]), done.stdout
+
+
+def count_once(server, case, n):
+    if case is users_file:  # ACL LOAD needs a master, but reads the file as a start does
+        users_file(n, server)
+        return instructions(harness.KVSTASH, "--test-config", "--aclfile",
+                            os.path.join(server.dir, "users.acl"))[0]
+    requests = case(n, server) if case is restore else case(n)
+    with tempfile.NamedTemporaryFile() as file:
+        file.writelines(harness.encode(*r) for r in [["COUNT"], *requests, ["COUNT"]])
+        file.flush()
+        count, output = instructions("--toggle-collect=run_counted", REQUEST_COST, file.name)
+    assert output.endswith("counted: ok\n"), (case.__name__, output[-500:])
+    return count
+
+
+def counts_grow_in_proportion(server):
+    if not shutil.which("valgrind") or not os.path.exists(REQUEST_COST):
+        print("skipped: counting needs valgrind and %s (.ci/run all has both)" % REQUEST_COST)
+        return
+    for case, n in CASES:
+        if case in (subscribe, prefixes):  # they need a connection, which request_cost lacks
+            continue
+        fixed = count_once(server, case, 2)  # it would hide a square
+        few, many = (count_once(server, case, size) - fixed for size in (n // 4, n))
+        print("%-18s %6d: %11d instructions, %6d: %11d" % (case.__name__, n // 4, few, n, many),
+              flush=True)
+        assert many < COUNTED_FACTOR * few, "%s: faster than its number" % case.__name__
+
+
 def main():
     server = harness.Kvstash("--aclfile", "users.acl", workers=1)
     users_file(0, server)
     with server:
+        counts_grow_in_proportion(server)
         for case, n in CASES:
             run_once(server, case, n)
             for _ in range(TRIES):
