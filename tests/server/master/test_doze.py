@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """test_doze.py - an idle server wakes seldom, and nothing is late for it (runtime/server/doze.h).
 
-The test counts wake-ups in /proc, because a request would end the doze."""
+The test counts wake-ups in /proc, because a request would end the doze. Cases about the time of
+an event advance the server's clock themselves."""
 import concurrent.futures
+import contextlib
 import os
 import signal
 import sys
@@ -12,12 +14,14 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import aof_server  # noqa: E402
 import crashes  # noqa: E402
 import harness  # noqa: E402
+import stepped_clock  # noqa: E402
 import workers  # noqa: E402
 
 WINDOW_S = 1.2  # three periods of a doze; twelve of a worker that is awake
 DOZING, AWAKE = 4, 9  # wake-ups in a window: at most, and at least
 QUIET_S = 3  # an idle server dozes by then
-SOON_S = 0.3  # from one wake-up of a dozing process; its timer takes 0.4
+PERIOD_MS = 400  # of a dozing process
+SOON_MS = 300  # after its timer; a wake-up until then has another cause
 PATIENCE_S = 90
 
 
@@ -63,113 +67,94 @@ def it_dozes_beside_idle_clients():
         assert clients[1].read() == [b"queue", b"job"]
 
 
-def wait_for_timer(pids, name):
-    """Returns the time until which no further wake-up of that process is due to its timer."""
-    wait_for_doze(pids)
-    seen = wakeups(pids[name])
-    harness.wait_for("its timer", lambda: wakeups(pids[name]) > seen)
-    until = time.monotonic() + SOON_S
-    time.sleep(0.02)  # it finishes its turn
-    return until
+@contextlib.contextmanager
+def after_timer(server, name):
+    """The server dozes, and its clock stands just after the timer of that process. Yields pids."""
+    def wakes(process, within_ms):
+        seen = server.wakeups(pids[process])
+        return server.advance(within_ms, lambda: server.wakeups(pids[process]) > seen)
+
+    pids, asked_ms = pids_of(server), server.now_ms()
+    harness.wait_for("a quiet time", lambda: server.now_ms() > asked_ms + 1000 * QUIET_S)
+    with server.stopped_clock(pids.values()):
+        harness.wait_for("a doze", lambda: not wakes("master", SOON_MS))
+        server.advance(PERIOD_MS)  # the others learn of it at their next timer
+        harness.wait_for("a long sleep", lambda: not wakes(name, SOON_MS))
+        assert wakes(name, PERIOD_MS)
+        yield pids
 
 
-def holds_before(until, condition):
-    while time.monotonic() < until:
-        if condition():
-            return time.monotonic() < until
-        time.sleep(0.005)
-    return False
+def end_doze(server, pids, request):
+    """The clock stands, so only the request can wake the other processes."""
+    seen = {name: server.wakeups(pids[name]) for name in ("replicator", "housekeeper")}
+    request()
+    for name, count in seen.items():
+        harness.wait_for(name + " wakes", lambda n=name, c=count: server.wakeups(pids[n]) > c)
 
 
 def servers_of_a_host_wake_at_different_times():
-    def phase():
-        with harness.Kvstash(workers=1) as server:
-            return wait_for_timer(pids_of(server), "worker0")
+    """Phases are random: those of nine further servers are all near the first in 4 of 10^6 runs."""
+    def phase_ms():
+        with stepped_clock.Kvstash(workers=1) as server, after_timer(server, "worker0"):
+            return server.now_ms()
 
-    first = phase()
-    harness.wait_for("another phase", lambda: 0.05 < (phase() - first) % 0.4 < 0.35, PATIENCE_S)
+    first = phase_ms()
+    assert any(50 < (phase_ms() - first) % PERIOD_MS < PERIOD_MS - 50 for _ in range(9))
 
 
 def a_request_wakes_each_process():
-    with harness.Kvstash() as server, server.connect() as c:
-        pids = pids_of(server)
-
-        def wakes_soon(name):
-            until, seen = wait_for_timer(pids, name), wakeups(pids[name])
-            assert c.command("PING") == "PONG"
-            return holds_before(until, lambda: wakeups(pids[name]) > seen)
-
-        for name in ("replicator", "housekeeper"):
-            harness.wait_for(name + " wakes", lambda n=name: wakes_soon(n), PATIENCE_S)
+    with stepped_clock.Kvstash() as server, server.connect() as c:
+        with after_timer(server, "master") as pids:
+            end_doze(server, pids, lambda: c.send("PING"))
+        assert c.read() == "PONG"
 
 
 def a_hanging_worker_is_noticed_at_its_next_beat():
     """It hangs just before its timer fires, and the master gets no signal."""
-    with harness.Kvstash() as server:
-        pids = pids_of(server)
-
-        def is_noticed():
-            beat = wait_for_timer(pids, "worker0") - SOON_S
-            time.sleep(max(0, beat + SOON_S - time.monotonic()))
-            with workers.hanging(pids["worker0"]):
-                if not harness.is_in_wait(pids["worker0"]):  # too late: it may hold a lock
-                    return False
-                with server.connect(greets=False) as c:
-                    assert c.command("PING") == "PONG"
-                return time.monotonic() - beat < 0.55
-
-        harness.wait_for("another worker accepts", is_noticed, PATIENCE_S)
+    with stepped_clock.Kvstash() as server, after_timer(server, "worker0") as pids:
+        server.advance(SOON_MS)
+        with workers.hanging(pids["worker0"]), server.connect(greets=False) as c:
+            c.send("PING")
+            assert server.advance(550 - SOON_MS, lambda: workers.has_answer(c))
+            assert c.read() == "PONG"
 
 
 def the_timeout_counts_from_the_stall():
     """The persister hangs early in a period of the master, after one more turn."""
-    def is_killed_on_time():
-        with harness.Kvstash("--appendonly", "yes", "--worker-timeout", "2000") as server:
-            pids = pids_of(server)
-            wait_for_timer(pids, "master")
-            time.sleep(0.1)
+    options = ["--appendonly", "yes", "--worker-timeout", "2000"]
+    with stepped_clock.Kvstash(*options) as server, server.connect() as c:
+        with after_timer(server, "master") as pids:
+            server.advance(100)
             crashes.expect("killed by the master, made no progress", pids["persister"])
             with workers.hanging(pids["persister"]):
-                began = time.monotonic()
-                time.sleep(0.5)
-                assert server.command("SET", "a", 1) == "OK"
-                server.expect_logged("made no progress")
-                took_s = time.monotonic() - began
-            # An earlier shutdown would leave the write in the region, and exit with status 1.
-            harness.wait_for("the successor has written", lambda: aof_server.written(server))
-            return took_s < 2.2
-
-    harness.wait_for("a kill after 2 s", is_killed_on_time, PATIENCE_S)
+                server.advance(500)
+                end_doze(server, pids, lambda: c.send("SET", "a", 1))
+                assert server.advance(2200 - 500, lambda: "made no progress" in server.read_log())
+        assert c.read() == "OK"
+        # An earlier shutdown would leave the write in the region, and exit with status 1.
+        harness.wait_for("the successor has written", lambda: aof_server.written(server))
 
 
 def a_stuck_process_keeps_the_watchdog_awake():
     options = ["--appendonly", "yes", "--appendfsync", "always", "--worker-timeout", "8000"]
-    with harness.Kvstash(*options) as server, server.connect() as c:
-        def is_awake():
-            pids = pids_of(server)
+    with stepped_clock.Kvstash(*options) as server, server.connect() as c:
+        pids = pids_of(server)
+        with server.stopped_clock(pids.values()):
             harness.stop_at_rest(pids["persister"])
             c.send("SET", "a", 1)
-            time.sleep(QUIET_S)
-            seen = wakeups(pids["master"])
-            time.sleep(WINDOW_S)
-            awake = wakeups(pids["master"]) - seen >= AWAKE
-            assert c.read() == "OK" and pids_of(server)["persister"] != pids["persister"]
-            return awake
-
-        harness.wait_for("the master stays awake", is_awake, PATIENCE_S)
+            server.advance(1000 * QUIET_S)
+            seen = server.wakeups(pids["master"])
+            server.advance(3 * PERIOD_MS)
+            assert server.wakeups(pids["master"]) - seen >= AWAKE
+        assert c.read() == "OK" and pids_of(server)["persister"] != pids["persister"]
 
 
 def a_shutdown_wakes_the_housekeeper():
-    def ends_soon():
-        with harness.Kvstash() as server:
-            pids = pids_of(server)
-            until = wait_for_timer(pids, "housekeeper")
+    with stepped_clock.Kvstash() as server:
+        with after_timer(server, "housekeeper") as pids:
             server.process.terminate()
-            ended = holds_before(until, lambda: harness.is_gone(pids["housekeeper"]))
-            server.wait_end()
-            return ended
-
-    harness.wait_for("the housekeeper ends", ends_soon, PATIENCE_S)
+            assert server.advance(SOON_MS, lambda: harness.is_gone(pids["housekeeper"]))
+        server.wait_end()
 
 
 def an_offload_worker_ends_on_time():
@@ -215,16 +200,12 @@ def short_timers_prevent_it():
 
 def the_rate_of_a_burst_is_right():
     """INFO's rate is the mean of 1.6 s. The burst comes just before a timer of the doze."""
-    with harness.Kvstash(workers=1) as server, server.connect() as c:
-        pids = pids_of(server)
-
-        def is_right():
-            time.sleep(max(0, wait_for_timer(pids, "worker0") - time.monotonic()))
-            c.pipeline([["GET", "a"]] * 160)
-            time.sleep(0.3)
-            return 90 <= int(server.info("stats")["instantaneous_ops_per_sec"]) <= 110
-
-        harness.wait_for("100 a second", is_right, PATIENCE_S)
+    with stepped_clock.Kvstash(workers=1) as server, server.connect() as c:
+        with after_timer(server, "worker0") as pids:
+            server.advance(SOON_MS)
+            end_doze(server, pids, lambda: c.pipeline([["GET", "a"]] * 160))
+            server.advance(300)
+            assert 90 <= int(server.info("stats")["instantaneous_ops_per_sec"]) <= 110
 
 
 def timeouts_and_save_points_pass():
