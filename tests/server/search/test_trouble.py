@@ -79,7 +79,7 @@ def build_beside_small_writes(server, c):
             other.command(*command)
             time.sleep(0.1)
 
-    assert c.command("SET", "room", b"x" * 5300000) == "OK"
+    assert c.command("MSET", "room", b"x" * 5300000, "spare", b"x" * 1000000) == "OK"
     for n in itertools.count():
         if c.command("HSET", "k:%d" % n, "t", random.randbytes(3500).hex(" ", 5)) != 1:
             break
@@ -87,6 +87,11 @@ def build_beside_small_writes(server, c):
     harness.wait_for("room for it", lambda: c.command(*CREATE.split()) == "OK")
     with harness.Beside(server, churn):
         assert "the region is full" in c.command("FT.DROPINDEX", "i", "DD").text
+    # Chance decides whether those writes leave more room than the indexer had. This step does.
+    indexer = searching.stop_indexer(server)
+    play(c, "DEL spare")
+    assert "the region is full, or the indexer" in c.command("FT.DROPINDEX", "i", "DD").text
+    os.kill(indexer, signal.SIGCONT)
     play(c, "FT.DROPINDEX i", "FLUSHALL")
 
 
