@@ -94,7 +94,7 @@ class Clients:
         counts = b" db=3 ", b" multi=1 ", b" sub=1 ", b" psub=1 ", b" ssub=1 "
         return all(count in lines for count in counts) and lines.count(b" resp=3") == 2
 
-    def check(self):
+    def check(self, keeps_watches):
         blocked(self.server, len(WAITS))
         harness.wait_for("all are listed as before", lambda: listed(self.admin) == self.before)
         for c, (_, command, reply) in zip(self.waiters + self.listeners, WAITS + LISTENS):
@@ -106,7 +106,8 @@ class Clients:
         self.elsewhere.command("CLIENT", "ROLLBACK-ON-ERROR", "ON")
         assert self.elsewhere.pipeline(fails)[-1].text.startswith("EXECABORT")
         assert self.in_multi.pipeline([("INCR", "n"), ("EXEC",)]) == ["QUEUED", [1, 2]]
-        assert self.watches.pipeline([("MULTI",), ("EXEC",)]) == ["OK", None]
+        watched = self.watches.pipeline([("MULTI",), ("EXEC",)])
+        assert watched == ["OK", [] if keeps_watches else None]
         assert self.tracks.read() == [b"invalidate", None]
         self.half_sent.send_raw(b"lf\r\n")
         assert self.half_sent.read() == b"half"
@@ -125,7 +126,7 @@ def large_reply_outlives_its_worker(server):
         assert c.read() == value
 
 
-def upgrade_from(program):
+def upgrade_from(program, keeps_watches):
     server = successor.Upgradable("--appendonly", "yes", program=program)
     server.announced = None
     with server:
@@ -139,7 +140,7 @@ def upgrade_from(program):
         server.upgrade(harness.KVSTASH)
         assert server.info("server")["kvstash_version"] == successor.VERSION
         successor.check(counters, server)
-        clients.check()
+        clients.check(keeps_watches)
         large_reply_outlives_its_worker(server)
 
 
@@ -262,7 +263,7 @@ def main():
     harness.case(failed_upgrade_goes_back, released.program("e5f2332d"))
     harness.case(ignored_edits_are_logged, released.program("96192b10"))
     for commit in RELEASED:
-        harness.case(upgrade_from, released.program(commit))
+        harness.case(upgrade_from, released.program(commit), commit in released.since("8fac3fdf"))
         harness.case(users_stay, released.program(commit), commit in released.since("1fcd5c2d"))
 
 
