@@ -37,11 +37,15 @@ def connect(directory, url):
     return http.client.HTTPSConnection(host, context=trust, timeout=ANSWER_S)
 
 
+def post(connection, path, question):
+    connection.request("POST", path, json.dumps(question))
+    return json.loads(connection.getresponse().read())
+
+
 def ask(directory, url, path, question):
     """directory: where an agent keeps what concerns the engine."""
     with contextlib.closing(connect(directory, url)) as c:
-        c.request("POST", path, json.dumps(question))
-        return json.loads(c.getresponse().read())
+        return post(c, path, question)
 
 
 def read_item(directory, url, key):

@@ -1,14 +1,13 @@
 """cluster_nodes.py - nodes that know each other, whose roles the test gives: smaller clusters than
 those of redis-cli (cluster.py), which have three masters at least."""
 import contextlib
+import glob
 import http.client
 import json
 
 import cluster_engine  # noqa: E402
 import harness  # noqa: E402
 from cluster import Node
-
-VOTES = ("is now a voting member", "votes now")  # the second in older releases
 
 
 def bus(node):
@@ -112,12 +111,29 @@ def grown(nodes):
     harness.wait_for("each has a member", lambda: [members(n) for n in nodes] == [3] * 3)
 
 
+def etcd_views(nodes):
+    """{member id: the members that it knows} of the etcds that run at these nodes."""
+    views = {}
+    for node in nodes:
+        for path in glob.glob(node.dir + "/kvstash-sentinel-*[0-9]/*:2"):
+            with (contextlib.suppress(OSError, http.client.HTTPException),
+                  contextlib.closing(cluster_engine.Local(path, cluster_engine.ANSWER_S)) as c):
+                answer = cluster_engine.post(c, "/v3/cluster/member/list", {})
+                if "members" in answer:  # a learner refuses
+                    views[answer["header"]["member_id"]] = answer["members"]
+    return views
+
+
 def three_vote(nodes):
-    """The engine outlives any one of them. Its founder votes at once, and says nothing."""
-    harness.wait_for(
-        "three members of the engine",
-        lambda: sum(any(text in n.read_log() for text in VOTES) for n in nodes) >= 2,
-    )
+    """Until etcd outlives any one of them: it has three members, which all run and vote."""
+    def all_vote():
+        views = etcd_views(nodes)
+        voters = {(member, False) for member in views}
+        return len(views) == 3 and all(
+            {(m["ID"], m.get("isLearner", False)) for m in view} == voters
+            for view in views.values())
+
+    harness.wait_for("three voting members of etcd", all_vote)
 
 
 def reset(node):

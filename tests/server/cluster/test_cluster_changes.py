@@ -3,8 +3,8 @@
 all nodes get their program anew; each is restarted; all are killed and come back, or all but one,
 as after a power cut. Clients write after each step.
 
-In the end two of the three etcds are lost for good, and with them a master. What is left becomes a
-cluster again, as docs/cluster.md describes: nothing is lost of which a node has a copy."""
+In the end two of the three etcds are lost for good, and with them two primaries. What is left
+becomes a cluster again (docs/cluster.md): nothing is lost of which a node has a copy."""
 import contextlib
 import os
 import shutil
@@ -51,11 +51,13 @@ def with_etcds(c):
 
 
 def etcd_is_complete(c):
-    """No node suspects another one, no member joins, and just the three members have etcd data."""
+    """No node suspects another one, no member joins, and just the three members have etcd data.
+    All three run at primaries: a member at a replica would move 30 s after its last failover."""
     if any("fail" in words[1] for n in c.nodes for words in n.nodes().values()):
         return False
     has = with_etcds(c)
-    return len(has) == 3 and cluster_listed.members(has) == {n.id() for n in has}
+    return (len(has) == 3 and all(n.leads() for n in has) and
+            cluster_listed.members(has) == {n.id() for n in has})
 
 
 def wait_for_etcd(c):
@@ -180,6 +182,7 @@ def wait_for_copies(c):
 
 def power_cut(c):
     """One master does not return: its replica leads with what its files have."""
+    wait_for_etcd(c)
     replicas = [n for n in c.nodes if not n.leads()]
     wait_for_heirs(*replicas)
     wait_for_copies(c)  # the engine's record may be older than their last start
@@ -211,21 +214,11 @@ def restart(c):
 # ---- the engine is lost --------------------------------------------------------------------------
 
 
-def have_master_with_etcd(c):
-    """The nodes' ids decide which ones have etcds, and all of these may be replicas by now."""
-    has = with_etcds(c)
-    if not any(n.leads() for n in has):
-        harness.wait_for("the order", lambda: has[0].command("CLUSTER", "FAILOVER") == "OK")
-        harness.wait_for("it leads", lambda: has[0].leads() and c.agrees())
-
-
 def choose_lost(c):
-    """Two nodes with etcds, of which none replicates the other; at least one master."""
+    """Two primaries with etcds, and the id of each node's primary."""
     nodes = c.nodes[0].nodes()
     masters = {n: nodes[n.id()][2].replace("-", n.id()) for n in c.nodes}
-    has = with_etcds(c)
-    pairs = [(a, b) for a in has for b in has if masters[a] != masters[b] and a.leads()]
-    return pairs[0], masters
+    return with_etcds(c)[:2], masters
 
 
 def begin_anew(node):
@@ -243,7 +236,6 @@ def salvage(c):
     written = {"key:%d" % n: client.ask("GET", "key:%d" % n) for n in range(KEYS)}
     client.close()
     wait_for_etcd(c)
-    have_master_with_etcd(c)
     wait_for_copies(c)
     lost, masters = choose_lost(c)
     slots = {n.id(): n.nodes()[n.id()][7:] for n in lost if n.leads()}
