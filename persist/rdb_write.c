@@ -371,7 +371,7 @@ sink_begin(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count)
     choose_db(w, db);
     put_head(w, e, true, -1);
     w->copies_db = db;
-    w->now.members_owed = type_body(e) == TYPE_BODY_ROOT && type_has_members(e) ? count : 0;
+    w->now.members_owed = type_body(e) == TYPE_BODY_ROOT && type_row(e)->has_members ? count : 0;
     w->now.bytes_owed = type_row(e)->module.id && type_body(e) == TYPE_BODY_BLOB ? count : 0;
     w->now.parts_of = type_row(e)->parts ? type_row(e) : NULL;
     if (w->now.parts_of) {
@@ -387,7 +387,7 @@ sink_begin(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count)
     put_scratch(w);
     if (type_body(e) == TYPE_BODY_BLOB)
         string_begin(w, count);
-    else if (type_has_members(e))
+    else if (type_row(e)->has_members)
         rdb_out_length(w->out, count);
     return !buf_failed(w->out);
 }
@@ -422,6 +422,20 @@ sink_member(void *arg, const struct shm_entry_sh *member)
     }
     copy_end(w, at, false);
     return was_read(w, w->copies_db, w->now.large);
+}
+
+static bool
+sink_leaf_members(void *arg, const struct string_view *members, unsigned n)
+{
+    struct rdb_write *w = arg;
+    if (w->now.is_left_out)
+        return true;
+    w->now.members_owed -= n;
+    size_t at = copy_begin(w);
+    for (unsigned i = 0; i < n; i++)
+        type_save_view(&w->copies, &members[i]);
+    copy_end(w, at, false);
+    return !rdb_write_failed(w);
 }
 
 static bool
@@ -535,7 +549,7 @@ struct type_walk_sink
 rdb_write_sink(struct rdb_write *w)
 {
     return (struct type_walk_sink){.arg = w, .entry = sink_entry, .clock = w->engine ? sink_clock : NULL, .begin = sink_begin, .member = sink_member,
-        .field_begin = sink_field_begin, .piece = sink_piece, .part = sink_part, .end = sink_end};
+        .leaf_members = sink_leaf_members, .field_begin = sink_field_begin, .piece = sink_piece, .part = sink_part, .end = sink_end};
 }
 
 void

@@ -1067,3 +1067,12 @@ shm_check_leaf(struct shm_check_part *p, const struct shm_seq_sh *sh, uint64_t *
     *index += shm_check_seq_leaf(&of_nodes, &of_leaves, sh, *index);
     return p->result.faults == 0;
 }
+
+bool
+shm_check_leaf_of_key(struct shm_check_part *p, const struct shm_seq_sh *sh, uint64_t key, struct shm_seq_range *found)
+{
+    struct walk nodes = walk_of_part(p, false), leaves = walk_of_part(p, true);
+    const struct shm_check_seq of_nodes = sequences(&nodes), of_leaves = sequences(&leaves);
+    shm_check_seq_leaf_of_key(&of_nodes, &of_leaves, sh, key, found);
+    return p->result.faults == 0;
+}

@@ -55,6 +55,10 @@ bool shm_check_blob(struct shm_check_part *p, const struct shm_blob_sh *b);
 bool shm_check_segment(struct shm_check_part *p, const struct shm_tree *t, uint64_t position);
 /* The leaf that begins with element *index, and the nodes above it. *index moves past the leaf. */
 bool shm_check_leaf(struct shm_check_part *p, const struct shm_seq_sh *sh, uint64_t *index);
+/* The same for the leaf of a key, in a sequence with keys of one word (shm_seq.h). */
+struct shm_seq_range;
+bool shm_check_leaf_of_key(struct shm_check_part *p, const struct shm_seq_sh *sh, uint64_t key,
+    struct shm_seq_range *found);
 
 /* Does a lookup of the key at `position` come by this slot of a bucket, and by no other slot with
  * that key? The segment's head is sound. */

@@ -164,6 +164,14 @@ node_of(const struct shm_check_seq *c, shm_off off, unsigned level, uint64_t cou
     return NULL;
 }
 
+static void
+check_counted_leaf(const struct shm_check_seq *c, shm_off off, uint64_t count)
+{
+    if (check_leaf(c, WHOLE, off) != count)
+        fault(c, "shard %u: the leaf at %lx has not the %lu elements that its sequence counts",
+            c->shard, (unsigned long)off, (unsigned long)count);
+}
+
 uint64_t
 shm_check_seq_leaf(const struct shm_check_seq *nodes, const struct shm_check_seq *leaves,
     const struct shm_seq_sh *sh, uint64_t index)
@@ -182,8 +190,46 @@ shm_check_seq_leaf(const struct shm_check_seq *nodes, const struct shm_check_seq
         off = shm_seq_children(n)[i];
         count = shm_seq_counts(n)[i];
     }
-    if (check_leaf(leaves, WHOLE, off) != count)
-        fault(leaves, "shard %u: the leaf at %lx has not the %lu elements that its sequence counts",
-            leaves->shard, (unsigned long)off, (unsigned long)count);
+    check_counted_leaf(leaves, off, count);
     return count;
+}
+
+/* Narrows the node's range to that of the key's child, and returns which child that is. */
+static unsigned
+narrow_to_child(const struct shm_seq_node_sh *n, uint64_t key, struct shm_seq_range *range)
+{
+    const uint64_t *keys = shm_seq_key(n, 0);
+    unsigned i = 0;
+    while (i + 1 < n->n && keys[i + 1] <= key)
+        range->from = keys[++i];
+    if (i + 1 < n->n)
+        range->to = keys[i + 1];
+    return i;
+}
+
+void
+shm_check_seq_leaf_of_key(const struct shm_check_seq *nodes, const struct shm_check_seq *leaves,
+    const struct shm_seq_sh *sh, uint64_t key, struct shm_seq_range *found)
+{
+    shm_off off = shm_seq_root(sh);
+    uint64_t count = sh->count;
+    *found = (struct shm_seq_range){.to = UINT64_MAX};
+    if (sh->root == 0 && count == 0)
+        return;
+    for (unsigned level = shm_seq_levels(sh); level > 0; level--) {
+        const struct shm_seq_node_sh *n = node_of(nodes, off, level, count);
+        if (!n)
+            return;
+        if (n->words != 1 || !is_ordered(n, &found->from)) {
+            fault(nodes, "shard %u: a sequence's node at %lx has wrong keys", nodes->shard,
+                (unsigned long)off);
+            return;
+        }
+        const unsigned i = narrow_to_child(n, key, found);
+        off = shm_seq_children(n)[i];
+        count = shm_seq_counts(n)[i];
+    }
+    check_counted_leaf(leaves, off, count);
+    if (leaves->result->faults == 0)
+        found->leaf = shm_at(leaves->region, off);
 }

@@ -27,5 +27,10 @@ void shm_check_seq_frozen(const struct shm_check_seq *c, const struct shm_seq_sh
  * elements. An empty sequence may be asked for element 0. */
 uint64_t shm_check_seq_leaf(const struct shm_check_seq *nodes, const struct shm_check_seq *leaves,
     const struct shm_seq_sh *sh, uint64_t index);
+/* The same for the leaf of a key, in a sequence with keys of one word. After a fault the result means nothing. */
+struct shm_seq_range;
+void shm_check_seq_leaf_of_key(const struct shm_check_seq *nodes,
+    const struct shm_check_seq *leaves, const struct shm_seq_sh *sh, uint64_t key,
+    struct shm_seq_range *found);
 
 #endif

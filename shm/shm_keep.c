@@ -209,6 +209,20 @@ shm_keep_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off 
 }
 
 bool
+shm_keep_set_first_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off off, enum shm_part what, int64_t grown)
+{
+    if (!k->limbo)
+        return !off || shm_keep_part(tx, shard, k, off, what);
+    struct shm_limbo_sh *l = shm_at(tx->region, k->limbo);
+    xassert(l->next == 0 && l->count <= (off ? 2u : 1u));
+    if (grown != 0 && !change_kept(tx, shard, grown > 0 ? (uint64_t)grown : 0, grown < 0 ? (uint64_t)-grown : 0))
+        return false;
+    if (!off)
+        return take_last(tx, shard, k, 0);
+    return l->entry[0] == (off | what) || shm_tx_set64(tx, &l->entry[0], off | what);
+}
+
+bool
 shm_keep_drop_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k)
 {
     xassert(k->kind == SHM_KEEP_SEQ);

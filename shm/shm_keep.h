@@ -19,7 +19,7 @@
  * values of any database's keep before that is the head.
  *
  * Locks: the shard's; all changes inside a transaction, class T. Fails: false with tx->want. A writer that finds no
- * memory for an old version waits for the snapshot, and gives it up in the end (runtime/memory/room_command.h).
+ * memory for an old version waits for the snapshot (runtime/memory/room_command.h).
  */
 #ifndef KVSTASH_SHM_KEEP_H
 #define KVSTASH_SHM_KEEP_H
@@ -50,11 +50,14 @@ struct shm_keep_sh {
     uint64_t count;     /* at the cut: entries; BLOB: bytes */
     uint64_t home;      /* DB, HASH: the struct shm_tree_sh; BLOB: root index of the living blob, 0: not shared */
     uint64_t shell;     /* HASH, BLOB: the entry as it was; of its value it owns nothing */
-    struct shm_blob_sh blob;    /* BLOB: the living one as the keep last saw it: root, and a length of the same shape */
+    union {
+        struct shm_blob_sh blob; /* BLOB: the living one as the keep last saw it: root, and a length of the same shape */
+        uint64_t copied_to;      /* SEQ, of a set: see shm_delta.h */
+    };
     struct shm_blob_sh overlay; /* BLOB: leaves that were replaced since the cut; its other leaves are holes */
     /* These two side by side are a value's root block (types/type_row.h). */
     struct shm_tree_sh own; /* DB: the tree, once the database was flushed (home points here); SEQ: empty */
-    struct shm_seq_sh frozen[SHM_KEEP_SEQUENCES]; /* SEQ: the sequences at the cut (shm_seq.h) */
+    struct shm_seq_sh frozen[SHM_KEEP_SEQUENCES]; /* SEQ: the sequences at the cut (shm_seq.h); of a set: see shm_delta.h */
     uint64_t alone; /* about the bytes that it has besides its list and that no living key has: a flushed tree, an orphan */
 };
 _Static_assert(sizeof(struct shm_keep_sh) <= SHM_KEEP_BYTES, "a block for lists that a snapshot needs");
@@ -104,6 +107,8 @@ struct shm_keep_sh *shm_keep_add(struct shm_tx *tx, unsigned shard, struct shm_k
 bool shm_keep_freeze(struct shm_tx *tx, struct shm_keep_sh *k, struct shm_tree_sh *home, const struct shm_seq_sh *sequences, unsigned n);
 /* A SEQ keep gets what the living sequence lets go of. */
 bool shm_keep_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off off, enum shm_part what);
+/* The first part of a list of at most two is this one now, and has grown by so many bytes. With `off` 0, the only part is gone. */
+bool shm_keep_set_first_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off off, enum shm_part what, int64_t grown);
 /* About so many bytes more are the keep's alone: what the data had of the shard's memory, and have no more. */
 bool shm_keep_has_alone(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, uint64_t bytes);
 /* The database is to be emptied: if a snapshot needs its tree, the keep takes the tree and *taken is true; the root then

@@ -13,6 +13,7 @@
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_root.h"
 #include "runtime/value/type_value.h"
+#include "shm/index/shm_delta.h"
 
 static struct shm_blob_sh
 blob_of(const struct shm_entry_sh *e)
@@ -47,8 +48,11 @@ keep_sequences(struct shm_tx *tx, struct shm_keep_sh *k, const struct shm_entry_
 {
     struct type_root_sh *root = type_root(tx->region, shell);
     shm_off frozen = shm_off_of(tx->region, &k->own);
-    return shm_keep_freeze(tx, k, &root->members, type_root_sequences(root), type_root_sequence_count(shell)) &&
-           shm_tx_write(tx, shm_entry_value(shell), &frozen, sizeof frozen);
+    if (!shm_keep_freeze(tx, k, &root->members, type_root_sequences(root), type_root_sequence_count(shell)))
+        return false;
+    if (type_is_in_leaves(shell))
+        shm_delta_begin(k);
+    return shm_tx_write(tx, shm_entry_value(shell), &frozen, sizeof frozen);
 }
 
 static bool

@@ -10,6 +10,7 @@
 
 #include "shm/shm_keep.h"
 #include "shm/alloc/shm_reclaim.h"
+#include "shm/index/shm_delta.h"
 #include "shm/index/shm_seq.h"
 
 #define SAMPLES 8u      /* members that tell what a value takes */
@@ -31,6 +32,8 @@ static bool
 free_sequences(
     struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e, struct shm_keep_sh *keep)
 {
+    if (keep && type_is_in_leaves(e))
+        return shm_delta_release_set(tx, shard, keep);
     struct shm_seq_sh *first = type_root_sequences(type_root(tx->region, e));
     for (unsigned i = 0; i < type_root_sequence_count(e); i++) {
         struct shm_seq s = {.region = tx->region, .tx = tx, .shard = shard, .sh = first + i};

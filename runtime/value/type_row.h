@@ -112,6 +112,16 @@ struct type_take {
 enum type_flat_side { TYPE_FLAT_BEFORE, TYPE_FLAT_BEHIND };
 #define TYPE_FLAT_HEAD 64u
 
+/* A step of a snapshot through a value that is `in_leaves` (shm_delta.h). */
+struct shm_seq_range;
+struct type_leaf_step {
+    const struct shm_region *region;
+    const struct shm_seq_range *set, *delta; /* checked leaves; both ranges contain the step's */
+    uint64_t from, to;                       /* keys; `to` belongs to the next step */
+    bool (*give)(void *arg, const struct string_view *members, unsigned n);
+    void *arg;
+};
+
 struct type_ops {
     const char *name;  /* as TYPE says */
     bool has_members;  /* large values are members; sequences only tell their order */
@@ -155,6 +165,10 @@ struct type_ops {
      * value's RDB form (type_save.h) from *place on, 0 at first, and moves it; TYPE_SAVE_END: that was
      * all. Steps of some 2 to 16 KiB. NULL: type_save_value takes it whole, from `give`. */
     void (*save)(const struct type_at *v, uint64_t *place, struct buf *raw);
+    /* Of values that are `in_leaves`: gives out the members of the step's range that only one of its
+     * leaves has. It lowers step->to if they are long. False: `give` said so, or a leaf is of
+     * another type. */
+    bool (*save_leaves)(struct type_leaf_step *step);
     /* Of values of modules that have members: gives out what a file has in front of `count` members, and
      * for one of them. v->entry is a snapshot's: own words are as they were at the cut, members are not
      * to be looked up. */
@@ -200,6 +214,12 @@ type_root(const struct shm_region *r, const struct shm_entry_sh *e)
     shm_off off;
     memcpy(&off, shm_entry_value(e), sizeof off);
     return shm_at(r, off);
+}
+/* Do the members of a large value lie in leaves, by their hashes? */
+static inline bool
+type_is_in_leaves(const struct shm_entry_sh *e)
+{
+    return type_row(e)->encoding[shm_entry_encoding(e)].in_leaves;
 }
 /* Does a large value consist of members that are entries? Otherwise its sequences hold it. */
 static inline bool

@@ -11,8 +11,11 @@
  */
 #include "runtime/value/type_walk.h"
 
+#include <sys/param.h>
+
 #include "runtime/value/type_cold.h"
 #include "shm/alloc/shm_account.h"
+#include "shm/index/shm_delta.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_damage.h"
 #include "shm/shm_false_alarm.h"
@@ -194,7 +197,8 @@ is_complete(struct step *s)
         return damaged(s, SHM_FALSE_ALARM);
     if (k->kind == SHM_KEEP_DB)
         s->met.missing += (int64_t)k->count;
-    return k->kind != SHM_KEEP_HASH || s->value.members == k->count || damaged(s, "a value has other members than it counts");
+    const bool has_members = k->kind == SHM_KEEP_HASH || (k->kind == SHM_KEEP_SEQ && type_is_in_leaves(shell_of(s)));
+    return !has_members || s->value.members == k->count || damaged(s, "a value has other members than it counts");
 }
 
 /* ---- giving out ---------------------------------------------------------------------------------------------------- */
@@ -488,6 +492,56 @@ step_sequences(struct step *s)
     return place == TYPE_SAVE_END ? set_bytes(s, &k->walked, 1) : shm_tx_set64(s->tx, &k->saved_to, place);
 }
 
+/* ---- sets in leaves (shm_delta.h) ------------------------------------------------------------------------------------- */
+
+/* Finds and checks the set's leaf of this key. A leaf that has got blocks since the cut may lie where the walk has been, and any
+ * leaf may take several steps. So only the first step in an older leaf notes its blocks. */
+static bool
+find_set_leaf(struct step *s, uint64_t key, struct shm_seq_range *found)
+{
+    const struct shm_keep_sh *k = s->work.keep;
+    const struct shm_seq_sh *set = shm_delta_set(s->region, k);
+    if (!shm_check_leaf_of_key(checker(s, false), set, key, found))
+        return false;
+    if (!found->leaf || found->from != key || found->leaf->birth == k->epoch)
+        return true;
+    if (found->leaf->refers)
+        return shm_check_leaf_of_key(checker(s, true), set, key, found) && !s->met_twice;
+    note_block(s, shm_off_of(s->region, found->leaf));
+    return !s->met_twice;
+}
+
+static bool
+give_leaf_members(void *arg, const struct string_view *members, unsigned n)
+{
+    struct step *s = arg;
+    for (unsigned i = 0; i < n; i++)
+        spend(s, members[i].len);
+    s->value.members += n;
+    return told(s, s->sink->leaf_members(s->sink->arg, members, n));
+}
+
+/* The members from saved_to on, at most to the end of a leaf of the set or of its delta. */
+static bool
+step_leaves(struct step *s)
+{
+    struct shm_keep_sh *k = s->work.keep;
+    const uint64_t from = k->saved_to;
+    struct shm_seq_range set = {.to = k->copied_to}, delta;
+    if ((from >= k->copied_to && !find_set_leaf(s, from, &set)) ||
+        !shm_check_leaf_of_key(checker(s, false), shm_delta_of(k), from, &delta))
+        return false;
+    spend(s, delta.leaf ? 2 * PART_COST : PART_COST);
+    struct type_leaf_step step = {.region = s->region, .set = &set, .delta = &delta, .from = from, .to = MIN(set.to, delta.to),
+        .give = give_leaf_members, .arg = s};
+    if (!type_row(shell_of(s))->save_leaves(&step))
+        return !s->refused && damaged(s, "a set has a leaf of another type");
+    if (step.to == SHM_DELTA_END)
+        return set_bytes(s, &k->walked, 1);
+    xassert(step.to > from);
+    return shm_delta_free_saved(s->tx, s->shard, k) && shm_tx_set64(s->tx, &k->saved_to, step.to);
+}
+
 /* ---- a step ----------------------------------------------------------------------------------------------------------- */
 
 /* A file has a value's members and pieces between its head and its end, and nothing else there. */
@@ -513,6 +567,8 @@ step_piece(struct step *s)
         if (k->saved_to < k->count)
             return step_blob(s);
     } else if (k->kind == SHM_KEEP_SEQ) {
+        if (!k->walked && type_is_in_leaves(shell_of(s)))
+            return step_leaves(s);
         if (!k->walked || k->limbo)
             return step_sequences(s);
     } else if (awaits_order_check(s)) {

@@ -48,6 +48,8 @@ struct type_walk_sink {
     bool (*begin)(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count);
     /* One member, or field: an entry of SHM_TYPE_FIELD. */
     bool (*member)(void *arg, const struct shm_entry_sh *member);
+    /* Some members of a set in leaves (type_is_in_leaves). */
+    bool (*leaf_members)(void *arg, const struct string_view *members, unsigned n);
     /* A field whose value is large: its `bytes` bytes follow in pieces, up to the next field or the hash's end. Name and expiry are the entry's. */
     bool (*field_begin)(void *arg, const struct shm_entry_sh *field, uint64_t bytes);
     /* The next bytes of the string, or of the field's value. */

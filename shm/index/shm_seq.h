@@ -26,7 +26,7 @@
  *
  * Snapshots. The value's keep has a copy of the root words (shm_keep.h): the old tree is frozen and nothing of it
  * changes. Whoever changes the living one copies the nodes and the leaf on the way there if they are older than the cut,
- * and leaves the old ones to the keep. A frozen sequence is read like any other.
+ * and leaves the old ones to the keep. A frozen sequence is read like any other. Sets are not frozen (shm_delta.h).
  *
  * Process: all that touch values. Locks: the shard's; changes in a transaction. Crash: class T. Fails: false with
  * tx->want; the transaction is to be aborted then, a sequence is not left as it was.
@@ -93,6 +93,12 @@ struct shm_path {
     struct shm_leaf_sh *leaf;
     struct shm_seq_node_sh *node[SHM_SEQ_LEVELS];
     uint16_t at[SHM_SEQ_LEVELS]; /* which child of the node */
+};
+
+/* A leaf of a sequence with keys of one word, and the keys that belong into it. */
+struct shm_seq_range {
+    const struct shm_leaf_sh *leaf; /* NULL: the sequence is empty */
+    uint64_t from, to;              /* `to` belongs into the next leaf; UINT64_MAX: there is none */
 };
 
 static inline unsigned

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "runtime/value/type_save.h"
+#include "types/set/type_set.h"
 
 /* ---- sums ---------------------------------------------------------------------------------------------------- */
 
@@ -124,6 +125,14 @@ sum_member(void *arg, uint64_t position, struct shm_place *place)
     add_member(&l->sum, l->region, place->entry);
 }
 
+/* A type_set_fn. The sum does not depend on the order. */
+static bool
+add_leaf_member(void *sum, const struct string_view *member)
+{
+    *(uint64_t *)sum += mix(sum_view(member), 0);
+    return true;
+}
+
 /* What the walker gives out of a large value, of one that lives. */
 static uint64_t
 sum_large(const struct shm_region *region, const struct shm_entry_sh *e)
@@ -143,6 +152,10 @@ sum_large(const struct shm_region *region, const struct shm_entry_sh *e)
     }
     buf_init(&raw);
     type_at_open(&v, r, 0, (struct shm_entry_sh *)(uintptr_t)e);
+    if (type_is_in_leaves(e)) {
+        type_set_each(&v, add_leaf_member, &l.sum);
+        return l.sum;
+    }
     while (place != TYPE_SAVE_END)
         type_save_part(&raw, &v, &place);
     stream_add(&parts, raw.data, raw.len);
@@ -204,7 +217,7 @@ take_begin(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count)
         return false;
     m->open = true;
     m->in_field = false;
-    bool members = type_has_members(e), string = type_is_flat(e);
+    bool members = type_row(e)->has_members, string = type_is_flat(e);
     m->fields = members ? count : 0;
     m->bytes = string ? count : 0;
     m->value_sum = members ? 0 : SUM_START;
@@ -231,6 +244,16 @@ take_member(void *arg, const struct shm_entry_sh *member)
     m->fields--;
     add_member(&m->value_sum, m->region, member);
     return true;
+}
+
+static bool
+take_leaf_members(void *arg, const struct string_view *members, unsigned n)
+{
+    struct image *m = arg;
+    m->fields -= n; /* take_end finds a wrong number */
+    for (unsigned i = 0; i < n; i++)
+        add_leaf_member(&m->value_sum, &members[i]);
+    return m->open;
 }
 
 static bool
@@ -292,6 +315,7 @@ image_sink(struct image *m)
         .entry = take_entry,
         .begin = take_begin,
         .member = take_member,
+        .leaf_members = take_leaf_members,
         .field_begin = take_field_begin,
         .piece = take_piece,
         .part = take_part,

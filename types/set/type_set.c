@@ -17,6 +17,7 @@
 #include "shm/shm_upgrade.h"
 #include "types/set/type_set_leaf.h"
 #include "types/set/type_set_seq.h"
+#include "types/set/type_set_snapshot.h"
 
 static unsigned
 encoding_of(const struct type_at *v)
@@ -185,7 +186,10 @@ run_add(struct type_at *v, const struct type_element *e)
 static int
 add_to_large(struct type_at *v, const char *bytes, size_t n)
 {
-    return is_seq(v) ? type_set_seq_add(v, bytes, n) : type_members_set(v, bytes, n, NULL, 0);
+    if (!is_seq(v))
+        return type_members_set(v, bytes, n, NULL, 0);
+    return type_set_snapshot_has(v) ? type_set_snapshot_add(v, bytes, n)
+                                    : type_set_seq_add(v, bytes, n);
 }
 
 /* Adds the members of an entry that has given way and was small. */
@@ -356,7 +360,8 @@ type_set_remove(struct type_at *v, const char *bytes, size_t n)
     if (!v->entry)
         return 0;
     if (is_seq(v))
-        return type_set_seq_remove(v, bytes, n);
+        return type_set_snapshot_has(v) ? type_set_snapshot_remove(v, bytes, n)
+                                        : type_set_seq_remove(v, bytes, n);
     if (is_tree(v))
         return type_members_remove(v, bytes, n);
     if (encoding_of(v) == TYPE_SET_INTS) {
@@ -605,7 +610,7 @@ const struct type_ops type_set_ops = {
     .take = take,
     .finish = finish,
     .copy = copy,
-    .save = type_set_seq_save,
+    .save_leaves = type_set_snapshot_save,
     .check = check,
     .check_sequences = type_set_seq_check,
 };

@@ -19,7 +19,7 @@ enum { TAG_REMOVED, TAG_LONG, TAG_SHORT_FIRST };
 struct long_member_sh {
     struct shm_blob_sh blob;
     uint64_t hash;  /* so that a split need not read the blob */
-    uint64_t birth; /* the snapshot epoch in which the blob was made */
+    uint64_t birth; /* the snapshot epoch in which the blob was made; earlier releases read it */
 };
 
 _Static_assert(HEAD + TYPE_SET_LEAF_SLOTS * (SLOT_BYTES + TYPE_SET_SHORT_MAX) <= SHM_BLOCK_MAX,
@@ -139,6 +139,38 @@ type_set_leaf_find(
     return -1;
 }
 
+static bool
+long_members_are_equal(const struct shm_region *r, struct long_member_sh a, struct long_member_sh b)
+{
+    const struct string_view one = {.len = a.blob.len, .region = r, .blob = a.blob},
+                             other = {.len = b.blob.len, .region = r, .blob = b.blob};
+    if (a.hash != b.hash || one.len != other.len)
+        return false;
+    for (size_t at = 0, n, m; at < one.len; at += n) {
+        const char *p = type_string_piece(&one, at, &n), *q = type_string_piece(&other, at, &m);
+        n = n < m ? n : m;
+        if (memcmp(p, q, n) != 0)
+            return false;
+    }
+    return true;
+}
+
+int
+type_set_leaf_find_same(const struct shm_region *r, const struct set_leaf_sh *f,
+    const struct set_leaf_sh *other, unsigned slot)
+{
+    if (other->tag[slot] != TAG_LONG) {
+        const struct set_member m = {
+            slot_bytes(other, slot), slot_size(other, slot), type_set_leaf_hash(r, other, slot)};
+        return type_set_leaf_find(r, f, &m);
+    }
+    for (unsigned i = 0; i < f->slots; i++)
+        if (f->tag[i] == TAG_LONG &&
+            long_members_are_equal(r, long_member_at(f, i), long_member_at(other, slot)))
+            return (int)i;
+    return -1;
+}
+
 /* ---- changing ---- */
 
 bool
@@ -175,6 +207,7 @@ type_set_leaf_add(const struct shm_seq *s, struct set_leaf_sh *f, const struct s
         if (!shm_blob_create(s->tx, s->shard, &stored.blob, m->bytes, m->len))
             return false;
         append_slot(f, tag, &stored, sizeof stored);
+        f->head.birth = (uint32_t)stored.birth; /* for find_set_leaf in type_walk.c */
     } else {
         append_slot(f, tag, m->bytes, m->len);
     }
@@ -189,7 +222,7 @@ type_set_leaf_remove(const struct shm_seq *s, struct set_leaf_sh *f, unsigned sl
     xassert(slot < f->slots && f->tag[slot] != TAG_REMOVED);
     if (f->tag[slot] == TAG_LONG) {
         const struct long_member_sh stored = long_member_at(f, slot);
-        if (!shm_seq_release_blob(s, (uint32_t)stored.birth, &stored.blob))
+        if (!shm_blob_free(s->tx, s->shard, &stored.blob))
             return false;
     }
     return shm_tx_write(s->tx, &f->tag[slot], &removed, sizeof removed) &&

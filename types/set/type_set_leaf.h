@@ -45,6 +45,9 @@ struct set_selection {
 /* The member's slot, or -1. */
 int type_set_leaf_find(
     const struct shm_region *r, const struct set_leaf_sh *f, const struct set_member *m);
+/* The same for the member in a slot of another leaf. */
+int type_set_leaf_find_same(const struct shm_region *r, const struct set_leaf_sh *f,
+    const struct set_leaf_sh *other, unsigned slot);
 /* The slots that hold members, as bits. */
 uint64_t type_set_leaf_members(const struct set_leaf_sh *f);
 /* The member in a slot. The view is valid until the set changes. */

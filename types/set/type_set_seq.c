@@ -10,17 +10,15 @@
 
 #include "runtime/value/type_leaf.h"
 #include "runtime/value/type_root.h"
-#include "runtime/value/type_save.h"
 #include "shm/alloc/shm_alloc.h"
 #include "shm/alloc/shm_headroom.h"
 #include "types/set/type_set_leaf.h"
 
 #define KEY_SHIFT TYPE_SET_KEY_SHIFT
-#define SPLIT_FROM 58u  /* members; a rebuilt leaf would soon be full again */
-#define MERGED_MAX 44u  /* members of two leaves that become one */
-#define SAMPLE_EVERY 4u /* see choose_pivot */
-#define REST_EVERY 4u   /* members that a walk passes before others may get its locks */
-#define SAVE_STEP_BYTES 2048u
+#define SPLIT_FROM 58u      /* members; a rebuilt leaf would soon be full again */
+#define MERGED_MAX 44u      /* members of two leaves that become one */
+#define SAMPLE_EVERY 4u     /* see choose_pivot */
+#define REST_EVERY 4u       /* members that a walk passes before others may get its locks */
 #define PREFETCH_BYTES 896u /* a usual leaf of short members */
 #define CACHE_LINE 64u
 
@@ -32,7 +30,6 @@ set_sequence(const struct type_at *v)
         .tx = v->tx,
         .shard = v->shard,
         .sh = type_root_sequences(root),
-        .keep = shm_keep_of(v->region, &root->members),
         .words = 1};
 }
 
@@ -242,6 +239,15 @@ type_set_seq_remove(struct type_at *v, const char *bytes, size_t n)
     return remove_found_member(&l, (unsigned)slot) ? 1 : -1;
 }
 
+bool
+type_set_seq_toggle(const struct shm_seq *s, const struct set_member *m)
+{
+    struct lookup l = {.seq = *s, .member = *m};
+    const bool has_leaf = shm_seq_find_word(s, m->hash >> KEY_SHIFT, &l.path);
+    const int slot = has_leaf ? type_set_leaf_find(s->region, leaf_of(&l.path), m) : -1;
+    return slot < 0 ? add_absent_member(&l) : remove_found_member(&l, (unsigned)slot);
+}
+
 /* ---- whole sets ---- */
 
 size_t
@@ -364,25 +370,6 @@ type_set_seq_scan(const struct type_at *v, uint64_t cursor, type_set_fn *fn, voi
                 unseen.slots &= ~(1ull << first_slot(left));
     visit_selected(v->region, unseen, fn, arg);
     return shm_seq_next(&s, &p) ? lower_bound(&s, &p) : 0;
-}
-
-void
-type_set_seq_save(const struct type_at *v, uint64_t *place, struct buf *raw)
-{
-    const struct shm_seq s = set_sequence(v);
-    struct shm_path p;
-    struct string_view view;
-    uint64_t slots = seek_member(&s, *place, &p);
-    if (*place == 0)
-        type_save_length(raw, s.sh->count);
-    for (size_t bytes = 0; slots && bytes < SAVE_STEP_BYTES; slots &= slots - 1) {
-        type_set_leaf_view(&view, v->region, leaf_of(&p), first_slot(slots));
-        type_save_view(raw, &view);
-        bytes += view.len;
-        ++*place;
-    }
-    if (*place == s.sh->count)
-        *place = TYPE_SAVE_END;
 }
 
 const char *

@@ -2,7 +2,8 @@
  * (type_set_leaf.h), each with the members of one range of hashes.
  *
  * A key of the tree is the first 53 bits of a hash. It is also SSCAN's cursor, so a cursor stays
- * valid when leaves split or merge. Snapshots, freeing and defragmentation work as for any sequence.
+ * valid when leaves split or merge. Freeing and defragmentation work as for any sequence. These
+ * functions ignore snapshots: see type_set_snapshot.h.
  *
  * Only the files of type_set.h call these functions; results, locks and failures are as there.
  */
@@ -20,6 +21,8 @@ uint64_t type_set_seq_length(const struct type_at *v);
 bool type_set_seq_has(const struct type_at *v, const char *bytes, size_t n);
 int type_set_seq_add(struct type_at *v, const char *bytes, size_t n);
 int type_set_seq_remove(struct type_at *v, const char *bytes, size_t n);
+/* Adds the member to any sequence of such leaves, or removes it if it is there. */
+bool type_set_seq_toggle(const struct shm_seq *s, const struct set_member *m);
 bool type_set_seq_each(const struct type_at *v, type_set_fn *fn, void *arg);
 /* Visits one leaf; fn must return true. */
 uint64_t type_set_seq_scan(const struct type_at *v, uint64_t cursor, type_set_fn *fn, void *arg);
@@ -33,8 +36,7 @@ size_t type_set_seq_append(
 bool type_set_seq_has_long_members(const struct type_at *v);
 /* Gives a key without a value a copy of a set that has no such member. */
 bool type_set_seq_copy(struct type_at *to, const struct type_at *from);
-/* The row's `save` and `check_sequences` (type_row.h). */
-void type_set_seq_save(const struct type_at *v, uint64_t *place, struct buf *raw);
+/* The row's `check_sequences` (type_row.h). */
 const char *type_set_seq_check(const struct type_at *v);
 
 #endif

@@ -71,6 +71,10 @@ const struct crash_case crash_cases_set[] = {
     ONE(SE, "COPY k l"),
     ONE(SE, "DEL k"),
     ONE(SB, "SADD k @names:n:0:150"),
+    /* In a snapshot, the delta becomes a copy; becomes empty; outlives its key. */
+    ONE(SB ";SREM k @names:m:0:130", "SADD k @names:n:0:200"),
+    ONE(SB, "!talk MULTI | SREM k m1 @bytes:y:9000 | SADD k m1 @bytes:y:9000 | SADD k x | EXEC"),
+    ONE(SB, "!talk MULTI | SADD k x | SREM k m1 | DEL k | EXEC"),
     ONE(SB, "SREM k @bytes:x:200 @names:m:0:200 @bytes:y:9000"),
     ONE(SB ";SREM k @names:m:0:60", "SADD k @names:n:0:60"),
     ONE(SB, "COPY k l"),

@@ -125,6 +125,22 @@ def a_replica_waits_for_its_save():
         assert primary.info()["sync_partial_ok"] == "0", "it has dropped its link"
 
 
+def a_large_set_changes_in_place():
+    def add(count):
+        return c.command("SADD", "seen", *(random.randbytes(100) for _ in range(count)))
+
+    with small_server("--database-limit", "0 1gb noeviction") as server, server.connect() as c:
+        assert all(add(1000) == 1000 for _ in range(250))
+        digest = c.command("DEBUG", "DIGEST")
+        begin(server, SLOW // 2)
+        for _ in range(50):
+            assert add(100) == len(c.command("SPOP", "seen", 100)) == 100
+        assert 0 < int(server.info()["mem_not_counted_for_evict"]) < 2 * MB
+        server.check_region()
+        server.tap.set_write_rate(0)
+        assert saved_digest(server) == digest
+
+
 def check_recovery(server, c):
     server.expect_logged(GIVEN_UP)
     server.tap.set_write_rate(0)
@@ -192,7 +208,7 @@ def main():
     for case in (a_save_outlasts_a_write, a_rewrite_outlasts_a_write, a_full_sync_outlasts_a_write,
                  a_replica_waits_for_its_save, a_full_server_deletes_while_the_disk_hangs,
                  a_cache_takes_writes_while_the_disk_hangs, a_save_takes_turns_with_slow_scripts,
-                 a_save_passes_short_scripts):
+                 a_save_passes_short_scripts, a_large_set_changes_in_place):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)
 

@@ -4,10 +4,11 @@
 
 #include "runtime/value/type_root.h"
 #include "runtime/value/type_value.h"
-#include "shm/index/shm_seq.h"
+#include "shm/index/shm_delta.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_damage.h"
 #include "tests/lib/rig_cut.h"
+#include "types/set/type_set_leaf.h"
 
 #define NO_BLOCK 8u /* an offset in the region's header */
 
@@ -164,6 +165,50 @@ Test(keep, the_walk_saves_no_damaged_sequence)
     WALK_WITH(shm_seq_children(node)[1], NO_BLOCK, "leaf at 8 lies outside");
     WALK_WITH(list->root, NO_BLOCK | 1ull << 56, "node at 8 lies outside");
     WALK_WITH(leaf->count, 0, "it has no elements");
+}
+
+/* Returns the root node of the set k or of its delta, in the middle of the walk. */
+static struct shm_seq_node_sh *
+change_set_in_walk(bool of_delta)
+{
+    rig_clear(&k);
+    change_during_a_snapshot("SADD k @names:m:0:2000", "SADD k @names:n:0:200");
+    const struct shm_keep_sh *keep = shm_at(&k.region, database_keep()->large);
+    while (keep->saved_to == 0)
+        rig_cut_step(&snapshot, 1);
+    rig_do(&k, "SREM k @names:m:0:200", NULL);
+    return shm_at(
+        &k.region, shm_seq_root(of_delta ? shm_delta_of(keep) : shm_delta_set(&k.region, keep)));
+}
+
+Test(keep, the_walk_checks_each_leaf_of_a_set_that_changes)
+{
+    for (unsigned of_delta = 0; of_delta < 2; of_delta++)
+        for (unsigned i = 1, n = 2; i < n; i++) {
+            const struct shm_seq_node_sh *node = change_set_in_walk(of_delta);
+            struct set_leaf_sh *leaf = shm_at(&k.region, shm_seq_children(node)[i]);
+            uint8_t *tag = &leaf->tag[leaf->slots - 1];
+            n = node->n;
+            with_damage(tag, *tag == 2 ? 3 : 2, 1, expect_in_walk, "of a set");
+            rig_cut_drop(&snapshot, 100, "a wrong tag");
+        }
+}
+
+Test(keep, the_walk_saves_no_damaged_set)
+{
+    rig_do(&k, "SADD k @names:m:0:2500", NULL);
+    struct shm_seq_sh *set = type_root_sequences(type_root(&k.region, entry_of("k")));
+    struct shm_seq_node_sh *node = shm_at(&k.region, shm_seq_root(set));
+    uint64_t *child = shm_seq_children(node), *count = shm_seq_counts(node), twin = 0;
+    WALK_WITH(*shm_seq_key(node, 2), 1, "has wrong keys");
+    WALK_WITH(*shm_seq_key(node, 2), *shm_seq_key(node, 3), "other members than it counts");
+    WALK_WITH(child[1], NO_BLOCK, "leaf at 8 lies outside");
+    WALK_WITH(((struct shm_leaf_sh *)shm_at(&k.region, child[1]))->kind, 0, "of another type");
+    for (unsigned i = 0; i < node->n && !twin; i++)
+        for (unsigned j = 0; j < i && !twin; j++)
+            if (count[i] == count[j])
+                WALK_WITH(child[i], twin = child[j], "reached twice");
+    cr_assert(twin, "no two leaves have the same count");
 }
 
 Test(keep, the_walk_saves_no_damaged_tree)
