@@ -12,6 +12,7 @@
  */
 #include "shm/index/shm_seq.h"
 
+#include "lib/base/apart.h"
 #include "shm/alloc/shm_own.h"
 #include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
@@ -329,6 +330,20 @@ own_nodes(const struct shm_seq *s, struct shm_path *p, unsigned end)
     return true;
 }
 
+static APART bool
+own_path(const struct shm_seq *s, struct shm_path *p)
+{
+    unsigned levels = shm_seq_levels(s->sh);
+    if (!own_nodes(s, p, levels))
+        return false;
+    if (!is_needed(s, p->leaf->birth))
+        return true;
+    if (!(p->leaf = copy_block(s, p, levels, p->leaf)))
+        return false;
+    p->leaf->birth = birth_now(s);
+    return true;
+}
+
 /* Elements of the path's leaf, as the tree counts them. */
 static uint64_t
 counted(const struct shm_seq *s, const struct shm_path *p)
@@ -342,16 +357,8 @@ counted(const struct shm_seq *s, const struct shm_path *p)
 bool
 shm_seq_own(const struct shm_seq *s, struct shm_path *p)
 {
-    unsigned levels = shm_seq_levels(s->sh);
     xassert(p->leaf->count == counted(s, p));
-    if (!own_nodes(s, p, levels))
-        return false;
-    if (!is_needed(s, p->leaf->birth))
-        return true;
-    if (!(p->leaf = copy_block(s, p, levels, p->leaf)))
-        return false;
-    p->leaf->birth = birth_now(s);
-    return true;
+    return !s->keep || own_path(s, p);
 }
 
 /* ---- counts ---------------------------------------------------------------------------------------- */
