@@ -6,6 +6,7 @@ next moments meet what it has begun: a snapshot is judged when a later look find
 import contextlib
 import glob
 import os
+import random
 import re
 import signal
 import time
@@ -13,11 +14,13 @@ import time
 import crashes
 import harness
 import judge
+import large
 import load
 import plan as plans
 import servers
 
 SAVE_US = (0, 20000, 300000, 1000000)  # for how long a snapshot is drawn out
+DISK_RATES = (plans.MB, plans.MB, 3 * plans.MB, 20 * plans.MB)  # bytes a second of a slow disk
 
 
 def persister_of(server):
@@ -72,9 +75,10 @@ class Saves:
             self.expected = None
 
     def _may_fail(self):
-        """A snapshot gives way to writers that lack memory."""
-        return not self.run.judge.has_room or self.was_flushed or \
-            persister_of(self.server) != self.persister
+        """No client ends a snapshot, but a full region may lack the room to begin one."""
+        reasons = re.findall(r"snapshot dump.rdb failed: (.*)", self.server.read_log())
+        return self.was_flushed or persister_of(self.server) != self.persister or \
+            (not self.run.judge.has_room and reasons[-1:] == ["no memory for the snapshot"])
 
     def look(self):
         if self.server:
@@ -82,7 +86,8 @@ class Saves:
             if facts["rdb_bgsave_in_progress"] == "1":
                 return
             is_saved = facts["rdb_last_bgsave_status"] == "ok"
-            assert is_saved or self._may_fail(), "a save has failed"
+            if not is_saved:  # the log may be late
+                harness.wait_for("a good reason for the failed save", self._may_fail, 5)
             self.judge_file(self.server, self.expected if is_saved else None)
             self.server = None
 
@@ -111,6 +116,7 @@ def draw_out_snapshots(run, server):
     keys = sum(map(int, re.findall(rb":keys=(\d+)", server.must("INFO", "keyspace"))))
     delay_us = run.rng.choice(SAVE_US) // (keys + 1)
     server.must("CONFIG", "SET", "rdb-key-save-delay", min(delay_us, 50000))
+    server.set_disk_rate(run.rng.choice(DISK_RATES))
 
 
 def save(run):
@@ -134,6 +140,22 @@ def save_expiring_keys(run):
 
 def save_known_data(run):
     run.saves.begin(exact=True)
+
+
+def save_large_value(run):
+    """A value that takes much of the server changes all over during a snapshot of any kind."""
+    primary = run.shape.primary
+    value = large.Value(run.shape, random.Random(run.rng.random()))
+    run.saves.finish()
+    value.build()
+    run.note("  a %s of %d elements" % (value.type, value.count))
+    instead(run, run.rng.choice([save_known_data, save_known_data, rewrite] +
+                                [full_sync] * bool(run.shape.replica)))
+    value.change(lambda: any(
+        is_busy(server, "rdb_bgsave_in_progress", "aof_rewrite_in_progress") or
+        server.info("replication").get("master_link_status") == "down"
+        for server in run.shape.servers))
+    primary.hurry()
 
 
 def rewrite(run):
@@ -283,7 +305,8 @@ def reboot(run):
 def stop_and_start(run, server, start, is_released=False):
     run.saves.begins_again(server)
     server.spare_helpers()
-    server.must("CONFIG", "SET", "shutdown-on-sigterm", "save", "rdb-key-save-delay", 0)
+    server.must("CONFIG", "SET", "shutdown-on-sigterm", "save")
+    server.hurry()
     run.renames.moment_begins(server)
     server.stop()
     server.region_size = run.judge.region_bytes
@@ -415,11 +438,13 @@ OF_SHAPE = {"single": {}, "pair": {cut_link: 1, full_sync: 2, swap_roles: 0.5},
             "cluster": {move_slot: 3}}
 SOMETIMES = {switch_log: 1, reconfigure: 2, resize: 2, compact: 2, flush: 0.5, kill_child: 3,
              die_at_a_store: 4, kill_all: 1, kill_master: 0.7, reboot: 1.5, restart: 1,
-             kill_during_a_start: 0.7, upgrade: 1, hold_up: 2}
+             kill_during_a_start: 0.7, upgrade: 1, hold_up: 2, save_large_value: 1.5}
 PAUSING = (compare, flush, swap_roles)  # no client sends during these
 
 
 def draw(plan, count):
     some = {moment: weight for moment, weight in SOMETIMES.items() if plan.rng.random() < 0.35}
     weights = {**ALWAYS, **OF_SHAPE[plan.shape], **some}
+    if plan.has_slow_disk:  # it delays only a snapshot of some megabytes
+        weights[save_large_value] = SOMETIMES[save_large_value]
     return plan.rng.choices(list(weights), list(weights.values()), k=count)

@@ -82,6 +82,7 @@ class Plan:
         self.many = one([600, 600, 3000, 12000])  # the most elements in one command
         # The share of batches that add plain keys. They fill a small region.
         self.ballast = one([0, 0.02, 0.3] if self.has_small_region else [0, 0.02])
+        self.has_slow_disk = chance() < 0.3
         # With any limit, RENAME must keep the databases' accounts. No seed reaches this one.
         if seed % 3 == 0 and "database-limit" not in self.limits:
             self.settings["database-limit"] = "0 1gb noeviction"

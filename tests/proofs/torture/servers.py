@@ -15,6 +15,7 @@ import crashes
 import harness
 import plan as plans
 import successor
+import tap
 
 # A server has found its data damaged, or has not been able to repeat a logged command.
 VERDICT = re.compile(r"(damage|faults|failed with an error|switched off|CRITICAL).*")
@@ -40,6 +41,7 @@ class Server(harness.Kvstash):
         self.program = os.path.join(self.dir, "kvstash")
         self.install(program)
         self.log_read = 0  # characters that check_log has looked at
+        self.tap = None  # of a server whose disk may be slow
 
     def install(self, program):
         """A node of a cluster runs the other two, and looks for them beside its own."""
@@ -55,7 +57,8 @@ class Server(harness.Kvstash):
         words = [*self.arguments(), *map(str, plans.options({**OWN, **self.settings}))]
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=subprocess.STDOUT, cwd=self.dir)
+                                            stderr=subprocess.STDOUT, cwd=self.dir,
+                                            env=self.tap and self.tap.environment(self.dir))
 
     def await_start(self):
         assert self._wait_ready(), "%s does not start: %s" % (self.name, self.read_log()[-600:])
@@ -92,8 +95,14 @@ class Server(harness.Kvstash):
         self.settings.update(settings if taken else {})
         return taken
 
+    def set_disk_rate(self, bytes_per_s):
+        """For snapshots; 0: no limit."""
+        if self.tap:
+            self.tap.set_write_rate(bytes_per_s)
+
     def hurry(self):
         """Its snapshots are no longer drawn out."""
+        self.set_disk_rate(0)
         self.must("CONFIG", "SET", "rdb-key-save-delay", 0)
 
     def spare_helpers(self):
@@ -165,6 +174,7 @@ class Single:
         plan = self.plan
         server = Server(name, {**plan.settings, **plan.limits, **more}, plan.workers,
                         plan.region_bytes, self.program)
+        server.tap = tap.Tap(server.dir) if plan.has_slow_disk else None
         self.servers.append(server)
         server.start()
         return server
@@ -181,6 +191,7 @@ class Pair(Single):
 
     def catch_up(self):
         self.primary.hurry()
+        self.replica.set_disk_rate(0)
         harness.wait_for("the replica has all writes", self._has_caught_up)
 
     def _has_caught_up(self):

@@ -106,7 +106,7 @@ def read_indexes(c, db, into):
 
 def read(server, digests=True, databases=DATABASES, indexes=True, bulk=None):
     """{(database, key, part ...): value}. digests: False for servers of other makers, whose digests
-    of modules' values are their own. bulk: a part of the names of many plain strings."""
+    of modules' values are their own. bulk: a part of the names of keys to read by digest."""
     found = {}
     with server.connect() as c:
         c.command("HELLO", 3)
