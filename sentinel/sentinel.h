@@ -343,6 +343,8 @@ struct leader_port;
 struct tls;
 struct node;
 struct store_item;
+struct eligibility_group;
+struct eligibility_server;
 
 /* What a cluster's node (node.h) wants to be asked or told by the rest. */
 struct node_hooks {
@@ -358,10 +360,9 @@ struct node_hooks {
     bool (*admits)(const struct group *g, const char *host, int port);
     /* Does the leader wait to be told to lead? Then nobody need wait for its death. */
     bool (*is_idle)(const struct member *m);
-    /* Is this follower to lead by order only, because it is set so or its data are old? */
-    bool (*declines)(const struct member *m);
-    /* Are its data old? (select_is_recent) */
-    bool (*is_old)(const struct member *m);
+    /* These add the facts that only a cluster has (groups/candidates.h). */
+    void (*describe_shard)(const struct group *g, struct eligibility_group *facts);
+    void (*describe_replica)(const struct member *m, struct eligibility_server *facts);
     /* Has the node at this address been silent since this server started? Then another one, whose
      * directory may be new, has the address. */
     bool (*is_strange)(const struct member *m);

@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease_time.h"
@@ -65,7 +66,7 @@ awaits_order(const struct group *g)
     const struct node_hooks *hooks = g->sentinel->hooks;
     bool some = false;
     for (const struct member *m = g->followers; m; m = m->next) {
-        if (!m->down && !member_declines(m))
+        if (!m->down && !candidates_needs_order(m))
             return false;
         some |= !m->down;
     }

@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
@@ -13,20 +14,15 @@
 #include "sentinel/groups/memory.h"
 #include "sentinel/groups/orders.h"
 #include "sentinel/groups/owner.h"
-#include "sentinel/groups/select.h"
-#include "sentinel/lines.h"
 #include "sentinel/peer.h"
 #include "lib/topology/election.h"
-#include "lib/topology/replica_rules.h"
 #include "lib/topology/rule.h"
 
 #define REPEAT_MS 300 /* an order without an answer */
 #define HOLD_MS 1000  /* for servers that may be dead */
 #define EXPLAIN_MS 3000
-#define COMING_MS 10000     /* a server that is silent for so long is not waited for */
-#define PATIENCE_MS 10000   /* servers that may lack writes wait so long for the others */
-#define SECOND_MS 1000      /* INFO rounds */
-#define STALE_RANK 1000000u /* above all priorities */
+#define COMING_MS 10000   /* a server that is silent for so long is not waited for */
+#define PATIENCE_MS 10000 /* servers that may lack writes wait so long for the others */
 
 static void
 held(void *arg, const struct resp_value *v)
@@ -36,62 +32,6 @@ held(void *arg, const struct resp_value *v)
         m->orders.held = m->orders.token;
     else if (v->type == RESP_ERROR)
         log_warning("%s refused to prepare for the failover: %s", m->name, v->text);
-}
-
-/* May it lead by the engine's record, perhaps under an address that it had before? */
-static bool
-is_listed(const struct member *m)
-{
-    for (const struct member *x = NULL; (x = member_next(m->group, x));)
-        if (member_is_same(x, m) && member_is_in(m->group->record.members, x))
-            return true;
-    return false;
-}
-
-/* The record's token may be newer than the last lease: the leader has not heard of it, or a change
- * is open. Then the server that got that lease is still the last one that answered clients. A
- * cluster also knows it by its previous address, if it has ended before it heard of that lease. */
-bool
-elect_led_last(const struct member *m)
-{
-    const struct group *g = m->group;
-    uint64_t led = m->orders.led;
-    char leader[ENDPOINT_TEXT];
-    member_address(g->leader, leader);
-    bool moved = led == g->epoch || (led == g->beat.token && !is_listed(m)) ||
-        strcmp(m->former, leader) == 0;
-    return m == g->leader || (led != 0 && moved && RULE(MOVED));
-}
-
-static bool
-is_candidate(const struct member *m)
-{
-    const struct group *g = m->group;
-    return m->speaks && (m->orders.priority > 0 || !RULE(PRIORITY)) && owner_has(m) &&
-        !member_declines(m) && !m->orders.is_forgotten &&
-        (elect_led_last(m) ? !g->change.forced : is_listed(m) || !RULE(KNOWN));
-}
-
-/* Has it had a leader since it was started, and data? Else it may have lost them, or gets a new copy. */
-static bool
-has_followed(const struct member *m)
-{
-    int64_t up_ms = m->info ? (int64_t)lines_number(m->info, "uptime_in_seconds") * 1000 : 0;
-    return m->orders.offset > 0 && up_ms > m->link_down_ms + SECOND_MS;
-}
-
-bool
-elect_is_new(const struct member *m)
-{
-    return lease_begins(m->group) && has_followed(m);
-}
-
-/* Who has newer data comes first, whatever its priority. Files do not tell how far they are. */
-static unsigned
-rank_of(const struct member *m)
-{
-    const struct orders *o = &m->orders;
-    return !o->complete ? 0 : (unsigned)o->priority + (select_is_recent(m) ? 0 : STALE_RANK);
 }
 
 /* Has the last leader promised to follow the next one? An engine that never gave the group a lease does not know
@@ -109,23 +49,20 @@ has_stopped(const struct group *g)
 
 /* first: see had_no_lease(). */
 static struct election_answer
-answer_of(const struct member *m, bool first)
+answer_of(const struct member *m, const struct eligibility *judged, bool first)
 {
     const struct group *g = m->group;
     const struct orders *o = &m->orders;
     int64_t now = clock_ms(), lasts = o->at_ms + o->lasts_ms - now;
     int64_t left = RULE(LAST_LEASE) && !first ? lease_time_left_elsewhere(g) : 0;
-    bool stopped = has_stopped(g), begins = elect_is_new(m) && RULE(BEGINS);
-    bool whole = o->complete || (begins && select_is_recent(m));
+    bool stopped = has_stopped(g);
     bool holds = m->commands && o->held == g->change.epoch;
     return (struct election_answer){.holds = holds && !orders_say_loading(o),
-        .memory = whole                ? ELECTION_WHOLE
-            : o->data || o->offset > 0 ? ELECTION_LACKS
-                                       : ELECTION_EMPTY,
+        .memory = judged->memory,
         .data = o->data,
         .offset = o->offset,
         .led = o->led,
-        .rank = rank_of(m),
+        .rank = judged->rank,
         .bound_to = UINT64_MAX,
         .bound_until_ms = stopped ? 0 : now + (lasts > left ? lasts : left)};
 }
@@ -209,25 +146,9 @@ had_no_lease(const struct group *g, struct member *const all[ELECTION_MEMBERS], 
     for (unsigned i = 0; i < n; i++) {
         if (!orders_are_blank(&all[i]->orders))
             return false;
-        followed = followed || (all[i] != g->leader && elect_is_new(all[i]));
+        followed = followed || (all[i] != g->leader && candidates_is_first_replica(all[i]));
     }
     return followed && memory_count(g) == 0;
-}
-
-/* Has it started from complete files, which the election would prefer, while the last leader is back
- * after a power cut and may have more? A cluster's replica declines then (node/node_group.c). */
-static bool
-yields_to_leader(const struct member *m)
-{
-    const struct group *g = m->group;
-    const struct orders *own = &m->orders, *last = &g->leader->orders;
-    if (g->sentinel->node || !g->beat.revision || !own->from_files || !own->complete ||
-        elect_led_last(m) || last->held != g->change.epoch || !is_candidate(g->leader))
-        return false;
-    return replica_is_behind(&(struct restart_sight){.offset = own->offset,
-        .master_answers = true,
-        .master_has_data = last->data != 0 && last->data >= own->data,
-        .master_offset = last->offset});
 }
 
 /* An engine that never gave the group a lease may not be the only one, and does not know which servers had
@@ -247,9 +168,10 @@ elect(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigne
     }
     bool overdue = g->leader->down && e.now_ms - g->leader->down_ms >= PATIENCE_MS;
     for (unsigned i = 0; i < n; i++) {
-        e.answer[i] = answer_of(all[i], first);
+        const struct eligibility judged = candidates_judge(all[i]);
+        e.answer[i] = answer_of(all[i], &judged, first);
         e.forced |= overdue && e.answer[i].holds && e.answer[i].memory != ELECTION_EMPTY;
-        if (!is_candidate(all[i]) || yields_to_leader(all[i]))
+        if (judged.obstacles)
             e.candidates &= ~(1u << i);
     }
     return election_decide(&e, r);
@@ -269,14 +191,11 @@ explain(struct group *g, unsigned n)
         g->name, n, memory_count(g), c->epoch);
 }
 
-/* Does it have what the last leader had, as far as a failover can? A replica that started from its
- * files may have missed any number of writes, even if these files are complete. */
+/* Could it lead if no other server had newer data? */
 static bool
-is_up_to_date(const struct member *m)
+is_candidate(const struct member *m)
 {
-    const struct orders *o = &m->orders;
-    return (o->complete || elect_is_new(m)) &&
-        (elect_led_last(m) || (!o->from_files && select_is_recent(m)));
+    return (candidates_judge(m).obstacles & ~(unsigned)OBSTACLE_OLDER) == 0;
 }
 
 /* Will it soon hold, and tell what it has? It still loads its files, or its answer is on the way, as
@@ -316,7 +235,7 @@ static bool
 has_unheard_heir(const struct group *g)
 {
     for (const struct member *m = NULL; (m = member_next(g, m));)
-        if (member_is_unheard(m) && !m->down && is_listed(m))
+        if (member_is_unheard(m) && !m->down && candidates_is_listed(m))
             return true;
     return false;
 }
@@ -364,7 +283,7 @@ elect_choose(struct group *g)
     if (n == 0 || (!living && now - c->since_ms < HOLD_MS))
         return NULL;
     enum election_result result = elect(g, all, n, &r);
-    if (!(r.winner >= 0 && is_up_to_date(all[r.winner])) && awaits_others(g, all, n))
+    if (!(r.winner >= 0 && candidates_judge(all[r.winner]).is_current) && awaits_others(g, all, n))
         return NULL;
     if (result == ELECTION_NEEDS_MEMBERS)
         explain(g, n);

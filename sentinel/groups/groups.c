@@ -229,15 +229,6 @@ group_merge(struct group *g)
     return g->change.state == CHANGE_NONE && (merge_by_address(g) || merge_by_run_id(g));
 }
 
-bool
-member_declines(const struct member *m)
-{
-    const struct group *g = m->group;
-    const struct node_hooks *hooks = g->sentinel->hooks;
-    bool ordered = m == g->change.wanted || m == g->change.chosen;
-    return m != g->leader && !ordered && hooks && hooks->declines(m);
-}
-
 unsigned
 member_count(const struct group *g)
 {

@@ -60,8 +60,6 @@ member_next(const struct group *g, const struct member *m)
     return !m ? g->leader : m == g->leader ? g->followers : m->next;
 }
 void member_remove(struct member *m);
-/* Is it a follower that leads by order only, and nobody has ordered it? */
-bool member_declines(const struct member *m);
 void member_disconnect(struct member *m);
 /* It is judged anew from now on. */
 void member_refresh(struct member *m);

@@ -13,8 +13,5 @@
 struct member *select_best(const struct group *g);
 /* Does it answer, and may it lead? */
 bool select_may_lead(const struct member *m);
-/* Did it follow until the leader went away, or not long before? Else its data may be old. For a cluster's
- * nodes cluster-replica-validity-factor says how long. */
-bool select_is_recent(const struct member *m);
 
 #endif

@@ -8,10 +8,9 @@
 #include "lib/base/log/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/begin.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/elect.h"
-#include "sentinel/groups/lease.h"
 #include "sentinel/groups/orders.h"
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
@@ -39,23 +38,6 @@ admits(const struct group *g, const char *host, int port)
             return true;
     }
     return false;
-}
-
-/* Has it started from its files, and may the master have led on without it? */
-static bool
-is_behind(const struct member *m)
-{
-    const struct group *g = m->group;
-    const struct orders *own = &m->orders, *master = &g->leader->orders;
-    if (elect_led_last(m) || !g->beat.revision || !own->at_ms || elect_is_new(m) ||
-        (own->complete && !own->from_files))
-        return false;
-    return replica_is_behind(&(struct restart_sight){.ended_in_order = own->complete,
-        .was_linked = lease_was_linked(m),
-        .offset = own->offset,
-        .master_answers = master->at_ms != 0,
-        .master_has_data = !orders_are_blank(master),
-        .master_offset = master->offset});
 }
 
 /* NULL: no node is said to be there. */
@@ -125,23 +107,20 @@ primary_absent_ms(const struct member *primary)
     return primary->down ? clock_ms() - since_ms + 1 : 0;
 }
 
-static bool
-is_old(const struct member *m)
+static void
+describe_shard(const struct group *g, struct eligibility_group *facts)
 {
-    const struct node *n = m->group->sentinel->node;
-    return replica_is_old(&(struct replica_sight){.cut_off_ms = m->link_down_ms,
-        .down_ms = primary_absent_ms(m->group->leader),
-        .timeout_ms = n->timeout_ms,
-        .validity = n->validity,
-        .is_behind = is_behind(m)});
+    facts->is_cluster = true;
+    facts->validity = g->sentinel->node->validity;
+    facts->primary_down_ms = primary_absent_ms(g->leader);
 }
 
 static bool
-is_unfit(const struct member *m)
+is_manual(const struct member *m)
 {
     const struct sentinel *s = m->group->sentinel;
     const struct roster_node *n = node_at(s, &m->at);
-    return is_old(m) || (n && (n->no_failover || down_is_missed(s, n)));
+    return n && (n->no_failover || down_is_missed(s, n));
 }
 
 /* An election compares only the servers that this agent reaches. Does etcd know another one with
@@ -165,10 +144,11 @@ has_newer_rival(const struct member *m)
     return false;
 }
 
-static bool
-declines(const struct member *m)
+static void
+describe_replica(const struct member *m, struct eligibility_server *facts)
 {
-    return is_unfit(m) || (has_newer_rival(m) && RULE(VERDICT));
+    facts->manual = is_manual(m);
+    facts->has_unreached_rival = has_newer_rival(m);
 }
 
 /* This node's server, if it could lead without an order; else NULL. */
@@ -182,7 +162,10 @@ own_candidate(const struct sentinel *s)
     if (!m || !is_reached(m) || !m->orders.complete || orders_say_loading(&m->orders) ||
         m->orders.priority == 0)
         return NULL;
-    return m == g->leader || (member_is_in(g->record.members, m) && !is_unfit(m)) ? m : NULL;
+    if (m == g->leader)
+        return m;
+    const bool is_listed = member_is_in(g->record.members, m);
+    return is_listed && !is_manual(m) && candidates_judge(m).is_recent ? m : NULL;
 }
 
 static json_t *
@@ -253,8 +236,8 @@ node_group_answer(struct node_hooks *hooks)
     hooks->is_down = is_primary_down;
     hooks->admits = admits;
     hooks->is_idle = is_idle;
-    hooks->declines = declines;
-    hooks->is_old = is_old;
+    hooks->describe_shard = describe_shard;
+    hooks->describe_replica = describe_replica;
     hooks->is_strange = is_strange;
     hooks->find = find_agent;
 }

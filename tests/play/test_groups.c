@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/topology/eligibility.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/follow.h"
 #include "sentinel/groups/groups.h"
@@ -354,6 +355,20 @@ never(const struct member *m)
     return false;
 }
 
+static void
+describe_shard(const struct group *g, struct eligibility_group *facts)
+{
+    (void)g;
+    facts->is_cluster = true; /* with cluster-replica-validity-factor 0 */
+}
+
+static void
+describe_replica(const struct member *m, struct eligibility_server *facts)
+{
+    (void)m;
+    facts->manual = false;
+}
+
 static bool
 admit(const struct group *g, const char *host, int port)
 {
@@ -403,7 +418,7 @@ static void
 make_agents(void)
 {
     static const struct node_hooks hooks = {take_nothing, begin_nothing, report_nothing,
-        read_nothing, confirm_down, admit, never, never, never, never, NULL};
+        read_nothing, confirm_down, admit, never, describe_shard, describe_replica, never, NULL};
     static int node; /* sentinel/groups only asks whether there is one */
     for (int i = 0; i < USUAL; i++) {
         sentinels[i].hooks = &hooks;

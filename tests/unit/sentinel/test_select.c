@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/groups/elect.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/orders.h"
 #include "sentinel/groups/select.h"
@@ -12,20 +12,21 @@ static struct group g = {.sentinel = &s, .down_after_ms = 5000};
 static struct member leader = {.group = &g, .role = ROLE_LEADER}, newest, other;
 static const struct member *old; /* the data of this one are */
 
-static bool
-declines(const struct member *m)
+static void
+describe_replica(const struct member *m, struct eligibility_server *facts)
 {
-    return m == old;
+    facts->manual = m == old;
 }
 
-static bool
-is_old(const struct member *m)
+static void
+describe_shard(const struct group *group, struct eligibility_group *facts)
 {
-    (void)m;
-    return false;
+    (void)group;
+    facts->is_cluster = true;
 }
 
-static const struct node_hooks hooks = {.declines = declines, .is_old = is_old};
+static const struct node_hooks hooks = {.describe_shard = describe_shard,
+    .describe_replica = describe_replica};
 
 /* One that answers; nobody sends anything over its connections. */
 static void
@@ -86,12 +87,12 @@ Test(select, the_last_leader_is_known_at_another_address)
     newest.orders.led = 18;
     other.orders.led = 16;
     g.beat.token = 18;
-    cr_assert(elect_led_last(&newest) && !elect_led_last(&other));
+    cr_assert(candidates_was_primary(&newest) && !candidates_was_primary(&other));
     g.epoch = 21;
-    cr_assert(elect_led_last(&newest) && !elect_led_last(&other));
+    cr_assert(candidates_was_primary(&newest) && !candidates_was_primary(&other));
     g.beat.token = 17;
     g.epoch = 18; /* it has had no lease under this token yet */
-    cr_assert(elect_led_last(&newest) && !elect_led_last(&other));
+    cr_assert(candidates_was_primary(&newest) && !candidates_was_primary(&other));
 }
 
 static bool

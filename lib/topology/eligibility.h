@@ -1,0 +1,71 @@
+/* eligibility.h - which servers may become the primary, if the servers do not vote.
+ *
+ * That is the case in a cluster's shard, and under sentinels without quorum-members. The caller
+ * describes all servers, and eligibility_decide lists each one's obstacles. Servers without an
+ * obstacle are the candidates of election.h. README.md has the table of all cases.
+ *
+ * Process: any. Locks, clocks, sockets and files: none. Times are milliseconds.
+ */
+#ifndef KVSTASH_TOPOLOGY_ELIGIBILITY_H
+#define KVSTASH_TOPOLOGY_ELIGIBILITY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/topology/election.h"
+
+enum obstacle {
+    OBSTACLE_EXCLUDED = 1 << 0,        /* not even an order promotes it */
+    OBSTACLE_MANUAL = 1 << 1,          /* only an order promotes it, whatever its data are */
+    OBSTACLE_STALE = 1 << 2,           /* it may lack old writes */
+    OBSTACLE_UNREACHED_RIVAL = 1 << 3, /* another agent must run the failover */
+    OBSTACLE_OLDER = 1 << 4,           /* another candidate has newer data */
+};
+
+struct eligibility_server {
+    /* ---- settings, and etcd's record ---- */
+    bool obeys;               /* it takes orders from these sentinels, and its data count */
+    unsigned priority;        /* replica-priority */
+    bool listed;              /* etcd lists it among the replicas that may be promoted */
+    bool was_primary;         /* it was the last primary, perhaps at another address */
+    bool was_linked;          /* it had a link at the last renewal of the primary's lease */
+    bool ordered;             /* this failover is meant to promote it */
+    bool manual;              /* cluster-replica-no-failover, or most nodes do not reach it */
+    bool has_unreached_rival; /* etcd knows of newer data on a server that the caller misses */
+
+    /* ---- its own report ---- */
+    bool reported;      /* the fields below are known */
+    bool holds;         /* it has promised to follow the winner of this election */
+    bool blank;         /* it has never led, and has no primary's data */
+    bool complete;      /* it has all that it ever acknowledged */
+    bool from_files;    /* it has loaded its files, and has not caught up since */
+    bool first_replica; /* it has followed a new group's primary, which has sent no token yet */
+    uint64_t token;     /* of the primary that wrote its data; 0: not known */
+    uint64_t offset;    /* in that primary's stream; 0: not known */
+    int64_t link_down_ms;
+};
+
+struct eligibility_group {
+    /* Borrowed. The first one is at the primary's address in etcd. */
+    const struct eligibility_server *servers;
+    unsigned count;
+    bool is_cluster;
+    bool had_lease;          /* this etcd has recorded a lease */
+    bool replaces_primary;   /* an order excludes the last primary */
+    int64_t timeout_ms;      /* cluster-node-timeout, or down-after-milliseconds */
+    int64_t validity;        /* cluster-replica-validity-factor */
+    int64_t primary_down_ms; /* for so long the primary has counted as down; 0: it does not */
+};
+
+struct eligibility {
+    unsigned obstacles; /* enum obstacle; 0: it is a candidate */
+    bool is_recent;     /* a planned failover may choose it */
+    bool is_current;    /* the election need not wait for servers that are still loading */
+    enum election_memory memory;
+    unsigned rank; /* as in struct election_answer */
+};
+
+/* Writes one result for each of the group's servers, in their order. */
+void eligibility_decide(const struct eligibility_group *g, struct eligibility results[]);
+
+#endif

@@ -1,0 +1,22 @@
+/* candidates.h - collects the facts from which topology/eligibility.h decides who may be promoted.
+ *
+ * Process: sentinel. Fails: never.
+ */
+#ifndef KVSTASH_SENTINEL_CANDIDATES_H
+#define KVSTASH_SENTINEL_CANDIDATES_H
+
+#include "lib/topology/eligibility.h"
+#include "sentinel/sentinel.h"
+
+/* The decision for this server, by the latest reports of its whole group. */
+struct eligibility candidates_judge(const struct member *m);
+/* Would this sentinel promote the replica only by an order, which nobody has given? */
+bool candidates_needs_order(const struct member *m);
+/* Does etcd list it among the replicas that may be promoted, perhaps at a former address? */
+bool candidates_is_listed(const struct member *m);
+/* Was it the last primary? It may have a new address, which etcd does not know. */
+bool candidates_was_primary(const struct member *m);
+/* Has it followed the primary of a group that is so new that no replica has heard a token? */
+bool candidates_is_first_replica(const struct member *m);
+
+#endif
