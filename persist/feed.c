@@ -10,6 +10,7 @@
 #include "persist/aof.h"
 #include "persist/aof_render.h"
 #include "persist/log_merge.h"
+#include "lib/topology/data_token.h"
 #include "replication/replica/managed.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/order.h"
@@ -310,15 +311,21 @@ take_sample(const struct feed *f)
 {
     const struct votes_sh *v = votes_shared(f->p->engine.control);
     const struct leader_sh *l = &f->sh->leader;
-    if (v->list.version.token == 0)
+    const bool managed = managed_on(&f->p->engine);
+    if (v->list.version.token == 0 && !managed)
         return (struct sample){0};
     bool copied = atomic_load(&l->data) == LEADER_DATA_COPIED;
     bool applies = replica_has_data(f->sh) && replica_role(f->sh).host[0];
     struct token_position p = {.group = v->list.id, .token = atomic_load(&v->data)};
+    if (managed)
+        p.group = data_token_managed_id(managed_shared(f->p->engine.control)->group);
     if (f->on) {
         p.offset = f->stream.at;
         return (struct sample){p, f->merge.reader.expected};
     }
+    /* After repl-backlog-ttl there is no offset. The last one must not pass for the files' end. */
+    if (managed && atomic_load(&v->leads) != 0 && !replica_role(f->sh).host[0])
+        return (struct sample){p, 0};
     p.token = copied ? l->copy.token : p.token;
     p.offset = copied ? l->copy.offset : *(const volatile uint64_t *)&l->applied;
     atomic_thread_fence(memory_order_acquire);
@@ -341,7 +348,7 @@ take_until(struct feed *f, uint64_t next)
 struct token_position
 feed_position(struct feed *f, uint64_t next)
 {
-    if (!votes_on(&f->p->engine))
+    if (!votes_needs_lease(&f->p->engine))
         return (struct token_position){0};
     if (f->on)
         take_until(f, next);

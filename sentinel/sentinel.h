@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/topology/eligibility.h"
 #include "lib/topology/group_id.h"
 #include "sentinel/endpoint.h"
 
@@ -36,6 +37,9 @@ enum role { ROLE_LEADER, ROLE_FOLLOWER };
 /* How far a follower has come that is to follow a new leader. */
 enum move { MOVE_NONE, MOVE_SENT, MOVE_BEGUN, MOVE_DONE };
 
+/* `data` of a server that still loads its files: they may be newer than those of any other. */
+#define ORDERS_DATA_LOADING UINT64_MAX
+
 /* What a kv-stash server tells of the role that sentinels gave it (KVSTASH STATE). */
 struct orders {
     int64_t at_ms, asked_ms; /* when it came; when it was last asked for, 0: an answer came since */
@@ -51,7 +55,11 @@ struct orders {
     uint64_t extended;     /* the token under which it last took a lease from this sentinel */
     int64_t complained_ms; /* when the log was last told what it refuses */
     char engine[IDENTITY_MAX + 1]; /* to which it belongs */
+    bool is_owned;                 /* that was this sentinel's when it answered */
     int64_t claimed_ms;            /* when it was last told another one */
+    /* ---- as in struct eligibility_server ---- */
+    bool restarted, shut_down, stated;
+    struct durability durability;
     /* ---- what it keeps of the group (memory.h) ---- */
     bool keeps;          /* it can */
     int64_t silent_ms;   /* no sentinel of its engine had a say for so long */
@@ -229,6 +237,7 @@ struct beat {
     bool asks;        /* a renewal is under way */
     bool begins;      /* no follower was known yet that lacks nothing */
     char **linked;    /* followers that had a link to the leader then; of a cluster's group */
+    struct durability durability; /* the primary's settings then */
 };
 
 /* Does a sentinel know better than the engine who leads? */
@@ -250,6 +259,7 @@ struct group {
     uint64_t epoch; /* of the change that made the leader */
     bool odown;     /* enough sentinels hold the leader for down */
     int64_t odown_ms;
+    bool wait_logged; /* a node has logged whom its shard waits for */
     enum insist insists;
     int64_t contest_ms; /* since when the engine names another leader, and that is not settled */
     bool is_rivals;     /* the log was told that it belongs to another engine */
@@ -343,8 +353,6 @@ struct leader_port;
 struct tls;
 struct node;
 struct store_item;
-struct eligibility_group;
-struct eligibility_server;
 
 /* What a cluster's node (node.h) wants to be asked or told by the rest. */
 struct node_hooks {

@@ -21,7 +21,7 @@
  * A group of 0 bytes is a mark: its first ticket is its last plus 1. It only says what is durable; written when the log falls
  * idle and when it is closed, it leaves nothing that could be taken for a torn tail.
  *
- * A member of a group of servers ends a group with its position in the replication stream: the command PING with one argument that
+ * A server of a group or a shard ends a group with its position in the replication stream: the command PING with one argument that
  * begins with AOF_POSITION. It is no annotation line, because versions up to 0.6.0 refuse unknown ones.
  *
  * Tickets rise through the file: first > the last of the group before, last >= first (a mark: last = first - 1).

@@ -1,6 +1,9 @@
 /* data_token.c - see data_token.h. */
 #include "lib/topology/data_token.h"
 
+#include <string.h>
+
+#include "lib/base/crc.h"
 #include "lib/base/xassert.h"
 #include "lib/topology/ancestry.h"
 #include "lib/topology/rule.h"
@@ -63,6 +66,8 @@ void
 data_token_hear(const struct votes_store *s, uint64_t token, bool caught_up)
 {
     data_token_set(s, token, caught_up || atomic_load(&s->sh->complete));
+    if (atomic_load(&s->sh->restarted))
+        atomic_store(&s->sh->restarted, 0);
     if (caught_up && atomic_load(&s->sh->from_files))
         atomic_store(&s->sh->from_files, 0);
 }
@@ -81,6 +86,21 @@ data_token_stays_whole(const struct votes_sh *v)
     return v->list.version.token != 0 && data_token_memory(v) == ELECTION_WHOLE;
 }
 
+uint64_t
+data_token_managed_id(const char name[TOKEN_FILE_GROUP])
+{
+    return crc64(0, name, strnlen(name, TOKEN_FILE_GROUP)) | 1;
+}
+
+/* Another group may have the same name, so a token that this disk has never had does not count. */
+static bool
+is_own_position(const struct token_position *p, const struct token_file *f)
+{
+    if (f->list.version.token == 0 && f->managed)
+        return p->group == data_token_managed_id(f->group) && p->token <= f->data;
+    return p->group == 0 || p->group == f->list.id;
+}
+
 /* kvstash.token may be ahead of files that lack their end, so their own statement counts first. */
 static uint64_t
 token_of_files(const struct token_position *stated, const struct token_file *f,
@@ -88,6 +108,8 @@ token_of_files(const struct token_position *stated, const struct token_file *f,
 {
     bool older = files->offset != 0 && files->offset < f->from;
     if (!reaches && f->list.version.token != 0 && (stated->token != 0 || f->copied))
+        return stated->token;
+    if (!reaches && f->managed && stated->token != 0)
         return stated->token;
     return files->known && !older ? f->data : 0;
 }
@@ -100,7 +122,7 @@ data_token_load(struct votes_sh *v, const struct token_file *f,
     bool reaches = v->end.next != 0 && v->end.next <= files->next && f->data != 0 && !f->restored;
     *whole = reaches && v->end.next == files->next;
     v->end.next = reaches;
-    if ((v->loaded.group != 0 && v->loaded.group != f->list.id) || !RULE(OWN_TOKEN))
+    if (!is_own_position(&v->loaded, f) || !RULE(OWN_TOKEN))
         v->loaded.token = 0;
     uint64_t token = *whole || f->restored ? f->data
                                            : token_of_files(&v->loaded, f, files, reaches);

@@ -1,4 +1,9 @@
-/* eligibility.c - see eligibility.h. */
+/* eligibility.c - see eligibility.h.
+ *
+ * The decision has two steps. judge_server asks whether a server could lead without those that are
+ * silent; a new condition for candidates belongs there. The second step compares the candidates'
+ * data, and always leaves at least one of them.
+ */
 #include "lib/topology/eligibility.h"
 
 #include "lib/base/xassert.h"
@@ -6,7 +11,21 @@
 
 #define PING_MS 10000        /* the default of repl-ping-replica-period */
 #define SENTINEL_VALIDITY 10 /* redis-sentinel's fixed factor */
-#define STALE_RANK 1000000u  /* above all priorities */
+
+/* ---- may a silent server have more? ---- */
+
+/* If an older version has renewed the lease, the server's own settings stand in. */
+static struct durability
+primary_durability(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    return g->durability.persistence != PERSISTENCE_UNKNOWN ? g->durability : s->durability;
+}
+
+static bool
+is_cache(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    return primary_durability(g, s).persistence <= PERSISTENCE_NONE && RULE(CACHE);
+}
 
 /* Did the link break long before the primary failed? Both limits are those of Redis. */
 static bool
@@ -18,61 +37,208 @@ lost_link_early(const struct eligibility_group *g, const struct eligibility_serv
     return g->validity > 0 && s->link_down_ms - silent_ms > g->validity * g->timeout_ms + PING_MS;
 }
 
+/* May a power cut have taken writes that it had confirmed for this write-quorum? */
 static bool
-may_reach_further(const struct eligibility_server *primary, const struct eligibility_server *s)
+forgot_confirmed_writes(const struct eligibility_server *s, unsigned write_quorum)
 {
-    return (primary->offset == 0 || primary->offset > s->offset) && RULE(MASTER_FILES);
+    return write_quorum > 1 && s->restarted && !s->complete && RULE(CONFIRMED_WRITES) &&
+        (s->durability.persistence != PERSISTENCE_SYNCED_LOG || s->token == 0);
 }
 
+/* Can the server and etcd tell anything about missing writes? Not while the group is new. */
 static bool
-has_old_files(const struct eligibility_group *g, const struct eligibility_server *s)
+has_history(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    const struct eligibility_server *primary = &g->servers[0];
-    if (!g->is_cluster || g->validity == 0 || !g->had_lease || s->was_primary || !s->reported ||
-        s->first_replica || (s->complete && !s->from_files))
+    return g->had_lease && s->reported && !s->first_replica;
+}
+
+/* A primary goes on when its replica stops. So a restarted replica has about as much only if both
+ * failed together, and it has kept its region or a log. */
+static bool
+is_stale_in_cluster(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    if (lost_link_early(g, s))
+        return true;
+    if (g->validity == 0 || !has_history(g, s))
         return false;
-    if (!primary->reported)
-        return s->complete ? RULE(OLD_FILES) : !s->was_linked;
-    return !primary->blank && may_reach_further(primary, s);
+    if (s->complete && s->from_files)
+        return RULE(OLD_FILES);
+    if (!s->restarted || is_cache(g, s))
+        return !s->complete && !s->was_linked;
+    if (s->complete)
+        return (s->shut_down || !s->was_linked) && RULE(OLD_REGION);
+    const bool has_log = s->durability.persistence >= PERSISTENCE_LOG && s->token != 0;
+    return !s->was_linked || (!has_log && RULE(OLD_SNAPSHOT)) ||
+        forgot_confirmed_writes(s, primary_durability(g, s).write_quorum);
 }
 
+/* redis-sentinel promotes a restarted replica of any age, and its users rely on that. */
 static bool
-is_excluded(const struct eligibility_group *g, const struct eligibility_server *s)
+is_stale_under_sentinels(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    return !s->obeys || (s->priority == 0 && RULE(PRIORITY)) ||
-        (s->was_primary ? g->replaces_primary : !s->listed && RULE(KNOWN));
+    if (!has_history(g, s) || is_cache(g, s))
+        return false;
+    return s->restarted ? forgot_confirmed_writes(s, primary_durability(g, s).write_quorum)
+                        : lost_link_early(g, s) && RULE(OLD_LINK);
 }
 
+/* With too few servers for its write-quorum, a promotion would serve no client, and would only
+ * outdate the silent replica's data. */
 static bool
-yields_to_primary(const struct eligibility_group *g, const struct eligibility_server *s)
+awaits_replica(const struct eligibility_group *g, const struct eligibility_server *primary)
 {
-    const struct eligibility_server *primary = &g->servers[0];
-    return !g->is_cluster && g->had_lease && s->from_files && s->complete && !s->was_primary &&
-        primary->holds && !is_excluded(g, primary) && primary->token != 0 &&
-        primary->token >= s->token && may_reach_further(primary, s);
+    unsigned answering = 0, silent = 0;
+    for (const struct eligibility_server *s = g->servers; s < g->servers + g->count; s++) {
+        answering += s->answers;
+        silent += !s->answers && s->listed;
+    }
+    const unsigned quorum = primary->durability.write_quorum;
+    return has_history(g, primary) && !is_cache(g, primary) && silent > 0 && answering < quorum &&
+        forgot_confirmed_writes(primary, quorum);
+}
+
+/* ---- may a server that answers have more? ---- */
+
+static bool
+has_doubtful_data(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    return (has_history(g, s) && (s->from_files || !s->complete)) || lost_link_early(g, s);
+}
+
+/* A log of 0.9.0 has no offset, and neither have files from after repl-backlog-ttl. Any other
+ * snapshot without one is older than the first replica. */
+static bool
+may_have_more(const struct eligibility_group *g, const struct eligibility_server *primary,
+    const struct eligibility_server *s)
+{
+    if (primary->token == 0 || !RULE(MASTER_FILES))
+        return false;
+    if (primary->token != s->token)
+        return primary->token > s->token;
+    if (primary->offset != 0)
+        return primary->offset > s->offset || primary->takes_writes;
+    return primary->complete || primary->stated ||
+        primary->durability.persistence >= PERSISTENCE_LOG || lost_link_early(g, s);
+}
+
+/* Must this replica leave the shard or group to its primary? */
+static bool
+awaits_primary(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    bool answers = g->all_answer, has_more = false;
+    for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++) {
+        /* at a new address, a primary that has lost its token looks like any unlisted node */
+        if (x != s && x->answers && (x->was_primary || (g->all_answer && !x->listed))) {
+            answers = true;
+            has_more |= may_have_more(g, x, s);
+        }
+    }
+    if (g->is_cluster ? is_stale_in_cluster(g, s) : is_stale_under_sentinels(g, s))
+        return !answers || has_more;
+    return g->is_cluster && g->validity > 0 && has_doubtful_data(g, s) && has_more;
+}
+
+/* ---- step 1: each server ---- */
+
+static enum election_memory
+memory_of(const struct eligibility_server *s, bool is_recent)
+{
+    if (s->complete || (s->first_replica && is_recent && RULE(BEGINS)))
+        return ELECTION_WHOLE;
+    return s->token != 0 || s->offset != 0 ? ELECTION_LACKS : ELECTION_EMPTY;
 }
 
 static struct eligibility
 judge_server(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    struct eligibility r = {.is_recent = !lost_link_early(g, s) && !has_old_files(g, s)};
-    if (is_excluded(g, s))
+    const bool is_stale = !s->was_primary && awaits_primary(g, s);
+    struct eligibility r = {.is_recent = !is_stale && !lost_link_early(g, s)};
+    if (!s->obeys || (s->priority == 0 && RULE(PRIORITY)) ||
+        (s->was_primary ? g->replaces_primary : !s->listed && RULE(KNOWN)))
         r.obstacles |= OBSTACLE_EXCLUDED;
-    if (yields_to_primary(g, s))
-        r.obstacles |= OBSTACLE_OLDER;
-    if (g->is_cluster && s != &g->servers[0] && !s->ordered) {
+    if (!s->ordered) {
         r.obstacles |= s->manual ? OBSTACLE_MANUAL : 0;
-        r.obstacles |= r.is_recent ? 0 : OBSTACLE_STALE;
+        r.obstacles |= is_stale ? OBSTACLE_STALE : 0;
         r.obstacles |= s->has_unreached_rival && RULE(VERDICT) ? OBSTACLE_UNREACHED_RIVAL : 0;
+        r.obstacles |= s->was_primary && awaits_replica(g, s) ? OBSTACLE_WRITE_QUORUM : 0;
     }
     r.is_current = (s->complete || s->first_replica) &&
-        (s->was_primary || (!s->from_files && r.is_recent));
-    if (s->complete || (s->first_replica && r.is_recent && RULE(BEGINS)))
-        r.memory = ELECTION_WHOLE;
-    else
-        r.memory = s->token || s->offset ? ELECTION_LACKS : ELECTION_EMPTY;
-    r.rank = s->complete ? s->priority + (r.is_recent ? 0 : STALE_RANK) : 0;
+        (s->was_primary || (!s->from_files && !s->restarted && r.is_recent));
+    r.memory = memory_of(s, r.is_recent);
+    r.rank = s->complete ? s->priority : 0;
     return r;
+}
+
+/* ---- step 2: the newest data win ---- */
+
+/* Is that certain? This is a strict order, so not all candidates can lose by it. */
+static bool
+is_newer(const struct eligibility_server *a, const struct eligibility_server *b)
+{
+    const bool a_has_all = a->wrote_data && a->complete, b_has_all = b->wrote_data && b->complete;
+    if (!(a->complete || a->stated) || !RULE(NEWEST))
+        return false;
+    if (a->token != b->token)
+        return a->token > b->token;
+    return a_has_all != b_has_all ? a_has_all : a->offset > b->offset;
+}
+
+/* The comparisons change the results of two servers that hold; `b` is a candidate. */
+typedef void comparison(
+    const struct eligibility_group *g, struct eligibility r[], unsigned a, unsigned b);
+
+/* If b would be promoted anyway, a stale replica with newer data is the better choice. */
+static void
+admit_newer_replica(
+    const struct eligibility_group *g, struct eligibility r[], unsigned a, unsigned b)
+{
+    const struct eligibility_server *s = g->servers;
+    if (r[a].obstacles == OBSTACLE_STALE && !s[b].ordered && !s[b].was_primary &&
+        r[b].memory != ELECTION_EMPTY && is_newer(&s[a], &s[b]))
+        r[a].obstacles = 0;
+}
+
+static void
+prefer_primary(const struct eligibility_group *g, struct eligibility r[], unsigned a, unsigned b)
+{
+    const struct eligibility_server *s = g->servers;
+    if (r[a].obstacles == 0 && s[a].was_primary && !s[b].was_primary &&
+        has_doubtful_data(g, &s[b]) && may_have_more(g, &s[a], &s[b]))
+        r[b].obstacles |= OBSTACLE_OLDER;
+}
+
+/* Under sentinels, replica-priority comes first among recent replicas, as in Redis. */
+static void
+prefer_newer(const struct eligibility_group *g, struct eligibility r[], unsigned a, unsigned b)
+{
+    const struct eligibility_server *s = g->servers;
+    const bool has_priority = !g->is_cluster && !s[a].was_primary && !s[b].was_primary &&
+        r[b].is_recent && s[b].priority < s[a].priority;
+    if (r[a].obstacles != 0 || has_priority || !is_newer(&s[a], &s[b]))
+        return;
+    r[b].obstacles |= OBSTACLE_OLDER;
+    if (r[b].memory == ELECTION_WHOLE) { /* a has all of that, so it need not wait longer than b */
+        r[a].memory = ELECTION_WHOLE;
+        r[a].rank = s[a].priority;
+    }
+}
+
+static void
+compare_pairs(const struct eligibility_group *g, struct eligibility r[], comparison *compare)
+{
+    for (unsigned a = 0; a < g->count; a++)
+        for (unsigned b = 0; b < g->count && g->servers[a].holds; b++)
+            if (a != b && g->servers[b].holds && r[b].obstacles == 0)
+                compare(g, r, a, b);
+}
+
+static bool
+has_candidate(const struct eligibility_group *g, const struct eligibility r[])
+{
+    for (unsigned i = 0; i < g->count; i++)
+        if (g->servers[i].holds && r[i].obstacles == 0)
+            return true;
+    return false;
 }
 
 void
@@ -81,4 +247,9 @@ eligibility_decide(const struct eligibility_group *g, struct eligibility results
     xassert(g->count > 0 && g->servers[0].was_primary);
     for (unsigned i = 0; i < g->count; i++)
         results[i] = judge_server(g, &g->servers[i]);
+    const bool had_candidate = has_candidate(g, results);
+    compare_pairs(g, results, admit_newer_replica);
+    compare_pairs(g, results, prefer_primary);
+    compare_pairs(g, results, prefer_newer);
+    xassert(has_candidate(g, results) == had_candidate);
 }

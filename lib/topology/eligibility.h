@@ -17,9 +17,25 @@
 enum obstacle {
     OBSTACLE_EXCLUDED = 1 << 0,        /* not even an order promotes it */
     OBSTACLE_MANUAL = 1 << 1,          /* only an order promotes it, whatever its data are */
-    OBSTACLE_STALE = 1 << 2,           /* it may lack old writes */
+    OBSTACLE_STALE = 1 << 2,           /* the primary may have old writes that this replica lacks */
     OBSTACLE_UNREACHED_RIVAL = 1 << 3, /* another agent must run the failover */
     OBSTACLE_OLDER = 1 << 4,           /* another candidate has newer data */
+    OBSTACLE_WRITE_QUORUM = 1 << 5,    /* a silent replica may have writes that this primary lost */
+};
+
+/* A server's data files. KVSTASH STATE and etcd carry these numbers, so they never change. */
+enum persistence {
+    PERSISTENCE_UNKNOWN = 0, /* versions up to 0.9.0 do not report it */
+    PERSISTENCE_NONE = 1,
+    PERSISTENCE_SNAPSHOTS = 2,
+    PERSISTENCE_LOG = 3,
+    PERSISTENCE_SYNCED_LOG = 4, /* appendfsync always */
+};
+
+/* The settings that decide which writes outlive a failure. */
+struct durability {
+    enum persistence persistence;
+    unsigned write_quorum; /* 0: not known */
 };
 
 struct eligibility_server {
@@ -35,13 +51,19 @@ struct eligibility_server {
 
     /* ---- its own report ---- */
     bool reported;      /* the fields below are known */
-    bool holds;         /* it has promised to follow the winner of this election */
-    bool blank;         /* it has never led, and has no primary's data */
+    bool answers;       /* they are from the last seconds */
+    bool holds;         /* it has loaded its files, and promised to follow this election's winner */
     bool complete;      /* it has all that it ever acknowledged */
+    bool wrote_data;    /* it is or was the primary under `token` */
+    bool takes_writes;  /* it still is, so `offset` may be outdated */
     bool from_files;    /* it has loaded its files, and has not caught up since */
+    bool restarted;     /* it has neither had a link nor been the primary since its start */
+    bool shut_down;     /* before that start it stopped with complete files */
     bool first_replica; /* it has followed a new group's primary, which has sent no token yet */
-    uint64_t token;     /* of the primary that wrote its data; 0: not known */
-    uint64_t offset;    /* in that primary's stream; 0: not known */
+    bool stated;        /* its files have stated `token`; else they may be of an earlier primary */
+    uint64_t token;  /* of the primary that wrote its data; 0: none; UINT64_MAX: it still loads */
+    uint64_t offset; /* its data reach at least so far in that primary's stream; 0: not known */
+    struct durability durability;
     int64_t link_down_ms;
 };
 
@@ -50,11 +72,13 @@ struct eligibility_group {
     const struct eligibility_server *servers;
     unsigned count;
     bool is_cluster;
-    bool had_lease;          /* this etcd has recorded a lease */
-    bool replaces_primary;   /* an order excludes the last primary */
-    int64_t timeout_ms;      /* cluster-node-timeout, or down-after-milliseconds */
-    int64_t validity;        /* cluster-replica-validity-factor */
-    int64_t primary_down_ms; /* for so long the primary has counted as down; 0: it does not */
+    bool all_answer;       /* all nodes of the shard do, so the primary too, at whatever address */
+    bool had_lease;        /* this etcd has recorded a lease */
+    bool replaces_primary; /* an order excludes the last primary */
+    int64_t timeout_ms;    /* cluster-node-timeout, or down-after-milliseconds */
+    int64_t validity;      /* cluster-replica-validity-factor */
+    int64_t primary_down_ms;      /* for so long the primary has counted as down; 0: it does not */
+    struct durability durability; /* the primary's, at the last renewal of its lease */
 };
 
 struct eligibility {

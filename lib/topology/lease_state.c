@@ -17,6 +17,7 @@ lease_state_begin(const struct votes_store *s)
         data_token_own(s, token);
     atomic_store(&v->forced_ns, 0);
     atomic_store(&v->from_files, 0);
+    atomic_store(&v->restarted, 0);
     atomic_store(&v->led, token);
     atomic_store(&v->lease_ns, -(int64_t)token);
     atomic_store(&v->leads, token);

@@ -113,6 +113,10 @@ struct votes_sh {
     _Atomic uint64_t ancestry, ancestry_since; /* as in struct token_file */
     /* The data get this one with their next token: it is their source's, or this primary's own. */
     _Atomic uint64_t next_ancestry;
+    /* ---- for elections without votes (eligibility.h); the master sets these at a start ---- */
+    _Atomic uint64_t restarted; /* the replicator clears it with the first link or promotion */
+    bool shut_down;             /* the previous run left complete files */
+    bool offset_from_log;       /* only the log's last position has told the data's offset */
 };
 
 /* Region and disk, for a transition that changes both. Borrowed for one call. */

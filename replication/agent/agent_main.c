@@ -32,6 +32,7 @@
 #define PROGRAM "kvstash-sentinel"
 #define TURN_MS 250
 #define AGAIN_MS 5000 /* from one attempt to write the file to the next */
+#define RENEW_MS 500  /* the program gets so long to record in etcd that no replica follows */
 
 struct agent {
     struct engine engine;
@@ -44,6 +45,7 @@ struct agent {
     uint64_t files_seen;  /* the last order to read files of certificates anew */
     int64_t failed_ms;    /* when the file could not be written; 0: it could */
     uint64_t away, task;  /* the last order AWAY, and the program's task for it; 0: there is none */
+    int64_t away_ms;      /* when that order came */
 };
 
 /* It lies beside the server's own program. */
@@ -126,12 +128,15 @@ look_at_order(struct agent *a)
     struct order_last last = order_last(order);
     if (a->away != last.number || !a->task)
         a->task = cluster_tasks_give(e, last.what == CONTROL_AWAY_UPGRADE ? "AWAY" : "AWAY END");
+    if (a->away != last.number)
+        a->away_ms = clock_ms();
     a->away = last.number;
     enum cluster_task_state state = cluster_tasks_take(e, a->task);
     if (state != CLUSTER_TASK_OPEN)
         a->task = 0;
     bool deserted = last.what == CONTROL_AWAY_FOLLOWED && shm_mode_role(e->region) == SHM_LEADS &&
-        replica_count(replica_shared(e->control), REPLICA_IS_ONLINE, 0) == 0;
+        replica_count(replica_shared(e->control), REPLICA_IS_ONLINE, 0) == 0 &&
+        clock_ms() - a->away_ms >= RENEW_MS;
     if (deserted || !a->program.pid || state == CLUSTER_TASK_DONE)
         order_answer(order, last.number, 0);
 }

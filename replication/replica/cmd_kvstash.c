@@ -12,11 +12,13 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
+#include "lib/topology/eligibility.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/managed.h"
 #include "replication/replica/own_files.h"
 #include "replication/replica/replica_info.h"
 #include "runtime/call/cmd.h"
+#include "runtime/config/config.h"
 #include "runtime/server/order.h"
 
 #define PORT_MAX 65535
@@ -48,6 +50,45 @@ put_role(struct buf *text, const struct engine *e, const struct votes_answer *a)
         text, "link:%s\r\n", atomic_load(&r->leader.state) == LEADER_CONNECTED ? "up" : "down");
 }
 
+static enum persistence
+persistence_of(const struct engine *e)
+{
+    enum { FSYNC_ALWAYS = 1 }; /* its place among the words of appendfsync */
+    if (!config_yes(e, PARAM_APPENDONLY))
+        return config_number(e, PARAM_SAVE) > 0 ? PERSISTENCE_SNAPSHOTS : PERSISTENCE_NONE;
+    return config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS ? PERSISTENCE_SYNCED_LOG
+                                                               : PERSISTENCE_LOG;
+}
+
+/* The facts of eligibility.h that 0.9.0 does not report. */
+static void
+put_durability(struct buf *text, const struct engine *e, uint64_t log_offset)
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    buf_printf(text, "persistence:%d\r\nwrite_quorum:%ld\r\n", (int)persistence_of(e),
+        (long)config_number(e, PARAM_WRITE_QUORUM));
+    buf_printf(text, "restarted:%d\r\nshut_down:%d\r\nstated:%d\r\nlog_offset:%lu\r\n",
+        atomic_load(&v->restarted) != 0, v->shut_down, v->loaded.token != 0,
+        (unsigned long)log_offset);
+}
+
+/* The snapshot of a new group's first full sync is older than all tokens. If its offset is 0, which
+ * also means "not known", the start has given it the last token. Without keys it is no copy. */
+static void
+correct_first_snapshot(const struct control_sh *c, struct votes_answer *a)
+{
+    const struct votes_sh *v = votes_shared(c);
+    if (!atomic_load(&v->restarted) || !atomic_load(&v->from_files) || a->complete ||
+        v->loaded.token != 0 || atomic_load(&c->loading.source) != LOADING_RDB)
+        return;
+    if (a->data != 0 && a->offset == 0) {
+        a->data = 0;
+        a->offset = 1;
+    }
+    if (a->data == 0 && atomic_load(&c->loading.keys) == 0)
+        a->offset = 0;
+}
+
 static void
 describe(struct cmd *c)
 {
@@ -62,6 +103,14 @@ describe(struct cmd *c)
     /* a sentinel of 5a9b743c ignores `loading`, and takes data:0 for an empty server */
     if (loads && managed_on(e))
         a.data = a.promised;
+    else if (managed_on(e))
+        correct_first_snapshot(e->control, &a);
+    /* A sentinel of 0.9.0 would prefer this offset to a newer log of 0.9.0, which has none. */
+    uint64_t log_offset = 0;
+    if (managed_on(e) && v->offset_from_log && !a.complete && a.offset == v->loaded.offset) {
+        log_offset = a.offset;
+        a.offset = 0;
+    }
     buf_printf(&text, "server:%s\r\nmanaged:%d\r\ngroup:%s\r\n", a.server, managed_on(e), m->group);
     buf_printf(&text, "token:%lu\r\nleads:%lu\r\nled:%lu\r\n", (unsigned long)a.promised,
         (unsigned long)atomic_load(&v->leads), (unsigned long)a.led);
@@ -81,6 +130,7 @@ describe(struct cmd *c)
     buf_printf(&text, "restored:%d\r\n", has_backup);
     buf_printf(&text, "argument:%lx\r\nbackup:%lx\r\nreceipts:%s\r\n", (unsigned long)m->argument,
         (unsigned long)(has_backup ? m->backup : 0), m->receipts);
+    put_durability(&text, e, log_offset);
     if (buf_failed(&text))
         cmd_error(c, "ERR out of process memory");
     else

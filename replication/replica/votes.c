@@ -113,6 +113,7 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
         replica_ids(replica_shared(c), &own);
         memcpy(s->id, own.id, sizeof s->id);
         s->offset = v->loaded.offset;
+        v->offset_from_log = true;
     }
     return token;
 }
@@ -263,6 +264,8 @@ start(struct control_sh *c)
     atomic_store(&c->members, votes_split(v->list.version.token ? v->list.text : text, member));
     /* of a new region alone; the replicator takes it out of the file while the data are loaded */
     v->end = read && !atomic_load(&v->known) ? f.end : (struct token_end){0};
+    v->shut_down = (read && f.end.next != 0) || (v->shut_down && atomic_load(&v->restarted));
+    atomic_store(&v->restarted, 1);
     atomic_store(&v->ancestry, read ? f.ancestry : 0);
     atomic_store(&v->ancestry_since, read ? f.ancestry_since : 0);
     atomic_store(&v->next_ancestry, read ? f.ancestry : 0);

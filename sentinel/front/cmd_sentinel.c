@@ -11,6 +11,7 @@
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
@@ -180,8 +181,14 @@ tell_outcome(struct client *c)
 void
 cmd_failover(struct client *c, const struct request *q)
 {
+    const bool force = q->argc == 4 && strcasecmp(q->argv[3], "force") == 0;
+    if (q->argc > 3 && !force) {
+        resp_out_error(&c->out, "ERR wrong number of arguments for 'sentinel|failover' command");
+        return;
+    }
     struct group *g = cmd_group(c, q->argv[2]);
-    const char *wrong = g ? change_order(g, NULL, false) : NULL;
+    struct member *wanted = g && force && g->record.leases ? candidates_newest(g) : NULL;
+    const char *wrong = g ? change_order(g, wanted, force) : NULL;
     if (wrong)
         resp_out_error(&c->out, wrong);
     if (wrong || !g)

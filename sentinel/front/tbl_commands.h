@@ -73,8 +73,8 @@ ROW("sentinel", "debug", -2, ADMIN, 0, cmd_debug, "[<name> <milliseconds> ...]",
     "Shows or sets internal timers")
 ROW("sentinel", "engine", 2, ADMIN, 0, cmd_engine, "",
     "Returns etcd's address and credentials (used between sentinels)")
-ROW("sentinel", "failover", 3, ADMIN, 0, cmd_failover, "<master-name>",
-    "Promotes a replica even though the primary is up")
+ROW("sentinel", "failover", -3, ADMIN, 0, cmd_failover, "<master-name> [FORCE]",
+    "Promotes a replica even though the primary is up; with FORCE, even if it lacks writes")
 ROW("sentinel", "flushconfig", 2, ADMIN, 0, cmd_flushconfig, "", "Rewrites the configuration file")
 ROW("sentinel", "get-master-addr-by-name", 3, ADMIN, 0, cmd_get_master, "<master-name>",
     "Shows the primary's address")

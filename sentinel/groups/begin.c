@@ -70,7 +70,7 @@ awaits_order(const struct group *g)
             return false;
         some |= !m->down;
     }
-    return some && !hooks->is_idle(g->leader);
+    return some && !(hooks ? hooks->is_idle(g->leader) : candidates_answers(g->leader));
 }
 
 void
@@ -85,11 +85,6 @@ begin_judge(struct group *g)
         g->odown_ms = clock_ms();
         event_member_text(
             LOG_LEVEL_WARNING, "+odown", g->leader, " #quorum %u/%" PRId64, holds, g->quorum);
-        if (awaits_order(g))
-            log_warning("no replica of %s is promoted automatically, because its data may be stale "
-                        "or cluster-replica-no-failover is set: restart that primary, or run "
-                        "CLUSTER FAILOVER FORCE on a replica",
-                g->leader->name);
     } else {
         g->change.failed = 0;
         event_member(LOG_LEVEL_WARNING, "-odown", g->leader);

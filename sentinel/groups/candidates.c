@@ -1,6 +1,7 @@
 /* candidates.c - see candidates.h. */
 #include "sentinel/groups/candidates.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,13 +9,17 @@
 #include "lib/base/xassert.h"
 #include "lib/topology/rule.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/lease.h"
-#include "sentinel/groups/orders.h"
-#include "sentinel/groups/owner.h"
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
 
 #define SECOND_MS 1000 /* INFO rounds its times to this */
+#define STATE_MS 2500  /* a server that this sentinel reaches has reported its state since */
+
+bool
+candidates_answers(const struct member *m)
+{
+    return m->commands && m->orders.at_ms && clock_ms() - m->orders.at_ms < STATE_MS;
+}
 
 bool
 candidates_is_listed(const struct member *m)
@@ -49,7 +54,7 @@ candidates_was_primary(const struct member *m)
 bool
 candidates_is_first_replica(const struct member *m)
 {
-    if (!lease_begins(m->group) || m->orders.offset == 0)
+    if (!group_is_new(m->group) || m->orders.offset == 0)
         return false;
     const int64_t up_ms = (int64_t)lines_number(m->info, "uptime_in_seconds") * 1000;
     return up_ms > m->link_down_ms + SECOND_MS;
@@ -73,15 +78,22 @@ describe_server(const struct member *m)
 {
     const struct group *g = m->group;
     const struct orders *o = &m->orders;
-    struct eligibility_server s = {.obeys = m->speaks && owner_has(m) && !o->is_forgotten,
+    struct eligibility_server s = {.obeys = m->speaks && o->is_owned && !o->is_forgotten,
         .priority = (unsigned)o->priority,
         .listed = candidates_is_listed(m),
         .was_primary = candidates_was_primary(m),
-        .was_linked = lease_was_linked(m),
+        .was_linked = member_was_linked(m),
         .ordered = m == g->change.wanted || m == g->change.chosen,
         .reported = o->at_ms != 0,
-        .holds = o->held == g->change.epoch,
-        .blank = orders_are_blank(o),
+        .answers = candidates_answers(m),
+        .holds = g->change.state == CHANGE_HOLDS && m->commands && o->held == g->change.epoch &&
+            o->data != ORDERS_DATA_LOADING,
+        .wrote_data = o->data != 0 && (o->led == o->data || o->leads == o->data),
+        .takes_writes = o->leads != 0,
+        .restarted = o->restarted,
+        .shut_down = o->shut_down,
+        .stated = o->stated,
+        .durability = o->durability,
         .complete = o->complete,
         .from_files = o->from_files,
         .first_replica = candidates_is_first_replica(m),
@@ -96,7 +108,8 @@ describe_server(const struct member *m)
 static struct eligibility_group
 describe_group(const struct group *g)
 {
-    struct eligibility_group facts = {.had_lease = g->beat.revision != 0,
+    struct eligibility_group facts = {.had_lease = g->record.leases && g->beat.revision != 0,
+        .durability = g->beat.durability,
         .replaces_primary = g->change.forced,
         .timeout_ms = g->down_after_ms,
         .primary_down_ms = primary_down_ms(g)};
@@ -130,4 +143,101 @@ bool
 candidates_needs_order(const struct member *m)
 {
     return candidates_judge(m).obstacles & ~(unsigned)(OBSTACLE_EXCLUDED | OBSTACLE_OLDER);
+}
+
+static bool
+has_more_data(const struct orders *a, const struct orders *b)
+{
+    return a->data != b->data ? a->data > b->data : a->offset > b->offset;
+}
+
+struct member *
+candidates_newest(const struct group *g)
+{
+    struct member *best = NULL;
+    char wait[OUTCOME_TEXT];
+    const bool waits = candidates_explain_wait(g, wait, sizeof wait);
+    for (struct member *m = waits ? g->leader : g->followers; m; m = member_next(g, m))
+        if (candidates_answers(m) && !(candidates_judge(m).obstacles & OBSTACLE_EXCLUDED) &&
+            (!best || has_more_data(&m->orders, &best->orders)))
+            best = m;
+    return best;
+}
+
+/* ---- whom the group waits for ---- */
+
+static const struct member *
+silent_replica(const struct group *g)
+{
+    const struct member *m = g->followers;
+    while (m && (candidates_answers(m) || !candidates_is_listed(m)))
+        m = m->next;
+    return m;
+}
+
+/* An election promotes an empty server only if all servers that it knows answer. In a cluster, an
+ * empty primary's own agent has restarted too, and knows no silent one. */
+static bool
+is_empty_beside_silent(const struct member *m, const struct eligibility *judged)
+{
+    const struct group *g = m->group;
+    const struct member *silent = !candidates_answers(g->leader) ? g->leader
+        : g->sentinel->hooks                                     ? NULL
+                                                                 : silent_replica(g);
+    return judged->memory == ELECTION_EMPTY && silent && silent->speaks;
+}
+
+static void
+name_awaited_replica(const struct member *primary, char *text, size_t size)
+{
+    const struct group *g = primary->group;
+    const bool is_cluster = g->sentinel->hooks != NULL;
+    snprintf(text, size,
+        "Waiting for the replica %s, which may have writes that the primary lost in its restart. "
+        "Start that replica, or give those writes up: run %s %s%s",
+        (silent_replica(g) ?: g->leader)->name,
+        is_cluster ? "CONFIG SET write-quorum 1 on" : "SENTINEL FAILOVER",
+        is_cluster ? primary->name : g->name, is_cluster ? "" : " FORCE on a sentinel");
+}
+
+static void
+name_awaited_primary(const struct group *g, unsigned obstacles, char *text, size_t size)
+{
+    const bool is_cluster = g->sentinel->hooks != NULL;
+    snprintf(text, size,
+        "Waiting for the primary %s: no replica is promoted automatically, because %s. Start that "
+        "primary, or give up the writes that only it has: run %s FAILOVER %s%sFORCE on a %s",
+        g->leader->name,
+        obstacles & OBSTACLE_MANUAL
+            ? "cluster-replica-no-failover is set, or most nodes do not reach the replica"
+            : "each may lack writes",
+        is_cluster ? "CLUSTER" : "SENTINEL", is_cluster ? "" : g->name, is_cluster ? "" : " ",
+        is_cluster ? "replica" : "sentinel");
+}
+
+bool
+candidates_explain_wait(const struct group *g, char *text, size_t size)
+{
+    const struct member *primary = NULL;
+    unsigned all = 0;
+    if (!g->record.leases || !g->leader->down || g->change.state > CHANGE_HOLDS)
+        return false;
+    for (const struct member *m = NULL; (m = member_next(g, m));) {
+        if (!candidates_answers(m))
+            continue;
+        struct eligibility judged = candidates_judge(m);
+        if (is_empty_beside_silent(m, &judged))
+            judged.obstacles |= OBSTACLE_STALE;
+        if (judged.obstacles == 0)
+            return false;
+        if (candidates_was_primary(m) &&
+            (judged.obstacles & (OBSTACLE_WRITE_QUORUM | OBSTACLE_STALE)))
+            primary = m;
+        all |= judged.obstacles & (OBSTACLE_STALE | OBSTACLE_MANUAL);
+    }
+    if (primary)
+        name_awaited_replica(primary, text, size);
+    else if (all)
+        name_awaited_primary(g, all, text, size);
+    return primary || all;
 }

@@ -12,6 +12,15 @@
 struct eligibility candidates_judge(const struct member *m);
 /* Would this sentinel promote the replica only by an order, which nobody has given? */
 bool candidates_needs_order(const struct member *m);
+/* The server that a forced failover should promote. That is a replica, unless the primary itself
+ * waits. NULL: none that answers may lead. */
+struct member *candidates_newest(const struct group *g);
+/* Does the group have no primary until a server returns, or an operator acts? Then `text` gets
+ * that server and the operator's command, as sentences without the last full stop. */
+bool candidates_explain_wait(const struct group *g, char *text, size_t size);
+
+/* Has it reported its state within the last seconds? */
+bool candidates_answers(const struct member *m);
 /* Does etcd list it among the replicas that may be promoted, perhaps at a former address? */
 bool candidates_is_listed(const struct member *m);
 /* Was it the last primary? It may have a new address, which etcd does not know. */

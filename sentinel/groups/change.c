@@ -11,6 +11,7 @@
 #include "lib/base/xassert.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/begin.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/follow.h"
 #include "sentinel/groups/groups.h"
@@ -446,9 +447,14 @@ adopt(struct group *g)
     const struct endpoint *leader = &g->record.leader;
     struct endpoint from = g->leader->at;
     const struct other *by = other_find(g->sentinel, g->record.by);
+    const bool is_new_term = g->record.leases && g->epoch < g->record.epoch;
     g->epoch = g->record.epoch;
-    if (endpoint_is_same(leader, &from))
+    if (endpoint_is_same(leader, &from)) {
+        /* It refused PING until it was elected again. That must not start a second election. */
+        if (is_new_term && g->leader->down && candidates_answers(g->leader) && RULE(REELECTED))
+            member_refresh(g->leader);
         return;
+    }
     if (by)
         event_other(LOG_LEVEL_WARNING, "+config-update-from", by, g);
     switch_to(g, leader);
@@ -632,9 +638,13 @@ awaits_renewal(const struct group *g)
 const char *
 change_order(struct group *g, struct member *wanted, bool may_lose)
 {
-    if (g->change.state != CHANGE_NONE || (!may_lose && awaits_renewal(g)))
+    char wait[OUTCOME_TEXT];
+    const bool ends_wait = may_lose && g->change.state == CHANGE_HOLDS && !g->change.may_lose &&
+        candidates_explain_wait(g, wait, sizeof wait);
+    if ((g->change.state != CHANGE_NONE && !ends_wait) || (!may_lose && awaits_renewal(g)))
         return "INPROG Failover already in progress";
-    if (wanted ? !select_may_lead(wanted) : !select_best(g))
+    const bool replaces = wanted != g->leader;
+    if (wanted ? replaces && !select_may_lead(wanted) : !select_best(g))
         return "NOGOODSLAVE No suitable replica to promote";
     if (!agree_is_fresh(g->sentinel) || !g->record.revision)
         return "NOQUORUM No failover is possible because etcd does not answer; see this sentinel's "
@@ -647,7 +657,7 @@ change_order(struct group *g, struct member *wanted, bool may_lose)
                "give this sentinel's user (sentinel auth-user) +client|pause and +client|unpause "
                "on all servers of the group";
     log_warning("Executing user requested FAILOVER of '%s'", g->name);
-    claim(g, true);
+    claim(g, replaces);
     g->change.wanted = wanted; /* it is chosen when the engine has answered */
     g->change.may_lose = may_lose;
     return NULL;

@@ -26,6 +26,7 @@ void change_heard(struct member *m);
 /* The engine has a new record of the group (g->record). */
 void change_recorded(struct group *g);
 /* SENTINEL FAILOVER. wanted: only this follower is to lead, however old its data are; NULL: the best one.
+ * If that is the primary, it waits no longer for silent replicas.
  * may_lose: go on also if the leader answers, and has writes that the follower does not get in time.
  * NULL, or an error as redis-sentinel has it. */
 const char *change_order(struct group *g, struct member *wanted, bool may_lose);

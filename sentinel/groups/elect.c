@@ -111,6 +111,14 @@ has_loading(const struct group *g)
     return false;
 }
 
+/* Has an operator chosen this server, and given up the writes of those that are silent? */
+static bool
+is_forced(const struct member *m)
+{
+    const struct group *g = m->group;
+    return m == g->change.wanted && g->change.may_lose && g->leader->down;
+}
+
 /* A server that has lost the data of a group is not asked while another one may have them. It could not win by
  * what it has. But once it is told to hold it counts as managed, and if it is a new node of a cluster its own
  * agent then has it lead, with a token of its own: that would pass for the newest one.
@@ -120,7 +128,8 @@ static bool
 is_left_out(const struct member *m)
 {
     const struct group *g = m->group;
-    return lease_has_begun(g) && is_emptied(m) && RULE(LEFT_OUT) && has_rival_with_data(g, m) &&
+    return lease_has_begun(g) && is_emptied(m) && RULE(LEFT_OUT) && !is_forced(m) &&
+        has_rival_with_data(g, m) &&
         (g->sentinel->node || !(has_loading(g) || m->orders.is_forgotten));
 }
 
@@ -171,6 +180,7 @@ elect(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigne
         const struct eligibility judged = candidates_judge(all[i]);
         e.answer[i] = answer_of(all[i], &judged, first);
         e.forced |= overdue && e.answer[i].holds && e.answer[i].memory != ELECTION_EMPTY;
+        e.forced |= e.answer[i].holds && is_forced(all[i]);
         if (judged.obstacles)
             e.candidates &= ~(1u << i);
     }
@@ -263,6 +273,14 @@ fence_emptied_leader(struct group *g, struct member *const all[ELECTION_MEMBERS]
     orders_give(m, "HOLD", NULL, orders_told);
 }
 
+/* A restarted primary counts as down, but it answers, and may have the newest data. */
+static bool
+is_silent(const struct member *m)
+{
+    return m->down &&
+        (!candidates_answers(m) || clock_ms() - m->orders.at_ms > m->group->down_after_ms);
+}
+
 struct member *
 elect_choose(struct group *g)
 {
@@ -277,7 +295,7 @@ elect_choose(struct group *g)
         bool known = all[i]->orders.at_ms || !RULE(LEFT_OUT); /* it may be another process now */
         if (!holds && known && all[i]->commands && now - all[i]->orders.ordered_ms > REPEAT_MS)
             orders_give(all[i], "HOLD", NULL, held);
-        living = living && (holds || all[i]->down);
+        living = living && (holds || is_silent(all[i]));
     }
     fence_emptied_leader(g, all, n);
     if (n == 0 || (!living && now - c->since_ms < HOLD_MS))

@@ -240,6 +240,26 @@ member_count(const struct group *g)
 
 /* ---- groups ---------------------------------------------------------------------------------- */
 
+/* The keys of a stranger at a lost node's address are not the group's. If they counted, an empty
+ * leader would seem to have lost its data, and no server could lead. */
+bool
+group_is_new(const struct group *g)
+{
+    const struct node_hooks *hooks = g->sentinel->hooks;
+    if (g->beat.revision && !g->beat.begins)
+        return false;
+    for (const struct member *m = g->followers; m; m = m->next)
+        if (m->orders.complete && !(hooks && hooks->is_strange(m)))
+            return false;
+    return true;
+}
+
+bool
+member_was_linked(const struct member *m)
+{
+    return member_is_in(m->group->beat.linked, m);
+}
+
 struct group *
 group_find(const struct sentinel *s, const char *name)
 {

@@ -60,6 +60,11 @@ member_next(const struct group *g, const struct member *m)
     return !m ? g->leader : m == g->leader ? g->followers : m->next;
 }
 void member_remove(struct member *m);
+/* Is the group so new that no follower has heard its leader's first token? From then on one can tell that it
+ * lacks nothing. */
+bool group_is_new(const struct group *g);
+/* Did the replica have a link when the primary's lease was last renewed? Only clusters know. */
+bool member_was_linked(const struct member *m);
 void member_disconnect(struct member *m);
 /* It is judged anew from now on. */
 void member_refresh(struct member *m);

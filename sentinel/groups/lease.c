@@ -24,6 +24,7 @@
 #define ELECTION_POLL_MS 50 /* while clients wait to hear whom the servers have elected */
 #define POLL_MS 1000
 #define TIMEOUT_MS 3000
+#define LINKED_MS 3000 /* a running replica answers a PING within this time */
 #define DIGITS 24
 
 /* ---- leases ---------------------------------------------------------------------------------- */
@@ -44,12 +45,6 @@ extended(void *arg, const struct resp_value *v)
     for (struct member *f = m->group->followers; f; f = f->next)
         if (f->speaks && !f->orders.managed)
             watch_ask(f); /* it waits until the leader has the token (follow.c) */
-}
-
-bool
-lease_was_linked(const struct member *m)
-{
-    return member_is_in(m->group->beat.linked, m);
 }
 
 /* A renewal under way. The group may be gone when the engine answers. */
@@ -103,20 +98,9 @@ lease_beat(struct group *g, const struct store_answer *a, const struct store_ite
     g->beat.token = (uint64_t)json_integer_value(json_object_get(value, "token"));
     g->beat.begins = json_is_true(json_object_get(value, "begins"));
     names_read(&g->beat.linked, json_object_get(value, "linked"));
-}
-
-/* The keys of a stranger at a lost node's address are not the group's. If they counted, an empty
- * leader would seem to have lost its data, and no server could lead. */
-bool
-lease_begins(const struct group *g)
-{
-    const struct node_hooks *hooks = g->sentinel->hooks;
-    if (g->beat.revision && !g->beat.begins)
-        return false;
-    for (const struct member *m = g->followers; m; m = m->next)
-        if (m->orders.complete && !(hooks && hooks->is_strange(m)))
-            return false;
-    return true;
+    g->beat.durability = (struct durability){
+        .persistence = (enum persistence)json_integer_value(json_object_get(value, "persistence")),
+        .write_quorum = (unsigned)json_integer_value(json_object_get(value, "write_quorum"))};
 }
 
 bool
@@ -125,14 +109,35 @@ lease_has_begun(const struct group *g)
     return g->record.leases && g->beat.revision && !g->beat.begins;
 }
 
+/* A dead replica counts as down only after cluster-node-timeout. Only a cache may give up the
+ * writes of that time. */
+static bool
+is_silent(const struct member *m)
+{
+    return clock_ms() - m->good_ms > LINKED_MS &&
+        m->group->leader->orders.durability.persistence > PERSISTENCE_NONE;
+}
+
 /* A leader that ends in order has no power cut, and may outlive a follower whose death nobody has
  * noticed yet. So its last renewal names no follower. */
 static bool
 is_linked(const struct member *m)
 {
     const struct member *leader = m->group->leader;
-    return m->link_up && !m->down && group_leading(m->group) == leader &&
+    return m->link_up && !m->down && !is_silent(m) && group_leading(m->group) == leader &&
         !(leader->orders.ends && RULE(LAST_LINKS));
+}
+
+/* The agent that renews leases may have failed with its replica, so any agent corrects this. The
+ * pause limits the writes to etcd if two agents disagree. */
+static bool
+names_lost_replica(const struct group *g)
+{
+    const bool has_paused = clock_ms() - g->beat.seen_ms > POLL_MS;
+    for (const struct member *m = g->followers; m && g->sentinel->node; m = m->next)
+        if ((g->leader->orders.ends || (has_paused && is_silent(m))) && member_was_linked(m))
+            return true;
+    return false;
 }
 
 /* Does the engine know less, or more, of who follows than is so? */
@@ -140,7 +145,7 @@ static bool
 links_changed(const struct group *g)
 {
     for (const struct member *m = g->followers; m && g->sentinel->node; m = m->next)
-        if (is_linked(m) != lease_was_linked(m))
+        if (is_linked(m) != member_was_linked(m))
             return true;
     return false;
 }
@@ -203,10 +208,11 @@ lease_renew(struct group *g)
     char key[GROUP_NAME_MAX + 16];
     /* one sentinel does it, the others if that one is late; and at once where the leader is to hear of a
      * follower, which may not lead before */
-    bool keeps = agree_is_keeper(g), new = lease_begins(g);
+    bool keeps = agree_is_keeper(g), new = group_is_new(g);
     bool tells = keeps &&
         (o->extended != g->record.epoch || (g->beat.revision && g->beat.begins != new) ||
             links_changed(g));
+    tells |= names_lost_replica(g);
     /* who is to lead next waits for the end of a lease, also of one that the leader does not get */
     bool answers = group_leading(g)->commands && (!o->asked_ms || o->leads == g->record.epoch);
     if (!answers || g->beat.asks || o->clock_ns == g->beat.clock_ns || g->record.changing ||
@@ -225,8 +231,10 @@ lease_renew(struct group *g)
     beat_key(g, key);
     store_if(t, key, g->beat.revision); /* else it may know less of other leases */
     store_put(t, key,
-        needed(json_pack("{s:s, s:I, s:I, s:b, s:o}", "by", s->id, "ms", lease_time_longest(g),
-            "token", (json_int_t)r->epoch, "begins", new, "linked", linked_names(g))));
+        needed(json_pack("{s:s, s:I, s:I, s:b, s:o, s:i, s:i}", "by", s->id, "ms",
+            lease_time_longest(g), "token", (json_int_t)r->epoch, "begins", new, "linked",
+            linked_names(g), "persistence", (int)o->durability.persistence, "write_quorum",
+            (int)o->durability.write_quorum)));
     store_read(t, key, 0);
     g->beat.asks = true;
     g->beat.clock_ns = o->clock_ns;

@@ -39,13 +39,7 @@ void lease_renew(struct group *g);
 /* An answer has this item for the key beat/NAME. */
 void lease_beat(struct group *g, const struct store_answer *a, const struct store_item *item);
 
-/* Is the group so new that no follower has heard its leader's first token? From then on one can tell that it
- * lacks nothing. */
-bool lease_begins(const struct group *g);
 /* Has this engine given the group a lease, and a follower heard the leader's token since? */
 bool lease_has_begun(const struct group *g);
-/* Did the follower copy its leader's stream when that one's lease was last renewed? Then it lacks little, though
- * it has lost its memory since, as after a power cut. Known in clusters alone. */
-bool lease_was_linked(const struct member *m);
 
 #endif

@@ -35,6 +35,23 @@ is_foreign(const struct member *m, const char *state)
         !hooks->admits(g, m->at.ip, m->at.port);
 }
 
+/* For a server of 0.9.0, INFO and the older fields tell a part of this. */
+static void
+take_durability(struct member *m, const char *state)
+{
+    struct orders *o = &m->orders;
+    o->durability.persistence = (enum persistence)lines_number(state, "persistence");
+    o->durability.write_quorum = (unsigned)lines_number(state, "write_quorum");
+    o->restarted = lines_number(state, "restarted") != 0;
+    o->shut_down = lines_number(state, "shut_down") != 0;
+    o->stated = lines_number(state, "stated") != 0;
+    if (o->durability.persistence != PERSISTENCE_UNKNOWN)
+        return;
+    o->restarted = o->from_files || o->data == 0;
+    if (lines_number(m->info, "aof_enabled"))
+        o->durability.persistence = PERSISTENCE_LOG;
+}
+
 bool
 orders_take(struct member *m, const struct resp_value *v)
 {
@@ -53,7 +70,7 @@ orders_take(struct member *m, const struct resp_value *v)
     o->led = lines_number(v->text, "led");
     o->data = lines_number(v->text, "loading") ? ORDERS_DATA_LOADING
                                                : lines_number(v->text, "data");
-    o->offset = lines_number(v->text, "offset");
+    o->offset = lines_number(v->text, "offset") ?: lines_number(v->text, "log_offset");
     o->complete = lines_number(v->text, "complete") != 0;
     o->from_files = lines_number(v->text, "from_files") != 0;
     o->restored = lines_number(v->text, "restored") != 0;
@@ -67,6 +84,7 @@ orders_take(struct member *m, const struct resp_value *v)
     o->clock_ns = (int64_t)lines_number(v->text, "clock_ns");
     o->is_leader = strstr(v->text, "role:leader") != NULL;
     lines_copy(v->text, "engine", o->engine, sizeof o->engine);
+    o->is_owned = o->engine[0] && owner_has(m);
     o->keeps = strstr(v->text, "\nsilent_ms:") != NULL;
     o->silent_ms = (int64_t)lines_number(v->text, "silent_ms");
     lines_copy(v->text, "members", o->members, sizeof o->members);
@@ -75,6 +93,7 @@ orders_take(struct member *m, const struct resp_value *v)
     lines_copy(v->text, "known_as", o->known_as, sizeof o->known_as);
     lines_copy(v->text, "sentinels", o->sentinels, sizeof o->sentinels);
     m->leases_ms = (int64_t)lines_number(v->text, "leases_ms");
+    take_durability(m, v->text);
     receipts_take(m, v->text, lease_has_begun(m->group));
     if (o->token > m->group->sentinel->epoch && o->token < TOKEN_MOST)
         m->group->sentinel->epoch = o->token; /* the next one is to be higher */

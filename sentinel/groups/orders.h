@@ -12,9 +12,6 @@
 #include "sentinel/peer.h"
 #include "sentinel/sentinel.h"
 
-/* `data` of a server that still loads its files: they may be newer than those of any other. */
-#define ORDERS_DATA_LOADING UINT64_MAX
-
 static inline bool
 orders_say_loading(const struct orders *o)
 {

@@ -9,6 +9,7 @@
 #include "lib/base/crc.h"
 #include "lib/base/log/log.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/told.h"
@@ -160,7 +161,7 @@ outlook_is_good(const struct group *g, char text[OUTLOOK_TEXT])
             g->leader->name, g->leader->follows_host, g->leader->follows_port, g->name);
     else if (g->followers && group_votes(g))
         look_at_voters(g, text);
-    else if (g->followers)
+    else if (g->followers && !candidates_explain_wait(g, text, OUTLOOK_TEXT))
         look_at_followers(g, text);
     return !text[0];
 }

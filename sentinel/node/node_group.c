@@ -21,7 +21,6 @@
 #include "lib/topology/rule.h"
 
 #define IDLE_MS 1500     /* if another sentinel had made another one lead, this one would know */
-#define STATE_MS 2500    /* a server that this agent reaches has told its state since */
 #define TAKEOVER_MS 3000 /* a verdict outlasts a fault by less */
 
 /* ---- what sentinels want to know of a member -------------------------------------------------- */
@@ -59,12 +58,6 @@ agent_of(const struct member *m)
     const struct group *g = m->group;
     const struct roster_node *n = node_at(g->sentinel, &m->at);
     return n && strcmp(n->group, g->name) == 0 ? other_find(g->sentinel, n->id) : NULL;
-}
-
-static bool
-is_reached(const struct member *m)
-{
-    return m->commands && m->orders.at_ms && clock_ms() - m->orders.at_ms < STATE_MS;
 }
 
 /* Does this node miss the primary, while a replica that could lead reaches it? That one can take
@@ -107,10 +100,28 @@ primary_absent_ms(const struct member *primary)
     return primary->down ? clock_ms() - since_ms + 1 : 0;
 }
 
+static bool
+all_nodes_answer(const struct group *g)
+{
+    const struct roster *r = &g->sentinel->node->roster;
+    for (const struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
+        if (strcmp(n->group, g->name) != 0)
+            continue;
+        const struct member *m = g->leader;
+        while (m && !node_is_at(g->sentinel, n, &m->at))
+            m = member_next(g, m);
+        /* until a moved node has entered its new address, another one may have its old one */
+        if (!m || !candidates_answers(m) || node_at(g->sentinel, &m->at) != n)
+            return false;
+    }
+    return true;
+}
+
 static void
 describe_shard(const struct group *g, struct eligibility_group *facts)
 {
     facts->is_cluster = true;
+    facts->all_answer = all_nodes_answer(g);
     facts->validity = g->sentinel->node->validity;
     facts->primary_down_ms = primary_absent_ms(g->leader);
 }
@@ -133,7 +144,7 @@ has_newer_rival(const struct member *m)
     for (const struct member *x = NULL; (x = member_next(g, x));) {
         const struct other *agent = x == m ? NULL : agent_of(x);
         bool is_compared = g->change.state == CHANGE_HOLDS ? x->orders.held == g->change.epoch
-                                                           : is_reached(x);
+                                                           : candidates_answers(x);
         if (!agent || is_compared || !agree_lives(s, agent) ||
             down_is_missed(s, node_at(s, &x->at)))
             continue;
@@ -159,7 +170,7 @@ own_candidate(const struct sentinel *s)
     struct member *m = g ? g->leader : NULL;
     while (m && !node_is_at(s, &s->node->self, &m->at))
         m = member_next(g, m);
-    if (!m || !is_reached(m) || !m->orders.complete || orders_say_loading(&m->orders) ||
+    if (!m || !candidates_answers(m) || !m->orders.complete || orders_say_loading(&m->orders) ||
         m->orders.priority == 0)
         return NULL;
     if (m == g->leader)
@@ -313,9 +324,9 @@ static void
 take_over(struct sentinel *s, struct group *g)
 {
     struct node *n = s->node;
-    struct member *own = own_candidate(s);
-    if (!own || own == g->leader || !own->link_up || g->leader->down || !is_reached(g->leader) ||
-        g->change.state != CHANGE_NONE || g->record.changing || !is_primary_down(g)) {
+    struct member *own = is_primary_down(g) ? own_candidate(s) : NULL;
+    if (!own || own == g->leader || !own->link_up || g->leader->down ||
+        !candidates_answers(g->leader) || g->change.state != CHANGE_NONE || g->record.changing) {
         n->takeover_ms = 0;
     } else if (!n->takeover_ms) {
         n->takeover_ms = clock_ms();
@@ -328,6 +339,16 @@ take_over(struct sentinel *s, struct group *g)
         if (refusal)
             log_warning("cannot fail over yet: %s", refusal);
     }
+}
+
+static void
+log_wait(struct group *g)
+{
+    char text[OUTCOME_TEXT];
+    const bool waits = g->odown && candidates_explain_wait(g, text, sizeof text);
+    if (waits && !g->wait_logged)
+        log_warning("this shard has no primary. %s", text);
+    g->wait_logged = waits;
 }
 
 void
@@ -348,4 +369,5 @@ node_group_turn(struct sentinel *s)
     need_replace(&g->auth_pass, s->node->password);
     keep_members(s, g);
     take_over(s, g);
+    log_wait(g);
 }

@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
+#include "replication/cluster/cluster_wait.h"
 #include "replication/replica/remedy.h"
 #include "replication/replica/votes.h"
 #include "runtime/server/control.h"
@@ -153,8 +154,10 @@ health_is_ready(const struct engine *e, struct buf *why)
         buf_append_str(why, "the server is shutting down\n");
     if (up == 0)
         buf_printf(why, "none of %u workers is running\n", c->workers);
-    if (waits)
+    if (waits) {
         buf_printf(why, "%s\n", waits);
+        cluster_wait_describe(e, why);
+    }
     char fault[VOTES_WHY];
     votes_read_why(e, fault);
     if (waits && fault[0])

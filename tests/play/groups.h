@@ -85,7 +85,7 @@ struct server {
     int content;                       /* which data it has */
     bool linked;                       /* it follows a leader that answers */
     int64_t spoken; /* own clock: until when its engine's sentinels had something to say */
-    int64_t down, began;
+    int64_t down, began, held_at;
     int64_t paused; /* until then a redis-server takes no writes (CLIENT PAUSE), */
     int pauser;     /* by this sentinel's order, */
     bool stuck;     /* which then sent PUBLISH: that waits, too, and its next orders behind it */
@@ -93,6 +93,10 @@ struct server {
     bool knows;     /* its lease goes on while those of `other` acknowledge */
     struct replica_role other[MEMBER_LIST_MOST];
     unsigned others;
+    /* ---- its settings and files ---- */
+    unsigned priority;              /* replica-priority; 0: the default */
+    struct token_position snapshot; /* token 0: it has none */
+    bool terse; /* 0.9.0, which reports no durability, and whose files state no position */
     /* ---- if the servers vote ---- */
     struct elector elector;
     uint64_t order;   /* as in struct elector_facts */
@@ -106,9 +110,14 @@ extern bool servers_vote;
 /* Those that are not there when a play begins: bits. */
 extern unsigned servers_late;
 
-/* KEPT_FILES: after a power cut. KEPT_ALL_FILES: after an orderly end. */
+/* The settings of all servers; set before a play begins. By default they have a log. */
+extern struct durability servers_durability;
+
+/* KEPT_FILES: after a power cut, which leaves most of a log, or else the last snapshot.
+ * KEPT_ALL_FILES: after an orderly end. */
 enum kept { KEPT_REGION, KEPT_FILES, KEPT_NOTHING, KEPT_ALL_FILES };
 void server_end(int i);
+void server_save(int i); /* a snapshot */
 void server_set_role(int i, int role);
 struct votes_store server_disk(struct server *x);
 void server_promise(struct server *x, uint64_t token);

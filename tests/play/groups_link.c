@@ -38,7 +38,7 @@ static bool
 reaches_primary(int i)
 {
     const struct server *x = &servers[i];
-    bool waits = x->held && play_now - x->down < AWAITS_ORDER;
+    bool waits = x->held && play_now - x->held_at < AWAITS_ORDER;
     return !waits && server_at(x->follows) == x->role && server_runs(x->role) &&
         strcmp(x->follows_ip, server_host(x->role)) == 0 &&
         play_reaches(SERVER(i), SERVER(x->role)) && servers[x->role].role == LEADS;

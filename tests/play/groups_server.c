@@ -18,6 +18,7 @@
 struct server servers[SERVERS];
 bool servers_vote;
 unsigned servers_late;
+struct durability servers_durability = {PERSISTENCE_LOG, 1};
 
 bool
 server_runs(int i)
@@ -153,17 +154,53 @@ server_end(int i)
     servers[i].process++;
 }
 
+static struct token_position
+position_of(const struct server *x)
+{
+    return (struct token_position){data_token_managed_id(x->disk.group), x->v.data, x->offset};
+}
+
+void
+server_save(int i)
+{
+    servers[i].snapshot = position_of(&servers[i]);
+}
+
+static bool
+has_log(void)
+{
+    return servers_durability.persistence >= PERSISTENCE_LOG;
+}
+
+/* Returns how far the files reach. */
+static struct token_position
+lose_region(struct server *x, enum kept kept)
+{
+    struct token_position files = position_of(x);
+    if (kept == KEPT_FILES && !has_log())
+        files = x->snapshot;
+    else if (kept != KEPT_ALL_FILES && files.offset > NOT_FLUSHED)
+        files.offset -= play_chance() % NOT_FLUSHED;
+    x->offset = files.offset;
+    if (!has_log() && files.token == 0)
+        x->content = DATA_NONE;
+    return files;
+}
+
 /* Files have one log sequence number here: they are whole or they are not. */
 static void
-load_files(struct server *x, bool whole, int64_t now)
+load_files(struct server *x, struct token_position position, bool whole, int64_t now)
 {
     const struct votes_store disk = server_disk(x);
+    const struct data_token_files files = {
+        .next = 1, .offset = has_log() ? 0 : x->offset, .known = true};
     x->v = (struct votes_sh){
         .promised = x->disk.promised, .known = 1, .acked_ns = now, .end.next = whole};
-    if (x->disk.promised == 0 && x->content == DATA_NONE)
+    if ((x->disk.promised == 0 || !has_log()) && x->content == DATA_NONE)
         return;
-    uint64_t token = data_token_load(
-        &x->v, &x->disk, &(struct data_token_files){.next = 1, .known = true}, &whole);
+    if (!x->terse)
+        x->v.loaded = position;
+    uint64_t token = data_token_load(&x->v, &x->disk, &files, &whole);
     data_token_set(&disk, token, whole || data_token_is_restored(&x->disk, token));
 }
 
@@ -176,6 +213,7 @@ server_start(int i, enum kept kept)
     int64_t now = play_clock(SERVER(i));
     for (int k = 0; k < SENTINEL_ID; k++)
         x->run_id[k] = "0123456789abcdef"[play_chance() % 16];
+    const bool shut_down = x->ends && x->v.complete;
     x->dead = x->stopped = x->ends = false;
     x->began = x->looked = play_now;
     x->spoken = now; /* not known: it may have been a moment ago */
@@ -183,16 +221,20 @@ server_start(int i, enum kept kept)
         x->disk = (struct token_file){0};
         x->content = DATA_NONE;
         x->offset = 0;
+        x->snapshot = (struct token_position){0};
     }
     if (kept != KEPT_REGION) {
-        load_files(x, kept == KEPT_ALL_FILES && x->v.complete, now);
+        load_files(x, lose_region(x, kept), kept == KEPT_ALL_FILES && x->v.complete, now);
         x->held = 0;
-        if (kept != KEPT_ALL_FILES && x->offset > NOT_FLUSHED)
-            x->offset -= play_chance() % NOT_FLUSHED;
         leave(x, x->disk.managed || (servers_vote && role == LEADS) ? ALONE : role);
     } else if (x->disk.managed && lease_state_expire(&x->v, now)) {
         leave(x, ALONE);
+    } else if (x->linked) { /* a real server counts its link as down only from its start */
+        x->linked = false;
+        x->down = play_now;
     }
+    x->v.restarted = 1;
+    x->v.shut_down = shut_down;
 }
 
 void
@@ -202,7 +244,7 @@ server_restore(int i, bool new_disk)
     server_start(i, new_disk ? KEPT_NOTHING : KEPT_FILES);
     x->content = DATA_BACKUP;
     data_token_restore(&x->disk, (uint64_t)(clock_wall_ms() / 1000));
-    load_files(x, false, play_clock(SERVER(i)));
+    load_files(x, (struct token_position){0}, false, play_clock(SERVER(i)));
     x->offset = 1;
 }
 
@@ -223,12 +265,22 @@ server_describe(int i, struct votes_answer *a)
 }
 
 static int
+priority_of(const struct server *x)
+{
+    return x->never_leads ? 0 : (int)x->priority ?: 100;
+}
+
+static int
 put_state(int i, char *text)
 {
     const struct server *x = &servers[i];
     int64_t now = play_clock(SERVER(i));
     struct votes_answer a = {0};
     server_describe(i, &a);
+    const uint64_t log_offset = has_log() && x->disk.managed && x->v.from_files && !a.complete
+        ? a.offset
+        : 0;
+    a.offset -= log_offset;
     const char *role = x->role == LEADS ? "leader" : x->role == ALONE ? "alone" : "follower";
     snprintf(text, TEXT,
         "server:%s\r\nmanaged:%d\r\ngroup:mymaster\r\ntoken:%" PRIu64 "\r\nleads:%" PRIu64
@@ -237,7 +289,7 @@ put_state(int i, char *text)
         "\r\npriority:%d\r\nvotes:%d\r\nengine:%s\r\n",
         x->run_id, x->disk.managed, a.promised, a.leads, a.led, role, a.data, a.offset, a.complete,
         lease_state_lasts(&x->v, now) ? (x->v.lease_ns - now) / MS : 0, (int64_t)a.lasts_ms, now,
-        x->never_leads ? 0 : 100, servers_vote, x->disk.memory.engine);
+        priority_of(x), servers_vote, x->disk.memory.engine);
     size_t n = strlen(text);
     if (!x->old)
         snprintf(text + n, TEXT - n,
@@ -246,6 +298,13 @@ put_state(int i, char *text)
             x->disk.memory.members, x->v.from_files != 0, x->ends, x->disk.memory.engine_at,
             now > x->spoken ? (now - x->spoken) / MS : 0, x->disk.memory.known_as,
             x->disk.memory.leases_ms, x->disk.memory.sentinels);
+    n = strlen(text);
+    if (!x->old && !x->terse)
+        snprintf(text + n, TEXT - n,
+            "persistence:%d\r\nwrite_quorum:%u\r\nrestarted:%d\r\nshut_down:%d\r\nstated:%d\r\n"
+            "log_offset:%" PRIu64 "\r\n",
+            (int)servers_durability.persistence, servers_durability.write_quorum,
+            x->v.restarted != 0, x->v.shut_down, x->v.loaded.token != 0, log_offset);
     return RESP_BULK;
 }
 
@@ -256,6 +315,7 @@ put_info(int i, char *text)
     int n = snprintf(text, TEXT,
         "kvstash_version:1\r\nrun_id:%s\r\nuptime_in_seconds:%" PRId64 "\r\nrole:%s\r\n", x->run_id,
         (play_now - x->began) / 1000 / MS, x->role == LEADS ? "master" : "slave");
+    n += snprintf(text + n, (size_t)(TEXT - n), "aof_enabled:%d\r\n", has_log());
     if (servers_vote)
         n += snprintf(text + n, (size_t)(TEXT - n), "quorum_group_id:%d\r\nquorum_list:%s\r\n",
             1 + x->foreign, x->foreign ? "q0:7000 q1:7001 q2:7002" : "p0:7000 p1:7001 p2:7002");
@@ -272,7 +332,7 @@ put_info(int i, char *text)
         "master_host:%s\r\nmaster_port:%d\r\nmaster_link_status:%s\r\nslave_repl_offset:%" PRIu64
         "\r\nslave_priority:%d\r\nreplica_announced:1\r\n",
         x->follows_ip, x->role == ALONE ? 0 : x->follows, x->linked ? "up" : "down", x->offset,
-        x->never_leads ? 0 : 100);
+        priority_of(x));
     if (!x->linked)
         snprintf(text + n, (size_t)(TEXT - n), "master_link_down_since_seconds:%" PRId64 "\r\n",
             (play_now - x->down) / 1000 / MS);
@@ -293,8 +353,9 @@ hold(struct server *x, uint64_t token)
 {
     if (token > x->disk.promised) {
         x->held = token;
+        x->held_at = play_now;
+        x->down = x->linked ? play_now : x->down;
         x->linked = false;
-        x->down = play_now;
     }
     if (x->role == LEADS && x->v.leads != token)
         leave(x, ALONE);

@@ -13,6 +13,7 @@
 #include "sentinel/engine/way.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"
+#include "sentinel/groups/orders.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/node/node_leaders.h"
@@ -26,6 +27,7 @@
 #define TOGETHER_MS 400 /* a node that has gone so lately ends together with this one, */
 #define LOOKS_MS 1000   /* and one that is about to do so has gone by then */
 #define READ_MS 300     /* an agent's look at the engine takes less */
+#define STATE_MS 50     /* between two questions whether the server is shutting down */
 #define TURN_MS 20000   /* a node that has its turn for so long does not come back */
 #define KEPT_MS 60000   /* whose server stayed as it was gives its turn back */
 #define BACK_MS 15000   /* a node that is started again is back by then */
@@ -215,6 +217,9 @@ hands_over(struct sentinel *s)
         x->led_ms = now;
         return true;
     }
+    /* The renewal that names no replica (lease.c) must come first: a failover stops renewals. */
+    if (names_count(g->beat.linked) > 0)
+        orders_ask(g->leader, STATE_MS);
     for (const struct member *m = g->followers; m; m = m->next)
         ready |= has_copy(m);
     if (ready && agree_is_fresh(s) && now - x->begun_ms > LOOKS_MS &&

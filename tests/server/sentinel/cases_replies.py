@@ -74,6 +74,8 @@ def look_at_fields(own, stock):
         a, b = (s.command("COMMAND", "INFO", name)[0] for s in (own, stock))
         if b is None:  # redis-sentinel does not find its own subcommands
             continue
+        if name == b"sentinel|failover":
+            b[1] = -3  # ours also takes FORCE
         assert a[:2] + [set(a[2])] + a[3:6] + [set(a[6])] == b[:2] + [set(b[2])] + b[3:6] + [
             set(b[6])
         ], "%s: ours %s, redis-sentinel's %s" % (name, a, b)

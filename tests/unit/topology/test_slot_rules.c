@@ -2,7 +2,6 @@
  * tests/play/test_slots has them all together, while nodes die. */
 #include <criterion/criterion.h>
 
-#include "lib/topology/eligibility.h"
 #include "lib/topology/replica_rules.h"
 #include "lib/topology/slot_rules.h"
 
@@ -46,22 +45,6 @@ Test(slot_rules, a_consent_counts_for_a_moment_and_for_who_gave_it)
 }
 
 /* ---- replicas -------------------------------------------------------------------------------- */
-
-Test(replica_rules, a_replica_that_was_cut_off_for_long_before_its_master_died_is_old)
-{
-    struct eligibility_server s[] = {{.was_primary = true}, {.link_down_ms = 20000}};
-    struct eligibility_group g = {
-        s, 2, .is_cluster = true, .timeout_ms = 3000, .validity = 1, .primary_down_ms = 18000};
-    struct eligibility r[2];
-    eligibility_decide(&g, r);
-    cr_assert(r[1].is_recent);
-    s[1].link_down_ms = 60000;
-    eligibility_decide(&g, r);
-    cr_assert(!r[1].is_recent);
-    g.validity = 0;
-    eligibility_decide(&g, r);
-    cr_assert(r[1].is_recent);
-}
 
 Test(replica_rules, a_server_without_its_node_s_agent_is_a_stranger)
 {

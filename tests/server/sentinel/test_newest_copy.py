@@ -1,0 +1,97 @@
+#!/usr/bin/python3
+"""test_newest_copy.py - under sentinels without quorum-members the newest copy leads. If that may
+be a silent primary's, the sentinel names it, and SENTINEL FAILOVER FORCE goes on without it."""
+import contextlib
+import os
+import sys
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from managed import state  # noqa: E402
+from replica_group import Member, follows  # noqa: E402
+from sentinels import DOWN_MS, NAME, Sentinel  # noqa: E402
+
+
+def ask(member, *words):
+    with contextlib.suppress(EOFError, ConnectionError):  # a new role closes its clients
+        return member.command(*words)
+    return None
+
+
+def break_link(primary, replica):
+    """After the replica has got the value "old"."""
+    assert replica.command("CONFIG", "SET", "masteruser", "", "masterauth", "") == "OK"
+    harness.wait_for("a write", lambda: ask(primary, "SET", "k", "old") == "OK")
+    harness.wait_for("its copy", lambda: ask(replica, "GET", "k") == b"old")
+    harness.wait_for("the token", lambda: state(replica)["data"] == state(primary)["leads"]
+                     and state(replica)["complete"] == "1")
+    assert replica.command("CONFIG", "SET", "masteruser", "nobody", "masterauth", "wrong") == "OK"
+    assert replica.command("CLIENT", "KILL", "TYPE", "master") == 1
+
+
+def the_empty_first_snapshot_is_no_copy(sentinel, primary, replica):
+    harness.wait_for("a write", lambda: ask(primary, "SET", "k", "first") == "OK")
+    harness.wait_for("the token", lambda: state(replica)["complete"] == "1")
+    harness.wait_for("the snapshot", lambda: os.path.exists(replica.dir + "/dump.rdb"))
+    primary.kill()
+    replica.kill()
+    replica.forget()
+    replica.start()
+    question = "SENTINEL", "CKQUORUM", NAME
+    harness.wait_for("the wait", lambda: "FORCE" in repr(sentinel.command(*question)))
+    primary.start()
+    harness.wait_for("its copy", lambda: ask(replica, "GET", "k") == b"first")
+
+
+def a_newer_log_beats_a_running_replica(primary, replica):
+    break_link(primary, replica)
+    with primary.connect() as c:
+        assert c.command("SET", "k", "new") == "OK" and c.command("WAITAOF", 1, 0, 0)[0] == 1
+    primary.kill()
+    primary.forget()
+    primary.start()
+    both = primary, replica
+    harness.wait_for("a primary", lambda: "OK" in [ask(m, "SET", "x", 1) for m in both])
+    assert state(replica)["role"] != "leader" and primary.command("GET", "k") == b"new"
+
+
+def an_old_replica_leads_only_by_force(sentinel, primary, replica):
+    assert sentinel.command("SENTINEL", "SET", NAME, "down-after-milliseconds", DOWN_MS) == "OK"
+    assert replica.command("CONFIG", "SET", "masteruser", "", "masterauth", "") == "OK"
+    harness.wait_for("its copy", lambda: ask(replica, "GET", "k") == b"new")
+    break_link(primary, replica)
+    time.sleep(11 * DOWN_MS / 1000)
+    begun = len(sentinel.server.read_log())
+    primary.kill()
+    advice = "Waiting for the primary %s:%d" % primary.at, f"SENTINEL FAILOVER {NAME} FORCE"
+    harness.wait_for("the advice",
+                     lambda: all(a in sentinel.server.read_log()[begun:] for a in advice))
+    assert advice[0] in sentinel.command("SENTINEL", "CKQUORUM", NAME).text
+    assert sentinel.command("SENTINEL", "FAILOVER", NAME).text.startswith("NOGOODSLAVE")
+    assert sentinel.command("SENTINEL", "FAILOVER", NAME, "FARCE").text.startswith("ERR")
+    assert state(replica)["role"] != "leader"
+    assert sentinel.command("SENTINEL", "FAILOVER", NAME, "force") == "OK"
+    harness.wait_for("a write", lambda: ask(replica, "SET", "x", 2) == "OK")
+
+
+def main():
+    with contextlib.ExitStack() as stack:
+        primary, replica = Member("kvstash", "appendonly yes"), Member("kvstash", "save 3600 1")
+        for member in primary, replica:
+            stack.callback(member.end)
+        primary.start()
+        replica.start(primary)
+        harness.wait_for("its link", lambda: follows(replica, primary))
+        timeout = f"sentinel down-after-milliseconds {NAME} 10000"  # longer than a restart
+        sentinel = Sentinel(primary, own=True, more=[timeout])
+        stack.callback(sentinel.end)
+        harness.wait_for("a lease", lambda: int(state(primary)["lease_ms"]) > 0)
+        harness.wait_for("a managed replica", lambda: state(replica)["managed"] == "1")
+        assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
+        harness.case(the_empty_first_snapshot_is_no_copy, sentinel, primary, replica)
+        harness.case(a_newer_log_beats_a_running_replica, primary, replica)
+        harness.case(an_old_replica_leads_only_by_force, sentinel, primary, replica)
+
+
+harness.run(main)
