@@ -81,6 +81,21 @@ clients_stay(void)
     return handover_has_come() && conn_table_fits(handover_connections());
 }
 
+/* The common shard has the users and the scripts, so an upgrade keeps it even if no client stays. The new workers then find what
+ * they would find after the death of the old ones. */
+static void
+recover_in_child(struct shm_region *r)
+{
+    if (clients_stay()) {
+        shm_recover_data(r);
+    } else if (handover_has_come() && r->header->core_version >= SHM_CORE_CONVERTED) {
+        shm_recover_data(r);
+        shm_mail_shut_all(r);
+    } else {
+        shm_recover_all(r);
+    }
+}
+
 /* Finishes what the dead left, in a process of its own. Returns how that ended: 0, or the status of its death; -1: there was none (errno). */
 static int
 recover(struct shm_region *r)
@@ -89,10 +104,7 @@ recover(struct shm_region *r)
     handover_hold_alarm(true);
     pid_t pid = fork();
     if (pid == 0) {
-        if (clients_stay())
-            shm_recover_data(r);
-        else
-            shm_recover_all(r);
+        recover_in_child(r);
         _exit(0);
     }
     handover_watch(pid);
