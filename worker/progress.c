@@ -372,7 +372,7 @@ progress_close(struct conn *c)
 #define MOST_BYTES (1u << 30)  /* unsent; positions that lie further apart cannot be compared */
 #define LOAD_BYTES (16u << 20) /* that a successor reads between two signs of progress */
 #define MEASURED_BYTES (4u << 20) /* between two measurements: other workers copy too */
-#define PAGE 4096u
+#define PAGE ((uint32_t)sysconf(_SC_PAGESIZE))
 
 /* How many of n bytes from this position on lie before the ring's end. */
 static size_t

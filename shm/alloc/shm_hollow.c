@@ -2,6 +2,7 @@
 #include "shm/alloc/shm_hollow.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "shm/alloc/shm_back.h"
 #include "shm/shm_crash.h"
@@ -80,10 +81,16 @@ shm_hollow_cancel(struct shm_region *r, struct shm_hollow *t)
     atomic_store(&shm_hollow_of(r->header)->taker, 0);
 }
 
-/* Refused: the pages stay, and are found there when the span is filled. */
+/* Refused: the pages stay, and are found there when the span is filled. A page of 64 KiB has two
+ * spans, and goes only if one hole covers both. Nobody else fills hollow spans meanwhile. */
 static void
 punch(const struct shm_region *r, uint64_t first, uint64_t end)
 {
+    const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    while (shm_span_off(r, first) % page != 0 && is_hollow(r, first - 1))
+        first--;
+    while (shm_span_off(r, end) % page != 0 && is_hollow(r, end))
+        end++;
     fallocate(r->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)shm_span_off(r, first),
         (off_t)((end - first) * SHM_SPAN_BYTES));
 }

@@ -1,5 +1,6 @@
 /* test_shm_return.c - extents go back to the file system when nobody can look at them any more, and come again. */
 #include <criterion/criterion.h>
+#include <dlfcn.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -196,6 +197,35 @@ Test(hollow, goes_and_comes_again)
     cr_assert_eq(file_bytes(&f.region), before);
     cr_assert_eq(shm_hollow_spans(f.region.header), 0);
     cr_assert_eq(shm_alloc_want(&f.region), SHM_WANT_LIMIT);
+    fixture_close(&f);
+}
+
+static long page_bytes; /* that the code under test is told; 0: the machine's */
+
+long
+sysconf(int name)
+{
+    long (*real)(int);
+    *(void **)&real = dlsym(RTLD_NEXT, "sysconf");
+    return name == _SC_PAGESIZE && page_bytes ? page_bytes : real(name);
+}
+
+/* Each hollow span gets a mark, as if the kernel had kept its page. Only a hole over the whole page removes the first one's. */
+Test(hollow, a_large_page_goes_with_its_second_span)
+{
+    static struct shm_hollow t;
+    struct fixture f;
+    fixture_open(&f, EXTENTS);
+    leave_one_each(&f.region);
+    page_bytes = 2 * SHM_SPAN_BYTES;
+    while (shm_hollow_begin(&f.region, 2, &t, 1) == 1) {
+        cr_assert(shm_hollow_finish(&f.region, 2, &t));
+        f.region.base[shm_span_off(&f.region, t.span[0])] = 1;
+        cr_assert_neq(f.region.base[shm_span_off(&f.region, t.span[0] ^ 1)], 1);
+    }
+    cr_assert_eq(shm_hollow_spans(f.region.header), BETWEEN);
+    for (unsigned i = 0; i < EXTENTS; i++)
+        cr_assert_eq(f.region.base[shm_span_off(&f.region, i * SHM_SPANS_PER_EXTENT + i)], 7, "a span in use stays");
     fixture_close(&f);
 }
 
