@@ -208,7 +208,7 @@ static bool
 same_mode(int fd, const char *path)
 {
     struct stat st;
-    return stat(path, &st) != 0 || fchmod(fd, st.st_mode & 07777) == 0;
+    return stat(path, &st) != 0 || fd_set_mode(fd, st.st_mode & 07777);
 }
 
 bool

@@ -35,7 +35,7 @@ open_aside(struct out_file *o, const struct stat *replaced)
     o->fd = open(o->aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     if (o->fd < 0)
         return fail(o, "cannot be created");
-    return replaced == NULL || fchmod(o->fd, replaced->st_mode & 07777) == 0 || fail(o, "its permissions cannot be copied to the new file");
+    return replaced == NULL || fd_set_mode(o->fd, replaced->st_mode & 07777) || fail(o, "its permissions cannot be copied to the new file");
 }
 
 /* It is the file behind a symbolic link that is replaced, not the link. */

@@ -18,6 +18,7 @@
 #include "lib/base/build_id.h"
 #include "lib/base/built.h"
 #include "lib/base/clock.h"
+#include "lib/base/fallback.h"
 #include "lib/base/tls/tls_expiry.h"
 #include "lib/base/transfer.h"
 #include "lib/base/version.h"
@@ -98,6 +99,18 @@ field_bytes(struct info *i, const char *name, uint64_t bytes)
 /* ---- server, clients --------------------------------------------------------------------------------------------------- */
 
 static void
+server_fallbacks(struct info *i)
+{
+    char names[FALLBACKS * 24] = "";
+    for (unsigned id = 0; id < FALLBACKS; id++) {
+        const size_t n = strlen(names);
+        if (fallback_is_used(id))
+            snprintf(names + n, sizeof names - n, "%s%s", n ? "," : "", fallbacks[id].name);
+    }
+    FIELD(i, "fallbacks:%s", names);
+}
+
+static void
 info_server(struct info *i)
 {
     const struct control_sh *c = i->engine->control;
@@ -136,6 +149,7 @@ info_server(struct info *i)
         FIELD(i, "region_data_loss:%s", loss);
     FIELD(i, "region_pages:%s", shm_region_pages(i->engine->region));
     FIELD(i, "io_uring_active:%d", i->engine->transfers && i->engine->transfers->together);
+    server_fallbacks(i);
     FIELD(i, "built_with_geos:%d\r\nbuilt_with_icu:%d\r\nbuilt_with_liburing:%d", BUILT_WITH_GEOS, BUILT_WITH_ICU, BUILT_WITH_LIBURING);
     int64_t workers = config_number(i->engine, PARAM_WORKERS);
     FIELD(i, "workers:%ld\r\nshards:%u", workers < c->workers ? (long)workers : (long)c->workers, i->engine->region->nshards);

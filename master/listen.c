@@ -106,7 +106,9 @@ open_address(const struct heritage *h, int *column, const char *address, unsigne
             continue;
         error = errno;
         fail(e, "listen on", address, port,
-            error == EADDRINUSE ? "the port is in use: stop the other server or choose another --port or --tls-port" : "choose another address or port");
+            error != EADDRINUSE ? "choose another address or port"
+            : slot == 0         ? "the port is in use: stop the other server or choose another --port or --tls-port"
+                                : "the first worker has the port, but the kernel lets no other share it (SO_REUSEPORT): run on Linux itself, not in gVisor");
         while (slot-- > 0)
             close(column[slot]);
         break;

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "lib/base/build_id.h"
+#include "lib/base/fallback.h"
 #include "lib/base/panic/panic_log.h"
 #include "lib/base/version.h"
 #include "lib/acl/acl_commands.h"
@@ -41,6 +42,7 @@
 #include "master/settings/features.h"
 #include "master/barrier.h"
 #include "master/handover.h"
+#include "master/start/headcount.h"
 #include "master/start/identity.h"
 #include "master/start/limits.h"
 #include "master/start/loss_note.h"
@@ -345,7 +347,7 @@ open_directory(int *lock_fd)
         log_warning("using the existing data directory %s; data in its parent directory are ignored: to use those, set 'dir ./' in redis.conf", dir);
     data.nameless = *lock_fd < 0;
     if (data.nameless)
-        log_notice("the data directory %s is not writable and persistence is off: data are kept in memory only", dir);
+        fallback_use(FALLBACK_DATA_DIRECTORY, "%s", dir);
     settle_directory(data.nameless && access(dir, X_OK) != 0 ? "." : dir);
 }
 
@@ -441,10 +443,10 @@ open_sockets(void)
     heritage.copy_memory = memfd_create("kvstash-full-copy", MFD_CLOEXEC);
     if (heritage.copy_memory < 0)
         abandon("out of file descriptors: raise the limit (ulimit -n)");
-    if (!limits_let_share(&settings))
-        log_notice("the open file limit is too low for this many workers, so a worker's clients are disconnected when it dies; raise the limit (ulimit -n)");
-    else if (!descriptors_share(heritage_workers(&heritage), handover_connections()))
-        log_notice("this system does not let processes share descriptors: a worker's clients are disconnected when it dies");
+    if (limits_let_share(&settings))
+        descriptors_share(heritage_workers(&heritage), handover_connections());
+    else
+        fallback_use(FALLBACK_SHARING_LIMIT, "it is enough for %u", limits_sharing_workers(&settings));
     handover_take_connections(conn_table_file() == handover_connections());
     tls_keeper_resume(&heritage);
 }
@@ -484,8 +486,13 @@ read_settings(void)
     bool whole = settings_load(&settings, &options, error);
     if (settings_moves(&settings))
         start_dir_leave(&options, settings_text(&settings, PARAM_DIR), whole && starts());
+    if (whole && starts() && !handover_has_come())
+        headcount_fit_processes(&settings);
+    headcount_inherit(&settings, handover_work().workers);
     asked = settings;
     carried_take(handover_settings(), &settings);
+    if (whole && asked.source[PARAM_WORKERS] == SETTINGS_DEFAULT)
+        headcount_inherit(&asked, headcount_default(&asked));
     if (!carried_users_have_come())
         handover_warn_on_return("; the old binary has only the users of its files: repeat each ACL SETUSER and ACL DELUSER that was not saved");
     if (!whole || !settings_check(&settings, error) || !users_begin(&settings, users_all_channels(&asked), error) ||
@@ -556,7 +563,8 @@ open_channels(void)
     heritage.doze_timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
     if (heritage.master_wake < 0 || heritage.doze_timer < 0 || pipe2(channel, O_CLOEXEC | O_NONBLOCK) != 0)
         refuse("out of file descriptors: raise the limit (ulimit -n)");
-    fcntl(channel[1], F_SETPIPE_SZ, LOG_PIPE_BYTES); /* if it may: what does not fit is dropped */
+    if (fcntl(channel[1], F_SETPIPE_SZ, LOG_PIPE_BYTES) < 0)
+        fallback_use(FALLBACK_LOG_PIPE, "%s", strerror(errno));
     heritage.log_pipe = channel[1];
     return channel[0];
 }
@@ -580,6 +588,24 @@ begin_work(void)
     barrier_hold_start(&children);
     handover_before(stop_children);
     handover_keep_end();
+}
+
+/* An upgrade that adds no worker needs no more processes than the server had, and its clients would wait for the check. */
+static void
+try_machine(void)
+{
+    char error[SETTINGS_ERROR_MAX];
+    const bool adds_workers = !handover_refusal() && settings_number(&settings, PARAM_WORKERS) > handover_work().workers;
+    if (adds_workers && !headcount_check(&settings, &heritage, error))
+        refuse(error);
+    if (!fallbacks_open())
+        refuse("no memory for the table of fallbacks");
+    headcount_begin(&settings);
+    allowed_report();
+    if (settings_number(&settings, PARAM_SEAL_WORKERS) && seal_missing())
+        fallback_use(FALLBACK_SEAL, "%s", seal_missing());
+    else
+        seal_prepare();
 }
 
 static void
@@ -610,12 +636,7 @@ start(struct serve *s)
         refuse(error);
     if (!handover_has_come()) /* else the region says which users count */
         log_open_access();
-    if (allowed_missing()[0])
-        log_notice("a system call filter forbids %s: the server runs without using that", allowed_missing());
-    if (settings_number(&settings, PARAM_SEAL_WORKERS) && seal_missing())
-        log_warning("cannot restrict the workers' system calls, running as with seal-workers no: %s", seal_missing());
-    else
-        seal_prepare();
+    try_machine();
     int log_pipe = open_channels();
     open_region(&lock_fd);
     open_sockets();

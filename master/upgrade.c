@@ -117,7 +117,7 @@ work_of(const struct upgrade *u)
         .rewrite = atomic_load(&c->persist.rewrite_runs) ||
             order_is_open(order_of(c, ORDER_REWRITE)),
         .places = heritage_workers(u->heritage),
-        .workers = u->workers,
+        .workers = u->workers ? u->workers : resize_workers(u->heritage, c),
     };
 }
 

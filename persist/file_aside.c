@@ -33,6 +33,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/fallback.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "lib/base/slice.h"
@@ -249,8 +250,14 @@ append_work(struct file_job *job)
 {
     struct aside_job *j = (struct aside_job *)job;
     struct file_aside *f = j->file;
-    if (f->incremental && f->bytes == 0 && !f->block && buf_pending(&j->bytes) >= DIRECT_FROM && is_on_disk(f->fd))
-        begin_direct(f);
+    if (f->incremental && f->bytes == 0 && !f->block && buf_pending(&j->bytes) >= DIRECT_FROM) {
+        if (is_on_disk(f->fd))
+            begin_direct(f);
+        if (f->direct)
+            fallback_end(FALLBACK_DIRECT_IO);
+        else if (!is_memory(f))
+            fallback_use(FALLBACK_DIRECT_IO, "the data directory does not offer direct writes");
+    }
     while (!f->error && buf_pending(&j->bytes) > 0) {
         if (f->direct)
             add_to_block(f, &j->bytes);

@@ -281,9 +281,13 @@ check_options(const struct shm_region_options *o, struct shm_error *e)
 static bool
 commit_front(struct shm_region *r, uint64_t bytes, struct shm_error *e)
 {
-    return fallocate(r->fd, 0, 0, (off_t)bytes) == 0 ||
-        fail(e, "cannot get %lu bytes for the fixed part of the region %s: %s; enlarge its file system, use fewer workers, or choose another path with "
-            "--region", (unsigned long)bytes, r->path, strerror(errno));
+    if (fallocate(r->fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)bytes) == 0) /* with the flag that shm_back needs later */
+        return true;
+    if (errno == EOPNOTSUPP || errno == ENOSYS)
+        return fail(e, "cannot reserve memory for the region %s: fallocate with FALLOC_FL_KEEP_SIZE: %s; choose a path on a tmpfs with --region, "
+            "and run on Linux itself, not in gVisor", r->path, strerror(errno));
+    return fail(e, "cannot get %lu bytes for the fixed part of the region %s: %s; enlarge its file system, use fewer workers, or choose another path with "
+        "--region", (unsigned long)bytes, r->path, strerror(errno));
 }
 
 static int
@@ -350,6 +354,8 @@ static void
 advise_pages(struct shm_region *r, enum shm_hugepages wanted)
 {
     r->header->page_kind = is_hugetlbfs(r->fd) ? SHM_PAGES_HUGETLB : SHM_PAGES_4K;
+    if (sysconf(_SC_PAGESIZE) > 4096) /* a transparent huge page then has 32 or 512 MiB, far more than an extent */
+        return;
     if (r->header->page_kind == SHM_PAGES_HUGETLB || wanted == SHM_HUGEPAGES_NEVER || madvise(r->base, r->bytes, MADV_HUGEPAGE) != 0)
         return;
     r->header->page_kind = SHM_PAGES_THP;

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/base/fallback.h"
 #include "runtime/acl/acl_users.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd_pass.h"
@@ -308,7 +309,7 @@ open_transfers(struct worker *w)
     if (w->transfers.together)
         conn_table_own(w->transfers.fd);
     if (error != 0)
-        log_verbose("io_uring is not available (%s); using one system call per socket read or write", strerror(error));
+        fallback_use(FALLBACK_IO_URING, "%s", strerror(error));
 }
 
 static void

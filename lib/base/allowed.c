@@ -2,10 +2,10 @@
  * Source: seccomp(2), systemd.exec(5). */
 #include "lib/base/allowed.h"
 
+#include <errno.h>
 #include <linux/seccomp.h>
 #include <stdatomic.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -14,12 +14,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/base/fallback.h"
+
 #ifndef SYS_futex_waitv
 #define SYS_futex_waitv 449
 #endif
 
 static uint32_t missing; /* bits: enum allowed_call */
-static char names[128];
 
 static void
 try_limits(void)
@@ -62,16 +63,13 @@ try_seal(void)
     syscall(SYS_seccomp, SECCOMP_SET_MODE_STRICT, 1, NULL); /* it takes no flags */
 }
 
-static const struct {
-    const char *name;
-    void (*attempt)(void);
-} calls[ALLOWED_CALLS] = {
-    [ALLOWED_LIMITS] = {"setrlimit", try_limits},
-    [ALLOWED_SLICES] = {"sched_setattr", try_slices},
-    [ALLOWED_YIELD] = {"sched_yield", try_yield},
-    [ALLOWED_TOGETHER] = {"io_uring_setup", try_together},
-    [ALLOWED_WAITV] = {"futex_waitv", try_waitv},
-    [ALLOWED_SEAL] = {"seccomp", try_seal},
+static void (*const attempts[ALLOWED_CALLS])(void) = {
+    [ALLOWED_LIMITS] = try_limits,
+    [ALLOWED_SLICES] = try_slices,
+    [ALLOWED_YIELD] = try_yield,
+    [ALLOWED_TOGETHER] = try_together,
+    [ALLOWED_WAITV] = try_waitv,
+    [ALLOWED_SEAL] = try_seal,
 };
 
 /* Tries them from `first` on. Returns which one was the child's death; ALLOWED_CALLS: none. */
@@ -84,7 +82,7 @@ find_deadly(_Atomic uint32_t *at, unsigned first)
         prctl(PR_SET_DUMPABLE, 0); /* such a death would leave a core dump */
         for (unsigned i = first; i < ALLOWED_CALLS; i++) {
             atomic_store(at, i);
-            calls[i].attempt();
+            attempts[i]();
         }
         _exit(0);
     }
@@ -100,11 +98,8 @@ allowed_find(void)
         NULL, sizeof *at, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (at == MAP_FAILED)
         return;
-    for (unsigned i = find_deadly(at, 0); i < ALLOWED_CALLS; i = find_deadly(at, i + 1)) {
-        size_t n = strlen(names);
+    for (unsigned i = find_deadly(at, 0); i < ALLOWED_CALLS; i = find_deadly(at, i + 1))
         missing |= 1u << i;
-        snprintf(names + n, sizeof names - n, "%s%s", n ? " " : "", calls[i].name);
-    }
     munmap(at, sizeof *at);
 }
 
@@ -114,8 +109,14 @@ allowed(enum allowed_call call)
     return !(missing & 1u << call);
 }
 
-const char *
-allowed_missing(void)
+/* The other calls are reported where they are made. These two are made too often for that. */
+void
+allowed_report(void)
 {
-    return names;
+    if (!allowed(ALLOWED_YIELD) || syscall(SYS_sched_yield) != 0)
+        fallback_use(FALLBACK_SCHED_YIELD, ALLOWED_FORBIDDEN);
+    if (!allowed(ALLOWED_WAITV))
+        fallback_use(FALLBACK_FUTEX_WAITV, ALLOWED_FORBIDDEN);
+    else if (syscall(SYS_futex_waitv, NULL, 0, 0, NULL, 0) != 0 && errno != EINVAL)
+        fallback_use(FALLBACK_FUTEX_WAITV, "%s", strerror(errno));
 }

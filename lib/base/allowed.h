@@ -14,6 +14,8 @@
 
 #include <stdbool.h>
 
+#define ALLOWED_FORBIDDEN "a system call filter forbids it" /* the cause of a fallback */
+
 enum allowed_call {
     ALLOWED_LIMITS,   /* setrlimit */
     ALLOWED_SLICES,   /* sched_setattr */
@@ -26,7 +28,7 @@ enum allowed_call {
 
 void allowed_find(void);
 bool allowed(enum allowed_call call);
-/* Names of those that kill, with blanks between them; "": none does. */
-const char *allowed_missing(void);
+/* After allowed_find: notes the fallbacks (fallback.h) for sched_yield and futex_waitv. */
+void allowed_report(void);
 
 #endif

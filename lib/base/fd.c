@@ -12,8 +12,12 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+#include "lib/base/fallback.h"
 
 bool
 fd_write_all(int fd, const void *bytes, size_t n)
@@ -75,11 +79,22 @@ fd_is_disk_full(int error)
 }
 
 bool
+fd_set_mode(int fd, unsigned mode)
+{
+    struct stat st;
+    if (fchmod(fd, mode) == 0)
+        return true;
+    return (errno == EPERM || errno == EACCES || is_unsupported(errno)) && fstat(fd, &st) == 0 && (st.st_mode & 07777 & ~mode) == 0;
+}
+
+bool
 fd_sync_names(int dir)
 {
-    if (fsync(dir) != 0)
-        return is_unsupported(errno) || errno == EBADF; /* EBADF: it syncs only what is open for writing */
-    errno = 0;
+    if (fsync(dir) == 0)
+        return true;
+    if (!is_unsupported(errno) && errno != EBADF) /* EBADF: it syncs only what is open for writing */
+        return false;
+    fallback_use(FALLBACK_DIRECTORY_SYNC, "%s", strerror(errno));
     return true;
 }
 

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/allowed.h"
+#include "lib/base/fallback.h"
 #include "lib/base/xassert.h"
 
 static void
@@ -107,6 +108,7 @@ all_together(struct transfers *t, struct transfer *all, unsigned n, bool sends)
     while (rc == -EINTR);
     unsigned left = io_uring_sq_ready(&t->ring);
     if (!take_results(t, all, n - left) || left > 0) { /* the kernel has no memory for them, say */
+        fallback_use(FALLBACK_IO_URING, "a worker's ring has failed");
         transfers_close(t);
         each_alone(all + n - left, left, sends);
     }

@@ -17,6 +17,7 @@
 #include "lib/base/log/log.h"
 #include "master/settings/carried_users.h"
 #include "master/settings/users.h"
+#include "master/start/headcount.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
 
@@ -127,6 +128,10 @@ take_one(struct settings *s, const char *name, const char *said, const char *liv
     char own[PARAM_TEXT_MAX], why[PARAM_ERROR_MAX];
     struct param_value v = {0};
     int id = param_find(name, strlen(name));
+    if (id == PARAM_WORKERS) { /* the default is not the number that served, but this one */
+        headcount_inherit(s, (unsigned)strtoul(said, NULL, 10));
+        note_asked(&s->values, id);
+    }
     if (id < 0 || strcmp(text_of(&s->values, id, own), said) != 0)
         return;
     config_get(&s->values, id, &v);

@@ -150,7 +150,7 @@ rewrite_replace(const char *path, const struct buf *text)
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return errno;
-    bool ok = fd_write_all(fd, buf_head(text), buf_pending(text)) && fsync(fd) == 0 && fchmod(fd, mode) == 0;
+    bool ok = fd_write_all(fd, buf_head(text), buf_pending(text)) && fsync(fd) == 0 && fd_set_mode(fd, mode);
     int error = ok ? 0 : errno;
     close(fd);
     if (ok && (rename(aside, path) != 0 || !fd_sync_parent(path)))

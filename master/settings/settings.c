@@ -20,7 +20,7 @@
 #include "lib/base/conf/conf.h"
 #include "lib/base/conf/conf_edit.h"
 #include "master/start/data_dir.h"
-#include "master/start/limits.h"
+#include "master/start/headcount.h"
 #include "master/start/start_dir.h"
 #include "runtime/config/change_rule.h"
 #include "runtime/config/database_limit.h"
@@ -286,10 +286,9 @@ read_command_line(struct settings *s, const struct options *o, char *error)
 static void
 fill_in(struct settings *s)
 {
-    int64_t cores = limits_cores(), most = params[PARAM_WORKERS].max;
     if (settings_number(s, PARAM_WORKERS) != 0)
         return;
-    settings_set_number(s, PARAM_WORKERS, cores > most ? most : cores);
+    settings_set_number(s, PARAM_WORKERS, headcount_default(s));
     s->source[PARAM_WORKERS] = SETTINGS_DEFAULT; /* who says 0 gives no number */
 }
 

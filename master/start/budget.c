@@ -26,7 +26,7 @@ table_owners(const struct budget *b)
 uint64_t
 budget_page_tables(const struct budget *b, uint64_t region)
 {
-    return region / TABLE_PART * table_owners(b);
+    return region / (TABLE_PART << b->page_order) * table_owners(b);
 }
 
 /* Page tables may fill half of the reserve, so they cost a server with few workers no data. */
@@ -34,7 +34,8 @@ static uint64_t
 region_beside(const struct budget *b, uint64_t reserve)
 {
     const uint64_t with_tables = b->memory - reserve / 2;
-    return MIN(b->memory - reserve, with_tables / (TABLE_PART + table_owners(b)) * TABLE_PART);
+    const unsigned part = TABLE_PART << b->page_order;
+    return MIN(b->memory - reserve, with_tables / (part + table_owners(b)) * part);
 }
 
 uint64_t

@@ -15,6 +15,7 @@ struct budget {
     uint64_t memory;
     unsigned workers;
     bool small_pages;
+    unsigned page_order; /* a small page has 4 KiB << page_order */
 };
 
 /* A tenth of a large machine, and up to a quarter of a small one. */

@@ -6,12 +6,14 @@
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/fallback.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "master/handover.h"
@@ -53,8 +55,8 @@ data_dir_was_made(void)
 bool
 data_dir_lock(int fd, const char *path)
 {
-    if (handover_lock(fd))
-        return true;
+    if (handover_lock(fd)) /* it has the lock, unless the file system has none */
+        return flock(fd, LOCK_EX | LOCK_NB) == 0 || !fd_has_no_locks(errno);
     for (int waited = 0; flock(fd, LOCK_EX | LOCK_NB) != 0; waited += STEP_MS) {
         if (errno != EWOULDBLOCK || waited >= WAIT_MS)
             return false;
@@ -104,9 +106,7 @@ lock_directory(const struct data_dir_wish *w, int fd, const char *path, struct s
     if (!fd_has_no_locks(errno))
         return fail(e, "cannot lock %.200s: %s; check the disk, or choose another with --dir", path,
             strerror(errno));
-    log_warning("cannot lock %s: %s; continuing without the lock: make sure that no other server "
-                "uses this directory",
-        path, strerror(errno));
+    fallback_use(FALLBACK_DIRECTORY_LOCK, "%s", strerror(errno));
     return true;
 }
 
@@ -114,20 +114,41 @@ lock_directory(const struct data_dir_wish *w, int fd, const char *path, struct s
 static bool
 take_without_file(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
 {
-    log_warning("cannot create %s/kvstash.lock: %s; free disk space", w->dir, strerror(errno));
+    fallback_use(FALLBACK_DIRECTORY_LOCK, "cannot create kvstash.lock: %s; free disk space",
+        strerror(errno));
     *lock_fd = open(w->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (*lock_fd < 0)
         return fail(e, "cannot open the data directory %.200s: %s", w->dir, strerror(errno));
     return true;
 }
 
-/* The file's owner says whose the directory is; then its lock, and who has it. */
+/* Would this server leave files that the owner of the lock file cannot write? Only root can open
+ * that file without having been given the right. And a share may show one owner for all files,
+ * whoever makes them. */
+static bool
+would_lock_out(const char *dir, uid_t owner)
+{
+    char path[PATH_MAX];
+    struct stat st;
+    if (geteuid() != 0 || owner == 0)
+        return false;
+    snprintf(path, sizeof path, "%s/kvstash.owner-XXXXXX", dir);
+    const int fd = mkostemp(path, O_CLOEXEC);
+    if (fd < 0)
+        return true;
+    const bool differs = fstat(fd, &st) != 0 || st.st_uid != owner;
+    close(fd);
+    unlink(path);
+    return differs;
+}
+
+/* Takes the file's lock, and writes into it who has that. */
 static bool
 take(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *e)
 {
     char pid[32];
     struct stat st;
-    if (fstat(fd, &st) == 0 && st.st_uid != geteuid())
+    if (fstat(fd, &st) == 0 && would_lock_out(w->dir, st.st_uid))
         return fail(e,
             "the data directory %.200s belongs to another user (%u owns its lock file); start the "
             "server as that user, or save and shut down that user's server, then chown the "

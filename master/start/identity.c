@@ -96,11 +96,8 @@ identity_write(const struct shm_region *r, const char *dir, struct shm_error *e)
         return false;
     if (memcmp(&was, &now, sizeof now) == 0)
         return true;
-    if (replace(&now, dir, e)) {
-        if (errno != 0) /* see fd_sync_names */
-            log_warning("the file system of %s cannot sync a directory (%s): a power cut may undo the last save or rewrite", dir, strerror(errno));
+    if (replace(&now, dir, e))
         return true;
-    }
     if (!fd_is_disk_full(errno))
         return false;
     log_warning("%s. The server starts without it, but cannot save until the disk has room", e->text);

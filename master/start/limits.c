@@ -7,6 +7,7 @@
 #include "master/start/limits.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <linux/magic.h>
 #include <sched.h>
 #include <stdio.h>
@@ -19,11 +20,13 @@
 
 #include "lib/base/allowed.h"
 #include "lib/base/clock.h"
+#include "lib/base/fallback.h"
 #include "lib/base/log/log.h"
 #include "master/start/budget.h"
 #include "master/start/hugetlb.h"
 #include "runtime/server/control.h"
 #include "runtime/config/param_doubt.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/alloc/shm_hollow.h"
 
 #define FOLLOW_NS 1000000000
@@ -156,6 +159,8 @@ group_limit(const char *controller, uint64_t (*v2)(const char *dir), uint64_t (*
     char line[512], mount[64];
     uint64_t limit = UINT64_MAX;
     FILE *f = open_limits("/proc/self/cgroup");
+    if (!f && (errno == ENOENT || errno == EACCES))
+        fallback_use(FALLBACK_CONTROL_GROUPS, "%s", strerror(errno));
     snprintf(mount, sizeof mount, "/sys/fs/cgroup/%s", controller);
     while (f && fgets(line, sizeof line, f)) {
         line[strcspn(line, "\n")] = '\0';
@@ -193,6 +198,42 @@ machine_limit(void)
     return least(limits_machine_bytes(), group_limit("memory", memory_v2, memory_v1));
 }
 
+uint64_t
+limits_expected_bytes(const struct settings *s)
+{
+    char path[PARAM_TEXT_MAX];
+    struct statvfs v;
+    const uint64_t given = (uint64_t)settings_number(s, PARAM_REGION_SIZE);
+    const uint64_t memory = least(machine_limit(), given ? given : UINT64_MAX);
+    snprintf(path, sizeof path, "%s", settings_text(s, PARAM_REGION));
+    const bool needs_file = path[0] || given || settings_number(s, PARAM_REGION_KEEP);
+    if (given && limits_hugetlb_bytes(0) > given) /* reserved pages count for neither */
+        return given;
+    if (statvfs(path[0] ? dirname(path) : "/dev/shm", &v) != 0 || v.f_blocks == 0)
+        return memory;
+    const uint64_t file_system = (uint64_t)v.f_blocks * v.f_frsize;
+    return needs_file || file_system > LIMITS_UNASKED_SHM_BYTES ? least(memory, file_system) : memory;
+}
+
+static unsigned
+page_order(void)
+{
+    return (unsigned)__builtin_ctzl((unsigned long)sysconf(_SC_PAGESIZE) / 4096);
+}
+
+unsigned
+limits_page_table_workers(const struct settings *s)
+{
+    struct budget b = {.memory = machine_limit(), .workers = SHM_SLOTS_MAX, .page_order = page_order()};
+    const uint64_t region = least(budget_region(&b), limits_expected_bytes(s));
+    if (b.memory == limits_machine_bytes())
+        return b.workers;
+    b.small_pages = settings_number(s, PARAM_HUGEPAGES) == SHM_HUGEPAGES_NEVER || (!shm_back_knows_huge() && limits_hugetlb_bytes(0) <= region);
+    while (b.workers > 1 && budget_region(&b) < region)
+        b.workers--;
+    return b.workers;
+}
+
 void
 limits_expect_processes(const struct settings *s)
 {
@@ -204,6 +245,7 @@ void
 limits_expect_pages(const struct shm_region *r)
 {
     budget.small_pages = strcmp(shm_region_pages(r), "4k") == 0;
+    budget.page_order = page_order();
 }
 
 void
@@ -328,28 +370,37 @@ limits_load_extents(const struct shm_region *r)
 /* ---- descriptors --------------------------------------------------------------------------------------------------------- */
 
 static uint32_t
-own_descriptors(const struct settings *s, uint32_t each_worker)
+own_descriptors(const struct settings *s, uint32_t workers, uint32_t each_worker)
 {
     uint32_t addresses = 1;
     for (const char *p = settings_text(s, PARAM_BIND); *p; p++)
         addresses += *p == ' ';
     if (settings_number(s, PARAM_TLS_PORT) || s->extra_port)
         addresses *= 2;
-    return DESCRIPTORS_FEW + (uint32_t)settings_number(s, PARAM_WORKERS) * (addresses + each_worker) +
-        (uint32_t)settings_number(s, PARAM_OFFLOAD_WORKERS) * each_worker;
+    return DESCRIPTORS_FEW + workers * (addresses + each_worker) + (uint32_t)settings_number(s, PARAM_OFFLOAD_WORKERS) * each_worker;
+}
+
+unsigned
+limits_sharing_workers(const struct settings *s)
+{
+    struct rlimit l = {.rlim_max = RLIM_INFINITY};
+    unsigned workers = SHM_SLOTS_MAX;
+    getrlimit(RLIMIT_NOFILE, &l);
+    while (workers > 0 && own_descriptors(s, workers, DESCRIPTORS_WORKER) > l.rlim_max / 2)
+        workers--;
+    return workers;
 }
 
 bool
 limits_let_share(const struct settings *s)
 {
-    struct rlimit l;
-    return getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_max / 2 >= own_descriptors(s, DESCRIPTORS_WORKER);
+    return settings_number(s, PARAM_WORKERS) <= limits_sharing_workers(s);
 }
 
 uint32_t
 limits_own_descriptors(const struct settings *s)
 {
-    return own_descriptors(s, limits_let_share(s) ? DESCRIPTORS_WORKER : DESCRIPTORS_APART);
+    return own_descriptors(s, (uint32_t)settings_number(s, PARAM_WORKERS), limits_let_share(s) ? DESCRIPTORS_WORKER : DESCRIPTORS_APART);
 }
 
 static void
@@ -361,12 +412,14 @@ fit_descriptors(struct settings *s, uint32_t own)
         return;
     rlim_t want = clients + own > DESCRIPTORS_MAX ? clients + own : DESCRIPTORS_MAX;
     l.rlim_cur = l.rlim_max < want ? l.rlim_max : want;
-    if ((!allowed(ALLOWED_LIMITS) || setrlimit(RLIMIT_NOFILE, &l) != 0) && getrlimit(RLIMIT_NOFILE, &l) != 0)
+    if (!allowed(ALLOWED_LIMITS) || setrlimit(RLIMIT_NOFILE, &l) != 0)
+        fallback_use(FALLBACK_SETRLIMIT, "%s", allowed(ALLOWED_LIMITS) ? strerror(errno) : ALLOWED_FORBIDDEN);
+    if (getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur >= clients + own) {
+        fallback_end(FALLBACK_MAXCLIENTS);
         return;
-    if (l.rlim_cur >= clients + own)
-        return;
+    }
     clients = l.rlim_cur > own ? l.rlim_cur - own : 1;
-    log_warning("only %lu file descriptors are allowed: maxclients is %lu; raise the limit (ulimit -n) for more", (unsigned long)l.rlim_cur,
+    fallback_use(FALLBACK_MAXCLIENTS, "only %lu file descriptors are allowed: maxclients is %lu", (unsigned long)l.rlim_cur,
         (unsigned long)clients);
     settings_set_number(s, PARAM_MAXCLIENTS, (int64_t)clients);
 }

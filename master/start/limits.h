@@ -8,6 +8,15 @@
 #include "master/settings/settings.h"
 #include "shm/shm_region.h"
 
+/* Containers have so much /dev/shm if nobody asks for more, and redis-server needs none. The region then lies elsewhere. */
+#define LIMITS_UNASKED_SHM_BYTES (64ull << 20)
+
+/* The least of the memory limit, region-size and the size of the region's file system. It does not depend on what is in use. */
+uint64_t limits_expected_bytes(const struct settings *s);
+/* The most workers whose page tables take no room from the data, in a container with a memory limit and without huge pages.
+ * Elsewhere SHM_SLOTS_MAX. */
+unsigned limits_page_table_workers(const struct settings *s);
+
 /* These two give the facts of budget.h. The first precedes all questions about memory; until the second, pages count as huge. */
 void limits_expect_processes(const struct settings *s);
 void limits_expect_pages(const struct shm_region *r);
@@ -44,6 +53,8 @@ unsigned limits_cores(void);
 
 /* May all workers have one table of descriptors (connections/descriptors.h)? Not if their own took more than half of those allowed. */
 bool limits_let_share(const struct settings *s);
+/* The most workers that may; perhaps 0. */
+unsigned limits_sharing_workers(const struct settings *s);
 /* Descriptors that a process needs beside its clients': listeners and wake-ups of all slots, channels, files. */
 uint32_t limits_own_descriptors(const struct settings *s);
 /* Raises the process's limit of descriptors; where fewer are allowed than its own and maxclients, lowers maxclients and says so.

@@ -1,15 +1,18 @@
 /* notices.c - see notices.h. */
 #include "master/start/notices.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/fallback.h"
 #include "lib/base/log/log.h"
 #include "lib/base/text.h"
 #include "lib/web/place.h"
 #include "master/settings/users.h"
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/alloc/shm_hollow.h"
 
 #define NOTABLE_PART 8u /* a region that lacks less of what the limits allow is at its limit */
@@ -138,10 +141,12 @@ notices_room(const struct settings *s, const struct shm_region *region, bool att
     uint64_t room = shm_region_room(region);
     bool given = s->source[PARAM_REGION_SIZE] != SETTINGS_DEFAULT;
     if (shm_region_is_unnamed(region))
-        log_notice("/dev/shm is too small for the data, so they are kept in memory that is freed "
-                   "when the server stops: if all its processes are "
-                   "killed, data not in a snapshot or append-only file are lost, as with "
-                   "redis-server; see CONTAINERS in kvstash(8)");
+        fallback_use(
+            FALLBACK_REGION_FILE, "it has at most %llu MB", LIMITS_UNASKED_SHM_BYTES >> 20);
+    if (!shm_back_can_release(region))
+        fallback_use(FALLBACK_MEMORY_RELEASE, "%s", strerror(errno));
+    if (region->bytes < limits_machine_bytes()) /* region_open.c has asked for that much */
+        fallback_use(FALLBACK_REGION_GROWTH, "it was made with %zu MB", region->bytes >> 20);
     const uint64_t fits = limits_memory_room(region);
     if (attached && settings_number(s, PARAM_REGION_SIZE) == 0 && room - room / NOTABLE_PART > fits)
         log_warning("the region has kept its size of %lu MB, but the memory limit now leaves it "
@@ -162,4 +167,16 @@ notices_region(const struct shm_region *region, bool attached)
         attached ? "found and recovered" : "made", (unsigned long)(taken >> 20),
         (unsigned long)(shm_region_room(region) >> 20), pages,
         strcmp(pages, "thp") == 0 ? " (4k where memory is released)" : "");
+}
+
+void
+notices_pages(const struct shm_region *region, const struct config_sh *c)
+{
+    if (strcmp(shm_region_pages(region), "4k") != 0 ||
+        config_value(c, PARAM_HUGEPAGES) == SHM_HUGEPAGES_NEVER)
+        fallback_end(FALLBACK_HUGE_PAGES);
+    else if (!fallback_is_used(FALLBACK_HUGE_PAGES))
+        fallback_use(FALLBACK_HUGE_PAGES, "%s",
+            region->header->page_kind == SHM_PAGES_THP ? "the kernel has none free"
+                                                       : "the kernel or the file system has none");
 }

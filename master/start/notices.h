@@ -23,5 +23,7 @@ void notices_region(const struct shm_region *region, bool attached);
 /* Warns if the region holds less than the operator probably expects, as in a container that was
  * made for redis-server, and names the limit that causes it. Call it after resize_begin. */
 void notices_room(const struct settings *s, const struct shm_region *region, bool attached);
+/* Notes whether the region gets the huge pages that c asks for. That may change with each extent. */
+void notices_pages(const struct shm_region *region, const struct config_sh *c);
 
 #endif

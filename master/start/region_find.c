@@ -21,8 +21,6 @@
 #include "master/start/region_open.h"
 
 #define NAMES_MAX 100 /* directories with the same path, in containers that share /dev/shm */
-/* Containers have so much of it if nobody asks for more, and redis-server needs none. */
-#define UNASKED_BYTES (64ull << 20)
 
 /* ---- where a region would be made -------------------------------------------------------------- */
 
@@ -34,7 +32,7 @@ is_unnamed(const struct region_wish *w)
     if (w->bytes || w->keep)
         return false;
     return statvfs("/dev/shm", &v) != 0 ||
-        (v.f_blocks > 0 && (uint64_t)v.f_blocks * v.f_frsize <= UNASKED_BYTES);
+        (v.f_blocks > 0 && (uint64_t)v.f_blocks * v.f_frsize <= LIMITS_UNASKED_SHM_BYTES);
 }
 
 /* In hugetlbfs if its free pages cover the whole region and huge pages are not unwanted, else in

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -19,6 +20,7 @@
 #include "lib/base/supervise.h"
 #include "lib/base/xassert.h"
 #include "master/handover.h"
+#include "master/start/headcount.h"
 #include "master/start/identity.h"
 #include "master/start/loss_note.h"
 #include "master/supervise/resize.h"
@@ -133,7 +135,8 @@ fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
 static void
 fit_loaders(struct start_data *d)
 {
-    const unsigned wanted = start_load_slots(), taken = heritage_slots(d->heritage);
+    const unsigned wanted = MIN(start_load_slots(), headcount_loaders(d->settings, d->heritage));
+    const unsigned taken = heritage_slots(d->heritage);
     const unsigned least = d->choice.what == BOOT_LOAD ? 1 : 0;
     const unsigned most = d->region->nslots > taken ? d->region->nslots - taken : least;
     d->heritage->count[SHM_PROC_LOADER] = wanted < most ? wanted : most;

@@ -176,8 +176,9 @@ children_keep(struct children *c)
         handover_hold_alarm(true);
         bool started = spawn(c, i);
         handover_hold_alarm(false);
+        c->fork_errno = started ? 0 : errno;
         if (!started) {
-            log_warning("cannot start a process: %s; trying again", strerror(errno));
+            log_warning("cannot start a process: %s; trying again: " CHILDREN_FORK_REMEDY, strerror(errno));
             c->not_before_ns = clock_ns() + BACKOFF_MAX_NS;
             return;
         }

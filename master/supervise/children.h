@@ -20,6 +20,7 @@
 #define CHILDREN_OTHERS 14u
 /* Of these so many are in use at every time; the others load files, which a region that is found needs no more. */
 #define CHILDREN_LASTING 6u
+#define CHILDREN_FORK_REMEDY "check the limits on processes (pids.max, TasksMax, ulimit -u), open files and memory"
 
 struct child {
     pid_t pid;             /* 0: no child here */
@@ -40,6 +41,7 @@ struct children {
     int64_t window_ns;     /* beginning of the second in which deaths are counted */
     unsigned deaths;       /* in that second */
     unsigned forks;        /* children started so far */
+    int fork_errno;        /* why the last one could not be started; 0: it could */
     int64_t orphan_ms;     /* patience with standbys that take no slot: on a machine that is busy with others they may just have had no turn */
     unsigned filtered;     /* deaths in a row by a filter of system calls */
     pid_t tool;            /* a program that the master runs beside them (member_restore.h); 0: it has ended, */

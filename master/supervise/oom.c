@@ -10,12 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/log/log.h"
+#include "lib/base/fallback.h"
 
 enum { OOM_NO, OOM_YES, OOM_RELATIVE, OOM_ABSOLUTE }; /* the words of oom-score-adj */
 
 static int base_score;      /* the master's own before anything was changed */
-static bool base_known, changed, failed;
+static bool base_known, changed;
 
 static int
 read_score(void)
@@ -39,11 +39,8 @@ set_score(pid_t pid, int score)
     bool ok = f && fprintf(f, "%d\n", score) > 0;
     if (f)
         ok = fclose(f) == 0 && ok;
-    if (ok || failed || errno == ENOENT)
-        return;
-    failed = true;
-    log_warning("cannot set the out-of-memory score of process %d to %d: %s; oom-score-adj is not fully applied", (int)pid, score,
-        strerror(errno));
+    if (!ok && errno != ENOENT && errno != ESRCH)
+        fallback_use(FALLBACK_OOM_SCORE, "%d for process %d: %s", score, (int)pid, strerror(errno));
 }
 
 void
@@ -66,6 +63,7 @@ oom_adjust(const struct config_sh *c, const struct children *children)
     /* a change in the middle of this read is a change of the generation, and brings the master here again */
     if (how != OOM_NO && sscanf(c->text[PARAM_TEXT_OOM_SCORE_ADJ_VALUES], "%d %d %d", &values[0], &values[1], &values[2]) != 3)
         return;
+    fallback_end(FALLBACK_OOM_SCORE);
     int base = how == OOM_ABSOLUTE ? 0 : base_score;
     set_score(getpid(), base + values[0]);
     for (unsigned i = 0; i < CHILDREN_MAX; i++)

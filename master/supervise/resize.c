@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/base/log/log.h"
+#include "master/start/headcount.h"
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
 #include "runtime/connections/descriptors.h"
@@ -181,12 +182,15 @@ resize_workers_max(const struct heritage *h, const struct shm_region *r)
 }
 
 static const char *
-refuse_workers(const struct heritage *h, int64_t workers)
+refuse_workers(const struct heritage *h, int64_t workers, unsigned now)
 {
     static char why[256];
     unsigned most = resize_workers_max(h, h->region);
     if (workers == 0)
         return "0 (automatic) is only valid at startup: give a number";
+    const char *limit = headcount_refusal(now, (unsigned)workers);
+    if (limit)
+        return limit;
     if (workers <= heritage_workers(h) - h->offloads)
         return NULL;
     if (!descriptors_are_shared())
@@ -214,7 +218,7 @@ resize_refusal(const struct heritage *h, const struct control_sh *control,
         return why;
     }
     if (workers != config_value(live, PARAM_WORKERS))
-        why = refuse_workers(h, workers);
+        why = refuse_workers(h, workers, resize_workers(h, control));
     if (why)
         *id = PARAM_WORKERS;
     return why;

@@ -22,11 +22,14 @@
 #include "master/supervise/errands.h"
 #include "master/barrier.h"
 #include "master/handover.h"
+#include "master/supervise/no_persister.h"
 #include "master/supervise/oom.h"
 #include "master/ports.h"
 #include "master/proc_title.h"
 #include "master/settings/reload.h"
+#include "master/start/headcount.h"
 #include "master/start/limits.h"
+#include "master/start/notices.h"
 #include "master/supervise/resize.h"
 #include "master/tls_keeper.h"
 #include "master/supervise/vacant.h"
@@ -38,7 +41,6 @@
 
 #define OWN_FDS 5             /* polled beside listeners */
 #define QUICK_MS 1            /* until all are up */
-#define PATIENCE_NS 5000000000LL /* with persisters that end before they serve, at the start */
 #define LOOK_NS 1000000000LL  /* how often the region's file is looked at */
 
 static struct control_sh *
@@ -124,11 +126,13 @@ tell_supervisor(struct serve *s)
 
 /* A server that cannot write its files says so and ends, if it has not begun yet; later on it goes on, and tries again. */
 static const char *
-hopeless_start(const struct serve *s)
+look_at_persister(const struct serve *s)
 {
-    const struct persist_sh *p = &control_of(s)->persist;
-    int64_t since = atomic_load(&p->trouble_since_ns);
-    return !s->ready && since != 0 && clock_ns() - since > PATIENCE_NS + handover_extra_s() * 1000000000LL ? p->trouble : NULL;
+    const char *reason = no_persister_reason(s->children);
+    if (!s->ready)
+        return reason;
+    no_persister_report(s->heritage, reason, s->ending.step != ENDING_NOT);
+    return NULL;
 }
 
 /* Somebody may delete the file's name (at an ordinary user's logout the system does); the memory lives on, but nobody could
@@ -159,6 +163,7 @@ act_on_changes(struct serve *s)
     s->generation = generation;
     s->forks = s->children->forks;
     proc_title_set(&control->config.live, control->config_file);
+    headcount_follow(&control->config.live);
     oom_adjust(&control->config.live, s->children);
 }
 
@@ -242,7 +247,7 @@ serve_run(struct serve *s)
         s->failed = start_load_watch(&s->load);
         if (s->failed)
             return "the data cannot be loaded: shutting down";
-        s->failed = hopeless_start(s);
+        s->failed = look_at_persister(s);
         if (s->failed)
             return "the server cannot start: shutting down";
         s->failed = children_hopeless(s->children);
@@ -250,6 +255,7 @@ serve_run(struct serve *s)
             return "the server cannot continue: shutting down";
         if (s->children->unserved > 0 && handover_may_return())
             handover_back("one of its processes died before it was ready");
+        notices_pages(s->heritage->region, &control_of(s)->config.live);
         tell_supervisor(s);
         barrier_release_start(s->children);
         become_ready(s);

@@ -3,13 +3,17 @@
 
 #include <errno.h>
 #include <openssl/crypto.h>
+#include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <unistd.h>
 
+#include "lib/base/fallback.h"
 #include "lib/base/xassert.h"
 #include "shm/shm_crash.h"
 
-#define PAGE 4096u
+#define PAGE 4096u /* of the layout; a machine may have larger ones */
+#define SPARE_CONNS_MAX 65536u
 
 _Static_assert(SHM_SLOTS_MAX < 256, "a slot's number fits into an owner word");
 
@@ -82,13 +86,53 @@ end_at(size_t conns)
     return large_transits_at(conns) + conns * CONN_TRANSITS * CONN_SPILL_BYTES;
 }
 
+static size_t
+machine_page(void)
+{
+    return (size_t)sysconf(_SC_PAGESIZE);
+}
+
+/* A few more records let transits and spills begin at a page of this machine. Otherwise each would
+ * share its first page with its neighbour, and could not give it back. */
+static unsigned
+aligning_conns(unsigned least)
+{
+    const size_t page = machine_page();
+    for (unsigned conns = least; conns < least + SPARE_CONNS_MAX; conns++)
+        if (transits_at(conns) % page == 0)
+            return conns;
+    return least;
+}
+
+/* NULL: errno. */
+static void *
+map_part(int file, size_t at, size_t n)
+{
+    void *p = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_SHARED, file, (off_t)at);
+    if (p == MAP_FAILED)
+        return NULL;
+    madvise(p, n, MADV_DONTDUMP);
+    madvise(p, n, MADV_NOHUGEPAGE); /* with shmem_enabled=always, each piece would take 2 MiB */
+    return p;
+}
+
+/* Pieces and TLS records are only ever mapped, so they must begin at a page of this machine. Pieces
+ * move up to one, and TLS records down. Both use the room of the last slot, which no worker has. */
+static void *
+map_for_worker(size_t at, size_t n)
+{
+    void *p = map_part(table.file, at, n);
+    if (!p)
+        fallback_use(FALLBACK_SHARED_BUFFERS, "%s", strerror(errno));
+    return p;
+}
+
 static bool
 map(int file, size_t conns)
 {
-    void *p = mmap(NULL, pieces_at(conns), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
-    if (p == MAP_FAILED)
+    void *p = map_part(file, 0, pieces_at(conns));
+    if (!p)
         return false;
-    madvise(p, pieces_at(conns), MADV_DONTDUMP);
     table.head = table.seen = p;
     table.conn = (void *)((char *)p + to_page(sizeof *table.head));
     table.session = (void *)((char *)p + sessions_at(conns));
@@ -99,6 +143,7 @@ map(int file, size_t conns)
 bool
 conn_table_make(unsigned conns, unsigned workers)
 {
+    conns = aligning_conns(conns);
     int file = memfd_create("kvstash-connections", MFD_CLOEXEC);
     if (file < 0 || ftruncate(file, (off_t)end_at(conns)) != 0 || !map(file, conns)) {
         if (file >= 0)
@@ -162,11 +207,7 @@ static void
 map_tls(void)
 {
     size_t at = tls_at(table.head->conns), n = note_at(table.head->conns) - at;
-    void *p = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_SHARED, table.file, (off_t)at);
-    if (p == MAP_FAILED)
-        return;
-    madvise(p, n, MADV_DONTDUMP);
-    table.tls = p;
+    table.tls = map_for_worker(at - at % machine_page(), n);
 }
 
 void
@@ -262,12 +303,9 @@ char *
 conn_table_pieces(unsigned slot)
 {
     size_t bytes = (size_t)CONN_PIECES * CONN_PIECE_BYTES;
-    void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, table.file,
-        (off_t)(pieces_at(table.head->conns) + slot * bytes));
-    if (p == MAP_FAILED)
-        return NULL;
-    madvise(p, bytes, MADV_DONTDUMP);
-    return p;
+    xassert(slot < SHM_SLOTS_MAX - 1);
+    const size_t first = roundup(pieces_at(table.head->conns), machine_page());
+    return map_for_worker(first + slot * bytes, bytes);
 }
 
 off_t

@@ -4,11 +4,13 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <gnu/libc-version.h>
 #include <linux/close_range.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -16,6 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/base/fallback.h"
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "runtime/connections/conn_table.h"
@@ -105,14 +108,19 @@ make_large(void)
         close(last);
 }
 
-bool
+void
 descriptors_share(unsigned workers, int left)
 {
-    if (!can_share() || !(conn_table_attach(left) || conn_table_make(most(), workers)))
-        return false;
-    make_large();
-    shared = true;
-    return true;
+    if (!find_thread_id()) {
+        fallback_use(FALLBACK_SHARING_LIBRARY, "glibc %s", gnu_get_libc_version());
+    } else if (!can_share()) {
+        fallback_use(FALLBACK_SHARING_CALLS, "a trial has failed");
+    } else if (!conn_table_attach(left) && !conn_table_make(most(), workers)) {
+        fallback_use(FALLBACK_SHARING_TABLE, "%s", strerror(errno));
+    } else {
+        make_large();
+        shared = true;
+    }
 }
 
 bool

@@ -22,8 +22,8 @@
 
 /* The master, before its first child: from now on children share its table, and there is one of
  * connections (conn_table.h) for so many workers: that of this file, which another program has left, or
- * a new one. left: -1: there is none. False, and nothing has changed: they cannot. */
-bool descriptors_share(unsigned workers, int left);
+ * a new one. left: -1: there is none. If they cannot, it notes a fallback (lib/base/fallback.h). */
+void descriptors_share(unsigned workers, int left);
 bool descriptors_are_shared(void);
 
 /* fork(2); the child shares the table, if that is possible here. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/base/fallback.h"
 #include "lib/base/log/log.h"
 #include "lib/base/seal.h"
 #include "runtime/config/config.h"
@@ -17,8 +18,7 @@ sealed_start(struct engine *e)
         return;       /* the master has told it */
     usage_publish(e); /* it keeps the file that it reads open */
     if (!seal_process(&e->control->slot[e->slot].refused_calls))
-        log_warning(
-            "cannot restrict the system calls of this process (seal-workers): %s", strerror(errno));
+        fallback_use(FALLBACK_SEAL, "%s", strerror(errno));
 }
 
 void

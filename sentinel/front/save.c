@@ -256,7 +256,7 @@ replace(const char *path, const char *aside, const struct buf *text)
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return errno;
-    bool good = fd_write_all(fd, text->data, text->len) && fchmod(fd, st.st_mode & 07777) == 0 &&
+    bool good = fd_write_all(fd, text->data, text->len) && fd_set_mode(fd, st.st_mode & 07777) &&
         fsync(fd) == 0;
     int error = good ? 0 : errno;
     if (fchown(fd, st.st_uid, st.st_gid) != 0)

@@ -1,6 +1,7 @@
 /* shm_back.c - see shm_back.h. */
 #include "shm/alloc/shm_back.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -44,6 +45,15 @@ shm_back_later(const struct shm_region *r, const void *p, size_t n)
             r->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)(to - from));
 }
 
+/* The hole lies behind the file's end. */
+bool
+shm_back_can_release(const struct shm_region *r)
+{
+    const int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
+    const off_t end = lseek(r->fd, 0, SEEK_END);
+    return end < 0 || fallocate(r->fd, mode, end, PAGE) == 0 || errno != EOPNOTSUPP;
+}
+
 void
 shm_back_slot_later(const struct shm_region *r, unsigned slot)
 {
@@ -57,6 +67,13 @@ shm_back_slot(const struct shm_region *r, unsigned slot)
 {
     return shm_back(r, shm_region_journal(r, slot), SHM_JOURNAL_BYTES) &&
         shm_back(r, &r->mailboxes[slot], sizeof r->mailboxes[slot]);
+}
+
+/* With larger pages, a transparent huge page has 32 or 512 MiB, far more than an extent. */
+bool
+shm_back_knows_huge(void)
+{
+    return sysconf(_SC_PAGESIZE) == PAGE && madvise(NULL, 0, MADV_COLLAPSE) == 0;
 }
 
 void

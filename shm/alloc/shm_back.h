@@ -25,5 +25,9 @@ void shm_back_slot_later(const struct shm_region *r, unsigned slot);
 bool shm_back_slot(const struct shm_region *r, unsigned slot);
 /* A large server has the whole front in huge pages, as far as they fill any: every command touches it. Housekeeper. */
 void shm_back_huge(const struct shm_region *r);
+/* Does the region's file system take memory back? False with errno. Only while nobody extends the file. */
+bool shm_back_can_release(const struct shm_region *r);
+/* Can this kernel make a transparent huge page of an extent at all? */
+bool shm_back_knows_huge(void);
 
 #endif

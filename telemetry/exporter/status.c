@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fallback.h"
 #include "lib/base/json_put.h"
 #include "lib/base/version.h"
 #include "runtime/memory/db_usage.h"
@@ -300,6 +301,24 @@ tell_slow(struct engine *e)
     return all;
 }
 
+static json_t *
+tell_fallbacks(void)
+{
+    json_t *all = json_array();
+    for (unsigned id = 0; id < FALLBACKS; id++) {
+        const struct fallback *row = &fallbacks[id];
+        char cause[FALLBACK_CAUSE_MAX];
+        if (!fallback_is_used(id))
+            continue;
+        fallback_cause(id, cause);
+        json_array_append_new(all,
+            json_pack("{s:s, s:b, s:s, s:s, s:s}", "name", row->name, "warns",
+                row->level == LOG_LEVEL_WARNING, "effect", row->effect, "cause", cause, "remedy",
+                row->remedy));
+    }
+    return all;
+}
+
 /* ---- all ------------------------------------------------------------------------------------- */
 
 void
@@ -318,5 +337,6 @@ status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, 
     json_object_set_new(all, "indexes", tell_indexes(e));
     json_object_set_new(all, "compression", tell_compression(e));
     json_object_set_new(all, "budget", tell_budget(e));
+    json_object_set_new(all, "fallbacks", tell_fallbacks());
     json_put(out, all, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
 }

@@ -20,6 +20,8 @@ NUMBERS = {  # otherwise of x86-64
     "sched_yield": 124 if ARM64 else 24,
     "io_uring_setup": 425,
     "futex_waitv": 449,
+    "unshare": 97 if ARM64 else 272,
+    "close_range": 436,
     "faccessat2": 439,
     "seccomp": 277 if ARM64 else 317,
 }

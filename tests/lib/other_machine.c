@@ -16,13 +16,21 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#define COLLAPSE 25 /* MADV_COLLAPSE of Linux 6.1 */
 #define REAL(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
+
+/* A description of glibc's thread id that the server cannot use. */
+#ifdef UNKNOWN_LIBC
+const unsigned thread_id_field[3] __asm__("_thread_db_pthread_tid") = {0};
+#endif
 
 static long processors, page_bytes;
 static char lacking[256];
@@ -122,7 +130,7 @@ fallocate(int fd, int mode, off_t at, off_t n)
 int
 madvise(void *at, size_t n, int advice)
 {
-    if (advice == MADV_HUGEPAGE && lacks("huge_pages"))
+    if ((advice == MADV_HUGEPAGE || advice == COLLAPSE) && lacks("huge_pages"))
         return refuse(EINVAL);
     return (int)syscall(SYS_madvise, at, n, advice);
 }
@@ -185,4 +193,24 @@ fopen(const char *path, const char *mode)
         return NULL;
     }
     return REAL(fopen)(path, mode);
+}
+
+int
+setrlimit(__rlimit_resource_t resource, const struct rlimit *limit)
+{
+    return lacks("setrlimit") ? refuse(EPERM) : REAL(setrlimit)(resource, limit);
+}
+
+int
+prctl(int option, ...)
+{
+    long a[4];
+    va_list ap;
+    va_start(ap, option);
+    for (int i = 0; i < 4; i++)
+        a[i] = va_arg(ap, long);
+    va_end(ap);
+    if (option == PR_SET_SECCOMP && lacks("prctl_seccomp"))
+        return refuse(EINVAL);
+    return (int)syscall(SYS_prctl, option, a[0], a[1], a[2], a[3]);
 }

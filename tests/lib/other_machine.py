@@ -13,20 +13,27 @@ import workers
 
 
 @functools.cache
-def library():
+def library(*flags):
     folder = tempfile.mkdtemp(prefix="kvstash-machine-")
     atexit.register(shutil.rmtree, folder)
     os.chmod(folder, 0o755)
     path, source = folder + "/other_machine.so", harness.TOP + "/tests/lib/other_machine.c"
-    subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", path, source], check=True)
+    subprocess.run(["gcc", "-O1", "-shared", "-fPIC", *flags, "-o", path, source], check=True)
     return path
 
 
-def imitate(processors=0, page_bytes=0, lacks=""):
+def imitate(processors=0, page_bytes=0, lacks="", flags=()):
     """The words in front of a program."""
     asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-    return ["env", "LD_PRELOAD=" + library(), "ASAN_OPTIONS=" + asan, "OTHER_LACKS=" + lacks,
+    return ["env", "LD_PRELOAD=" + library(*flags), "ASAN_OPTIONS=" + asan, "OTHER_LACKS=" + lacks,
             "OTHER_PROCESSORS=%d" % processors, "OTHER_PAGE_BYTES=%d" % page_bytes]
+
+
+def as_user(user, group=None):
+    """The words in front of a program that runs with these ids."""
+    if os.geteuid() != 0:
+        raise harness.Skip("only root can start a server as another user")
+    return ["setpriv", "--reuid=%d" % user, "--regid=%d" % (group or user), "--clear-groups"]
 
 
 class Server(successor.Upgradable):
@@ -42,9 +49,12 @@ class Server(successor.Upgradable):
     def fallbacks(self):
         return set(filter(None, self.info("server")["fallbacks"].split(",")))
 
+    def count_workers(self):
+        return int(self.info("server")["workers"])
+
     def kill_workers(self):
         """One after the other, each when the successor of the last one has its place."""
-        for n in range(int(self.info("server")["workers"])):
+        for n in range(self.count_workers()):
             pid = workers.pid_by_name(self, n)
             os.kill(pid, signal.SIGKILL)
             harness.wait_for("a successor", lambda: workers.pid_by_name(self, n) not in (None, pid))

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fallback.h"
 #include "lib/base/slice.h"
 #include "runtime/memory/borrow.h"
 #include "runtime/memory/cold.h"
@@ -373,7 +374,8 @@ housekeeper_main(const struct heritage *h, unsigned slot)
     config_settle(&k.engine);
     pool_init(&k.pool, h->region, slot);
     process_up(h, slot);
-    slice_set(SLICE_LONG); /* makes way at once for a worker that wakes on its core */
+    if (!slice_set(SLICE_LONG)) /* makes way at once for a worker that wakes on its core */
+        fallback_use(FALLBACK_TIME_SLICES, "the kernel ignores or refuses the request");
     while (process_orders(h) == PROCESS_GO_ON)
         turn(&k);
     users_file_close(&k.users_file, &k.engine);

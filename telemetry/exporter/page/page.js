@@ -204,6 +204,17 @@ function drawCompression(c) {
     ].map(([word, note]) => [{word}, {note}]), '');
 }
 
+function drawFallbacks(fallbacks) {
+    const element = (tag, className, textContent) =>
+        Object.assign(document.createElement(tag), {className, textContent});
+    document.getElementById('lacking').hidden = !fallbacks.length;
+    document.getElementById('fallbacks').replaceChildren(...fallbacks.flatMap((f) => [
+        element('dt', f.warns ? 'warns' : '', f.name + (f.warns ? ' (warning)' : '')),
+        element('dd', '', f.effect + ' (' + f.cause + ')'),
+        element('dd', 'none', 'Remedy: ' + f.remedy),
+    ]));
+}
+
 /* A feature that is off has no row. */
 function drawBudget({limit, items}) {
     const rows = items.filter((i) => i.bytes > 0).concat({title: 'limit', bytes: limit});
@@ -305,6 +316,7 @@ function draw(answer) {
     charts.forEach(drawChart);
     drawTables(answer);
     drawCompression(answer.compression);
+    drawFallbacks(answer.fallbacks || []);
 }
 
 charts.forEach(makeChart);

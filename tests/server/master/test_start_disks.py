@@ -190,7 +190,7 @@ def share():
     server = Tapped(*ALWAYS, saves=True, **SMALL)
     server.tap.be_a_share()
     with server:
-        server.expect_logged("No locks available; continuing without the lock")
+        server.expect_logged("continuing without the lock (No locks available)")
         server.expect_logged("cannot sync a directory")
         assert server.command("SET", "a", "1") == server.command("SAVE") == "OK"
         server.command("BGREWRITEAOF")

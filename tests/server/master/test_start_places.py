@@ -327,7 +327,8 @@ def groups_of_version_2():
         )
         with Placed(prepare, workers=None) as server:
             workers = int(server.command("CONFIG", "GET", "workers")[1])
-            assert workers == (len(os.sched_getaffinity(0)) if "max" in cores else 1), workers
+            most = min(len(os.sched_getaffinity(0)), limit // (64 << 20))
+            assert workers == (most if "max" in cores else 1), workers
             room = int(server.info("memory")["region_limit_bytes"])
             assert limit // 2 < room < limit, "%d of %d" % (room, limit)
 

@@ -1,0 +1,36 @@
+/* headcount.h - how many workers and loaders this machine can afford.
+ *
+ * A worker takes a core, but also memory of the region, descriptors and a process id. The default
+ * follows the scarcest of these, so that data and limits that suit a small node suit a large one.
+ *
+ * Limits on processes are found by trying. They count other programs' processes too, and a container
+ * cannot read the limit of its pod.
+ *
+ * Process: master. Locks: none. Fails: as each function says.
+ */
+#ifndef KVSTASH_MASTER_HEADCOUNT_H
+#define KVSTASH_MASTER_HEADCOUNT_H
+
+#include "master/settings/settings.h"
+#include "runtime/server/heritage.h"
+
+/* The number that `workers 0` stands for. It stays the same for the life of this program, except
+ * for the next two calls: a reload, a rewrite and an upgrade would take a change for an edit. */
+unsigned headcount_default(const struct settings *s);
+/* If s has no number of its own, it gets this default of the program before; 0: that is unknown. */
+void headcount_inherit(struct settings *s, unsigned workers);
+/* At a start: finds out how many processes there can be, and lowers the default in s to that. */
+void headcount_fit_processes(struct settings *s);
+
+/* False, with the remedy: the limit does not allow h's processes. */
+bool headcount_check(const struct settings *s, const struct heritage *h, char *error);
+/* The most loaders that may run beside h's processes; at least 1. */
+unsigned headcount_loaders(const struct settings *s, const struct heritage *h);
+/* The server starts with s. Notes the fallback, if a limit has lowered the default. */
+void headcount_begin(const struct settings *s);
+/* These parameters are in force. A number that somebody has set ends that fallback. */
+void headcount_follow(const struct config_sh *live);
+/* Why the number of workers cannot change like this, in CONFIG SET's words; NULL: it can. */
+const char *headcount_refusal(unsigned now, unsigned wanted);
+
+#endif

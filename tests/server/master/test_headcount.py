@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""How many workers a server starts on a large node, and what it does under a limit on processes."""
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import released  # noqa: E402
+import successor  # noqa: E402
+from aof_server import persister_pid  # noqa: E402
+from other_machine import Server, as_user, imitate  # noqa: E402
+
+USER = 100000 + os.getpid()  # the limit counts all processes of a user
+
+
+def default_follows_the_scarcest():
+    for machine, megabytes, given, expected in (
+            (imitate(1), 64, None, 1), (imitate(3), 512, None, 3), (imitate(96), 64, None, 2),
+            (imitate(96), 320, 0, 5), (imitate(96), 128, 7, 7),
+            (["prlimit", "--nofile=256"] + imitate(96), 1024, None, 3)):
+        with Server(machine, workers=given, region_size=megabytes << 20) as server:
+            assert server.count_workers() == expected, (megabytes, server.count_workers())
+            assert "shared_descriptors" not in server.fallbacks()
+            if machine[0] == "prlimit":
+                assert "open file limit" in server.command("CONFIG", "SET", "workers", 4).text
+
+
+def set_workers(server, n):
+    assert server.command("CONFIG", "SET", "workers", n) == "OK"
+    harness.wait_for("%d workers" % n, lambda: server.count_workers() == n)
+
+
+def number_stays():
+    """A new region-size would give another default. Only a number that somebody set is saved."""
+    def configure(text):
+        with open(path, "w", encoding="ascii") as f:
+            f.write(text)
+
+    def rewritten():
+        assert server.command("CONFIG", "REWRITE") == "OK"
+        with open(path, encoding="ascii") as f:
+            return re.findall(r"(?<!\S)workers \d+", f.read())
+
+    server = Server(imitate(16), workers=None, region_size=None)
+    path = server.dir + "/redis.conf"
+    server.options += ["--redis-conf", path]
+    configure("region-size 192mb\n")
+    with server:
+        configure("region-size 512mb\n")
+        server.process.send_signal(signal.SIGHUP)
+        harness.wait_for("the reload", lambda: int(
+            server.command("CONFIG", "GET", "region-size")[1]) == 512 << 20)
+        for _ in range(2):
+            assert server.count_workers() == 3 and rewritten() == []
+            server.upgrade(harness.KVSTASH)
+        for n in 4, 5:
+            upgrades = server.read_log().count(successor.TOOK_OVER)
+            set_workers(server, n)
+            server.says(successor.TOOK_OVER, upgrades + 1)
+        set_workers(server, 2)
+        server.upgrade(harness.KVSTASH)
+        assert server.count_workers() == 2 and rewritten() == ["workers 2"]
+        assert "worker_per_core" not in server.fallbacks()
+        configure("region-size 512mb\nworkers 4\n")
+        server.upgrade(harness.KVSTASH)
+        assert server.count_workers() == 4
+
+
+def number_of_a_release_stays():
+    """0.9.0 started one worker for each core."""
+    old = released.program(released.commits()["0.9.0"])
+    with Server(imitate(6), workers=None, region_size=128 << 20, program=old) as server:
+        for _ in range(2):
+            server.upgrade(harness.KVSTASH)
+            assert server.count_workers() == 6
+
+
+def limited(tasks):
+    """The helper of an earlier server's replicator counts until process 1 has reaped it."""
+    harness.wait_for("the user has no process", lambda: subprocess.call(
+        ["ps", "-U", str(USER)], stdout=subprocess.DEVNULL) != 0)
+    return as_user(USER) + ["prlimit", "--nproc=%d:1000" % tasks] + imitate(48)
+
+
+def with_limit(tasks, *options, **more):
+    server = Server(limited(tasks), *options, saves=True, region_size=1 << 30, **more)
+    os.chown(server.dir, USER, USER)
+    return server
+
+
+def starts_whole_or_not_at_all(tasks, given, expected):
+    """The snapshot is large enough for several loaders."""
+    with with_limit(tasks, "--rdbcompression", "no", workers=given) as server:
+        assert server.count_workers() == expected
+        assert "limit on processes" in server.command("CONFIG", "SET", "workers", 60).text
+        server.command("DEBUG", "POPULATE", 20000, "key", 1000)
+        server.kill_workers()
+        server.upgrade(harness.KVSTASH)
+        server.stop()
+        server.machine = limited((given or 1) + 10)
+        assert "needs %d processes and threads" % ((given or 1) + 11) in server.refusal()
+        server.machine = limited(tasks)
+        server.start()
+        assert server.command("DBSIZE") == 20000
+        assert "cannot start" not in server.read_log()
+
+
+def set_limit(server, tasks):
+    for pid in [server.process.pid] + harness.children_of(server.process.pid):
+        subprocess.run(as_user(USER) + ["prlimit", "--pid", str(pid), "--nproc=%d:" % tasks],
+                       check=pid == server.process.pid)
+
+
+def kill_standbys(server):
+    for pid in harness.children_of(server.process.pid):
+        with contextlib.suppress(FileNotFoundError), open("/proc/%d/cmdline" % pid, "rb") as f:
+            if b"standby" in f.read():
+                os.kill(pid, signal.SIGKILL)
+                harness.wait_for("its end", lambda: harness.is_gone(pid))
+
+
+def persister_cannot_return(has_standby, status, *options):
+    """A standby fails to make the persister's threads. Without one, the master fails to fork."""
+    with with_limit(100, *options) as server:
+        server.command("SET", "a", 1)
+        set_limit(server, 1)
+        if not has_standby:
+            kill_standbys(server)
+        os.kill(persister_pid(server), signal.SIGKILL)
+        assert isinstance(server.command("SAVE"), harness.Error)
+        server.expect_logged("nothing is saved")
+        if status:
+            harness.wait_for(status, lambda: server.info()[status] == "err")
+            assert server.command("SET", "a", 2).text.startswith("MISCONF")
+        else:
+            assert server.command("SET", "a", 1) == "OK"
+        assert server.command("GET", "a") == b"1"
+        set_limit(server, 100)
+        server.expect_logged("the persister runs again")
+        harness.wait_for("all is well", lambda: "err" not in server.info("persistence").values())
+        assert server.command("INCR", "a") == 2
+        server.stop()
+        server.start()
+        assert server.command("GET", "a") == (b"2" if status else None)
+
+
+def main():
+    harness.case(default_follows_the_scarcest)
+    harness.case(number_stays)
+    harness.case(number_of_a_release_stays)
+    for numbers in (12, None, 1), (50, None, 12), (19, 8, 8):
+        harness.case(starts_whole_or_not_at_all, *numbers)
+    harness.case(persister_cannot_return, True, "rdb_last_bgsave_status")
+    harness.case(persister_cannot_return, False, "aof_last_write_status",
+                 "--save", "", "--appendonly", "yes")
+    harness.case(persister_cannot_return, True, None, "--save", "")
+
+
+harness.run(main)
