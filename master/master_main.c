@@ -446,7 +446,7 @@ open_sockets(void)
     if (limits_let_share(&settings))
         descriptors_share(heritage_workers(&heritage), handover_connections());
     else
-        fallback_use(FALLBACK_SHARING_LIMIT, "it is enough for %u", limits_sharing_workers(&settings));
+        fallback_use(FALLBACK_SHARING_LIMIT, "the limit suits %u workers", limits_sharing_workers(&settings));
     handover_take_connections(conn_table_file() == handover_connections());
     tls_keeper_resume(&heritage);
 }

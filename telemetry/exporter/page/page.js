@@ -207,6 +207,9 @@ function drawCompression(c) {
 function drawFallbacks(fallbacks) {
     const element = (tag, className, textContent) =>
         Object.assign(document.createElement(tag), {className, textContent});
+    const isUnshared = fallbacks.some((f) => f.name === 'shared_descriptors');
+    document.getElementById('unshared').hidden = !isUnshared;
+    document.getElementById('takeover').hidden = isUnshared;
     document.getElementById('lacking').hidden = !fallbacks.length;
     document.getElementById('fallbacks').replaceChildren(...fallbacks.flatMap((f) => [
         element('dt', f.warns ? 'warns' : '', f.name + (f.warns ? ' (warning)' : '')),
