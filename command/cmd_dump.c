@@ -24,6 +24,7 @@
 #include "runtime/value/type_rdb.h"
 #include "runtime/value/type_save.h"
 #include "command/cmd_dump.h"
+#include "runtime/server/received.h"
 
 #define SANITIZE_NO 0 /* the first of sanitize-dump-payload's words */
 #define RESTORE_ARGS_MAX 8 /* of a logged RESTORE */
@@ -293,8 +294,10 @@ cmd_restore(struct cmd *c)
     struct type_rdb d;
     if (!restore_options(&r))
         return;
-    if ((c->row->flags & CMD_ASKING) && c->engine->cluster && !replay_is(c))
+    if ((c->row->flags & CMD_ASKING) && c->engine->cluster && !replay_is(c)) {
         cmd_self_await_replicas(c);
+        received_ask_save(c->engine->control);
+    }
     if (is_answered(&r))
         return;
     if (!r.replace && keyspace_write(c, 0, &r.ref)) {

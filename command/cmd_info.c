@@ -289,7 +289,7 @@ persistence_saves(struct info *i)
     fields(i, "rdb_changes_since_last_save rdb_bgsave_in_progress rdb_last_save_time");
     FIELD(i, "rdb_last_bgsave_status:%s", failed ? "err" : "ok");
     fields(i, "rdb_last_bgsave_time_sec rdb_current_bgsave_time_sec rdb_saves rdb_last_cow_size");
-    fields(i, "kvstash_received_unsaved");
+    fields(i, "kvstash_received_unsaved kvstash_replaced_files kvstash_replaced_bytes kvstash_replaced_failures");
 }
 
 static void

@@ -10,6 +10,7 @@
 #include "replication/cluster/cmd_kvstash_node.h"
 #include "replication/cluster/handover.h"
 #include "replication/cluster/shard_acks.h"
+#include "replication/cluster/slot_saves.h"
 #include "replication/replica/cmd_kvstash.h"
 #include "replication/replica/cmd_role.h"
 #include "runtime/call/command_table.h"
@@ -187,6 +188,16 @@ const struct command_row command_rows_kvstash[] = {
         .complexity = "O(N) for N libraries of functions",
         .summary = "Reports what a member needs to know before it carries out --restore-from.",
         ARGS(TOKEN("announce", "ANNOUNCE", .flags = ARG_OPTIONAL))},
+    {.name = "kvstash|received",
+        .run = cmd_kvstash_received,
+        .arity = -2,
+        .flags = FLAGS,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(N) for N slots",
+        .summary = "Reports whether the keys of imported slots have reached the disk.",
+        ARGS(ARG("slots", STRING, .flags = ARG_OPTIONAL),
+            ARG("receipt", STRING, .flags = ARG_OPTIONAL))},
     {.name = "kvstash|release",
         .run = cmd_kvstash_release,
         .arity = 4,

@@ -63,6 +63,7 @@
 #include "master/start/start_load.h"
 #include "master/tls_keeper.h"
 #include "master/settings/users.h"
+#include "persist/history_file.h"
 #include "persist/last_save.h"
 #include "runtime/observe/trace_ring.h"
 #include "replication/replica/managed.h"
@@ -753,8 +754,10 @@ finish(const struct serve *s)
     log_follow_form(NULL);
     if (whole && !data.nameless && !partial && !votes_ended(control, next_ticket(), region.header->hash_seed))
         log_warning("kvstash.token cannot be written: after the next start the group will treat this server's data as incomplete");
-    if (whole && !data.nameless && !partial)
+    if (whole && !data.nameless && !partial) {
+        history_file_end(&region, settings_text(&settings, PARAM_DIR), damaged ? 0 : next_ticket());
         identity_ended(settings_text(&settings, PARAM_DIR));
+    }
     shm_region_close(&region, whole && (partial || !keep));
     if (settings_text(&settings, PARAM_UNIXSOCKET)[0])
         unlink(settings_text(&settings, PARAM_UNIXSOCKET));

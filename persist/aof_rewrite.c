@@ -15,9 +15,11 @@
 #include <sys/statvfs.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "persist/feed.h"
 #include "runtime/server/order.h"
+#include "runtime/server/received.h"
 #include "shm/shm_damage.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/usage.h"
@@ -75,6 +77,8 @@ is_fileless(const struct aof *a)
 static void
 failed_on_disk(struct aof *a, int error, const char *why)
 {
+    if (fd_is_disk_full(error) && received_is_unsaved(control(a)))
+        atomic_store(&shared(a)->replaced.wants_room, 1);
     if (is_fileless(a))
         aof_fail(a, a->phase, error, why);
     failed(a, why);

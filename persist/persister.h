@@ -13,6 +13,7 @@
 struct aof;
 struct feed;
 struct reread;
+struct sync_files;
 
 struct persister {
     const struct heritage *heritage;
@@ -28,6 +29,7 @@ struct persister {
     int memory;                 /* the file of that copy, if it can lie nowhere else; -1: it lies in the data directory */
     bool copies;                /* a full copy for followers is being made, and has its cut (copies.c) */
     struct reread *reread;
+    struct sync_files *sync_files;
     struct snapshot *snapshot;
     struct saves saves;
     bool draining;              /* the master has ordered the end */

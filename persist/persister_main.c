@@ -26,6 +26,7 @@
 #include "persist/persister.h"
 #include "persist/reread.h"
 #include "persist/seen_watch.h"
+#include "persist/sync_files.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/server/process.h"
 #include "runtime/server/report.h"
@@ -173,6 +174,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
         usage_publish(&p->engine);
     shm_ring_back_rest(&p->engine.tx, clock_ns());
     saves_look(&p->saves);
+    sync_files_look(p->sync_files);
 }
 
 /* Its being started is what wakes the loop. */
@@ -297,12 +299,14 @@ persister_main(const struct heritage *h, unsigned slot)
     p.aof = aof_open(&p);
     p.reread = reread_open(&p);
     struct seen_watch *watch = seen_watch_open(&p);
-    if (!p.aof || !p.reread || !watch)
+    p.sync_files = sync_files_open(&p);
+    if (!p.aof || !p.reread || !watch || !p.sync_files)
         give_up(&p, "start", "its threads");
     atomic_store(&p.shared->trouble_since_ns, 0);
     process_up(h, slot);
     ev_run(p.loop, 0);
     seen_watch_close(watch);
+    sync_files_close(p.sync_files);
     reread_close(p.reread);
     aof_close(p.aof);
     feed_close(p.feed);

@@ -13,6 +13,7 @@
 #define KVSTASH_PERSIST_REPLACED_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* Gives the snapshot that was just saved its second name, and logs that. Then deletes older ones
  * while there are too many, or the disk has no room for another snapshot. False with errno: it is
@@ -22,7 +23,15 @@ bool replaced_keep(int dir, const char *file);
 /* The same under a name without `.replaced`, which the server never deletes. */
 bool replaced_keep_for_good(int dir, const char *file);
 
-/* Deletes the oldest one, because the disk is full. False: there is none that can be deleted. */
-bool replaced_make_room(int dir, const char *file);
+/* Deletes the oldest one, because the disk has no room for `purpose`, which the log names. False:
+ * there is none that can be deleted. */
+bool replaced_make_room(int dir, const char *file, const char *purpose);
+
+struct replaced_usage {
+    uint64_t files, bytes;
+    uint64_t free_bytes; /* on their disk; UINT64_MAX: not known */
+};
+/* A file thread may call this one. */
+struct replaced_usage replaced_measure(int dir, const char *file);
 
 #endif

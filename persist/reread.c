@@ -30,11 +30,13 @@
 #include "persist/loader.h"
 #include "persist/persister.h"
 #include "persist/replaced.h"
+#include "persist/sync_files.h"
 #include "replication/replica/remedy.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
 #include "runtime/server/order.h"
 #include "runtime/server/report.h"
+#include "runtime/server/restoring.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_damage.h"
@@ -254,6 +256,8 @@ run(struct reread *r, const struct buf *waiting)
 {
     struct shm_region *region = r->p->engine.region;
     tell_data(r, LEADER_DATA_NONE);
+    if (wants(r, LOADING_RELOAD_COPY))
+        history_clear(&replica_shared(r->p->engine.control)->history);
     search_await_readers(&r->p->engine);
     enum load_result result = replace_keys(r);
     if (result == LOAD_ANEW)
@@ -317,7 +321,7 @@ static bool
 is_only_copy(const struct reread *r)
 {
     const struct engine *e = &r->p->engine;
-    return votes_on(e) && !votes_had_leader(e->control) && !replica_shared(e->control)->leader.configured.host[0];
+    return !wants(r, LOADING_RELOAD_ANYWAY) && votes_on(e) && !votes_had_leader(e->control) && !replica_shared(e->control)->leader.configured.host[0];
 }
 
 /* Keeps the snapshot that was just saved of the data that a full copy replaces. False: the order was answered. */
@@ -329,7 +333,12 @@ keep_snapshot(struct reread *r)
     if (!r->keeps)
         return true;
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    if (!(is_only_copy(r) ? replaced_keep_for_good(dir, file) : replaced_keep(dir, file))) {
+    const bool is_kept = is_only_copy(r) ? replaced_keep_for_good(dir, file) : replaced_keep(dir, file);
+    if (!is_kept && wants(r, LOADING_RELOAD_ANYWAY)) {
+        log_warning("this server may have writes that its primary lacks, and cannot keep %.200s as a backup: %s; the full sync proceeds", file,
+            strerror(errno));
+        atomic_fetch_add(&r->p->shared->replaced.failures, 1);
+    } else if (!is_kept) {
         loading_fail(r->sh, "this server may have writes that the primary lacks, and cannot keep %.200s as a backup: %s", file,
             strerror(errno));
         refuse(r, r->sh->error);
@@ -337,6 +346,7 @@ keep_snapshot(struct reread *r)
     }
     if (!r->had_snapshot) /* a later start would load it */
         unlinkat(dir, file, 0);
+    sync_files_count(r->p->sync_files);
     return true;
 }
 
@@ -390,19 +400,20 @@ begin_save(struct reread *r)
     saves_look(&r->p->saves);
 }
 
-/* The data that a full copy replaces do not fit on the disk. A group needs its member more than a
- * snapshot of writes that it has gone on without, so the copy is loaded in any case. */
+/* The data that a full copy replaces cannot be saved. A primary needs its replica more than a snapshot of writes that it has gone on
+ * without, so the copy is loaded in any case. A second name for the last snapshot needs no room. */
 static void
-after_full_disk(struct reread *r)
+go_on_unsaved(struct reread *r, const char *why)
 {
     char file[PARAM_TEXT_MAX];
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    if (replaced_make_room(r->p->dir, file)) {
-        begin_save(r);
-        return;
-    }
-    log_warning("this server may have writes that the new primary lacks, and its disk has no room for a snapshot: the full sync proceeds, and these writes are lost");
-    r->keeps = r->save_failed = false;
+    r->keeps = r->had_snapshot = kept_look(r->p->dir, file).bytes != 0;
+    log_warning("this server may have writes that the new primary lacks, and %s: the full sync proceeds, and these writes are lost%s", why,
+        r->keeps ? " unless its last snapshot has them" : "");
+    atomic_fetch_add(&r->p->shared->replaced.failures, 1);
+    r->asked.what |= LOADING_RELOAD_ANYWAY;
+    r->save_failed = false;
+    r->step = SAVED;
 }
 
 static void
@@ -413,8 +424,8 @@ wait_for_save(struct reread *r)
         return;
     r->save_failed = answer != 0;
     r->step = SAVED;
-    if (r->save_failed && r->keeps && r->p->saves.disk_full && !is_only_copy(r))
-        after_full_disk(r);
+    if (r->save_failed && r->keeps && (r->p->saves.disk_full || wants(r, LOADING_RELOAD_ANYWAY)) && !is_only_copy(r))
+        go_on_unsaved(r, r->p->saves.disk_full ? "its disk has no room for a snapshot" : "it cannot save them");
 }
 
 /* A copy would break the last save, and the master would then refuse the shutdown. */
@@ -432,6 +443,14 @@ static bool
 yields_to_upgrade(const struct reread *r)
 {
     return atomic_load(&r->p->heritage->report->step_asked) >= QUIESCE_STOP;
+}
+
+static void
+close_gate(struct reread *r)
+{
+    if (atomic_load(&r->p->engine.region->header->state) == SHM_REGION_READY)
+        shm_gate_close(&r->p->engine.tx);
+    r->p->engine.tx.gate = SHM_TX_INSIDE;
 }
 
 static void
@@ -453,21 +472,25 @@ begin(struct reread *r)
         if (yields_to_shutdown(r) || yields_to_upgrade(r))
             return;
         atomic_store(&r->sh->attempt, 0);
-        shm_gate_close(&r->p->engine.tx);
     }
-    r->p->engine.tx.gate = SHM_TX_INSIDE;
+    /* A replica serves its readers during the save. Its data stand still, because its stream waits. */
+    if (state != SHM_REGION_READY || !wants(r, LOADING_RELOAD_ANYWAY))
+        close_gate(r);
     r->since_ns = clock_ns();
     r->keeps = wants(r, LOADING_RELOAD_COPY) && !wants(r, LOADING_RELOAD_NOSAVE);
     r->repairs = shm_damage_is_known(region);
     const bool cannot_keep = r->keeps && r->repairs && !is_only_copy(r);
     if (cannot_keep) {
         log_warning("this server may have writes that its primary lacks, but its data are damaged and cannot be saved: the full sync replaces them");
+        atomic_fetch_add(&r->p->shared->replaced.failures, 1);
         r->keeps = false;
     }
     if (wants(r, LOADING_RELOAD_LOG))
         r->step = WRITING;
     else if (wants(r, LOADING_RELOAD_NOSAVE) || cannot_keep)
         r->step = SAVED;
+    else if (wants(r, LOADING_RELOAD_ANYWAY) && restoring_is_marked(r->p->engine.control))
+        go_on_unsaved(r, "a restore has left its data incomplete");
     else
         begin_save(r);
 }
@@ -519,6 +542,11 @@ reread_turn(struct reread *r)
         snapshot_free_leavings(&r->p->engine.tx);
     if (r->step == SAVES)
         wait_for_save(r);
+    if (r->step == SAVED && r->p->engine.tx.gate != SHM_TX_INSIDE) {
+        if (yields_to_shutdown(r) || yields_to_upgrade(r))
+            return true;
+        close_gate(r);
+    }
     if ((r->step == WRITING || r->step == SAVED) && long_read_any(&r->p->engine))
         return true; /* the data are to stay until it has ended */
     if (yields_to_upgrade(r))

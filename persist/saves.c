@@ -18,6 +18,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "persist/last_save.h"
+#include "persist/replaced.h"
 #include "persist/seen.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/bgsave.h"
@@ -93,6 +94,9 @@ on_done(void *arg, const struct snapshot_result *r)
     bool background = !order_is_done(order(s, ORDER_BGSAVE), s->bgsave, &before);
     s->runs = false;
     s->disk_full = r->error == ENOSPC || r->error == EDQUOT;
+    /* Kept files must not stop saves. SAVE and save points try again; a BGSAVE has lost its snapshot point. */
+    const bool made_room = s->disk_full && !r->aborted && replaced_make_room(s->dir, s->name, "a newer snapshot");
+    const bool has_failed = !r->ok && !r->aborted && !made_room;
     if (r->ok) {
         if (atomic_load(&s->shared->known.name) != last_save_name(s->name))
             leave_name(s);
@@ -102,11 +106,11 @@ on_done(void *arg, const struct snapshot_result *r)
             seen_saved(&s->engine->control->persist.seen, r->fingerprint, r->file.inode, now_ms);
         note_success(s, now_ms / 1000);
     }
-    else if (!r->aborted && background)
+    else if (has_failed && background)
         note_failure(s, r);
-    else if (!r->aborted && s->is_extra)
+    else if ((has_failed && s->is_extra) || (made_room && background))
         atomic_store(&s->shared->last_failed, 1);
-    if (r->ok || !r->aborted) {
+    if (r->ok || has_failed) {
         s->made_way = false;
         received_save_note_result(&s->received, s->received_number, r->ok, now_ms - atomic_load(&s->shared->since_ms));
     }
@@ -116,7 +120,7 @@ on_done(void *arg, const struct snapshot_result *r)
         atomic_store(&s->shared->last_took_s, (now_ms - atomic_load(&s->shared->since_ms)) / 1000);
     atomic_store(&s->shared->since_ms, 0);
     order_answer(order(s, ORDER_BGSAVE), s->bgsave, 0);
-    if (!r->aborted && !s->is_extra) /* who waits gets another one */
+    if ((r->ok || has_failed) && !s->is_extra) /* who waits gets another one */
         order_answer(order(s, ORDER_SAVE), s->wait, r->found_fault ? SAVE_FAULT_IN_SHARD + r->faulty_shard : !r->ok);
     wake_master(s);
     saves_look(s);

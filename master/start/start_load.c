@@ -15,9 +15,11 @@
 #include "master/start/identity.h"
 #include "master/start/restored.h"
 #include "master/start/limits.h"
+#include "persist/history_file.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
+#include "runtime/server/received.h"
 #include "runtime/server/restoring.h"
 #include "shm/tx/shm_gate.h"
 #include "shm/tx/shm_mode.h"
@@ -152,7 +154,10 @@ end(struct start_load *s)
     atomic_store(&l->expired, SUM(l, expired));
     struct control_sh *control = s->heritage->region->shared;
     atomic_store(&control->persist.save.changes, control_changes(control)); /* what was loaded is saved already */
+    if (s->backup.checksum && !s->nameless)
+        received_note_load(control, SUM(l, keys));
     replica_loaded(s->heritage->region, heritage_rings(s->heritage));
+    history_file_load(s->heritage->region, s->dir);
     atomic_store(&l->phase, LOADING_DONE);
     shm_gate_open(s->heritage->region);
     log_notice("%s loaded in %.3f seconds by %u processes: %lu keys from snapshots, %lu commands; %lu keys had expired", l->path,

@@ -20,6 +20,7 @@
 #include "shm/shm_crash.h"
 #include "shm/tx/shm_mode.h"
 #include "lib/topology/slot_rules.h"
+#include "replication/cluster/slot_saves.h"
 
 #define ROLE_MS 5000   /* the agent tells the new map long before */
 #define CUT_OFF_MS 500 /* more than a worker's turn takes, which goes by one role */
@@ -54,8 +55,10 @@ close_engine(struct engine *e)
 static void
 regular(struct engine *e)
 {
-    if (e->cluster)
+    if (e->cluster) {
         cluster_leave(e);
+        slot_saves_look(e);
+    }
     fanout_query_tidy();
 }
 

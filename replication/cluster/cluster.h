@@ -16,6 +16,7 @@
 #define KVSTASH_CLUSTER_CLUSTER_H
 
 #include "lib/base/buf.h"
+#include "lib/base/slot_set.h"
 #include "replication/cluster/cluster_map.h"
 #include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
@@ -25,6 +26,11 @@ struct cluster_sh {
     _Atomic uint32_t hands_left; /* C: 1: who had slots handed over has gone (handover.h) */
     _Atomic uint64_t fills;      /* C: the client that copies slots to this node; 0: none did */
     _Atomic uint64_t strays;     /* C: keys that KVSTASH STRAYS found last */
+    /* C: the client that has last named the owner of a slot with keys here, and that slot */
+    _Atomic uint64_t named_owner;
+    /* slot_saves.h: slots whose last known owner is another shard; 1: a replica has keys of them */
+    struct slot_set elsewhere;
+    _Atomic uint32_t awaits_deletions;
     struct {
         _Atomic uint64_t parts, bytes, retries, failures;
     } fanout;                     /* C: counts of this node as a coordinator (fanout_query.h) */
@@ -69,7 +75,6 @@ cluster_gives_keys(const struct cluster_map_sh *m, unsigned slot)
 }
 
 /* How many keys lie here in such slots; of these ones, NULL: of all. */
-struct slot_set;
 uint64_t cluster_count_foreign(
     const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of);
 

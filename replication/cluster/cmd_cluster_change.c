@@ -206,6 +206,21 @@ read_master(struct cmd *c, const struct cluster_map_sh *m, const char *unknown)
     return NULL;
 }
 
+static uint64_t
+client_and_slot(const struct cmd *c, unsigned slot)
+{
+    return c->session->id * CLUSTER_SLOTS + slot;
+}
+
+/* IMPORTING shows clients the keys that lie here, and they may have been deleted at the slot's owner
+ * since. `redis-cli --cluster fix` wants that, and sends SETSLOT NODE first; a reshard does not. */
+static bool
+may_revive_keys(const struct cmd *c, const struct cluster_map_sh *m, unsigned slot)
+{
+    return cluster_is_foreign(m, slot) &&
+        atomic_load(&cluster_shared(c->engine->control)->named_owner) != client_and_slot(c, slot);
+}
+
 /* What the agent has to know of the slot's keys here: one without any need not leave key by key. And if there
  * are some before others come, the slot's owner has to send clients here. */
 static const char *
@@ -213,7 +228,9 @@ tell_keys(const struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bo
 {
     bool some = departure_slot_keys(c->engine, slot) > 0;
     bool rests = m->other[slot] == CLUSTER_NOBODY && !cluster_map_hands(m, slot);
-    return !goes && some ? " KEYS" : goes && !some && rests ? " EMPTY" : "";
+    if (!goes && some)
+        return may_revive_keys(c, m, slot) ? " KEYS FOREIGN" : " KEYS";
+    return goes && !some && rests ? " EMPTY" : "";
 }
 
 static void
@@ -249,8 +266,10 @@ give_slot(struct cmd *c, const struct cluster_map_sh *m, unsigned slot)
     const struct cluster_node_sh *n = read_master(c, m, "Unknown node");
     if (!n)
         return;
-    if (m->owner[slot] == m->myself && n != cluster_map_myself(m) &&
-        departure_slot_keys(c->engine, slot) > 0)
+    const bool keeps_keys = n != cluster_map_myself(m) && departure_slot_keys(c->engine, slot) > 0;
+    if (keeps_keys)
+        atomic_store(&cluster_shared(c->engine->control)->named_owner, client_and_slot(c, slot));
+    if (m->owner[slot] == m->myself && keeps_keys)
         cmd_error(c,
             "ERR Can't assign hashslot %u to a different node while I still hold keys for this "
             "hash slot.",

@@ -14,6 +14,7 @@
 #include "replication/cluster/cluster_change.h"
 #include "replication/cluster/cluster_text.h"
 #include "replication/cluster/handover.h"
+#include "replication/cluster/slot_saves.h"
 #include "runtime/observe/slot_usage.h"
 
 /* Does this node, or its master, have the slot? */
@@ -39,6 +40,7 @@ read_map(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh 
     cluster_map_carry_met(old, new);
     if (old)
         handover_carry(old, new);
+    slot_saves_note_map(c->engine, old, new);
     for (unsigned slot = 0; slot < CLUSTER_SLOTS && old; slot++)
         if (has(new, slot) && !has(old, slot))
             slot_usage_forget(c->engine, slot); /* it may have been here before */

@@ -12,6 +12,7 @@
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
+#include "runtime/server/received.h"
 #include "shm/tx/shm_lock.h"
 
 #define AT_ONCE 128u   /* keys in one transaction, */
@@ -95,6 +96,18 @@ clear(struct engine *e, const struct slot_set *s)
     }
 }
 
+/* Returns how many keys are left. Without a save, a power cut would bring the others back. */
+static uint64_t
+clear_and_count(struct engine *e, const struct slot_set *s)
+{
+    const uint64_t before = cluster_count_foreign(e, e->map, s);
+    clear(e, s);
+    const uint64_t left = cluster_count_foreign(e, e->map, s);
+    if (before > 0 && left == 0)
+        received_ask_save(e->control);
+    return left;
+}
+
 void
 cmd_kvstash_clear(struct cmd *c)
 {
@@ -118,8 +131,7 @@ cmd_kvstash_clear(struct cmd *c)
     } else if (handover_slots(c, &s) && cmd_arg_int(c, 3, &fills)) {
         /* for the rest of this turn: the next one who fills slots waits until it has ended */
         if ((uint64_t)fills == e->exec.fills) {
-            clear(e, &s);
-            resp_out_int(c->out, (int64_t)cluster_count_foreign(e, e->map, &s));
+            resp_out_int(c->out, (int64_t)clear_and_count(e, &s));
         } else {
             cmd_error(c, "ERR Another client is copying slots to this node");
         }

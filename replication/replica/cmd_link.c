@@ -32,7 +32,7 @@ struct link {
     bool is_own;     /* the follower is this server itself */
     bool is_foreign; /* it belongs to another group, whose leader had this address before */
     bool copies;     /* it is a candidate that fetches the newest data */
-    bool reads_ancestry;
+    bool reads_ancestry, reads_history;
 };
 
 static void
@@ -234,6 +234,7 @@ take_option(struct cmd *c, struct link *l, int i)
         if (cmd_arg_is(c, i + 1, "psync2"))
             set_option(l, PASSAGE_PSYNC2, true);
         l->reads_ancestry |= cmd_arg_is(c, i + 1, "kvstash-ancestry");
+        l->reads_history |= cmd_arg_is(c, i + 1, "kvstash-history");
     } else if (cmd_arg_is(c, i, "rdb-only")) {
         if (!cmd_arg_int_range(
                 c, i + 1, 0, 1, &n, "ERR value is out of range, must be between 0 and 1"))
@@ -266,6 +267,19 @@ take_option(struct cmd *c, struct link *l, int i)
     return true;
 }
 
+/* The reply to REPLCONF kvstash-server. */
+static void
+describe_stream(struct cmd *c, const struct link *l)
+{
+    const struct replica_sh *r = replica_shared(c->engine->control);
+    const struct history_list h = history_get(&r->history);
+    char entries[HISTORY_TEXT], text[sizeof REPLICA_FROM_REDIS + HISTORY_TEXT];
+    snprintf(text, sizeof text, "%s%s",
+        atomic_load(&r->leader.from_redis) ? REPLICA_FROM_REDIS : "OK",
+        l->reads_history ? history_write(&h, entries) : "");
+    resp_out_simple(c->out, text);
+}
+
 void
 cmd_replconf(struct cmd *c)
 {
@@ -296,9 +310,8 @@ cmd_replconf(struct cmd *c)
     for (int i = 1; i < c->argc; i += 2)
         if (!take_option(c, l, i))
             return;
-    if (c->argc == 3 && cmd_arg_is(c, 1, "kvstash-server") &&
-        atomic_load(&replica_shared(c->engine->control)->leader.from_redis))
-        resp_out_simple(c->out, REPLICA_FROM_REDIS);
+    if (c->argc == 3 && cmd_arg_is(c, 1, "kvstash-server"))
+        describe_stream(c, l);
     else
         resp_out_ok(c->out);
 }

@@ -38,9 +38,28 @@ replica_ids(const struct replica_sh *r, struct replica_ids *ids)
     } while (atomic_load(&r->ids_now) != now);
 }
 
+struct history_end
+replica_end(const struct replica_sh *r)
+{
+    struct replica_ids ids;
+    replica_ids(r, &ids);
+    const uint64_t offset = replica_role(r).host[0] ? r->leader.applied : replica_offset(r);
+    return history_make_end(ids.id, offset, true);
+}
+
+static void
+remember(struct replica_sh *r, struct history_end end)
+{
+    struct history_list h = history_get(&r->history);
+    history_add(&h, end);
+    history_set(&r->history, &h);
+}
+
 void
 replica_set_ids(struct replica_sh *r, const struct replica_ids *ids)
 {
+    if (ids->second != UINT64_MAX)
+        remember(r, history_make_end(ids->id2, ids->second - 1, true));
     uint64_t next = atomic_load(&r->ids_now) + 1;
     r->ids[next % 2] = *ids;
     atomic_store(&r->ids_now, next); /* pairs with replica_ids */
@@ -248,6 +267,7 @@ replica_rewritten(struct control_sh *c)
 void
 replica_forget(struct replica_sh *r)
 {
+    remember(r, replica_end(r));
     atomic_store(&r->wanted, 0);
     begin_anew(r);
 }
@@ -299,7 +319,8 @@ static const struct part_last lasts[] = {RANGE(LAST_REPLICA_IDS, ids_now, wanted
     RANGE(LAST_REPLICA_WANTED, wanted, needed),
     RANGE(LAST_REPLICA_ROLE, leader.role_now, leader.asked),
     RANGE(LAST_REPLICA_APPLIED, leader.applied, leader.copy),
-    RANGE(LAST_REPLICA_STREAM, stream, stream.span), {0}};
+    RANGE(LAST_REPLICA_HISTORY, history, follower), RANGE(LAST_REPLICA_STREAM, stream, stream.span),
+    {0}};
 
 const struct part part_replica = {.name = "replica",
     .lasts = lasts,

@@ -17,6 +17,7 @@
 #define KVSTASH_REPLICA_REPLICA_H
 
 #include "lib/base/slot_set.h"
+#include "replication/replica/history.h"
 #include "replication/replica/tickets.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
@@ -183,6 +184,7 @@ struct replica_sh {
     struct failover_sh failover;
     struct replica_copy_sh copy;
     struct leader_sh leader;
+    struct history_sh history;
     struct follower_sh follower[REPLICA_FOLLOWERS];
     struct shm_stream_sh stream; /* last: most of it has no memory before there is a stream */
 };
@@ -201,6 +203,9 @@ replica_offset(const struct replica_sh *r)
 void replica_ids(const struct replica_sh *r, struct replica_ids *ids);
 /* Do this server's data include all of a follower that sends PSYNC with these arguments? */
 bool replica_has_all_before(const struct replica_sh *r, const char *id, uint64_t from);
+/* Where the data end in the present stream, if replica_has_data. */
+struct history_end replica_end(const struct replica_sh *r);
+/* The history gets the former ID, if there is one. */
 void replica_set_ids(struct replica_sh *r, const struct replica_ids *ids);
 struct replica_role replica_role(const struct replica_sh *r);
 /* Do both name the same server, or nobody? */

@@ -301,9 +301,13 @@ votes_is_at(const struct replica_role *member, const char *ip, uint32_t port)
 bool
 votes_has_outside_data(const struct engine *e)
 {
+    return atomic_load(&votes_shared(e->control)->data) == 0 && votes_has_any_data(e);
+}
+
+bool
+votes_has_any_data(const struct engine *e)
+{
     const struct shm_region *r = e->region;
-    if (atomic_load(&votes_shared(e->control)->data) != 0)
-        return false;
     for (unsigned shard = 0; shard < r->nshards; shard++)
         for (unsigned db = 0; db < r->databases; db++)
             if (*(volatile uint64_t *)&shm_region_dbroot(r, shard, db)->tree.count != 0)

@@ -137,6 +137,8 @@ void votes_describe(struct engine *e, struct votes_answer *a);
 /* Has this server keys, functions or search indexes that no leader of a group is known to have
  * written? Takes no lock. */
 bool votes_has_outside_data(const struct engine *e);
+/* The same, whoever has written them. */
+bool votes_has_any_data(const struct engine *e);
 /* What a candidate has asked for; older ones could not read more. */
 enum votes_form {
     VOTES_PLAIN,

@@ -11,6 +11,7 @@
 #include "replication/replicator/clerk.h"
 #include "replication/replicator/follower.h"
 #include "replication/replicator/leader.h"
+#include "replication/replicator/lost.h"
 #include "replication/replicator/role.h"
 #include "runtime/server/order.h"
 #include "shm/shm_crash.h"
@@ -275,6 +276,8 @@ manage(struct replicator *r, const struct managed_order *by, bool on)
     if (!store(r, &f))
         return false;
     SHM_POINT();
+    if (r->engine.cluster && atomic_load(&m->on) && strcmp(f.group, m->group) != 0)
+        lost_leave_shard(r);
     if (on && !atomic_load(&m->on))
         log_notice("kvstash-sentinel now manages this server's role");
     atomic_store(&v->promised, by->token);

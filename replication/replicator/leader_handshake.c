@@ -43,14 +43,16 @@ leader_handshake_begin(struct leader *l)
     snprintf(port, sizeof port, "%ld", (long)say_own_port(e));
     l->terms.admitted = false;
     l->terms.group_id = 0;
+    l->history.count = 0;
     say_command(&l->link.out, (const char *const[]){"PING", NULL});
     l->logs_in = say_login(e, &l->link.out);
     l->confs = 0;
     conf(l, "listening-port", port);
     if (ip[0])
         conf(l, "ip-address", ip);
-    say_command(
-        &l->link.out, (const char *const[]){"REPLCONF", "capa", "eof", "capa", "psync2", NULL});
+    say_command(&l->link.out,
+        (const char *const[]){
+            "REPLCONF", "capa", "eof", "capa", "psync2", "capa", "kvstash-history", NULL});
     l->confs++;
     conf(l, "version", VALKEY_VERSION);
     unsigned common = l->confs;
@@ -154,15 +156,17 @@ go_on(struct leader *l, const char *id)
 }
 
 /* A full copy comes. Could it replace data that exist nowhere else? */
-static bool
+static enum lost_need
 needs_snapshot(struct leader *l)
 {
     const struct engine *e = &l->r->engine;
     if (votes_on(e) && (l->changed_group || votes_has_outside_data(e)))
-        return true;
-    bool from_member = l->copies && l->terms.list.version.token != 0;
-    return votes_needs_lease(e) && !from_member &&
-        !lost_keep(l->r, l->terms.common, l->terms.common_db);
+        return LOST_REQUIRED;
+    if (l->copies && l->terms.list.version.token != 0) /* the election found that member newer */
+        return LOST_NOTHING;
+    struct history_list copy = l->history;
+    history_add(&copy, history_make_end(l->copy.ids.id, l->copy.offset, true));
+    return lost_keep(l->r, &copy, l->terms.common, l->terms.common_db);
 }
 
 static void
@@ -266,8 +270,11 @@ take_token(struct leader *l, const char *line)
 static void
 take_writer(struct leader *l, const char *line)
 {
-    atomic_store(&l->sh->from_redis,
-        strncmp(line, "-ERR", 4) == 0 || strcmp(line, "+" REPLICA_FROM_REDIS) == 0);
+    static const char passed_on[] = "+" REPLICA_FROM_REDIS;
+    const bool is_passed_on = strncmp(line, passed_on, strlen(passed_on)) == 0;
+    atomic_store(&l->sh->from_redis, strncmp(line, "-ERR", 4) == 0 || is_passed_on);
+    if (strncmp(line, "+OK", 3) == 0)
+        l->history = history_read(line + (is_passed_on ? strlen(passed_on) : 3));
 }
 
 void

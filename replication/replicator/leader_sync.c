@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/clerk.h"
@@ -56,8 +57,10 @@ load_copy(struct leader *l)
     }
     l->sh->copy = l->copy;
     follower_forget_absent(l->r);
-    l->loads = order_ask(&l->r->engine, ORDER_RELOAD,
-                   LOADING_RELOAD_COPY | (l->keeps ? 0 : LOADING_RELOAD_NOSAVE)) != 0;
+    static const unsigned options[] = {[LOST_NOTHING] = LOADING_RELOAD_NOSAVE,
+        [LOST_WANTED] = LOADING_RELOAD_ANYWAY,
+        [LOST_REQUIRED] = 0};
+    l->loads = order_ask(&l->r->engine, ORDER_RELOAD, LOADING_RELOAD_COPY | options[l->keeps]) != 0;
     if (!l->loads) {
         leader_fail(l, "cannot load the full sync while other data is loading"); /* DEBUG RELOAD */
         return;
@@ -98,6 +101,7 @@ leader_settle(struct leader *l)
     if (copied)
         adopt_copy(l);
     if (awaited && copied) {
+        history_set(&l->r->sh->history, &l->history);
         if (!votes_needs_lease(&l->r->engine))
             hold_leave_backup(l->r);
         leader_stream_begin(l);
@@ -118,6 +122,8 @@ leader_sync_take(struct leader *l)
         load_copy(l);
         break;
     case COPY_FILE_FAILS:
+        if (fd_is_disk_full(errno))
+            atomic_store(&l->r->engine.control->persist.replaced.wants_room, 1);
         leader_refuse(l, "the full sync file cannot be written: %s", strerror(errno));
         break;
     }

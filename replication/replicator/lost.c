@@ -14,6 +14,7 @@
 #include "replication/replicator/clerk.h"
 #include "lib/resp/resp_parse.h"
 #include "runtime/config/config.h"
+#include "runtime/server/received.h"
 
 #define PIECE (1u << 20)
 
@@ -101,19 +102,13 @@ keep_commands(struct replicator *r, uint64_t token, uint64_t n, const struct buf
     return written;
 }
 
-bool
-lost_keep(struct replicator *r, uint64_t from, uint64_t db)
+/* Are the commands from this offset on in lost-TOKEN.aof now, or do they change nothing?
+ * token 0: there is to be no such file. */
+static bool
+keep_tail(struct replicator *r, uint64_t token, uint64_t from, uint64_t db)
 {
-    const struct votes_sh *v = votes_shared(r->engine.control);
-    uint64_t token = atomic_load(&v->data), n = 0;
     struct buf bytes, commands;
-    if (token == 0) /* a primary on a new disk takes writes until its sentinels stop it */
-        return r->engine.cluster || atomic_load(&v->from_files) ||
-            !votes_has_outside_data(&r->engine);
-    if (!replica_has_data(r->sh))
-        return true;
-    if (from == UINT64_MAX) /* a follower has received its data, and a leader has written them */
-        return atomic_load(&v->led) != token;
+    uint64_t n = 0;
     if (from >= r->sh->leader.applied)
         return true;
     buf_init(&bytes);
@@ -122,8 +117,59 @@ lost_keep(struct replicator *r, uint64_t from, uint64_t db)
         snprintf(NULL, 0, "%lu", (unsigned long)db), (unsigned long)db);
     bool kept = read_stream(r, from, &bytes);
     if (kept && (n = pick_commands(&bytes, &commands)) > 0)
-        kept = keep_commands(r, token, n, &commands);
+        kept = token != 0 && keep_commands(r, token, n, &commands);
     buf_destroy(&bytes);
     buf_destroy(&commands);
     return kept;
+}
+
+/* After a power cut an append-only file ends somewhere in its stream. A primary that still writes
+ * that stream has all of it. Otherwise only a position in the file tells how much is needed. */
+static bool
+continues_files(const struct replicator *r, const struct history_list *copy, bool has_led)
+{
+    const struct history_end *own = history_loaded(
+        &r->sh->history, control_changes(r->engine.control));
+    const struct history_end *theirs = own ? history_find(copy, own->id) : NULL;
+    if (!theirs || theirs->offset < own->offset)
+        return false;
+    return own->is_exact || (!has_led && (theirs == &copy->end[0] || own->offset != 0));
+}
+
+static bool
+continues_stream(struct replicator *r, const struct history_list *copy)
+{
+    const struct history_end own = replica_end(r->sh), *theirs = history_find(copy, own.id);
+    return replica_has_data(r->sh) && theirs && keep_tail(r, 0, theirs->offset, 0);
+}
+
+void
+lost_leave_shard(struct replicator *r)
+{
+    if (atomic_load(&r->sh->leader.state) == LEADER_CONNECTED)
+        r->left_shard = replica_end(r->sh);
+}
+
+enum lost_need
+lost_keep(struct replicator *r, const struct history_list *copy, uint64_t from, uint64_t db)
+{
+    const struct engine *e = &r->engine;
+    const struct votes_sh *v = votes_shared(e->control);
+    const uint64_t token = atomic_load(&v->data);
+    const bool has_token = votes_needs_lease(e) && token != 0 && replica_has_data(r->sh);
+    const bool has_led = has_token && atomic_load(&v->led) == token;
+    if (continues_files(r, copy, has_led))
+        return LOST_NOTHING;
+    if (has_token && from != UINT64_MAX)
+        return keep_tail(r, token, from, db) ? LOST_NOTHING : LOST_REQUIRED;
+    if (!votes_has_any_data(e) || continues_stream(r, copy))
+        return LOST_NOTHING;
+    /* A primary on a new disk takes writes until its sentinels stop it. */
+    const bool has_led_alone = votes_needs_lease(e) && token == 0 && !e->cluster &&
+        !atomic_load(&v->from_files);
+    if (has_led || has_led_alone)
+        return LOST_REQUIRED;
+    const struct history_end own = replica_end(r->sh);
+    const bool has_left = strcmp(own.id, r->left_shard.id) == 0;
+    return received_has_files(e->control) && !has_left ? LOST_WANTED : LOST_NOTHING;
 }

@@ -8,6 +8,9 @@
  * it lacks. Then the persister keeps all data as a snapshot before it loads the copy
  * (persist/reread.h).
  *
+ * Any other replica with save points or an append-only file gets such a snapshot too, unless the
+ * primary's history (replica/history.h) shows that the copy continues its data.
+ *
  * Process: replicator. Locks: none. Crash: the file is written anew.
  */
 #ifndef KVSTASH_REPLICATOR_LOST_H
@@ -15,8 +18,18 @@
 
 #include "replication/replicator/replicator.h"
 
-/* from: what the new leader has of this server's stream ends there; db: selected there.
- * False: the data may have writes that are neither at the new leader nor in the file. */
-bool lost_keep(struct replicator *r, uint64_t from, uint64_t db);
+/* Do the data need a snapshot before the copy replaces them? */
+enum lost_need {
+    LOST_NOTHING,
+    LOST_WANTED,   /* the full sync goes on if that fails */
+    LOST_REQUIRED, /* it goes on only if the disk is full: a group's server has the only copy */
+};
+
+/* copy: what the full sync contains, with its own stream first. Where leaders have tokens, the new
+ * leader has this server's stream up to `from` (UINT64_MAX: not known), where `db` is selected. */
+enum lost_need lost_keep(
+    struct replicator *r, const struct history_list *copy, uint64_t from, uint64_t db);
+/* A cluster's replica leaves its shard, whose primary keeps the data. */
+void lost_leave_shard(struct replicator *r);
 
 #endif

@@ -50,6 +50,7 @@ struct replicator {
     ev_prepare before_wait;
     ev_check after_wait;
     ev_timer cron, soon;
+    struct history_end left_shard; /* the stream of a shard that this replica has left (lost.h) */
 };
 
 /* INFO's bytes of replication: so many came from the leader, or went to a follower. */

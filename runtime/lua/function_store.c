@@ -8,6 +8,7 @@
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
+#include "runtime/server/received.h"
 #include "runtime/server/restoring.h"
 
 uint64_t
@@ -80,6 +81,9 @@ note_reserved(struct cmd *c, const char *name, size_t len, const char *code, siz
     struct restoring_sh *r = restoring_shared(c->engine->control);
     struct restore_receipts receipts;
     const enum reserved_id id = reserved_of_name(name, len);
+    /* A restore ends, here or at the primary. The snapshot waits for this transaction's locks. */
+    if (id == RESERVED_MARK && !code && !c->tx->bare)
+        received_ask_save(c->engine->control);
     if (id == RESERVED_MARK)
         return set_word(c, &r->marked, code != NULL);
     if (id == RESERVED_USERS)

@@ -26,6 +26,16 @@ received_ask_save(struct control_sh *c)
     return atomic_fetch_add(&c->persist.received.asked, 1) + 1;
 }
 
+/* The master has loaded a backup with so many keys. They count as unsaved changes, in the slot of
+ * the persister, which counts none at that time. */
+static inline void
+received_note_load(struct control_sh *c, uint64_t keys)
+{
+    atomic_fetch_add(&c->persist.received.changes, keys);
+    atomic_fetch_add(&c->slot[c->first_slot[SHM_PROC_PERSISTER]].changes, keys);
+    received_ask_save(c);
+}
+
 /* Does the disk still lack what some request has asked for? */
 static inline bool
 received_is_unsaved(const struct control_sh *c)

@@ -16,6 +16,7 @@ roster_clear(struct roster *r)
     free(r->nodes);
     free(r->marks);
     free(r->leftovers);
+    free(r->unsaved);
     names_clear(&r->groups);
     names_clear(&r->forgotten);
     *r = (struct roster){0};
@@ -46,6 +47,7 @@ roster_copy(struct roster *to, const struct roster *from)
     next.nodes = copied(from->nodes, from->count * sizeof *from->nodes);
     next.marks = copied(from->marks, from->marked * sizeof *from->marks);
     next.leftovers = copied(from->leftovers, from->left * sizeof *from->leftovers);
+    next.unsaved = copied(from->unsaved, from->unsaved_count * sizeof *from->unsaved);
     next.groups = copied_names(from->groups);
     next.forgotten = copied_names(from->forgotten);
     roster_clear(to);
@@ -207,9 +209,30 @@ roster_has_slots(const struct roster *r)
     return false;
 }
 
+static struct roster_unsaved *
+find_unsaved(const struct roster *r, unsigned slot)
+{
+    for (unsigned i = 0; i < r->unsaved_count; i++)
+        if (slot_set_has(&r->unsaved[i].slots, slot))
+            return &r->unsaved[i];
+    return NULL;
+}
+
+static void
+drop_unsaved(struct roster *r, unsigned slot)
+{
+    struct roster_unsaved *move = find_unsaved(r, slot);
+    if (!move)
+        return;
+    slot_set_remove(&move->slots, slot);
+    if (slot_set_next(&move->slots, -1) < 0)
+        *move = r->unsaved[--r->unsaved_count];
+}
+
 void
 roster_give(struct roster *r, int slot, const char *group)
 {
+    drop_unsaved(r, (unsigned)slot);
     r->owner[slot] = group ? (uint16_t)place_for(r, group) : 0;
     roster_unmark(r, slot, NULL);
     if (group)
@@ -320,6 +343,35 @@ roster_drop_leftover(struct roster *r, const char *group, unsigned slot)
 }
 
 void
+roster_add_unsaved(struct roster *r, const struct roster_unsaved *move)
+{
+    if (slot_set_next(&move->slots, -1) < 0)
+        return;
+    r->unsaved = need_more(r->unsaved, (r->unsaved_count + 1) * sizeof *move);
+    r->unsaved[r->unsaved_count++] = *move;
+}
+
+bool
+roster_is_unsaved(const struct roster *r, unsigned slot)
+{
+    return find_unsaved(r, slot) != NULL;
+}
+
+void
+roster_end_unsaved(struct roster *r, const char *id, bool is_lost)
+{
+    for (unsigned i = 0; i < r->unsaved_count; i++) {
+        struct roster_unsaved *move = &r->unsaved[i];
+        if (strcmp(move->id, id) != 0)
+            continue;
+        for (int slot = -1; is_lost && (slot = slot_set_next(&move->slots, slot)) >= 0;)
+            roster_drop_leftover(r, move->source, (unsigned)slot);
+        *move = r->unsaved[--r->unsaved_count];
+        return;
+    }
+}
+
+void
 roster_write_slots(const struct roster *r, const char *group, struct buf *to)
 {
     struct slot_set slots;
@@ -379,6 +431,20 @@ leftovers_of(const struct roster *r)
     return all;
 }
 
+/* NULL: there is no such move. */
+static json_t *
+unsaved_of(const struct roster *r)
+{
+    json_t *all = r->unsaved_count ? needed(json_object()) : NULL;
+    for (unsigned i = 0; i < r->unsaved_count; i++) {
+        const struct roster_unsaved *move = &r->unsaved[i];
+        json_object_set_new(all, move->id,
+            needed(json_pack("{s:s, s:s, s:o}", "source", move->source, "receipt", move->receipt,
+                "slots", text_of(&move->slots))));
+    }
+    return all;
+}
+
 json_t *
 roster_json(const struct roster *r)
 {
@@ -398,9 +464,9 @@ roster_json(const struct roster *r)
         json_object_set_new(
             marks, key, needed(json_pack("{s:b, s:s}", "imports", m->imports, "other", m->other)));
     }
-    return needed(json_pack("{s:o, s:o, s:o, s:o, s:o, s:I}", "nodes", nodes, "slots", slots_of(r),
-        "marks", marks, "leftovers", leftovers_of(r), "forgotten", names_json(r->forgotten),
-        "strikes", (json_int_t)r->strikes));
+    return needed(json_pack("{s:o, s:o, s:o, s:o, s:o, s:I, s:o*}", "nodes", nodes, "slots",
+        slots_of(r), "marks", marks, "leftovers", leftovers_of(r), "forgotten",
+        names_json(r->forgotten), "strikes", (json_int_t)r->strikes, "unsaved", unsaved_of(r)));
 }
 
 static bool
@@ -461,6 +527,23 @@ take_mark(struct roster *r, const char *key, const json_t *value)
     return true;
 }
 
+static bool
+take_unsaved(struct roster *r, const char *id, json_t *value)
+{
+    struct roster_unsaved move = {0};
+    const char *source, *receipt, *slots;
+    if (json_unpack(value, "{s:s, s:s, s:s}", "source", &source, "receipt", &receipt, "slots",
+            &slots) != 0 ||
+        !is_id(id) || !is_id(source) || strlen(receipt) >= sizeof move.receipt ||
+        !slot_set_read(&move.slots, slots, strlen(slots)))
+        return false;
+    snprintf(move.id, sizeof move.id, "%s", id);
+    snprintf(move.source, sizeof move.source, "%s", source);
+    snprintf(move.receipt, sizeof move.receipt, "%s", receipt);
+    roster_add_unsaved(r, &move);
+    return true;
+}
+
 bool
 roster_take(struct roster *r, const json_t *value, int64_t revision)
 {
@@ -478,6 +561,8 @@ roster_take(struct roster *r, const json_t *value, int64_t revision)
         good = good && take_mark(&next, key, v);
     json_object_foreach(json_object_get(value, "leftovers"), key, v)
         good = good && take_slots(&next, key, v, true);
+    json_object_foreach(json_object_get(value, "unsaved"), key, v)
+        good = good && take_unsaved(&next, key, v);
     json_array_foreach(json_object_get(value, "forgotten"), i, v) if (is_id(json_string_value(v)))
         names_add(&next.forgotten, json_string_value(v));
     if (!good) {

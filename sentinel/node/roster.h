@@ -46,6 +46,15 @@ struct roster_leftover {
     struct slot_set slots;
 };
 
+/* A finished move whose target has not saved the keys yet (slots/moves_saved.h). */
+#define ROSTER_RECEIPT 96
+struct roster_unsaved {
+    char id[SENTINEL_ID + 1];     /* of the move */
+    char source[SENTINEL_ID + 1]; /* the group that had the slots */
+    char receipt[ROSTER_RECEIPT]; /* of the target's server */
+    struct slot_set slots;        /* never empty; a slot leaves it with its next owner */
+};
+
 struct roster {
     int64_t revision; /* of the engine's key; 0: there is none */
     int64_t strikes;  /* raised to make transactions fail that others have begun */
@@ -57,6 +66,8 @@ struct roster {
     unsigned marked;
     struct roster_leftover *leftovers; /* one for each group that has some */
     unsigned left;
+    struct roster_unsaved *unsaved;
+    unsigned unsaved_count;
     char **forgotten; /* ids of nodes that were told to leave, the newest last */
 };
 
@@ -105,6 +116,12 @@ const struct slot_set *roster_leftovers(const struct roster *r, const char *grou
 bool roster_has_leftover(const struct roster *r, const char *group, int slot);
 void roster_add_leftover(struct roster *r, const char *group, unsigned slot);
 void roster_drop_leftover(struct roster *r, const char *group, unsigned slot);
+
+void roster_add_unsaved(struct roster *r, const struct roster_unsaved *move);
+bool roster_is_unsaved(const struct roster *r, unsigned slot);
+/* Takes the move with this id off the list, if it is there. is_lost: its source's copies are no
+ * leftovers any more, so nobody deletes them. */
+void roster_end_unsaved(struct roster *r, const char *id, bool is_lost);
 
 /* " 0-5460 5462", as files and CLUSTER NODES have them. */
 void roster_write_slots(const struct roster *r, const char *group, struct buf *to);

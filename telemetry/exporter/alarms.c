@@ -37,6 +37,10 @@ static const struct alarm {
     {"kvstash_aof_load_skipped_commands", NULL, 1,
         "%.0f commands of the append-only file failed to load and were skipped: see the server log",
         0},
+    {"kvstash_replaced_files", NULL, 1,
+        "a full sync replaced data that the primary may lack: check the files *.replaced in the "
+        "data directory (%.0f), and then delete them",
+        0},
     {"kvstash_cold_errors_total", NULL, 1,
         "%.0f reads found a damaged compressed value: write or delete those keys", 0},
     {"redis_memory_used_bytes", "redis_memory_max_bytes", NEARLY,

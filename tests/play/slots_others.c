@@ -18,6 +18,7 @@
 #include "sentinel/node/slots/moves.h"
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/membership/node_join.h"
+#include "sentinel/node/slots/strays.h"
 #include "sentinel/node/tasks/tasks_own.h"
 #include "sentinel/tls.h"
 
@@ -75,6 +76,9 @@ ABORTS(void, discovery_answer_members, struct client *c, const struct request *q
 ABORTS(void, listed_answer_who, struct client *c, const struct request *q)
 ABORTS(void, moves_answer_take, struct client *c, const struct request *q)
 ABORTS(void, moves_answer_leaves, struct client *c, const struct request *q)
+ABORTS(void, moves_clear_soon, struct sentinel *s, unsigned slot)
+ABORTS(bool, strays_are_counted, struct sentinel *s, int64_t since_ms)
+ABORTS(bool, strays_are_in, const struct sentinel *s, const struct slot_set *slots)
 ABORTS(void, tasks_away, struct sentinel *s)
 ABORTS(void, tasks_bump_epoch, struct sentinel *s)
 ABORTS(void, tasks_catalog, struct sentinel *s)

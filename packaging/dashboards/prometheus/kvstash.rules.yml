@@ -83,6 +83,14 @@ groups:
           description: >-
             Its data differed from the primary's, or it does not support the command. The log names it. While that
             repeats, the replica does a full sync up to once a minute, and its data is stale in between.
+      - alert: KvstashDataReplaced
+        expr: kvstash_replaced_files > 0 or increase(kvstash_replaced_failures_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "A full sync replaced data on {{ $labels.instance }} that its primary may lack"
+          description: >-
+            The log names the snapshot that keeps them, or says why there is none. Import what is missing, and
+            delete the file. See docs/replication.md.
       - alert: KvstashLogCommandsSkipped
         expr: kvstash_aof_load_skipped_commands > 0
         labels: {severity: ticket}

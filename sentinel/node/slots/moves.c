@@ -16,6 +16,7 @@
 #include "sentinel/node/mesh.h"
 #include "sentinel/node/slots/moves_away.h"
 #include "sentinel/node/slots/moves_program.h"
+#include "sentinel/node/slots/moves_saved.h"
 #include "sentinel/node/slots/moves_sweep.h"
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/node_leaders.h"
@@ -51,12 +52,14 @@ struct slot_move {
     bool proposed;    /* the engine may have been asked to give the slots to this group */
     uint64_t version; /* of the map that has the slots here */
     struct moves_program program;
+    char receipt[ROSTER_RECEIPT]; /* "": the source need not wait for a save (moves_saved.h) */
 };
 
 struct moves {
     struct slot_move *first; /* the newest */
     struct moves_away *away; /* the other way round */
     struct moves_sweep *sweep;
+    struct moves_saved *saved;
     bool asks;         /* other nodes have been asked to take slots, */
     bool cancels;      /* or to stop; */
     unsigned canceled; /* so many moves are to end */
@@ -122,6 +125,10 @@ change(struct sentinel *s, struct roster *r, void *arg)
         return "ERR the slot handover expired before it was recorded";
     if (!node_leads(s) || node_epoch_of(s, own) != m->own_epoch)
         return "ERR this node is no longer a primary, or was re-elected during the migration";
+    struct roster_unsaved unsaved = {0};
+    memcpy(unsaved.id, m->facts.id, sizeof unsaved.id);
+    memcpy(unsaved.source, m->from, sizeof unsaved.source);
+    memcpy(unsaved.receipt, m->receipt, sizeof unsaved.receipt);
     for (int slot = -1; (slot = slot_set_next(&m->facts.slots, slot)) >= 0;) {
         if (roster_is_owner(r, slot, own))
             continue;
@@ -130,7 +137,10 @@ change(struct sentinel *s, struct roster *r, void *arg)
             return "ERR the slots have another owner now";
         roster_give(r, slot, own);
         roster_add_leftover(r, m->from, (unsigned)slot);
+        slot_set_add(&unsaved.slots, (unsigned)slot);
     }
+    if (m->receipt[0])
+        roster_add_unsaved(r, &unsaved);
     m->proposed = true;
     return NULL;
 }
@@ -152,6 +162,18 @@ changed(struct sentinel *s, void *arg, const char *wrong)
     s->hurries = true;
 }
 
+/* One move runs at a time. A server of 0.9.0 answers with an error. */
+static void
+take_receipt(void *arg, const struct resp_value *v)
+{
+    const struct sentinel *s = arg;
+    const bool has = v->type == RESP_BULK && v->len < ROSTER_RECEIPT;
+    for (struct slot_move *m = s->node->moves->first; m; m = m->next)
+        if (m->facts.state == MOVES_HANDS || m->facts.state == MOVES_CHANGES)
+            snprintf(
+                m->receipt, sizeof m->receipt, "%.*s", has ? (int)v->len : 0, has ? v->text : "");
+}
+
 /* Only now the other node lets clients wait: so whatever takes the slots back comes later. */
 static void
 let_hand(struct slot_move *m)
@@ -162,6 +184,9 @@ let_hand(struct slot_move *m)
     m->epoch = node_epoch_of(s, m->from);
     m->own_epoch = node_epoch_of(s, node_own_group(s));
     moves_enter(&m->facts, MOVES_HANDS);
+    snprintf(
+        m->receipt, sizeof m->receipt, "0"); /* if the answer is late, the source still waits */
+    home_order(m->sentinel, take_receipt, m->sentinel, "RECEIVED", &m->facts.slots, NULL);
     moves_program_say(&m->program, "go\n");
 }
 
@@ -403,6 +428,12 @@ moves_may_write(const struct sentinel *s, unsigned slot)
     return false;
 }
 
+void
+moves_clear_soon(struct sentinel *s, unsigned slot)
+{
+    moves_sweep_hurry(s->node->moves->sweep, slot);
+}
+
 /* What speaks against it; NULL: nothing. */
 static const char *
 refusal(const struct sentinel *s, const struct slot_set *slots)
@@ -636,6 +667,7 @@ moves_turn(struct sentinel *s)
     }
     if (next && !runs)
         begin(next);
+    moves_saved_turn(s->node->moves->saved);
     moves_sweep_turn(s->node->moves->sweep);
     moves_away_turn(s->node->moves->away);
 }
@@ -646,6 +678,7 @@ moves_open(struct sentinel *s)
     s->node->moves = need(sizeof *s->node->moves);
     s->node->moves->away = moves_away_open(s);
     s->node->moves->sweep = moves_sweep_open(s);
+    s->node->moves->saved = moves_saved_open(s);
 }
 
 void
@@ -657,6 +690,7 @@ moves_close(struct sentinel *s)
         free(m);
     }
     moves_away_close(s->node->moves->away);
+    moves_saved_close(s->node->moves->saved);
     moves_sweep_close(s->node->moves->sweep);
     free(s->node->moves);
 }

@@ -28,6 +28,8 @@ struct moves_sweep {
     /* what may be cleared, unless another client than this one copies slots */
     struct slot_set slots;
     int64_t since;
+    unsigned hurried; /* a slot of moves_sweep_hurry, */
+    int64_t hurried_until_ms;
     int64_t left; /* keys there, as answered last */
     uint64_t
         version; /* of the map that the server must know before; 0: it clears, or nothing is due */
@@ -53,6 +55,13 @@ moves_sweep_doubt(struct moves_sweep *w)
     w->doubts = true;
 }
 
+void
+moves_sweep_hurry(struct moves_sweep *w, unsigned slot)
+{
+    w->hurried = slot;
+    w->hurried_until_ms = clock_ms() + LOOK_MS;
+}
+
 /* ---- what is due ----------------------------------------------------------------------------- */
 
 /* As long as the new master is down, the old copy may be the only one. */
@@ -66,15 +75,23 @@ is_due(const struct sentinel *s, const char *group, unsigned slot)
         !moves_may_write(s, slot) && !node_is_down(s, leader, false);
 }
 
+static bool
+awaits_save(const struct moves_sweep *w, unsigned slot)
+{
+    return roster_is_unsaved(&w->sentinel->node->roster, slot) &&
+        (slot != w->hurried || clock_ms() > w->hurried_until_ms);
+}
+
 /* False: nothing is. */
 static bool
-find_due(const struct sentinel *s, struct slot_set *due)
+find_due(const struct moves_sweep *w, struct slot_set *due)
 {
+    const struct sentinel *s = w->sentinel;
     const char *own = node_own_group(s);
     const struct slot_set *all = roster_leftovers(&s->node->roster, own);
     *due = (struct slot_set){{0}};
     for (int slot = -1; all && node_leads(s) && (slot = slot_set_next(all, slot)) >= 0;)
-        if (is_due(s, own, (unsigned)slot))
+        if (is_due(s, own, (unsigned)slot) && !awaits_save(w, (unsigned)slot))
             slot_set_add(due, (unsigned)slot);
     return slot_set_count(due) > 0;
 }
@@ -142,7 +159,7 @@ looked(struct sentinel *s, void *arg, const char *wrong)
         return;
     w->since = w->fills;
     w->left = INT64_MAX;
-    if (find_due(s, &w->slots))
+    if (find_due(w, &w->slots))
         w->version = home_touch(s);
 }
 
@@ -188,6 +205,6 @@ moves_sweep_turn(struct moves_sweep *w)
         peer_waits(home) > UNREAD_MAX || clock_ms() - w->looked_ms < LOOK_MS)
         return;
     w->looked_ms = clock_ms();
-    if (find_due(s, &due))
+    if (find_due(w, &due))
         peer_ask(home, take_last, w, "KVSTASH", "CLEAR", NULL);
 }

@@ -13,7 +13,8 @@
  *        compare the group's record. If the engine has not answered the last attempt of this agent to
  *        take slots, it may still do it: then the roster is not read but changed (node_strike), and the
  *        late transaction fails
- *     3. when the server goes by that roster, it clears the slots whose new master lives (KVSTASH CLEAR)
+ *     3. when the server goes by that roster, it clears the slots whose new master lives and has saved
+ *        them (moves_saved.h, KVSTASH CLEAR); then it saves too
  *     4. the slots are taken off the list
  *
  * If a new move begins meanwhile, its program first says that it copies slots. Then the server refuses to
@@ -34,5 +35,7 @@ void moves_sweep_close(struct moves_sweep *w);
 void moves_sweep_turn(struct moves_sweep *w);
 /* The engine may still give slots to this group: it has not answered in time. */
 void moves_sweep_doubt(struct moves_sweep *w);
+/* For a moment this slot is due even if its owner has not saved it. */
+void moves_sweep_hurry(struct moves_sweep *w, unsigned slot);
 
 #endif

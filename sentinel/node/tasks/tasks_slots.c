@@ -18,6 +18,7 @@
 #include "sentinel/node/node_leaders.h"
 #include "lib/topology/key_rules.h"
 #include "sentinel/node/slots/libraries.h"
+#include "sentinel/node/slots/strays.h"
 
 #define MASTERS_ONLY "ERR Please use SETSLOT only with masters."
 #define OFFER_MS 1000 /* then the slot is marked; clients wait meanwhile */
@@ -347,16 +348,41 @@ awaits_libraries(struct sentinel *s)
         libraries_copy_from(s, tasks_named_group(s, r, t->words[3]), t->since_ms) == NULL;
 }
 
+/* Old keys of the slot would come back to life. True: the order waits, or has failed. */
+static bool
+meets_old_keys(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    const int slot = atoi(t->words[1]);
+    struct slot_set slots = {{0}};
+    if (strcmp(t->words[2], "IMPORTING") != 0)
+        return false;
+    if (roster_has_leftover(&s->node->roster, node_own_group(s), slot)) {
+        moves_clear_soon(s, (unsigned)slot);
+        return true;
+    }
+    if (names_count(t->words) < 6 || strcmp(t->words[5], "FOREIGN") != 0)
+        return false;
+    t->now.counts_ms = t->now.counts_ms ?: clock_ms();
+    if (!strays_are_counted(s, t->now.counts_ms))
+        return true;
+    slot_set_add(&slots, (unsigned)slot);
+    if (!strays_are_in(s, &slots))
+        return false;
+    tasks_fail(s,
+        "ERR This node has stray keys in slot %d, which may have been deleted since. Delete them "
+        "with KVSTASH CLEAR (docs/cluster.md), or keep them with " STRAYS_REMEDY,
+        slot);
+    return true;
+}
+
 /* A master that another one has replaced marks nothing. */
 static void
 mark(struct sentinel *s)
 {
     struct task *t = s->node->task;
     t->step = STEP_ASKS;
-    if (strcmp(t->words[2], "IMPORTING") == 0 &&
-        roster_has_leftover(&s->node->roster, node_own_group(s), atoi(t->words[1])))
-        return; /* old keys would come back to life */
-    if (awaits_libraries(s) || goes_on(s) || offer(s))
+    if (meets_old_keys(s) || awaits_libraries(s) || goes_on(s) || offer(s))
         return;
     t->step = STEP_RUNS;
     node_change_led(s, node_own_group(s), set_mark, marked, t->words);

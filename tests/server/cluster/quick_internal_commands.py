@@ -20,6 +20,20 @@ def handed_slots_redirect(one, two):
     error(one.server.command("GET", "b"), "MOVED %d %s" % (slot, two.name))
 
 
+def receipts_tell_of_lost_keys(two):
+    slot = key_slot("a")
+    ask = "KVSTASH", "RECEIVED", slot
+    assert two.server.command("SET", "a", 1) == "OK"
+    assert two.server.command(*ask) is None, "a cache saves nothing"
+    with harness.settings({"save": "3600 1"}, two.server):
+        receipt = two.server.command(*ask)
+    assert two.server.command("DEL", "a") == 1
+    assert two.server.command(*ask, receipt) >= two.server.command("KVSTASH", "RECEIVED")
+    assert two.server.command(*ask, "1 %s=0" % ("f" * 40)) == -1
+    for wrong in "", "x", "1", "1 f=0", "1 %s=" % ("f" * 40), "1" * 5000:
+        error(two.server.command(*ask, wrong), "ERR The receipt must be a reply of KVSTASH RECEIVED")
+
+
 def strays_are_counted(cluster, one, two):
     slot = key_slot("a")
     assert two.server.command("MSET", "a", 1, "{a}2", 1) == "OK"
@@ -157,6 +171,7 @@ def main():
         a_part_runs_no_other_command(one)
         slots_are_handed_with_an_offset(one, two)
         handed_slots_redirect(one, two)
+        receipts_tell_of_lost_keys(two)
         strays_are_counted(cluster, one, two)
         help_names_all_subcommands(one.server)
 

@@ -3,6 +3,7 @@
 import contextlib
 import errno
 import os
+import subprocess
 import sys
 import time
 
@@ -132,13 +133,36 @@ def failed_log_ends_the_wait(primary):
         replica.await_disk()
 
 
+def restore_reaches_the_replica(primary):
+    assert primary.command("SAVE") == "OK"
+    tool = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
+    with harness.Kvstash(workers=1) as empty, synced(empty) as replica:
+        replica.await_disk()
+        subprocess.run([tool, "-p", str(empty.port), "restore", "--no-keep",
+                        primary.dir + "/dump.rdb"], check=True, capture_output=True)
+        pair.wait_for_all(replica, empty)
+        replica.await_disk()
+        assert replica.keys_after_reboot() >= KEYS
+
+
+def start_saves_its_backup(primary):
+    assert primary.command("SAVE") == "OK"
+    with Replica(*SLOW, "--restore-from", primary.dir + "/dump.rdb", saves=True) as server:
+        assert server.field("rdb_changes_since_last_save") == str(KEYS)
+        server.hurry()
+        server.await_disk()
+        server.options = []
+        assert server.keys_after_reboot() == KEYS
+
+
 def main():
     with harness.Kvstash(workers=1) as primary:
         assert primary.command("DEBUG", "POPULATE", KEYS) == "OK"
         for options in (), LOG, (*LOG, "--appendfsync", "no"):
             harness.case(is_ready_once_saved, primary, *options)
         for case in (resumes_from_that_snapshot, cache_saves_nothing, gives_way_to_clients,
-                     outlasts_all_processes, failure_locks_nobody_out, failed_log_ends_the_wait):
+                     outlasts_all_processes, failure_locks_nobody_out, failed_log_ends_the_wait,
+                     restore_reaches_the_replica, start_saves_its_backup):
             harness.case(case, primary)
 
 

@@ -69,6 +69,20 @@ expect_files(size_t replaced)
         cr_assert(is_there(others[i]), "%s", others[i]);
 }
 
+static bool
+make_room(void)
+{
+    return replaced_make_room(dir, "dump.rdb", "a test");
+}
+
+Test(replaced, small_ones_do_not_push_out_a_large_one)
+{
+    cr_assert_eq(truncate(OLDEST, 1000), 0);
+    cr_assert(replaced_keep(dir, "dump.rdb"));
+    cr_assert(is_there(OLDEST) && !is_there(OLDER) && is_there(OLD));
+    cr_assert_eq(replaced_measure(dir, "dump.rdb").files, 3);
+}
+
 Test(replaced, the_fourth_takes_the_place_of_the_oldest)
 {
     cr_assert(replaced_keep(dir, "dump.rdb"));
@@ -78,10 +92,10 @@ Test(replaced, the_fourth_takes_the_place_of_the_oldest)
 
 Test(replaced, a_full_disk_takes_one_at_a_time)
 {
-    cr_assert(replaced_make_room(dir, "dump.rdb") && !is_there(OLDEST) && is_there(OLDER));
-    cr_assert(replaced_make_room(dir, "dump.rdb") && !is_there(OLDER) && is_there(OLD));
-    cr_assert(replaced_make_room(dir, "dump.rdb"));
-    cr_assert_not(replaced_make_room(dir, "dump.rdb"));
+    cr_assert(make_room() && !is_there(OLDEST) && is_there(OLDER));
+    cr_assert(make_room() && !is_there(OLDER) && is_there(OLD));
+    cr_assert(make_room());
+    cr_assert_not(make_room());
     expect_files(0);
 }
 
@@ -97,7 +111,7 @@ Test(replaced, nothing_goes_if_the_new_one_cannot_be_kept)
 Test(replaced, one_that_cannot_be_deleted_costs_no_other)
 {
     cr_assert(unlinkat(dir, OLDEST, 0) == 0 && mkdirat(dir, OLDEST, 0700) == 0);
-    cr_assert_not(replaced_make_room(dir, "dump.rdb"));
+    cr_assert_not(make_room());
     cr_assert(replaced_keep(dir, "dump.rdb"));
     expect_files(4);
 }

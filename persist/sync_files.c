@@ -1,0 +1,151 @@
+/* sync_files.c - see sync_files.h. */
+#include "persist/sync_files.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
+#include "persist/history_file.h"
+#include "persist/persister.h"
+#include "persist/replaced.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/received.h"
+
+#define COUNT_MS 1000
+#define LOG_ROOM_BYTES (1u << 20) /* beside a new base */
+
+struct sync_files {
+    struct file_job job;
+    struct persister *p;
+    struct file_thread *thread;
+    int64_t counted_ms;
+    bool is_outdated; /* the count that the thread makes may lack the newest file */
+    /* The thread owns these fields during a job. */
+    char line[HISTORY_FILE_LINE];
+    char name[PARAM_TEXT_MAX];
+    struct replaced_usage usage;
+};
+
+/* ---- kvstash.history ------------------------------------------------------------------------- */
+
+static int
+write_history(struct file_job *job)
+{
+    const struct sync_files *f = (struct sync_files *)job;
+    return history_file_write(f->p->dir_path, f->line);
+}
+
+static void
+wrote_history(struct file_job *job)
+{
+    if (job->error)
+        history_file_log_failure(job->error);
+}
+
+/* ---- snapshots of replaced data -------------------------------------------------------------- */
+
+static void
+publish_usage(const struct sync_files *f, struct replaced_usage usage)
+{
+    atomic_store(&f->p->shared->replaced.files, usage.files);
+    atomic_store(&f->p->shared->replaced.bytes, usage.bytes);
+}
+
+void
+sync_files_count(struct sync_files *f)
+{
+    char name[PARAM_TEXT_MAX];
+    config_read_text(&f->p->engine, PARAM_DBFILENAME, name);
+    publish_usage(f, replaced_measure(f->p->dir, name));
+    atomic_store(&f->p->shared->replaced.wants_room, 0);
+    f->is_outdated = true;
+}
+
+static int
+measure(struct file_job *job)
+{
+    struct sync_files *f = (struct sync_files *)job;
+    f->usage = replaced_measure(f->p->dir, f->name);
+    return 0;
+}
+
+/* A full disk stops the log's writers, so the room must be there before. During a rewrite or a
+ * full sync, temporary files take some of it. */
+static bool
+log_lacks_room(const struct sync_files *f)
+{
+    const struct control_sh *c = f->p->engine.control;
+    const struct persist_sh *p = f->p->shared;
+    if (atomic_load(&p->aof_state) == PERSIST_AOF_OFF)
+        return false;
+    if (fd_is_disk_full((int)atomic_load(&p->aof_errno)))
+        return true;
+    const bool is_busy = snapshot_runs(f->p->snapshot) || atomic_load(&p->rewrite_runs) ||
+        received_saves_copy(c) || atomic_load(&replica_shared(c)->leader.state) == LEADER_SYNC;
+    return !is_busy && f->usage.free_bytes < atomic_load(&p->aof_base_size) + LOG_ROOM_BYTES;
+}
+
+static void
+measured(struct file_job *job)
+{
+    struct sync_files *f = (struct sync_files *)job;
+    if (f->is_outdated)
+        return;
+    publish_usage(f, f->usage);
+    if (atomic_exchange(&f->p->shared->replaced.wants_room, 0)) {
+        replaced_make_room(f->p->dir, f->name, "the data of a full sync");
+    } else if (log_lacks_room(f)) {
+        measure(job); /* a temporary file may have gone since */
+        if (log_lacks_room(f))
+            replaced_make_room(f->p->dir, f->name, "the append-only file");
+    }
+}
+
+/* ---- both ------------------------------------------------------------------------------------ */
+
+void
+sync_files_look(struct sync_files *f)
+{
+    char line[HISTORY_FILE_LINE];
+    if (file_thread_jobs(f->thread) > 0)
+        file_thread_collect(f->thread);
+    if (file_thread_jobs(f->thread) > 0)
+        return;
+    if (history_file_render(f->p->engine.region, line) && strcmp(line, f->line) != 0) {
+        memcpy(f->line, line, strlen(line) + 1);
+        f->job = (struct file_job){.work = write_history, .done = wrote_history};
+        file_thread_add(f->thread, &f->job);
+    } else if (atomic_load(&f->p->shared->replaced.files) > 0 &&
+        clock_ms() - f->counted_ms >= COUNT_MS) {
+        f->counted_ms = clock_ms();
+        f->is_outdated = false;
+        config_read_text(&f->p->engine, PARAM_DBFILENAME, f->name);
+        f->job = (struct file_job){.work = measure, .done = measured};
+        file_thread_add(f->thread, &f->job);
+    }
+}
+
+struct sync_files *
+sync_files_open(struct persister *p)
+{
+    struct sync_files *f = calloc(1, sizeof *f);
+    if (!f)
+        return NULL;
+    f->p = p;
+    f->thread = file_thread_start("sync-files");
+    if (!f->thread) {
+        free(f);
+        return NULL;
+    }
+    sync_files_count(f);
+    return f;
+}
+
+void
+sync_files_close(struct sync_files *f)
+{
+    f->is_outdated = true;
+    file_thread_stop(f->thread);
+    free(f);
+}

@@ -1,0 +1,29 @@
+/* moves_saved.h - the target of a move tells the source when the keys are on its disk.
+ *
+ * The change that gives the slots to the target also lists them as unsaved (roster_unsaved), and no
+ * node deletes copies of such slots (moves_sweep.h). The agent of the target's primary then
+ *
+ *     1. shows its server the receipt of each such move (replication/cluster/slot_saves.h)
+ *     2. waits until the server has saved
+ *     3. takes these moves off the list, all in one change
+ *
+ * If the shard has lost the keys meanwhile, the source has the only copy. Step 3 then also ends the
+ * source's leftovers, so that it keeps the keys and reports them as strays (strays.h).
+ *
+ * Agents of 0.9.0 ignore the list and drop it when they write the roster; nobody waits then.
+ *
+ * Process: sentinel, as a cluster's node. Crash: the next agent or primary begins at step 1.
+ */
+#ifndef KVSTASH_SENTINEL_MOVES_SAVED_H
+#define KVSTASH_SENTINEL_MOVES_SAVED_H
+
+#include "sentinel/node/node.h"
+
+struct moves_saved;
+
+struct moves_saved *moves_saved_open(struct sentinel *s);
+void moves_saved_close(struct moves_saved *w);
+/* Each turn. */
+void moves_saved_turn(struct moves_saved *w);
+
+#endif

@@ -1,0 +1,167 @@
+#!/usr/bin/python3
+"""Moved keys are on some disk at every moment, and a move brings no deleted key back."""
+import itertools
+import os
+import pathlib
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_nodes  # noqa: E402
+import harness  # noqa: E402
+
+KEYS = 500
+SLOW = {"rdb-key-save-delay": 200000}
+SWEEPS_S = 2
+
+
+def keys_of(slot):
+    tag = next(n for n in itertools.count() if cluster.slot_of(str(n)) == slot)
+    return ["{%d}%d;" % (tag, n) for n in range(KEYS)]
+
+
+def fill(node, slot):
+    words = [word for key in keys_of(slot) for word in (key, 1)]
+    harness.wait_for("the keys", lambda: node.command("MSET", *words) == "OK")
+    assert node.command("SAVE") == "OK"
+
+
+def count(node, slot):
+    return node.ask("CLUSTER", "COUNTKEYSINSLOT", slot)
+
+
+def await_file(node, slot, keys):
+    path, names = pathlib.Path(node.dir, "dump.rdb"), [key.encode() for key in keys_of(slot)]
+    harness.wait_for("%d keys in the snapshot" % keys, lambda: path.is_file() and sum(
+        map(path.read_bytes().__contains__, names)) == keys)
+
+
+def reboot(node):
+    node.kill_everything()
+    os.unlink(node.region)
+    node.start()
+
+
+def agree(*nodes):
+    harness.wait_for("one map", lambda: all(
+        cluster_nodes.info(n)["cluster_state"] == "ok" for n in nodes) and
+        tool("check", nodes[0].at).returncode == 0)
+
+
+def tool(*words):
+    return subprocess.run(["redis-cli", "--cluster", *words, "--cluster-yes"], text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+
+
+def reshard(source, target):
+    """Moves the source's lowest slot."""
+    agree(source, target)
+    return tool("reshard", source.at, "--cluster-from", source.id(), "--cluster-to", target.id(),
+                "--cluster-slots", "1", "--cluster-pipeline", "500")
+
+
+def source_waits_for_one_save(source, target, replica):
+    slots = 10, 11, 12, 13
+    for slot in slots:
+        fill(source, slot)
+    harness.wait_for("the replica", lambda: count(replica, slots[-1]) == KEYS)
+    assert replica.command("SAVE") == "OK"
+    with harness.settings(SLOW, target):
+        for slot in slots:
+            cluster.import_slots(target, slot, slot)
+        assert target.command("DEL", keys_of(13)[0]) == 1
+        time.sleep(SWEEPS_S)
+        assert [count(source, slot) for slot in slots] == [KEYS] * 4
+    for node, slot in itertools.product((source, replica), slots):
+        await_file(node, slot, 0)
+    await_file(target, 13, KEYS - 1)
+    assert target.info("persistence")["rdb_saves"] == "2"
+
+
+def replica_of_the_target_saves(source, target, replica):
+    cluster.import_slots(source, 10, 10)
+    await_file(replica, 10, KEYS)
+    await_file(target, 10, 0)
+
+
+def failed_save_stops_nobody(source, target, _):
+    """The slot can even go back key by key."""
+    fill(source, 5)
+    os.mkdir(target.dir + "/folder")
+    with harness.settings({"dbfilename": "folder"}, target):
+        cluster.import_slots(target, 5, 5)
+        target.expect_logged("are not on the disk")
+        assert target.command("DEL", keys_of(5)[0]) == 1
+        time.sleep(SWEEPS_S)
+        assert count(source, 5) == KEYS
+        done = reshard(target, source)
+        assert done.returncode == 0, done.stdout
+    assert target.command("SAVE") == "OK"
+    await_file(source, 5, KEYS - 1)
+
+
+def log_is_synced(source, target, _):
+    fill(source, 20)
+    with harness.settings({"appendfsync": "no", "appendonly": "yes"}, target):
+        harness.wait_for("the log", lambda: target.info()["kvstash_aof_state"] == "on")
+        cluster.import_slots(target, 20, 20)
+        await_file(source, 20, 0)
+
+
+def source_keeps_what_the_target_loses(source, target, _):
+    fill(source, 30)
+    assert target.command("SAVE") == "OK"
+    with harness.settings(SLOW, target):
+        cluster.import_slots(target, 30, 30)
+        reboot(target)
+    target.expect_logged("has lost keys of 1 imported slots")
+    source.expect_logged("clients cannot reach %d keys" % KEYS)
+    agree(source, target)
+    tool("fix", source.at, "--cluster-search-multiple-owners")
+    agree(source, target)
+    assert cluster.Client([source, target]).command("EXISTS", *keys_of(30)) == KEYS
+
+
+def deleted_keys_stay_deleted(source, target, _):
+    fill(source, 0)
+    assert reshard(source, target).returncode == 0
+    await_file(target, 0, KEYS)
+    with harness.settings({"save": ""}, target):
+        assert reshard(target, source).returncode == 0
+        reboot(target)
+    agree(source, target)
+    assert count(target, 0) == KEYS == source.command("DEL", *keys_of(0))
+    done = reshard(source, target)
+    assert done.returncode != 0 and "stray keys in slot 0" in done.stdout, done.stdout
+    fills = target.command("KVSTASH", "CLEAR")[0]
+    harness.wait_for("the remedy", lambda: target.command("KVSTASH", "CLEAR", 0, fills) == 0)
+    assert reshard(source, target).returncode == 0
+    assert count(target, 0) == 0
+
+
+def new_shard_leaves_no_file(_, target, replica):
+    cluster_nodes.follow(replica, target)
+    harness.wait_for("its copy", lambda: cluster_nodes.has_copy(replica, target))
+    assert replica.info("persistence")["kvstash_replaced_files"] == "0"
+
+
+def saving_node():
+    return cluster.Node("--save", "3600 1", "--enable-protected-configs", "yes",
+                        "--cluster-node-timeout", 15000)
+
+
+def main():
+    with cluster_nodes.started(3, saving_node) as (source, target, replica):
+        assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 8000) == "OK"
+        assert target.ask("CLUSTER", "ADDSLOTSRANGE", 8001, 16383) == "OK"
+        cluster_nodes.follow(replica, source)
+        cluster_nodes.three_vote((source, target, replica))
+        for case in (source_waits_for_one_save, replica_of_the_target_saves,
+                     failed_save_stops_nobody, log_is_synced, source_keeps_what_the_target_loses,
+                     deleted_keys_stay_deleted, new_shard_leaves_no_file):
+            harness.case(case, source, target, replica)
+
+
+harness.run(main)

@@ -1,0 +1,245 @@
+#!/usr/bin/python3
+"""A replica keeps its data in a file if a full sync does not continue them, and only then."""
+import contextlib
+import errno
+import glob
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from unittest import mock
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import aof_server  # noqa: E402
+import exporting  # noqa: E402
+import harness  # noqa: E402
+import replica_pair as pair  # noqa: E402
+
+LOG = "--appendonly", "yes"
+MB = 1 << 20
+
+
+class Server(harness.Kvstash):
+    """It keeps its port through restarts."""
+
+    def __init__(self, *options, saves=True):
+        super().__init__("--repl-backlog-size", 16384, *options, workers=1, saves=saves)
+
+    def start(self):
+        port = self.port
+        with mock.patch("harness.free_port", lambda: port) if port else contextlib.nullcontext():
+            super().start()
+
+    def restart(self):
+        self.stop()
+        self.start()
+
+    def lose_memory(self):
+        self.kill_everything()
+        os.unlink(self.region)
+
+    def come_back_empty(self):
+        self.lose_memory()
+        shutil.rmtree(self.dir + "/appendonlydir", ignore_errors=True)
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(self.dir + "/dump.rdb")
+        self.start()
+
+    def outrun_backlog(self):
+        end = int(self.info("replication")["master_repl_offset"])
+
+        def has_lost_it():
+            assert self.command("SET", "filler", b"x" * 100000) == "OK"
+            first = int(self.info("replication")["repl_backlog_first_byte_offset"])
+            return first == 0 or first > end + 100000
+
+        harness.wait_for("a gap in the stream", has_lost_it)
+
+    def field(self, name):
+        return int(self.info("persistence")[name])
+
+    def kept(self):
+        return glob.glob(self.command("CONFIG", "GET", "dir")[1].decode() + "/*.kept-*")
+
+
+class Watched(Server, aof_server.Tapped, exporting.Exporting):
+    pass
+
+
+def settle(replica, primary):
+    pair.wait_for_all(replica, primary)
+    harness.wait_for("the link", lambda: pair.has_link(replica))
+    harness.wait_for("the disk", lambda: replica.field("kvstash_received_unsaved") == 0)
+
+
+@contextlib.contextmanager
+def linked(*options, own=(), kind=Server, saves=True):
+    with Server(*options) as primary:
+        assert primary.command("SET", "old", 1) == "OK"
+        with kind(*options, *own, "--replicaof", "127.0.0.1", primary.port, saves=saves) as replica:
+            settle(replica, primary)
+            yield primary, replica
+
+
+def expect_kept(replica, primary, key):
+    settle(replica, primary)
+    assert replica.command("EXISTS", key) == 0
+    (path,) = replica.kept()
+    assert replica.field("kvstash_replaced_files") == 1
+    assert replica.field("kvstash_replaced_bytes") == os.path.getsize(path)
+    with harness.Kvstash("--restore-from", path, workers=1) as reader:
+        assert reader.command("EXISTS", key) == 1
+    return path
+
+
+def expect_none(replica, primary):
+    settle(replica, primary)
+    assert not replica.kept()
+
+
+def empty_primary(*options):
+    with linked(*options, kind=Watched) as (primary, replica):
+        primary.come_back_empty()
+        path = expect_kept(replica, primary, "old")
+        assert "\nkvstash_replaced_files 1\n" in replica.ask("/metrics")[2]
+        os.unlink(path)
+        harness.wait_for("the alert's end", lambda: replica.field("kvstash_replaced_files") == 0)
+
+
+def older_primary(*options):
+    """A backup of its directory comes back, and its new writes outnumber the lost ones."""
+    with linked(*options) as (primary, replica), tempfile.TemporaryDirectory() as backup:
+        primary.stop()
+        shutil.copytree(primary.dir, backup, dirs_exist_ok=True)
+        primary.start()
+        assert primary.command("SET", "new", 1) == "OK"
+        expect_none(replica, primary)
+        replica.stop()
+        primary.stop()
+        shutil.rmtree(primary.dir)
+        shutil.copytree(backup, primary.dir)
+        primary.start()
+        primary.outrun_backlog()
+        replica.start()
+        expect_kept(replica, primary, "new")
+        replica.restart()
+        assert replica.field("kvstash_replaced_files") == 1
+
+
+def primary_loses_unsaved_writes():
+    with linked() as (primary, replica):
+        assert primary.command("SAVE") == primary.command("SET", "new", 1) == "OK"
+        settle(replica, primary)
+        primary.lose_memory()
+        primary.start()
+        expect_kept(replica, primary, "new")
+
+
+def ordinary_restarts(*options):
+    with linked(*options) as (primary, replica):
+        primary.restart()
+        expect_none(replica, primary)
+        for end, restarts in (replica.stop, 0), (replica.lose_memory, 0), (replica.stop, 2):
+            assert replica.command("SAVE") == "OK"
+            if options:
+                stream = replica.info("replication")["master_replid"]
+                harness.wait_for("its note", lambda stream=stream: subprocess.call(
+                    ["grep", "-qs", stream, replica.dir + "/kvstash.history"]) == 0)
+            end()
+            for _ in range(restarts):
+                primary.restart()
+            primary.outrun_backlog()
+            copies = pair.full_copies(primary)
+            replica.start()
+            expect_none(replica, primary)
+            assert pair.full_copies(primary) > copies
+
+
+def ordinary_failover(*options):
+    with linked(*options) as (primary, replica):
+        primary.stop()
+        assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        replica.outrun_backlog()
+        primary.start()
+        pair.follow(primary, replica)
+        expect_none(primary, replica)
+
+
+def backlog_has_expired():
+    with linked("--repl-backlog-ttl", 1) as (primary, replica):
+        replica.stop()
+        harness.wait_for("its end", lambda: primary.info()["repl_backlog_active"] == "0")
+        replica.start()
+        expect_none(replica, primary)
+
+
+def cache_keeps_nothing():
+    with linked(saves=False) as (primary, replica):
+        primary.come_back_empty()
+        expect_none(replica, primary)
+
+
+def readers_do_not_wait():
+    with Server() as wrong, Server("--rdb-key-save-delay", 200000) as replica:
+        assert replica.command("DEBUG", "POPULATE", 2000) == "OK"
+        assert replica.command("REPLICAOF", "127.0.0.1", wrong.port) == "OK"
+        harness.wait_for("the save", lambda: replica.field("current_save_keys_total") == 2000)
+        assert replica.command("GET", "key:1") == b"value:1"
+        os.kill(aof_server.persister_pid(replica), 9)
+        assert replica.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
+        expect_kept(replica, wrong, "key:1")
+
+
+def failure_stops_no_sync():
+    with linked(kind=Watched) as (primary, replica):
+        replica.tap.arm(["rename"], times=1, error=errno.EIO, match="*.rdb")
+        primary.come_back_empty()
+        expect_kept(replica, primary, "old")
+        assert replica.field("kvstash_replaced_failures") == 1
+
+
+@contextlib.contextmanager
+def small_disk():
+    with tempfile.TemporaryDirectory(prefix="kvstash-test-small-") as folder:
+        mount = ["mount", "-t", "tmpfs", "-o", "size=16m", "kvstash-test", folder]
+        if subprocess.call(mount, stderr=subprocess.DEVNULL) != 0:
+            raise harness.Skip("a full disk, because mounting a small file system needs root")
+        try:
+            yield folder
+        finally:
+            subprocess.run(["umount", "-l", folder], check=True)
+
+
+def gives_room_back(purpose, *options):
+    with small_disk() as disk, linked(own=("--dir", disk, *options)) as (primary, replica):
+        assert primary.command("SET", "large", os.urandom(6 * MB)) == "OK"
+        settle(replica, primary)
+        primary.come_back_empty()
+        expect_kept(replica, primary, "large")
+        if "sync" in purpose:
+            replica.stop()
+        assert primary.command("SET", "larger", os.urandom(11 * MB)) == "OK"
+        if "sync" in purpose:
+            primary.restart()  # which ends its backlog
+            replica.start()
+        settle(replica, primary)
+        assert "snapshot" not in purpose or replica.command("SAVE") == "OK"
+        replica.expect_logged("is deleted: the disk has no room for " + purpose)
+        assert primary.command("DEL", "larger") == 1
+        expect_none(replica, primary)
+
+
+def main():
+    for case in empty_primary, older_primary, ordinary_restarts, ordinary_failover:
+        harness.case(case)
+        harness.case(case, *LOG)
+    for case in (primary_loses_unsaved_writes, backlog_has_expired, cache_keeps_nothing,
+                 readers_do_not_wait, failure_stops_no_sync):
+        harness.case(case)
+    harness.case(gives_room_back, "a newer snapshot")
+    harness.case(gives_room_back, "the data of a full sync")
+    harness.case(gives_room_back, "the append-only file", *LOG)
+
+
+harness.run(main)
