@@ -251,6 +251,15 @@ replace_keys(struct reread *r)
     return result;
 }
 
+/* An empty snapshot would add nothing, but after a power cut an election would count it as data. */
+static bool
+copy_outdates_disk(const struct reread *r)
+{
+    char file[PARAM_TEXT_MAX];
+    config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
+    return votes_has_any_data(&r->p->engine) || config_yes(&r->p->engine, PARAM_APPENDONLY) || kept_look(r->p->dir, file).inode != 0;
+}
+
 static void
 run(struct reread *r, const struct buf *waiting)
 {
@@ -273,7 +282,8 @@ run(struct reread *r, const struct buf *waiting)
             loading_progress(r->sh).passed_s);
         users_library_note_full_sync(&r->p->engine);
         aof_begin_anew(r->p->aof);
-        received_save_note_copy(&r->p->saves.received, r->loader.keys);
+        if (copy_outdates_disk(r))
+            received_save_note_copy(&r->p->saves.received, r->loader.keys);
     }
     if (!wants(r, LOADING_RELOAD_COPY | LOADING_RELOAD_LOG)) /* if the file is a backup, the next start must not load it a second time */
         atomic_store(&r->p->shared->save.known.name, 0);

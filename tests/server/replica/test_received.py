@@ -138,6 +138,7 @@ def restore_reaches_the_replica(primary):
     tool = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
     with harness.Kvstash(workers=1) as empty, synced(empty) as replica:
         replica.await_disk()
+        assert not os.path.exists(replica.dir + "/dump.rdb"), "an empty copy needs no file"
         subprocess.run([tool, "-p", str(empty.port), "restore", "--no-keep",
                         primary.dir + "/dump.rdb"], check=True, capture_output=True)
         pair.wait_for_all(replica, empty)
