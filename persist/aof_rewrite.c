@@ -19,7 +19,6 @@
 #include "lib/base/log/log.h"
 #include "persist/feed.h"
 #include "runtime/server/order.h"
-#include "runtime/server/received.h"
 #include "shm/shm_damage.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/usage.h"
@@ -77,8 +76,8 @@ is_fileless(const struct aof *a)
 static void
 failed_on_disk(struct aof *a, int error, const char *why)
 {
-    if (fd_is_disk_full(error) && received_is_unsaved(control(a)))
-        atomic_store(&shared(a)->replaced.wants_room, 1);
+    if (fd_is_disk_full(error))
+        atomic_store(&shared(a)->replaced.wants_room, 1 + MIN(atomic_load(&shared(a)->aof_base_size), shm_region_used(a->p->engine.region)));
     if (is_fileless(a))
         aof_fail(a, a->phase, error, why);
     failed(a, why);

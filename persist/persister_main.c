@@ -299,7 +299,7 @@ persister_main(const struct heritage *h, unsigned slot)
     p.aof = aof_open(&p);
     p.reread = reread_open(&p);
     struct seen_watch *watch = seen_watch_open(&p);
-    p.sync_files = sync_files_open(&p);
+    p.sync_files = watch ? sync_files_open(&p, seen_watch_thread(watch)) : NULL;
     if (!p.aof || !p.reread || !watch || !p.sync_files)
         give_up(&p, "start", "its threads");
     atomic_store(&p.shared->trouble_since_ns, 0);

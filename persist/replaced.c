@@ -154,9 +154,11 @@ replaced_keep_for_good(int dir, const char *file)
 }
 
 bool
-replaced_make_room(int dir, const char *file, const char *purpose)
+replaced_make_room(int dir, const char *file, uint64_t bytes, const char *purpose)
 {
     const struct older older = find_older(dir, file, "");
+    if (bytes > older.bytes && bytes - older.bytes > free_bytes(dir))
+        return false;
     char why[128];
     snprintf(why, sizeof why, "the disk has no room for %s", purpose);
     /* Deleting the second name of the present snapshot would free nothing. */

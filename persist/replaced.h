@@ -24,8 +24,8 @@ bool replaced_keep(int dir, const char *file);
 bool replaced_keep_for_good(int dir, const char *file);
 
 /* Deletes the oldest one, because the disk has no room for `purpose`, which the log names. False:
- * there is none that can be deleted. */
-bool replaced_make_room(int dir, const char *file, const char *purpose);
+ * there is none that can be deleted, or all of them would not make room for so many bytes. */
+bool replaced_make_room(int dir, const char *file, uint64_t bytes, const char *purpose);
 
 struct replaced_usage {
     uint64_t files, bytes;

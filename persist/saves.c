@@ -95,7 +95,8 @@ on_done(void *arg, const struct snapshot_result *r)
     s->runs = false;
     s->disk_full = r->error == ENOSPC || r->error == EDQUOT;
     /* Kept files must not stop saves. SAVE and save points try again; a BGSAVE has lost its snapshot point. */
-    const bool made_room = s->disk_full && !r->aborted && replaced_make_room(s->dir, s->name, "a newer snapshot");
+    const bool made_room = s->disk_full && !r->aborted &&
+        replaced_make_room(s->dir, s->name, MIN(s->shared->file.bytes, shm_region_used(s->engine->region)), "a newer snapshot");
     const bool has_failed = !r->ok && !r->aborted && !made_room;
     if (r->ok) {
         if (atomic_load(&s->shared->known.name) != last_save_name(s->name))

@@ -141,6 +141,12 @@ seen_watch_open(struct persister *p)
     return w;
 }
 
+struct file_thread *
+seen_watch_thread(const struct seen_watch *w)
+{
+    return w->thread;
+}
+
 void
 seen_watch_close(struct seen_watch *w)
 {

@@ -14,5 +14,7 @@ struct seen_watch;
 /* Begins to look ten times a second, on p's loop. NULL with errno: no memory or no thread. */
 struct seen_watch *seen_watch_open(struct persister *p);
 void seen_watch_close(struct seen_watch *w);
+/* Its thread, for other short jobs. seen_watch_close finishes them. */
+struct file_thread *seen_watch_thread(const struct seen_watch *w);
 
 #endif

@@ -10,16 +10,16 @@
 #include "persist/persister.h"
 #include "persist/replaced.h"
 #include "replication/replica/replica.h"
-#include "runtime/server/received.h"
 
 #define COUNT_MS 1000
-#define LOG_ROOM_BYTES (1u << 20) /* beside a new base */
+#define LOG_ROOM_BYTES (1u << 20)
 
 struct sync_files {
     struct file_job job;
     struct persister *p;
     struct file_thread *thread;
     int64_t counted_ms;
+    bool is_busy;     /* the thread has the job */
     bool is_outdated; /* the count that the thread makes may lack the newest file */
     /* The thread owns these fields during a job. */
     char line[HISTORY_FILE_LINE];
@@ -39,6 +39,7 @@ write_history(struct file_job *job)
 static void
 wrote_history(struct file_job *job)
 {
+    ((struct sync_files *)job)->is_busy = false;
     if (job->error)
         history_file_log_failure(job->error);
 }
@@ -70,36 +71,32 @@ measure(struct file_job *job)
     return 0;
 }
 
-/* A full disk stops the log's writers, so the room must be there before. During a rewrite or a
- * full sync, temporary files take some of it. */
+/* A full disk stops the log's writers, so the room must be there a moment before. During a full
+ * sync, the received file takes some of it. */
 static bool
 log_lacks_room(const struct sync_files *f)
 {
     const struct control_sh *c = f->p->engine.control;
-    const struct persist_sh *p = f->p->shared;
-    if (atomic_load(&p->aof_state) == PERSIST_AOF_OFF)
-        return false;
-    if (fd_is_disk_full((int)atomic_load(&p->aof_errno)))
-        return true;
-    const bool is_busy = snapshot_runs(f->p->snapshot) || atomic_load(&p->rewrite_runs) ||
-        received_saves_copy(c) || atomic_load(&replica_shared(c)->leader.state) == LEADER_SYNC;
-    return !is_busy && f->usage.free_bytes < atomic_load(&p->aof_base_size) + LOG_ROOM_BYTES;
+    return atomic_load(&c->persist.aof_state) != PERSIST_AOF_OFF &&
+        atomic_load(&replica_shared(c)->leader.state) != LEADER_SYNC &&
+        (fd_is_disk_full((int)atomic_load(&c->persist.aof_errno)) ||
+            (f->usage.free_bytes < LOG_ROOM_BYTES && !snapshot_runs(f->p->snapshot)));
 }
 
 static void
 measured(struct file_job *job)
 {
     struct sync_files *f = (struct sync_files *)job;
+    f->is_busy = false;
     if (f->is_outdated)
         return;
     publish_usage(f, f->usage);
-    if (atomic_exchange(&f->p->shared->replaced.wants_room, 0)) {
-        replaced_make_room(f->p->dir, f->name, "the data of a full sync");
-    } else if (log_lacks_room(f)) {
-        measure(job); /* a temporary file may have gone since */
-        if (log_lacks_room(f))
-            replaced_make_room(f->p->dir, f->name, "the append-only file");
-    }
+    /* The failed work has stored how many bytes it needs, or 1 if it does not know. */
+    const uint64_t wanted = atomic_exchange(&f->p->shared->replaced.wants_room, 0);
+    if (wanted > 0)
+        replaced_make_room(f->p->dir, f->name, wanted, "a full sync or a rewrite");
+    else if (log_lacks_room(f))
+        replaced_make_room(f->p->dir, f->name, LOG_ROOM_BYTES, "the append-only file");
 }
 
 /* ---- both ------------------------------------------------------------------------------------ */
@@ -108,13 +105,12 @@ void
 sync_files_look(struct sync_files *f)
 {
     char line[HISTORY_FILE_LINE];
-    if (file_thread_jobs(f->thread) > 0)
-        file_thread_collect(f->thread);
-    if (file_thread_jobs(f->thread) > 0)
+    if (f->is_busy)
         return;
     if (history_file_render(f->p->engine.region, line) && strcmp(line, f->line) != 0) {
         memcpy(f->line, line, strlen(line) + 1);
         f->job = (struct file_job){.work = write_history, .done = wrote_history};
+        f->is_busy = true;
         file_thread_add(f->thread, &f->job);
     } else if (atomic_load(&f->p->shared->replaced.files) > 0 &&
         clock_ms() - f->counted_ms >= COUNT_MS) {
@@ -122,22 +118,19 @@ sync_files_look(struct sync_files *f)
         f->is_outdated = false;
         config_read_text(&f->p->engine, PARAM_DBFILENAME, f->name);
         f->job = (struct file_job){.work = measure, .done = measured};
+        f->is_busy = true;
         file_thread_add(f->thread, &f->job);
     }
 }
 
 struct sync_files *
-sync_files_open(struct persister *p)
+sync_files_open(struct persister *p, struct file_thread *thread)
 {
     struct sync_files *f = calloc(1, sizeof *f);
     if (!f)
         return NULL;
     f->p = p;
-    f->thread = file_thread_start("sync-files");
-    if (!f->thread) {
-        free(f);
-        return NULL;
-    }
+    f->thread = thread;
     sync_files_count(f);
     return f;
 }
@@ -145,7 +138,5 @@ sync_files_open(struct persister *p)
 void
 sync_files_close(struct sync_files *f)
 {
-    f->is_outdated = true;
-    file_thread_stop(f->thread);
     free(f);
 }

@@ -10,12 +10,13 @@
 #ifndef KVSTASH_PERSIST_SYNC_FILES_H
 #define KVSTASH_PERSIST_SYNC_FILES_H
 
+struct file_thread;
 struct persister;
 struct sync_files;
 
-/* NULL: no memory or no thread. */
-struct sync_files *sync_files_open(struct persister *p);
-/* Waits for the thread. */
+/* The thread stays the caller's, who collects its jobs. NULL: no memory. */
+struct sync_files *sync_files_open(struct persister *p, struct file_thread *thread);
+/* The thread must have stopped. */
 void sync_files_close(struct sync_files *f);
 /* Call it several times a second. */
 void sync_files_look(struct sync_files *f);

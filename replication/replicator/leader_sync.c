@@ -123,7 +123,8 @@ leader_sync_take(struct leader *l)
         break;
     case COPY_FILE_FAILS:
         if (fd_is_disk_full(errno))
-            atomic_store(&l->r->engine.control->persist.replaced.wants_room, 1);
+            atomic_store(&l->r->engine.control->persist.replaced.wants_room,
+                1 + atomic_load(&l->sh->copy_bytes));
         leader_refuse(l, "the full sync file cannot be written: %s", strerror(errno));
         break;
     }

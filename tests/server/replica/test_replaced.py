@@ -238,7 +238,7 @@ def main():
                  readers_do_not_wait, failure_stops_no_sync):
         harness.case(case)
     harness.case(gives_room_back, "a newer snapshot")
-    harness.case(gives_room_back, "the data of a full sync")
+    harness.case(gives_room_back, "a full sync")
     harness.case(gives_room_back, "the append-only file", *LOG)
 
 

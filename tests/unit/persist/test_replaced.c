@@ -72,7 +72,7 @@ expect_files(size_t replaced)
 static bool
 make_room(void)
 {
-    return replaced_make_room(dir, "dump.rdb", "a test");
+    return replaced_make_room(dir, "dump.rdb", 0, "a test");
 }
 
 Test(replaced, small_ones_do_not_push_out_a_large_one)
@@ -81,6 +81,12 @@ Test(replaced, small_ones_do_not_push_out_a_large_one)
     cr_assert(replaced_keep(dir, "dump.rdb"));
     cr_assert(is_there(OLDEST) && !is_there(OLDER) && is_there(OLD));
     cr_assert_eq(replaced_measure(dir, "dump.rdb").files, 3);
+}
+
+Test(replaced, none_goes_in_vain)
+{
+    cr_assert_not(replaced_make_room(dir, "dump.rdb", INT64_MAX, "a test"));
+    expect_files(3);
 }
 
 Test(replaced, the_fourth_takes_the_place_of_the_oldest)
