@@ -323,9 +323,12 @@ take_sample(const struct feed *f)
         p.offset = f->stream.at;
         return (struct sample){p, f->merge.reader.expected};
     }
-    /* After repl-backlog-ttl there is no offset. The last one must not pass for the files' end. */
-    if (managed && atomic_load(&v->leads) != 0 && !replica_role(f->sh).host[0])
+    /* After repl-backlog-ttl the stream pauses. Later writes lie beyond its end, and so beyond all
+     * former replicas. The next replica's offset passes this one with its first PING. */
+    if (managed && atomic_load(&v->leads) != 0 && !replica_role(f->sh).host[0]) {
+        p.offset = replica_offset(f->sh) + 1;
         return (struct sample){p, 0};
+    }
     p.token = copied ? l->copy.token : p.token;
     p.offset = copied ? l->copy.offset : *(const volatile uint64_t *)&l->applied;
     atomic_thread_fence(memory_order_acquire);

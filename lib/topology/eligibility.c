@@ -105,7 +105,7 @@ has_doubtful_data(const struct eligibility_group *g, const struct eligibility_se
     return (has_history(g, s) && (s->from_files || !s->complete)) || lost_link_early(g, s);
 }
 
-/* A log of 0.9.0 has no offset, and neither have files from after repl-backlog-ttl. Any other
+/* A log of 0.9.0 has no offset, nor have its snapshots from after repl-backlog-ttl. Any other
  * snapshot without one is older than the first replica. */
 static bool
 may_have_more(const struct eligibility_group *g, const struct eligibility_server *primary,
@@ -117,8 +117,8 @@ may_have_more(const struct eligibility_group *g, const struct eligibility_server
         return primary->token > s->token;
     if (primary->offset != 0)
         return primary->offset > s->offset || primary->takes_writes;
-    return primary->complete || primary->stated ||
-        primary->durability.persistence >= PERSISTENCE_LOG || lost_link_early(g, s);
+    return primary->complete || primary->durability.persistence >= PERSISTENCE_LOG ||
+        lost_link_early(g, s);
 }
 
 /* Must this replica leave the shard or group to its primary? */

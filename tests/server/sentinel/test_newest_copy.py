@@ -44,8 +44,12 @@ def the_empty_first_snapshot_is_no_copy(sentinel, primary, replica):
     harness.wait_for("its copy", lambda: ask(replica, "GET", "k") == b"first")
 
 
-def a_newer_log_beats_a_running_replica(primary, replica):
+def a_newer_log_beats_a_running_replica(primary, replica, has_backlog):
     break_link(primary, replica)
+    if not has_backlog:
+        assert primary.command("CONFIG", "SET", "repl-backlog-ttl", 1) == "OK"
+        harness.wait_for("no backlog", lambda: primary.info()["repl_backlog_active"] == "0")
+        time.sleep(1)  # until the persister has ended the stream too
     with primary.connect() as c:
         assert c.command("SET", "k", "new") == "OK" and c.command("WAITAOF", 1, 0, 0)[0] == 1
     primary.kill()
@@ -90,7 +94,8 @@ def main():
         harness.wait_for("a managed replica", lambda: state(replica)["managed"] == "1")
         assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
         harness.case(the_empty_first_snapshot_is_no_copy, sentinel, primary, replica)
-        harness.case(a_newer_log_beats_a_running_replica, primary, replica)
+        for has_backlog in True, False:
+            harness.case(a_newer_log_beats_a_running_replica, primary, replica, has_backlog)
         harness.case(an_old_replica_leads_only_by_force, sentinel, primary, replica)
 
 

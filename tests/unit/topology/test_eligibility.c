@@ -140,13 +140,14 @@ Test(eligibility, files_that_may_be_of_an_earlier_primary_do_not_beat_a_running_
     cr_expect_eq(r[PRIMARY].memory, ELECTION_LACKS);
 }
 
-Test(eligibility, a_snapshot_without_an_offset_counts_only_if_it_states_its_token)
+Test(eligibility, without_an_offset_a_primarys_log_counts_as_new_and_its_snapshot_as_old)
 {
-    begin(true, PERSISTENCE_SNAPSHOTS, 1);
+    begin(true, PERSISTENCE_LOG, 1);
     answer(PRIMARY, POWER_CUT, 0);
     answer(REPLICA, REBOOTED, 100);
-    cr_expect_eq(decide(), 1u << PRIMARY);
     s[PRIMARY].stated = false;
+    cr_expect_eq(decide(), 1u << PRIMARY);
+    s[PRIMARY].durability.persistence = PERSISTENCE_SNAPSHOTS;
     cr_expect_eq(decide(), 1u << REPLICA);
 }
 
