@@ -76,6 +76,7 @@ def the_table_judge_finds_losses():
     assert kinds("build", outcome(2, 2), redis=outcome(2, 2)) == []
     assert kinds("build", outcome(2, 2), redis=right) == ["OLDER"]
     assert kinds("build", outcome(2, 2), redis=outcome(2, 2), release=right) == ["OLDER"]
+    assert kinds("build", outcome(None, 2), case=CASE._replace(first="both")) == ["OLDER"]
     assert kinds("build", outcome(0, 3), redis=right) == ["OLDER"]
     assert kinds("build", outcome(2, 2), redis=outcome(2, 3)) == ["OLDER"]
     assert kinds("build", outcome(2, 2, confirmed=[1, 2], kept=[]), redis=right) == []

@@ -47,6 +47,7 @@ class Shape:
         self.network, self.versions = network, versions
         self.nodes, self.servers = [], []
         self.rate = None  # of the links of new nodes
+        self.timeout_ms = TIMEOUT_MS  # after which new nodes consider a silent server down
 
     def _version(self):
         return self.versions[len(self.nodes) % len(self.versions)]
@@ -114,19 +115,22 @@ class Shape:
 
 class Cluster(Shape):
     slots = (3000, 8000, 14000)
-    LINES = ["cluster-enabled yes", "cluster-node-timeout %d" % TIMEOUT_MS]
+
+    def add_server(self, *lines):
+        timeout = "cluster-node-timeout %d" % self.timeout_ms
+        return super().add_server("cluster-enabled yes", timeout, *lines)
 
     def form(self, lines):
         """Three shards of two. The list lets a node with a new disk join again by itself."""
         members = "cluster-members %s.{10..15}" % self.network.subnet
         for _ in range(6):
-            self.add_server(*self.LINES, members, "cluster-replicas 1", *lines)
+            self.add_server(members, "cluster-replicas 1", *lines)
         self.start()
         self.wait_for_etcd(self.nodes)
 
     def form_pair(self, primary_lines, replica_lines):
         """The pair is the first shard. Two more primaries keep the majority, that of etcd too."""
-        primary, replica, *others = [self.add_server(*self.LINES, *lines)
+        primary, replica, *others = [self.add_server(*lines)
                                      for lines in (primary_lines, replica_lines, [], [])]
         self.start()
         require("the nodes answer", lambda: all(n.text("CLUSTER", "MYID") for n in self.nodes))
@@ -182,8 +186,8 @@ class Sentinels(Shape):
         self.sentinels, primary = nodes, self.servers[0]
         lines = ["port %d" % SENTINEL_PORT, "protected-mode no",
                  "sentinel monitor %s %s %d 2" % (GROUP, primary.address, PORT),
-                 "sentinel down-after-milliseconds %s %d" % (GROUP, TIMEOUT_MS),
-                 "sentinel failover-timeout %s %d" % (GROUP, 2 * TIMEOUT_MS)]
+                 "sentinel down-after-milliseconds %s %d" % (GROUP, self.timeout_ms),
+                 "sentinel failover-timeout %s %d" % (GROUP, 2 * self.timeout_ms)]
         if password := primary.setting("requirepass"):
             lines.append("sentinel auth-pass %s %s" % (GROUP, password))
         for node in nodes:

@@ -30,6 +30,8 @@ def faults(case, ours, redis=None):
         found["STUCK"] = "both servers are back, but are no primary with its replica"
     elif gone := due - set(ours.served) - set(ours.kept):
         found["DESTROYED"] = "the batches %s are neither served nor in a kept file" % sorted(gone)
+    if case.first == "both" and ours.final is not None and ours.final < len(due):
+        found["OLDER"] = "both answer, and serve %d of their %d batches" % (ours.final, len(due))
     return found | older(ours, redis, "Redis")
 
 

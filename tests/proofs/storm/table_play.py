@@ -1,7 +1,6 @@
 """table_play.py - plays one case of the table on real servers, and reports what clients see."""
 import time
 
-import harness
 import slot_writers
 from node import Node
 from shapes import note, require, within
@@ -11,7 +10,7 @@ TAG = slot_writers.tags(0, 5000, 1)[0]
 KEYS = 20  # of a batch; so few reach no default save point during a play
 SYNC_S = 3  # by then a log is on its disk, and a lease names the replica
 AHEAD_S = 6  # by then a lease no longer names a silent replica
-AT_ONCE_S = 4  # no failover begins sooner
+AT_ONCE_S = 15  # the timeout if both return at once: even a busy machine starts them sooner
 STEADY_S = 3  # a primary counts as serving once it has done so for this time
 NEVER_S = 35  # a server that has not served alone by then waits for the other one
 PAIR_S = 90
@@ -33,6 +32,8 @@ class Play:
         self.shape, self.case = shape, case
         self.confirmed, self.served, self.ages = [], [], []
         self.failed = None  # when
+        if case.first == "both":
+            shape.timeout_ms = 1000 * AT_ONCE_S
         shape.form_pair(*(["appendonly yes"] * (has == "log") for has in case.holdings))
         self.pair = self.primary, self.replica = shape.servers[:2]
         require("all servers are ready", shape.is_whole)
@@ -124,9 +125,9 @@ class Play:
         self.shape.start()
         if self.case.first == "primary":
             self.replica.reconnect()
-        if self.case.matches("*/*/running/both"):  # a late primary would make it another case
-            harness.wait_for("the primary answers", self.primary.replication)
-            assert time.monotonic() - self.failed < AT_ONCE_S, "the primary was late: lower --jobs"
+        if self.case.first == "both":  # a late server would make it another case
+            require("both answer", lambda: all(node.replication() for node in self.pair))
+            assert time.monotonic() - self.failed < AT_ONCE_S, "a server was late: lower --jobs"
         return self.watch(self.pair, PAIR_S, is_pair)[0]
 
 
