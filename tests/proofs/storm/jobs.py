@@ -38,8 +38,10 @@ def run_one(folder, job):
     (folder / "job.json").write_text(json.dumps(job))
     with open(folder / "play.log", "wb") as log:
         try:
+            # Linux shares processors by session. In that of a compiler, events would come late.
             subprocess.run(sandbox.command(PLAY), cwd=folder, stdin=subprocess.DEVNULL, stdout=log,
-                           stderr=log, timeout=LIMIT_S * (1 + len(job.get("rounds", ()))))
+                           stderr=log, start_new_session=True,
+                           timeout=LIMIT_S * (1 + len(job.get("rounds", ()))))
         except subprocess.TimeoutExpired as e:
             return {"error": "the play did not end within %d s" % e.timeout}
     return _read(folder / "result.json") or {"error": "the play has failed; see play.log"}

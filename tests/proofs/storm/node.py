@@ -127,13 +127,15 @@ class Node(Host):
     def replication(self):
         return dict(re.findall(r"^(\w+):(.*)\r", self.text("INFO", "replication"), re.M))
 
-    def is_ready(self):
-        if self.is_redis:
-            return self.ask("PING") == "PONG"
+    def readiness(self):
+        """The reply to GET /ready; empty if none comes."""
         with contextlib.suppress(OSError), self.connect(HTTP_PORT) as c:
             c.send_raw(b"GET /ready HTTP/1.0\r\n\r\n")
-            return b" 200 " in c.sock.recv(16)
-        return False
+            return c.sock.recv(4096).decode(errors="replace")
+        return ""
+
+    def is_ready(self):
+        return self.ask("PING") == "PONG" if self.is_redis else " 200 " in self.readiness()[:16]
 
     def kept_files(self):
         """{path: bytes} of the data that the server has set aside for its operator."""

@@ -5,6 +5,7 @@ import glob
 import json
 import pathlib
 import re
+import shutil
 import subprocess
 import time
 
@@ -107,10 +108,13 @@ class Shape:
             crashes.add_from_log(pathlib.Path(node.log_path).read_text(errors="replace"))
         return crashes.undeclared() + [line for node in self.nodes for line in node.exits()]
 
-    def describe(self):
+    def keep_evidence(self):
         for n in self.servers:
-            note(n, "ready:", n.is_ready(), "kept:", list(n.kept_files()), n.replication(),
-                 n.text("CLUSTER", "NODES"))
+            note(n, "/ready:", n.readiness().splitlines()[-1:], "kept:", list(n.kept_files()),
+                 n.replication(), n.text("CLUSTER", "NODES"))
+        for n in self.nodes:
+            for path in glob.glob(n.disk.path + "/*/*/etcd.log"):
+                shutil.copy(path, "etcd-" + n.log_path)
 
 
 class Cluster(Shape):
