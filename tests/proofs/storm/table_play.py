@@ -12,6 +12,7 @@ SYNC_S = 3  # by then a log is on its disk, and a lease names the replica
 AHEAD_S = 6  # by then a lease no longer names a silent replica
 AT_ONCE_S = 15  # the timeout if both return at once: even a busy machine starts them sooner
 STEADY_S = 3  # a primary counts as serving once it has done so for this time
+LATE_S = 10  # at least; a return at the end of a timeout of 5 s would leave the outcome to chance
 NEVER_S = 35  # a server that has not served alone by then waits for the other one
 PAIR_S = 90
 FAILURES = {"running": lambda node: None, "region": Node.kill, "log": Node.power_off,
@@ -115,6 +116,7 @@ class Play:
         age, seconds = self.watch([node], NEVER_S)
         if age is not None:
             self.write(node, ALONE)
+            time.sleep(max(0, LATE_S - STEADY_S - seconds))
         return age, seconds
 
     def return_both(self):
