@@ -8,6 +8,8 @@
  */
 #include "lib/base/keyslot.h"
 #include "replication/cluster/cluster.h"
+#include "runtime/server/restoring.h"
+#include "runtime/value/type_append.h"
 #include "runtime/value/type_cold.h"
 #include "types/common/cmd_rows.h"
 #include "types/common/touches.h"
@@ -281,6 +283,56 @@ is_answered(struct restore *r)
     return true;
 }
 
+/* ---- RESTORE ... APPEND (lib/format/restore_pieces.h) ------------------------------------------------------------------- */
+
+static bool
+append_records(struct cmd *c, struct key_ref *ref)
+{
+    static type_append_fn *const appenders[] = {[SHM_TYPE_STREAM] = type_stream_append_record, [SHM_TYPE_JSON] = type_json_append_record,
+        [SHM_TYPE_VECTORS] = type_vectors_append_record, [SHM_TYPE_SERIES] = type_series_append_record,
+        [SHM_TYPE_COUNT_MIN] = type_count_min_append_record, [SHM_TYPE_TOP_K] = type_top_k_append_record};
+    const unsigned type = shm_entry_type(ref->place.entry);
+    struct type_append in = {.r = rdb_read_of(cmd_arg(c, 3), 0, cmd_arg_len(c, 3))};
+    struct type_at v;
+    bool ok = type < sizeof appenders / sizeof *appenders && appenders[type];
+    keyspace_value(c, ref, type, &v);
+    while (ok && rdb_read_left(&in.r) > 0) {
+        shm_region_progress(c->engine->region);
+        ok = appenders[type](&v, &in);
+    }
+    if (in.r.wrong == rdb_no_memory)
+        c->tx->want = SHM_WANT_HEAP;
+    for (unsigned i = 0; i < TYPE_APPEND_STRINGS; i++)
+        rdb_scratch_free(&in.scratch[i]);
+    return ok;
+}
+
+static void
+restore_append(struct cmd *c)
+{
+    struct shm_savepoint before;
+    struct key_ref ref;
+    if (!keyspace_write(c, 0, &ref)) {
+        cmd_error(c, "ERR no such key");
+        return;
+    }
+    shm_tx_savepoint(c->tx, &before);
+    const bool ok = append_records(c, &ref);
+    if (c->tx->want != SHM_WANT_NOTHING)
+        return;
+    if (!ok)
+        shm_tx_rollback_to(c->tx, &before);
+    shm_tx_release(c->tx, &before);
+    if (!ok) {
+        error_bad_format(c);
+        return;
+    }
+    keyspace_changed(c, &ref, KEYSPACE_GENERIC, "restore", 1);
+    resp_out_ok(c->out);
+}
+
+/* ---- RESTORE ------------------------------------------------------------------------------------------------------------ */
+
 bool
 cmd_dump_checks_deeply(const struct engine *e)
 {
@@ -292,6 +344,10 @@ cmd_restore(struct cmd *c)
 {
     struct restore r = {.c = c, .idle_s = -1, .freq = -1};
     struct type_rdb d;
+    if (c->argc == 5 && cmd_arg_is(c, 4, "append") && (replay_is(c) || restoring_is_marked(c->engine->control))) {
+        restore_append(c);
+        return;
+    }
     if (!restore_options(&r))
         return;
     if ((c->row->flags & CMD_ASKING) && c->engine->cluster && !replay_is(c)) {

@@ -7,10 +7,13 @@
 #include "lib/format/rdb_bitmap.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_cold.h"
 #include "runtime/value/type_rdb.h"
 #include "shm/alloc/shm_account.h"
+
+#define SEEN_TIMES 20u /* a value's bytes in a file: the most that rdb_seen.h takes for short members */
 
 void
 load_keys_init(struct load_keys *k, struct engine *e, struct session *s, const void *image, size_t n)
@@ -144,7 +147,9 @@ load_key_check(struct load_keys *k, const struct load_key *key)
     if (k->absent && is_there(k, key))
         return LOAD_KEY_THERE;
     k->value.fn = pass;
-    k->value.depth = RDB_DEEP; /* what stands twice would be met when it is stored */
+    /* Without memory for a table of all members, only the load finds one that stands twice. */
+    const bool has_memory = (key->to - key->from) * SEEN_TIMES <= reserve_share(k->cmd.engine->control, 0, LOADING_PARTS_MAX);
+    k->value.depth = has_memory ? RDB_DEEP : RDB_HEADS;
     if (!rdb_value_read(&k->value, key->form, &r))
         return result_of(k, r.wrong == rdb_no_memory ? TYPE_RDB_NO_MEMORY : TYPE_RDB_BAD, &r);
     return k->value.count == 0 && rdb_form(key->form)->family != RDB_STREAM ? LOAD_KEY_EMPTY : LOAD_KEY_DONE;

@@ -473,6 +473,22 @@ sink_field_begin(void *arg, const struct shm_entry_sh *field, uint64_t bytes)
     return !buf_failed(w->out);
 }
 
+/* Writes the value's one section as it comes, and gathers its head and the rest (type_flat.h). */
+static bool
+section_then_parts(struct rdb_write *w, const char *bytes, size_t n)
+{
+    for (size_t part; n > 0; bytes += part, n -= part, w->now.gathered += part) {
+        const bool in_head = w->now.gathered < TYPE_FLAT_HEAD;
+        const uint64_t left = in_head ? TYPE_FLAT_HEAD - w->now.gathered : w->now.flat.left;
+        part = left > 0 && left < n ? left : n;
+        if (left > 0 && !type_flat_write_out(&w->now.flat, w->now.parts_of, bytes, part, w->out))
+            return false;
+        if (in_head || left == 0)
+            buf_append(&w->pieces, bytes, part);
+    }
+    return !rdb_write_failed(w);
+}
+
 static bool
 sink_piece(void *arg, const char *bytes, size_t n)
 {
@@ -481,6 +497,8 @@ sink_piece(void *arg, const char *bytes, size_t n)
         return true;
     xassert_debug(n <= w->now.bytes_owed);
     w->now.bytes_owed -= n;
+    if (type_row(w->now.large)->section && w->now.parts_of)
+        return section_then_parts(w, bytes, n);
     if (type_row(w->now.large)->section)
         return type_flat_write_out(&w->now.flat, type_row(w->now.large), bytes, n, w->out);
     buf_append(w->now.string ? &w->pieces : w->out, bytes, n);

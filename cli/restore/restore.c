@@ -232,6 +232,7 @@ connect_import(struct restore *r, struct import_pipe *pipe, struct import_state 
 {
     struct restore_servers *s = &r->servers;
     bool ok = import_pipe_begin(pipe, &r->joined, state, NULL);
+    pipe->pieces = s->pieces;
     for (unsigned i = 0; ok && i < pipe->links.count; i++)
         if (s->primaries || (s->links_needed >> i & 1) != 0)
             ok = import_request_link(pipe, i) != NULL;

@@ -11,11 +11,11 @@
 
 #include "cli/interrupt.h"
 #include "cli/plain.h"
+#include "cli/restore/restore_least.h"
 #include "cli/restore/restore_requests.h"
 #include "cli/restore/restore_values.h"
 #include "cli/transfer/import.h"
 #include "cli/transfer/import_links.h"
-#include "lib/base/bytes.h"
 #include "lib/base/clock.h"
 #include "lib/base/keyslot.h"
 #include "lib/format/rdb_out.h"
@@ -28,7 +28,6 @@
 #define REQUEST_FRAME_BYTES 128u
 #define NAME_SHOWN 100u  /* bytes of a key in a message */
 #define TRIAL_PARTS 32u  /* the check compresses one of so many bytes */
-#define HOLE_BYTES 8192u /* SHM_BLOB_LEAF of the server */
 #define TRIAL_MAX_BYTES (64u << 10)
 #define PACKED_MAX_BYTES (16u << 20) /* a snapshot compresses no longer string */
 
@@ -44,45 +43,12 @@ struct contents {
     uint64_t place; /* where the next item begins */
     struct restore_values values;
     uint64_t last_db;
-    struct rdb_scratch scratch;
+    struct rdb_value value;
     struct buf trial;
     struct restore_requests requests;
 };
 
 /* ---- the file -------------------------------------------------------------------------------- */
-
-/* The zeros of a young sketch or filter take no memory. */
-static uint64_t
-bytes_of_module_value(const struct item *key)
-{
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < key->value.len; i++)
-        bytes += key->value.data[i] != 0;
-    return bytes;
-}
-
-/* The zeros of a sparse bitmap take no memory either, except in a server of 0.8.0. */
-static uint64_t
-bytes_of_string(const struct rdb_string *text, bool has_holes)
-{
-    uint64_t bytes = text->len;
-    for (size_t at = 0; has_holes && at + HOLE_BYTES <= text->len; at += HOLE_BYTES)
-        bytes -= bytes_are_zeros(rdb_string_bytes(text) + at, HOLE_BYTES) ? HOLE_BYTES : 0;
-    return bytes;
-}
-
-static uint64_t
-bytes_of_value(struct contents *c, unsigned primary, const struct item *key)
-{
-    const struct rdb_form_row *row = rdb_form(key->form);
-    if (!row || row->family == RDB_MODULE)
-        return bytes_of_module_value(key);
-    struct rdb_read r = rdb_read_of(key->value.data, 0, key->value.len);
-    struct rdb_string text;
-    bool is_text = key->form == RDB_FORM_STRING && rdb_read_string(&r, &text, &c->scratch);
-    return is_text ? bytes_of_string(&text, restore_values_are_judged(&c->values, primary))
-                   : key->value.len;
-}
 
 /* The file's writer may have had rdbcompression off. Small collections are one string too. A JSON
  * file has no compressed value, and its collections are taken for one string each. */
@@ -112,6 +78,18 @@ bytes_in_log(const struct item *key)
         (key->expires_ms >= 0 ? EXPIRY_BYTES : 0);
 }
 
+/* A full server has no room for a large value in one request, so it judges only the first piece. */
+static bool
+judge_value(struct contents *c, unsigned primary, const struct item *key)
+{
+    const struct restore_sent *sent = &c->requests.sent;
+    struct item first = *key;
+    if (sent->log_bytes > 0 && key->form == RDB_FORM_MODULE_2)
+        first.value = (struct resp_arg){.data = sent->first.data, .len = sent->first.len};
+    return first.value.len == 0 ||
+        restore_values_add(&c->values, primary, &first, c->place, KEY_BYTES + key->key.len);
+}
+
 static bool
 count_key(struct restore_servers *s, struct contents *c, const struct item *key)
 {
@@ -119,16 +97,16 @@ count_key(struct restore_servers *s, struct contents *c, const struct item *key)
         ? s->primaries->of_slot[keyslot_of(key->key.data, key->key.len)]
         : 0;
     c->bytes[primary].names += KEY_BYTES + key->key.len;
-    c->bytes[primary].values += bytes_of_value(c, primary, key);
-    const bool is_one_request = key->value.len < c->values.payload_max;
-    c->bytes[primary].peak = MAX(c->bytes[primary].peak,
-        c->bytes[primary].names + c->bytes[primary].values + (is_one_request ? key->value.len : 0));
-    s->all[primary].log_bytes += bytes_in_log(key);
+    c->bytes[primary].values += restore_least_bytes(
+        &c->value, key, restore_values_are_judged(&c->values, primary));
+    const struct restore_sent *sent = &c->requests.sent;
+    c->bytes[primary].peak = MAX(
+        c->bytes[primary].peak, c->bytes[primary].names + c->bytes[primary].values + sent->word);
+    s->all[primary].log_bytes += sent->log_bytes > 0 ? sent->log_bytes : bytes_in_log(key);
     s->all[primary].snapshot_bytes += c->file->is_rdb ? key->place - c->place
                                                       : key->key.len + key->value.len;
     try_compression(c, primary, key);
-    return restore_plan_add_key(c->plan, s, key) &&
-        restore_values_add(&c->values, primary, key, c->place, KEY_BYTES + key->key.len);
+    return restore_plan_add_key(c->plan, s, key) && judge_value(c, primary, key);
 }
 
 /* Databases are numbered without gaps, and all nodes of a cluster have only one. */
@@ -310,8 +288,8 @@ check_memory(struct restore_servers *s, struct restore_server *server,
     return restore_servers_fail(s, "the keys need at least %s on %s, which has %s: raise %s%s",
         needs, server->name, has, by_maxmemory ? "maxmemory" : "region-size",
         as_start ? ""
-                 : ", or use --ignore-memory if you know that they fit (numbers, JSON and "
-                   "cold-compression can take less), or if the server may evict some");
+                 : ", or use --ignore-memory if you know that they fit (cold-compression can take "
+                   "less), or if the server may evict some");
 }
 
 /* The log and the replication stream copy each request into the region. The snapshot for the kept
@@ -333,7 +311,7 @@ check_room_for_copies(struct restore_servers *s, const struct tool_options *o, u
     return restore_servers_fail(s,
         "the keys and a copy of a large value need at least %s on %s, which has %s: raise "
         "region-size, start a single server with --restore-from, or use --ignore-memory if you "
-        "know that they fit (numbers and JSON can take less)",
+        "know that they fit",
         needs, s->all[primary].name, has);
 }
 
@@ -399,7 +377,7 @@ restore_check(struct restore_servers *s, const struct tool_options *o, struct so
         ok = check_server(s, o, i, &c, path);
     restore_values_end(&c.values);
     restore_requests_end(&c.requests);
-    rdb_scratch_free(&c.scratch);
+    rdb_value_free(&c.value);
     buf_destroy(&c.trial);
     free(c.bytes);
     return ok;

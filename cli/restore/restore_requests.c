@@ -8,14 +8,11 @@
 
 #include "cli/transfer/import_request.h"
 #include "cli/transfer/value_commands.h"
+#include "lib/format/restore_pieces.h"
 
 #define REQUEST_DEFAULT_MAX (1ull << 30) /* of client-query-buffer-limit */
 #define FRAME_BYTES 128u                 /* of a request, beside its key and value */
 #define NAME_SHOWN 100u                  /* bytes of a key in a message */
-
-struct longest {
-    uint64_t word, request;
-};
 
 static uint64_t
 lowest_limit(struct restore_servers *s, const char *name, uint64_t usual)
@@ -29,39 +26,128 @@ lowest_limit(struct restore_servers *s, const char *name, uint64_t usual)
     return lowest;
 }
 
+/* Before 0.10.0, pieces need rights of their own, and the server lends no room for their layout. */
+static bool
+takes_pieces(const struct resp_value *info)
+{
+    return strverscmp(restore_servers_field(info, "kvstash_version"), "0.10") >= 0;
+}
+
+/* 0 if a primary takes no pieces. */
+static uint64_t
+large_bytes(struct restore_servers *s)
+{
+    uint64_t least = UINT64_MAX;
+    for (unsigned i = 0; i < s->count; i++) {
+        struct resp_value *info = restore_servers_ask(s, &s->all[i], RESTORE_WORDS("INFO"));
+        const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
+        const uint64_t bytes = MAX(region / RESTORE_PIECES_PART, RESTORE_PIECES_FROM_BYTES);
+        least = takes_pieces(info) ? MIN(least, bytes) : 0;
+        resp_value_destroy(info);
+    }
+    return least;
+}
+
 void
 restore_requests_begin(struct restore_requests *q, struct restore_servers *s)
 {
     *q = (struct restore_requests){
         .word_max = lowest_limit(s, "proto-max-bulk-len", RESP_BULK_DEFAULT_MAX),
         .request_max = lowest_limit(s, "client-query-buffer-limit", REQUEST_DEFAULT_MAX)};
+    const uint64_t large = large_bytes(s), fits = MIN(q->word_max, q->request_max) / 2;
+    s->pieces = (struct value_pieces_rules){.large_bytes = MIN(large, fits), .string_max = q->word_max};
+}
+
+/* A server that does not let this be asked counts as one that has them all. */
+static uint32_t
+missing_commands(struct restore_servers *s, struct restore_server *server)
+{
+    static const char *const names[] = {RESTORE_PIECES_COMMANDS};
+    uint32_t missing = 0;
+    for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
+        struct resp_value *row = restore_servers_ask(
+            s, server, RESTORE_WORDS("COMMAND", "INFO", names[i]));
+        if (row && row->type == RESP_ARRAY && row->count == 1 && row->child->type == RESP_NULL)
+            missing |= 1u << i;
+        resp_value_destroy(row);
+    }
+    return missing;
+}
+
+/* An older one that the tool cannot reach drops its link at the first piece that it does not know. */
+static bool
+has_older_replica(struct restore_servers *s, struct restore_server *server)
+{
+    struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "replication"));
+    struct restore_replica replica;
+    bool found = false;
+    for (unsigned i = 0; !found && restore_servers_open_replica(&replica, server, info, i); i++) {
+        struct resp_value *its = replica.is_open
+            ? restore_servers_ask(s, &replica.server, RESTORE_WORDS("INFO", "server"))
+            : NULL;
+        found = its && its->type == RESP_BULK && !takes_pieces(its);
+        resp_value_destroy(its);
+        link_close(&replica.server.link);
+    }
+    resp_value_destroy(info);
+    return found;
+}
+
+static void
+ask_for_commands(struct restore_requests *q, struct restore_servers *s)
+{
+    q->knows_commands = s->pieces.appends = true;
+    for (unsigned i = 0; i < s->count; i++) {
+        s->pieces.missing |= missing_commands(s, &s->all[i]);
+        s->pieces.appends &= !has_older_replica(s, &s->all[i]);
+    }
 }
 
 static bool
 measure(void *arg, int argc, const struct resp_arg *argv)
 {
-    struct longest *longest = arg;
+    struct restore_sent *sent = arg;
     uint64_t request = FRAME_BYTES;
     for (int i = 0; i < argc; i++) {
-        longest->word = MAX(longest->word, argv[i].len);
+        sent->word = MAX(sent->word, argv[i].len);
         request += argv[i].len;
     }
-    longest->request = MAX(longest->request, request);
+    sent->request = MAX(sent->request, request);
     return true;
 }
 
-/* As import_pipe.c sends it: whole if it fits in one word, else by the commands that build it. */
-static struct longest
-longest_of(struct restore_requests *q, const struct item *item)
+static bool
+measure_piece(void *arg, int argc, const struct resp_arg *argv)
+{
+    struct restore_sent *sent = arg;
+    char digits[DECIMAL_DIGITS];
+    sent->log_bytes += strlen("*\r\n") + decimal_write(argc, digits);
+    for (int i = 0; i < argc; i++)
+        sent->log_bytes += strlen("$\r\n\r\n") + decimal_write((int64_t)argv[i].len, digits) +
+            argv[i].len;
+    if (argc == 4 && item_word_is(argv, "restore"))
+        buf_append(&sent->first, argv[3].data + 1, argv[3].len - IMPORT_PAYLOAD_BYTES);
+    return measure(sent, argc, argv);
+}
+
+/* As import_pipe.c sends it: in pieces, or whole if it fits in one word, or else by the commands of
+ * an import. */
+static void
+measure_item(struct restore_requests *q, struct restore_servers *s, const struct item *item)
 {
     const uint64_t payload = item->value.len + IMPORT_PAYLOAD_BYTES;
-    const struct longest whole = {
-        MAX(payload, item->key.len), FRAME_BYTES + item->key.len + payload};
-    struct longest part = {0};
     char why[VALUE_ERROR_MAX];
-    if (item->kind != ITEM_KEY || payload <= q->word_max)
-        return whole;
-    return value_to_commands(&q->value, item, measure, &part, why) ? part : whole;
+    buf_destroy(&q->sent.first);
+    q->sent = (struct restore_sent){0};
+    if (!q->knows_commands && value_pieces_is_large(&s->pieces, item))
+        ask_for_commands(q, s);
+    if (value_pieces_apply(&s->pieces, item) && value_pieces_make(item, measure_piece, &q->sent))
+        return;
+    if (item->kind == ITEM_KEY && payload > q->word_max &&
+        value_to_commands(&q->value, item, measure, &q->sent, why))
+        return;
+    q->sent.word = MAX(payload, item->key.len);
+    q->sent.request = FRAME_BYTES + item->key.len + payload;
 }
 
 bool
@@ -71,7 +157,8 @@ restore_requests_add(struct restore_requests *q, struct restore_servers *s, cons
         return true;
     q->has_function |= item->kind == ITEM_FUNCTION;
     q->has_index |= item->kind == ITEM_INDEX;
-    const struct longest longest = longest_of(q, item);
+    measure_item(q, s, item);
+    const struct restore_sent longest = q->sent;
     const bool word_fits = longest.word <= q->word_max;
     if (word_fits && longest.request <= q->request_max)
         return true;
@@ -108,4 +195,5 @@ void
 restore_requests_end(struct restore_requests *q)
 {
     rdb_value_free(&q->value);
+    buf_destroy(&q->sent.first);
 }

@@ -12,13 +12,22 @@
 #include "cli/transfer/item.h"
 #include "lib/format/rdb_value.h"
 
+/* What one item becomes. */
+struct restore_sent {
+    uint64_t word, request; /* bytes of the longest */
+    uint64_t log_bytes;     /* of all pieces; 0: it has none */
+    struct buf first;       /* of pieces: the value that their RESTORE makes, if there is one */
+};
+
 struct restore_requests {
     uint64_t word_max, request_max; /* bytes; the lowest limits of all primaries */
     bool has_function, has_index;
+    bool knows_commands;      /* it asks for those of pieces at the first large value */
+    struct restore_sent sent; /* of the item that was added last */
     struct rdb_value value;
 };
 
-/* Asks for the limits. Call restore_requests_end afterwards. */
+/* Asks for the limits, and begins s->pieces. Call restore_requests_end afterwards. */
 void restore_requests_begin(struct restore_requests *q, struct restore_servers *s);
 /* False: a request for this item, which is no command of a log, would be too long. */
 bool restore_requests_add(

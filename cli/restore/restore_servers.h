@@ -10,6 +10,7 @@
 
 #include "cli/tool_options.h"
 #include "cli/transfer/primaries.h"
+#include "cli/transfer/value_pieces.h"
 #include "lib/format/restore_receipts.h"
 
 #define RESTORE_SILENT_MAX 64u
@@ -37,6 +38,7 @@ struct restore_servers {
     struct primaries *primaries; /* NULL: there is no cluster */
     struct restore_server *all;
     unsigned count;
+    struct value_pieces_rules pieces; /* the check finds them (restore_requests.h) */
     uint32_t links_needed;    /* without a cluster: a bit for each of the import's connections */
     char host[LINK_HOST_MAX]; /* of the primary that a replica has named */
     char kept[PATH_MAX];      /* the file with the former data; "": there is none */

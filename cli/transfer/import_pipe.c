@@ -218,6 +218,8 @@ take_success(struct import_pipe *p, const struct import_open *w, const char *nam
         return count_item(p, w);
     case IMPORT_RENAME:
         return reply->type == RESP_INT && reply->integer == 0 ? drop_build(p, w, name) : count_item(p, w);
+    case IMPORT_ABSENT:
+        return reply->integer == 0 ? count_item(p, w) : take_existing(p, w, name, EXISTS);
     case IMPORT_PART_LAST:
         return finish_build(p, w, name);
     case IMPORT_COMMAND:
@@ -289,7 +291,7 @@ static bool
 put_part(void *arg, int argc, const struct resp_arg *argv)
 {
     struct building *b = arg;
-    struct import_open open = { .purpose = IMPORT_PART, .place = b->item->place, .db = b->item->db };
+    struct import_open open = { .purpose = item_word_is(argv, "exists") ? IMPORT_ABSENT : IMPORT_PART, .place = b->item->place, .db = b->item->db };
     for (int i = 0; i < argc; i++)
         b->too_long = b->too_long || argv[i].len > b->p->bulk_max;
     return !b->too_long && import_request_put(b->p, b->link, argc, argv, open, b->item->key);
@@ -321,6 +323,15 @@ put_built(struct import_pipe *p, const struct item *item)
     struct import_open last = { .purpose = IMPORT_PART_LAST, .place = item->place, .db = item->db, .spoiled = !made, .expires_ms = item->expires_ms };
     p->after_keys = true;
     return import_request_follow(p, b.link, 2, (struct resp_arg[]){ import_text("EXISTS"), under.key }, last, item->key);
+}
+
+static bool
+put_pieces(struct import_pipe *p, const struct item *item)
+{
+    struct building b = { .p = p, .item = item, .link = import_request_link_of(p, item) };
+    if (value_pieces_make(item, put_part, &b))
+        return true;
+    return !p->refused && !p->stopped && import_pipe_reject(p, item, b.too_long ? TOO_LONG : "out of memory for its pieces");
 }
 
 static bool
@@ -358,6 +369,8 @@ put_key(struct import_pipe *p, const struct item *item)
         p->counts.expired++;
         return true;
     }
+    if (value_pieces_apply(&p->pieces, item))
+        return put_pieces(p, item);
     return field_times_in(item->form) ? put_timed(p, item) : put_value(p, item);
 }
 

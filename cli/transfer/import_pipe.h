@@ -3,6 +3,7 @@
  * Each request that is sent leaves a mark of what it was for. Replies are read when so many are open as --pipeline says. A key that is
  * built by commands is built under another name, and gets its own only when all of them succeeded: RENAMENX, or RENAME with --replace;
  * so nobody sees half a value, and an existing key is left alone. That is for --commands, and for values that are too large for one RESTORE.
+ * A restore keeps clients out, so it builds large values under their own names (value_pieces.h).
  *
  * What is sent runs in its own database or not at all (import_links.h). A transaction goes over the connection of its first command.
  *
@@ -20,6 +21,7 @@
 #include "cli/transfer/field_times.h"
 #include "cli/transfer/import_state.h"
 #include "cli/transfer/item.h"
+#include "cli/transfer/value_pieces.h"
 #include "cli/tool_options.h"
 #include "lib/format/rdb_value.h"
 
@@ -33,6 +35,7 @@ enum import_purpose {
     IMPORT_SELECT,    /* inside a transaction */
     IMPORT_PART,      /* one of the commands that build a key; its reply counts only if it is an error */
     IMPORT_PART_LAST, /* behind the last one of them */
+    IMPORT_ABSENT,    /* EXISTS, in front of the pieces of a restore */
     IMPORT_RENAME,
     IMPORT_CLEAN,     /* its reply does not count */
 };
@@ -66,6 +69,7 @@ struct import_pipe {
     const char *rejects_path; /* NULL: they go to standard error */
     FILE *rejects;            /* NULL until the first */
     struct import_counts counts;
+    struct value_pieces_rules pieces; /* a restore sets them after import_pipe_begin */
     /* own */
     struct buf names;
     struct import_open *open; /* a ring of cap */

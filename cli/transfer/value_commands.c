@@ -32,6 +32,7 @@ struct making {
     uint64_t fields;         /* of a stream's entry: still to come */
     struct buf group, consumer;
     bool stopped;
+    bool takes_timed;        /* this reading puts only the elements that expire; the other one only the rest */
     /* of a stream */
     struct buf pending;      /* struct rdb_id: those of all groups, ascending; what was passed gives room for those in `gone` */
     size_t pending_at;
@@ -323,6 +324,8 @@ put_piece(void *arg, const struct rdb_piece *p)
     case RDB_PIECE_STRING:
         return hand_out(m, 3, (struct resp_arg[]){ text_of("SET"), m->item->key, value });
     case RDB_PIECE_ELEMENT:
+        if (m->family == RDB_SET && (p->expires_ms >= 0) != m->takes_timed)
+            return true;
         return put_element(m, m->family == RDB_LIST ? "RPUSH" : "SADD", 1, &value) &&
                put_member_expiry(m, "SPEXPIREAT", "MEMBERS", &p->value, p->expires_ms);
     case RDB_PIECE_SCORED:
@@ -383,6 +386,17 @@ read_with(struct making *m, struct rdb_value *v, rdb_value_fn *fn, char *error)
     return false;
 }
 
+/* A set changes its layout at its first expiry, which needs room for a copy. So those members go first. */
+static bool
+put_pieces(struct making *m, struct rdb_value *v, char *error)
+{
+    m->takes_timed = m->item->form == RDB_FORM_SET_METADATA || m->item->form == RDB_FORM_SET_LISTPACK_EX;
+    if (m->takes_timed && !read_with(m, v, put_piece, error))
+        return false;
+    m->takes_timed = false;
+    return read_with(m, v, put_piece, error);
+}
+
 /* A module's value as DUMP has it: only RESTORE makes one that is exactly the same. */
 static bool
 put_module(struct making *m)
@@ -421,7 +435,7 @@ put_key(struct making *m, struct rdb_value *v, char *error)
         return false;
     if (m->pending.len > 0)
         qsort(m->pending.data, m->pending.len / sizeof(struct rdb_id), sizeof(struct rdb_id), id_compare);
-    if (!read_with(m, v, put_piece, error)) {
+    if (!put_pieces(m, v, error)) {
         if (m->stopped)
             *error = '\0';
         return false;

@@ -230,63 +230,91 @@ read_node(struct rdb_value *v, struct rdb_read *r)
 struct pending {
     struct rdb_id id;
     uint64_t delivered_ms, deliveries;
-    bool owned; /* a consumer has it */
+};
+
+/* Pending entries stay in the image: a copy could take half as much memory as the stream. */
+#define RUN_ENTRIES 16u
+struct pending_run {
+    struct rdb_id first;
+    size_t at;
+    uint32_t unowned; /* a bit for each entry that no consumer has yet */
 };
 
 struct group {
-    struct pending *pending; /* ascending */
+    struct pending_run *runs; /* ascending */
     uint64_t n;
 };
 
 static bool
+read_one_pending(struct rdb_read *r, struct pending *p)
+{
+    return read_raw_id(r, &p->id) && rdb_read_u64(r, &p->delivered_ms) && rdb_read_length(r, &p->deliveries);
+}
+
+static bool
 read_pending(struct rdb_read *r, struct group *g)
 {
-    g->pending = NULL;
+    struct pending p = {0};
+    g->runs = NULL;
     if (!rdb_read_length(r, &g->n))
         return false;
     if (g->n > rdb_read_left(r) / PENDING_BYTES)
         return rdb_read_fail(r, "a group's pending entries extend past the end of the data");
-    g->pending = malloc(g->n * sizeof *g->pending + 1);
-    if (!g->pending)
+    g->runs = malloc((g->n / RUN_ENTRIES + 1) * sizeof *g->runs);
+    if (!g->runs)
         return rdb_read_fail(r, rdb_no_memory);
     for (uint64_t i = 0; i < g->n; i++) {
-        struct pending *p = &g->pending[i];
-        p->owned = false;
-        if (!read_raw_id(r, &p->id) || !rdb_read_u64(r, &p->delivered_ms) || !rdb_read_length(r, &p->deliveries))
+        const struct rdb_id before = p.id;
+        const size_t at = r->at;
+        if (!read_one_pending(r, &p))
             return false;
-        if (i > 0 && !id_less(g->pending[i - 1].id, p->id))
+        if (i > 0 && !id_less(before, p.id))
             return rdb_read_fail(r, "a group's pending entries are out of order");
+        if (i % RUN_ENTRIES == 0)
+            g->runs[i / RUN_ENTRIES] = (struct pending_run){.first = p.id, .at = at};
+        g->runs[i / RUN_ENTRIES].unowned |= 1u << i % RUN_ENTRIES;
     }
     return true;
 }
 
-static struct pending *
-find_pending(const struct group *g, struct rdb_id id)
+/* Returns the entry's number; g->n: the group has no such entry. */
+static uint64_t
+find_pending(const struct group *g, struct rdb_read image, struct rdb_id id, struct pending *p)
 {
-    uint64_t low = 0, high = g->n;
+    uint64_t low = 0, high = (g->n + RUN_ENTRIES - 1) / RUN_ENTRIES;
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
-        if (id_less(g->pending[middle].id, id))
-            low = middle + 1;
-        else
+        if (id_less(id, g->runs[middle].first))
             high = middle;
+        else
+            low = middle + 1;
     }
-    return low < g->n && !id_less(id, g->pending[low].id) ? &g->pending[low] : NULL;
+    if (low == 0)
+        return g->n;
+    image.at = g->runs[low - 1].at;
+    for (uint64_t i = (low - 1) * RUN_ENTRIES; i < g->n && read_one_pending(&image, p); i++)
+        if (!id_less(p->id, id))
+            return id_less(id, p->id) ? g->n : i;
+    return g->n;
 }
 
 static bool
 read_owned(struct rdb_value *v, struct rdb_read *r, const struct group *g)
 {
     struct rdb_id id;
+    struct pending p = {0};
     if (!read_raw_id(r, &id))
         return false;
-    struct pending *p = find_pending(g, id);
-    if (!p || p->owned) /* two owners would both free it (CVE-2026-63639, CVE-2026-66373) */
-        return rdb_read_fail(r, p ? "a pending entry has two owners" : "a consumer's pending entry is not in its group's pending list");
-    p->owned = true;
+    const uint64_t i = find_pending(g, *r, id, &p);
+    if (i == g->n)
+        return rdb_read_fail(r, "a consumer's pending entry is not in its group's pending list");
+    uint32_t *unowned = &g->runs[i / RUN_ENTRIES].unowned, bit = 1u << i % RUN_ENTRIES;
+    if (!(*unowned & bit)) /* two owners would both free it (CVE-2026-63639, CVE-2026-66373) */
+        return rdb_read_fail(r, "a pending entry has two owners");
+    *unowned &= ~bit;
     v->piece.id = id;
-    v->piece.seen_ms = (int64_t)p->delivered_ms;
-    v->piece.count = p->deliveries;
+    v->piece.seen_ms = (int64_t)p.delivered_ms;
+    v->piece.count = p.deliveries;
     return rdb_value_emit(v, RDB_PIECE_PENDING);
 }
 
@@ -331,8 +359,8 @@ read_consumers(struct rdb_value *v, struct rdb_read *r, unsigned form, const str
     for (; ok && n > 0; n--)
         ok = read_consumer(v, r, form, g);
     ok = ok && (form != RDB_FORM_STREAM_LISTPACKS_5 || read_given_back(v, r, g));
-    for (uint64_t i = 0; ok && v->depth == RDB_DEEP && i < g->n; i++)
-        ok = g->pending[i].owned || rdb_read_fail(r, "a pending entry has no owner");
+    for (uint64_t i = 0; ok && v->depth == RDB_DEEP && i < g->n; i += RUN_ENTRIES)
+        ok = g->runs[i / RUN_ENTRIES].unowned == 0 || rdb_read_fail(r, "a pending entry has no owner");
     return ok;
 }
 
@@ -364,7 +392,7 @@ read_group(struct rdb_value *v, struct rdb_read *r, unsigned form)
     if (!rdb_value_emit(v, RDB_PIECE_GROUP))
         return false;
     bool ok = read_pending(r, &g) && read_consumers(v, r, form, &g);
-    free(g.pending);
+    free(g.runs);
     return ok;
 }
 

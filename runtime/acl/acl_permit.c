@@ -4,17 +4,38 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/format/restore_pieces.h"
 #include "runtime/acl/acl_audit.h"
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_log.h"
 #include "runtime/call/command_table.h"
 #include "runtime/server/check.h"
+#include "runtime/server/restoring.h"
 
 static struct command_request
 request_in(const struct engine *e, unsigned db, const struct command_row *row, int argc,
     const struct resp_arg *argv)
 {
     return (struct command_request){row, argc, argv, db, e->region->databases};
+}
+
+/* Does the tool of a restore build a value that its user could send in one RESTORE? */
+static bool
+is_piece_of_restore(const struct engine *e, const struct session *s, const struct command_request *q)
+{
+    static const char *const names[] = {RESTORE_PIECES_COMMANDS, NULL};
+    const char *const *name = names;
+    if (!restoring_is_marked(e->control) || !restoring_admits(e->control, s->id))
+        return false;
+    while (*name && strcmp(*name, q->row->name) != 0)
+        name++;
+    if (!*name || (!(q->row->flags & CMD_WRITE) && q->argc != 2)) /* EXISTS takes several keys */
+        return false;
+    const struct resp_arg key = q->argv[strchr(*name, '|') ? 2 : 1], zero = {.data = "0", .len = 1};
+    const struct resp_arg argv[] = {{.data = "restore", .len = 7}, key, zero, zero};
+    const struct command_request whole = request_in(e, q->db, command_find_row("restore", 7), 4, argv);
+    int at;
+    return acl_check(s->user, &whole, &at) == ACL_ALLOWED;
 }
 
 /* The session's user is the one of its last look, and who has none yet is not limited by one. */
@@ -27,8 +48,8 @@ ask(struct engine *e, struct session *s, enum acl_context context, const struct 
         [ACL_DENIED_CHANNEL] = "refused channel"};
     int at;
     enum acl_denied denied = acl_permit_is_limited(s) ? acl_check(s->user, q, &at) : ACL_ALLOWED;
-    if (!denied)
-        return denied;
+    if (!denied || is_piece_of_restore(e, s, q))
+        return ACL_ALLOWED;
     struct acl_rule what = {q->row->name, strlen(q->row->name)};
     if (at > 0)
         what = (struct acl_rule){q->argv[at].data, q->argv[at].len};

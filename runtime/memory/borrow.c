@@ -8,6 +8,7 @@
 
 #include "runtime/memory/reserve.h"
 #include "runtime/memory/room.h"
+#include "runtime/server/restoring.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_hollow.h"
 #include "shm/alloc/shm_span.h"
@@ -15,6 +16,7 @@
 #include "shm/tx/shm_mode.h"
 
 #define WAIT_STEP_NS 200000
+#define REQUEST_TIMES 4u         /* short elements take more than in a request */
 #define WORKER_BYTES (256 << 10) /* by which an idle worker grows with its first clients */
 
 static struct room_borrow_sh *
@@ -35,13 +37,25 @@ borrow_ceiling(const struct control_sh *c)
     return atomic_load(&borrow_shared(c)->ceiling_extents);
 }
 
+static uint64_t
+extents_leaving(const struct shm_region *r, uint64_t free_spans)
+{
+    const uint64_t all = shm_headroom_region_spans(r), unused = shm_span_available(r);
+    return howmany(all - MIN(unused, all) + free_spans, SHM_SPANS_PER_EXTENT);
+}
+
 /* A replica's data may take all that SHM_RANK_INDEX leaves there, so it needs a higher floor. */
 uint64_t
 borrow_needed_extents(const struct shm_region *r)
 {
     const enum shm_rank rank = shm_mode_role(r) == SHM_FOLLOWS ? SHM_RANK_BORROWER : SHM_RANK_INDEX;
-    const uint64_t all = shm_headroom_region_spans(r), unused = shm_span_available(r);
-    return howmany(all - MIN(unused, all) + shm_headroom_floor(r, rank), SHM_SPANS_PER_EXTENT);
+    return extents_leaving(r, shm_headroom_floor(r, rank));
+}
+
+bool
+borrow_is_allowed(const struct shm_region *r)
+{
+    return atomic_load(&r->header->state) == SHM_REGION_LOADING || restoring_is_marked(r->shared);
 }
 
 /* ---- loaders ---- */
@@ -112,19 +126,34 @@ affordable_extents(const struct engine *e, int copy_fd)
 
 /* False: the limit stays. */
 static bool
-borrow_raise_limit(struct engine *e, int copy_fd, bool for_headroom)
+borrow_raise_limit(struct engine *e, int copy_fd, uint64_t needed, bool for_headroom)
 {
     struct shm_region *r = e->region;
     const uint64_t kept = for_headroom ? 0 : howmany(shm_span_reserve(r), SHM_SPANS_PER_EXTENT);
-    const uint64_t most = affordable_extents(e, copy_fd), needed = borrow_needed_extents(r);
+    const uint64_t most = affordable_extents(e, copy_fd);
     const uint64_t extents = MIN(needed, most - MIN(kept, most));
     const uint64_t allowed = atomic_load(&r->header->allowed_extents);
     const bool system_refuses = atomic_load(&r->header->committed_limit) < allowed;
-    if (extents <= allowed || system_refuses)
+    if (extents <= allowed || system_refuses || !borrow_is_allowed(r))
         return false;
     xassert(extents <= r->header->extents);
     shm_region_limit(r, extents);
     return true;
+}
+
+/* Its commands ask as all others do (room.h), and leave a part of the headroom by themselves. False:
+ * one of them waits in vain. */
+static bool
+lend_to_restore(struct engine *e, int copy_fd)
+{
+    const struct shm_region *r = e->region;
+    const uint64_t wanted = room_wanted(e->control), floor = shm_headroom_floor(r, SHM_RANK_CLIENT);
+    if (wanted == 0)
+        return true;
+    const uint64_t spans = REQUEST_TIMES * (wanted - MIN(floor, wanted));
+    const uint64_t needed = extents_leaving(r, shm_headroom_floor(r, SHM_RANK_BORROWER) + spans);
+    return needed <= atomic_load(&r->header->committed_limit) ||
+        borrow_raise_limit(e, copy_fd, needed, true);
 }
 
 void
@@ -132,13 +161,15 @@ borrow_turn(struct engine *e, int copy_fd)
 {
     struct room_borrow_sh *sh = borrow_shared(e->control);
     const uint64_t number = atomic_load(&sh->asked);
+    if (restoring_is_marked(e->control))
+        atomic_store(&sh->is_spent, !lend_to_restore(e, copy_fd));
     if (number == atomic_load(&sh->answered))
         return;
     const bool for_headroom = atomic_load(&sh->for_headroom);
-    const bool loads = atomic_load(&e->region->header->state) == SHM_REGION_LOADING;
+    const uint64_t needed = borrow_needed_extents(e->region);
     /* Loaders run out together, and one step serves them all. */
     const bool has_room = !for_headroom && shm_span_has_more_than(e->region, 0);
     atomic_store(
-        &sh->has_room, has_room || (loads && borrow_raise_limit(e, copy_fd, for_headroom)));
+        &sh->has_room, has_room || borrow_raise_limit(e, copy_fd, needed, for_headroom));
     atomic_store(&sh->answered, number);
 }

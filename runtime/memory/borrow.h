@@ -2,6 +2,7 @@
  *
  * The same data need more room in another layout, and the region is smaller with more workers or a
  * lower limit. So a loader that finds no span asks the housekeeper, which raises the region's limit.
+ * It does the same for the commands of a restore, on replicas too.
  *
  * 1. The limit rises on demand, in small steps. Clients never get that room (shm_headroom.h).
  * 2. It stays below the master's ceiling (master/supervise/resize.h), and takes only memory that the
@@ -21,6 +22,8 @@
 void borrow_set_ceiling(struct control_sh *c, uint64_t extents);
 uint64_t borrow_ceiling(const struct control_sh *c);
 
+/* Does a load or a restore run? */
+bool borrow_is_allowed(const struct shm_region *r);
 /* A loader that has found the region full; it waits for the answer. False: there is no more. */
 bool borrow_for_data(struct engine *e);
 /* The last loader, when all data are there: asks for borrow_needed_extents, and waits. */

@@ -10,6 +10,7 @@
 #include "lib/base/log/log.h"
 #include "runtime/memory/evict_policy.h"
 #include "runtime/server/control.h"
+#include "runtime/server/restoring.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_cut_abort.h"
@@ -112,7 +113,8 @@ room_request(struct engine *e, uint64_t bytes, bool spares_keys)
         atomic_store(&sh->wanted_spans, spans);
         atomic_store(&sh->wanted_ns, clock_ns());
     }
-    if (!room_is_tended(e) || room_is_exhausted(e))
+    const bool may_borrow = restoring_is_marked(e->control) && !atomic_load(&sh->borrow.is_spent);
+    if (!room_is_tended(e) || (room_is_exhausted(e) && !may_borrow))
         return false;
     room_wake(e);
     return true;

@@ -24,6 +24,7 @@ struct room_borrow_sh {
     _Atomic uint64_t asked, answered; /* numbers of loaders' requests; the housekeeper answers */
     _Atomic bool for_headroom;        /* a loader stores it before `asked` */
     _Atomic bool has_room;            /* the housekeeper stores it before `answered` */
+    _Atomic bool is_spent;            /* the housekeeper can lend a restore no more */
 };
 
 /* In the control page, as the piece of part_evict. C; times are monotonic. */

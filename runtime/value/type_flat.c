@@ -196,6 +196,20 @@ give_bytes(const struct string_view *v, size_t at, size_t n, struct type_sink *t
     return type_module_give_string(to, bytes, n);
 }
 
+/* The first head, and all that follows its section, which ends at `at`. */
+static bool
+give_rest(const struct string_view *v, size_t at, const struct type_ops *row, struct type_sink *to)
+{
+    struct buf *rest = &to->whole[0];
+    const size_t n = v->len - at;
+    buf_truncate(rest, 0);
+    if (!buf_reserve(rest, TYPE_FLAT_HEAD + n))
+        return false;
+    type_string_copy(v, 0, rest->data, TYPE_FLAT_HEAD);
+    type_string_copy(v, at, rest->data + TYPE_FLAT_HEAD, n);
+    return row->parts(rest->data, TYPE_FLAT_HEAD + n, to);
+}
+
 uint64_t
 type_flat_length(const struct type_at *v)
 {
@@ -209,7 +223,7 @@ type_flat_give(const struct type_at *v, struct type_sink *to)
     const struct type_ops *row = type_row(v->entry);
     struct string_view value;
     type_string_view(&value, v->region, v->entry);
-    if (row->parts) {
+    if (!row->section) {
         const char *bytes = type_string_whole(&value, &to->whole[0]);
         return bytes && row->parts(bytes, value.len, to);
     }
@@ -224,6 +238,8 @@ type_flat_give(const struct type_at *v, struct type_sink *to)
         if ((n && !give_bytes(&value, at, n, to)) || !row->section(head, TYPE_FLAT_BEHIND, to, &n))
             return false;
         at += n;
+        if (row->parts)
+            return give_rest(&value, at, row, to);
     }
     return true;
 }

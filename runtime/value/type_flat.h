@@ -9,7 +9,8 @@
  *
  * The row says what a file has of a section (`section`, type_row.h): numbers, then its bytes as one
  * string, then numbers again. Where a file's order is another one than the bytes', the value has no
- * sections, and the row's `parts` gives it out as a whole.
+ * sections, and the row's `parts` gives it out as a whole. A row with both has one section, and
+ * `parts` gets the value without that section's bytes.
  *
  * Locks: the shard's; reading an inline value works on a private copy as well (tx NULL). Changing
  * calls run inside a transaction. Fails: false with tx->want.

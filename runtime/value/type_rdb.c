@@ -135,10 +135,8 @@ plain_count(unsigned form, struct rdb_read r)
     return plain && rdb_read_length(&r, &count) && count <= rdb_read_left(&r) ? count : 0;
 }
 
-/* Blocks become free at the commit, and a growing index leaves several times its size behind. A loader undoes nothing, so it
- * commits on the way. */
-static bool
-free_outgrown(struct shm_tx *tx)
+bool
+type_rdb_free_outgrown(struct shm_tx *tx)
 {
     enum { OUTGROWN_MAX = 64 };
     uint16_t shards[SHM_LOCKS_MAX];
@@ -158,7 +156,7 @@ static bool
 take_piece(void *arg, const struct rdb_piece *p)
 {
     struct type_take *t = arg;
-    return type_row_of(t->at.type)->take(t, p) && free_outgrown(t->at.tx);
+    return type_row_of(t->at.type)->take(t, p) && type_rdb_free_outgrown(t->at.tx);
 }
 
 enum type_rdb_result

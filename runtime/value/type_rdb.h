@@ -42,6 +42,10 @@ enum type_rdb_result {
  * depth is set; fn and arg are used here. After anything but OK what was built is to be taken back. */
 enum type_rdb_result type_rdb_build(struct type_take *t, struct rdb_value *v, unsigned form, struct rdb_read *r);
 
+/* Blocks become free at the commit, and a growing index leaves several times its size behind. A loader undoes nothing, so it
+ * commits on the way; any other transaction goes on. False: tx->want. */
+bool type_rdb_free_outgrown(struct shm_tx *tx);
+
 /* A payload that was looked through. Its bytes stay the caller's and in place. */
 struct type_rdb {
     unsigned form, type;

@@ -148,6 +148,17 @@ def wait_for_all(follower, leader):
 
 
 @contextlib.contextmanager
+def catch_up(replica, primary):
+    """Follows the primary until it has all of its stream. It writes no key for that."""
+    replica.command("REPLICAOF", "127.0.0.1", primary.port)
+
+    def has_all():
+        ours, its = replica.info("replication"), primary.info("replication")
+        return ours["master_link_status"] == "up" and all(ours[name] == its[name] for name in ("master_replid", "master_repl_offset"))
+
+    harness.wait_for("the replica has all", has_all)
+
+
 def at_rest(leader, *followers):
     """Within it they have all of the leader's stream, which gets no pings and no deletions of
     expired keys. So any of them may lead, and the others need no full copy."""

@@ -19,6 +19,9 @@ struct type_json_sh {
 
 /* type_json_make with the tokens of another document, whose text has so many bytes. */
 bool type_json_make_again(struct type_at *v, const uint8_t *run, size_t used, uint64_t text);
+/* Appends a piece of json_split.h, other than the first. False: tx->want, or if that is nothing, the
+ * piece does not fit the document, which stays as it was. */
+bool type_json_append_piece(struct type_at *v, uint64_t depth, const char *text, size_t n);
 /* A json_doc's find. */
 void type_json_seq_find(struct json_doc *d, uint32_t token, struct json_piece *piece);
 /* Hangs a whole document into an empty sequence. */

@@ -14,12 +14,15 @@
 
 #include "lib/base/real.h"
 #include "lib/format/rdb_read.h"
+#include "lib/format/restore_pieces.h"
 #include "lib/json/json_cbor.h"
 #include "lib/json/json_parse.h"
 #include "lib/json/json_print.h"
+#include "lib/json/json_split.h"
 #include "types/json/type_json_index.h"
 #include "types/json/type_json_parts.h"
 #include "runtime/value/type_module.h"
+#include "runtime/value/type_rdb.h"
 #include "runtime/value/type_save.h"
 
 enum version { TREE = 0, TEXT = 3, CBOR = 4 };
@@ -243,16 +246,48 @@ rest(void *region)
 }
 
 static bool
-make(struct type_take *t, const char *text, size_t n)
+store_root(struct type_at *v, const uint8_t *run, size_t used)
+{
+    const struct json_place root = {.parent = JSON_NOWHERE};
+    struct type_json j;
+    if (!v->entry)
+        return type_json_make(v, run, used);
+    type_json_open(&j, v);
+    return type_json_replace(&j, NULL, &root, run, used) && type_json_close(&j);
+}
+
+static bool
+make_whole(struct type_take *t, const char *text, size_t n)
 {
     struct buf run = {0};
     struct json_parse e = {.rest = rest, .arg = t->at.region};
     bool ok = json_parse(&run, text, n, &e);
     if (!ok && !e.what)
         t->at.tx->want = SHM_WANT_HEAP;
-    ok = ok && type_json_make(&t->at, (const uint8_t *)run.data, run.len);
+    ok = ok && store_root(&t->at, (const uint8_t *)run.data, run.len);
     buf_destroy(&run);
     return ok;
+}
+
+static bool
+make_piece(void *arg, unsigned depth, const char *text, size_t n)
+{
+    struct type_take *t = arg;
+    if (depth == 0)
+        return make_whole(t, text, n);
+    return type_json_append_piece(&t->at, depth, text, n) && type_rdb_free_outgrown(t->at.tx);
+}
+
+/* A loader has no memory for a copy of a large document. But only the whole text can resolve a name
+ * that stands twice. */
+static bool
+make(struct type_take *t, const char *text, size_t n)
+{
+    const bool is_large = t->at.tx->bare && n > RESTORE_PIECES_FROM_BYTES &&
+        n > shm_region_room(t->at.region) / RESTORE_PIECES_PART;
+    if (is_large && json_split(text, n, RESTORE_PIECE_BYTES, make_piece, t))
+        return true;
+    return t->at.tx->want == SHM_WANT_NOTHING && make_whole(t, text, n);
 }
 
 static bool

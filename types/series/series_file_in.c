@@ -1,17 +1,20 @@
 /* series_file_in.c - reads time series from files and payloads (see series_file.h).
  *
  * The bytes may come from RESTORE, so no count, time or state is believed (CVE-2026-25588). The
- * parts are gathered until the last one has come, and are then read in one go.
+ * parts are gathered, and read when the last one has come or many chunks have.
  */
 #include <math.h>
 
 #include "lib/format/rdb_read.h"
+#include "runtime/value/type_append.h"
+#include "runtime/value/type_build.h"
 #include "runtime/value/type_module.h"
 #include "types/series/gorilla.h"
 #include "types/series/series_file.h"
 #include "types/series/type_series_parts.h"
 
 #define COUNT_MAX (UINT64_C(1) << 62) /* no count of a rule comes near an overflow */
+#define GATHERED_MAX (256u << 10)     /* bytes; more than any head has beside the name */
 
 /* A cursor over the parts. After the first fault, r.wrong is set and all parts read as zeros. */
 struct in {
@@ -340,19 +343,54 @@ get_compressed(struct in *in, struct filler *f)
 }
 
 static bool
-build(struct type_at *at, struct in *in)
+get_chunk(struct in *in, struct filler *f)
+{
+    return f->series.head.settings.uncompressed ? get_plain(in, f) : get_compressed(in, f);
+}
+
+bool
+type_series_append_record(struct type_at *v, struct type_append *piece)
+{
+    struct in in = {.r = piece->r};
+    struct filler f;
+    bool ok = true;
+    series_open(&f.series, v);
+    f.n = series_tail(&f.series, f.waiting);
+    while (ok && rdb_read_left(&in.r) > 0)
+        ok = get_chunk(&in, &f);
+    piece->r = in.r;
+    close_in(&in);
+    return ok && finish(&f);
+}
+
+/* Uses of struct type_take's state. t->table[0] holds the filler. */
+enum { NAME_BYTES, CHUNKS_LEFT };
+
+static bool
+build_head(struct type_take *t, struct in *in)
 {
     struct head h;
-    struct filler f;
     get_head(in, &h);
-    uint64_t chunks = get_number(in, UINT64_MAX);
+    t->state[CHUNKS_LEFT] = get_number(in, UINT64_MAX);
     if (in->r.wrong || series_meta_bytes(&h.meta) > SERIES_META_MAX ||
-        !series_create(&f.series, at, &h.settings, &h.meta))
+        !type_build_reserve(t, t->table, sizeof(struct filler)))
         return false;
-    for (f.n = 0; chunks > 0; chunks--)
-        if (!(h.settings.uncompressed ? get_plain(in, &f) : get_compressed(in, &f)))
+    struct filler *f = (void *)t->table->data;
+    f->n = 0;
+    return series_create(&f->series, &t->at, &h.settings, &h.meta);
+}
+
+/* The gathered parts end with a chunk, or with the value. */
+static bool
+build(struct type_take *t, struct in *in, bool is_last)
+{
+    if (!t->at.entry && !build_head(t, in))
+        return false;
+    struct filler *f = (void *)t->table->data;
+    for (; t->state[CHUNKS_LEFT] > 0 && rdb_read_left(&in->r) > 0; t->state[CHUNKS_LEFT]--)
+        if (!get_chunk(in, f))
             return false;
-    return comes(in, RDB_MODULE_EOF) && finish(&f);
+    return is_last ? comes(in, RDB_MODULE_EOF) && finish(f) : rdb_read_left(&in->r) == 0;
 }
 
 /* Of another key's series: its value part, and then its leaves. */
@@ -375,10 +413,14 @@ series_file_take(struct type_take *t, const struct rdb_piece *p)
         t->at.tx->want = SHM_WANT_HEAP;
         return false;
     }
-    if (p->part != RDB_MODULE_EOF)
+    if (t->state[NAME_BYTES] == 0)
+        t->state[NAME_BYTES] = t->gathered.len;
+    const bool has_many = t->gathered.len > t->state[NAME_BYTES] + GATHERED_MAX;
+    if (p->part != RDB_MODULE_EOF && !(p->part == RDB_MODULE_STRING && has_many))
         return true;
     struct in in = {.r = rdb_read_of(t->gathered.data, 0, t->gathered.len), .version = t->version};
-    bool ok = build(&t->at, &in);
+    bool ok = build(t, &in, p->part == RDB_MODULE_EOF);
+    buf_truncate(&t->gathered, 0);
     if (in.r.wrong == rdb_no_memory)
         t->at.tx->want = SHM_WANT_HEAP;
     close_in(&in);

@@ -7,6 +7,7 @@
 #include "lib/format/rdb_module.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
+#include "types/sketch/counter_pieces.h"
 #include "types/sketch/counter_rows.h"
 
 #define WRITE_VERSION 0u
@@ -298,6 +299,16 @@ take(struct type_take *t, const struct rdb_piece *p)
     }
     t->state[part] = p->count;
     return true;
+}
+
+bool
+type_count_min_append_record(struct type_at *v, struct type_append *in)
+{
+    struct sketch s;
+    open_sketch(&s, v);
+    uint64_t measures[] = {s.head.width, s.head.depth};
+    return counter_pieces_append(v, in, sizeof(uint32_t), measures) &&
+        type_flat_write(v, offsetof(struct head_sh, width), measures, sizeof measures);
 }
 
 /* ---- the row --------------------------------------------------------------------------------- */

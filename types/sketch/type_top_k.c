@@ -11,6 +11,7 @@
 #include "lib/base/murmur.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
+#include "types/sketch/counter_pieces.h"
 #include "types/sketch/counter_rows.h"
 
 #define READ_VERSION 0u
@@ -462,6 +463,19 @@ struct file_slot {
     uint32_t count, unused;
 };
 
+/* The counters are a section, so a snapshot needs no copy of them. */
+static bool
+section(
+    const char head[TYPE_FLAT_HEAD], enum type_flat_side side, struct type_sink *to, uint64_t *n)
+{
+    struct head_sh h;
+    memcpy(&h, head, sizeof h);
+    *n = counters_bytes(&h);
+    return side == TYPE_FLAT_BEHIND ||
+        (type_module_give_number(to, h.k) && type_module_give_number(to, h.width) &&
+            type_module_give_number(to, h.depth) && type_module_give_double(to, h.decay));
+}
+
 static bool
 parts(const char *bytes, size_t n, struct type_sink *to)
 {
@@ -469,6 +483,7 @@ parts(const char *bytes, size_t n, struct type_sink *to)
     struct slot_sh s;
     struct buf list;
     memcpy(&h, bytes, sizeof h);
+    h.width = 0; /* these bytes lack the counters */
     size_t names = names_place(&h);
     xassert(names <= n);
     buf_init(&list);
@@ -478,11 +493,7 @@ parts(const char *bytes, size_t n, struct type_sink *to)
             .print = s.print, .len = s.len, .pointer = i ? 0 : h.draws, .count = s.count};
         buf_append(&list, &f, sizeof f);
     }
-    bool ok = !buf_failed(&list) && type_module_give_number(to, h.k) &&
-        type_module_give_number(to, h.width) && type_module_give_number(to, h.depth) &&
-        type_module_give_double(to, h.decay) &&
-        type_module_give_string(to, bytes + sizeof h, counters_bytes(&h)) &&
-        type_module_give_string(to, list.data, list.len);
+    bool ok = !buf_failed(&list) && type_module_give_string(to, list.data, list.len);
     for (size_t i = 0; i < h.k && ok; i++) {
         memcpy(&s, bytes + slot_place(&h, i), sizeof s);
         buf_truncate(&list, 0);
@@ -497,7 +508,7 @@ parts(const char *bytes, size_t n, struct type_sink *to)
 /* What comes, in this order; then the names. */
 enum { AT_K, AT_WIDTH, AT_DEPTH, AT_DECAY, AT_COUNTERS, AT_LIST, AT_NAMES };
 
-/* t->gathered is the value without its names, t->table[0] these. */
+/* t->gathered has the head and the list, t->table[0] the names. The counters are stored at once. */
 static bool
 take_number(struct type_take *t, const struct rdb_piece *p, uint64_t part)
 {
@@ -542,7 +553,7 @@ take_name(struct type_take *t, const char *bytes, size_t n, uint64_t i)
     struct head_sh *h = (struct head_sh *)(void *)t->gathered.data;
     if (i >= h->k || n == 0 || n > SHM_BLOB_MAX || bytes[n - 1] != '\0')
         return false;
-    char *place = t->gathered.data + slot_place(h, i);
+    char *place = t->gathered.data + sizeof *h + i * sizeof(struct slot_sh);
     struct slot_sh s;
     memcpy(&s, place, sizeof s);
     if (n == 1 && s.print == 0)
@@ -553,15 +564,17 @@ take_name(struct type_take *t, const char *bytes, size_t n, uint64_t i)
     memcpy(place, &s, sizeof s);
     buf_append(&t->table[0], bytes, s.len);
     buf_append(&t->table[0], fill, s.room - s.len);
-    return !buf_failed(&t->table[0]) && t->gathered.len + t->table[0].len <= SHM_BLOB_MAX;
+    return !buf_failed(&t->table[0]) && names_place(h) + t->table[0].len <= SHM_BLOB_MAX;
 }
 
 static bool
 store(struct type_take *t)
 {
-    size_t names = t->gathered.len;
+    const struct head_sh *h = (const void *)t->gathered.data;
+    size_t names = names_place(h);
     return type_flat_resize(&t->at, names + t->table[0].len) &&
-        type_flat_write(&t->at, 0, t->gathered.data, names) &&
+        type_flat_write(&t->at, 0, h, sizeof *h) &&
+        type_flat_write(&t->at, slot_place(h, 0), h + 1, t->gathered.len - sizeof *h) &&
         (t->table[0].len == 0 || type_flat_write(&t->at, names, t->table[0].data, t->table[0].len));
 }
 
@@ -582,9 +595,8 @@ take(struct type_take *t, const struct rdb_piece *p)
     } else if (!bytes) {
         return false;
     } else if (part == AT_COUNTERS) { /* the sizes must agree with the bytes (CVE-2026-25589) */
-        ok = p->value.len == counters_bytes((struct head_sh *)(void *)t->gathered.data);
-        if (ok)
-            buf_append(&t->gathered, bytes, p->value.len);
+        ok = p->value.len == counters_bytes((struct head_sh *)(void *)t->gathered.data) &&
+            type_flat_add(&t->at, t->gathered.data, bytes, p->value.len);
     } else {
         ok = part == AT_LIST ? take_list(t, bytes, p->value.len)
                              : take_name(t, bytes, p->value.len, part - AT_NAMES);
@@ -593,6 +605,19 @@ take(struct type_take *t, const struct rdb_piece *p)
         return ok;
     t->at.tx->want = SHM_WANT_HEAP;
     return false;
+}
+
+bool
+type_top_k_append_record(struct type_at *v, struct type_append *in)
+{
+    struct top t;
+    open_top(&t, v);
+    uint64_t measures[] = {t.head.width, t.head.depth};
+    if (!counter_pieces_append(v, in, sizeof(struct counter_sh), measures))
+        return false;
+    t.head.width = (uint32_t)measures[0];
+    t.head.depth = (uint32_t)measures[1];
+    return type_flat_write(v, 0, &t.head, sizeof t.head);
 }
 
 /* ---- the row --------------------------------------------------------------------------------- */
@@ -604,5 +629,6 @@ const struct type_ops type_top_k_ops = {
     .length = type_flat_length,
     .give = type_flat_give,
     .take = take,
+    .section = section,
     .parts = parts,
 };

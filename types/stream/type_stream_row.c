@@ -7,6 +7,8 @@
  * Process: all that touch values. Locks: the shard's. Fails: tx->want; nonsense in pieces is
  * told by false without one.
  */
+#include "lib/format/restore_pieces.h"
+#include "runtime/value/type_append.h"
 #include "runtime/value/type_build.h"
 #include "types/stream/type_stream_idmp.h"
 #include "types/stream/type_stream_parts.h"
@@ -363,14 +365,16 @@ take_pending(struct type_take *t, struct type_stream *s, const struct rdb_piece 
         type_stream_pending_put(s, t->state[GROUP], &new);
 }
 
+/* seen_ms NULL: that time stays. */
 static bool
-take_active(struct type_stream *s, const struct rdb_piece *p)
+take_times(struct type_stream *s, const struct rdb_piece *p, const int64_t *seen_ms)
 {
     struct type_stream_group g;
     struct type_stream_consumer c;
     if (!type_stream_group_find(s, word_of(&p->value), &g) ||
         !type_stream_consumer_find(s, g.self, word_of(&p->name), &c))
         return false;
+    c.seen_ms = seen_ms ? *seen_ms : c.seen_ms;
     c.active_ms = p->active_ms;
     return type_stream_consumer_write(s, &c);
 }
@@ -431,7 +435,7 @@ take(struct type_take *t, const struct rdb_piece *p)
     case RDB_PIECE_CONSUMER:
         return take_consumer(t, &s, p);
     case RDB_PIECE_ACTIVE:
-        return take_active(&s, p);
+        return take_times(&s, p, NULL);
     case RDB_PIECE_IDMP:
         return take_idmp(&s, p);
     case RDB_PIECE_PRODUCER:
@@ -441,6 +445,32 @@ take(struct type_take *t, const struct rdb_piece *p)
     default:
         return take_pending(t, &s, p);
     }
+}
+
+bool
+type_stream_append_record(struct type_at *v, struct type_append *in)
+{
+    struct type_stream s;
+    struct type_stream_idmp m;
+    uint64_t kind, n[4];
+    type_stream_open(&s, v);
+    if (!type_append_numbers(in, &kind, 1) || kind > RESTORE_PIECE_IDMP)
+        return false;
+    if (kind == RESTORE_PIECE_IDMP)
+        return type_append_numbers(in, n, 4) && n[0] <= UINT32_MAX && n[1] <= UINT32_MAX &&
+            type_stream_idmp_write(
+                &s, &(struct type_stream_idmp){(uint32_t)n[0], (uint32_t)n[1], n[2], n[3]});
+    if (!type_append_string(in, 0) || !type_append_string(in, 1) || !type_append_numbers(in, n, 2))
+        return false;
+    const struct rdb_piece p = {.value = in->string[0],
+        .name = in->string[1],
+        .id = {n[0], n[1]},
+        .seen_ms = (int64_t)n[0],
+        .active_ms = (int64_t)n[1]};
+    if (kind != RESTORE_PIECE_SENT)
+        return take_times(&s, &p, kind == RESTORE_PIECE_CONSUMER ? &p.seen_ms : NULL);
+    return p.value.len > 0 && type_stream_idmp_read(&s, &m) &&
+        type_stream_idmp_add(&s, &m, word_of(&p.value), word_of(&p.name), p.id, 0);
 }
 
 /* ---- copies ---- */

@@ -230,6 +230,25 @@ link_back(struct type_vectors *s, struct type_vectors_search *f, uint32_t to, ui
     return put_links(s, to, level, link, n, n + 1);
 }
 
+static bool
+link_to(struct type_vectors *s, uint32_t from, uint32_t to, uint32_t level)
+{
+    uint32_t link[TYPE_VECTORS_LINKS_MAX];
+    struct type_vectors_links_sh links;
+    struct view v;
+    if (!view_number(s, from, &v) || !links_at(&v, level, &links) || links.n == links.room)
+        return false;
+    const uint32_t n = links_of(&v, level, link);
+    link[n] = to;
+    return index_of(link, n, to) == n && put_links(s, from, level, link, n, n + 1);
+}
+
+bool
+type_vectors_link(struct type_vectors *s, uint32_t a, uint32_t b, uint32_t level)
+{
+    return a != b && link_to(s, a, b, level) && link_to(s, b, a, level);
+}
+
 /* ---- coming ---------------------------------------------------------------------------------- */
 
 /* Writes empty lists for the levels up to *level, and returns their bytes. Levels for which a

@@ -270,6 +270,10 @@ bool type_vectors_new_number(struct type_vectors *s, uint32_t *number);
 bool type_vectors_place(struct type_vectors *s, uint32_t number, uint64_t word);
 bool type_vectors_free_number(struct type_vectors *s, uint32_t number);
 
+/* Links two members on a level. False: tx->want, or if that is nothing, they are linked already, or
+ * one lacks the level or the room. */
+bool type_vectors_link(struct type_vectors *s, uint32_t a, uint32_t b, uint32_t level);
+
 /* What a member consists of. */
 struct member_parts {
     struct type_vectors_node_sh node; /* sum and rest_at need not be set */

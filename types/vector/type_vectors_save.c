@@ -12,6 +12,7 @@
 #include <math.h>
 
 #include "lib/format/rdb_module.h"
+#include "runtime/value/type_append.h"
 #include "runtime/value/type_members.h"
 #include "runtime/value/type_module.h"
 #include "types/vector/type_vectors_ids.h"
@@ -267,6 +268,27 @@ tame(const struct type_vectors *s, struct type_vectors_node_sh *node, char *code
         code[i] = (signed char)code[i] == INT8_MIN ? -INT8_MAX : code[i];
 }
 
+/* Completes the parts with a copy of the code, which is valid until the next call. scale: the bits
+ * of range and norm. False: the member is beyond a limit. */
+static bool
+take_code(const struct type_vectors *s, struct member_parts *parts, const char *code, size_t n,
+    uint64_t scale)
+{
+    static _Alignas(float) char own[TYPE_VECTORS_ROW_MAX];
+    const uint32_t low = (uint32_t)scale, high = (uint32_t)(scale >> 32);
+    if (type_vectors_limit(s, parts->attributes_len))
+        return false;
+    memcpy(&parts->node.norm, &low, sizeof low);
+    memcpy(&parts->node.range, &high, sizeof high);
+    memset(own, 0, s->row);
+    memcpy(own, code, n);
+    tame(s, &parts->node, own);
+    if (s->words.has_bytes)
+        parts->node.range = type_vectors_round_floats(s, own);
+    parts->code = own;
+    return true;
+}
+
 /* A member's parts, which are valid until the next call. False: it is damaged, or beyond a limit. */
 static bool
 take_parts(struct type_take *t, const struct type_vectors *s, const char *strings,
@@ -276,13 +298,11 @@ take_parts(struct type_take *t, const struct type_vectors *s, const char *string
     const char *text = strings + k->name, *code = text + k->attributes;
     struct type_vectors_node_sh *node = &parts->node;
     static char links[NODE_AND_LINKS_MAX];
-    static _Alignas(float) char own[TYPE_VECTORS_ROW_MAX];
     static uint64_t in[NUMBERS_MAX]; /* aligned */
     uint64_t count = k->numbers, at = 2;
     memcpy(in, code + k->code, count * sizeof *in);
     uint64_t level = in[1] & 0xff, worst = in[1] >> 24;
     *parts = (struct member_parts){.node.level = (uint8_t)level,
-        .code = own,
         .links = links,
         .attributes = text,
         .attributes_len = k->attributes};
@@ -295,17 +315,30 @@ take_parts(struct type_take *t, const struct type_vectors *s, const char *string
         if (!took || at >= count)
             return false;
     }
-    uint32_t low = (uint32_t)in[at], high = (uint32_t)(in[at] >> 32);
-    memcpy(&node->norm, &low, sizeof low);
-    memcpy(&node->range, &high, sizeof high);
-    if (at + 1 != count || type_vectors_limit(s, k->attributes))
+    return at + 1 == count && take_code(s, parts, code, k->code, in[at]);
+}
+
+static bool
+put_member(struct type_vectors *s, const char *name, size_t len, const struct member_parts *parts)
+{
+    struct shm_place place;
+    const struct type_vectors_node_sh node = parts->node;
+    if (type_vectors_find(s, name, len))
         return false;
-    memset(own, 0, s->row);
-    memcpy(own, code, k->code);
-    tame(s, node, own);
-    if (s->words.has_bytes)
-        node->range = type_vectors_round_floats(s, own);
-    return true;
+    shm_off off = type_vectors_new_member(s, name, len, parts);
+    struct shm_tree tree = type_vectors_tree(s);
+    if (!off ||
+        !shm_table_insert(
+            s->at->tx, &tree, shm_table_field_position(s->region, name, len), off, &place) ||
+        !type_vectors_place(s, node.number, off))
+        return false;
+    s->words.used = node.number >= s->words.used ? node.number + 1 : s->words.used;
+    s->words.attributes += parts->attributes_len > 0;
+    if (s->words.entry == TYPE_VECTORS_NOBODY || node.level > s->words.levels) {
+        s->words.entry = node.number;
+        s->words.levels = node.level;
+    }
+    return type_vectors_store(s);
 }
 
 static bool
@@ -313,28 +346,11 @@ take_member(struct type_take *t, struct taking *k)
 {
     struct type_vectors s;
     struct member_parts parts;
-    struct shm_place place;
     type_vectors_open(&s, &t->at);
     const char *strings = t->gathered.data + sizeof *k;
-    if (!take_parts(t, &s, strings, &parts) || type_vectors_member(&s, parts.node.number) ||
-        type_vectors_find(&s, strings, k->name))
-        return false;
-    const struct type_vectors_node_sh node = parts.node;
-    shm_off off = type_vectors_new_member(&s, strings, k->name, &parts);
-    struct shm_tree tree = type_vectors_tree(&s);
-    if (!off ||
-        !shm_table_insert(
-            t->at.tx, &tree, shm_table_field_position(s.region, strings, k->name), off, &place) ||
-        !type_vectors_place(&s, node.number, off))
-        return false;
-    s.words.used = node.number >= s.words.used ? node.number + 1 : s.words.used;
-    s.words.attributes += k->attributes > 0;
-    if (s.words.entry == TYPE_VECTORS_NOBODY || node.level > s.words.levels) {
-        s.words.entry = node.number;
-        s.words.levels = node.level;
-    }
     k->members--;
-    return type_vectors_store(&s);
+    return take_parts(t, &s, strings, &parts) && !type_vectors_member(&s, parts.node.number) &&
+        put_member(&s, strings, k->name, &parts);
 }
 
 /* The words are known: the set is made. */
@@ -492,6 +508,64 @@ type_vectors_take(struct type_take *t, const struct rdb_piece *p)
     if (buf_failed(&t->gathered) || buf_failed(&t->table[0]) || buf_failed(&t->table[1]))
         t->at.tx->want = SHM_WANT_HEAP;
     return false;
+}
+
+/* ---- pieces of a restore --------------------------------------------------------------------- */
+
+/* Makes an empty list of links for each of the member's levels. */
+static bool
+append_levels(struct type_append *in, struct member_parts *parts, char to[NODE_AND_LINKS_MAX])
+{
+    uint64_t level, room;
+    if (!type_append_numbers(in, &level, 1) || level > LEVELS_MAX)
+        return false;
+    parts->node.level = (uint8_t)level;
+    parts->links = to;
+    for (uint64_t l = 0; l <= level; l++) {
+        if (!type_append_numbers(in, &room, 1) || room > TYPE_VECTORS_LINKS_MAX ||
+            sizeof parts->node + parts->links_len + LINKS_BYTES(room) > NODE_AND_LINKS_MAX)
+            return false;
+        const struct type_vectors_links_sh links = {.room = (uint16_t)room};
+        memset(to + parts->links_len, 0, LINKS_BYTES(room));
+        memcpy(to + parts->links_len, &links, sizeof links);
+        parts->links_len += LINKS_BYTES(room);
+    }
+    return true;
+}
+
+/* By names, because a replica that loads a copy in the middle gives the members other numbers. */
+static bool
+append_links(struct type_vectors *s, struct type_append *in, uint32_t number)
+{
+    uint64_t n, level;
+    struct view other;
+    bool ok = type_append_numbers(in, &n, 1);
+    for (; ok && n > 0; n--)
+        ok = type_append_numbers(in, &level, 1) && level <= LEVELS_MAX &&
+            type_append_string(in, 0) &&
+            view_entry(
+                s, type_vectors_find(s, rdb_string_bytes(in->string), in->string->len), &other) &&
+            type_vectors_link(s, number, other.node.number, (uint32_t)level);
+    return ok && type_vectors_store(s);
+}
+
+bool
+type_vectors_append_record(struct type_at *v, struct type_append *in)
+{
+    const struct rdb_string *name = &in->string[0], *text = &in->string[1], *code = &in->string[2];
+    char links[NODE_AND_LINKS_MAX];
+    struct type_vectors s;
+    uint64_t scale;
+    type_vectors_open(&s, v);
+    if (!type_append_string(in, 0) || !type_append_string(in, 1) || !type_append_string(in, 2) ||
+        !type_append_numbers(in, &scale, 1) || code->len != code_bytes(&s.words))
+        return false;
+    struct member_parts parts = {.attributes = rdb_string_bytes(text), .attributes_len = text->len};
+    return append_levels(in, &parts, links) &&
+        take_code(&s, &parts, rdb_string_bytes(code), code->len, scale) &&
+        type_vectors_new_number(&s, &parts.node.number) &&
+        put_member(&s, rdb_string_bytes(name), name->len, &parts) &&
+        append_links(&s, in, parts.node.number);
 }
 
 /* ---- limits ---------------------------------------------------------------------------------- */

@@ -30,8 +30,7 @@ region_size_turn(struct shm_region *r, const struct control_sh *c)
     uint64_t has = atomic_load(&r->header->committed_extents);
     uint64_t now = wanted > has ? wanted : has;
     const uint64_t allowed = atomic_load(&r->header->allowed_extents);
-    const bool loads = atomic_load(&r->header->state) == SHM_REGION_LOADING;
-    if (wanted == 0 || (loads && wanted <= allowed && allowed <= borrow_ceiling(c)))
+    if (wanted == 0 || (borrow_is_allowed(r) && wanted <= allowed && allowed <= borrow_ceiling(c)))
         return 0;
     if (now < allowed) { /* a region that cannot shrink enough keeps a part of its headroom */
         const uint64_t needed = borrow_needed_extents(r);

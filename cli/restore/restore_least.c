@@ -1,0 +1,91 @@
+/* restore_least.c - see restore_least.h. */
+#include "cli/restore/restore_least.h"
+
+#include <sys/param.h>
+
+#include "lib/base/bytes.h"
+
+#define HOLE_BYTES 8192u /* SHM_BLOB_LEAF of the server */
+#define JSON_TEXT_VERSION 3u
+
+struct tally {
+    uint64_t bytes;
+    enum rdb_family family;
+    bool has_holes, is_json;
+};
+
+static uint64_t
+bytes_of_string(const struct rdb_string *text, bool has_holes)
+{
+    uint64_t bytes = text->len;
+    for (size_t at = 0; has_holes && at + HOLE_BYTES <= text->len; at += HOLE_BYTES)
+        bytes -= bytes_are_zeros(rdb_string_bytes(text) + at, HOLE_BYTES) ? HOLE_BYTES : 0;
+    return bytes;
+}
+
+/* A byte holds fewer than three digits. */
+static uint64_t
+bytes_of_element(const struct rdb_string *s, bool has_holes)
+{
+    int64_t number;
+    return rdb_string_int(s, &number) ? howmany(s->len, 3) : bytes_of_string(s, has_holes);
+}
+
+/* The characters of strings and names, and a byte for each comma. */
+static uint64_t
+bytes_of_json(const char *text, size_t n)
+{
+    uint64_t bytes = 0;
+    bool in_string = false;
+    for (size_t i = 0; i + 1 < n; i++) {
+        in_string ^= text[i] == '"';
+        bytes += in_string ? text[i] != '"' : text[i] == ',';
+        if (text[i] == '\\')
+            i += text[i + 1] == 'u' ? strlen("u0000") : 1;
+    }
+    return bytes;
+}
+
+static uint64_t
+nonzero_bytes(const char *p, size_t n)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < n; i++)
+        bytes += p[i] != 0;
+    return bytes;
+}
+
+/* The entries of a stream share the names of their fields. */
+static bool
+tally_piece(void *arg, const struct rdb_piece *p)
+{
+    struct tally *t = arg;
+    if (p->kind == RDB_PIECE_FIELD && t->family == RDB_HASH)
+        t->bytes += bytes_of_element(&p->name, t->has_holes);
+    if (p->kind == RDB_PIECE_STRING || p->kind == RDB_PIECE_ELEMENT ||
+        p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_FIELD)
+        t->bytes += bytes_of_element(&p->value, t->has_holes);
+    if (p->kind == RDB_PIECE_PART && p->part == RDB_MODULE_STRING)
+        t->bytes += (t->is_json ? bytes_of_json : nonzero_bytes)(
+            rdb_string_bytes(&p->value), p->value.len);
+    return true;
+}
+
+uint64_t
+restore_least_bytes(struct rdb_value *v, const struct item *key, bool has_holes)
+{
+    const struct rdb_form_row *row = rdb_form(key->form);
+    struct rdb_read r = rdb_read_of(key->value.data, 0, key->value.len), head = r;
+    uint64_t id;
+    if (!row || item_is_series(key)) /* the server packs samples in another way than files do */
+        return 0;
+    struct tally t = {.family = row->family,
+        .has_holes = has_holes,
+        .is_json = key->form == RDB_FORM_MODULE_2 && rdb_read_length(&head, &id) &&
+            id == rdb_form_module_id("ReJSON-RL", JSON_TEXT_VERSION)};
+    v->fn = tally_piece;
+    v->arg = &t;
+    rdb_value_read(v, key->form, &r);
+    v->arg = NULL;
+    return key->form == RDB_FORM_STRING ? t.bytes : MIN(t.bytes, key->value.len);
+}
