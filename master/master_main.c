@@ -265,6 +265,8 @@ fill_control(void)
     atomic_store(&c->pause_until_ms, handover_work().pause_until_ms);
     atomic_store(&c->pause_all, handover_work().pause_all);
     begin_saves(c);
+    if (settings_number(&settings, PARAM_APPENDONLY) && atomic_load(&c->persist.aof_state) != PERSIST_AOF_ON && !handover_has_come())
+        atomic_fetch_or(&c->persist.refuse_writes, PERSIST_REFUSE_NO_LOG);
     c->persist.save.file = data.may_replace;
     note_snapshot(c);
     if (data.choice.keep_log) /* a region that is found may know so already */

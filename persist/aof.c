@@ -726,6 +726,9 @@ follow_parameter(struct aof *a)
 {
     bool wanted = config_yes(&a->p->engine, PARAM_APPENDONLY), logging = shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
     const uint32_t state = atomic_load(&a->p->engine.region->header->state);
+    _Atomic uint32_t *refuses = &a->p->shared->refuse_writes;
+    if ((atomic_load(refuses) & PERSIST_REFUSE_NO_LOG) && (!wanted || atomic_load(&a->p->shared->aof_state) == PERSIST_AOF_ON))
+        atomic_fetch_and(refuses, ~(uint32_t)PERSIST_REFUSE_NO_LOG);
     /* a load of the log waits for it behind the closed gate */
     const bool resumes = state == SHM_REGION_GATED && wanted && logging && atomic_load(&a->p->shared->aof_state) == PERSIST_AOF_ON;
     if (a->p->draining || a->closing || (state != SHM_REGION_READY && !resumes))

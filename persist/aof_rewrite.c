@@ -72,13 +72,20 @@ is_fileless(const struct aof *a)
     return !a->published && a->fileless_ns != 0 && atomic_load(&shared(a)->aof_state) == PERSIST_AOF_ON;
 }
 
+/* Does appendfsync always promise a disk that only a first base can give? */
+static bool
+owes_first_base(const struct aof *a)
+{
+    return !a->published && aof_policy(a) == AOF_FSYNC_ALWAYS && atomic_load(&shared(a)->aof_state) != PERSIST_AOF_OFF;
+}
+
 /* Clients must not go on writing to a server that has no file and cannot make one. */
 static void
 failed_on_disk(struct aof *a, int error, const char *why)
 {
     if (fd_is_disk_full(error))
         atomic_store(&shared(a)->replaced.wants_room, 1 + MIN(atomic_load(&shared(a)->aof_base_size), shm_region_used(a->p->engine.region)));
-    if (is_fileless(a))
+    if (is_fileless(a) || owes_first_base(a))
         aof_fail(a, a->phase, error, why);
     failed(a, why);
 }
@@ -149,6 +156,8 @@ on_done(void *arg, const struct snapshot_result *r)
         failed_on_disk(a, r->error, r->why);
     else if (!r->ok && !r->aborted && shm_damage_is_known(a->p->engine.region))
         failed_on_disk(a, EIO, r->why); /* no later try will succeed */
+    else if (!r->ok && !r->aborted && owes_first_base(a))
+        failed_on_disk(a, ENOMEM, r->why);
     else
         failed(a, r->ok || r->aborted ? "it was cancelled" : r->why);
 }

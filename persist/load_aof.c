@@ -463,13 +463,13 @@ end_torn(struct replay *r, bool last)
         return LOAD_FAILED;
     }
     if (!last) {
-        loading_fail(l->sh, "%s: byte %lu: %s, but other parts of the append-only file follow it; " LOADER_REMEDY_CHECK, r->f->path, (unsigned long)in->whole,
-            in->error.text);
+        loading_fail(l->sh, "%s: byte %lu: %s, but other parts of the append-only file follow it; " LOADER_REMEDY_CHECK ". " LOADER_REMEDY_EDITED,
+            r->f->path, (unsigned long)in->whole, in->error.text);
         return LOAD_FAILED;
     }
     if (!config_yes(l->engine, PARAM_AOF_LOAD_TRUNCATED)) {
         loading_fail(l->sh, "%s: byte %lu: %s, and aof-load-truncated is no; truncate the file with kvstash-cli check --fix, or set aof-load-truncated "
-            "yes", r->f->path, (unsigned long)in->whole, in->error.text);
+            "yes. " LOADER_REMEDY_EDITED, r->f->path, (unsigned long)in->whole, in->error.text);
         return LOAD_FAILED;
     }
     l->torn = true;
@@ -496,7 +496,8 @@ end_of_file(struct replay *r, enum aof_in_result how, bool last)
         loading_fail(l->sh, "%s: out of memory while reading the command at byte %lu", r->f->path, (unsigned long)in->at);
         return LOAD_FAILED;
     default:
-        loading_fail(l->sh, "%s: byte %lu: %s; " LOADER_REMEDY_CHECK, r->f->path, (unsigned long)in->error.offset, in->error.text);
+        loading_fail(l->sh, "%s: byte %lu: %s; " LOADER_REMEDY_CHECK ". " LOADER_REMEDY_EDITED, r->f->path, (unsigned long)in->error.offset,
+            in->error.text);
         return LOAD_FAILED;
     }
 }

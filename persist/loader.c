@@ -193,8 +193,8 @@ loader_cut_torn(struct loader *l)
             "truncate it with kvstash-cli check --fix", l->torn_path, (unsigned long)l->torn_at, strerror(errno));
         return false;
     }
-    log_warning("%s: the end of the file is incomplete, as after a machine crash: loaded up to byte %lu%s", l->torn_path, (unsigned long)l->torn_at,
-        cut ? ", and truncated there" : "; the file stays as it is");
+    log_warning("%s: the end of the file is incomplete, as after a machine crash: loaded up to byte %lu%s. " LOADER_REMEDY_EDITED, l->torn_path,
+        (unsigned long)l->torn_at, cut ? ", and truncated there" : "; the file stays as it is");
     return true;
 }
 

@@ -19,6 +19,8 @@
 
 #define LOADER_REMEDY_MAX 256u
 #define LOADER_REMEDY_CHECK "inspect it with kvstash-cli check, move it away, or load another file with --restore-from"
+#define LOADER_REMEDY_EDITED "If you have edited the file to undo a flush, put the original back, and start with --restore-from DIR " \
+    "--restore-until last-flush"
 
 struct loader {
     struct engine *engine;

@@ -1,6 +1,6 @@
 /* persist.c - what commands mind of the log and its file (see persist.h).
  *
- * With the log off all of it is one load of the mode word a batch.
+ * With the log off all of it is a few loads a batch.
  */
 #include "runtime/server/persist.h"
 
@@ -26,8 +26,10 @@ persist_start_log(
     p->start_ticket = atomic_load(&r->header->ticket);
     atomic_store(&p->start, kind);
     /* nothing that is logged is ever missing in the file then, so replies may wait for it */
-    if (kind != PERSIST_START_BASE)
+    if (kind != PERSIST_START_BASE) {
         atomic_store(&p->aof_state, PERSIST_AOF_ON);
+        atomic_fetch_and(&p->refuse_writes, ~(uint32_t)PERSIST_REFUSE_NO_LOG);
+    }
     return shm_ring_switch_alone(r, slots, SHM_RING_FILE, e);
 }
 
@@ -80,14 +82,20 @@ persist_quorum(const struct engine *e)
     return quorum > 1 || members == 0 ? (unsigned)quorum : members / 2 + 1;
 }
 
+static bool
+syncs_always(const struct engine *e)
+{
+    return config_yes(e, PARAM_APPENDONLY) && config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS;
+}
+
 void
 persist_look(struct engine *e)
 {
     struct exec_state *x = &e->exec;
+    /* acquire: aof_state is ON before the persister clears PERSIST_REFUSE_NO_LOG */
     uint32_t refuse = atomic_load_explicit(
-        &e->control->persist.refuse_writes, memory_order_relaxed);
+        &e->control->persist.refuse_writes, memory_order_acquire);
     x->log_always = false;
-    x->log_errno = 0;
     x->gated = loading_answer(e) != LOADING_GO_ON;
     x->saves_fail = refuse & PERSIST_REFUSE_RDB;
     x->writes_wait = refuse & PERSIST_REFUSE_ENDING;
@@ -101,15 +109,20 @@ persist_look(struct engine *e)
                     atomic_load_explicit(&e->control->managed, memory_order_relaxed) != 0) &&
         !x->follows;
     x->notes_tickets = x->quorum || x->own_quorums > 0;
-    if (__builtin_expect(!shm_ring_logging(e->region), 1))
+    x->log_errno = atomic_load_explicit(&e->control->persist.aof_errno, memory_order_relaxed);
+    if (__builtin_expect(refuse & PERSIST_REFUSE_NO_LOG, 0))
+        x->writes_wait |= x->log_errno == 0 && syncs_always(e);
+    if (__builtin_expect(!shm_ring_logging(e->region), 1)) {
+        if (x->log_errno != 0 && !syncs_always(e)) /* the log could not be switched on */
+            x->log_errno = 0;
         return;
+    }
     int64_t policy = config_number(e, PARAM_APPENDFSYNC);
     x->log_always = policy == FSYNC_ALWAYS &&
         atomic_load_explicit(&e->control->persist.aof_state, memory_order_relaxed) ==
             PERSIST_AOF_ON;
     x->notes_tickets |= x->log_always || shm_ring_used_for(e->region, SHM_RING_STREAM);
     x->writes_wait |= (policy == FSYNC_EVERYSEC && is_late(e)) || persist_is_throttled(e);
-    x->log_errno = atomic_load_explicit(&e->control->persist.aof_errno, memory_order_relaxed);
 }
 
 unsigned

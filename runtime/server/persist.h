@@ -38,6 +38,7 @@ enum persist_refuse {
     PERSIST_REFUSE_RDB = 1 << 0,    /* the last BGSAVE failed, and no save was good since: refused, if so configured */
     PERSIST_REFUSE_ENDING = 1 << 1, /* the last save before the server's end is made: they wait */
     PERSIST_REFUSE_FINAL = 1 << 2,  /* with ENDING: running writes have finished, so no client may commit a change any more */
+    PERSIST_REFUSE_NO_LOG = 1 << 3, /* it has started with appendonly, and has no file yet: with appendfsync always they wait */
 };
 
 /* Which snapshots of the region's lineage its server may have left in the directory. A start asks this where persist_seen_sh has no
