@@ -8,7 +8,6 @@
  */
 #include "lib/base/keyslot.h"
 #include "replication/cluster/cluster.h"
-#include "runtime/server/restoring.h"
 #include "runtime/value/type_append.h"
 #include "runtime/value/type_cold.h"
 #include "types/common/cmd_rows.h"
@@ -344,7 +343,7 @@ cmd_restore(struct cmd *c)
 {
     struct restore r = {.c = c, .idle_s = -1, .freq = -1};
     struct type_rdb d;
-    if (c->argc == 5 && cmd_arg_is(c, 4, "append") && (replay_is(c) || restoring_is_marked(c->engine->control))) {
+    if (c->argc == 5 && cmd_arg_is(c, 4, "append")) {
         restore_append(c);
         return;
     }

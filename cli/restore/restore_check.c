@@ -26,8 +26,8 @@
 #define DIGITS_BYTES 3u   /* that the lengths of a longer key and value add */
 #define SHORT_BYTES 20u   /* of a key and its value whose lengths add nothing */
 #define REQUEST_FRAME_BYTES 128u
-#define NAME_SHOWN 100u  /* bytes of a key in a message */
-#define TRIAL_PARTS 32u  /* the check compresses one of so many bytes */
+#define NAME_SHOWN 100u /* bytes of a key in a message */
+#define TRIAL_PARTS 32u /* the check compresses one of so many bytes */
 #define TRIAL_MAX_BYTES (64u << 10)
 #define PACKED_MAX_BYTES (16u << 20) /* a snapshot compresses no longer string */
 

@@ -40,7 +40,8 @@ large_bytes(struct restore_servers *s)
     uint64_t least = UINT64_MAX;
     for (unsigned i = 0; i < s->count; i++) {
         struct resp_value *info = restore_servers_ask(s, &s->all[i], RESTORE_WORDS("INFO"));
-        const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
+        const uint64_t region = strtoull(
+            restore_servers_field(info, "region_limit_bytes"), NULL, 10);
         const uint64_t bytes = MAX(region / RESTORE_PIECES_PART, RESTORE_PIECES_FROM_BYTES);
         least = takes_pieces(info) ? MIN(least, bytes) : 0;
         resp_value_destroy(info);
@@ -55,7 +56,8 @@ restore_requests_begin(struct restore_requests *q, struct restore_servers *s)
         .word_max = lowest_limit(s, "proto-max-bulk-len", RESP_BULK_DEFAULT_MAX),
         .request_max = lowest_limit(s, "client-query-buffer-limit", REQUEST_DEFAULT_MAX)};
     const uint64_t large = large_bytes(s), fits = MIN(q->word_max, q->request_max) / 2;
-    s->pieces = (struct value_pieces_rules){.large_bytes = MIN(large, fits), .string_max = q->word_max};
+    s->pieces = (struct value_pieces_rules){
+        .large_bytes = MIN(large, fits), .string_max = q->word_max};
 }
 
 /* A server that does not let this be asked counts as one that has them all. */

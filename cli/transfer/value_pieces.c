@@ -138,7 +138,8 @@ put_stream_rest(void *arg, const struct rdb_piece *x)
     } else if (x->kind == RDB_PIECE_SENT) {
         put_named(s, RESTORE_PIECE_SENT, &x->name, x->id.ms, x->id.seq);
     } else if (x->kind == RDB_PIECE_IDMP) {
-        const uint64_t numbers[] = {RESTORE_PIECE_IDMP, x->count, (uint64_t)x->read, x->added, seen};
+        const uint64_t numbers[] = {
+            RESTORE_PIECE_IDMP, x->count, (uint64_t)x->read, x->added, seen};
         for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
             rdb_out_length(&s->p->out, numbers[i]);
     }

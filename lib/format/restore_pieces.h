@@ -5,8 +5,8 @@
  *
  *     RESTORE key 0 piece APPEND
  *
- * which adds to the key's value, and which a server accepts only during a restore, or from a log or
- * its primary. The value is sound after each piece, so a snapshot may begin anywhere between them.
+ * which adds to the key's value. A server accepts it at any time, because an import of its log sends
+ * it too. The value is sound after each piece, so a snapshot may begin anywhere between them.
  * A piece is a row of records. In these, u is a length and s a string of RDB (rdb.h):
  *
  *   stream       u RESTORE_PIECE_CONSUMER, s group, s consumer, u seen ms, u active ms

@@ -21,7 +21,8 @@ request_in(const struct engine *e, unsigned db, const struct command_row *row, i
 
 /* Does the tool of a restore build a value that its user could send in one RESTORE? */
 static bool
-is_piece_of_restore(const struct engine *e, const struct session *s, const struct command_request *q)
+is_piece_of_restore(
+    const struct engine *e, const struct session *s, const struct command_request *q)
 {
     static const char *const names[] = {RESTORE_PIECES_COMMANDS, NULL};
     const char *const *name = names;
@@ -33,7 +34,8 @@ is_piece_of_restore(const struct engine *e, const struct session *s, const struc
         return false;
     const struct resp_arg key = q->argv[strchr(*name, '|') ? 2 : 1], zero = {.data = "0", .len = 1};
     const struct resp_arg argv[] = {{.data = "restore", .len = 7}, key, zero, zero};
-    const struct command_request whole = request_in(e, q->db, command_find_row("restore", 7), 4, argv);
+    const struct command_request whole = request_in(
+        e, q->db, command_find_row("restore", 7), 4, argv);
     int at;
     return acl_check(s->user, &whole, &at) == ACL_ALLOWED;
 }

@@ -169,7 +169,6 @@ borrow_turn(struct engine *e, int copy_fd)
     const uint64_t needed = borrow_needed_extents(e->region);
     /* Loaders run out together, and one step serves them all. */
     const bool has_room = !for_headroom && shm_span_has_more_than(e->region, 0);
-    atomic_store(
-        &sh->has_room, has_room || borrow_raise_limit(e, copy_fd, needed, for_headroom));
+    atomic_store(&sh->has_room, has_room || borrow_raise_limit(e, copy_fd, needed, for_headroom));
     atomic_store(&sh->answered, number);
 }

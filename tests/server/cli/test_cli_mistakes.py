@@ -774,9 +774,8 @@ def a_replica_that_is_too_small_is_known_first(folder):
 def a_value_without_room_for_its_copy_is_known_first(folder):
     backup = folder / "backup.rdb"
     with harness.Kvstash(workers=1, region_size=64 << 20) as server, server.connect() as c:
-        elements = int(server.info()["region_limit_bytes"]) * 6 // 10 // 4000
-        for _ in range(elements):
-            c.command("RPUSH", "list", os.urandom(4000))
+        element = os.urandom(int(server.info()["region_limit_bytes"]) * 6 // 10)  # it has no pieces
+        assert c.command("RPUSH", "list", element) == 1
         assert c.command("SAVE") == "OK"
         shutil.copy(pathlib.Path(server.dir, "dump.rdb"), backup)
         with unchanged(server):
@@ -784,7 +783,9 @@ def a_value_without_room_for_its_copy_is_known_first(folder):
             tool("restore", server, backup, "--no-keep")  # nothing copies the request then
             tool("snapshot", server, backup)
             expect("a copy of a large value", "restore", server, backup, "--no-keep")
-        assert server.command("LTRIM", "list", 0, elements // 2) == "OK"
+        assert server.command("DEL", "list") == 1
+        for at in range(0, len(element), 4000):
+            assert c.command("RPUSH", "list", element[at:at + 4000]) > 0
         tool("snapshot", server, backup)
         with unchanged(server):
             tool("restore", server, backup)

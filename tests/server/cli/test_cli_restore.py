@@ -345,7 +345,7 @@ def what_the_server_would_refuse_is_found_before_the_deletion(folder):
             refused("NOPERM", "--user", "u", "--pass", "p")
         for name, low, usual, words in (
             ("maxclients", 5, 100, "max number of clients"),
-            ("client-query-buffer-limit", "2mb", "2mb", "'list' is too long for one request"),
+            ("client-query-buffer-limit", "1mb", "2mb", "'list' is too long for one request"),
             ("proto-max-bulk-len", "1mb", "2mb", f"raise proto-max-bulk-len above {len(long)}"),
         ):
             assert c.command("CONFIG", "SET", name, low) == "OK"

@@ -8,6 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import released  # noqa: E402
 import replica_pair as pair  # noqa: E402
 from restoring import tool  # noqa: E402
 
@@ -128,11 +129,9 @@ def requests_of(server, name):
 
 
 def wrong_pieces_change_nothing(server, pieces):
-    """Whatever a server accepts must load again. Others than the tool may send no piece."""
-    assert server.command(*pieces[0]) == harness.Error("ERR syntax error")
+    """Whatever a server accepts must load again."""
     last = {words[1]: words[3] for words in pieces}
     with server.connect() as c:
-        send(c, [("KVSTASH", "RESTORE", "BEGIN", 2), ("KVSTASH", "RESTORE", "MARK")])
         for key in "list", "string", "absent":
             assert isinstance(c.command("RESTORE", key, 0, "x", "APPEND"), harness.Error)
         for key, piece in last.items():
@@ -144,7 +143,6 @@ def wrong_pieces_change_nothing(server, pieces):
                 for most in 8, len(piece):
                     wrong[random.randrange(most)] = random.randrange(256)
                 c.command("RESTORE", key, 0, bytes(wrong), "APPEND")
-        send(c, [("KVSTASH", "RESTORE", "END"), ("KVSTASH", "RESTORE", "LEAVE")])
     assert server.command("DEBUG", "RELOAD") == "OK"
 
 
@@ -180,6 +178,31 @@ def values_of_renamed_commands_go_whole(backup, wanted):
         assert_contents(server, wanted)
 
 
+def older_servers_get_what_they_know(backup, wanted):
+    """Release 0.9.0 as the primary, and as a replica."""
+    old = harness.Kvstash(region_size=64 * MB)
+    old.program = released.program("8fac3fdf")
+    with old, harness.Kvstash(region_size=48 * MB) as server:
+        tool("restore", old, "--no-keep", backup)
+        assert_contents(old, wanted)
+        pair.catch_up(old, server)
+        tool("restore", server, "--no-keep", backup)
+        pair.catch_up(old, server)
+        assert_contents(old, wanted)
+        assert pair.full_copies(server) == 1
+
+
+def a_key_that_stands_twice_is_no_success():
+    with harness.Kvstash(*SMALL_REQUESTS) as server:
+        server.command("RPUSH", "list", *texts(9000))
+        path = server.dir + "/twice.json"
+        tool("export", server, path)
+        with open(path, "r+", encoding="ascii") as f:
+            f.write(f.read())
+        assert "the key exists" in tool("restore", server, "--no-keep", path, status=1)
+        assert server.command("KVSTASH", "RESTORE", "END", "FORCE") == "OK"
+
+
 def own_backup_is_not_refused(command):
     """Numbers take more room in a file than in memory."""
     with harness.Kvstash("--rdbcompression", "no", check=False) as server, server.connect() as c:
@@ -193,17 +216,19 @@ def own_backup_is_not_refused(command):
 
 
 def main():
-    with harness.Kvstash() as source, source.connect() as c:
-        for commands in collections, stream, document, vectors, series, sketches:
-            send(c, commands())
-        backup = source.dir + "/backup.rdb"
-        tool("snapshot", source, backup)
-        for case in all_types_come_back, values_of_renamed_commands_go_whole:
-            harness.case(case, backup, contents(source))
     ids = [random.getrandbits(63) for _ in range(30000)]
     floats = json.dumps([random.random() for _ in ids])
     harness.case(own_backup_is_not_refused, ("RPUSH", 0, *ids))
     harness.case(own_backup_is_not_refused, ("JSON.SET", 0, "$", floats))
+    harness.case(a_key_that_stands_twice_is_no_success)
+    with harness.Kvstash() as source, source.connect() as c:
+        for commands in collections, stream, document, vectors, series, sketches:
+            send(c, commands())
+        backup, wanted = source.dir + "/backup.rdb", contents(source)
+        tool("snapshot", source, backup)
+        for case in (all_types_come_back, values_of_renamed_commands_go_whole,
+                     older_servers_get_what_they_know):
+            harness.case(case, backup, wanted)
 
 
 harness.run(main)

@@ -8,6 +8,7 @@
 #include "lib/json/json_match.h"
 #include "lib/json/json_parse.h"
 #include "lib/json/json_print.h"
+#include "lib/json/json_split.h"
 
 #define DOCUMENTS 300
 #define PIECES_MAX 20000
@@ -566,4 +567,52 @@ Test(json, paths_that_lead_everywhere_are_given_up)
     cr_assert_eq(run_briefly("$..x..x..x", &doc, &reports), JSON_STOP_NONE);
     buf_destroy(&text);
     buf_destroy(&run);
+}
+
+/* ---- pieces of a text ------------------------------------------------------------------------ */
+
+static bool
+is_json(const char *text, size_t n)
+{
+    struct buf run = {0};
+    const bool ok = json_parse(&run, text, n, &(struct json_parse){0});
+    buf_destroy(&run);
+    return ok;
+}
+
+static bool
+list_piece(void *list, unsigned depth, const char *text, size_t n)
+{
+    buf_printf(list, "%u%.*s ", depth, (int)n, text);
+    return is_json(text, n);
+}
+
+Test(json, pieces_part_no_character)
+{
+    static const char text[] = "{\"a\":1,\"b\":[2,\"\xc3\xa9\\ud83d\\ude00\\\"\"],\"c\":3}";
+    struct buf list = {0};
+    cr_assert(json_split(text, strlen(text), 1, list_piece, &list));
+    buf_append(&list, "", 1);
+    cr_assert_str_eq(list.data,
+        "0{} 1{\"a\":1} 1{\"b\":[]} 2[2] 2[\"\"] 3\"\xc3\xa9\" 3\"\\ud83d\\ude00\" 3\"\\\"\" "
+        "1{\"c\":3} ");
+    buf_destroy(&list);
+}
+
+/* Each byte is replaced by each one with a meaning, or ends the text. */
+Test(json, a_text_is_json_exactly_if_its_pieces_are)
+{
+    static const char sound[] = "[ {\"a\" : [1,2 ,[]],\"]\":{}},\"x\\u0041\\\\\",null] ";
+    static const char bytes[] = "[]{},:\"\\ 1";
+    for (size_t at = 1; at < strlen(sound); at++)
+        for (size_t i = 0; i < sizeof bytes; i++)
+            for (size_t limit = 1; limit < sizeof sound; limit *= 3) {
+                char text[sizeof sound];
+                struct buf list = {0};
+                memcpy(text, sound, sizeof text);
+                text[at] = bytes[i];
+                cr_assert_eq(json_split(text, strlen(text), limit, list_piece, &list),
+                    is_json(text, strlen(text)), "%s, limit %zu", text, limit);
+                buf_destroy(&list);
+            }
 }
