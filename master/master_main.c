@@ -265,7 +265,7 @@ fill_control(void)
     atomic_store(&c->pause_until_ms, handover_work().pause_until_ms);
     atomic_store(&c->pause_all, handover_work().pause_all);
     begin_saves(c);
-    if (settings_number(&settings, PARAM_APPENDONLY) && atomic_load(&c->persist.aof_state) != PERSIST_AOF_ON && !handover_has_come())
+    if (settings_number(&settings, PARAM_APPENDONLY) && atomic_load(&c->persist.aof_state) != PERSIST_AOF_ON)
         atomic_fetch_or(&c->persist.refuse_writes, PERSIST_REFUSE_NO_LOG);
     c->persist.save.file = data.may_replace;
     note_snapshot(c);

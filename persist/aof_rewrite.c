@@ -156,8 +156,8 @@ on_done(void *arg, const struct snapshot_result *r)
         failed_on_disk(a, r->error, r->why);
     else if (!r->ok && !r->aborted && shm_damage_is_known(a->p->engine.region))
         failed_on_disk(a, EIO, r->why); /* no later try will succeed */
-    else if (!r->ok && !r->aborted && owes_first_base(a))
-        failed_on_disk(a, ENOMEM, r->why);
+    else if (!r->ok && !r->aborted && owes_first_base(a) && (atomic_load(&shared(a)->refuse_writes) & PERSIST_REFUSE_NO_LOG))
+        failed_on_disk(a, ENOMEM, "its first base finds no memory; raise region-size, or set appendonly no and delete keys");
     else
         failed(a, r->ok || r->aborted ? "it was cancelled" : r->why);
 }
