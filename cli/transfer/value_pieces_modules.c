@@ -33,7 +33,7 @@ pieces_read_numbers(struct rdb_read *r, uint64_t *numbers, size_t n)
 static bool
 read_opcode(struct rdb_read *r, enum rdb_module_opcode kind)
 {
-    uint64_t opcode;
+    uint64_t opcode = 0;
     return rdb_read_length(r, &opcode) && opcode == kind;
 }
 
@@ -172,7 +172,7 @@ load_chunks(struct pieces *p, const char *command)
 static bool
 put_bloom_layer(struct pieces *p, struct rdb_read *r)
 {
-    uint64_t capacity, error, hashes, per_item, bits, power, bytes, items;
+    uint64_t capacity, error = 0, hashes, per_item = 0, bits, power, bytes, items;
     if (!pieces_read_numbers(r, &capacity, 1) || !read_double_bits(r, &error) ||
         !pieces_read_numbers(r, &hashes, 1) || !read_double_bits(r, &per_item) ||
         !pieces_read_numbers(r, &bits, 1) || !pieces_read_numbers(r, &power, 1) ||

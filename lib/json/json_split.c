@@ -30,7 +30,7 @@ closer_of(char opener)
 static char
 split_peek(struct split *s)
 {
-    while (s->at < s->n && memchr(" \t\r\n", s->text[s->at], 4))
+    while (s->at < s->n && s->text[s->at] && strchr(" \t\r\n", s->text[s->at]))
         s->at++;
     return (char)(s->at < s->n ? s->text[s->at] : 0);
 }

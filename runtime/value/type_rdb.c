@@ -14,6 +14,7 @@
 #include "lib/base/crc.h"
 #include "lib/format/rdb_bitmap.h"
 #include "lib/format/rdb_module.h"
+#include "lib/format/restore_pieces.h"
 #include "runtime/value/type_build.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
@@ -150,6 +151,12 @@ type_rdb_free_outgrown(struct shm_tx *tx)
     if (!ok)
         tx->want = SHM_WANT_HEAP;
     return ok;
+}
+
+bool
+type_rdb_avoids_copy(const struct type_take *t, size_t bytes)
+{
+    return t->at.tx->bare && t->at.tx->journal && bytes > RESTORE_PIECES_FROM_BYTES && bytes > shm_region_room(t->at.region) / RESTORE_PIECES_PART;
 }
 
 static bool

@@ -45,6 +45,8 @@ enum type_rdb_result type_rdb_build(struct type_take *t, struct rdb_value *v, un
 /* Blocks become free at the commit, and a growing index leaves several times its size behind. A loader undoes nothing, so it
  * commits on the way; any other transaction goes on. False: tx->want. */
 bool type_rdb_free_outgrown(struct shm_tx *tx);
+/* Should `take` do without a private copy of so many bytes? A value in a file may fill the server, which one in a request cannot. */
+bool type_rdb_avoids_copy(const struct type_take *t, size_t bytes);
 
 /* A payload that was looked through. Its bytes stay the caller's and in place. */
 struct type_rdb {

@@ -154,7 +154,8 @@ def catch_up(replica, primary):
 
     def has_all():
         ours, its = replica.info("replication"), primary.info("replication")
-        return ours["master_link_status"] == "up" and all(ours[name] == its[name] for name in ("master_replid", "master_repl_offset"))
+        return ours["master_link_status"] == "up" and all(
+            ours[name] == its[name] for name in ("master_replid", "master_repl_offset"))
 
     harness.wait_for("the replica has all", has_all)
 

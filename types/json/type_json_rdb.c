@@ -278,14 +278,11 @@ make_piece(void *arg, unsigned depth, const char *text, size_t n)
     return type_json_append_piece(&t->at, depth, text, n) && type_rdb_free_outgrown(t->at.tx);
 }
 
-/* A loader has no memory for a copy of a large document. But only the whole text can resolve a name
- * that stands twice. */
+/* Only the whole text can resolve a name that stands twice. */
 static bool
 make(struct type_take *t, const char *text, size_t n)
 {
-    const bool is_large = t->at.tx->bare && n > RESTORE_PIECES_FROM_BYTES &&
-        n > shm_region_room(t->at.region) / RESTORE_PIECES_PART;
-    if (is_large && json_split(text, n, RESTORE_PIECE_BYTES, make_piece, t))
+    if (type_rdb_avoids_copy(t, n) && json_split(text, n, RESTORE_PIECE_BYTES, make_piece, t))
         return true;
     return t->at.tx->want == SHM_WANT_NOTHING && make_whole(t, text, n);
 }
