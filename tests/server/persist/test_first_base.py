@@ -6,6 +6,7 @@ serves all data without help.
 """
 import errno
 import os
+import pathlib
 import signal
 import sys
 import time
@@ -72,10 +73,9 @@ def save_while_the_increment_fails():
         harness.wait_for(
             "a key", lambda: server.info("persistence")["current_save_keys_processed"] != "0"
         )
-        increment = os.path.join(server.dir, "appendonlydir/appendonly.aof.1.incr.aof")
-        harness.wait_for(
-            "its head", lambda: os.path.exists(increment) and os.path.getsize(increment) > 0
-        )
+        increment = pathlib.Path(server.dir, "appendonlydir/appendonly.aof.1.incr.aof")
+        harness.wait_for("its head, and the mark that follows by itself",
+                         lambda: increment.exists() and increment.read_bytes().count(b"#KV") > 1)
         server.tap.arm(["write"], error=errno.ENOSPC, match="appendonlydir/*incr*")
         assert server.command("SET", "last", 1) == "OK"
         harness.wait_for("a failed write", lambda: server.tap.failed)
