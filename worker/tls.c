@@ -13,7 +13,6 @@
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/rand.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -172,7 +171,7 @@ tls_start(struct worker *w)
     BIO_meth_set_write(t->wire, wire_write);
     BIO_meth_set_ctrl(t->wire, wire_control);
     while (!refresh(t))
-        sched_yield();
+        tls_vault_yield();
     return t->context ||
         t->copy.materials == 0; /* without a tls-port there is nothing to make it of yet */
 }

@@ -2,7 +2,6 @@
 #include "telemetry/exporter/certificate.h"
 
 #include <openssl/crypto.h>
-#include <sched.h>
 
 #include "lib/base/tls/tls_context.h"
 #include "lib/base/tls/tls_vault.h"
@@ -19,7 +18,7 @@ certificate_context(void *vault)
     if (context && __atomic_load_n(&v->materials, __ATOMIC_RELAXED) == copy.materials)
         return context;
     while (tls_vault_copy(v, &copy) == 0)
-        sched_yield();
+        tls_vault_yield();
     SSL_CTX *next = tls_context_make(&copy.material, &fault);
     if (next) {
         https_prepare(next);

@@ -5,7 +5,6 @@
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/x509_vfy.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -24,7 +23,7 @@ make_context(const struct tls_vault *vault, uint64_t *seen, struct tls_fault *fa
     struct tls_vault *copy = malloc(sizeof *copy); /* too large for the stack */
     SSL_CTX *ctx = NULL;
     while (copy && (*seen = tls_vault_copy(vault, copy)) == 0)
-        sched_yield();
+        tls_vault_yield();
     if (copy && copy->materials > 0)
         ctx = tls_context_make_client(&copy->material, fault);
     if (copy)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "lib/base/allowed.h"
 #include "lib/base/xassert.h"
 
 struct tls_vault *
@@ -94,12 +95,19 @@ tls_vault_copy(const struct tls_vault *v, struct tls_vault *to)
     return atomic_load_explicit(&v->sequence, memory_order_relaxed) == sequence ? sequence : 0;
 }
 
+void
+tls_vault_yield(void)
+{
+    if (allowed(ALLOWED_YIELD))
+        sched_yield();
+}
+
 struct tls_expiry
 tls_vault_expiry(const struct tls_vault *v)
 {
     if (!v)
         return (struct tls_expiry){0};
-    for (;; sched_yield()) {
+    for (;; tls_vault_yield()) {
         /* the same two looks as in tls_vault_copy */
         const uint64_t sequence = atomic_load_explicit(&v->sequence, memory_order_acquire);
         const struct tls_expiry expiry = v->expiry;

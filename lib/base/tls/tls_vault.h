@@ -57,6 +57,8 @@ tls_vault_is_newer(const struct tls_vault *v, uint64_t seen)
 }
 /* Copies it whole, and returns its sequence; 0: it is just being written. */
 uint64_t tls_vault_copy(const struct tls_vault *v, struct tls_vault *to);
+/* Between two tries of that: lets the master finish, unless a filter forbids the system call. */
+void tls_vault_yield(void);
 /* The dates of the certificates in use; none if the vault is NULL or empty. */
 struct tls_expiry tls_vault_expiry(const struct tls_vault *v);
 
