@@ -13,7 +13,7 @@ CLEANFILES =
 dist_doc_DATA = LICENSE NOTICE.md kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
 docpagesdir = $(docdir)/docs
 dist_docpages_DATA = \
-	docs/README.md docs/backups.md docs/building.md docs/cache.md docs/change-stream.md docs/clients.md \
+	docs/README.md docs/archive.md docs/backups.md docs/building.md docs/cache.md docs/change-stream.md docs/clients.md \
 	docs/cluster.md docs/compatibility.md docs/concepts.md docs/configuration.md docs/containers.md \
 	docs/data-types.md docs/group.md docs/high-availability.md docs/kubernetes.md docs/limits.md docs/memory.md \
 	docs/migration.md docs/monitoring.md docs/newer-commands.md docs/performance.md docs/persistence.md \

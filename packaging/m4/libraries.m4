@@ -112,7 +112,7 @@ kv_ask "lua5.$2-$4 lua-5.$2-$4 lua5$2-$4"
 AC_SUBST([$1_$3_ARCHIVE], [`kv_archive ${$1_$3_LIBS:-$kv_libs}`])
 test -z "$$1_ARCHIVE" || kv_links "" "$$1_$3_ARCHIVE $$1_ARCHIVE" "int $5(void *);" $5 || $1_$3_ARCHIVE=
 test -n "$$1_$3_ARCHIVE" ||
-  kv_note_missing "$4 for Lua 5.$2, static (Debian: lua-$4-dev; or set $1_$3_LIBS)"
+  kv_note_missing "$4 for Lua 5.$2, static (Debian: lua-$4-dev; if yours has no liblua5.$2-$4.a, build one and set $1_$3_LIBS)"
 AC_MSG_RESULT([${$1_$3_ARCHIVE:-no}])
 ])
 

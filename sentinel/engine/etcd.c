@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <ftw.h>
 #include <netdb.h>
 #include <signal.h>
@@ -133,6 +134,19 @@ words(struct etcd *e)
     return argv;
 }
 
+/* The binary archive brings an etcd. One in the PATH comes first: it may have written the data,
+ * which an older one would refuse. Returns if neither runs. */
+static void
+exec_etcd(char **argv)
+{
+    char own[PATH_MAX] = "", path[PATH_MAX + 32];
+    execvp("etcd", argv);
+    if (readlink("/proc/self/exe", own, sizeof own - 1) <= 0)
+        return;
+    snprintf(path, sizeof path, "%s/../libexec/kvstash/etcd", dirname(own));
+    execv(path, argv);
+}
+
 /* Its log is a file beside its data; what stands in the environment for another etcd is left out. */
 static _Noreturn void
 become(const struct etcd *e, char **argv, pid_t parent)
@@ -170,7 +184,7 @@ become(const struct etcd *e, char **argv, pid_t parent)
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
     setsid(); /* Ctrl-C is for the sentinel, which ends it */
-    execvp("etcd", argv);
+    exec_etcd(argv);
     _exit(127);
 }
 

@@ -23,6 +23,7 @@ NUMBERS = {  # otherwise of x86-64
     "unshare": 97 if ARM64 else 272,
     "close_range": 436,
     "faccessat2": 439,
+    "epoll_pwait2": 441,
     "seccomp": 277 if ARM64 else 317,
 }
 PR_SET_NO_NEW_PRIVS, PR_SET_SECCOMP, SECCOMP_MODE_FILTER = 38, 22, 2
