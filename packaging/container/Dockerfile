@@ -2,7 +2,9 @@
 # For other processors, see docs/containers.md. The builder's own one compiles for all of them; only the
 # installation of libraries is emulated. Old builders (podman 4, Docker 20) do not say which one they
 # have: they need one for amd64.
-FROM --platform=${BUILDPLATFORM:-linux/amd64} debian:12 AS build
+# With 12, the image has etcd 3.4, as up to 0.9.0 (docs/upgrades.md).
+ARG DEBIAN=13
+FROM --platform=${BUILDPLATFORM:-linux/amd64} debian:${DEBIAN} AS build
 ARG TARGETARCH
 WORKDIR /source
 # what the build needs stands in debian/control alone; kvstash-trace, which has no use in a
@@ -15,18 +17,28 @@ RUN arch=${TARGETARCH:-$(dpkg --print-architecture)} && \
     dpkg-architecture -a "$arch" -q DEB_HOST_GNU_TYPE >/host && \
     apt-get install -y -qq --no-install-recommends "gcc-$(tr _ - </host)"
 COPY . .
-# of configure, such as --disable-lto for an image that is built soon
+# Options of configure. With any, such as --disable-lto, the image is not tuned, and is built sooner.
 ARG OPTIONS=
 # for --version, INFO and crash reports; the image is built without .git
 ARG SOURCE_COMMIT=
+RUN autoreconf -fi
+WORKDIR /source/build-image
+# The tuned build (see scripts/build) runs a training program, which must be for this processor.
+RUN [ -n "$OPTIONS" ] || [ "$(cat /host)" != "$(dpkg-architecture -q DEB_BUILD_GNU_TYPE)" ] || { \
+    ../configure --quiet --host="$(cat /host)" --enable-profile=make && \
+    make -s -j"$(nproc)" tests/bench/exec_cost; }
+# A builder's /dev/shm is too small for the training.
 # Crash reports take the names of functions from the symbol table, so that stays.
-RUN autoreconf -fi && mkdir build-image && cd build-image && \
+RUN if [ -f Makefile ]; then \
+        KVTEST_REGIONS=/var/tmp tests/bench/exec_cost 100000 10 && make -s clean && \
+        OPTIONS=--enable-profile=use; \
+    fi && \
     host=$(cat /host) && ../configure --quiet --prefix=/usr --host="$host" $OPTIONS && \
     make -s -j"$(nproc)" install-binPROGRAMS DESTDIR=/out && \
     "$host-strip" --strip-debug /out/usr/bin/*
 
 # podman 4 would go on with the builder's processor
-FROM --platform=${TARGETPLATFORM:-linux/amd64} debian:12-slim
+FROM --platform=${TARGETPLATFORM:-linux/amd64} debian:${DEBIAN}-slim
 COPY packaging/container/root.sh /root.sh
 RUN sh /root.sh && rm /root.sh
 COPY --from=build /out/usr/bin/ /usr/bin/

@@ -19,6 +19,7 @@
  *     valgrind --tool=callgrind --toggle-collect=run_batch --callgrind-out-file=counts exec_cost 1000 1 KIND
  *     callgrind_annotate counts
  */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -284,9 +285,9 @@ main(int argc, char **argv)
     argc -= cluster;
     argv += cluster;
     unsigned keys = argc > 1 ? (unsigned)atoi(argv[1]) : 1000000, rounds = argc > 2 ? (unsigned)atoi(argv[2]) : 150;
-    char path[64];
+    char path[PATH_MAX];
     struct shm_error e;
-    snprintf(path, sizeof path, "/dev/shm/kvstash-bench-%d", (int)getpid());
+    snprintf(path, sizeof path, "%s/kvstash-bench-%d", getenv("KVTEST_REGIONS") ?: "/dev/shm", (int)getpid());
     struct shm_region_options o = {.path = path, .bytes = 2ull << 30, .shards = 64, .databases = 16, .slots = 4,
         .shared_bytes = control_bytes(1, 16), .hugepages = SHM_HUGEPAGES_AUTO, .cluster = cluster};
     if (!shm_region_create(&region, &o, &e)) {

@@ -9,30 +9,33 @@ mkdir -p "$store"
 pod() { podman --root "$store/images" --runroot "$store/run" --runtime "$(command -v runc)" "$@"; }
 # podman's own may be more than this machine allows
 limits=(--ulimit "nofile=1024:$(ulimit -H -n)" --ulimit nproc=4000:8000)
+# The version of Debian below our image. A test may set another one before it calls make_debian.
+debian=$(sed -n 's/^ARG DEBIAN=//p' packaging/container/Dockerfile)
+suites=([12]=bookworm [13]=trixie)
 
 # make_debian [ARCH ...]: the images that ours begin with, for this processor or for these
 make_debian() {
     local arch tag
     [ $# -gt 0 ] || set -- "$(dpkg --print-architecture)"
     for arch; do
-        pod image exists "debian-$arch" || import_debian "$arch" >"$log" 2>&1 ||
+        pod image exists "debian$debian-$arch" || import_debian "$arch" >"$log" 2>&1 ||
             { tail -n 40 "$log"; return 1; }
     done
-    for tag in 12 12-slim; do
+    for tag in "$debian" "$debian-slim"; do
         tag=docker.io/library/debian:$tag
         ! pod manifest exists "$tag" || pod manifest rm "$tag" >/dev/null
         pod manifest create "$tag" >/dev/null
         for arch; do
-            pod manifest add "$tag" "containers-storage:localhost/debian-$arch" >/dev/null
+            pod manifest add "$tag" "containers-storage:localhost/debian$debian-$arch" >/dev/null
         done
     done
 }
 
 import_debian() {
-    local root=$store/debian-$1
+    local root=$store/debian$debian-$1
     rm -rf --one-file-system "$root" &&
-        ARCH=$1 tests/package/root "$root" &&
-        tar -C "$root" -c . | pod import -q --arch "$1" - "debian-$1" &&
+        ARCH=$1 SUITE=${suites[debian]} tests/package/root "$root" &&
+        tar -C "$root" -c . | pod import -q --arch "$1" - "debian$debian-$1" &&
         rm -rf --one-file-system "$root"
 }
 
@@ -58,7 +61,10 @@ build_with() {
     cp LICENSE NOTICE.md "$context"
     install "$1"/kvstash{,-cli,-sentinel} "$context/out/usr/bin"
     strip --strip-debug "$context"/out/usr/bin/*
-    sed -n '/^FROM.*slim/,$ { s/--from=build //; p; }' packaging/container/Dockerfile >"$context/Dockerfile"
+    debian=$(cut -d . -f 1 /etc/debian_version) # these programs need this machine's libraries
+    make_debian
+    sed -n "/^FROM.*slim/,$ { s/--from=build //; s/\${DEBIAN}/$debian/; p; }" \
+        packaging/container/Dockerfile >"$context/Dockerfile"
     build "${@:2}" "$context"
 }
 

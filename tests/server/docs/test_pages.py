@@ -118,8 +118,9 @@ def other_versions():
 
 def libraries_without_notice():
     """The image installs every library that the programs load."""
-    installed = re.findall(r" (lib[\w-]+)", re.search(r"apt-get install.*", read(IMAGE_ROOT))[0])
-    assert installed, IMAGE_ROOT
+    lists = re.findall(r'^(?:apt-get install|12\..*libraries=")(.*)', read(IMAGE_ROOT), re.M)
+    installed = [word for word in re.split('[ "]', " ".join(lists)) if word.startswith("lib")]
+    assert len(lists) == 2 and installed, IMAGE_ROOT
     for package in installed:
         if "| %s |" % package not in read("NOTICE.md"):
             yield "NOTICE.md lacks %s" % package
