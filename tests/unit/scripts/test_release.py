@@ -37,12 +37,18 @@ STEPS = {
     "scripts/setup": "",
     "tests/package/root": "",
     "tests/package/life": 'ls "$2"\n',
-    **{"tests/package/" + name: "" for name in ("container", "group", "compose", "other-images")},
-    **{path: "" for path in (".ci/run", "scripts/soak", "scripts/torture", "scripts/peers")},
+    "scripts/archive": 'echo programs >"$1/kvstash-1.2.3-linux-amd64.tar.gz"\n',
+    "tests/package/archive": 'ls "$1"; [ $# = 1 ]\n',
+    **{"tests/package/" + name: ""
+       for name in ("container", "group", "compose", "other-images", "image-upgrade")},
+    ".ci/run": '[ "$*" = all ]\n',
+    **{path: "" for path in ("scripts/soak", "scripts/torture", "scripts/peers")},
+    "scripts/storm": "",
     "scripts/compare": "",
 }
 ALL = [os.path.basename(path) for path in STEPS]
 ALL.insert(ALL.index("torture"), "peers")
+ALL[-1:-1] = "storm", "peers"
 
 
 class Repository:
@@ -106,7 +112,8 @@ def makes_files_and_a_tag(r):
     files = r.top / "build-release" / commit.strip() / "files"
     sums = (files / "SHA256SUMS").read_text()
     assert set(sums.split()[1::2]) == {
-        "kvstash-1.2.3.tar.xz", "kvstash_1_all.deb", "kvstash-dbgsym_1_all.deb"}, sums
+        "kvstash-1.2.3.tar.xz", "kvstash-1.2.3-linux-amd64.tar.gz", "kvstash_1_all.deb",
+        "kvstash-dbgsym_1_all.deb"}, sums
     subprocess.run(["sha256sum", "--quiet", "-c", "SHA256SUMS"], cwd=files, check=True)
     assert sums in r.git("cat-file", "tag", "v1.2.3")
     r.commit()
