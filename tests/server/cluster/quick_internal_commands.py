@@ -31,7 +31,8 @@ def receipts_tell_of_lost_keys(two):
     assert two.server.command(*ask, receipt) >= two.server.command("KVSTASH", "RECEIVED")
     assert two.server.command(*ask, "1 %s=0" % ("f" * 40)) == -1
     for wrong in "", "x", "1", "1 f=0", "1 %s=" % ("f" * 40), "1" * 5000:
-        error(two.server.command(*ask, wrong), "ERR The receipt must be a reply of KVSTASH RECEIVED")
+        reply = two.server.command(*ask, wrong)
+        error(reply, "ERR The receipt must be a reply of KVSTASH RECEIVED")
 
 
 def strays_are_counted(cluster, one, two):
