@@ -643,7 +643,7 @@ change_order(struct group *g, struct member *wanted, bool may_lose)
         candidates_explain_wait(g, wait, sizeof wait);
     if ((g->change.state != CHANGE_NONE && !ends_wait) || (!may_lose && awaits_renewal(g)))
         return "INPROG Failover already in progress";
-    const bool replaces = wanted != g->leader;
+    const bool replaces = !wanted || wanted != g->leader;
     if (wanted ? replaces && !select_may_lead(wanted) : !select_best(g))
         return "NOGOODSLAVE No suitable replica to promote";
     if (!agree_is_fresh(g->sentinel) || !g->record.revision)
