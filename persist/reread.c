@@ -59,6 +59,7 @@ struct reread {
     uint64_t save;     /* SAVES: number of the save that is waited for */
     bool save_failed;
     bool had_snapshot; /* before that save */
+    bool had_failed;   /* the last BGSAVE before it */
     bool keeps;        /* that save is of data that a full copy replaces, and is to be kept */
     bool repairs;      /* the data were damaged when it began */
 };
@@ -354,8 +355,11 @@ keep_snapshot(struct reread *r)
         refuse(r, r->sh->error);
         return false;
     }
-    if (!r->had_snapshot) /* a later start would load it */
-        unlinkat(dir, file, 0);
+    if (!r->had_snapshot) {
+        unlinkat(dir, file, 0); /* a later start would load it */
+        if (r->had_failed)      /* no file makes up for that failure */
+            atomic_store(&r->p->shared->save.last_failed, 1);
+    }
     sync_files_count(r->p->sync_files);
     return true;
 }
@@ -407,6 +411,11 @@ begin_save(struct reread *r)
     r->had_snapshot = kept_look(r->p->dir, file).inode != 0;
     r->save = order_give(r->p->engine.control, ORDER_SAVE, 0);
     r->step = SAVES;
+    if (r->keeps && r->p->saves.runs) { /* a full sync must not wait for two snapshots */
+        saves_abandon(&r->p->saves);
+        snapshot_abort(r->p->saves.snapshot); /* the new save also answers a client of SAVE */
+    }
+    r->had_failed = atomic_load(&r->p->shared->save.last_failed);
     saves_look(&r->p->saves);
 }
 

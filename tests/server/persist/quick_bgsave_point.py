@@ -126,6 +126,12 @@ def a_busy_script_ends_the_wait(server, c):
     assert b"scheduled" in snapshot(server)
 
 
+def hurry_the_kept_file(server):
+    """A full sync ends the slow save, and then saves the data that it replaces."""
+    server.expect_logged("dump.rdb: cancelled")
+    assert server.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
+
+
 def a_full_sync_fails_the_save_and_no_write():
     slow = "--rdb-key-save-delay", 200000
     with harness.Kvstash(workers=1) as primary, harness.Kvstash(*slow, saves=True) as server:
@@ -133,6 +139,7 @@ def a_full_sync_fails_the_save_and_no_write():
             c.pipeline([("SET", "key%d" % i, i) for i in range(1000)])
         assert server.command("BGSAVE") == STARTED
         assert server.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+        hurry_the_kept_file(server)
         harness.wait_for("the sync", lambda: server.info()["master_link_status"] == "up")
         wait_for_info(server, rdb_bgsave_in_progress="0", rdb_last_bgsave_status="err")
         assert server.command("REPLICAOF", "NO", "ONE") == "OK"
@@ -154,6 +161,7 @@ def a_full_sync_yields_to_a_shutdown(is_aborted):
             assert c.command("DBSIZE") == 1000 and c.command("GET", "key1") == b"1"
             if is_aborted:
                 assert c.command("SHUTDOWN", "ABORT") == "OK"
+                hurry_the_kept_file(server)
                 harness.wait_for("the copy", lambda: c.command("KEYS", "*") == [b"new"])
             with contextlib.suppress(EOFError, ConnectionError):
                 assert c.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
