@@ -147,7 +147,6 @@ def wait_for_all(follower, leader):
     harness.wait_for("%s to have what %s has" % (follower.name, leader.name), has_it)
 
 
-@contextlib.contextmanager
 def catch_up(replica, primary):
     """Follows the primary until it has all of its stream. It writes no key for that."""
     replica.command("REPLICAOF", "127.0.0.1", primary.port)
@@ -160,6 +159,7 @@ def catch_up(replica, primary):
     harness.wait_for("the replica has all", has_all)
 
 
+@contextlib.contextmanager
 def at_rest(leader, *followers):
     """Within it they have all of the leader's stream, which gets no pings and no deletions of
     expired keys. So any of them may lead, and the others need no full copy."""
