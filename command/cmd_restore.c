@@ -59,8 +59,10 @@ take_run(struct cmd *c, uint64_t run, bool only_if_idle)
     const bool takes = !only_if_idle || r->run == run || !restoring_runs(c->engine->control);
     if (takes)
         r->run = run;
-    for (unsigned i = 0; i < RESTORING_CLIENTS && takes; i++)
+    for (unsigned i = 0; i < RESTORING_CLIENTS && takes; i++) {
         atomic_store(&r->client[i], i == 0 ? c->session->id : 0);
+        atomic_store(&r->building[i], 0);
+    }
     config_leave(c->engine);
     return takes;
 }
@@ -200,6 +202,21 @@ restore_dictionary(struct cmd *c)
         resp_out_ok(c->out);
 }
 
+static void
+restore_building(struct cmd *c)
+{
+    const struct engine *e = c->engine;
+    const bool has_key = c->argc == 4;
+    const uint64_t position = has_key
+        ? shm_table_position(e->region, cmd_arg(c, 3), cmd_arg_len(c, 3), e->cluster)
+        : 0;
+    if (restoring_set_building(
+            e->control, c->session->id, c->session->db, has_key ? &position : NULL))
+        resp_out_ok(c->out);
+    else
+        refuse_stranger(c);
+}
+
 /* Reads the three numbers behind the step. False: an error was replied. */
 static bool
 read_receipt(struct cmd *c, struct restore_receipt *receipt)
@@ -307,6 +324,9 @@ cmd_kvstash_restore(struct cmd *c)
         restore_clear(c);
     else if (c->argc == 4 && cmd_arg_is(c, 2, "dictionary"))
         restore_dictionary(c);
+    else if ((c->argc == 4 && cmd_arg_is(c, 2, "build")) ||
+        (c->argc == 3 && cmd_arg_is(c, 2, "built")))
+        restore_building(c);
     else if ((c->argc == 3 || c->argc == 6) && cmd_arg_is(c, 2, "end"))
         restore_end(c, false);
     else if (c->argc == 4 && cmd_arg_is(c, 2, "end") && cmd_arg_is(c, 3, "force"))

@@ -7,6 +7,8 @@
  *     MARK         adds the mark (restoring.h), which outlasts the connection and the server
  *     CLEAR        deletes all keys and libraries, except for the mark
  *     DICTIONARY bytes   compresses the next values with the file's dictionary (cold_share.h)
+ *     BUILD name   this connection sends that key in pieces, so the server does not evict it
+ *     BUILT        the key is complete
  *     END [FORCE]  removes the mark. With FORCE any administrator may, whatever the data lack;
  *                  that also closes the tool's connections
  *     LEAVE        lets other clients in again, as the end of the connection would

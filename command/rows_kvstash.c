@@ -231,6 +231,7 @@ const struct command_row command_rows_kvstash[] = {
                          TOKEN("nx", "NX", .flags = ARG_OPTIONAL))),
                 ARG("same-run", INTEGER, .token = "JOIN"), TOKEN("mark", "MARK"),
                 TOKEN("clear", "CLEAR"), ARG("bytes", STRING, .token = "DICTIONARY"),
+                ARG("name", STRING, .token = "BUILD"), TOKEN("built", "BUILT"),
                 ARG("end", BLOCK,
                     ARGS(TOKEN("end", "END"),
                         ARG("how", ONEOF, .flags = ARG_OPTIONAL,

@@ -78,16 +78,26 @@ bytes_in_log(const struct item *key)
         (key->expires_ms >= 0 ? EXPIRY_BYTES : 0);
 }
 
-/* A full server has no room for a large value in one request, so it judges only the first piece. */
+/* A full server has no room for a large value in one request, so it judges only the first piece.
+ * The file does not show how well a series packs, so the server weighs a sample of its chunks. */
 static bool
 judge_value(struct contents *c, unsigned primary, const struct item *key)
 {
     const struct restore_sent *sent = &c->requests.sent;
-    struct item first = *key;
-    if (sent->log_bytes > 0 && key->form == RDB_FORM_MODULE_2)
-        first.value = (struct resp_arg){.data = sent->first.data, .len = sent->first.len};
-    return first.value.len == 0 ||
-        restore_values_add(&c->values, primary, &first, c->place, KEY_BYTES + key->key.len);
+    const bool is_long = !restore_values_can_weigh(&c->values, key);
+    struct item part = *key;
+    struct buf sample = {0};
+    double scale = 1;
+    if (is_long && item_is_series(key) && value_pieces_sample_series(key, &sample)) {
+        part.value = (struct resp_arg){.data = sample.data, .len = sample.len};
+        scale = (double)key->value.len / (double)sample.len;
+    } else if (is_long && sent->log_bytes > 0 && key->form == RDB_FORM_MODULE_2) {
+        part.value = (struct resp_arg){.data = sent->first.data, .len = sent->first.len};
+    }
+    const bool ok = part.value.len == 0 ||
+        restore_values_add(&c->values, primary, &part, scale, c->place, KEY_BYTES + key->key.len);
+    buf_destroy(&sample);
+    return ok;
 }
 
 static bool

@@ -3,13 +3,22 @@
 
 #include <sys/param.h>
 
+#include "cli/transfer/field_times.h"
 #include "lib/base/bytes.h"
 
 #define HOLE_BYTES 8192u /* SHM_BLOB_LEAF of the server */
 #define JSON_TEXT_VERSION 3u
 
+/* The least that the server's layouts take beside the text. */
+#define PACKED_MEMBERS_MAX 4096u /* more members of a set or sorted set fit in no single block */
+#define SET_SLOT_BYTES 3u        /* type_set_leaf.h */
+#define ZSET_MEMBER_BYTES 40u    /* header, score, slot in the index, and record of the order */
+#define STREAM_ENTRY_BYTES 8u    /* flags, id and count of items: type_stream_node.h */
+#define STREAM_PENDING_BYTES 48u /* the id twice, consumer and time: type_stream_pending.c */
+
 struct tally {
     uint64_t bytes;
+    uint64_t members, member_bytes; /* of a set or sorted set, if it is not packed */
     enum rdb_family family;
     bool has_holes, is_json;
 };
@@ -23,12 +32,16 @@ bytes_of_string(const struct rdb_string *text, bool has_holes)
     return bytes;
 }
 
-/* A byte holds fewer than three digits. */
+/* Integers are binary. A byte for the length precedes all but the smallest of them. */
 static uint64_t
 bytes_of_element(const struct rdb_string *s, bool has_holes)
 {
     int64_t number;
-    return rdb_string_int(s, &number) ? howmany(s->len, 3) : bytes_of_string(s, has_holes);
+    if (!rdb_string_int(s, &number))
+        return 1 + bytes_of_string(s, has_holes);
+    const uint64_t magnitude = (uint64_t)(number < 0 ? ~number : number);
+    const unsigned bytes = howmany(64u - (unsigned)__builtin_clzll(magnitude | 1), 8);
+    return bytes + (bytes > 2);
 }
 
 /* The characters of strings and names, and a byte for each comma. */
@@ -65,6 +78,15 @@ tally_piece(void *arg, const struct rdb_piece *p)
     if (p->kind == RDB_PIECE_STRING || p->kind == RDB_PIECE_ELEMENT ||
         p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_FIELD)
         t->bytes += bytes_of_element(&p->value, t->has_holes);
+    if (t->family == RDB_SET || t->family == RDB_ZSET) {
+        t->members++;
+        t->member_bytes += bytes_of_string(&p->value, t->has_holes) +
+            (t->family == RDB_SET ? SET_SLOT_BYTES : ZSET_MEMBER_BYTES);
+    }
+    if (p->kind == RDB_PIECE_ENTRY)
+        t->bytes += STREAM_ENTRY_BYTES + p->count; /* each value ends with its size */
+    if (p->kind == RDB_PIECE_PENDING)
+        t->bytes += STREAM_PENDING_BYTES;
     if (p->kind == RDB_PIECE_PART && p->part == RDB_MODULE_STRING)
         t->bytes += (t->is_json ? bytes_of_json : nonzero_bytes)(
             rdb_string_bytes(&p->value), p->value.len);
@@ -87,5 +109,9 @@ restore_least_bytes(struct rdb_value *v, const struct item *key, bool has_holes)
     v->arg = &t;
     rdb_value_read(v, key->form, &r);
     v->arg = NULL;
+    if (t.members > PACKED_MEMBERS_MAX && !field_times_in(key->form))
+        return t.member_bytes;
+    if (t.family == RDB_SET) /* a small set of integers has no lengths */
+        t.bytes -= t.members;
     return key->form == RDB_FORM_STRING ? t.bytes : MIN(t.bytes, key->value.len);
 }

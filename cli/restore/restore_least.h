@@ -1,7 +1,7 @@
 /* restore_least.h - the least memory that a value takes in a server.
  *
  * A restore refuses by this bound, so it must hold for all values. Numbers, JSON's punctuation and
- * runs of zeros take less in memory than in a file, and do not count.
+ * runs of zeros take less in memory than in a file, and count only with that.
  *
  * Process: kvstash-cli. Fails: never; of a damaged value it counts the beginning.
  */

@@ -20,6 +20,7 @@
 struct question {
     uint64_t place, db, name_bytes, least_bytes;
     double weight; /* it stands for so many keys; 0: it is no sample */
+    double scale;  /* see restore_values_add */
     char name[NAME_SHOWN + 1];
 };
 
@@ -68,7 +69,8 @@ restore_values_are_judged(const struct restore_values *v, unsigned primary)
 static void
 add_sample(struct restore_batch *b, const struct question *q, uint64_t value_bytes)
 {
-    const double bytes = (double)MAX(q->least_bytes, value_bytes + q->name_bytes);
+    const uint64_t whole_bytes = (uint64_t)(q->scale * (double)value_bytes);
+    const double bytes = (double)MAX(q->least_bytes, whole_bytes + q->name_bytes);
     b->bytes += q->weight * bytes;
     b->boldest = MAX(b->boldest, (q->weight - 1) * bytes);
 }
@@ -136,7 +138,14 @@ weight_of(const struct restore_values *v, uint64_t from, uint64_t to)
 }
 
 bool
-restore_values_add(struct restore_values *v, unsigned primary, const struct item *key,
+restore_values_can_weigh(const struct restore_values *v, const struct item *key)
+{
+    return key->value.len <= SAMPLE_MAX_BYTES &&
+        key->value.len + IMPORT_PAYLOAD_BYTES <= v->payload_max;
+}
+
+bool
+restore_values_add(struct restore_values *v, unsigned primary, const struct item *key, double scale,
     uint64_t from, uint64_t least_bytes)
 {
     struct restore_batch *b = &v->batches[primary];
@@ -150,9 +159,10 @@ restore_values_add(struct restore_values *v, unsigned primary, const struct item
         .db = key->db,
         .name_bytes = key->key.len,
         .least_bytes = least_bytes,
-        .weight = weight};
+        .weight = weight,
+        .scale = scale};
     /* The import sends a hash with expiring fields in another form than the file may have. */
-    const bool weighs = weight > 0 && key->value.len <= SAMPLE_MAX_BYTES &&
+    const bool weighs = weight > 0 && restore_values_can_weigh(v, key) &&
         !field_times_in(key->form);
     if ((!weighs && !may_be_foreign) || key->value.len + IMPORT_PAYLOAD_BYTES > v->payload_max) {
         add_sample(b, q, 0);

@@ -27,9 +27,12 @@ bool restore_values_begin(struct restore_values *v, struct restore_servers *s,
     struct restore_plan *plan, uint64_t file_bytes, uint64_t payload_max);
 /* False: the primary is of 0.8.0, or this user may not ask it. */
 bool restore_values_are_judged(const struct restore_values *v, unsigned primary);
-/* `key` begins at the place `from` of the file, and takes at least least_bytes of memory. */
+/* Is the value short enough for a primary to build it as a sample? */
+bool restore_values_can_weigh(const struct restore_values *v, const struct item *key);
+/* `key` begins at the place `from` of the file, and takes at least least_bytes of memory. The
+ * file's value is `scale` times as large as the one in `key`. */
 bool restore_values_add(struct restore_values *v, unsigned primary, const struct item *key,
-    uint64_t from, uint64_t least_bytes);
+    double scale, uint64_t from, uint64_t least_bytes);
 /* Waits for all answers. */
 bool restore_values_drain(struct restore_values *v);
 /* Then: the memory that the primary's keys will take, in bytes; rather too little than too much. */

@@ -329,7 +329,9 @@ static bool
 put_pieces(struct import_pipe *p, const struct item *item)
 {
     struct building b = { .p = p, .item = item, .link = import_request_link_of(p, item) };
-    if (value_pieces_make(item, put_part, &b))
+    const struct resp_arg build[] = { import_text("KVSTASH"), import_text("RESTORE"), import_text("BUILD"), item->key };
+    const struct resp_arg built[] = { build[0], build[1], import_text("BUILT") };
+    if (put_part(&b, 4, build) && value_pieces_make(item, put_part, &b) && put_part(&b, 3, built))
         return true;
     return !p->refused && !p->stopped && import_pipe_reject(p, item, b.too_long ? TOO_LONG : "out of memory for its pieces");
 }

@@ -24,5 +24,8 @@ bool value_pieces_apply(const struct value_pieces_rules *rules, const struct ite
 /* Gives fn the commands for such a key. The first is EXISTS, which must return 0. False: fn has
  * stopped, or memory is short. */
 bool value_pieces_make(const struct item *item, value_command_fn *fn, void *arg);
+/* Makes a value with about 512 KB of the chunks of a time series, for an estimate of its memory. The
+ * caller destroys `sample` in either case. False: the series is damaged, or memory is short. */
+bool value_pieces_sample_series(const struct item *item, struct buf *sample);
 
 #endif

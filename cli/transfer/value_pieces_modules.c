@@ -10,6 +10,8 @@
 #define SERIES_PLAIN 1u /* a flag of the head */
 #define PLAIN_CHUNK_PARTS 4u
 #define COMPRESSED_CHUNK_PARTS 11u
+#define SAMPLE_RUNS 32u
+#define SAMPLE_RUN_BYTES (16u << 10)
 #define FILTER_MAX_BYTES (RDB_FILTER_STRING_MAX - (1u << 20)) /* the server judges a larger one */
 
 /* ---- parts ---- */
@@ -116,22 +118,59 @@ copy_chunk(struct pieces *p, unsigned parts)
     return ok;
 }
 
-static bool
-pieces_of_series(struct pieces *p)
+/* Copies all that precedes the count of chunks. Returns the parts of a chunk; 0: it is damaged. */
+static unsigned
+copy_series_head(struct pieces *p)
 {
     enum { RETENTION, CHUNK_SIZE, FLAGS, NUMBERS };
     enum rdb_module_opcode kind;
-    uint64_t n[NUMBERS], chunks;
+    uint64_t n[NUMBERS];
     const size_t head = p->r.at;
     if (!pieces_skim(&p->r, RDB_MODULE_STRING, n) || !pieces_read_numbers(&p->r, n, NUMBERS))
-        return false;
+        return 0;
     const unsigned parts = n[FLAGS] & SERIES_PLAIN ? PLAIN_CHUNK_PARTS : COMPRESSED_CHUNK_PARTS;
     while (!is_at_chunks(p->r, parts))
         if (!rdb_module_skim(&p->r, &kind, n))
-            return false;
+            return 0;
     pieces_copy(p, head, p->r.at);
+    return parts;
+}
+
+/* Runs of chunks from all parts of the series, because a gap between two chunks takes memory. */
+bool
+value_pieces_sample_series(const struct item *item, struct buf *sample)
+{
+    struct pieces p = {.item = item, .r = rdb_read_of(item->value.data, 0, item->value.len)};
+    struct buf runs = {0};
+    uint64_t id = 0, chunks = 0, taken = 0;
+    bool ok = rdb_read_length(&p.r, &id);
+    rdb_out_length(&p.out, id);
+    const unsigned parts = ok ? copy_series_head(&p) : 0;
+    ok = parts > 0 && pieces_read_numbers(&p.r, &chunks, 1);
+    for (; ok && chunks > 0; chunks--) {
+        const size_t at = p.r.at, run = at * SAMPLE_RUNS / item->value.len;
+        ok = skip_chunk(&p.r, parts);
+        if (ok && runs.len < (run + 1) * SAMPLE_RUN_BYTES) {
+            buf_append(&runs, item->value.data + at, p.r.at - at);
+            taken++;
+        }
+    }
+    pieces_put_numbers(&p, &taken, 1);
+    buf_append(&p.out, runs.data, runs.len);
+    rdb_out_length(&p.out, RDB_MODULE_EOF);
+    ok = ok && !buf_failed(&runs) && !buf_failed(&p.out);
+    buf_destroy(&runs);
+    *sample = p.out;
+    return ok;
+}
+
+static bool
+pieces_of_series(struct pieces *p)
+{
+    uint64_t chunks = 0;
+    const unsigned parts = copy_series_head(p);
     pieces_put_numbers(p, &(uint64_t){1}, 1);
-    bool ok = pieces_read_numbers(&p->r, &chunks, 1) && copy_chunk(p, parts);
+    bool ok = parts > 0 && pieces_read_numbers(&p->r, &chunks, 1) && copy_chunk(p, parts);
     rdb_out_length(&p->out, RDB_MODULE_EOF);
     for (ok = ok && pieces_begin(p); ok && --chunks > 0;)
         ok = copy_chunk(p, parts) && pieces_append(p, RESTORE_PIECE_BYTES);

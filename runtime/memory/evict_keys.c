@@ -11,6 +11,7 @@
 #include "runtime/memory/evict.h"
 #include "runtime/memory/evict_sample.h"
 #include "runtime/server/control.h"
+#include "runtime/server/restoring.h"
 #include "runtime/value/type_value.h"
 #include "shm/alloc/shm_reclaim.h"
 #include "shm/alloc/shm_span.h"
@@ -68,7 +69,8 @@ delete_candidate(struct cmd *c, const struct evict_candidate *k)
     if (!entry)
         return 0;
     uint64_t position = shm_table_key_position(e->region, entry);
-    if (long_read_has(e, k->db, position, entry) || !copy_name(e, entry))
+    if (long_read_has(e, k->db, position, entry) ||
+        restoring_is_building(e->control, k->db, position) || !copy_name(e, entry))
         return 0;
     const struct buf *name = &e->evict->name;
     if (change_events_are_on(e) &&

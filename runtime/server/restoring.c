@@ -30,6 +30,37 @@ restoring_admits(const struct control_sh *c, uint64_t client)
     return false;
 }
 
+static uint64_t
+hash_of_key(unsigned db, uint64_t position)
+{
+    return (position ^ (uint64_t)db << 1) | 1;
+}
+
+bool
+restoring_set_building(
+    const struct control_sh *c, uint64_t client, unsigned db, const uint64_t *position)
+{
+    struct restoring_sh *r = restoring_shared(c);
+    for (unsigned i = 0; i < RESTORING_CLIENTS && client != 0; i++) {
+        if (atomic_load(&r->client[i]) == client) {
+            atomic_store(&r->building[i], position ? hash_of_key(db, *position) : 0);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool
+restoring_is_building(const struct control_sh *c, unsigned db, uint64_t position)
+{
+    const struct restoring_sh *r = restoring_shared(c);
+    for (unsigned i = 0; i < RESTORING_CLIENTS && restoring_is_marked(c); i++)
+        if (atomic_load(&r->client[i]) != 0 &&
+            atomic_load(&r->building[i]) == hash_of_key(db, position))
+            return true;
+    return false;
+}
+
 bool
 restoring_refuses(const struct control_sh *c, uint64_t client)
 {

@@ -41,6 +41,9 @@ struct restoring_sh {
     _Atomic int64_t served_ns;
     _Atomic uint64_t spent; /* likewise: its argument, once that is decided; else 0 */
     uint64_t users; /* T, under CHANNELS: 1 while the store has a list of users (user_list.h) */
+    /* For each of `client`: a hash of the key that it sends in pieces; 0: none. Its worker writes
+     * this before the first piece, so a reader needs the lock of the key's shard. */
+    _Atomic uint64_t building[RESTORING_CLIENTS];
 };
 
 static inline struct restoring_sh *
@@ -94,6 +97,13 @@ int64_t restoring_served_s(const struct control_sh *c);
 bool restoring_bars_saves(const struct control_sh *c);
 /* Does the client with this ID belong to the current run? */
 bool restoring_admits(const struct control_sh *c, uint64_t client);
+/* Notes the key that this client sends in pieces, by its position in the index. NULL: it sends none
+ * any more. False: the client belongs to no run. */
+bool restoring_set_building(
+    const struct control_sh *c, uint64_t client, unsigned db, const uint64_t *position);
+/* Is this key incomplete? Then nobody may evict it, because the next piece would create it again
+ * without its beginning. Needs the lock of its shard. */
+bool restoring_is_building(const struct control_sh *c, unsigned db, uint64_t position);
 /* Is this client kept from the data? */
 bool restoring_refuses(const struct control_sh *c, uint64_t client);
 /* Is it the client that has begun the run, has it been silent for too long, and are the data whole?

@@ -215,7 +215,63 @@ def own_backup_is_not_refused(command):
         assert c.command("DBSIZE") == 40
 
 
+def digests(c):
+    return {key: c.command("DEBUG", "DIGEST-VALUE", key) for key in c.command("KEYS", "*")}
+
+
+def a_cache_evicts_only_whole_values():
+    with harness.Kvstash(*SMALL_REQUESTS) as server, server.connect() as c:
+        send(c, [("SELECT", 3), *collections(), *stream(), *document()])
+        send(c, (("RPUSH", "long", *texts(1000)) for _ in range(80)))
+        backup, wanted = server.dir + "/backup.rdb", digests(c)
+        tool("snapshot", server, backup)
+        used = int(server.info("memory")["used_memory"])
+        for limit in (("maxmemory", used + 2 * MB), ("maxmemory", used // 3),
+                      ("maxmemory", 0, "database-limit", "3 400kb allkeys-lru")):
+            send(c, [("CONFIG", "SET", "maxmemory-policy", "allkeys-random", *limit)])
+            tool("restore", server, "--no-keep", "--ignore-memory", "--pipeline", 1, backup)
+            found = {key: d for key, d in digests(c).items() if c.command("EXISTS", key)}
+            assert all(found[key] == wanted[key] for key in found), (limit, found, wanted)
+            assert limit[1] < used or found == wanted
+        assert c.command("KVSTASH", "RESTORE", "BUILD", "list").text.startswith("ERR This conn")
+
+
+def a_cache_takes_a_backup_larger_than_its_region():
+    with harness.Kvstash(region_size=256 * MB, check=False) as source, source.connect() as c:
+        send(c, [("RPUSH", 0, *texts(2000, 1000)), *(("COPY", 0, key) for key in range(1, 45))])
+        tool("snapshot", source, source.dir + "/backup.rdb")
+        with harness.Kvstash("--maxmemory", 12 * MB, "--maxmemory-policy", "allkeys-random",
+                             region_size=64 * MB) as cache:
+            tool("restore", cache, "--no-keep", "--ignore-memory", source.dir + "/backup.rdb")
+            assert {cache.command("LLEN", key) for key in range(45)} == {0, 2000}
+
+
+def the_memory_of_a_large_value_is_known_first(name, count, words_of):
+    """The tool refuses a limit of half the value's memory, and accepts one of all of it."""
+    ids, step = range(1000000, 1000000 + count), 1 if name == "XADD" else 1000
+    head = (name,) if name == "TS.MADD" else (name, "k")
+    with harness.Kvstash("--rdbcompression", "no", *SMALL_REQUESTS, check=False) as server:
+        with server.connect() as c:
+            send(c, [("TS.CREATE", "k")] if name == "TS.MADD" else [])
+            send(c, ((*head, *(w for i in ids[at:at + step] for w in words_of(i)))
+                     for at in range(0, count, step)))
+        backup, used = server.dir + "/backup.rdb", server.command("MEMORY", "USAGE", "k")
+        tool("snapshot", server, backup)
+        server.command("CONFIG", "SET", "maxmemory", used // 2)
+        assert "raise maxmemory" in tool("restore", server, "--no-keep", backup, status=1)
+        assert server.command("DBSIZE") == 1
+        server.command("CONFIG", "SET", "maxmemory", used)
+        tool("restore", server, "--dry-run", backup)
+
+
 def main():
+    harness.case(a_cache_evicts_only_whole_values)
+    harness.case(a_cache_takes_a_backup_larger_than_its_region)
+    for value in (("ZADD", 90000, lambda i: (i, i)), ("SADD", 230000, lambda i: (i,)),
+                  ("RPUSH", 300000, lambda i: (i,)), ("XADD", 90000, lambda i: (i, "f", i)),
+                  ("TS.MADD", 90000, lambda i: ("k", i, random.random())),
+                  ("TS.MADD", 200000, lambda i: ("k", i, random.random()))):
+        harness.case(the_memory_of_a_large_value_is_known_first, *value)
     ids = [random.getrandbits(63) for _ in range(30000)]
     floats = json.dumps([random.random() for _ in ids])
     harness.case(own_backup_is_not_refused, ("RPUSH", 0, *ids))
