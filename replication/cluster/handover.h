@@ -16,7 +16,8 @@
  *     KVSTASH CLEAR              the number of the last connection that said so, and how many keys lie
  *                                here in such slots
  *     KVSTASH CLEAR slots n      deletes them, unless another connection than number n fills slots now.
- *                                The answer is how many are left
+ *                                The answer is how many are left. The server then saves, unless
+ *                                NOSAVE follows, or this connection fills slots
  *     KVSTASH STRAYS slots       no migration explains keys in these slots, which may be "". The answer
  *                                is how many lie here, and their slots
  *

@@ -145,7 +145,19 @@ clear(struct moves_sweep *w)
     char since[24];
     w->looked_ms = clock_ms();
     snprintf(since, sizeof since, "%" PRId64, w->since);
-    home_order(w->sentinel, cleared, w, "CLEAR", &w->slots, since);
+    struct peer *home = home_peer(w->sentinel);
+    if (!home)
+        return;
+    /* Only this node's disk has the keys of a slot that returns before its owner has saved it. */
+    const bool spares_disk = slot_set_has(&w->slots, w->hurried) &&
+        roster_is_unsaved(&w->sentinel->node->roster, w->hurried);
+    struct buf slots;
+    buf_init(&slots);
+    slot_set_write(&w->slots, &slots);
+    buf_append(&slots, "", 1);
+    peer_ask(home, cleared, w, "KVSTASH", "CLEAR", buf_head(&slots), since,
+        spares_disk ? "NOSAVE" : NULL, NULL);
+    buf_destroy(&slots);
 }
 
 /* ---- 2. what is certain ---------------------------------------------------------------------- */

@@ -102,6 +102,25 @@ def failed_save_stops_nobody(source, target, _):
     await_file(source, 5, KEYS - 1)
 
 
+def move_back_spares_the_only_file(source, target, slot, is_atomic):
+    fill(source, slot)
+    with harness.settings(SLOW, target):
+        cluster.import_slots(target, slot, slot)
+        agree(source, target)
+        if is_atomic:
+            source.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+        else:
+            assert source.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", target.id()) == "OK"
+        harness.wait_for("the deletion", lambda: count(source, slot) == 0)
+        time.sleep(SWEEPS_S)
+        assert keys_of(slot)[0].encode() in pathlib.Path(source.dir, "dump.rdb").read_bytes()
+    if is_atomic:
+        harness.wait_for("the move back", lambda: slot in source.slots())
+    else:
+        assert source.ask("CLUSTER", "SETSLOT", slot, "STABLE") == "OK"
+    agree(source, target)
+
+
 def log_is_synced(source, target, _):
     fill(source, 20)
     with harness.settings({"appendfsync": "no", "appendonly": "yes"}, target):
@@ -162,6 +181,8 @@ def main():
                      failed_save_stops_nobody, log_is_synced, source_keeps_what_the_target_loses,
                      deleted_keys_stay_deleted, new_shard_leaves_no_file):
             harness.case(case, source, target, replica)
+        harness.case(move_back_spares_the_only_file, source, target, 40, True)
+        harness.case(move_back_spares_the_only_file, source, target, 41, False)
 
 
 harness.run(main)
