@@ -57,6 +57,8 @@ struct reread {
     struct order_last asked; /* what is under way */
     int64_t since_ns;
     uint64_t save;     /* SAVES: number of the save that is waited for */
+    uint64_t role;     /* number of the last ORDER_REPLICAOF when it began */
+    bool shares_save;  /* somebody waited for a save already */
     bool save_failed;
     bool had_snapshot; /* before that save */
     bool had_failed;   /* the last BGSAVE before it */
@@ -409,6 +411,7 @@ begin_save(struct reread *r)
     char file[PARAM_TEXT_MAX];
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
     r->had_snapshot = kept_look(r->p->dir, file).inode != 0;
+    r->shares_save = order_is_open(order(r, ORDER_SAVE));
     r->save = order_give(r->p->engine.control, ORDER_SAVE, 0);
     r->step = SAVES;
     if (r->keeps && r->p->saves.runs) { /* a full sync must not wait for two snapshots */
@@ -419,20 +422,27 @@ begin_save(struct reread *r)
     saves_look(&r->p->saves);
 }
 
+/* Instead of a new one. */
+static void
+choose_last_snapshot(struct reread *r)
+{
+    char file[PARAM_TEXT_MAX];
+    config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
+    r->keeps = r->had_snapshot = kept_look(r->p->dir, file).bytes != 0;
+    r->step = SAVED;
+}
+
 /* The data that a full copy replaces cannot be saved. A primary needs its replica more than a snapshot of writes that it has gone on
  * without, so the copy is loaded in any case. A second name for the last snapshot needs no room. */
 static void
 go_on_unsaved(struct reread *r, const char *why)
 {
-    char file[PARAM_TEXT_MAX];
-    config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    r->keeps = r->had_snapshot = kept_look(r->p->dir, file).bytes != 0;
+    choose_last_snapshot(r);
     log_warning("this server may have writes that the new primary lacks, and %s: the full sync proceeds, and these writes are lost%s", why,
         r->keeps ? " unless its last snapshot has them" : "");
     atomic_fetch_add(&r->p->shared->replaced.failures, 1);
     r->asked.what |= LOADING_RELOAD_ANYWAY;
     r->save_failed = false;
-    r->step = SAVED;
 }
 
 static void
@@ -496,6 +506,7 @@ begin(struct reread *r)
     if (state != SHM_REGION_READY || !wants(r, LOADING_RELOAD_ANYWAY))
         close_gate(r);
     r->since_ns = clock_ns();
+    r->role = order_last(order(r, ORDER_REPLICAOF)).number;
     r->keeps = wants(r, LOADING_RELOAD_COPY) && !wants(r, LOADING_RELOAD_NOSAVE);
     r->repairs = shm_damage_is_known(region);
     const bool cannot_keep = r->keeps && r->repairs && !is_only_copy(r);
@@ -510,6 +521,8 @@ begin(struct reread *r)
         r->step = SAVED;
     else if (wants(r, LOADING_RELOAD_ANYWAY) && restoring_is_marked(r->p->engine.control))
         go_on_unsaved(r, "a restore has left its data incomplete");
+    else if (wants(r, LOADING_RELOAD_ANYWAY) && !votes_has_any_data(&r->p->engine))
+        choose_last_snapshot(r); /* an earlier full sync has failed in its load */
     else
         begin_save(r);
 }
@@ -550,6 +563,47 @@ after_save(struct reread *r)
     answer(r, LOADING_SAVE_FAILED);
 }
 
+/* In a voting group an order to lead stays open during the election, which may need this copy. */
+static bool
+has_new_role(const struct reread *r)
+{
+    struct engine *e = &r->p->engine;
+    const struct order_sh *o = order(r, ORDER_REPLICAOF);
+    if (!order_is_open(o) || (votes_on(e) && order_last(o).number == r->role))
+        return false;
+    const struct replica_role now = replica_role(replica_shared(e->control));
+    config_enter(e);
+    const struct replica_role asked = replica_shared(e->control)->leader.asked;
+    config_leave(e);
+    return !replica_role_is_same(&asked, &now);
+}
+
+/* Unless somebody else needs it. */
+static void
+cancel_save(struct reread *r)
+{
+    struct order_sh *save = order(r, ORDER_SAVE);
+    if (r->shares_save || order_last(save).number != r->save || order_is_open(order(r, ORDER_BGSAVE)))
+        return;
+    order_answer(save, r->save, 1);
+    if (r->p->saves.runs)
+        snapshot_abort(r->p->saves.snapshot);
+}
+
+/* Nothing is deleted yet, so the server takes its new role at once, and with its own data. */
+static void
+cancel_copy(struct reread *r)
+{
+    if (r->step == SAVES)
+        cancel_save(r);
+    r->save_failed = false;
+    snprintf(r->sh->error, sizeof r->sh->error, "this server is changing its role, and keeps its data");
+    atomic_store(&r->sh->phase, LOADING_IDLE); /* a predecessor may have died in the check */
+    if (r->p->engine.tx.gate == SHM_TX_INSIDE)
+        shm_gate_open(r->p->engine.region);
+    answer(r, LOADING_RELOAD_FAILED);
+}
+
 bool
 reread_turn(struct reread *r)
 {
@@ -561,6 +615,8 @@ reread_turn(struct reread *r)
         snapshot_free_leavings(&r->p->engine.tx);
     if (r->step == SAVES)
         wait_for_save(r);
+    if ((r->step == SAVES || r->step == SAVED) && r->keeps && has_new_role(r))
+        cancel_copy(r);
     if (r->step == SAVED && r->p->engine.tx.gate != SHM_TX_INSIDE) {
         if (yields_to_shutdown(r) || yields_to_upgrade(r))
             return true;

@@ -5,8 +5,8 @@
  * Redis, only a save that nobody waits for makes the server refuse writes when it fails; it is not tried again by save
  * points for some seconds, and none begins while an append-only file is rewritten.
  *
- * A save of received data (received_save.h) is no order, so no client is refused or waits because of it: it gives way to SAVE and BGSAVE,
- * and once to a full sync snapshot.
+ * A save of received data (received_save.h) is no order: it gives way to SAVE and BGSAVE, and once to a full sync snapshot.
+ * It does not give way to writes that need its memory (runtime/memory/room_command.c), or a full server under load would never save.
  *
  * Process: persister, main thread. Locks: CONFIG for moments. Crash: what is asked for and not answered is seen by the
  * successor, who begins anew, except for a client's BGSAVE that had its snapshot point (server/bgsave.h).

@@ -112,6 +112,19 @@ leader_settle(struct leader *l)
     return true;
 }
 
+/* A copy that ends with a mark has no known size, so it may not fit even without the kept files. */
+static void
+fail_write(struct leader *l, int error)
+{
+    struct persist_sh *p = &l->r->engine.control->persist;
+    const bool is_full = fd_is_disk_full(error);
+    if (is_full && !l->file.marked)
+        atomic_store(&p->replaced.wants_room, 1 + atomic_load(&l->sh->copy_bytes));
+    const bool advises = is_full && l->file.marked && atomic_load(&p->replaced.files) > 0;
+    leader_refuse(l, "the full sync file cannot be written: %s%s", strerror(error),
+        advises ? "; move the *.replaced files out of the data directory to make room" : "");
+}
+
 void
 leader_sync_take(struct leader *l)
 {
@@ -122,10 +135,7 @@ leader_sync_take(struct leader *l)
         load_copy(l);
         break;
     case COPY_FILE_FAILS:
-        if (fd_is_disk_full(errno))
-            atomic_store(&l->r->engine.control->persist.replaced.wants_room,
-                1 + atomic_load(&l->sh->copy_bytes));
-        leader_refuse(l, "the full sync file cannot be written: %s", strerror(errno));
+        fail_write(l, errno);
         break;
     }
 }

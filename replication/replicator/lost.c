@@ -143,6 +143,18 @@ continues_stream(struct replicator *r, const struct history_list *copy)
     return replica_has_data(r->sh) && theirs && keep_tail(r, 0, theirs->offset, 0);
 }
 
+/* A full sync that fails in its load clears the data and their history. It leaves the last
+ * snapshot, and the ID and offset of the former data. */
+static bool
+outdates_spared_snapshot(const struct replicator *r, const struct history_list *copy)
+{
+    const struct history_sh *history = &r->sh->history;
+    if (replica_has_data(r->sh) || atomic_load(&history->now) == 0 || history_get(history).count)
+        return false;
+    const struct history_end own = replica_end(r->sh), *theirs = history_find(copy, own.id);
+    return !theirs || theirs->offset < own.offset;
+}
+
 void
 lost_leave_shard(struct replicator *r)
 {
@@ -162,7 +174,10 @@ lost_keep(struct replicator *r, const struct history_list *copy, uint64_t from, 
         return LOST_NOTHING;
     if (has_token && from != UINT64_MAX)
         return keep_tail(r, token, from, db) ? LOST_NOTHING : LOST_REQUIRED;
-    if (!votes_has_any_data(e) || continues_stream(r, copy))
+    if (!votes_has_any_data(e))
+        return received_has_files(e->control) && outdates_spared_snapshot(r, copy) ? LOST_WANTED
+                                                                                   : LOST_NOTHING;
+    if (continues_stream(r, copy))
         return LOST_NOTHING;
     /* A primary on a new disk takes writes until its sentinels stop it. */
     const bool has_led_alone = votes_needs_lease(e) && token == 0 && !e->cluster &&

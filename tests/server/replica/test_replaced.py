@@ -191,6 +191,39 @@ def readers_do_not_wait():
         expect_kept(replica, wrong, "key:1")
 
 
+def new_role_cancels_the_sync(is_promoted):
+    with linked() as (primary, replica), Server() as wrong:
+        assert primary.command("MSET", *range(4000)) == "OK"
+        settle(replica, primary)
+        with harness.settings({"rdb-key-save-delay": 200000}, replica):
+            assert replica.command("REPLICAOF", "127.0.0.1", wrong.port) == "OK"
+            harness.wait_for("the save", lambda: replica.field("current_save_keys_total") > 2000)
+            role = ("NO", "ONE") if is_promoted else ("127.0.0.1", primary.port)
+            assert replica.command("REPLICAOF", *role) == "OK"
+            harness.wait_for("its end", lambda: replica.field("current_save_keys_total") == 0)
+        if not is_promoted:
+            settle(replica, primary)
+        assert replica.command("GET", "old") == b"1" and not replica.kept()
+        assert replica.command("SAVE") == "OK"
+
+
+def failed_load_spares_the_snapshot(is_continued):
+    with linked() as (primary, replica):
+        replica.stop()
+        for n in range(24):
+            assert primary.command("SET", n, b"x" * MB) == "OK"
+        primary.outrun_backlog()
+        replica.region_size = 24 * MB
+        replica.start()
+        replica.expect_logged("this server is empty until the next full sync")
+        if is_continued:
+            assert primary.command("DEL", *range(24)) == 24
+            expect_none(replica, primary)
+        else:
+            primary.come_back_empty()
+            expect_kept(replica, primary, "old")
+
+
 def failure_stops_no_sync():
     with linked(kind=Watched) as (primary, replica):
         replica.tap.arm(["rename"], times=1, error=errno.EIO, match="*.rdb")
@@ -230,13 +263,29 @@ def gives_room_back(purpose, *options):
         expect_none(replica, primary)
 
 
+def unknown_size_deletes_nothing():
+    diskless = "--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", 0
+    with small_disk() as disk, linked(own=("--dir", disk)) as (primary, replica):
+        primary.come_back_empty()
+        path = expect_kept(replica, primary, "old")
+        with harness.Redis(*diskless) as redis:
+            assert redis.command("SET", "huge", os.urandom(20 * MB)) == "OK"
+            assert replica.command("REPLICAOF", "127.0.0.1", redis.port) == "OK"
+            harness.wait_for("four attempts", lambda: int(redis.info()["sync_full"]) >= 4)
+        assert replica.kept() == [path]
+        replica.expect_logged("move the *.replaced files")
+
+
 def main():
     for case in empty_primary, older_primary, ordinary_restarts, ordinary_failover:
         harness.case(case)
         harness.case(case, *LOG)
     for case in (primary_loses_unsaved_writes, backlog_has_expired, cache_keeps_nothing,
-                 readers_do_not_wait, failure_stops_no_sync):
+                 readers_do_not_wait, failure_stops_no_sync, unknown_size_deletes_nothing):
         harness.case(case)
+    for case in new_role_cancels_the_sync, failed_load_spares_the_snapshot:
+        harness.case(case, True)
+        harness.case(case, False)
     harness.case(gives_room_back, "a newer snapshot")
     harness.case(gives_room_back, "a full sync")
     harness.case(gives_room_back, "the append-only file", *LOG)
