@@ -42,7 +42,8 @@ child_keeps(int fd, int own)
 
 Test(descriptors, a_child_closes_listeners_in_every_state)
 {
-    if (!descriptors_share(1, -1))
+    descriptors_share(1, -1);
+    if (!descriptors_are_shared())
         cr_skip_test("here processes cannot share their descriptors");
     const int own = listening_socket(), other = listening_socket();
     const int next = bound_socket(), former = listening_socket();
