@@ -451,7 +451,8 @@ adopt(struct group *g)
     g->epoch = g->record.epoch;
     if (endpoint_is_same(leader, &from)) {
         /* It refused PING until it was elected again. That must not start a second election. */
-        if (is_new_term && g->leader->down && candidates_answers(g->leader) && RULE(REELECTED))
+        const bool is_suspected = g->leader->down || g->leader->refusal[0];
+        if (is_new_term && is_suspected && candidates_answers(g->leader) && RULE(REELECTED))
             member_refresh(g->leader);
         return;
     }
