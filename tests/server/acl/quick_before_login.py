@@ -19,8 +19,14 @@ UNKNOWN, COUNT = harness.encode("x" * 128, "y" * 20), 80000
 
 
 def slow_reader(port):
+    """The buffer gets its size before connect. If it shrinks below a window that TCP has offered,
+    the kernel drops segments with their acknowledgements, and the client can send no more."""
     c = harness.Connection(port)
+    c.sock.close()
+    c.sock = socket.socket()
     c.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+    c.sock.settimeout(harness.REPLY_S)
+    c.sock.connect(("127.0.0.1", port))
     return c
 
 
