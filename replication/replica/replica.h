@@ -47,6 +47,9 @@ struct follower_sh {
     _Atomic uint64_t synced;  /* and up to which on its disk */
     _Atomic uint32_t says;    /* 1: it has said what it has; before, acked is nothing */
     _Atomic int64_t acked_ms; /* when it said so; monotonic */
+    /* ---- in a cluster (REPLCONF kvstash-node) ---- */
+    char node[REPLICA_ID + 1]; /* its node ID; "": it has not sent one */
+    _Atomic uint32_t leaves;   /* 1: it is shutting down */
 };
 
 /* A full copy: the persister writes one file for all that wait. */

@@ -21,6 +21,7 @@ const char *const param_group_names[PARAM_GROUPS] = {"server", "limits", "storag
 /* How the rows of tbl_params.h say their kind and flags. */
 #define BOOL .kind = PARAM_BOOL, .unit = ""
 #define INT(lo, hi, what) .kind = PARAM_INT, .min = lo, .max = hi, .unit = what
+#define INT_OR_WORD(lo, hi, what, word) INT(lo, hi, what), .words = {word}
 #define INT_WITHIN(lo, hi, least, most, what) .kind = PARAM_INT, .min = lo, .max = hi, .low = least, .high = most, .unit = what
 #define MEMORY_WITHIN(lo, hi, least) .kind = PARAM_MEMORY, .min = lo, .max = hi, .low = least, .high = hi, .unit = "bytes"
 #define OCTAL(lo, hi) .kind = PARAM_OCTAL, .min = lo, .max = hi, .unit = ""

@@ -35,6 +35,7 @@ enum param_text {
 #define PARAM_ARGS_MAX 192     /* of one value */
 #define PARAM_WORDS_MAX 11
 #define PARAM_OUTPUT_CLASSES 3 /* normal, replica, pubsub */
+#define PARAM_QUORUM_IN_SYNC 0 /* the number of write-quorum in-sync */
 
 enum param_group {
     PARAM_GROUP_SERVER,
@@ -52,7 +53,7 @@ extern const char *const param_group_names[PARAM_GROUPS];
 
 enum param_kind {
     PARAM_BOOL,         /* yes or no */
-    PARAM_INT,
+    PARAM_INT,          /* or words[0], if the row has one: kept as 0, which is below `min` */
     PARAM_OCTAL,
     PARAM_MEMORY,       /* bytes, with a unit: 1k = 1000, 1kb = 1024, m, mb, g, gb */
     PARAM_PERCENT,      /* bytes, or n%: kept as -n */

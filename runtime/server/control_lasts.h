@@ -58,6 +58,7 @@ enum control_last {
     LAST_FORMER_EXTENTS,
     LAST_RECEIVED,
     LAST_REPLICA_HISTORY, /* a row of its part */
+    LAST_MANAGED_IN_SYNC, /* likewise */
 };
 
 /* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */
