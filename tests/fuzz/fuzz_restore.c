@@ -4,6 +4,9 @@
  * with bit 1 hashes become trees at once. Properties: RESTORE answers OK or an error and leaves nothing behind after an
  * error; what it took is given back by DUMP, and that payload restores to an equal value; the region's walk finds nothing
  * wrong and no block is lost.
+ *
+ * With bit 2 the rest is a piece for RESTORE ... APPEND, and the higher bits choose the value that gets it. A refused piece
+ * changes nothing, and a value that has taken one restores from its DUMP.
  */
 #include <stdint.h>
 #include <stdlib.h>
@@ -140,6 +143,47 @@ check_taken(bool series)
     rig_do(&rig, "DEL a b; !reclaim-all", NULL);
 }
 
+/* A few bytes can give a sketch more counters than the rig's region holds. */
+static bool
+is_large_sketch(const char *info)
+{
+    struct buf reply = { 0 };
+    bool is_large = false;
+    run(2, (struct resp_arg[]){ word(info), word("a") }, &reply);
+    buf_append(&reply, "", 1);
+    uint64_t product = 1;
+    for (const char *at = strstr(reply.data, "th\r\n:"); at; at = strstr(at + 1, "th\r\n:")) { /* width and depth */
+        product *= strtoull(strchr(at, ':') + 1, NULL, 10);
+        is_large |= product > 1u << 16;
+    }
+    buf_destroy(&reply);
+    return is_large;
+}
+
+static void
+append_piece(unsigned choice, const char *piece, size_t len)
+{
+    static const char *const values[] = {
+        "XADD a 1 f v; XGROUP CREATE a g 0; XREADGROUP GROUP g c STREAMS a >",
+        "JSON.SET a $ {}",
+        "VADD a VALUES 4 1 2 3 4 a M 4; VADD a VALUES 4 4 3 2 1 b M 4",
+        "TS.CREATE a ENCODING UNCOMPRESSED; TS.MADD @samples:a:1:30",
+        "TS.CREATE a; TS.MADD @samples:a:1:30",
+        "CMS.INITBYDIM a 1 1",
+        "TOPK.RESERVE a 3 1 1 0.9; TOPK.ADD a x",
+    };
+    struct buf reply = { 0 };
+    rig_do(&rig, values[choice % (sizeof values / sizeof *values)], NULL);
+    rig_do(&rig, "COPY a before", NULL);
+    run(5, (struct resp_arg[]){ word("RESTORE"), word("a"), word("0"), { .data = piece, .len = len }, word("APPEND") }, &reply);
+    if (reply.data[0] == '-')
+        check_equal("a", "before");
+    else if (!is_large_sketch("CMS.INFO") && !is_large_sketch("TOPK.INFO"))
+        check_taken(false);
+    buf_destroy(&reply);
+    rig_do(&rig, "DEL a before; !reclaim-all", NULL);
+}
+
 static void
 check_now_and_then(void)
 {
@@ -169,6 +213,11 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         rig_open(&rig, EXTENTS);
     set_number(PARAM_ENABLE_DEBUG_COMMAND, 1);
     set_number(PARAM_HASH_MAX_LISTPACK_ENTRIES, bytes[0] & 2 ? 0 : 512);
+    if (bytes[0] & 4) {
+        append_piece(bytes[0] >> 3, (const char *)bytes + 1, len - 1);
+        check_now_and_then();
+        return 0;
+    }
     buf_init(&payload);
     buf_append(&payload, bytes + 1, len - 1);
     if (!(bytes[0] & 1))

@@ -15,6 +15,7 @@
 #include "lib/base/crc.h"
 #include "lib/base/log/log.h"
 #include "lib/base/clock.h"
+#include "lib/format/rdb_out.h"
 #include "runtime/clients/subscriptions.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/exec_ahead.h"
@@ -243,6 +244,25 @@ add_object(struct rig_line *l, unsigned from, unsigned to)
 }
 
 static void
+add_piece(struct rig_line *l, char *parts)
+{
+    struct buf piece = {0};
+    for (char *part, *end; (part = strsep(&parts, "|"));) {
+        const uint64_t n = strtoull(part, &end, 10);
+        if (end == part)
+            rdb_out_string(&piece, part, strlen(part), RDB_PLAIN);
+        else
+            rdb_out_length(&piece, n);
+        for (uint64_t i = 0; *end == '*' && i < n; i++)
+            buf_append(&piece, end + 1, 1);
+    }
+    if (buf_failed(&piece))
+        rig_fail("no memory for a word");
+    add_word(l, piece.data, piece.len);
+    buf_destroy(&piece);
+}
+
+static void
 add_special(struct rig *k, struct rig_line *l, char *word)
 {
     char c, text[64], kind[3];
@@ -275,6 +295,8 @@ add_special(struct rig *k, struct rig_line *l, char *word)
         add_range(l, word + 8, NAMES_WITH_SCORES);
     } else if (strncmp(word, "@samples:", 9) == 0) {
         add_range(l, word + 9, SAMPLES);
+    } else if (strncmp(word, "@piece:", 7) == 0) {
+        add_piece(l, word + 7);
     } else if (strncmp(word, "@dump:", 6) == 0) {
         snprintf(text, sizeof text, "DUMP %s", word + 6);
         add_dump(k, l, text);

@@ -13,7 +13,8 @@
  * (f0 f1 ...), @scored:m:0:600 (0 m0 7 m1 14 m2 ...), @dump:k (the DUMP of k at that moment), @head:BF:k
  * (what BF.SCANDUMP k 0 gives), @library:l:f:g (the text of the library l with two functions; @library53: for Lua 5.3),
  * @functions (the FUNCTION DUMP of that moment), @json:9 (a document of 9 items), @quoted:9 (a JSON string of 9 bytes),
- * @object:1:9 (a JSON object with the members m1 to m9), @samples:k:1:9 (k 10 7.25 k 20 14.25 ... k 90 63.25), @empty.
+ * @object:1:9 (a JSON object with the members m1 to m9), @samples:k:1:9 (k 10 7.25 k 20 14.25 ... k 90 63.25), @empty,
+ * @piece:7|a|9*x (in the form of RDB: the length 7, the string a, and a string of 9 times x).
  * A line that begins with '!' is no command but a step:
  * !clock MS (the clock moves on), !db N, !expire (the sweep, once around), !reclaim (one step over each shard),
  * !mix (from now on sizes share spans),

@@ -19,6 +19,7 @@ struct crash_case {
     X(string)                                                                                      \
     X(bitmap)                                                                                      \
     X(generic)                                                                                     \
+    X(pieces)                                                                                      \
     X(hash)                                                                                        \
     X(index)                                                                                       \
     X(housekeeper)                                                                                 \
