@@ -39,7 +39,8 @@ struct making {
     size_t gone, gone_first; /* pending, but deleted: how many, and how many of them are older than all entries */
     uint64_t entries, added; /* entries: so far; added: ever */
     struct rdb_id first, last;
-    bool raised;             /* last and added are more than they are to be, as long as there are entries that will go */
+    struct rdb_id deleted;   /* the greatest deleted id; 0-0 if XSETID cannot set it at the end */
+    bool raised;             /* these three are more than they are to be, as long as there are entries that will go */
 };
 
 /* ---- a command ---------------------------------------------------------------------------------------------------------------- */
@@ -240,7 +241,9 @@ put_stream(struct making *m, const struct rdb_piece *p)
     uint64_t added = p->added > m->entries + m->gone ? p->added : m->entries + m->gone;
     m->last = p->id;
     m->added = p->added;
-    m->raised = added != p->added || id_compare(&last, &p->id) != 0;
+    m->deleted = id_compare(&p->deleted, &p->id) <= 0 ? p->deleted : (struct rdb_id){ 0, 0 };
+    m->raised = added != p->added || id_compare(&last, &p->id) != 0 ||
+                (m->gone > m->gone_first && id_compare(&pending_ids(m)[m->gone - 1], &p->deleted) > 0);
     snprintf(number, sizeof number, "%" PRIu64, added);
     return (m->entries + m->gone > 0 || put_empty(m, last)) &&
            hand_out(m, 7, (struct resp_arg[]){ text_of("XSETID"), m->item->key, id_of(id, last), text_of("ENTRIESADDED"), text_of(number),
@@ -267,12 +270,12 @@ remove_gone(struct making *m)
 static bool
 end_stream(struct making *m)
 {
-    char id[48], number[24];
+    char id[48], deleted[48], number[24];
     if (!remove_gone(m))
         return false;
     snprintf(number, sizeof number, "%" PRIu64, m->added);
-    return !m->raised || hand_out(m, 5, (struct resp_arg[]){ text_of("XSETID"), m->item->key, id_of(id, m->last), text_of("ENTRIESADDED"),
-                                                             text_of(number) });
+    return !m->raised || hand_out(m, 7, (struct resp_arg[]){ text_of("XSETID"), m->item->key, id_of(id, m->last), text_of("ENTRIESADDED"),
+                                                             text_of(number), text_of("MAXDELETEDID"), id_of(deleted, m->deleted) });
 }
 
 static void

@@ -53,6 +53,7 @@ def stream():
     yield "XNACK", "stream", "a", "FAIL", "IDS", 2, 50, 40
     yield "XDEL", "stream", 30, 2000
     yield "XTRIM", "stream", "MINID", 10
+    yield "XSETID", "stream", LATER, "MAXDELETEDID", 20  # below a pending entry that is deleted
 
 
 def document():
