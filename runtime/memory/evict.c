@@ -142,6 +142,9 @@ free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
     j->freed += expired;
     if (expired > 0 || !has_policy(e, g))
         return expired > 0;
+    j->usage = measure_limit(e, g); /* another process may have just deleted the expired keys */
+    if (evict_account_goal(&j->usage, j->room) == 0)
+        return true;
     events_look(e); /* who is to know of the keys that go */
     do {
         const uint64_t before = j->freed;

@@ -235,6 +235,17 @@ def expired_keys_go_first():
             assert number(server, "evicted_keys") == 0, (limit, policy)
 
 
+def keys_that_others_expire_count_too():
+    """In some turns the housekeeper deletes the expired keys just after the worker has found the
+    limit exceeded. A busy machine makes that more likely."""
+    with limited("db_limit", "allkeys-random", 2) as (server, c):
+        store(c, "live", 200, 100, "EX", 9999)
+        for turn in range(1200):
+            run(c, [("PEXPIRE", key, 2) for key in store(c, turn, 150, 10000)])
+            time.sleep(0.004)
+        assert number(server, "evicted_keys") == 0
+
+
 @contextlib.contextmanager
 def waiting_for_the_log(server, c, value):
     """Long records wait in the region. The client replaces values until it is made to wait too."""
@@ -286,6 +297,7 @@ def main():
                  volatile_keys_stay_below_the_limit, keys_with_the_latest_time_may_go,
                  impossible_writes_evict_nothing,
                  computed_results_make_their_room, busy_large_key_stays, expired_keys_go_first,
+                 keys_that_others_expire_count_too,
                  a_lagging_log_costs_no_keys, short_writes_do_not_wait_for_a_lagging_log):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
