@@ -15,7 +15,7 @@ docpagesdir = $(docdir)/docs
 dist_docpages_DATA = \
 	docs/README.md docs/archive.md docs/backups.md docs/building.md docs/cache.md docs/change-stream.md docs/clients.md \
 	docs/cluster.md docs/compatibility.md docs/concepts.md docs/configuration.md docs/containers.md \
-	docs/data-types.md docs/group.md docs/high-availability.md docs/kubernetes.md docs/limits.md docs/memory.md \
+	docs/data-types.md docs/failures.md docs/group.md docs/high-availability.md docs/kubernetes.md docs/limits.md docs/memory.md \
 	docs/migration.md docs/monitoring.md docs/newer-commands.md docs/performance.md docs/persistence.md \
 	docs/replication.md docs/scripting.md docs/search-queries.md docs/search.md docs/security.md docs/start.md \
 	docs/troubleshooting.md docs/upgrades.md

@@ -20,6 +20,7 @@
 #include "lib/base/log/log.h"
 #include "command/change_stream.h"
 #include "command/cmd_acl.h"
+#include "runtime/config/param_check.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/memory/reserve.h"
 #include "types/common/cmd_rows.h"
@@ -242,6 +243,7 @@ put_values(struct cmd *c, struct config_sh *next)
         char error[PARAM_ERROR_MAX], text[PARAM_TEXT_MAX];
         config_get(next, id, &v);
         if (!param_parse_text(p, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1), &v, error) ||
+            (id == PARAM_WRITE_QUORUM && !param_check_quorum(v.number, c->engine->cluster, error)) ||
             (id == PARAM_MAXCLIENTS && !fits_descriptors(c->engine, v.number, error)) ||
             (id == PARAM_DATABASE_TTL && !database_ttl_fits(v.text, c->engine->region->databases, error, sizeof error)) ||
             (id == PARAM_DATABASE_LIMIT && !database_limit_fits(v.text, c->engine->region->databases, error))) {

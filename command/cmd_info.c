@@ -22,6 +22,7 @@
 #include "lib/base/tls/tls_expiry.h"
 #include "lib/base/transfer.h"
 #include "lib/base/version.h"
+#include "replication/cluster/write_status.h"
 #include "runtime/memory/db_usage.h"
 #include "shm/index/shm_timed.h"
 #include "types/common/cmd_rows.h"
@@ -422,6 +423,7 @@ static void
 info_replication(struct info *i)
 {
     replica_info(i->engine, i->text);
+    write_status_info(i->engine, i->text);
 }
 
 static void

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "replication/cluster/write_status.h"
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_log.h"
 #include "lib/base/clock.h"
@@ -523,6 +524,21 @@ replica(const struct metrics *r)
 NUMBER(may_lack_writes)
 {
     return atomic_load(&votes_shared(r->engine->control)->lacks) != 0;
+}
+
+NUMBER(quorum_copies)
+{
+    return write_status_of(r->engine).copies;
+}
+
+NUMBER(quorum_waits)
+{
+    return write_status_of(r->engine).waits;
+}
+
+NUMBER(quorum_inactive)
+{
+    return write_status_of(r->engine).inactive;
 }
 
 NUMBER(unanswered)

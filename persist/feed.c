@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "replication/replica/quorum.h"
 #include "runtime/exec/exec_refuse.h"
 #include "persist/aof.h"
 #include "persist/aof_render.h"
@@ -116,7 +117,7 @@ begin(struct feed *f)
     f->db = AOF_RENDER_NO_DB;
     f->on = f->unreleased = true;
     /* without a quorum, which waits for what begins here, the first PING has time, as in Redis */
-    f->pinged_ns = persist_quorum(&f->p->engine) > 1 ? 0 : clock_ns();
+    f->pinged_ns = quorum_needs_replicas(&f->p->engine) ? 0 : clock_ns();
 }
 
 /* The stream's bytes stay, if this server follows another one from now on. */
@@ -217,7 +218,7 @@ add(struct feed *f, const char *command)
 static bool
 has_quorum(const struct feed *f)
 {
-    return persist_quorum(&f->p->engine) > 1;
+    return quorum_needs_replicas(&f->p->engine);
 }
 
 static void

@@ -18,6 +18,7 @@
 
 #include "lib/topology/eligibility.h"
 #include "lib/topology/group_id.h"
+#include "lib/topology/in_sync.h"
 #include "sentinel/endpoint.h"
 
 #define SENTINEL_ID 40
@@ -60,6 +61,13 @@ struct orders {
     /* ---- as in struct eligibility_server ---- */
     bool restarted, shut_down, stated;
     struct durability durability;
+    /* ---- write-quorum in-sync (replication/replica/awaited.h) ---- */
+    char node[SENTINEL_ID + 1]; /* its ID in a cluster; "": it has not reported one */
+    struct {
+        bool wanted;                    /* it has the setting */
+        bool has_nodes, received;       /* its list is not empty; it came after the last start */
+        struct in_sync_version version; /* of that list */
+    } in_sync;
     /* ---- what it keeps of the group (memory.h) ---- */
     bool keeps;          /* it can */
     int64_t silent_ms;   /* no sentinel of its engine had a say for so long */
@@ -193,6 +201,7 @@ struct record {
     bool is_foreign;           /* another group has the key; all other fields are empty */
 
     char receipts[RECEIPTS_TEXT]; /* those that the leader keeps (receipts.h) */
+    struct in_sync_list in_sync;  /* an agent of 0.9.0 drops it when it writes the record */
 };
 
 /* Why a leader was changed. */
@@ -289,6 +298,8 @@ struct report {
     int64_t served_ms;     /* written_ms of the last one in which its server had a lease; 0: none */
     uint64_t data, offset; /* as in struct orders; 0: its server cannot lead */
     json_t *missed;        /* owned; NULL: none */
+    bool knows_in_sync;    /* its version has write-quorum in-sync */
+    char replaces[SENTINEL_ID + 1]; /* the node whose name it has got; "": none */
 };
 
 /* Another sentinel, as the engine or the file tells. */

@@ -125,7 +125,7 @@ may_have_more(const struct eligibility_group *g, const struct eligibility_server
 static bool
 awaits_primary(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    bool answers = g->all_answer, has_more = false;
+    bool answers = g->all_answer || g->all_compared, has_more = false;
     for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++) {
         /* at a new address, a primary that has lost its token looks like any unlisted node */
         if (x != s && x->answers && (x->was_primary || (g->all_answer && !x->listed))) {
@@ -136,6 +136,28 @@ awaits_primary(const struct eligibility_group *g, const struct eligibility_serve
     if (g->is_cluster ? is_stale_in_cluster(g, s) : is_stale_under_sentinels(g, s))
         return !answers || has_more;
     return g->is_cluster && g->validity > 0 && has_doubtful_data(g, s) && has_more;
+}
+
+/* ---- write-quorum in-sync ---- */
+
+static bool
+is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    return g->in_sync && (s->synced || s->restored || !RULE(ONLY_SYNCED)) &&
+        (s->complete || !RULE(STILL_COMPLETE));
+}
+
+/* Must this server leave the shard to a node that is in sync, or may be? If all nodes answer and
+ * none is, the other rules find the newest data, unless an order excludes those of the primary. */
+static bool
+awaits_synced_node(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    if (!g->in_sync || is_in_sync(g, s))
+        return false;
+    for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
+        if (x->answers && is_in_sync(g, x))
+            return true;
+    return (!g->all_compared && RULE(ALL_COMPARED)) || g->replaces_primary;
 }
 
 /* ---- step 1: each server ---- */
@@ -151,8 +173,12 @@ memory_of(const struct eligibility_server *s, bool is_recent)
 static struct eligibility
 judge_server(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    const bool is_stale = !s->was_primary && awaits_primary(g, s);
-    struct eligibility r = {.is_recent = !is_stale && !lost_link_early(g, s)};
+    struct eligibility r = {.is_in_sync = is_in_sync(g, s)};
+    const bool is_stale = !r.is_in_sync && !s->was_primary && awaits_primary(g, s);
+    const bool is_out = awaits_synced_node(g, s);
+    r.is_recent = r.is_in_sync || (!is_out && !is_stale && !lost_link_early(g, s));
+    if (is_out && !s->forced)
+        r.obstacles |= OBSTACLE_OUT_OF_SYNC;
     if (!s->obeys || (s->priority == 0 && RULE(PRIORITY)) ||
         (s->was_primary ? g->replaces_primary : !s->listed && RULE(KNOWN)))
         r.obstacles |= OBSTACLE_EXCLUDED;
@@ -245,6 +271,7 @@ void
 eligibility_decide(const struct eligibility_group *g, struct eligibility results[])
 {
     xassert(g->count > 0 && g->servers[0].was_primary);
+    xassert(g->in_sync || !g->all_compared);
     for (unsigned i = 0; i < g->count; i++)
         results[i] = judge_server(g, &g->servers[i]);
     const bool had_candidate = has_candidate(g, results);

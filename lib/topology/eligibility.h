@@ -21,6 +21,7 @@ enum obstacle {
     OBSTACLE_UNREACHED_RIVAL = 1 << 3, /* another agent must run the failover */
     OBSTACLE_OLDER = 1 << 4,           /* another candidate has newer data */
     OBSTACLE_WRITE_QUORUM = 1 << 5,    /* a silent replica may have writes that this primary lost */
+    OBSTACLE_OUT_OF_SYNC = 1 << 6,     /* it may lack acknowledged writes (in_sync.h) */
 };
 
 /* A server's data files. KVSTASH STATE and etcd carry these numbers, so they never change. */
@@ -46,6 +47,8 @@ struct eligibility_server {
     bool was_primary;         /* it was the last primary, perhaps at another address */
     bool was_linked;          /* it had a link at the last renewal of the primary's lease */
     bool ordered;             /* this failover is meant to promote it */
+    bool forced;              /* and an operator has accepted the loss of writes */
+    bool synced;              /* etcd's list marks it so (in_sync.h) */
     bool manual;              /* cluster-replica-no-failover, or most nodes do not reach it */
     bool has_unreached_rival; /* etcd knows of newer data on a server that the caller misses */
 
@@ -54,6 +57,7 @@ struct eligibility_server {
     bool answers;       /* they are from the last seconds */
     bool holds;         /* it has loaded its files, and promised to follow this election's winner */
     bool complete;      /* it has all that it ever acknowledged */
+    bool restored;      /* its data are a backup, which is meant to replace all writes */
     bool wrote_data;    /* it is or was the primary under `token` */
     bool takes_writes;  /* it still is, so `offset` may be outdated */
     bool from_files;    /* it has loaded its files, and has not caught up since */
@@ -73,6 +77,8 @@ struct eligibility_group {
     unsigned count;
     bool is_cluster;
     bool all_answer;       /* all nodes of the shard do, so the primary too, at whatever address */
+    bool in_sync;          /* write-quorum in-sync is in force */
+    bool all_compared;     /* then: each node has told how far its data reach, or was replaced */
     bool had_lease;        /* this etcd has recorded a lease */
     bool replaces_primary; /* an order excludes the last primary */
     int64_t timeout_ms;    /* cluster-node-timeout, or down-after-milliseconds */
@@ -83,6 +89,7 @@ struct eligibility_group {
 
 struct eligibility {
     unsigned obstacles; /* enum obstacle; 0: it is a candidate */
+    bool is_in_sync;    /* with in_sync: it has every acknowledged write */
     bool is_recent;     /* a planned failover may choose it */
     bool is_current;    /* the election need not wait for servers that are still loading */
     enum election_memory memory;

@@ -4,16 +4,17 @@
 #include "lib/base/xassert.h"
 #include "lib/topology/data_token.h"
 #include "lib/topology/lease_rules.h"
+#include "lib/topology/rule.h"
 
 #define NOTE_NS (2 * VOTES_LEASE_NS / LEASE_STATE_NOTES) /* the notes cover two leases */
 #define LACKS_NS (VOTES_LEASE_NS * 3 / 2)
 
-void
-lease_state_begin(const struct votes_store *s)
+static void
+begin_term(const struct votes_store *s, bool owns_data)
 {
     struct votes_sh *v = s->sh;
     uint64_t token = atomic_load(&v->promised);
-    if (!atomic_load(&v->lacks)) /* else with its first lease: others may still have more */
+    if (owns_data) /* else with its first lease: others may still have more */
         data_token_own(s, token);
     atomic_store(&v->forced_ns, 0);
     atomic_store(&v->from_files, 0);
@@ -21,6 +22,12 @@ lease_state_begin(const struct votes_store *s)
     atomic_store(&v->led, token);
     atomic_store(&v->lease_ns, -(int64_t)token);
     atomic_store(&v->leads, token);
+}
+
+void
+lease_state_begin(const struct votes_store *s)
+{
+    begin_term(s, !atomic_load(&s->sh->lacks));
 }
 
 bool
@@ -71,6 +78,22 @@ lease_state_lacks_majority(struct lease_state *l, const struct votes_sh *v, int6
 }
 
 /* ---- under sentinels ------------------------------------------------------------------------- */
+
+void
+lease_state_begin_unrecorded(const struct votes_store *s)
+{
+    begin_term(s, !RULE(LATE_TOKEN));
+}
+
+bool
+lease_state_own_data(const struct votes_store *s)
+{
+    const uint64_t leads = atomic_load(&s->sh->leads);
+    if (leads == 0 || atomic_load(&s->sh->lease_ns) <= 0 || atomic_load(&s->sh->data) == leads)
+        return false;
+    data_token_own(s, leads);
+    return true;
+}
 
 enum lease_grant
 lease_state_check(const struct votes_sh *v, uint64_t token, int64_t until_ns, int64_t now_ns)

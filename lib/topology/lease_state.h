@@ -44,6 +44,12 @@ bool lease_state_lacks_majority(struct lease_state *l, const struct votes_sh *v,
 
 /* ---- under sentinels ---- */
 
+/* As lease_state_begin, but the data keep their token until lease_state_own_data. If etcd never
+ * records this promotion, they then do not outrank newer data of the former primary. */
+void lease_state_begin_unrecorded(const struct votes_store *s);
+/* Call it regularly. True: the first lease has come, and the data have just got its token. */
+bool lease_state_own_data(const struct votes_store *s);
+
 enum lease_grant { LEASE_GRANTED, LEASE_NOT_LED, LEASE_LATE };
 /* Would the server take this lease? Changes nothing. */
 enum lease_grant lease_state_check(

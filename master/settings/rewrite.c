@@ -82,7 +82,7 @@ differs(int id)
 static bool
 is_plain_number(const struct param *p, const char *text)
 {
-    return (p->kind == PARAM_INT || p->kind == PARAM_MEMORY) && strlen(text) <= 9;
+    return (p->kind == PARAM_INT || p->kind == PARAM_MEMORY) && strlen(text) <= 9 && !(p->words[0] && strcmp(text, p->words[0]) == 0);
 }
 
 /* A word of redis.conf needs no quotes? */

@@ -26,6 +26,8 @@ group:
 cluster:
   masters: 3
   replicas: 1 # of each primary
+  # Replies wait for the replicas, so a failover loses no acknowledged write (write-quorum in-sync).
+  inSync: false
   # Lets an upgrade remove the last pods. Move their slots away first.
   allowShrink: false
 

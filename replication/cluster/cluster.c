@@ -201,6 +201,7 @@ put(const struct shm_region *r, struct cluster_sh *s, const struct cluster_map_s
     if (!shm_back(r, to, sizeof *to))
         return false;
     memcpy(to, m, cluster_map_bytes(m->nodes));
+    memcpy(managed_shared(r->shared)->awaited.node, cluster_map_myself(m)->id, CLUSTER_ID);
     SHM_POINT();
     atomic_store(&s->now, now + 1);
     SHM_POINT();

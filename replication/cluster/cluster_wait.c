@@ -2,6 +2,7 @@
 #include "replication/cluster/cluster_wait.h"
 
 #include "replication/cluster/cluster.h"
+#include "replication/replica/awaited.h"
 #include "replication/replica/votes.h"
 #include "runtime/config/config.h"
 
@@ -43,6 +44,9 @@ cluster_wait_describe(const struct engine *e, struct buf *text)
     if (own && (own->flags & CLUSTER_REPLICA))
         put_wait(text, "unless a replica takes over, this shard waits for its primary",
             node_of(map, &own->master), "CLUSTER FAILOVER FORCE");
+    else if (own && awaited_count(e) > 0 && !atomic_load(&votes_shared(e->control)->complete))
+        put_wait(text, "this shard waits for its replica", failed_replica(map),
+            "CLUSTER FORGET with its ID");
     else if (own && config_number(e, PARAM_WRITE_QUORUM) > 1 &&
         !atomic_load(&votes_shared(e->control)->complete))
         put_wait(text, "this shard waits for its replica", failed_replica(map),

@@ -1,4 +1,4 @@
-/* cmd_kvstash.c - KVSTASH STATE, ROLE, LEASE, ENGINE, GROUP.
+/* cmd_kvstash.c - KVSTASH STATE, ROLE, LEASE, ENGINE, GROUP, IN-SYNC.
  *
  * Each answers with the server's state, as lines "field:value": so a sentinel sees at once what its
  * order has led to. Errors that begin with STALE mean that another sentinel has been faster, or that
@@ -12,6 +12,7 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
+#include "lib/topology/elector.h"
 #include "lib/topology/eligibility.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/managed.h"
@@ -131,6 +132,7 @@ describe(struct cmd *c)
     buf_printf(&text, "argument:%lx\r\nbackup:%lx\r\nreceipts:%s\r\n", (unsigned long)m->argument,
         (unsigned long)(has_backup ? m->backup : 0), m->receipts);
     put_durability(&text, e, log_offset);
+    awaited_describe(e, &text);
     if (buf_failed(&text))
         cmd_error(c, "ERR out of process memory");
     else
@@ -423,4 +425,35 @@ cmd_kvstash_group(struct cmd *c)
     else
         cmd_error(c, "STALE This server is bound to the etcd cluster '%s'",
             managed_shared(c->engine->control)->engine);
+}
+
+/* ---- IN-SYNC --------------------------------------------------------------------------------- */
+
+void
+cmd_kvstash_in_sync(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    struct awaited_copy next = {0};
+    struct managed_order by = {0};
+    char awaited[IN_SYNC_TEXT], synced[IN_SYNC_TEXT];
+    int64_t revision;
+    if (!read_token(c, &next.version.token, false) ||
+        !cmd_arg_int_range(
+            c, 3, 1, INT64_MAX, &revision, "ERR The revision must be a positive integer") ||
+        !read_text(c, 4, "A list of nodes is", awaited, sizeof awaited) ||
+        !read_text(c, 5, "A list of nodes is", synced, sizeof synced) || !read_group(c, 6, &by))
+        return;
+    next.version.revision = (uint64_t)revision;
+    if (!in_sync_read(&next.list, awaited, synced)) {
+        cmd_error(c, "ERR Both lists must be node IDs, and the second a part of the first");
+    } else if (!e->cluster || !managed_on(e)) {
+        cmd_error(c, "STALE This server is not in a shard of a cluster");
+    } else if (!elector_is_token(
+                   atomic_load(&votes_shared(e->control)->promised), next.version.token)) {
+        cmd_error(c, "ERR The token is too far ahead of the last election token");
+    } else {
+        awaited_take(e, &next);
+        managed_wake_workers(e);
+        describe(c);
+    }
 }

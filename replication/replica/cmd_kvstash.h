@@ -7,7 +7,7 @@
 
 extern const struct command_row command_rows_kvstash[];
 
-command_fn cmd_kvstash_engine, cmd_kvstash_group, cmd_kvstash_lease, cmd_kvstash_role,
-    cmd_kvstash_state;
+command_fn cmd_kvstash_engine, cmd_kvstash_group, cmd_kvstash_in_sync, cmd_kvstash_lease,
+    cmd_kvstash_role, cmd_kvstash_state;
 
 #endif

@@ -44,6 +44,7 @@ start(struct control_sh *c)
         remember(m, &f.memory);
     m->backup = has_file ? f.argument : 0;
     m->backup_token = has_file && f.restored ? f.data : 0;
+    atomic_store(&m->awaited.received, 0);
     atomic_store(&m->told, 1); /* an older program may have dropped it from the file */
     atomic_store(&m->spoken_ns, clock_boot_ns());
     atomic_store(&m->looked_ns, clock_boot_ns());
@@ -54,6 +55,8 @@ static const struct part_last lasts[] = {
     {LAST_MANAGED, 0, offsetof(struct managed_sh, hold)},
     {LAST_MANAGED_OTHERS, offsetof(struct managed_sh, others),
         offsetof(struct managed_sh, leased_ns) - offsetof(struct managed_sh, others)},
+    {LAST_MANAGED_IN_SYNC, offsetof(struct managed_sh, awaited),
+        offsetof(struct awaited_sh, received)},
     {0},
 };
 
@@ -116,9 +119,8 @@ managed_read_others(
     return true;
 }
 
-/* Replies may be waiting for it. */
-static void
-wake_workers(struct engine *e)
+void
+managed_wake_workers(struct engine *e)
 {
     const struct replica_sh *r = replica_shared(e->control);
     for (unsigned i = 0; e->hooks.wake && i < e->control->workers; i++)
@@ -155,7 +157,7 @@ managed_give_lease(struct engine *e, uint64_t token, int64_t clock_ns, int64_t m
         return result;
     atomic_store(&managed_shared(e->control)->leased_ns, until);
     atomic_store(&managed_shared(e->control)->spoken_ns, until);
-    wake_workers(e);
+    managed_wake_workers(e);
     return LEASE_GRANTED;
 }
 

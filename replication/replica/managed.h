@@ -28,6 +28,7 @@
 #ifndef KVSTASH_REPLICA_MANAGED_H
 #define KVSTASH_REPLICA_MANAGED_H
 
+#include "replication/replica/awaited.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/token_file.h"
 #include "replication/replica/votes.h"
@@ -75,6 +76,7 @@ struct managed_sh {
     uint64_t argument; /* the checksum of its --restore-from */
     /* the checksum of the one that has brought a backup to a new disk, and the token of these data */
     uint64_t backup, backup_token;
+    struct awaited_sh awaited;
 };
 
 static inline struct managed_sh *
@@ -113,6 +115,9 @@ bool managed_read_others(
 
 /* Has a sentinel of the server's engine given it a lease that still lasts? */
 bool managed_is_leased(const struct engine *e);
+
+/* Replies may be waiting for a lease, or for a shorter list (awaited.h). */
+void managed_wake_workers(struct engine *e);
 
 /* The lease runs for so long from this value of clock_boot_ns on. */
 enum lease_grant managed_give_lease(struct engine *e, uint64_t token, int64_t clock_ns, int64_t ms,

@@ -30,11 +30,36 @@ offset_of(const struct engine *e, struct quorum_goal *goal)
     return goal->offset;
 }
 
+/* A new primary also waits for the offset at which it was promoted. */
+static uint64_t
+needed_offset(const struct engine *e, struct quorum_goal *goal)
+{
+    const uint64_t offset = offset_of(e, goal);
+    const uint64_t promoted = atomic_load(&replica_shared(e->control)->leader.promoted);
+    return offset > promoted ? offset : promoted;
+}
+
+/* The data get their token just after the first lease (lease_state_own_data). */
+static bool
+awaited_replicas_have(const struct engine *e, struct quorum_goal *goal)
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    return atomic_load(&v->data) == atomic_load(&v->leads) &&
+        awaited_confirmed(e) >= needed_offset(e, goal);
+}
+
+bool
+quorum_needs_replicas(const struct engine *e)
+{
+    return persist_quorum(e) > 1 || awaited_count(e) > 1;
+}
+
 bool
 quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own)
 {
     const struct replica_sh *r = replica_shared(e->control);
     unsigned all = votes_on(e) ? votes_others(e) + 1 : persist_quorum(e);
+    const bool opts_out = own == 1;
     if (own == QUORUM_CONNECTED) {
         unsigned connected = 1 + quorum_count_connected(r);
         own = connected > all ? connected : all;
@@ -46,19 +71,21 @@ quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own)
     /* behind the command: it has run while this server was the only one that might answer */
     if ((votes_on(e) || managed) && !votes_has_lease(e))
         return false;
+    /* after the look at the lease, because a primary gets its list before its lease */
+    if (!opts_out && awaited_count(e) > 0 && !awaited_replicas_have(e, goal))
+        return false;
     if (others == 0)
         return true;
-    uint64_t offset = offset_of(e, goal), promoted = atomic_load(&r->leader.promoted);
+    const uint64_t offset = needed_offset(e, goal);
     if (offset == UINT64_MAX)
         return false;
-    offset = offset > promoted ? offset : promoted;
     return replica_count(r, votes_on(e) ? REPLICA_VOTES_AND_HAS : REPLICA_HAS, offset) >= others;
 }
 
 void
 quorum_ask(struct engine *e)
 {
-    if (persist_quorum(e) > 1) /* persist/feed.c asks behind each change */
+    if (quorum_needs_replicas(e)) /* persist/feed.c asks behind each change */
         return;
     atomic_fetch_add(&replica_shared(e->control)->asks, 1);
     persist_ask(e);

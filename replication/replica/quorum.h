@@ -5,6 +5,7 @@
  * servers have followed it to the offset where it began to lead: until then it replies nothing
  * about the data, because it cannot know which of the old leader's writes the others have.
  *
+ * With write-quorum in-sync, replies wait for a list of replicas instead of a number (awaited.h).
  * A client may choose another number for its own replies: CLIENT WRITE-QUORUM (clients/cmd_self.c).
  *
  * Replies wait in their connections (worker/hold.h). The worker closes the connection, and never
@@ -27,6 +28,8 @@ struct quorum_goal {
 /* Do enough servers have all up to the goal? own: as many as the client has chosen; 0: it has not.
  * In a group that votes the majority counts, if that is more. */
 bool quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own);
+/* Do the replies of all clients wait for some replica? */
+bool quorum_needs_replicas(const struct engine *e);
 /* Replicas with a link to this server, also during their full sync. */
 unsigned quorum_count_connected(const struct replica_sh *r);
 /* Replies begin to wait: followers are asked, unless they always are. */

@@ -568,6 +568,7 @@ follower_begin(struct replicator *r, const struct passage *p, int fd)
     sh->port = p->port;
     memcpy(sh->ip, p->ip, sizeof sh->ip);
     sh->client = p->number;
+    memset(sh->node, 0, sizeof sh->node);
     atomic_store(&sh->acked, 0);
     atomic_store(&sh->member, member_of(f));
     atomic_store(&sh->synced, 0);
@@ -581,9 +582,8 @@ follower_begin(struct replicator *r, const struct passage *p, int fd)
 
 /* ---- what it says ---------------------------------------------------------------------------- */
 
-/* Workers whose clients wait for it (replica/cmd_wait.h). */
-static void
-wake_waiting(const struct replicator *r)
+void
+follower_wake_workers(const struct replicator *r)
 {
     atomic_fetch_add(&r->sh->acks, 1);
     for (unsigned i = 0; i < r->engine.control->workers; i++)
@@ -628,6 +628,23 @@ hear_wish(struct follower *f, const struct resp_request *q)
     memcpy(f->wish.text, text->data, text->len);
 }
 
+/* REPLCONF kvstash-node ID leaves 0|1. A node that has moved may still have its former link, which
+ * no longer counts for it. */
+static void
+hear_node(struct follower *f, const struct resp_request *q)
+{
+    uint64_t leaves;
+    if (q->argc != 5 || !is_word(&q->argv[0], "replconf") ||
+        !is_word(&q->argv[1], "kvstash-node") || q->argv[2].len != IN_SYNC_ID ||
+        !says_offset(q, 3, "leaves", &leaves))
+        return;
+    for (struct follower *other = f->r->followers; other; other = other->next)
+        if (other != f && !other->gone && memcmp(other->sh->node, q->argv[2].data, IN_SYNC_ID) == 0)
+            other->sh->node[0] = '\0';
+    atomic_store(&f->sh->leaves, leaves != 0);
+    memcpy(f->sh->node, q->argv[2].data, IN_SYNC_ID);
+}
+
 /* REPLCONF kvstash-change-stream RULES. */
 static void
 hear_rules(struct follower *f, const struct resp_request *q)
@@ -666,6 +683,7 @@ hear(struct follower *f, const struct resp_request *q)
     uint64_t offset, synced, reaches;
     hear_wish(f, q);
     hear_rules(f, q);
+    hear_node(f, q);
     if (says_offset(q, 1, "kvstash-reaches", &reaches) && is_word(&q->argv[0], "replconf")) {
         f->reaches = (unsigned)reaches;
         f->reported_ms = clock_ms();
@@ -686,7 +704,7 @@ hear(struct follower *f, const struct resp_request *q)
     f->session.last_command = "replconf";
     listed_update(f->r, &f->session);
     lease_renew(f->r); /* before workers look whether replies may leave */
-    wake_waiting(f->r);
+    follower_wake_workers(f->r);
 }
 
 static void

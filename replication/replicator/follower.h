@@ -33,5 +33,7 @@ void follower_watch_all(struct replicator *r);
 void follower_close_all(struct replicator *r, const char *why);
 /* Describes those that get the stream. Valid until one is closed. */
 void follower_links(const struct replicator *r, struct replica_links *links);
+/* Wakes the workers whose clients wait for replicas (replica/cmd_wait.h, replica/quorum.h). */
+void follower_wake_workers(const struct replicator *r);
 
 #endif

@@ -376,6 +376,7 @@ end_management(struct replicator *r, const struct managed_order *by)
     if (!manage(r, by, false))
         return false;
     managed_leave_engine(&r->engine);
+    awaited_forget(&r->engine);
     atomic_store(&of(r)->led, 0); /* the last leader of its next group may have the same token */
     atomic_store(&of(r)->leads, 0);
     atomic_store(&of(r)->began, 0);

@@ -44,12 +44,13 @@ struct leader {
     char why[LEADER_FAULT];               /* the link broke last; "": it has worked since */
     struct spool spool;                   /* the stream between link.in and the socket */
     struct copy_file file;
-    struct leader_copy copy;     /* what it has, */
-    bool loads;                  /* and it is being loaded */
-    int64_t told_priority;       /* over this link (tell_wish); -1: none yet */
-    uint64_t rules_seen;         /* generation of the parameters at the last tell_rules, plus 1 */
-    bool told_rules;             /* the leader has heard of rules of change-stream over this link */
-    enum lost_need keeps;        /* a snapshot of the data that it replaces */
+    struct leader_copy copy; /* what it has, */
+    bool loads;              /* and it is being loaded */
+    int64_t told_priority;   /* over this link (tell_wish); -1: none yet */
+    uint64_t rules_seen;     /* generation of the parameters at the last tell_rules, plus 1 */
+    int told_leaves;      /* the last word of the last REPLCONF kvstash-node; -1: none was sent */
+    bool told_rules;      /* the leader has heard of rules of change-stream over this link */
+    enum lost_need keeps; /* a snapshot of the data that it replaces */
     struct history_list history; /* that the primary has stated */
     bool changed_group;          /* the data may be from another group than the leader's */
     struct starved starved;      /* the stream has found no memory */

@@ -19,6 +19,7 @@
 #include "replication/replicator/say.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/write_hold.h"
+#include "runtime/server/order.h"
 #include "shm/shm_damage.h"
 #include "runtime/memory/cold.h"
 
@@ -94,6 +95,22 @@ tell_rules(struct leader *l)
             &l->link.out, (const char *const[]){"REPLCONF", "kvstash-change-stream", rules, NULL});
 }
 
+/* For write-quorum in-sync. This is no part of the handshake, because a node learns its ID from its
+ * first cluster map, which may come later. Versions up to 0.9.0 ignore it. */
+static void
+tell_node(struct leader *l)
+{
+    const struct engine *e = &l->r->engine;
+    const char *id = managed_shared(e->control)->awaited.node;
+    const bool leaves = order_is_open(order_of(e->control, ORDER_SHUTDOWN));
+    if (!e->cluster || leaves == l->told_leaves || !in_sync_is_id(id) ||
+        atomic_load(&l->sh->from_redis))
+        return;
+    l->told_leaves = leaves;
+    say_command(&l->link.out,
+        (const char *const[]){"REPLCONF", "kvstash-node", id, "leaves", leaves ? "1" : "0", NULL});
+}
+
 /* With FACK, as from Redis 7.2 on, for WAITAOF at the leader. */
 void
 leader_stream_acknowledge(struct leader *l)
@@ -106,6 +123,7 @@ leader_stream_acknowledge(struct leader *l)
     snprintf(synced, sizeof synced, "%lu", (unsigned long)l->synced.offset);
     tell_wish(l);
     tell_rules(l);
+    tell_node(l);
     const char *fack = counts && l->synced.offset ? "FACK" : NULL;
     say_command(&l->link.out, (const char *const[]){"REPLCONF", "ACK", offset, fack, synced, NULL});
     l->acked_ns = clock_ns();
@@ -124,6 +142,7 @@ leader_stream_begin(struct leader *l)
     if (l->r->stream.at < l->at)
         shm_stream_reset(&l->r->stream, l->at, 0);
     l->told_priority = -1;
+    l->told_leaves = -1;
     l->rules_seen = 0;
     l->told_rules = false;
     l->changed_group = false;

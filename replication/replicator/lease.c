@@ -51,6 +51,8 @@ lease_renew(struct replicator *r)
     uint64_t offset = managed ? confirmed_by_all(r, &links)
                               : replica_links_confirmed(&links, votes_others(&r->engine));
     const struct votes_store s = hold_store(r);
+    if (managed && r->engine.cluster && lease_state_own_data(&s))
+        follower_wake_workers(r);
     if (lease_state_renew(&r->lease.state, &s, had, offset, managed, clock_boot_ns()))
         atomic_store(&r->sh->leader.down_ms, 0);
 }

@@ -216,7 +216,10 @@ static void
 begin_to_lead(struct replicator *r)
 {
     const struct votes_store s = hold_store(r);
-    lease_state_begin(&s);
+    if (awaited_count(&r->engine) > 0 && replica_role(r->sh).host[0])
+        lease_state_begin_unrecorded(&s);
+    else
+        lease_state_begin(&s);
     SHM_POINT();
 }
 

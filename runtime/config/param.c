@@ -214,8 +214,11 @@ read_bool(const struct param_arg *a, struct param_value *v, char *error)
 static bool
 read_int(const struct param *p, const struct param_arg *a, struct param_value *v, char *error)
 {
+    v->number = 0;
+    if (word_of(p, a) == 0)
+        return true;
     if (!decimal_read(a->data, a->len, &v->number))
-        return fail(error, "argument couldn't be parsed into an integer");
+        return fail(error, "argument couldn't be parsed into an integer%s%s", p->words[0] ? ", and is not " : "", p->words[0] ?: "");
     return in_range(p, v->number, error);
 }
 
@@ -332,7 +335,10 @@ param_format(const struct param *p, const struct param_value *v, char text[PARAM
         return;
     case PARAM_INT:
     case PARAM_MEMORY:
-        snprintf(text, PARAM_TEXT_MAX, (p->flags & PARAM_UNSIGNED) ? "%lu" : "%ld", (long)v->number);
+        if (p->words[0] && v->number == 0)
+            snprintf(text, PARAM_TEXT_MAX, "%s", p->words[0]);
+        else
+            snprintf(text, PARAM_TEXT_MAX, (p->flags & PARAM_UNSIGNED) ? "%lu" : "%ld", (long)v->number);
         return;
     case PARAM_PERCENT:
         snprintf(text, PARAM_TEXT_MAX, v->number < 0 ? "%lu%%" : "%lu", (unsigned long)(v->number < 0 ? -v->number : v->number));
@@ -367,7 +373,9 @@ param_allowed(const struct param *p, char text[PARAM_TEXT_MAX])
         snprintf(text, PARAM_TEXT_MAX, "an octal number from %lo to %lo", (unsigned long)p->min, (unsigned long)p->max);
         return;
     case PARAM_INT:
-        if (p->max >= INT32_MAX)
+        if (p->words[0])
+            snprintf(text, PARAM_TEXT_MAX, "%s, or a number from %ld to %ld", p->words[0], (long)p->min, (long)p->max);
+        else if (p->max >= INT32_MAX)
             snprintf(text, PARAM_TEXT_MAX, "a number of at least %ld", (long)p->min);
         else
             snprintf(text, PARAM_TEXT_MAX, "a number from %ld to %ld", (long)p->min, (long)p->max);

@@ -79,7 +79,7 @@ persist_quorum(const struct engine *e)
 {
     unsigned members = atomic_load_explicit(&e->control->members, memory_order_relaxed);
     int64_t quorum = config_number(e, PARAM_WRITE_QUORUM);
-    return quorum > 1 || members == 0 ? (unsigned)quorum : members / 2 + 1;
+    return quorum > 1 ? (unsigned)quorum : members / 2 + 1;
 }
 
 static bool

@@ -328,6 +328,7 @@ name_leader(struct group *g, uint64_t epoch)
     struct record next = g->record;
     next.epoch = epoch;
     next.leader = *group_leader(g);
+    next.in_sync.count = 0; /* it may be the list of another primary */
     next.changing = false;
     agree_record(g, &next);
 }
@@ -417,6 +418,8 @@ take_group(struct sentinel *s, const struct store_answer *a, const struct store_
         .seen_ms = clock_ms()};
     names_read(&g->record.members, json_object_get(value, "members"));
     names_read(&g->record.others, json_object_get(value, "others"));
+    in_sync_read(&g->record.in_sync, json_string_value(json_object_get(value, "awaited")) ?: "",
+        json_string_value(json_object_get(value, "synced")) ?: "");
     endpoint_set(&g->record.leader, host, json_integer_value(json_object_get(value, "port")), true);
     snprintf(g->record.by, sizeof g->record.by, "%s", by);
     if (strlen(receipts) < sizeof g->record.receipts) /* JSON would not take half a character */
@@ -679,11 +682,19 @@ recorded(void *arg, const struct store_answer *a)
     agree_hurry(s); /* the others' changes up to here are still to be read */
 }
 
+/* NULL: the record has no such field. */
+static const char *
+list_text(const struct record *r, enum in_sync_state least, char text[IN_SYNC_TEXT])
+{
+    return r->in_sync.count > 0 ? in_sync_write(&r->in_sync, least, text) : NULL;
+}
+
 void
 agree_record(struct group *g, const struct record *next)
 {
     struct sentinel *s = g->sentinel;
     char key[sizeof GROUP_KEY + GROUP_NAME_MAX], group[GROUP_ID_TEXT];
+    char awaited[IN_SYNC_TEXT], synced[IN_SYNC_TEXT];
     struct store *store = engine_store(s);
     if (!store)
         return;
@@ -691,13 +702,15 @@ agree_record(struct group *g, const struct record *next)
     snprintf(key, sizeof key, GROUP_KEY "%s", g->name);
     store_if(t, key, g->record.revision);
     store_put(t, key,
-        needed(json_pack("{s:I, s:s, s:i, s:s, s:b, s:b, s:o, s:o, s:s, s:s}", "epoch",
+        needed(json_pack("{s:I, s:s, s:i, s:s, s:b, s:b, s:o, s:o, s:s, s:s, s:s*, s:s*}", "epoch",
             (json_int_t)next->epoch, "host",
             endpoint_shown(&next->leader, s->settings.announce_names), "port", next->leader.port,
             "by", s->id, "changing", next->changing, "leases", next->leases || s->node, "members",
             names_json(next->members), "others", names_json(next->others), "group",
             identity_for_record(g, group), "receipts",
-            receipts_are_unrecorded(g) ? g->leader->receipts : next->receipts)));
+            receipts_are_unrecorded(g) ? g->leader->receipts : next->receipts, "awaited",
+            list_text(next, IN_SYNC_AWAITED, awaited), "synced",
+            list_text(next, IN_SYNC_SYNCED, synced))));
     put_own(s, t); /* others read with the record whether the leader is held for down */
     store_read(t, key, 0);
     snprintf(key, sizeof key, BEAT_KEY "%s", g->name); /* nobody renews behind this */

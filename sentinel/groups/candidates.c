@@ -84,6 +84,9 @@ describe_server(const struct member *m)
         .was_primary = candidates_was_primary(m),
         .was_linked = member_was_linked(m),
         .ordered = m == g->change.wanted || m == g->change.chosen,
+        .forced = m == g->change.wanted && g->change.may_lose,
+        .synced = in_sync_state_of(&g->record.in_sync, o->node) == IN_SYNC_SYNCED,
+        .restored = o->restored,
         .reported = o->at_ms != 0,
         .answers = candidates_answers(m),
         .holds = g->change.state == CHANGE_HOLDS && m->commands && o->held == g->change.epoch &&
@@ -110,6 +113,7 @@ describe_group(const struct group *g)
 {
     struct eligibility_group facts = {.had_lease = g->record.leases && g->beat.revision != 0,
         .durability = g->beat.durability,
+        .in_sync = g->record.in_sync.count > 0,
         .replaces_primary = g->change.forced,
         .timeout_ms = g->down_after_ms,
         .primary_down_ms = primary_down_ms(g)};
@@ -164,13 +168,35 @@ candidates_newest(const struct group *g)
     return best;
 }
 
+/* ---- write-quorum in-sync ---- */
+
+bool
+candidates_is_out_of_sync(const struct member *m)
+{
+    return m->group->record.in_sync.count > 0 && !candidates_judge(m).is_in_sync;
+}
+
+/* Clients would only wait for a node that shuts down or needs a full sync. */
+struct in_sync_list
+candidates_still_in_sync(const struct group *g)
+{
+    const struct orders *chosen = &g->change.chosen->orders;
+    struct in_sync_list next = in_sync_begin(chosen->node);
+    for (const struct member *m = NULL; !chosen->restored && (m = member_next(g, m));) {
+        const struct orders *o = &m->orders;
+        if (o->held == g->change.epoch && o->complete && !o->restored && !o->ends)
+            in_sync_carry(&next, &g->record.in_sync, o->node);
+    }
+    return next;
+}
+
 /* ---- whom the group waits for ---- */
 
 static const struct member *
 silent_replica(const struct group *g)
 {
     const struct member *m = g->followers;
-    while (m && (candidates_answers(m) || !candidates_is_listed(m)))
+    while (m && (candidates_answers(m) || !(candidates_is_listed(m) || g->record.in_sync.count)))
         m = m->next;
     return m;
 }
@@ -192,11 +218,12 @@ name_awaited_replica(const struct member *primary, char *text, size_t size)
 {
     const struct group *g = primary->group;
     const bool is_cluster = g->sentinel->hooks != NULL;
+    const char *command = g->record.in_sync.count > 0 ? "CLUSTER FORGET with its ID on"
+                                                      : "CONFIG SET write-quorum 1 on";
     snprintf(text, size,
         "Waiting for the replica %s, which may have writes that the primary lost in its restart. "
         "Start that replica, or give those writes up: run %s %s%s",
-        (silent_replica(g) ?: g->leader)->name,
-        is_cluster ? "CONFIG SET write-quorum 1 on" : "SENTINEL FAILOVER",
+        (silent_replica(g) ?: g->leader)->name, is_cluster ? command : "SENTINEL FAILOVER",
         is_cluster ? primary->name : g->name, is_cluster ? "" : " FORCE on a sentinel");
 }
 
@@ -222,11 +249,14 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
     unsigned all = 0;
     if (!g->record.leases || !g->leader->down || g->change.state > CHANGE_HOLDS)
         return false;
+    if (g->record.in_sync.count > 0 && g->change.state == CHANGE_HOLDS &&
+        clock_ms() - g->change.since_ms < SECOND_MS)
+        return false; /* the nodes' answers are on their way */
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         if (!candidates_answers(m))
             continue;
         struct eligibility judged = candidates_judge(m);
-        if (is_empty_beside_silent(m, &judged))
+        if (is_empty_beside_silent(m, &judged) || (judged.obstacles & OBSTACLE_OUT_OF_SYNC))
             judged.obstacles |= OBSTACLE_STALE;
         if (judged.obstacles == 0)
             return false;
@@ -235,7 +265,7 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
             primary = m;
         all |= judged.obstacles & (OBSTACLE_STALE | OBSTACLE_MANUAL);
     }
-    if (primary)
+    if (primary && (silent_replica(g) || g->record.in_sync.count == 0))
         name_awaited_replica(primary, text, size);
     else if (all)
         name_awaited_primary(g, all, text, size);

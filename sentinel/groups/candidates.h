@@ -19,6 +19,11 @@ struct member *candidates_newest(const struct group *g);
  * that server and the operator's command, as sentences without the last full stop. */
 bool candidates_explain_wait(const struct group *g, char *text, size_t size);
 
+/* Is write-quorum in-sync in force, and may this server lack acknowledged writes? */
+bool candidates_is_out_of_sync(const struct member *m);
+/* The list with which the chosen server of this sentinel's failover begins. */
+struct in_sync_list candidates_still_in_sync(const struct group *g);
+
 /* Has it reported its state within the last seconds? */
 bool candidates_answers(const struct member *m);
 /* Does etcd list it among the replicas that may be promoted, perhaps at a former address? */

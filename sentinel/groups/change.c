@@ -174,6 +174,8 @@ record(struct group *g, const struct endpoint *leader, bool changing)
     if (next.leases && (!g->record.leases || (!changing && g->change.chosen)))
         next.members = next.others = others = heirs_of(
             g, changing || !g->change.chosen ? g->leader : g->change.chosen);
+    if (next.in_sync.count > 0 && !changing)
+        next.in_sync = candidates_still_in_sync(g);
     agree_record(g, &next);
     names_clear(&others);
 }
@@ -312,6 +314,8 @@ hold(struct group *g)
     m->promoted = true;
     event_member(LOG_LEVEL_NOTICE, "+failover-state-wait-promotion", m);
     go(g, CHANGE_PROMOTES);
+    if (RULE(LIST_FIRST)) /* only a server with a list delays its token (lease_state.h) */
+        orders_give_list(m, &g->record);
     orders_give(m, "LEAD", NULL, take_role);
 }
 

@@ -310,7 +310,7 @@ elect_choose(struct group *g)
     if (lease_has_begun(g) && !all[r.winner]->orders.data && has_unheard_heir(g))
         return NULL;
     xassert(!orders_say_loading(&all[r.winner]->orders));
-    if (r.may_lack)
+    if (r.may_lack || candidates_is_out_of_sync(all[r.winner]))
         log_warning("promoting %s to primary of %s, although it may lack the last writes",
             all[r.winner]->name, g->name);
     /* by order: the leader's writers were stopped for this one */

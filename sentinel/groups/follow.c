@@ -78,6 +78,13 @@ tell_all(struct group *g)
             tell(m, "+slave-reconf-sent-be");
 }
 
+/* The new primary's clients wait until this replica follows it. */
+static bool
+is_awaited(const struct member *m)
+{
+    return in_sync_state_of(&m->group->record.in_sync, m->orders.node) != IN_SYNC_UNLISTED;
+}
+
 bool
 follow_new(struct group *g)
 {
@@ -93,7 +100,7 @@ follow_new(struct group *g)
         }
         left |= !m->down;
         if (m->move != MOVE_NONE || !member_takes_orders(m) || m->down ||
-            copies >= g->parallel_syncs)
+            (copies >= g->parallel_syncs && !is_awaited(m)))
             continue;
         m->move = MOVE_SENT;
         m->moved_ms = now;

@@ -68,6 +68,16 @@ rewrite(struct group *g, uint64_t epoch, char **members, char **others)
     agree_record(g, &next);
 }
 
+/* A replica that has moved may be in sync all the while. It can then take over by its former
+ * address, until the record has the new one. */
+static bool
+needs_former_address(const struct member *m, const char *address)
+{
+    const struct record *r = &m->group->record;
+    return r->in_sync.count > 0 && !names_have(r->members, address) &&
+        names_count(r->others) < OTHERS_MAX;
+}
+
 /* Is this server in the group no more? */
 static bool
 is_gone(const struct group *g, const char *server)
@@ -75,7 +85,8 @@ is_gone(const struct group *g, const char *server)
     char name[ENDPOINT_TEXT];
     for (const struct member *m = g->followers; m; m = m->next) {
         member_address(m, name);
-        if (strcmp(name, server) == 0)
+        if (strcmp(name, server) == 0 ||
+            (strcmp(m->former, server) == 0 && needs_former_address(m, name)))
             return m->down && clock_ms() - m->down_ms > GONE_MS;
     }
     return true;

@@ -80,6 +80,8 @@ extend(struct group *g, const struct renewal *r)
     snprintf(length, sizeof length, "%" PRId64, r->ms);
     if (m->orders.leads < r->epoch) /* under a new token it answers nobody until it has a lease */
         orders_give(m, "ADOPT", NULL, orders_told);
+    if (RULE(LIST_FIRST))
+        orders_give_list(m, &g->record);
     if (n < sizeof others)
         peer_ask(m->commands, extended, m, "KVSTASH", "LEASE", token, clock, length, others, NULL);
     else /* too many to be told: the lease ends when it ends */

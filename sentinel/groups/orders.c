@@ -52,6 +52,17 @@ take_durability(struct member *m, const char *state)
         o->durability.persistence = PERSISTENCE_LOG;
 }
 
+static void
+take_in_sync(struct orders *o, const char *state)
+{
+    lines_copy(state, "node", o->node, sizeof o->node);
+    o->in_sync.wanted = lines_number(state, "in_sync_wanted") != 0;
+    o->in_sync.has_nodes = lines_number(state, "in_sync_nodes") != 0;
+    o->in_sync.received = lines_number(state, "in_sync_received") != 0;
+    o->in_sync.version.token = lines_number(state, "in_sync_token");
+    o->in_sync.version.revision = lines_number(state, "in_sync_revision");
+}
+
 bool
 orders_take(struct member *m, const struct resp_value *v)
 {
@@ -94,6 +105,7 @@ orders_take(struct member *m, const struct resp_value *v)
     lines_copy(v->text, "sentinels", o->sentinels, sizeof o->sentinels);
     m->leases_ms = (int64_t)lines_number(v->text, "leases_ms");
     take_durability(m, v->text);
+    take_in_sync(o, v->text);
     receipts_take(m, v->text, lease_has_begun(m->group));
     if (o->token > m->group->sentinel->epoch && o->token < TOKEN_MOST)
         m->group->sentinel->epoch = o->token; /* the next one is to be higher */
@@ -169,6 +181,20 @@ orders_give(struct member *m, const char *role, const struct endpoint *leader, p
     } else {
         peer_ask(m->commands, answer, m, "KVSTASH", "ROLE", token, role, name, NULL);
     }
+}
+
+void
+orders_give_list(struct member *m, const struct record *r)
+{
+    const struct orders *o = &m->orders;
+    char token[DIGITS], revision[DIGITS], awaited[IN_SYNC_TEXT], synced[IN_SYNC_TEXT];
+    if (r->in_sync.count == 0 && !o->in_sync.has_nodes && !o->in_sync.wanted)
+        return;
+    snprintf(token, sizeof token, "%" PRIu64, r->epoch);
+    snprintf(revision, sizeof revision, "%" PRId64, r->revision);
+    peer_ask(m->commands, orders_told, m, "KVSTASH", "IN-SYNC", token, revision,
+        in_sync_write(&r->in_sync, IN_SYNC_AWAITED, awaited),
+        in_sync_write(&r->in_sync, IN_SYNC_SYNCED, synced), m->group->name, NULL);
 }
 
 void

@@ -37,5 +37,7 @@ void orders_told(void *arg, const struct resp_value *v);
 /* role: HOLD, LEAD, ADOPT, FOLLOW or FREE. leader: whom to follow; else NULL. */
 void orders_give(
     struct member *m, const char *role, const struct endpoint *leader, peer_answer *answer);
+/* Sends the record's list for write-quorum in-sync, unless neither side uses that option. */
+void orders_give_list(struct member *m, const struct record *r);
 
 #endif

@@ -15,6 +15,7 @@
 #ifndef KVSTASH_SENTINEL_NODE_H
 #define KVSTASH_SENTINEL_NODE_H
 
+#include "sentinel/node/in_sync_keeper.h"
 #include "sentinel/node/slots/release.h"
 #include "sentinel/node/roster.h"
 #include "sentinel/sentinel.h"
@@ -106,6 +107,9 @@ struct node {
     /* ---- seats.c ---- */
     int64_t seats_ms;  /* the last look, */
     int64_t seated_ms; /* and the last one that did not ask this node to join the engine */
+
+    char replaces[SENTINEL_ID + 1]; /* succession.c: as in struct report */
+    struct in_sync_keeper in_sync;
 
     struct listed *listed;  /* listed.c */
     struct import *imports; /* imports.c */

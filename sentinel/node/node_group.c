@@ -16,6 +16,7 @@
 #include "sentinel/need.h"
 #include "sentinel/node/health/down.h"
 #include "sentinel/node/health/report.h"
+#include "sentinel/node/in_sync_keeper.h"
 #include "sentinel/node/node_leaders.h"
 #include "lib/topology/replica_rules.h"
 #include "lib/topology/rule.h"
@@ -117,11 +118,53 @@ all_nodes_answer(const struct group *g)
     return true;
 }
 
+/* Has it told how far its data reach? An election asks no server to hold that never had a token. */
+static bool
+has_told_position(const struct member *m)
+{
+    const struct change *c = &m->group->change;
+    const struct orders *o = &m->orders;
+    return candidates_answers(m) && !orders_say_loading(o) &&
+        (c->state != CHANGE_HOLDS || o->held == c->epoch || (!o->token && orders_are_blank(o)));
+}
+
+/* Does a node with a new data directory have its name or its address? */
+static bool
+is_replaced(const struct group *g, const struct roster_node *n)
+{
+    const struct sentinel *s = g->sentinel;
+    for (const struct other *o = s->others; o; o = o->next)
+        if (agree_lives(s, o) && strcmp(o->report.replaces, n->id) == 0)
+            return true;
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (node_is_at(s, n, &m->at) && candidates_answers(m) && m->orders.node[0] &&
+            !roster_find(&s->node->roster, m->orders.node))
+            return true;
+    return false;
+}
+
+static bool
+all_nodes_are_compared(const struct group *g)
+{
+    const struct roster *r = &g->sentinel->node->roster;
+    for (const struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
+        if (strcmp(n->group, g->name) != 0)
+            continue;
+        const struct member *m = g->leader;
+        while (m && !(strcmp(m->orders.node, n->id) == 0 && has_told_position(m)))
+            m = member_next(g, m);
+        if (!m && !is_replaced(g, n))
+            return false;
+    }
+    return true;
+}
+
 static void
 describe_shard(const struct group *g, struct eligibility_group *facts)
 {
     facts->is_cluster = true;
     facts->all_answer = all_nodes_answer(g);
+    facts->all_compared = facts->in_sync && all_nodes_are_compared(g);
     facts->validity = g->sentinel->node->validity;
     facts->primary_down_ms = primary_absent_ms(g->leader);
 }
@@ -368,6 +411,7 @@ node_group_turn(struct sentinel *s)
     need_replace(&g->auth_user, s->node->user);
     need_replace(&g->auth_pass, s->node->password);
     keep_members(s, g);
+    in_sync_keeper_turn(g);
     take_over(s, g);
     log_wait(g);
 }

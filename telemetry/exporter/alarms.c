@@ -3,6 +3,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/tls/tls_expiry.h"
+#include "replication/cluster/write_status.h"
 #include "runtime/memory/evict.h"
 #include "telemetry/exporter/refused.h"
 #include "command/metrics.h"
@@ -159,6 +160,9 @@ alarms_tell(struct engine *e, bool *refuses)
         if (!(alarms[i].warns_of & refused) && rings(&r, &alarms[i], &number))
             json_array_append_new(all, json_sprintf(alarms[i].text, number));
     }
+    char quorum[WRITE_STATUS_TEXT];
+    if (write_status_alarm(e, quorum))
+        json_array_append_new(all, json_string(quorum));
     tell_ordinary_places(all, &r);
     tell_oversize(all, e);
     tell_expiry(all, e);

@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_wait.h"
+#include "replication/cluster/write_status.h"
 #include "replication/replica/remedy.h"
 #include "replication/replica/votes.h"
 #include "runtime/server/control.h"
@@ -118,6 +119,8 @@ why_group_waits(const struct engine *e)
         return "this replica has no link to its primary, or is waiting for a full sync";
     if (!atomic_load(&v->complete) || atomic_load(&v->from_files))
         return "this replica has not caught up with its primary";
+    if (write_status_of(e).catches_up)
+        return "this replica is not in sync yet, so it cannot take over (write-quorum in-sync)";
     return NULL;
 }
 

@@ -87,6 +87,13 @@ def each_shape_renders(folder):
         assert "alert: KvstashDown" in manifests
 
 
+def one_value_keeps_a_cluster_in_sync(folder):
+    for value in "true", "false":
+        manifests = helm("template", "shape=cluster,cluster.inSync=%s,%s" % (value, PLAIN))
+        lines = check_configuration(manifests, folder).splitlines()
+        assert ("write-quorum in-sync" in lines) == (value == "true"), lines
+
+
 def openshift_can_choose_the_ids():
     ids = "runAsUser", "runAsGroup", "fsGroup"
     without = "".join(",podSecurityContext.%s=null" % i for i in ids)
@@ -111,6 +118,8 @@ def wrong_values_are_refused():
         (PLAIN + ",settings.port=7000", "settings.port: the chart sets this parameter"),
         (PLAIN + ",settings.failure-domain=a", "the chart sets this parameter"),
         (PLAIN + ",shape=cluster,cluster.masters=501", "1002 nodes"),
+        (PLAIN + ",shape=group,cluster.inSync=true", "needs shape=cluster"),
+        (PLAIN + ",shape=cluster,cluster.inSync=true,settings.write-quorum=2", "remove settings"),
         (PLAIN + ",settings.maxmemory=1\nport 1", "maxmemory"),
         (PLAIN + ",backup.schedule=@daily", "needs backup.existingClaim"),
     ):
@@ -181,6 +190,7 @@ def main():
         )
         shutil.copy(folder + "/tls.crt", folder + "/ca.crt")
         harness.case(each_shape_renders, folder)
+        harness.case(one_value_keeps_a_cluster_in_sync, folder)
         harness.case(it_can_be_a_dependency, folder + "/parent")
         harness.case(an_upgrade_stops_one_pod_at_a_time, folder + "/copy")
     harness.case(openshift_can_choose_the_ids)

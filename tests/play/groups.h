@@ -6,6 +6,7 @@
  *     groups_net.c       questions of sentinels to servers, and their answers (sentinel/peer.h)
  *     groups_server.c    data servers: their disks, and their replies to sentinels
  *     groups_link.c      their replication links
+ *     groups_writes.c    their single writes and their lists, for write-quorum in-sync
  *     groups_votes.c     their elections, if they vote
  *     groups_engine.c    engines, each of which answers while most of its members are there (etcd.h)
  *     groups_names.c     a name server, which may tell new addresses late
@@ -97,6 +98,18 @@ struct server {
     unsigned priority;              /* replica-priority; 0: the default */
     struct token_position snapshot; /* token 0: it has none */
     bool terse; /* 0.9.0, which reports no durability, and whose files state no position */
+    /* ---- write-quorum in-sync ---- */
+    unsigned write;        /* the last one that it has (groups_writes.c); 0: none */
+    unsigned saved_write;  /* the last one in its snapshot */
+    unsigned lag;          /* its link delivers all but so many writes */
+    uint64_t acked_offset; /* as its primary has heard */
+    struct server_list {
+        struct in_sync_version version;
+        struct in_sync_list nodes;
+        uint64_t barrier;
+        bool received;
+    } list;
+    bool refuses_lists;
     /* ---- if the servers vote ---- */
     struct elector elector;
     uint64_t order;   /* as in struct elector_facts */
@@ -147,6 +160,25 @@ bool server_answers(int i); /* clients */
 void server_copy(void);     /* 10 ms pass: followers copy, leases end */
 /* A command of a sentinel. Returns the reply's type (resp_read.h); the text has room for 4,096 bytes. */
 int server_obey(int i, int argc, char *const argv[], char *text);
+
+/* ---- writes (groups_writes.c) ---- */
+
+extern struct writes {
+    bool are_played;        /* set after world_begin; otherwise only offsets stand for them */
+    bool are_lost;          /* a primary has replied without a write that it had to have */
+    unsigned count, owed;   /* all so far; the last acknowledged one of which a copy is left */
+    int64_t replied, pause; /* when `owed` last grew; the longest time until it did, in ns */
+} writes;
+void writes_add(int i);     /* a client has written to this primary */
+void writes_confirm(int i); /* it sends the replies that its list allows */
+/* A replica with a link gets its primary's writes. is_new: the link has just begun. */
+void writes_copy(int i, bool is_new);
+void writes_restart(int i, enum kept kept); /* after the server has got its new offset */
+const char *writes_node_id(int i);
+/* KVSTASH IN-SYNC. False: the server refuses it. */
+bool writes_take_list(int i, char *const argv[]);
+/* More lines for KVSTASH STATE. */
+void writes_describe(int i, char *text, size_t size);
 
 /* ---- names (groups_names.c) ---- */
 

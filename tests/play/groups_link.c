@@ -50,12 +50,15 @@ replicate(int i)
     struct server *x = &servers[i];
     const struct server *primary = &servers[x->role];
     bool linked = reaches_primary(i) && accepts_primary(i, x->role);
+    const bool is_new = !x->linked;
+    if (is_new)
+        x->acked_offset = 0;
     if (x->linked && !linked)
         x->down = play_now;
     x->linked = linked;
     if (!linked || x->deaf)
         return;
-    x->offset = primary->offset;
+    writes_copy(i, is_new);
     x->content = primary->content;
     const struct votes_store disk = server_disk(x);
     if (primary->v.leads != 0 && !x->redis)
@@ -71,6 +74,8 @@ renew_lease(int i)
     const struct votes_store disk = server_disk(x);
     struct replica_links links;
     uint64_t confirmed = 0;
+    if (shard_nodes)
+        lease_state_own_data(&disk);
     links.n = 0;
     for (int k = 0; k < SERVERS; k++)
         if (servers[k].role == i && servers[k].linked)
@@ -105,9 +110,12 @@ server_copy(void)
     }
     for (int i = 0; i < SERVERS; i++) {
         struct server *x = &servers[i];
-        if (server_answers(i) && (!(x->redis || shard_nodes) || play_now >= x->paused))
+        if (server_answers(i) && (!(x->redis || shard_nodes) || play_now >= x->paused)) {
             x->offset += WRITES;
+            writes_add(i);
+        }
         if (server_runs(i) && x->v.leads != 0)
             renew_lease(i);
+        writes_confirm(i);
     }
 }

@@ -130,8 +130,9 @@ void
 server_lead(struct server *x)
 {
     const struct votes_store disk = server_disk(x);
+    const bool is_unrecorded = x->list.nodes.count > 0 && x->role != LEADS;
     leave(x, LEADS);
-    lease_state_begin(&disk);
+    (is_unrecorded ? lease_state_begin_unrecorded : lease_state_begin)(&disk);
     x->held = 0;
 }
 
@@ -164,6 +165,7 @@ void
 server_save(int i)
 {
     servers[i].snapshot = position_of(&servers[i]);
+    servers[i].saved_write = servers[i].write;
 }
 
 static bool
@@ -235,6 +237,7 @@ server_start(int i, enum kept kept)
     }
     x->v.restarted = 1;
     x->v.shut_down = shut_down;
+    writes_restart(i, kept);
 }
 
 void
@@ -305,6 +308,8 @@ put_state(int i, char *text)
             "log_offset:%" PRIu64 "\r\n",
             (int)servers_durability.persistence, servers_durability.write_quorum,
             x->v.restarted != 0, x->v.shut_down, x->v.loaded.token != 0, log_offset);
+    n = strlen(text);
+    writes_describe(i, text + n, TEXT - n);
     return RESP_BULK;
 }
 
@@ -465,6 +470,8 @@ obey_sentinel(int i, int argc, char *const argv[], char *text)
         return take_role(i, argv, text);
     if (strcmp(argv[1], "LEASE") == 0)
         return take_lease(i, argc, argv, text);
+    if (strcmp(argv[1], "IN-SYNC") == 0)
+        return writes_take_list(i, argv) ? put_state(i, text) : put_error(text, "ERR Refused");
     if (strcmp(argv[1], "ENGINE") == 0)
         return take_engine(i, argc, argv, text);
     if (strcmp(argv[1], "GROUP") == 0 && !servers[i].old)
@@ -477,8 +484,8 @@ static void
 lead_as_told(struct server *x)
 {
     const struct server *l = x->role >= 0 ? &servers[x->role] : NULL;
-    bool writes = l && server_runs(x->role) && l->role == LEADS && play_now >= l->paused;
-    if (x->redis && l && (writes || l->offset > x->offset))
+    bool takes_writes = l && server_runs(x->role) && l->role == LEADS && play_now >= l->paused;
+    if (x->redis && l && (takes_writes || l->offset > x->offset))
         x->content = DATA_NONE;
     leave(x, LEADS);
 }

@@ -276,6 +276,7 @@ world_begin(uint64_t seed)
             sentinel_end(i);
     memset(servers, 0, sizeof servers);
     memset(sentinel_old, 0, sizeof sentinel_old);
+    writes = (struct writes){0};
     play_seed(seed);
     network_begin();
     engines_begin();

@@ -91,6 +91,32 @@ groups:
           description: >-
             The log names the snapshot that keeps them, or says why there is none. Import what is missing, and
             delete the file. See docs/replication.md.
+      - alert: KvstashWritesWaiting
+        expr: kvstash_write_quorum_waiting == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "write-quorum has stopped the writes of {{ $labels.instance }} or its shard"
+          description: >-
+            Start the nodes that write_quorum_waits_for names in INFO replication. The status page says how to go
+            on without them. See docs/failures.md.
+      - alert: KvstashShardHasOneCopy
+        expr: kvstash_write_quorum_copies == 1
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "No replica is in sync in the shard of {{ $labels.instance }}"
+          description: >-
+            New writes have one copy, and the shard stops if its primary fails. Start or add a replica, or repair
+            its link. See docs/failures.md.
+      - alert: KvstashInSyncInactive
+        expr: kvstash_write_quorum_inactive == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "write-quorum in-sync does not protect the shard of {{ $labels.instance }}"
+          description: >-
+            Some of its nodes lack the setting, or are older than 0.10.0. See docs/failures.md.
       - alert: KvstashLogCommandsSkipped
         expr: kvstash_aof_load_skipped_commands > 0
         labels: {severity: ticket}

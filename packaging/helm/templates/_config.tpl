@@ -43,6 +43,14 @@ tls-cluster yes
 cluster-preferred-endpoint-type hostname
 {{- end }}
 {{- end }}
+{{- if .Values.cluster.inSync }}
+{{- if or (ne .Values.shape "cluster") (eq (int .Values.cluster.replicas) 0) }}
+{{- fail "cluster.inSync needs shape=cluster with replicas; shape=group keeps every acknowledged write without it" }}
+{{- else if hasKey .Values.settings "write-quorum" }}
+{{- fail "cluster.inSync sets write-quorum: remove settings.write-quorum" }}
+{{- end }}
+write-quorum in-sync
+{{- end }}
 {{- range $parameter, $value := .Values.settings }}
 {{- include "kvstash.checkSetting" $parameter }}
 {{- range ternary $value (list $value) (kindIs "slice" $value) }}

@@ -1,6 +1,8 @@
 /* report.c - see report.h. */
 #include "sentinel/node/health/report.h"
 
+#include <stdio.h>
+
 #include "lib/base/clock.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/lease_time.h"
@@ -12,11 +14,13 @@ report_write(struct sentinel *s, const struct member *own)
 {
     static const struct orders none;
     const struct orders *o = own ? &own->orders : &none;
+    const char *replaces = s->node->state == NODE_JOINS ? s->node->replaces : NULL;
     json_decref(s->node->missed);
     s->node->missed = probes_missed(s);
-    return needed(json_pack("{s:I, s:O, s:b, s:I, s:I}", "time", (json_int_t)clock_wall_ms(),
-        "missed", s->node->missed, "serves", o->is_leader && lease_time_left(o) > 0, "data",
-        (json_int_t)o->data, "offset", (json_int_t)o->offset));
+    return needed(json_pack("{s:I, s:O, s:b, s:I, s:I, s:b, s:s*}", "time",
+        (json_int_t)clock_wall_ms(), "missed", s->node->missed, "serves",
+        o->is_leader && lease_time_left(o) > 0, "data", (json_int_t)o->data, "offset",
+        (json_int_t)o->offset, "in_sync", true, "replaces", replaces));
 }
 
 /* The heartbeat was written since the previous read. If that was long ago, the writer's clock tells
@@ -44,6 +48,9 @@ report_read(const struct sentinel *s, struct report *to, const json_t *value)
         to->served_ms = to->written_ms;
     to->data = (uint64_t)json_integer_value(json_object_get(value, "data"));
     to->offset = (uint64_t)json_integer_value(json_object_get(value, "offset"));
+    to->knows_in_sync = json_is_true(json_object_get(value, "in_sync"));
+    snprintf(to->replaces, sizeof to->replaces, "%s",
+        json_string_value(json_object_get(value, "replaces")) ?: "");
     json_decref(to->missed);
     to->missed = json_incref(json_object_get(value, "missed"));
 }

@@ -4,6 +4,8 @@
  *     "missed"          the servers that do not reply to it (probes.h)
  *     "serves"          its server is a primary with a lease
  *     "data", "offset"  the token and the offset of its server's data, if that server could lead
+ *     "in_sync"         true: its version has write-quorum in-sync
+ *     "replaces"        the silent node whose place this new one waits for (succession.h)
  *
  * Agents up to version 0.6.0 write none of this, and ignore it.
  *

@@ -12,6 +12,7 @@
 #include "sentinel/engine/members.h"
 #include "sentinel/engine/way.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/orders.h"
 #include "sentinel/names.h"
@@ -28,6 +29,7 @@
 #define LOOKS_MS 1000   /* and one that is about to do so has gone by then */
 #define READ_MS 300     /* an agent's look at the engine takes less */
 #define STATE_MS 50     /* between two questions whether the server is shutting down */
+#define UNLIST_MS 3000  /* a working primary has dropped a replica from its list by then */
 #define TURN_MS 20000   /* a node that has its turn for so long does not come back */
 #define KEPT_MS 60000   /* whose server stayed as it was gives its turn back */
 #define BACK_MS 15000   /* a node that is started again is back by then */
@@ -191,7 +193,7 @@ static bool
 has_copy(const struct member *m)
 {
     return !m->down && m->commands && m->info_ms >= m->commands_ms && m->link_up &&
-        tasks_leader_knows(m);
+        tasks_leader_knows(m) && !candidates_is_out_of_sync(m);
 }
 
 /* The new master serves its slots when its agent has read the change. The engine may be without a
@@ -248,7 +250,9 @@ tasks_away(struct sentinel *s)
     x->asked_ms = now;
     bool gives_member = ends && s->node->state == NODE_MEMBER &&
         !grow_hand_over(s, x->begun_ms, x->served_slots);
-    bool may = !(ends && hands_over(s)) && !gives_member && engine_bears_it(s, ends);
+    bool is_awaited = ends && s->groups && now - x->begun_ms < UNLIST_MS &&
+        in_sync_keeper_is_awaited(s->groups);
+    bool may = !(ends && hands_over(s)) && !is_awaited && !gives_member && engine_bears_it(s, ends);
     t->step = may || now - t->since_ms > ANSWER_MS ? STEP_ANSWERS : STEP_ASKS;
     t->how = may ? "done" : "failed";
     snprintf(t->text, sizeof t->text, "%s", may ? "" : "ERR The node is not ready yet: try again");

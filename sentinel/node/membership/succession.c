@@ -1,6 +1,7 @@
 /* succession.c - see succession.h. */
 #include "sentinel/node/membership/succession.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/base/log/log.h"
@@ -89,6 +90,8 @@ succeed(struct sentinel *s, struct roster *r, const struct roster_node *of, stru
     enum succession step = formation_succeed(&sight);
     s->node->listed->succeeds = true;
     grow_succeed(s, step == SUCCESSION_WAIT_FOR_SILENCE ? "" : old.id);
+    snprintf(s->node->replaces, sizeof s->node->replaces, "%s",
+        step == SUCCESSION_WAIT_FOR_SILENCE ? "" : old.id);
     if (step == SUCCESSION_FOLLOW) {
         xassert(roster_members(r, old.group) > 1);
         memcpy(own->group, old.group, sizeof own->group);

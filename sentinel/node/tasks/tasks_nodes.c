@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
@@ -174,6 +175,13 @@ tasks_failover(struct sentinel *s)
             tasks_fail(s,
                 "NOGOODSLAVE This replica is not in sync with its master: try again when INFO "
                 "shows master_link_status:up. If the master is lost, use CLUSTER FAILOVER FORCE");
+        return;
+    }
+    if (m && m != g->leader && candidates_is_out_of_sync(m) && !force) {
+        if (clock_ms() - t->since_ms > LINK_MS)
+            tasks_fail(s,
+                "NOGOODSLAVE This replica may lack acknowledged writes: try again when INFO shows "
+                "write_quorum_synced:1. To give those writes up, use CLUSTER FAILOVER FORCE");
         return;
     }
     const char *wrong = m ? change_order(g, m, force)

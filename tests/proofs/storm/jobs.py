@@ -41,7 +41,7 @@ def run_one(folder, job):
             # Linux shares processors by session. In that of a compiler, events would come late.
             subprocess.run(sandbox.command(PLAY), cwd=folder, stdin=subprocess.DEVNULL, stdout=log,
                            stderr=log, start_new_session=True,
-                           timeout=LIMIT_S * (1 + len(job.get("rounds", ()))))
+                           timeout=LIMIT_S * (1 + len(job.get("rounds") or job.get("cells", ()))))
         except subprocess.TimeoutExpired as e:
             return {"error": "the play did not end within %d s" % e.timeout}
     return _read(folder / "result.json") or {"error": "the play has failed; see play.log"}

@@ -8,6 +8,7 @@ sys.path.insert(1, os.path.abspath(__file__ + "/../../../lib"))
 import draw  # noqa: E402
 import grid  # noqa: E402
 import harness  # noqa: E402
+import manual  # noqa: E402
 import reasons  # noqa: E402
 import storm_judge  # noqa: E402
 import table  # noqa: E402
@@ -155,12 +156,35 @@ def the_storm_judge_finds_a_stale_successor():
         assert storm_kinds("old new", writes, kept=b"w0 w3 w9") == expected
 
 
+def the_judges_hold_in_sync_to_its_promise():
+    alone, power = storm_judge.Write("new", False, 100, "p", 1, ()), [(101, "power")]
+    copied, facts = alone._replace(copies=2), {"kept": b"new", "in_sync": True}
+    assert storm_kinds("old", [alone], (), power, **facts) == ["LOST"]
+    assert storm_kinds("old", [alone], power, **facts) == []
+    assert storm_kinds("old", [alone], power, syncs_always=True, **facts) == ["LOST"]
+    assert storm_kinds("old", [copied], power, **facts) == ["LOST"]
+    assert storm_kinds("old", [copied], power, power, **facts) == []
+    for case, seen, expected in ((CASE, outcome(None, 3), []), (CASE, outcome(2, 3), ["OLDER"]),
+                                 (CASE._replace(primary="log"), outcome(None, 2), ["WAITS"])):
+        assert list(table_judge.judge(case, {"build": seen}, False, True)["build"]) == expected
+
+
+def each_cell_of_the_manual_can_fail():
+    cells = [cell for row in manual.read().values() for cell in row.values()]
+    assert len(cells) == len(manual.ROWS) * len(manual.COLUMNS) - 1
+    for cell in cells:
+        assert not manual.fault(cell, [], 1) and manual.fault(cell, [], 100)
+        assert bool(manual.fault(cell, [-4], 1)) == (cell[0] != "all")
+        assert bool(manual.fault(cell, [0], 1)) == (cell[0] == "none")
+
+
 def main():
     for case in (seeds_draw_sound_rounds, bad_input_is_refused, the_table_is_complete,
                  the_table_judge_finds_losses, the_table_judge_finds_waits,
                  mixed_nodes_may_have_only_the_faults_of_the_release, the_manual_has_each_reason,
                  the_grid_puts_each_case_in_its_place, the_storm_judge_finds_losses,
-                 the_storm_judge_finds_a_stale_successor):
+                 the_storm_judge_finds_a_stale_successor, the_judges_hold_in_sync_to_its_promise,
+                 each_cell_of_the_manual_can_fail):
         harness.case(case)
 
 

@@ -86,6 +86,9 @@ class Shape:
         return (all(n.is_ready() for n in self.servers)
                 and set(sum(self.shards(), [])) == set(self.servers))
 
+    def is_in_sync(self):
+        return all(node.setting("write-quorum") == "in-sync" for node in self.servers)
+
     def wait_for_etcd(self, nodes):
         def voters(node):
             files = glob.glob(node.disk.path + "/*/*/engine.json")
@@ -232,4 +235,37 @@ class Group(Sentinels):
         self.wait_for_etcd(self.nodes)
 
 
-SHAPES = {"cluster": Cluster, "sentinels": Sentinels, "group": Group}
+class Single(Shape):
+    """One server. Nobody but an operator changes `primary`."""
+
+    def form(self, lines):
+        self.primary = self.add_server(*lines)
+        self.start()
+
+    def owns(self, node, _):
+        return node is self.primary
+
+    def entrance(self, _):
+        return self.primary
+
+
+class Replicated(Single):
+    """A primary and its replica, without sentinels."""
+
+    def form(self, lines):
+        super().form(lines)
+        self.add_server("replicaof %s %d" % (self.primary.address, PORT), *lines).start()
+
+    def promote(self, node):
+        self.primary = node
+        self.assign_role(node)
+
+    def assign_role(self, node):
+        words = ("NO", "ONE") if node is self.primary else (self.primary.address, PORT)
+        require("%s takes its role" % node,
+                lambda: str(node.ask("REPLICAOF", *words)).startswith("OK"))
+        assert node.ask("CONFIG", "REWRITE") == "OK"
+
+
+SHAPES = {"cluster": Cluster, "sentinels": Sentinels, "group": Group, "single": Single,
+          "replica": Replicated}

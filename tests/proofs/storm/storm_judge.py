@@ -17,7 +17,7 @@ class Write(NamedTuple):
     deletes: bool
     sent: float  # seconds since the epoch
     primary: str
-    copies: int  # servers that had it, according to WAIT or the quorum
+    copies: int  # servers that had it, according to WAIT, the quorum or the in-sync list
     down: tuple  # servers that did not run
 
 
@@ -34,6 +34,7 @@ class Facts(NamedTuple):
     syncs_always: bool
     losses: dict  # {server: [(time, "power" or "disk")]}
     kept: bytes  # the contents of all kept files
+    in_sync: bool = False  # all servers have write-quorum in-sync
 
 
 def may_forget(facts, server, write):
@@ -47,11 +48,16 @@ def may_forget(facts, server, write):
 
 def is_promised(facts, shards, write):
     """Planned events lose nothing. Otherwise a voting majority, or else the whole shard, must have
-    had the write, and one of these copies must be left."""
-    return facts.is_planned or all(
-        (facts.votes or write.copies >= len(shard))
-        and sum(may_forget(facts, server, write) for server in shard) < write.copies
-        for shard in shards)
+    had the write, and one of these copies must be left. With in-sync the primary's copy counts
+    even if it was the only one."""
+    def keeps(shard):
+        forgetful = [server for server in shard if may_forget(facts, server, write)]
+        has_own = write.primary in shard and write.primary not in forgetful
+        if facts.in_sync and (has_own or not forgetful):
+            return True
+        return (facts.votes or write.copies >= len(shard)) and len(forgetful) < write.copies
+
+    return facts.is_planned or all(map(keeps, shards))
 
 
 def undone(history, items):
@@ -76,7 +82,8 @@ def faults(history, items, facts):
     def is_set_aside(write):
         """Without votes, a primary that has forgotten writes may lead while its replicas are
         away, as in Redis. They then keep their data in a file."""
-        return not facts.votes and not primary_had(write) and facts.kept and is_kept(write)
+        return (not facts.votes and not facts.in_sync and not primary_had(write) and facts.kept
+                and is_kept(write))
 
     def successor(write):
         return next((w.primary for w in history.writes

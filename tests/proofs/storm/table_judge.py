@@ -58,13 +58,28 @@ def mixed_faults(case, mixed, release, redis):
     return found | older(mixed, release, "the release") | delays(mixed, redis, release, True)
 
 
-def judge(case, outcomes, has_reason):
-    """Takes {lineup: Outcome}, and returns {lineup: faults}."""
+def in_sync_faults(case, ours):
+    """With write-quorum in-sync nobody ever serves less than the newest copy has. A server that
+    is alone must serve if it is in sync and has its region."""
+    found, due = faults(case, ours), len(case.surviving() & set(ours.confirmed))
+    if ours.oldest is not None and ours.oldest < due:
+        found["OLDER"] = "it serves %d of %d batches that have a copy" % (ours.oldest, due)
+    has_all = case.matches("*/region*/*/primary") or (
+        case.matches("*/*/running,region/replica") and not case.primary_is_ahead)
+    if has_all and ours.alone is None:
+        found["WAITS"] = "it waits, although it has every acknowledged write"
+    return found
+
+
+def judge(case, outcomes, has_reason, in_sync=False):
+    """Takes {lineup: Outcome}, and returns {lineup: faults}. in_sync: this build has it set."""
     redis, release = outcomes.get("redis"), outcomes.get("release")
 
     def of(lineup, ours):
         if lineup == "redis":
             return {}
+        if lineup == "build" and in_sync:
+            return in_sync_faults(case, ours)
         if lineup == "build":
             return (older(ours, release, "the release") | faults(case, ours, redis)
                     | delays(ours, redis, release, has_reason))

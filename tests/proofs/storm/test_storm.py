@@ -86,6 +86,10 @@ def each_shape_lives_through_a_round(logs):
     storm(0, logs, "all", str(seeds.SEED), "--rounds", "1")
 
 
+def each_cell_of_the_manual_holds(logs):
+    storm(0, logs, "manual", "--jobs", "2")
+
+
 def the_table_finds_the_faults_of_0_9_0(logs):
     program = released.program(released.commits()["0.9.0"])
     text = storm(1, logs, "table", *OLDER_IN_0_9_0, "--on", "release,redis", "--resume",
@@ -100,7 +104,7 @@ def main():
     logs = tempfile.mkdtemp(prefix="kvstash-storm-")
     for case in (a_disk_forgets, an_interrupted_run_leaves_nothing,
                  this_build_serves_the_newest_data, each_shape_lives_through_a_round,
-                 the_table_finds_the_faults_of_0_9_0):
+                 each_cell_of_the_manual_holds, the_table_finds_the_faults_of_0_9_0):
         if case.__name__ in sys.argv or not sys.argv[1:]:
             harness.case(case, logs)
     shutil.rmtree(logs)

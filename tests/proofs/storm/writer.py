@@ -1,6 +1,7 @@
 """writer.py - a client that writes to one slot through a storm, and records each confirmation."""
 import itertools
 import random
+import re
 import time
 
 import harness
@@ -81,6 +82,14 @@ class Writer:
                 key = deletable.pop()
                 yield key, ("DEL", key)
 
+    def _copies(self):
+        """Of the write that was just confirmed. A node that is in sync now has that write."""
+        if not self.shape.is_in_sync():
+            return self.quorum
+        info = self._ask("INFO", "replication") or b""
+        listed = re.search(rb"(?s)role:master.*write_quorum_copies:(\d+)", info)
+        return int(listed[1]) if listed else 1
+
     def write_until(self, stop):
         writes = self.history.writes
         for item, command in self._commands():
@@ -96,5 +105,6 @@ class Writer:
             if not writes or writes[-1].primary != primary or sent - writes[-1].sent > 3:
                 note("slot", self.slot, "writes", item, "to", primary, "after", self.error)
             replicas = self.replicas and self._ask("WAIT", self.replicas, 300) or 0
+            copies = self._copies() if self.connection else self.quorum
             writes.append(Write(item, command[0] == "DEL", sent, primary,
-                                max(self.quorum, 1 + replicas), down))
+                                max(copies, 1 + replicas), down))

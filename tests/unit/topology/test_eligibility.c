@@ -50,6 +50,39 @@ decide(void)
     return set;
 }
 
+Test(eligibility, in_sync_only_a_synced_and_complete_node_leads_alone)
+{
+    for (unsigned n = 0; n < 2 * 2 * HISTORIES; n++) {
+        const int i = n & 1 ? PRIMARY : REPLICA;
+        const enum history history = n / 4;
+        begin(true, PERSISTENCE_LOG, 0);
+        g.in_sync = s[i].ordered = true;
+        s[i].synced = n & 2;
+        answer(i, history, 100);
+        cr_expect_eq(decide() != 0, s[i].synced && history != POWER_CUT, "case %u", n);
+        s[i].ordered = false;
+        cr_expect_eq(decide() != 0, s[i].synced && history != POWER_CUT, "case %u", n);
+        s[i].ordered = s[i].forced = true;
+        cr_expect_eq(decide(), 1u << i, "case %u", n);
+    }
+}
+
+Test(eligibility, in_sync_the_newest_node_leads_if_all_answer_and_none_is_in_sync)
+{
+    begin(true, PERSISTENCE_LOG, 0);
+    g.in_sync = s[PRIMARY].synced = true;
+    answer(PRIMARY, POWER_CUT, 100);
+    answer(REPLICA, RAN, 200);
+    cr_expect_eq(decide(), 0);
+    answer(OTHER, RAN, 150);
+    g.all_compared = true;
+    cr_expect_eq(decide(), 1u << REPLICA);
+    g.replaces_primary = true;
+    cr_expect_eq(decide(), 0, "a planned failover promotes a node that is not in sync");
+    s[OTHER].synced = true;
+    cr_expect_eq(decide(), 1u << OTHER);
+}
+
 Test(eligibility, which_replica_replaces_a_silent_primary)
 {
     static const struct {

@@ -1,0 +1,180 @@
+/* in_sync.c - see in_sync.h. */
+#include "lib/topology/in_sync.h"
+
+#include <string.h>
+
+#include "lib/base/xassert.h"
+#include "lib/topology/rule.h"
+
+#define DIGITS "0123456789abcdef"
+/* A longer time between two reports is a pause of the primary's machine, and no replica's fault. */
+#define REPORT_MOST_MS 500
+
+/* ---- the list ---- */
+
+enum in_sync_state
+in_sync_state_of(const struct in_sync_list *list, const char *id)
+{
+    for (unsigned i = 0; i < list->count; i++)
+        if (strncmp(list->nodes[i].id, id, IN_SYNC_ID) == 0)
+            return list->nodes[i].synced ? IN_SYNC_SYNCED : IN_SYNC_AWAITED;
+    return IN_SYNC_UNLISTED;
+}
+
+unsigned
+in_sync_count(const struct in_sync_list *list, enum in_sync_state least)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < list->count; i++)
+        count += list->nodes[i].synced || least < IN_SYNC_SYNCED;
+    return count;
+}
+
+bool
+in_sync_is_same(const struct in_sync_list *a, const struct in_sync_list *b)
+{
+    for (unsigned i = 0; i < a->count; i++)
+        if (in_sync_state_of(a, a->nodes[i].id) != in_sync_state_of(b, a->nodes[i].id))
+            return false;
+    return a->count == b->count;
+}
+
+bool
+in_sync_is_id(const char *text)
+{
+    return strspn(text, DIGITS) == IN_SYNC_ID && text[IN_SYNC_ID] == '\0';
+}
+
+/* False: the list is full, or has that node. */
+static bool
+add_node(struct in_sync_list *list, const char *id, bool synced)
+{
+    if (list->count == IN_SYNC_NODES || in_sync_state_of(list, id) != IN_SYNC_UNLISTED)
+        return false;
+    struct in_sync_node *node = &list->nodes[list->count++];
+    *node = (struct in_sync_node){.synced = synced};
+    memcpy(node->id, id, IN_SYNC_ID);
+    return true;
+}
+
+const char *
+in_sync_write(const struct in_sync_list *list, enum in_sync_state least, char text[IN_SYNC_TEXT])
+{
+    char *end = text;
+    for (unsigned i = 0; i < list->count; i++) {
+        if (!list->nodes[i].synced && least == IN_SYNC_SYNCED)
+            continue;
+        if (end != text)
+            *end++ = ' ';
+        end = mempcpy(end, list->nodes[i].id, IN_SYNC_ID);
+    }
+    *end = '\0';
+    return text;
+}
+
+/* A node becomes synced if `synced` lists it. */
+static bool
+read_ids(struct in_sync_list *list, const char *text, const struct in_sync_list *synced)
+{
+    for (; *text; text += IN_SYNC_ID + (text[IN_SYNC_ID] == ' '))
+        if (strspn(text, DIGITS) != IN_SYNC_ID ||
+            !add_node(list, text, in_sync_state_of(synced, text) != IN_SYNC_UNLISTED))
+            return false;
+    return true;
+}
+
+bool
+in_sync_read(struct in_sync_list *list, const char *awaited, const char *synced)
+{
+    static const struct in_sync_list none;
+    struct in_sync_list marks = none, all = none;
+    const bool is_valid = read_ids(&marks, synced, &none) && read_ids(&all, awaited, &marks) &&
+        in_sync_count(&all, IN_SYNC_SYNCED) == marks.count && (marks.count > 0 || all.count == 0);
+    *list = is_valid ? all : none;
+    return is_valid;
+}
+
+/* ---- in the primary's server ---- */
+
+bool
+in_sync_is_newer(struct in_sync_version a, struct in_sync_version b)
+{
+    return a.token != b.token ? a.token > b.token : a.revision > b.revision;
+}
+
+uint64_t
+in_sync_confirmed(
+    const struct in_sync_list *list, const char *own, in_sync_acked_fn *acked, const void *arg)
+{
+    uint64_t least = UINT64_MAX;
+    for (unsigned i = 0; i < list->count; i++) {
+        if (strncmp(list->nodes[i].id, own, IN_SYNC_ID) == 0)
+            continue;
+        const uint64_t offset = acked(arg, list->nodes[i].id);
+        least = offset < least ? offset : least;
+        if (!RULE(ALL_AWAITED))
+            break;
+    }
+    return least;
+}
+
+/* ---- in the primary's agent ---- */
+
+/* A closed link counts as lag, and drops nobody at once: the primary may be the one that dies. */
+void
+in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms)
+{
+    xassert(elapsed_ms >= 0);
+    const bool has_goal = r->acked != 0 && r->acked >= r->goal;
+    r->lag_ms += elapsed_ms < REPORT_MOST_MS ? elapsed_ms : REPORT_MOST_MS;
+    r->keeps_up = has_goal && r->goal != 0 && r->lag_ms < IN_SYNC_ADMIT_MS;
+    if (has_goal) {
+        r->goal = end;
+        r->lag_ms = 0;
+    }
+}
+
+static enum in_sync_state
+next_state(enum in_sync_state now, const struct in_sync_replica *r, const struct in_sync_primary *p)
+{
+    if ((r->leaves && RULE(LEAVES_FIRST)) || r->lag_ms >= IN_SYNC_DROP_MS)
+        return IN_SYNC_UNLISTED;
+    if (now == IN_SYNC_UNLISTED)
+        return r->promotable && r->keeps_up ? IN_SYNC_AWAITED : IN_SYNC_UNLISTED;
+    const bool gets_later_writes = p->has_list || !RULE(AWAIT_FIRST);
+    const bool has_earlier_writes = (p->barrier != 0 && r->acked >= p->barrier) || !RULE(BARRIER);
+    return gets_later_writes && has_earlier_writes ? IN_SYNC_SYNCED : now;
+}
+
+struct in_sync_list
+in_sync_next(const struct in_sync_list *now, const struct in_sync_primary *p)
+{
+    struct in_sync_list next = in_sync_begin(p->id);
+    xassert(next.count == 1);
+    if (in_sync_state_of(now, p->id) != IN_SYNC_SYNCED) /* `now` says nothing about its writes */
+        return next;
+    for (const struct in_sync_replica *r = p->replicas; r < p->replicas + p->count; r++) {
+        const enum in_sync_state state = next_state(in_sync_state_of(now, r->id), r, p);
+        if (state != IN_SYNC_UNLISTED)
+            add_node(&next, r->id, state == IN_SYNC_SYNCED);
+    }
+    return next;
+}
+
+/* ---- in the agent that finishes a failover ---- */
+
+struct in_sync_list
+in_sync_begin(const char *id)
+{
+    struct in_sync_list list = {0};
+    if (in_sync_is_id(id))
+        add_node(&list, id, true);
+    return list;
+}
+
+void
+in_sync_carry(struct in_sync_list *next, const struct in_sync_list *before, const char *id)
+{
+    if (next->count > 0 && (in_sync_state_of(before, id) == IN_SYNC_SYNCED || !RULE(STILL_SYNCED)))
+        add_node(next, id, true);
+}

@@ -1,0 +1,145 @@
+/* awaited.c - see awaited.h. */
+#include "replication/replica/awaited.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "replication/replica/managed.h"
+#include "runtime/config/config.h"
+
+_Static_assert(IN_SYNC_ID == REPLICA_ID, "struct follower_sh has room for a node ID");
+
+static struct awaited_sh *
+awaited_shared(const struct engine *e)
+{
+    return &managed_shared(e->control)->awaited;
+}
+
+struct awaited_copy
+awaited_read(const struct engine *e)
+{
+    const struct awaited_sh *a = awaited_shared(e);
+    for (;;) {
+        const uint64_t now = atomic_load(&a->now);
+        const struct awaited_copy copy = a->copies[now % 2];
+        atomic_thread_fence(memory_order_acquire);
+        if (atomic_load(&a->now) == now)
+            return copy;
+    }
+}
+
+unsigned
+awaited_count(const struct engine *e)
+{
+    if (!e->cluster || atomic_load(&awaited_shared(e)->now) == 0 || !managed_on(e))
+        return 0;
+    return awaited_read(e).list.count;
+}
+
+bool
+awaited_is_received(const struct engine *e)
+{
+    return atomic_load(&awaited_shared(e)->received) != 0;
+}
+
+static void
+publish_locked(struct awaited_sh *a, const struct awaited_copy *next)
+{
+    a->copies[(atomic_load(&a->now) + 1) % 2] = *next;
+    atomic_fetch_add(&a->now, 1); /* pairs with awaited_read */
+}
+
+/* A worker draws its number, and then reads the list. This publishes the list, and then reads the
+ * newest number. So each write waits by the new list, or lies before the barrier. */
+void
+awaited_take(struct engine *e, const struct awaited_copy *next)
+{
+    struct awaited_sh *a = awaited_shared(e);
+    config_enter(e);
+    const struct in_sync_version had = awaited_read(e).version;
+    if (in_sync_is_newer(next->version, had))
+        publish_locked(a, next);
+    if (!in_sync_is_newer(had, next->version) &&
+        atomic_load(&a->received) != atomic_load(&a->now)) {
+        a->ticket = atomic_load(&e->region->header->ticket) - 1;
+        a->barrier = 0;
+        atomic_store(&a->received, atomic_load(&a->now));
+    }
+    config_leave(e);
+}
+
+void
+awaited_forget(struct engine *e)
+{
+    struct awaited_sh *a = awaited_shared(e);
+    config_enter(e);
+    atomic_store(&a->received, 0);
+    if (atomic_load(&a->now) != 0)
+        publish_locked(a, &(struct awaited_copy){0});
+    config_leave(e);
+}
+
+static bool
+is_link_of(const struct follower_sh *f, const char *id)
+{
+    return atomic_load(&f->state) == FOLLOWER_ONLINE && memcmp(f->node, id, IN_SYNC_ID) == 0;
+}
+
+/* The replicator keeps one link for each node. */
+static uint64_t
+acked_by(const void *replica, const char *id)
+{
+    const struct replica_sh *r = replica;
+    for (const struct follower_sh *f = r->follower; f < r->follower + REPLICA_FOLLOWERS; f++) {
+        if (!is_link_of(f, id))
+            continue;
+        const uint64_t acked = atomic_load(&f->acked);
+        return is_link_of(f, id) ? acked : 0; /* another replica may have got the place */
+    }
+    return 0;
+}
+
+uint64_t
+awaited_confirmed(const struct engine *e)
+{
+    const struct awaited_copy copy = awaited_read(e);
+    return in_sync_confirmed(
+        &copy.list, awaited_shared(e)->node, acked_by, replica_shared(e->control));
+}
+
+static void
+describe_links(const struct replica_sh *r, struct buf *text)
+{
+    for (const struct follower_sh *f = r->follower; f < r->follower + REPLICA_FOLLOWERS; f++) {
+        char id[IN_SYNC_ID + 1] = "";
+        memcpy(id, f->node, IN_SYNC_ID);
+        if (in_sync_is_id(id) && is_link_of(f, id))
+            buf_printf(text, "acked_%s:%" PRIu64 "\r\nleaves_%s:%u\r\n", id, acked_by(r, id), id,
+                atomic_load(&f->leaves));
+    }
+}
+
+void
+awaited_describe(struct engine *e, struct buf *text)
+{
+    struct awaited_sh *a = awaited_shared(e);
+    const struct replica_sh *r = replica_shared(e->control);
+    if (!e->cluster)
+        return;
+    buf_printf(text, "node:%.*s\r\nin_sync_wanted:%d\r\n", (int)IN_SYNC_ID, a->node,
+        config_number(e, PARAM_WRITE_QUORUM) == PARAM_QUORUM_IN_SYNC);
+    if (atomic_load(&a->now) == 0)
+        return;
+    config_enter(e);
+    const struct awaited_copy copy = awaited_read(e);
+    const bool is_received = atomic_load(&a->received) == atomic_load(&a->now);
+    if (is_received && a->barrier == 0 && replica_is_written(r, a->ticket + 1))
+        a->barrier = replica_offset(r);
+    const uint64_t barrier = is_received ? a->barrier : 0;
+    config_leave(e);
+    buf_printf(text, "in_sync_token:%" PRIu64 "\r\nin_sync_revision:%" PRIu64 "\r\n",
+        copy.version.token, copy.version.revision);
+    buf_printf(text, "in_sync_nodes:%u\r\nin_sync_received:%d\r\nin_sync_barrier:%" PRIu64 "\r\n",
+        copy.list.count, is_received, barrier);
+    describe_links(r, text);
+}

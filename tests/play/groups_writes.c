@@ -1,0 +1,158 @@
+/* groups_writes.c - single writes, and the replies that wait for them (see groups.h).
+ *
+ * Each write knows the one before it, so the histories of all primaries form a tree. A server has
+ * one write and all its ancestors. This file stands in for replication/replica/awaited.c.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "lib/base/xassert.h"
+#include "tests/play/groups.h"
+
+#define WRITES_MOST 200000u
+
+struct writes writes;
+static struct {
+    unsigned parent; /* always a lower number */
+    uint64_t offset;
+} tree[WRITES_MOST];
+
+static unsigned
+last_up_to(unsigned write, uint64_t offset)
+{
+    while (tree[write].offset > offset)
+        write = tree[write].parent;
+    return write;
+}
+
+static unsigned
+common_ancestor(unsigned a, unsigned b)
+{
+    while (a != b) {
+        unsigned *later = a > b ? &a : &b;
+        *later = tree[*later].parent;
+    }
+    return a;
+}
+
+const char *
+writes_node_id(int i)
+{
+    static char ids[SERVERS][IN_SYNC_ID + 1];
+    if (!ids[i][0])
+        snprintf(ids[i], sizeof ids[i], "%040d", i);
+    return ids[i];
+}
+
+void
+writes_add(int i)
+{
+    if (!writes.are_played)
+        return;
+    writes.count++;
+    xassert(writes.count < WRITES_MOST);
+    tree[writes.count].parent = servers[i].write;
+    tree[writes.count].offset = servers[i].offset;
+    servers[i].write = writes.count;
+    servers[i].content = DATA_FIRST;
+}
+
+static uint64_t
+acked_by(const void *primary, const char *id)
+{
+    const struct server *x = &servers[atoi(id)];
+    return x->linked && x->role >= 0 && &servers[x->role] == primary ? x->acked_offset : 0;
+}
+
+void
+writes_confirm(int i)
+{
+    const struct server *x = &servers[i];
+    if (!writes.are_played || !server_answers(i) || x->v.data != x->v.leads)
+        return;
+    const uint64_t offset = in_sync_confirmed(&x->list.nodes, writes_node_id(i), acked_by, x);
+    if (offset == 0)
+        return;
+    const unsigned last = last_up_to(x->write, offset);
+    writes.are_lost |= common_ancestor(x->write, writes.owed) != writes.owed;
+    if (last <= writes.owed)
+        return;
+    if (play_now - writes.replied > writes.pause)
+        writes.pause = play_now - writes.replied;
+    writes.owed = last;
+    writes.replied = play_now;
+}
+
+void
+writes_copy(int i, bool is_new)
+{
+    struct server *x = &servers[i];
+    const struct server *primary = &servers[x->role];
+    unsigned last = primary->write;
+    const bool may_lag = !is_new && x->v.complete && x->v.data == primary->v.leads;
+    for (unsigned n = 0; may_lag && n < x->lag && last > x->write; n++)
+        last = tree[last].parent;
+    x->write = last;
+    x->acked_offset = x->offset = last == primary->write ? primary->offset : tree[last].offset;
+}
+
+void
+writes_restart(int i, enum kept kept)
+{
+    struct server *x = &servers[i];
+    unsigned left = 0;
+    x->list.received = false;
+    x->acked_offset = 0;
+    if (kept == KEPT_REGION || !writes.are_played)
+        return;
+    x->list = (struct server_list){0};
+    const bool has_snapshot = kept == KEPT_FILES &&
+        servers_durability.persistence < PERSISTENCE_LOG;
+    x->write = has_snapshot ? x->saved_write : last_up_to(x->write, x->offset);
+    x->offset = tree[x->write].offset;
+    for (int k = 0; k < SERVERS; k++) {
+        const unsigned has = common_ancestor(servers[k].write, writes.owed);
+        left = has > left ? has : left;
+    }
+    writes.owed = left;
+    if (play_tells)
+        printf("%9.3f server %d has loaded write %u: token %" PRIu64 ", offset %" PRIu64
+               "; %u is owed\n",
+            play_seconds(), i, x->write, x->v.data, x->offset, writes.owed);
+}
+
+bool
+writes_take_list(int i, char *const argv[])
+{
+    struct server *x = &servers[i];
+    struct server_list next = {
+        .version = {strtoull(argv[2], NULL, 10), strtoull(argv[3], NULL, 10)},
+        .barrier = x->offset + 1,
+        .received = true};
+    if (x->refuses_lists || !x->disk.managed || !in_sync_read(&next.nodes, argv[4], argv[5]))
+        return false;
+    if (in_sync_is_newer(next.version, x->list.version) ||
+        (!x->list.received && !in_sync_is_newer(x->list.version, next.version)))
+        x->list = next;
+    return true;
+}
+
+void
+writes_describe(int i, char *text, size_t size)
+{
+    const struct server *x = &servers[i];
+    if (!writes.are_played)
+        return;
+    int n = snprintf(text, size,
+        "node:%s\r\nin_sync_wanted:%d\r\nin_sync_token:%" PRIu64 "\r\nin_sync_revision:%" PRIu64
+        "\r\nin_sync_nodes:%u\r\nin_sync_received:%d\r\nin_sync_barrier:%" PRIu64 "\r\n",
+        writes_node_id(i), servers_durability.write_quorum == 0, x->list.version.token,
+        x->list.version.revision, x->list.nodes.count, x->list.received, x->list.barrier);
+    for (int k = 0; k < SERVERS; k++) {
+        const char *id = writes_node_id(k);
+        if (acked_by(x, id) != 0)
+            n += snprintf(text + n, size - (size_t)n, "acked_%s:%" PRIu64 "\r\nleaves_%s:%d\r\n",
+                id, acked_by(x, id), id, servers[k].ends);
+    }
+}
