@@ -21,13 +21,23 @@
 #include "persist/replaced.h"
 #include "persist/seen.h"
 #include "replication/replica/replica.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/bgsave.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
 #include "runtime/server/process.h"
 #include "runtime/server/restoring.h"
+#include "shm/shm_cut.h"
 
 #define RETRY_S 5 /* after a failure, before a save that nobody asked for; as in Redis */
+#define DELAY_MS 200 /* a save of received data may delay writes for so long */
+
+enum outcome {
+    SAVED,
+    FAILED,
+    CANCELLED, /* SAVE gets another attempt */
+    MADE_ROOM, /* likewise: the disk was full, and a kept file is deleted now */
+};
 
 static struct order_sh *
 order(const struct saves *s, enum order_id id)
@@ -53,24 +63,6 @@ wake_master(const struct saves *s)
     (void)n; /* full is awake enough */
 }
 
-static void
-note_success(struct saves *s, int64_t now_s)
-{
-    atomic_store(&s->shared->changes, s->changes);
-    atomic_store(&s->shared->last_s, now_s);
-    atomic_store(&s->shared->last_failed, 0);
-    atomic_fetch_and(&s->engine->control->persist.refuse_writes, ~(uint32_t)PERSIST_REFUSE_RDB);
-}
-
-/* Of a save that nobody waits for: INFO tells it, and writes may be refused. Whoever waits for one is told and decides himself. */
-static void
-note_failure(struct saves *s, const struct snapshot_result *r)
-{
-    atomic_store(&s->shared->last_failed, 1);
-    if (!r->lacked_room) /* MISCONF would also refuse the deletions that make room */
-        atomic_fetch_or(&s->engine->control->persist.refuse_writes, PERSIST_REFUSE_RDB);
-}
-
 /* The save had another dbfilename than the last one. A start will mostly have the name from before the first such change, and must not
  * take the snapshot there for a backup. It judges those under other names by their times, which must be earlier than the last sign of life. */
 static void
@@ -86,6 +78,33 @@ leave_name(struct saves *s)
 }
 
 static void
+note_success(struct saves *s, const struct snapshot_result *r, int64_t now_ms)
+{
+    if (atomic_load(&s->shared->known.name) != last_save_name(s->name))
+        leave_name(s);
+    s->shared->file = r->file;
+    last_save_note(&s->shared->known, s->name, r->file_ticket, r->file_ticket);
+    if (has_watched_name(s))
+        seen_saved(&s->engine->control->persist.seen, r->fingerprint, r->file.inode, now_ms);
+    atomic_store(&s->shared->changes, s->changes);
+    atomic_store(&s->shared->last_s, now_ms / 1000);
+    atomic_store(&s->shared->last_failed, 0);
+    atomic_fetch_and(&s->engine->control->persist.refuse_writes, ~(uint32_t)PERSIST_REFUSE_RDB);
+}
+
+/* Kept files must not stop saves, so this deletes one if the disk was full. */
+static enum outcome
+settle_outcome(const struct saves *s, const struct snapshot_result *r)
+{
+    if (r->ok)
+        return SAVED;
+    if (r->aborted)
+        return s->has_yielded ? FAILED : CANCELLED;
+    const uint64_t bytes = MIN(s->shared->file.bytes, shm_region_used(s->engine->region));
+    return s->disk_full && replaced_make_room(s->dir, s->name, bytes, "a newer snapshot") ? MADE_ROOM : FAILED;
+}
+
+static void
 on_done(void *arg, const struct snapshot_result *r)
 {
     struct saves *s = arg;
@@ -94,24 +113,15 @@ on_done(void *arg, const struct snapshot_result *r)
     bool background = !order_is_done(order(s, ORDER_BGSAVE), s->bgsave, &before);
     s->runs = false;
     s->disk_full = r->error == ENOSPC || r->error == EDQUOT;
-    /* Kept files must not stop saves. SAVE and save points try again; a BGSAVE has lost its snapshot point. */
-    const bool made_room = s->disk_full && !r->aborted &&
-        replaced_make_room(s->dir, s->name, MIN(s->shared->file.bytes, shm_region_used(s->engine->region)), "a newer snapshot");
-    const bool has_failed = !r->ok && !r->aborted && !made_room;
-    if (r->ok) {
-        if (atomic_load(&s->shared->known.name) != last_save_name(s->name))
-            leave_name(s);
-        s->shared->file = r->file;
-        last_save_note(&s->shared->known, s->name, r->file_ticket, r->file_ticket);
-        if (has_watched_name(s))
-            seen_saved(&s->engine->control->persist.seen, r->fingerprint, r->file.inode, now_ms);
-        note_success(s, now_ms / 1000);
-    }
-    else if (has_failed && background)
-        note_failure(s, r);
-    else if ((has_failed && s->is_extra) || (made_room && background))
+    const enum outcome outcome = settle_outcome(s, r);
+    const bool is_final = outcome == SAVED || outcome == FAILED;
+    if (outcome == SAVED)
+        note_success(s, r, now_ms);
+    else if (outcome != CANCELLED && (background || s->is_extra)) /* a client of SAVE gets an error instead */
         atomic_store(&s->shared->last_failed, 1);
-    if (r->ok || has_failed) {
+    if (outcome == FAILED && background && !r->lacked_room) /* MISCONF would also refuse the deletions that make room */
+        atomic_fetch_or(&s->engine->control->persist.refuse_writes, PERSIST_REFUSE_RDB);
+    if (is_final) {
         s->made_way = false;
         received_save_note_result(&s->received, s->received_number, r->ok, now_ms - atomic_load(&s->shared->since_ms));
     }
@@ -121,7 +131,7 @@ on_done(void *arg, const struct snapshot_result *r)
         atomic_store(&s->shared->last_took_s, (now_ms - atomic_load(&s->shared->since_ms)) / 1000);
     atomic_store(&s->shared->since_ms, 0);
     order_answer(order(s, ORDER_BGSAVE), s->bgsave, 0);
-    if ((r->ok || has_failed) && !s->is_extra) /* who waits gets another one */
+    if (is_final && !s->is_extra)
         order_answer(order(s, ORDER_SAVE), s->wait, r->found_fault ? SAVE_FAULT_IN_SHARD + r->faulty_shard : !r->ok);
     wake_master(s);
     saves_look(s);
@@ -148,6 +158,8 @@ begin(struct saves *s)
     s->bgsave = order_last(order(s, ORDER_BGSAVE)).number;
     s->is_extra = order_is_done(order(s, ORDER_SAVE), s->wait, &answer) && order_is_done(order(s, ORDER_BGSAVE), s->bgsave, &answer);
     s->received_number = atomic_load(&s->engine->control->persist.received.asked);
+    s->has_yielded = false;
+    s->delays_since_ms = 0;
     s->changes = control_changes(s->engine->control);
     s->tried_s = clock_wall_ms() / 1000;
     s->was_saving = atomic_load(&s->engine->control->persist.seen.saving) != 0;
@@ -274,6 +286,22 @@ make_way(struct saves *s)
     snapshot_abort(s->snapshot);
 }
 
+/* A load that stops each attempt also reaches a save point, and that save does not yield. */
+static void
+yield_to_writes(struct saves *s)
+{
+    if (!s->runs || !s->is_extra || s->has_yielded || !shm_cut_has_leavings(s->engine->region) || !room_snapshot_delays_writes(s->engine)) {
+        s->delays_since_ms = 0;
+        return;
+    }
+    s->delays_since_ms = s->delays_since_ms ?: clock_ms();
+    if (clock_ms() - s->delays_since_ms < DELAY_MS)
+        return;
+    log_warning("writes need the memory of the snapshot of received data, so it is put off");
+    s->has_yielded = true;
+    snapshot_abort(s->snapshot);
+}
+
 void
 saves_look(struct saves *s)
 {
@@ -282,6 +310,7 @@ saves_look(struct saves *s)
     take_end(s);
     take_cancel(s);
     make_way(s);
+    yield_to_writes(s);
     received_save_look(&s->received);
     if (snapshot_runs(s->snapshot) || first_base_runs(p) ||
         loading_is_partial(&s->engine->control->loading))

@@ -6,7 +6,7 @@
  * points for some seconds, and none begins while an append-only file is rewritten.
  *
  * A save of received data (received_save.h) is no order: it gives way to SAVE and BGSAVE, and once to a full sync snapshot.
- * It does not give way to writes that need its memory (runtime/memory/room_command.c), or a full server under load would never save.
+ * It also yields to writes that need its memory, and then counts as failed.
  *
  * Process: persister, main thread. Locks: CONFIG for moments. Crash: what is asked for and not answered is seen by the
  * successor, who begins anew, except for a client's BGSAVE that had its snapshot point (server/bgsave.h).
@@ -42,6 +42,8 @@ struct saves {
     /* the save that runs: what it answers, and what it covers */
     bool runs;
     bool is_extra;                /* it runs only for received data */
+    bool has_yielded;             /* to writes */
+    int64_t delays_since_ms;      /* monotonic; 0: it delays no write */
     bool was_saving;              /* persist_seen_sh.saving before it: a predecessor may have died in a save */
     uint64_t wait, bgsave;        /* numbers asked for when it began */
     uint64_t changes, received_number;

@@ -32,6 +32,7 @@
 #define EXTRA_PART 16u       /* of maxmemory: old versions may take this on top of it, */
 #define EXTRA_MIN (8u << 20) /* or so many bytes */
 #define FULL_PART 16u        /* of maxmemory: a cache that has less left counts as full */
+#define ASKED_NS 50000000    /* a write that still waits has asked again by then */
 
 static struct room_sh *
 room_shared(const struct control_sh *c)
@@ -273,12 +274,20 @@ room_ask_snapshot(const struct engine *e)
     const int64_t now_ns = clock_ns();
     if (shm_cut_is_broken(e->region, epoch))
         return false;
+    atomic_store(&room_shared(e->control)->snapshot_asked_ns, now_ns);
     if (now_ns < atomic_load(&room_shared(e->control)->snapshot_hangs_ns))
         return true;
     shm_cut_abort(e->region, epoch);
     log_warning("the snapshot makes no progress and writes need its memory, so it is given up; "
                 "check the disk");
     return false;
+}
+
+bool
+room_snapshot_delays_writes(const struct engine *e)
+{
+    const int64_t asked_ns = atomic_load(&room_shared(e->control)->snapshot_asked_ns);
+    return clock_ns() - asked_ns < ASKED_NS || is_throttled(e);
 }
 
 /* ---- the replication stream ---- */

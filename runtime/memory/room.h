@@ -46,6 +46,7 @@ struct room_sh {
     /* room_note_snapshot_progress writes it often, and every write reads the words above. */
     _Alignas(64) _Atomic int64_t snapshot_hangs_ns;
     _Atomic int64_t full_sync_hangs_ns; /* the same of the last snapshot for a replica */
+    _Atomic int64_t snapshot_asked_ns;  /* the last call of room_ask_snapshot */
     struct room_borrow_sh borrow;
 };
 
@@ -100,6 +101,8 @@ enum room_snapshot room_snapshot_pressure(struct engine *e);
 void room_note_snapshot_progress(const struct engine *e, int64_t patience_ns, bool is_full_sync);
 /* A command needs the memory of the running snapshot: gives that up if it hangs. True: it works. */
 bool room_ask_snapshot(const struct engine *e);
+/* Do writes wait for the running snapshot just now, or does it slow them down? */
+bool room_snapshot_delays_writes(const struct engine *e);
 /* How many writes have waited for a snapshot since the start. */
 uint64_t room_throttled_writes(const struct control_sh *c);
 /* The housekeeper, at each of its turns: refills the writers' tokens. */

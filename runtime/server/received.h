@@ -2,8 +2,7 @@
  *
  * Such data may be years old, so they must not wait for a save point as new writes do. Any process
  * asks for a save by raising a number. The persister (persist/received_save.h) answers all numbers
- * so far with one snapshot, or one sync of the append-only file. No reply waits for that. But as
- * during any snapshot, writes to a nearly full region wait for memory, and may get an OOM error.
+ * so far with one snapshot, or one sync of the append-only file. No client waits for that.
  *
  * Process: any. Locks: none. Crash: the numbers outlast processes and upgrades.
  */

@@ -3,6 +3,7 @@
 import contextlib
 import errno
 import os
+import random
 import subprocess
 import sys
 import time
@@ -96,6 +97,34 @@ def gives_way_to_clients(primary):
         assert replica.field("rdb_saves") == "2"
 
 
+def gives_way_to_writes(is_promoted):
+    """Old versions of the queue fill the region. At this disk's rate the save takes a minute."""
+    def push(server):
+        values = (random.randbytes(1000) for _ in range(100))
+        assert isinstance(server.command("LPUSH", "queue", *values), int)
+
+    with harness.Kvstash(workers=1) as primary, \
+            Replica("--save", "3600 1", saves=True, region_size=64 << 20) as replica:
+        for _ in range(350):
+            push(primary)
+        replica.tap.set_write_rate(1 << 19)
+        sync(replica, primary)
+        harness.wait_for("a snapshot", lambda: replica.field("current_save_keys_total") == "1")
+        assert not is_promoted or replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        written = replica if is_promoted else primary
+        for _ in range(300):
+            assert len(written.command("RPOP", "queue", 100)) == 100
+            push(written)
+        if not is_promoted:
+            pair.wait_for_all(replica, primary)
+        assert replica.field("kvstash_received_unsaved") == "1", "the writes have waited"
+        replica.expect_logged("are not on the disk")
+        assert replica.field("rdb_last_bgsave_status") == "err" and replica.is_ready()
+        replica.tap.set_write_rate(0)
+        replica.await_disk()
+        assert pair.full_copies(primary) == 1
+
+
 def outlasts_all_processes(primary):
     with synced(primary, *SLOW) as replica:
         replica.await_snapshot()
@@ -165,6 +194,8 @@ def main():
                      outlasts_all_processes, failure_locks_nobody_out, failed_log_ends_the_wait,
                      restore_reaches_the_replica, start_saves_its_backup):
             harness.case(case, primary)
+    for is_promoted in False, True:
+        harness.case(gives_way_to_writes, is_promoted)
 
 
 harness.run(main)
