@@ -96,8 +96,8 @@ clear(struct engine *e, const struct slot_set *s)
     }
 }
 
-/* Returns how many keys are left. Without a save, a power cut would bring the others back. But if
- * the slots are about to return, the last snapshot may be the only one that has their keys. */
+/* Returns how many keys are left. Without a save, a power cut would bring the others back. A move
+ * that clears its slots first saves at its end. */
 static uint64_t
 clear_and_count(struct engine *e, const struct slot_set *s, bool saves)
 {
@@ -127,12 +127,12 @@ cmd_kvstash_clear(struct cmd *c)
         resp_out_int(c->out, (int64_t)cluster_count_foreign(e, e->map, NULL));
     } else if (e->exec.busy) { /* a slow script is in the midst of this worker's transaction */
         c->again = true;
-    } else if (c->argc != 4 && !(c->argc == 5 && cmd_arg_is(c, 4, "nosave"))) {
+    } else if (c->argc != 4) {
         cmd_error_syntax(c);
     } else if (handover_slots(c, &s) && cmd_arg_int(c, 3, &fills)) {
         /* for the rest of this turn: the next one who fills slots waits until it has ended */
         if ((uint64_t)fills == e->exec.fills) {
-            resp_out_int(c->out, (int64_t)clear_and_count(e, &s, c->argc == 4 && !cmd_fills(c)));
+            resp_out_int(c->out, (int64_t)clear_and_count(e, &s, !cmd_fills(c)));
         } else {
             cmd_error(c, "ERR Another client is copying slots to this node");
         }

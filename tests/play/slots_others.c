@@ -76,7 +76,6 @@ ABORTS(void, discovery_answer_members, struct client *c, const struct request *q
 ABORTS(void, listed_answer_who, struct client *c, const struct request *q)
 ABORTS(void, moves_answer_take, struct client *c, const struct request *q)
 ABORTS(void, moves_answer_leaves, struct client *c, const struct request *q)
-ABORTS(void, moves_clear_soon, struct sentinel *s, unsigned slot)
 ABORTS(bool, strays_are_counted, struct sentinel *s, int64_t since_ms)
 ABORTS(bool, strays_are_in, const struct sentinel *s, const struct slot_set *slots)
 ABORTS(void, tasks_away, struct sentinel *s)

@@ -29,6 +29,7 @@
 #define KEPT 32u /* moves that have ended */
 #define RETRIES_MAX 5u
 #define RETRY_MS 2000
+#define SAVED_MS 100    /* between two looks at whether the owner has saved */
 #define TELL_MS 200     /* from one message to the other node's agent to the next, */
 #define TOLD_MS 60000   /* and for so long after the end */
 #define UNREAD_MAX 100u /* messages that it has not answered */
@@ -329,6 +330,16 @@ noted(struct sentinel *s, void *arg, const char *wrong)
     try_again(m);
 }
 
+static bool
+has_only_saved_copy(const struct sentinel *s, const struct slot_set *slots)
+{
+    const struct roster *r = &s->node->roster;
+    for (int slot = -1; (slot = slot_set_next(slots, slot)) >= 0;)
+        if (roster_is_unsaved(r, (unsigned)slot) && roster_has_leftover(r, node_own_group(s), slot))
+            return true;
+    return false;
+}
+
 static void
 begin(struct slot_move *m)
 {
@@ -340,6 +351,13 @@ begin(struct slot_move *m)
         end(m, MOVES_FAILED);
         return;
     }
+    if (has_only_saved_copy(s, &m->facts.slots)) {
+        moves_note(&m->facts, MOVES_SAVED_AWAITED);
+        m->not_before_ms = clock_ms() + SAVED_MS;
+        return;
+    }
+    if (strcmp(m->facts.why, MOVES_SAVED_AWAITED) == 0)
+        m->facts.why[0] = '\0';
     if (!strays_are_counted(m->sentinel, m->not_before_ms)) {
         m->sentinel->hurries = true;
         return;
@@ -426,12 +444,6 @@ moves_may_write(const struct sentinel *s, unsigned slot)
         if ((!is_over(m) || m->program.pid) && slot_set_has(&m->facts.slots, slot))
             return true;
     return false;
-}
-
-void
-moves_clear_soon(struct sentinel *s, unsigned slot)
-{
-    moves_sweep_hurry(s->node->moves->sweep, slot);
 }
 
 /* What speaks against it; NULL: nothing. */

@@ -33,8 +33,6 @@ const char *moves_take(struct sentinel *s, char *const *ranges, const char **why
 bool moves_has(const struct sentinel *s, unsigned slot);
 /* May keys of it still arrive? The program of a cancelled move waits for its last writes. */
 bool moves_may_write(const struct sentinel *s, unsigned slot);
-/* The slot is to come back key by key, so the deletion of its old copy waits for no save. */
-void moves_clear_soon(struct sentinel *s, unsigned slot);
 
 /* Other nodes are to get own slots: their names, each followed by ranges, ended by NULL. To be called
  * until it returns true: they have answered. why: "": they take them; or as clients are told. */

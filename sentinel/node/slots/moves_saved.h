@@ -19,6 +19,11 @@
 
 #include "sentinel/node/node.h"
 
+/* Why a slot cannot move back yet: that would begin with the deletion of the only saved copy. */
+#define MOVES_SAVED_AWAITED                                                                        \
+    "the slot's owner has not saved it since its last move: send BGSAVE there, or if its disk "    \
+    "fails, CONFIG SET save \"\" appendonly no"
+
 struct moves_saved;
 
 struct moves_saved *moves_saved_open(struct sentinel *s);

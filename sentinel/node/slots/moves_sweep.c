@@ -28,8 +28,6 @@ struct moves_sweep {
     /* what may be cleared, unless another client than this one copies slots */
     struct slot_set slots;
     int64_t since;
-    unsigned hurried; /* a slot of moves_sweep_hurry, */
-    int64_t hurried_until_ms;
     int64_t left; /* keys there, as answered last */
     uint64_t
         version; /* of the map that the server must know before; 0: it clears, or nothing is due */
@@ -55,13 +53,6 @@ moves_sweep_doubt(struct moves_sweep *w)
     w->doubts = true;
 }
 
-void
-moves_sweep_hurry(struct moves_sweep *w, unsigned slot)
-{
-    w->hurried = slot;
-    w->hurried_until_ms = clock_ms() + LOOK_MS;
-}
-
 /* ---- what is due ----------------------------------------------------------------------------- */
 
 /* As long as the new master is down, the old copy may be the only one. */
@@ -75,13 +66,6 @@ is_due(const struct sentinel *s, const char *group, unsigned slot)
         !moves_may_write(s, slot) && !node_is_down(s, leader, false);
 }
 
-static bool
-awaits_save(const struct moves_sweep *w, unsigned slot)
-{
-    return roster_is_unsaved(&w->sentinel->node->roster, slot) &&
-        (slot != w->hurried || clock_ms() > w->hurried_until_ms);
-}
-
 /* False: nothing is. */
 static bool
 find_due(const struct moves_sweep *w, struct slot_set *due)
@@ -91,7 +75,7 @@ find_due(const struct moves_sweep *w, struct slot_set *due)
     const struct slot_set *all = roster_leftovers(&s->node->roster, own);
     *due = (struct slot_set){{0}};
     for (int slot = -1; all && node_leads(s) && (slot = slot_set_next(all, slot)) >= 0;)
-        if (is_due(s, own, (unsigned)slot) && !awaits_save(w, (unsigned)slot))
+        if (is_due(s, own, (unsigned)slot) && !roster_is_unsaved(&s->node->roster, (unsigned)slot))
             slot_set_add(due, (unsigned)slot);
     return slot_set_count(due) > 0;
 }
@@ -145,19 +129,7 @@ clear(struct moves_sweep *w)
     char since[24];
     w->looked_ms = clock_ms();
     snprintf(since, sizeof since, "%" PRId64, w->since);
-    struct peer *home = home_peer(w->sentinel);
-    if (!home)
-        return;
-    /* Only this node's disk has the keys of a slot that returns before its owner has saved it. */
-    const bool spares_disk = slot_set_has(&w->slots, w->hurried) &&
-        roster_is_unsaved(&w->sentinel->node->roster, w->hurried);
-    struct buf slots;
-    buf_init(&slots);
-    slot_set_write(&w->slots, &slots);
-    buf_append(&slots, "", 1);
-    peer_ask(home, cleared, w, "KVSTASH", "CLEAR", buf_head(&slots), since,
-        spares_disk ? "NOSAVE" : NULL, NULL);
-    buf_destroy(&slots);
+    home_order(w->sentinel, cleared, w, "CLEAR", &w->slots, since);
 }
 
 /* ---- 2. what is certain ---------------------------------------------------------------------- */

@@ -35,7 +35,5 @@ void moves_sweep_close(struct moves_sweep *w);
 void moves_sweep_turn(struct moves_sweep *w);
 /* The engine may still give slots to this group: it has not answered in time. */
 void moves_sweep_doubt(struct moves_sweep *w);
-/* For a moment this slot is due even if its owner has not saved it. */
-void moves_sweep_hurry(struct moves_sweep *w, unsigned slot);
 
 #endif

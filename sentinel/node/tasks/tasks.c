@@ -1,4 +1,5 @@
 /* tasks.c - see tasks.h. */
+#include "sentinel/node/slots/moves_saved.h"
 #include "sentinel/node/tasks/tasks_own.h"
 
 #include <errno.h>
@@ -224,6 +225,8 @@ give_up(struct sentinel *s)
               "command";
     if (!why && s->node->state != NODE_ALONE && !agree_is_fresh(s))
         why = "etcd does not answer";
+    if (!why && t->now.awaits_save)
+        why = MOVES_SAVED_AWAITED;
     tasks_fail(s, "ERR The command has not completed yet: %s",
         why ? why : "see the server's log for what the node is waiting for");
 }

@@ -49,6 +49,7 @@ struct task {
     struct progress {
         int64_t hands_ms;       /* since when a replica is to lead; 0: it is not */
         int64_t counts_ms;      /* since when stray keys are counted for it; 0: they are not */
+        bool awaits_save;       /* of the slot's owner (moves_saved.h) */
         struct consent consent; /* of the master that is to release the slot; */
         bool consents;          /* it is asked for that */
         enum { OFFER_NONE, OFFER_GOES, OFFER_ENDED } offer; /* of a slot without keys (offers.h) */

@@ -358,7 +358,7 @@ meets_old_keys(struct sentinel *s)
     if (strcmp(t->words[2], "IMPORTING") != 0)
         return false;
     if (roster_has_leftover(&s->node->roster, node_own_group(s), slot)) {
-        moves_clear_soon(s, (unsigned)slot);
+        t->now.awaits_save = roster_is_unsaved(&s->node->roster, (unsigned)slot);
         return true;
     }
     if (names_count(t->words) < 6 || strcmp(t->words[5], "FOREIGN") != 0)

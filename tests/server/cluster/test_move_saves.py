@@ -87,7 +87,7 @@ def replica_of_the_target_saves(source, target, replica):
 
 
 def failed_save_stops_nobody(source, target, _):
-    """The slot can even go back key by key."""
+    """The slot can go back once the operator has given up that disk."""
     fill(source, 5)
     os.mkdir(target.dir + "/folder")
     with harness.settings({"dbfilename": "folder"}, target):
@@ -96,29 +96,29 @@ def failed_save_stops_nobody(source, target, _):
         assert target.command("DEL", keys_of(5)[0]) == 1
         time.sleep(SWEEPS_S)
         assert count(source, 5) == KEYS
-        done = reshard(target, source)
+        refusal = source.command("CLUSTER", "SETSLOT", 5, "IMPORTING", target.id())
+        assert 'CONFIG SET save ""' in repr(refusal), refusal
+        assert count(source, 5) == KEYS
+        with harness.settings({"save": ""}, target):
+            done = reshard(target, source)
         assert done.returncode == 0, done.stdout
     assert target.command("SAVE") == "OK"
     await_file(source, 5, KEYS - 1)
 
 
-def move_back_spares_the_only_file(source, target, slot, is_atomic):
-    fill(source, slot)
+def move_back_waits_for_the_save(source, target, _):
+    fill(source, 40)
     with harness.settings(SLOW, target):
-        cluster.import_slots(target, slot, slot)
+        cluster.import_slots(target, 40, 40)
         agree(source, target)
-        if is_atomic:
-            source.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
-        else:
-            assert source.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", target.id()) == "OK"
-        harness.wait_for("the deletion", lambda: count(source, slot) == 0)
+        move = source.ask("CLUSTER", "MIGRATION", "IMPORT", 40, 40)
+        status = "CLUSTER", "MIGRATION", "STATUS", "ID", move
         time.sleep(SWEEPS_S)
-        assert keys_of(slot)[0].encode() in pathlib.Path(source.dir, "dump.rdb").read_bytes()
-    if is_atomic:
-        harness.wait_for("the move back", lambda: slot in source.slots())
-    else:
-        assert source.ask("CLUSTER", "SETSLOT", slot, "STABLE") == "OK"
-    agree(source, target)
+        assert source.command("SAVE") == "OK"
+        assert keys_of(40)[0].encode() in pathlib.Path(source.dir, "dump.rdb").read_bytes()
+        assert "appendonly no" in repr(source.ask(*status))
+    harness.wait_for("the move back", lambda: 40 in source.slots())
+    assert count(source, 40) == KEYS and "has not saved" not in repr(source.ask(*status))
 
 
 def log_is_synced(source, target, _):
@@ -179,10 +179,9 @@ def main():
         cluster_nodes.three_vote((source, target, replica))
         for case in (source_waits_for_one_save, replica_of_the_target_saves,
                      failed_save_stops_nobody, log_is_synced, source_keeps_what_the_target_loses,
-                     deleted_keys_stay_deleted, new_shard_leaves_no_file):
+                     deleted_keys_stay_deleted, new_shard_leaves_no_file,
+                     move_back_waits_for_the_save):
             harness.case(case, source, target, replica)
-        harness.case(move_back_spares_the_only_file, source, target, 40, True)
-        harness.case(move_back_spares_the_only_file, source, target, 41, False)
 
 
 harness.run(main)
