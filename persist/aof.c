@@ -300,7 +300,7 @@ work_resume(struct aof *a)
 int
 aof_work_open(struct aof *a)
 {
-    if (a->dir.fd >= 0 && aof_dir_is_replaced(&a->dir)) {
+    if (a->dir.fd >= 0 && (atomic_load(&a->p->shared->other_log) || aof_dir_is_replaced(&a->dir))) {
         if (aof_dir_finds_manifest(&a->dir))
             atomic_store(&a->p->shared->other_log, 1);
         aof_dir_close(&a->dir);

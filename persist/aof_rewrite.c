@@ -18,6 +18,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "persist/feed.h"
+#include "replication/replica/emptied.h"
 #include "runtime/server/order.h"
 #include "shm/shm_damage.h"
 #include "runtime/server/restoring.h"
@@ -344,7 +345,7 @@ is_wanted(struct aof *a)
     a->base_asked = order_last(order_of(control(a), ORDER_REWRITE)).number;
     if (a->phase == AOF_NEEDS_BASE)
         return clock_ns() >= a->base_again_ns && a->flying == 0 && !a->syncing && (asked || !aof_awaits_repair(a));
-    if (save_is_awaited(a))
+    if (save_is_awaited(a) || emptied_by_full_sync(control(a)))
         return false;
     if (a->phase == AOF_RUNNING)
         return a->published && (asked || has_grown(a));

@@ -31,6 +31,7 @@
 #include "persist/persister.h"
 #include "persist/replaced.h"
 #include "persist/sync_files.h"
+#include "replication/replica/emptied.h"
 #include "replication/replica/remedy.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
@@ -284,6 +285,7 @@ run(struct reread *r, const struct buf *waiting)
         log_notice("full sync: %u processes loaded %lu keys in %.3f seconds", r->loader.parts, (unsigned long)r->loader.keys,
             loading_progress(r->sh).passed_s);
         users_library_note_full_sync(&r->p->engine);
+        r->p->saves.files_are_last_copy = false;
         aof_begin_anew(r->p->aof);
         if (copy_outdates_disk(r))
             received_save_note_copy(&r->p->saves.received, r->loader.keys);
@@ -366,6 +368,17 @@ keep_snapshot(struct reread *r)
     return true;
 }
 
+/* The load of a full sync may fail, and an earlier one may have left the data in the log alone. */
+static void
+protect_files(struct reread *r)
+{
+    struct persister *p = r->p;
+    if (!emptied_by_full_sync(p->engine.control))
+        p->saves.files_are_last_copy = !r->keeps && votes_has_any_data(&p->engine);
+    else if (p->saves.files_are_last_copy && !wants(r, LOADING_RELOAD_NOSAVE) && config_yes(&p->engine, PARAM_APPENDONLY))
+        atomic_store(&p->shared->other_log, 1);
+}
+
 static void
 begin_load(struct reread *r)
 {
@@ -378,8 +391,10 @@ begin_load(struct reread *r)
     atomic_store(&sh->started_ms, clock_wall_ms());
     atomic_store(&sh->started_ns, clock_ns());
     atomic_store(&sh->phase, LOADING_RUNS);
-    if (wants(r, LOADING_RELOAD_COPY))
+    if (wants(r, LOADING_RELOAD_COPY)) {
+        protect_files(r);
         saves_abandon(&r->p->saves);
+    }
     shm_gate_load(r->p->engine.region);
     struct buf waiting;
     buf_init(&waiting);

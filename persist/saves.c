@@ -20,6 +20,7 @@
 #include "persist/last_save.h"
 #include "persist/replaced.h"
 #include "persist/seen.h"
+#include "replication/replica/emptied.h"
 #include "replication/replica/replica.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/bgsave.h"
@@ -147,6 +148,17 @@ on_cut(void *arg, uint64_t ticket)
     order_amend(order(s, ORDER_BGSAVE), s->bgsave, 0, BGSAVE_HAS_POINT);
 }
 
+/* Somebody has asked an emptied replica to save, or has promoted it. */
+static void
+keep_last_copy(struct saves *s)
+{
+    if (!s->files_are_last_copy || config_yes(s->engine, PARAM_APPENDONLY))
+        return;
+    s->files_are_last_copy = false;
+    if (replaced_keep(s->dir, s->name))
+        atomic_fetch_add(&s->engine->control->persist.replaced.files, 1); /* sync_files.c then counts them */
+}
+
 static void
 begin(struct saves *s)
 {
@@ -154,6 +166,7 @@ begin(struct saves *s)
         .cut = on_cut, .done = on_done, .arg = s};
     unsigned answer;
     config_read_text(s->engine, PARAM_DBFILENAME, s->name);
+    keep_last_copy(s);
     s->wait = order_last(order(s, ORDER_SAVE)).number;
     s->bgsave = order_last(order(s, ORDER_BGSAVE)).number;
     s->is_extra = order_is_done(order(s, ORDER_SAVE), s->wait, &answer) && order_is_done(order(s, ORDER_BGSAVE), s->bgsave, &answer);
@@ -320,7 +333,7 @@ saves_look(struct saves *s)
     } else if (!waits && atomic_load(&s->shared->scheduled) && may_try(s)) {
         atomic_store(&s->shared->scheduled, 0);
         begin_background(s);
-    } else if (!waits && is_due(s)) {
+    } else if (!waits && !emptied_by_full_sync(s->engine->control) && is_due(s)) {
         begin_background(s);
     } else if (!waits && received_save_is_due(&s->received) && !copy_waits(s)) {
         log_notice("saving after a full sync, a slot move or a restore");
@@ -358,7 +371,8 @@ void
 saves_open(struct saves *s, const struct heritage *h, struct engine *e, struct snapshot *snapshot, int dir)
 {
     *s = (struct saves){.heritage = h, .engine = e, .shared = &e->control->persist.save, .snapshot = snapshot, .dir = dir,
-        .received.engine = e, .generation = UINT64_MAX, .tried_s = clock_wall_ms() / 1000};
+        .received.engine = e, .generation = UINT64_MAX, .tried_s = clock_wall_ms() / 1000,
+        .files_are_last_copy = emptied_by_full_sync(e->control)};
     atomic_store(&s->shared->since_ms, 0);
     fail_interrupted_bgsave(s);
 }

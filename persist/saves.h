@@ -36,6 +36,7 @@ struct saves {
     } point[SAVES_POINTS_MAX];
     int64_t tried_s;              /* wall clock of the last save's beginning, for the delay after a failure */
     bool disk_full;               /* the last save failed for lack of room */
+    bool files_are_last_copy;     /* of the data that a full sync has deleted (replica/emptied.h) */
     uint64_t former_name;         /* last_save_name of the file in LAST_SAVE_FORMER; 0: that line is free */
     struct received_save received;
     bool made_way;                /* a save of received data has given way to a full sync snapshot, and none has ended since */

@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "replication/replica/emptied.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/bgsave.h"
 #include "runtime/server/order.h"
@@ -41,6 +42,8 @@ save_is_due(const struct control_sh *c, unsigned flags)
         return false;
     if (flags & CONTROL_END_SAVE)
         return true;
+    if (emptied_by_full_sync(c))
+        return false;
     return !(flags & CONTROL_END_NOSAVE) && points && !(atomic_load(&c->persist.save.beside_other) && control_changes(c) == 0);
 }
 

@@ -162,6 +162,7 @@ replica_shift_ids(struct replica_sh *r)
     struct replica_ids ids;
     if (atomic_load(&r->leader.data) != LEADER_DATA_APPLIED) {
         begin_anew(r); /* a full copy was lost: the data are no stream's */
+        remember(r, history_make_end(replica_end(r).id, 0, true)); /* ends the state of emptied.h */
         return;
     }
     replica_ids(r, &ids);

@@ -10,6 +10,7 @@
 
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
+#include "replication/replica/emptied.h"
 #include "replication/replica/votes.h"
 #include "replication/replicator/clerk.h"
 #include "lib/resp/resp_parse.h"
@@ -143,13 +144,10 @@ continues_stream(struct replicator *r, const struct history_list *copy)
     return replica_has_data(r->sh) && theirs && keep_tail(r, 0, theirs->offset, 0);
 }
 
-/* A full sync that fails in its load clears the data and their history. It leaves the last
- * snapshot, and the ID and offset of the former data. */
 static bool
 outdates_spared_snapshot(const struct replicator *r, const struct history_list *copy)
 {
-    const struct history_sh *history = &r->sh->history;
-    if (replica_has_data(r->sh) || atomic_load(&history->now) == 0 || history_get(history).count)
+    if (!emptied_by_full_sync(r->engine.control))
         return false;
     const struct history_end own = replica_end(r->sh), *theirs = history_find(copy, own.id);
     return !theirs || theirs->offset < own.offset;

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from unittest import mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -207,8 +208,9 @@ def new_role_cancels_the_sync(is_promoted):
         assert replica.command("SAVE") == "OK"
 
 
-def failed_load_spares_the_snapshot(is_continued):
-    with linked() as (primary, replica):
+@contextlib.contextmanager
+def emptied(*options):
+    with linked(own=options) as (primary, replica):
         replica.stop()
         for n in range(24):
             assert primary.command("SET", n, b"x" * MB) == "OK"
@@ -216,6 +218,56 @@ def failed_load_spares_the_snapshot(is_continued):
         replica.region_size = 24 * MB
         replica.start()
         replica.expect_logged("this server is empty until the next full sync")
+        yield primary, replica
+
+
+def cut_off(replica):
+    order = "REPLICAOF", "127.0.0.1", harness.free_port()
+    harness.wait_for("the end of its loads", lambda: replica.command(*order) == "OK")
+
+
+def emptied_replica_spares_its_files(*options):
+    with emptied(*options) as (_, replica):
+        cut_off(replica)
+        assert not options or "Background" in replica.command("BGREWRITEAOF")
+        assert replica.command("CONFIG", "SET", "save", "1 0") == "OK"
+        time.sleep(2.5)
+        replica.options = list(options)
+        replica.restart()
+        assert replica.command("GET", "old") == b"1" and not replica.kept()
+
+
+def expect_old_key_kept(replica):
+    (path,) = replica.kept()
+    with harness.Kvstash("--restore-from", path, workers=1) as reader:
+        assert reader.command("GET", "old") == b"1"
+
+
+def emptied_replica_is_told_to_save(is_promoted):
+    with emptied() as (_, replica):
+        cut_off(replica)
+        assert not is_promoted or replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        assert replica.command("SAVE") == replica.command("SAVE") == "OK"
+        expect_old_key_kept(replica)
+
+
+def failed_load_spares_the_log(is_continued):
+    with emptied(*LOG, "--save", "") as (primary, replica):
+        if is_continued:
+            assert primary.command("DEL", *range(24)) == 24
+            expect_none(replica, primary)
+            return
+        primary.come_back_empty()
+        assert primary.command("SET", "new", 1) == "OK"
+        settle(replica, primary)
+        expect_old_key_kept(replica)
+        replica.options = list(LOG)
+        replica.restart()
+        assert replica.command("MGET", "old", "new") == [None, b"1"]
+
+
+def failed_load_spares_the_snapshot(is_continued):
+    with emptied() as (primary, replica):
         if is_continued:
             assert primary.command("DEL", *range(24)) == 24
             expect_none(replica, primary)
@@ -277,13 +329,15 @@ def unknown_size_deletes_nothing():
 
 
 def main():
-    for case in empty_primary, older_primary, ordinary_restarts, ordinary_failover:
+    for case in (empty_primary, older_primary, ordinary_restarts, ordinary_failover,
+                 emptied_replica_spares_its_files):
         harness.case(case)
         harness.case(case, *LOG)
     for case in (primary_loses_unsaved_writes, backlog_has_expired, cache_keeps_nothing,
                  readers_do_not_wait, failure_stops_no_sync, unknown_size_deletes_nothing):
         harness.case(case)
-    for case in new_role_cancels_the_sync, failed_load_spares_the_snapshot:
+    for case in (new_role_cancels_the_sync, failed_load_spares_the_snapshot,
+                 failed_load_spares_the_log, emptied_replica_is_told_to_save):
         harness.case(case, True)
         harness.case(case, False)
     harness.case(gives_room_back, "a newer snapshot")
