@@ -34,8 +34,24 @@ copy_file_begin(
         return false;
     }
     c->left = (uint64_t)n;
+    c->error = 0;
     atomic_store(&r->sh->leader.copy_bytes, (uint64_t)n);
     atomic_store(&r->sh->leader.copy_read, 0);
+    return true;
+}
+
+/* Kept snapshots are deleted only if the copy then fits (persist/replaced.h). So if the disk is
+ * full and the size unknown, the rest of the copy is counted. False: errno. */
+static bool
+write_or_count(struct copy_file *c, struct replicator *r, const char *bytes, size_t n)
+{
+    if (c->error != 0 || fd_write_all(c->fd, bytes, n))
+        return true;
+    if (!c->marked || !fd_is_disk_full(errno) ||
+        atomic_load(&r->engine.control->persist.replaced.files) == 0)
+        return false;
+    c->error = errno;
+    close(clerk_open_copy(r->clerk)); /* which empties it */
     return true;
 }
 
@@ -50,7 +66,7 @@ copy_file_take(struct copy_file *c, struct replicator *r, struct buf *in)
     if (!c->marked && n > c->left)
         n = (size_t)c->left;
     bool ends = c->marked ? memcmp(buf_head(in) + n, c->mark, MARK) == 0 : n == c->left;
-    if (n > 0 && !fd_write_all(c->fd, buf_head(in), n))
+    if (n > 0 && !write_or_count(c, r, buf_head(in), n))
         return COPY_FILE_FAILS;
     atomic_fetch_add(&r->sh->leader.copy_read, n);
     buf_consume(in, ends ? n + held : n);
@@ -59,7 +75,8 @@ copy_file_take(struct copy_file *c, struct replicator *r, struct buf *in)
         return COPY_FILE_MORE;
     close(c->fd);
     c->fd = -1;
-    return COPY_FILE_WHOLE;
+    errno = c->error;
+    return c->error != 0 ? COPY_FILE_FAILS : COPY_FILE_WHOLE;
 }
 
 void

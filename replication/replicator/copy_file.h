@@ -18,6 +18,7 @@ struct copy_file {
     char mark[COPY_FILE_MARK];
     bool marked;   /* it ends with the mark, and not after so many bytes: */
     uint64_t left; /* that are still to come */
+    int error;     /* errno of a write, after which the bytes are only counted; 0: none */
 };
 
 /* length: as the leader announces it, behind the '$'. False, with a reason: none is open. */

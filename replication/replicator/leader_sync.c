@@ -112,17 +112,13 @@ leader_settle(struct leader *l)
     return true;
 }
 
-/* A copy that ends with a mark has no known size, so it may not fit even without the kept files. */
 static void
 fail_write(struct leader *l, int error)
 {
-    struct persist_sh *p = &l->r->engine.control->persist;
-    const bool is_full = fd_is_disk_full(error);
-    if (is_full && !l->file.marked)
-        atomic_store(&p->replaced.wants_room, 1 + atomic_load(&l->sh->copy_bytes));
-    const bool advises = is_full && l->file.marked && atomic_load(&p->replaced.files) > 0;
-    leader_refuse(l, "the full sync file cannot be written: %s%s", strerror(error),
-        advises ? "; move the *.replaced files out of the data directory to make room" : "");
+    const uint64_t bytes = atomic_load(l->file.marked ? &l->sh->copy_read : &l->sh->copy_bytes);
+    if (fd_is_disk_full(error))
+        atomic_store(&l->r->engine.control->persist.replaced.wants_room, 1 + bytes);
+    leader_refuse(l, "the full sync file cannot be written: %s", strerror(error));
 }
 
 void

@@ -315,17 +315,21 @@ def gives_room_back(purpose, *options):
         expect_none(replica, primary)
 
 
-def unknown_size_deletes_nothing():
+def diskless_sync_gets_room_if_it_fits():
     diskless = "--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", 0
     with small_disk() as disk, linked(own=("--dir", disk)) as (primary, replica):
+        assert primary.command("SET", "large", os.urandom(6 * MB)) == "OK"
+        settle(replica, primary)
         primary.come_back_empty()
-        path = expect_kept(replica, primary, "old")
+        path = expect_kept(replica, primary, "large")
         with harness.Redis(*diskless) as redis:
             assert redis.command("SET", "huge", os.urandom(20 * MB)) == "OK"
             assert replica.command("REPLICAOF", "127.0.0.1", redis.port) == "OK"
-            harness.wait_for("four attempts", lambda: int(redis.info()["sync_full"]) >= 4)
-        assert replica.kept() == [path]
-        replica.expect_logged("move the *.replaced files")
+            harness.wait_for("three attempts", lambda: int(redis.info()["sync_full"]) >= 3)
+            assert replica.kept() == [path]
+            assert redis.command("SET", "huge", os.urandom(11 * MB)) == "OK"
+            harness.wait_for("the copy", lambda: replica.command("STRLEN", "huge") == 11 * MB)
+        assert path not in replica.kept()
 
 
 def main():
@@ -334,7 +338,7 @@ def main():
         harness.case(case)
         harness.case(case, *LOG)
     for case in (primary_loses_unsaved_writes, backlog_has_expired, cache_keeps_nothing,
-                 readers_do_not_wait, failure_stops_no_sync, unknown_size_deletes_nothing):
+                 readers_do_not_wait, failure_stops_no_sync, diskless_sync_gets_room_if_it_fits):
         harness.case(case)
     for case in (new_role_cancels_the_sync, failed_load_spares_the_snapshot,
                  failed_load_spares_the_log, emptied_replica_is_told_to_save):
