@@ -1,6 +1,7 @@
 /* etcd.c - see etcd.h. */
 #include "sentinel/engine/etcd.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -13,6 +14,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -288,6 +290,29 @@ etcd_has_data(const struct etcd *e)
     char path[PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/data/member", e->dir);
     return access(path, F_OK) == 0;
+}
+
+static bool
+has_fresh_file(const struct etcd *e, const char *folder, int64_t within_ms)
+{
+    char path[PATH_MAX + 32];
+    snprintf(path, sizeof path, "%s/data/member/%s", e->dir, folder);
+    DIR *dir = opendir(path);
+    if (!dir)
+        return false;
+    bool has = false;
+    struct stat st;
+    for (const struct dirent *file; !has && (file = readdir(dir)) != NULL;)
+        has = fstatat(dirfd(dir), file->d_name, &st, 0) == 0 &&
+            llabs(clock_wall_ms() - st.st_mtime * 1000LL) < within_ms;
+    closedir(dir);
+    return has;
+}
+
+bool
+etcd_has_written(const struct etcd *e, int64_t within_ms)
+{
+    return has_fresh_file(e, "wal", within_ms) || has_fresh_file(e, "snap", within_ms);
 }
 
 static int

@@ -38,6 +38,8 @@ void etcd_end(struct etcd *e);
 /* Does it end again and again, for half a minute or longer? */
 bool etcd_fails(const struct etcd *e);
 bool etcd_has_data(const struct etcd *e);
+/* Has it changed its log, its database or a snapshot in the last so many milliseconds? */
+bool etcd_has_written(const struct etcd *e, int64_t within_ms);
 /* Ends it, and deletes its data: the engine has another member in its place. */
 void etcd_forget(struct etcd *e);
 /* Deletes a folder with all that is in it. Fails: logged. */

@@ -16,7 +16,9 @@
 #include "sentinel/engine/way.h"
 #include "sentinel/groups/agree.h"
 
-#define JOIN_MS 10000 /* a new member gets its vote in that time, or another one takes its place */
+#define JOIN_MAX_MS 300000 /* a new member gets its vote in that time, or is replaced */
+
+#define JOIN_MS 10000 /* it is replaced sooner if it writes nothing for so long */
 #define VAIN_MOST 3u  /* after so many attempts in a row another sentinel may try */
 #define REST_MS 5000  /* for so long, then for twice as long each time, */
 #define VAIN_MAX 9u   /* up to 320 s */
@@ -190,7 +192,10 @@ static void
 note_delay(struct sentinel *s)
 {
     struct engine *e = engine_of(s);
-    e->is_late = clock_ms() - e->added_ms > JOIN_MS * (e->vain + 1);
+    const int64_t waited_ms = clock_ms() - e->added_ms, limit_ms = JOIN_MS * (e->vain + 1LL);
+    /* A member answers only when it has replayed the log, and the next one would start over. */
+    e->is_late = waited_ms > JOIN_MAX_MS ||
+        (waited_ms > limit_ms && !etcd_has_written(&e->etcd, limit_ms));
 }
 
 /* Has the own member no vote yet, and is it to begin anew? */

@@ -2,9 +2,11 @@
 """test_engine_unfit.py - an etcd that does not run leaves it to that of another sentinel to found
 an engine. One that cannot join the others, as one of an older version, leaves its place to another.
 One whose disk is full says so once, and joins when it has room. A sentinel that has got another
-one's file, with its ID, takes a new ID.
+one's file, with its ID, takes a new ID. A new member that hangs is replaced, but not a slow one.
 """
+import contextlib
 import os
+import pathlib
 import shutil
 import sys
 
@@ -21,6 +23,17 @@ esac
 exec %s "$@"
 """
 BROKEN = "#!/bin/sh\necho no space left on device\nexit 1\n"
+# The first member hangs. The second one writes for longer than its 20 s before it answers.
+SLOW = """#!/bin/sh
+case "$*" in *--initial-cluster-state=existing*)
+    echo >>"$0.starts"
+    [ "$(wc -l <"$0.starts")" -gt 1 ] || exec sleep 100
+    mkdir -m 700 -p data data/member/snap
+    for _ in $(seq 28); do touch data/member/snap/db; sleep 1; done
+    rm data/member/snap/db
+esac
+exec %s "$@"
+"""
 
 
 class Place:
@@ -37,7 +50,24 @@ def etcd_path():
     return found[0]
 
 
-def main():
+def a_slow_member_keeps_its_data():
+    with contextlib.ExitStack() as stack:
+        server = Member("redis-server")
+        stack.callback(server.end)
+        server.start()
+        program = pathlib.Path(server.dir, "etcd")
+        program.write_text(SLOW % etcd_path(), encoding="utf-8")
+        program.chmod(0o755)
+        for number in 1, 2, 3:
+            place = Place(server.dir if number == 3 else "", number)
+            lines = "sentinel announce-ip " + place.address, "sentinel myid %040x" % number
+            last = Sentinel(server, place=place, own=True, more=lines)
+            stack.callback(last.end)
+        harness.wait_for("its vote", lambda: "now a voting" in last.log(), 150)
+        assert last.log().count("was not promoted") == 1, last.log()
+
+
+def unfit_members_give_way():
     members, sentinels = [Member("redis-server") for _ in range(2)], []
     try:
         members[0].start()
@@ -105,6 +135,11 @@ def can_engine(sentinel):
         return b"engine_status:ok" in sentinel.command("INFO", "engine")
     except (OSError, EOFError, TypeError):
         return False
+
+
+def main():
+    harness.case(unfit_members_give_way)
+    harness.case(a_slow_member_keeps_its_data)
 
 
 harness.run(main)
