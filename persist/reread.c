@@ -373,10 +373,14 @@ static void
 protect_files(struct reread *r)
 {
     struct persister *p = r->p;
-    if (!emptied_by_full_sync(p->engine.control))
+    struct history_sh *history = &replica_shared(p->engine.control)->history;
+    if (!emptied_by_full_sync(p->engine.control)) {
         p->saves.files_are_last_copy = !r->keeps && votes_has_any_data(&p->engine);
-    else if (p->saves.files_are_last_copy && !wants(r, LOADING_RELOAD_NOSAVE) && config_yes(&p->engine, PARAM_APPENDONLY))
+        if (!history_loaded(history, control_changes(p->engine.control)))
+            history->loaded = replica_end(replica_shared(p->engine.control));
+    } else if (p->saves.files_are_last_copy && !wants(r, LOADING_RELOAD_NOSAVE) && config_yes(&p->engine, PARAM_APPENDONLY)) {
         atomic_store(&p->shared->other_log, 1);
+    }
 }
 
 static void

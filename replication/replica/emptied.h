@@ -10,7 +10,7 @@
 
 #include "replication/replica/replica.h"
 
-/* A load clears the history with the data. The ID and offset of the former data stay. */
+/* A load clears the history with the data. history_sh.loaded then says where those ended. */
 static inline bool
 emptied_by_full_sync(const struct control_sh *c)
 {

@@ -129,8 +129,10 @@ keep_tail(struct replicator *r, uint64_t token, uint64_t from, uint64_t db)
 static bool
 continues_files(const struct replicator *r, const struct history_list *copy, bool has_led)
 {
-    const struct history_end *own = history_loaded(
-        &r->sh->history, control_changes(r->engine.control));
+    const struct control_sh *c = r->engine.control;
+    const struct history_end *own = emptied_by_full_sync(c)
+        ? &r->sh->history.loaded
+        : history_loaded(&r->sh->history, control_changes(c));
     const struct history_end *theirs = own ? history_find(copy, own->id) : NULL;
     if (!theirs || theirs->offset < own->offset)
         return false;
@@ -142,15 +144,6 @@ continues_stream(struct replicator *r, const struct history_list *copy)
 {
     const struct history_end own = replica_end(r->sh), *theirs = history_find(copy, own.id);
     return replica_has_data(r->sh) && theirs && keep_tail(r, 0, theirs->offset, 0);
-}
-
-static bool
-outdates_spared_snapshot(const struct replicator *r, const struct history_list *copy)
-{
-    if (!emptied_by_full_sync(r->engine.control))
-        return false;
-    const struct history_end own = replica_end(r->sh), *theirs = history_find(copy, own.id);
-    return !theirs || theirs->offset < own.offset;
 }
 
 void
@@ -173,8 +166,8 @@ lost_keep(struct replicator *r, const struct history_list *copy, uint64_t from, 
     if (has_token && from != UINT64_MAX)
         return keep_tail(r, token, from, db) ? LOST_NOTHING : LOST_REQUIRED;
     if (!votes_has_any_data(e))
-        return received_has_files(e->control) && outdates_spared_snapshot(r, copy) ? LOST_WANTED
-                                                                                   : LOST_NOTHING;
+        return received_has_files(e->control) && emptied_by_full_sync(e->control) ? LOST_WANTED
+                                                                                  : LOST_NOTHING;
     if (continues_stream(r, copy))
         return LOST_NOTHING;
     /* A primary on a new disk takes writes until its sentinels stop it. */
