@@ -46,8 +46,8 @@ put_leader(const struct engine *e, struct buf *text, const struct replica_sh *r,
 {
     const struct leader_sh *l = &r->leader;
     uint32_t state = atomic_load(&l->state);
-    bool up = state == LEADER_CONNECTED;
     int64_t down_ms = atomic_load(&l->down_ms);
+    bool up = state == LEADER_CONNECTED && down_ms == 0;
     const char *fault = l->fault[atomic_load(&l->fault_now) % 2];
     buf_printf(text, "role:slave\r\nmaster_host:%s\r\nmaster_port:%u\r\nmaster_link_status:%s\r\n",
         role->host, role->port, up ? "up" : "down");

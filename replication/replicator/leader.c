@@ -2,6 +2,8 @@
 #include "replication/replicator/leader.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +25,7 @@
 #define REFUSED_LEAST_NS 500000000LL
 #define REFUSED_MOST_NS (60 * 1000000000LL)
 #define ACK_NS 1000000000LL
+#define UNREACHABLE_MS 3000u
 #define SOON_S 0.001
 #define LINE_BYTES 4096u /* of a reply before the stream */
 
@@ -374,6 +377,24 @@ leader_leave(struct leader *l)
     leader_set_state(l, LEADER_NONE);
 }
 
+/* TCP doubles its pauses while the primary's machine does not answer, so it finds a dead link long
+ * after the cluster has gone on. Such a link counts as down. It stays open, because it may recover,
+ * and a new one would often need a full sync. A busy primary's kernel still answers. */
+static void
+note_reachability(struct leader *l)
+{
+    const int fd = l->applier.session.fd; /* with TLS, link.fd is not the TCP socket */
+    struct tcp_info tcp;
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &tcp, &(socklen_t){sizeof tcp}) != 0)
+        return;
+    if (tcp.tcpi_retransmits + tcp.tcpi_probes == 0 || tcp.tcpi_last_ack_recv < UNREACHABLE_MS) {
+        atomic_store(&l->sh->down_ms, 0);
+    } else if (atomic_load(&l->sh->down_ms) == 0) {
+        show_fault(l, "the primary's machine does not answer");
+        atomic_store(&l->sh->down_ms, clock_ms());
+    }
+}
+
 void
 leader_watch(struct leader *l)
 {
@@ -386,6 +407,8 @@ leader_watch(struct leader *l)
     if (settled && state_of(l) == LEADER_CONNECTED && !l->copies)
         leader_stream_look_at_damage(l);
     enum leader_state state = state_of(l);
+    if (state == LEADER_CONNECTED && l->r->engine.cluster)
+        note_reachability(l);
     if (!settled && !l->loads)
         return; /* a load that was asked for before this process began */
     if (listed_killed(&l->applier.session)) {
