@@ -289,11 +289,19 @@ copy_waits(const struct saves *s)
     return replica_copies(r) && replica_keeps(r);
 }
 
+/* Has somebody asked for another snapshot, or changed the settings that need this one? */
+static bool
+is_overruled(const struct saves *s)
+{
+    return is_ordered(s) || order_is_open(order(s, ORDER_REWRITE)) || config_yes(s->engine, PARAM_APPENDONLY) ||
+        config_number(s->engine, PARAM_SAVE) == 0;
+}
+
 /* Only once for copies: many in a row would never let it end. */
 static void
 make_way(struct saves *s)
 {
-    if (!s->runs || !s->is_extra || !(is_ordered(s) || (copy_waits(s) && !s->made_way)))
+    if (!s->runs || !s->is_extra || !(is_overruled(s) || (copy_waits(s) && !s->made_way)))
         return;
     s->made_way = true;
     snapshot_abort(s->snapshot);

@@ -5,7 +5,7 @@
  * Redis, only a save that nobody waits for makes the server refuse writes when it fails; it is not tried again by save
  * points for some seconds, and none begins while an append-only file is rewritten.
  *
- * A save of received data (received_save.h) is no order: it gives way to SAVE and BGSAVE, and once to a full sync snapshot.
+ * A save of received data (received_save.h) is no order: it gives way to SAVE, BGSAVE and rewrites, and once to a full sync snapshot.
  * It also yields to writes that need its memory, and then counts as failed.
  *
  * Process: persister, main thread. Locks: CONFIG for moments. Crash: what is asked for and not answered is seen by the

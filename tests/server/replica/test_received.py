@@ -97,6 +97,15 @@ def gives_way_to_clients(primary):
         assert replica.field("rdb_saves") == "2"
 
 
+def gives_way_to_operators(primary, *command):
+    with synced(primary, *SLOW) as replica:
+        replica.await_snapshot()
+        assert not isinstance(replica.command(*command), harness.Error)
+        replica.expect_logged("snapshot dump.rdb: cancelled")
+        replica.hurry()
+        replica.await_disk()
+
+
 def gives_way_to_writes(is_promoted):
     """Old versions of the queue fill the region. At this disk's rate the save takes a minute."""
     def push(server):
@@ -194,6 +203,9 @@ def main():
                      outlasts_all_processes, failure_locks_nobody_out, failed_log_ends_the_wait,
                      restore_reaches_the_replica, start_saves_its_backup):
             harness.case(case, primary)
+        harness.case(gives_way_to_operators, primary, "BGREWRITEAOF")
+        for setting in ("appendonly", "yes"), ("save", ""):
+            harness.case(gives_way_to_operators, primary, "CONFIG", "SET", *setting)
     for is_promoted in False, True:
         harness.case(gives_way_to_writes, is_promoted)
 
