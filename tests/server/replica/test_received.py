@@ -127,6 +127,7 @@ def gives_way_to_writes(is_promoted):
         if not is_promoted:
             pair.wait_for_all(replica, primary)
         assert replica.field("kvstash_received_unsaved") == "1", "the writes have waited"
+        replica.expect_logged("so it is put off")
         replica.expect_logged("are not on the disk")
         assert replica.field("rdb_last_bgsave_status") == "err" and replica.is_ready()
         replica.tap.set_write_rate(0)
