@@ -100,7 +100,7 @@ static bool
 put_element(struct making *m, const char *command, unsigned words, const struct resp_arg *word)
 {
     size_t n = word[0].len + (words > 1 ? word[1].len : 0);
-    if (n >= LARGE_BYTES || m->elements >= ELEMENTS_MAX || m->bytes.len + n > BYTES_MAX)
+    if (n >= LARGE_BYTES || m->elements >= ELEMENTS_MAX || m->bytes.len + n > BYTES_MAX + m->item->key.len)
         if (!flush(m))
             return false;
     if (n >= LARGE_BYTES)
