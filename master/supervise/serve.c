@@ -220,6 +220,18 @@ longest_wait(struct serve *s, bool had_event)
     return s->ready && s->ending.step != ENDING_HOLDS ? wait_ms : QUICK_MS;
 }
 
+static void
+read_descriptors(struct serve *s)
+{
+    uint64_t count;
+    ssize_t n = read(s->heritage->master_wake, &count, sizeof count);
+    (void)n; /* the words tell what is asked for */
+    log_take(s->log_pipe);
+    take_signals(s);
+    ports_serve(s->heritage, control_of(s));
+    vacant_serve(s->heritage, control_of(s));
+}
+
 const char *
 serve_run(struct serve *s)
 {
@@ -227,19 +239,14 @@ serve_run(struct serve *s)
         {.fd = s->heritage->master_wake, .events = POLLIN}, {.fd = s->log_pipe, .events = POLLIN},
         {.fd = s->heritage->doze_timer, .events = POLLIN}, {.events = POLLIN}};
     for (int events = 0;;) {
-        uint64_t count;
         s->children->vacant = s->ready || s->load.runs ? vacant_look(s->heritage, control_of(s)) : workers_vacant(s->heritage);
         s->children->vacant += vacant_cooler(s->heritage, control_of(s), s->ready);
         s->children->vacant += vacant_indexers(s->heritage) + vacant_loaders(s->heritage, control_of(s), s->load.runs);
         children_keep(s->children);
         wait_for[OWN_FDS - 1].fd = ports_are_full() ? -1 : vacant_poll();
         events = poll(wait_for, OWN_FDS + ports_poll(wait_for + OWN_FDS), longest_wait(s, events != 0));
-        ssize_t n = read(s->heritage->master_wake, &count, sizeof count);
-        (void)n; /* the words tell what is asked for */
-        log_take(s->log_pipe);
-        take_signals(s);
-        ports_serve(s->heritage, control_of(s));
-        vacant_serve(s->heritage, control_of(s));
+        if (events != 0 || ports_are_full())
+            read_descriptors(s);
         children_reap(s->children);
         children_watch(s->children, config_value(&control_of(s)->config.live, PARAM_WORKER_TIMEOUT));
         usage_publish_master(control_of(s));

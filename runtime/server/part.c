@@ -34,6 +34,9 @@ static const struct part *with_memory[PARTS + 1]; /* they are asked whenever a c
 static const struct part *with_keys[PARTS + 1];   /* they have a function under "keys" */
 static const struct part *with_events[PARTS + 1]; /* or under "events of keys" */
 
+/* Each request pays for these calls, so they do not read the parts themselves. */
+static void (*turn_functions[PARTS + 1])(struct engine *e);
+
 static size_t
 padded(size_t n)
 {
@@ -45,7 +48,7 @@ static __attribute__((constructor)) void
 lay_out(void)
 {
     size_t at = padded(sizeof(struct control_sh));
-    unsigned n = 0, k = 0, v = 0;
+    unsigned n = 0, k = 0, v = 0, turns = 0;
     for (unsigned i = 0; i < PARTS; i++) {
         part_places.shared[i] = at;
         at += padded(parts[i]->shared);
@@ -53,6 +56,8 @@ lay_out(void)
         part_places.worker += padded(parts[i]->each);
         in_session[i] = session_bytes;
         session_bytes += (parts[i]->session + 7) / 8 * 8;
+        if (parts[i]->turn)
+            turn_functions[turns++] = parts[i]->turn;
         if (parts[i]->session_memory)
             with_memory[n++] = parts[i];
         if (parts[i]->key_changed || parts[i]->key_loaded || parts[i]->db_flushed ||
@@ -137,9 +142,15 @@ parts_open(struct engine *e)
                 parts[i]->name(e);                                                                 \
     }
 EACH(inherit)
-EACH(turn)
 EACH(regular)
 #undef EACH
+
+void
+parts_turn(struct engine *e)
+{
+    for (unsigned i = 0; turn_functions[i]; i++)
+        turn_functions[i](e);
+}
 
 void
 parts_close(struct engine *e)

@@ -159,12 +159,21 @@ byte_in_span(const struct shm_region *r, shm_off off)
     return (uint32_t)((off - r->header->off_extents) % SHM_SPAN_BYTES);
 }
 
+/* A load fills spans from their start. Then the only gap is at the end, and needs no search. */
+static struct gaps
+find_gaps(const struct shm_span_meta_sh *m, uint32_t units)
+{
+    if (m->used + m->hint != SHM_MIXED_UNITS || is_marked(m, SHM_MIXED_UNITS - 1))
+        return survey_gaps(m, units);
+    return (struct gaps){.best_at = m->used, .best = m->hint, .longest = m->hint, .sum = m->hint};
+}
+
 shm_off
 shm_mixed_take(struct shm_tx *tx, uint64_t span, uint32_t size)
 {
     struct shm_span_meta_sh *m = &tx->region->span_metas[span];
     const uint32_t units = shm_mixed_units(size);
-    const struct gaps g = survey_gaps(m, units);
+    const struct gaps g = find_gaps(m, units);
     xassert(m->class == SHM_CLASS_MIXED && units >= 2 && units <= m->hint && g.longest == m->hint);
     const uint32_t end = g.best_at + units, left = g.best - units;
     if (!flip_mark(tx, m, g.best_at) || !flip_mark(tx, m, end - 1) ||
