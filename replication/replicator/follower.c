@@ -816,7 +816,9 @@ watch(struct follower *f, int64_t now)
         if (now / 1000000 - atomic_load(&f->sh->acked_ms) > timeout_ms)
             lose(f, "no data received within repl-timeout");
         else if (judge_lag(f, now) == LAG_DISCONNECT)
-            drop(f, "it reads too slowly (client-output-buffer-limit replica)");
+            drop(f,
+                "it reads too slowly (client-output-buffer-limit replica). With repl-backpressure "
+                "yes, writers wait for a replica that still reads");
     } else if (state == FOLLOWER_COPIES && needs(f) != UINT64_MAX) {
         /* No output limit applies yet, so the stream would grow until the region is full. */
         if (now / 1000000 - MAX(f->signed_ns / 1000000, atomic_load(&f->sh->acked_ms)) > timeout_ms)
