@@ -782,6 +782,12 @@ aof_turn(struct aof *a)
     return step(a);
 }
 
+bool
+aof_holds_replies(const struct aof *a)
+{
+    return a->phase != AOF_OFF && aof_policy(a) == AOF_FSYNC_ALWAYS;
+}
+
 void
 aof_awake(struct aof *a)
 {

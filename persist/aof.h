@@ -28,6 +28,8 @@ struct aof *aof_open(struct persister *p);
 bool aof_turn(struct aof *a);
 /* After a wait. */
 void aof_awake(struct aof *a);
+/* Do replies wait until this process has written and synced their records? */
+bool aof_holds_replies(const struct aof *a);
 /* Do its threads do nothing now? So it is also between two tries if the disk fails. */
 bool aof_is_at_rest(const struct aof *a);
 /* The data are others now: the file begins anew, with a base. What it had is history. It is at rest. */

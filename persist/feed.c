@@ -22,6 +22,7 @@
 #define GROUP_BYTES (256u << 10)
 #define TURN_BYTES (4u << 20) /* of one turn: other work waits */
 #define TOLD_NS 1000000000LL  /* from one line about want of memory to the next */
+#define DENSE_NS 1500000      /* a pause, and the lateness of its timer */
 #define NO_MARK UINT64_MAX    /* the stream's mark while nobody reads the rings for it */
 
 #define GETACK "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n"
@@ -51,6 +52,9 @@ struct feed {
     uint64_t ask_at;
     uint64_t asked_behind; /* end of the last GETACK for replies that wait */
     int64_t pinged_ns, told_ns;
+    bool has_news;     /* it has shown more since it last woke the replicator */
+    uint64_t records;  /* that it has read since the last turn */
+    int64_t found_ns;  /* when a turn last had records */
     uint64_t hearer;   /* the newest follower at the last ping: replica_newest */
     uint64_t handover; /* votes_sh.handover at the last ping */
 };
@@ -142,11 +146,21 @@ end(struct feed *f, bool keep)
 static void
 show(struct feed *f)
 {
+    f->shown = f->merge.reader.expected;
+    shm_stream_show(&f->stream, f->shown - 1);
+    f->has_news = true;
+}
+
+/* This is not part of `show`, so that a write and its GETACK leave in one packet. */
+static void
+wake_replicator(struct feed *f)
+{
     const struct heritage *h = f->p->heritage;
     unsigned replicator = heritage_first(h, SHM_PROC_REPLICATOR);
     struct shm_slot_sh *slot = &f->p->engine.region->slots[replicator];
-    f->shown = f->merge.reader.expected;
-    shm_stream_show(&f->stream, f->shown - 1);
+    if (!f->has_news)
+        return;
+    f->has_news = false;
     /* pairs with the replicator's look behind "I sleep" */
     atomic_thread_fence(memory_order_seq_cst);
     if (atomic_load_explicit(&slot->sleeping, memory_order_relaxed) &&
@@ -185,6 +199,7 @@ take(struct feed *f)
     g->db = f->db;
     enum shm_ring_result got = log_merge_take(&f->merge, g, GROUP_BYTES);
     f->db = g->db;
+    f->records += g->records;
     size_t n = buf_pending(&g->bytes) - AOF_GROUP_LINE;
     room_for_stream(&f->p->engine, n);
     if (n > 0 && !shm_stream_append(&f->stream, buf_head(&g->bytes) + AOF_GROUP_LINE, n)) {
@@ -468,6 +483,20 @@ feed_sleep(struct feed *f)
     return false;
 }
 
+/* Are further writes likely within a pause? After a lone write, the pause's timer would be one more
+ * wake-up for nothing. */
+static bool
+has_dense_writes(struct feed *f)
+{
+    if (f->records == 0)
+        return false;
+    const int64_t now = clock_ns();
+    const bool is_dense = f->records > 1 || now - f->found_ns < DENSE_NS;
+    f->records = 0;
+    f->found_ns = now;
+    return is_dense;
+}
+
 bool
 feed_turn(struct feed *f)
 {
@@ -482,8 +511,10 @@ feed_turn(struct feed *f)
     else if (!wanted && f->on && (!reads || f->merge.reader.expected >= ticket(f)))
         end(f, reads);
     atomic_store(&l->feeds, f->on || left ? LEADER_FEEDS : LEADER_FEEDS_NOT);
-    if (!f->on)
+    if (!f->on) {
+        wake_replicator(f);
         return false;
+    }
     /* The pause after this turn gathers writes. With a quorum their replies would wait for it, so
      * each write from now on ends it. It still serves the housekeeper, which wakes nobody. */
     if (has_quorum(f))
@@ -493,10 +524,17 @@ feed_turn(struct feed *f)
         read = f->merge.reader.expected;
         more = take(f);
         look_at_cut(f);
+        if (more)
+            wake_replicator(f);
     } while (more && f->merge.reader.expected != read && f->stream.at - from < TURN_BYTES);
     tickets_note(&f->sh->tickets, f->merge.reader.expected - 1, f->stream.at);
     add_own(f);
+    wake_replicator(f);
     replica_trim(
         f->sh, &f->stream, (uint64_t)config_number(&f->p->engine, PARAM_REPL_BACKLOG_SIZE));
-    return more || reads || f->stream.at != from;
+    const bool pauses = has_dense_writes(f);
+    /* The append-only file has asked for a wake-up, with which each write would end the pause. */
+    if (pauses && !has_quorum(f) && !aof_holds_replies(f->p->aof))
+        feed_ask_for_wake(f, false);
+    return more || reads || pauses;
 }

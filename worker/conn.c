@@ -372,7 +372,7 @@ conn_flush(struct conn *c)
         return false;
     }
     if ((c->session.durable | c->session.confirmed) != 0 && hold_replies(c)) {
-        wait_for(c, 0);
+        wait_for(c, c->events & EV_READ); /* saves two system calls if the client sends nothing meanwhile */
         return true;
     }
     struct buf *out;
@@ -675,6 +675,10 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
     sweep_activate(&c->worker->sweep, &c->swept);
     if ((events & EV_WRITE) && !conn_flush(c))
         return;
+    if (c->held) {
+        wait_for(c, 0);
+        return;
+    }
     if (!(events & EV_READ) || c->closing || c->parked || (c->tls && tls_waits_turn(c)))
         return;
     if (__builtin_expect(c->worker->quiesce, 0) && is_left_to_successor(c))

@@ -207,6 +207,9 @@ hold_before_wait(struct worker *w)
     uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed);
     bool follows = head != w->streamed && shm_ring_used_for(r, SHM_RING_STREAM); /* followers get it at once */
     w->streamed = head;
-    if (follows || w->held.first || shm_ring_filled(ring) >= SHM_RING_WAKE)
+    const uint64_t announced = w->announced;
+    if (w->held.first)
+        w->announced = atomic_load(&r->header->ticket);
+    if (follows || w->announced != announced || shm_ring_filled(ring) >= SHM_RING_WAKE)
         persist_wake(&w->engine);
 }

@@ -50,6 +50,7 @@ struct worker {
     struct ev_loop *loop;
     struct engine engine;
     uint64_t streamed;          /* head of its ring of the log when the persister was woken for followers last */
+    uint64_t announced;         /* the next ticket when it last woke the persister for held replies */
     struct conn *conns;        /* all connections, newest first */
     struct conn *monitors;     /* those that show commands (monitors.h) */
     struct conn *parked, **parked_end; /* those whose next command waits, for memory or a lock or the end of a pause, oldest first */

@@ -1,0 +1,63 @@
+#!/usr/bin/python3
+"""Dense writes share a wake-up of the persister, but nobody waits for its pause (persist/feed.c).
+
+The primary's clock stands, so a pause lasts until the test ends it."""
+import contextlib
+import os
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import replica_pair as pair  # noqa: E402
+import stepped_clock  # noqa: E402
+
+WRITES = 50
+
+
+@contextlib.contextmanager
+def stopped_primary(*settings):
+    """Yields it, a client, the replica, and a function that counts the persister's wake-ups."""
+    with stepped_clock.Kvstash("--appendonly", "yes") as primary, harness.Kvstash() as replica:
+        pair.catch_up(replica, primary)
+        with primary.connect() as c:
+            assert c.command("CONFIG", "SET", *settings) == "OK"
+            pid = int(primary.info("processes")["persister"].split("pid=")[1].split(",")[0])
+            with primary.stopped_clock([pid]):
+                primary.advance(200)
+                yield primary, c, replica, lambda: primary.wakeups(pid)
+
+
+def wait_for_count(replica, n):
+    harness.wait_for("the replica has the write", lambda: replica.command("GET", "n") == b"%d" % n)
+
+
+def dense_writes_share_a_wake_up(*settings):
+    with stopped_primary(*settings) as (primary, c, replica, wakeups):
+        wait_for_count(replica, c.command("INCR", "n"))  # a lone write does not wait
+        before = wakeups()
+        for _ in range(WRITES):
+            n = c.command("INCR", "n")
+            primary.settle()
+        assert wakeups() - before < WRITES // 5, wakeups() - before
+        primary.advance(stepped_clock.STEP_MS)
+        wait_for_count(replica, n)
+        for _ in range(3):
+            assert c.pipeline([("INCR", "n"), ("INCR", "n"), ("WAIT", 1, 0)])[2] == 1
+
+
+def held_replies_end_the_pause(*settings):
+    with stopped_primary(*settings) as (primary, c, replica, _):
+        for n in range(1, WRITES):
+            assert c.command("INCR", "n") == n
+            primary.settle()
+        wait_for_count(replica, n)
+
+
+def main():
+    harness.case(dense_writes_share_a_wake_up, "appendonly", "no")
+    harness.case(dense_writes_share_a_wake_up, "appendfsync", "everysec")
+    harness.case(held_replies_end_the_pause, "appendfsync", "always")
+    harness.case(held_replies_end_the_pause, "write-quorum", 2)
+
+
+harness.run(main)
