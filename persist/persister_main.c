@@ -28,6 +28,7 @@
 #include "persist/seen_watch.h"
 #include "persist/sync_files.h"
 #include "runtime/memory/reserve.h"
+#include "runtime/server/doze.h"
 #include "runtime/server/process.h"
 #include "runtime/server/report.h"
 #include "runtime/server/usage.h"
@@ -36,9 +37,9 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/shm_proc.h"
 #include "shm/tx/shm_recover.h"
+#include "shm/log/shm_ring.h"
 #include "shm/log/shm_ring_back.h"
 
-#define CRON_S 0.1
 #define DRAIN_S 0.002             /* from one look at who else is there to the next, at the end */
 #define USAGE_CRONS 5            /* crons from one look at processor time and memory to the next */
 #define SOON_S 0.001              /* to the next turn, if something is under way */
@@ -128,6 +129,14 @@ end_as_orphan(struct persister *p)
         _exit(1);
 }
 
+/* The timer also paces the append-only file, and the looks at the snapshot file. */
+static bool
+may_doze(const struct persister *p)
+{
+    return doze_is_on(p->engine.control) && !shm_ring_logging(p->engine.region) && !snapshot_runs(p->snapshot) &&
+        seen_watch_is_idle(p->watch);
+}
+
 static void
 on_before_wait(struct ev_loop *loop, ev_prepare *w, int events)
 {
@@ -140,10 +149,9 @@ on_before_wait(struct ev_loop *loop, ev_prepare *w, int events)
     copies_turn(p);
     if (process_is_orphan())
         end_as_orphan(p);
-    if (soon || process_is_orphan() || !feed_sleep(p->feed)) {
-        ev_timer_set(&p->again, SOON_S, 0.);
-        ev_timer_start(loop, &p->again);
-    }
+    p->again.repeat = soon || process_is_orphan() || !feed_sleep(p->feed) ? SOON_S : 0.;
+    ev_timer_again(loop, &p->again);
+    doze_set_cron(p->engine.control, loop, &p->cron, may_doze(p));
     engine_publish(&p->engine);
     shm_epoch_leave(p->engine.region, p->engine.slot);
 }
@@ -174,6 +182,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
         usage_publish(&p->engine);
     shm_ring_back_rest(&p->engine.tx, clock_ns());
     saves_look(&p->saves);
+    seen_watch_tick(p->watch);
     sync_files_look(p->sync_files);
 }
 
@@ -247,14 +256,13 @@ start_watchers(struct persister *p)
     ev_set_userdata(p->loop, p);
     ev_prepare_init(&p->before_wait, on_before_wait);
     ev_check_init(&p->after_wait, on_after_wait);
-    ev_timer_init(&p->cron, on_cron, CRON_S, CRON_S);
     ev_timer_init(&p->again, on_again, SOON_S, 0.);
     ev_timer_init(&p->drain, on_draining, 0., DRAIN_S);
     ev_io_init(&p->orders, on_orders, p->heritage->orders, EV_READ);
     ev_io_init(&p->wake, on_wake, p->heritage->wake[p->engine.slot], EV_READ);
     ev_prepare_start(p->loop, &p->before_wait);
     ev_check_start(p->loop, &p->after_wait);
-    ev_timer_start(p->loop, &p->cron);
+    doze_start_cron(p->loop, &p->cron, on_cron);
     ev_io_start(p->loop, &p->orders);
     ev_io_start(p->loop, &p->wake);
 }
@@ -298,14 +306,14 @@ persister_main(const struct heritage *h, unsigned slot)
     copies_open(&p);
     p.aof = aof_open(&p);
     p.reread = reread_open(&p);
-    struct seen_watch *watch = seen_watch_open(&p);
-    p.sync_files = watch ? sync_files_open(&p, seen_watch_thread(watch)) : NULL;
-    if (!p.aof || !p.reread || !watch || !p.sync_files)
+    p.watch = seen_watch_open(&p);
+    p.sync_files = p.watch ? sync_files_open(&p, seen_watch_thread(p.watch)) : NULL;
+    if (!p.aof || !p.reread || !p.sync_files)
         give_up(&p, "start", "its threads");
     atomic_store(&p.shared->trouble_since_ns, 0);
     process_up(h, slot);
     ev_run(p.loop, 0);
-    seen_watch_close(watch);
+    seen_watch_close(p.watch);
     sync_files_close(p.sync_files);
     reread_close(p.reread);
     aof_close(p.aof);

@@ -1,10 +1,14 @@
 /* seen_watch.c - see seen_watch.h. */
 #include "persist/seen_watch.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -14,14 +18,22 @@
 #include "persist/seen.h"
 #include "persist/survey.h"
 
-#define LOOK_S 0.1
+#define IDLE_LOOK_MS 1100 /* three ticks of a doze */
+/* After a change, one look finds the file, and the next one that it has stopped growing. */
+#define SETTLING_LOOKS 2
+
+enum { DATA_DIR, PARENT_DIR, WATCHED_DIRS };
 
 struct seen_watch {
     struct file_job job;
     struct persister *p;
     struct file_thread *thread;
-    ev_timer timer;
     ev_io looked;
+    ev_signal changed;
+    unsigned looks_due;
+    bool gets_notices; /* is_armed of the last finished look */
+    int64_t wrote_ms;  /* of the region, at the last tick */
+    int64_t ticked_ms; /* when the last look began; monotonic */
     char name[PARAM_TEXT_MAX];
     uint64_t logged; /* the fingerprint of the last file that the log has named */
     /* The thread owns these fields during a look. */
@@ -30,6 +42,10 @@ struct seen_watch {
     struct kept_file read; /* the file of that fingerprint */
     bool is_unchanged;     /* since the look before */
     bool is_swapped;
+    bool wants_notice, is_armed; /* the next change is to bring SIGIO, and will do so */
+    /* -1: not open. The kernel cancels F_NOTIFY when any duplicate is closed, so nobody else uses
+     * these descriptors. */
+    int watched[WATCHED_DIRS];
 };
 
 static bool
@@ -40,11 +56,45 @@ is_other(int own, int dir)
         (a.st_dev != b.st_dev || a.st_ino != b.st_ino);
 }
 
+/* Does each change of the file pass through this directory, and through this machine's kernel? */
+static bool
+is_local_file(int dir, const char *name)
+{
+    struct statfs fs;
+    struct statx st;
+    if (fstatfs(dir, &fs) != 0 ||
+        (fs.f_type != EXT4_SUPER_MAGIC && fs.f_type != XFS_SUPER_MAGIC &&
+            fs.f_type != BTRFS_SUPER_MAGIC && fs.f_type != TMPFS_MAGIC))
+        return false;
+    if (statx(dir, name, AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_NLINK, &st) != 0)
+        return errno == ENOENT;
+    return S_ISREG(st.stx_mode) && st.stx_nlink == 1 &&
+        !(st.stx_attributes & STATX_ATTR_MOUNT_ROOT);
+}
+
+/* Asks for one SIGIO. It does not use inotify: closing that takes some 15 ms, for which a successor
+ * and an upgrade would wait. */
+static bool
+ask_for_notice(struct seen_watch *w)
+{
+    static const char *const paths[] = {[DATA_DIR] = ".", [PARENT_DIR] = ".."};
+    static const int events[] = {
+        [DATA_DIR] = DN_CREATE | DN_DELETE | DN_MODIFY | DN_ATTRIB, [PARENT_DIR] = DN_RENAME};
+    for (unsigned i = 0; i < WATCHED_DIRS; i++) {
+        if (w->watched[i] < 0)
+            w->watched[i] = openat(w->p->dir, paths[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (w->watched[i] < 0 || fcntl(w->watched[i], F_NOTIFY, events[i]) != 0)
+            return false;
+    }
+    return true;
+}
+
 /* If somebody has only renamed the data directory, the next start will look there too. */
 static int
 seen_watch_look(struct file_job *job)
 {
     struct seen_watch *w = (struct seen_watch *)job;
+    w->is_armed = w->wants_notice && is_local_file(w->p->dir, w->name) && ask_for_notice(w);
     w->began_ms = clock_wall_ms();
     const int by_path = open(w->p->dir_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     const int dir = by_path >= 0 ? by_path : w->p->dir;
@@ -54,6 +104,7 @@ seen_watch_look(struct file_job *job)
         w->file = there.inode != 0 ? survey_look(dir, w->name) : (struct seen_file){0};
     w->read = there;
     w->is_swapped = is_other(w->p->dir, dir);
+    w->is_armed &= by_path >= 0 && !w->is_swapped;
     if (by_path >= 0)
         close(by_path);
     return 0;
@@ -64,7 +115,9 @@ note_directory(const struct seen_watch *w, struct persist_seen_sh *s)
 {
     if (w->is_swapped == (s->swapped_ms != 0))
         return;
-    s->swapped_ms = w->is_swapped ? w->began_ms : 0;
+    /* If a write has just ended an idle time, a swap without a notice most likely came first. */
+    const int64_t when_ms = seen_watch_is_idle(w) && !w->wants_notice ? w->wrote_ms : w->began_ms;
+    s->swapped_ms = w->is_swapped ? when_ms : 0;
     if (w->is_swapped)
         log_warning("the data directory %s was replaced, but the server still writes to the former "
                     "one, so a start after a shutdown would lack its data. Move the former "
@@ -91,6 +144,7 @@ seen_watch_note(struct file_job *job)
     struct seen_watch *w = (struct seen_watch *)job;
     struct persist_seen_sh *s = &w->p->shared->seen;
     note_directory(w, s);
+    w->gets_notices = w->is_armed;
     if (w->began_ms <= s->looked_ms && s->looked_ms <= clock_wall_ms())
         return; /* a save has ended meanwhile, so the look may have found the file before it */
     seen_recognize(s, &w->file);
@@ -98,14 +152,34 @@ seen_watch_note(struct file_job *job)
     log_other_file(w, s);
 }
 
-static void
-seen_watch_on_timer(struct ev_loop *loop, ev_timer *timer, int events)
+bool
+seen_watch_is_idle(const struct seen_watch *w)
 {
-    struct seen_watch *w = timer->data;
+    return w->gets_notices && w->looks_due == 0;
+}
+
+void
+seen_watch_tick(struct seen_watch *w)
+{
+    const int64_t wrote_ms = w->p->shared->seen.wrote_ms, now_ms = clock_ms();
+    if (file_thread_jobs(w->thread) > 0)
+        return;
+    w->wants_notice = wrote_ms == w->wrote_ms;
+    w->wrote_ms = wrote_ms;
+    if (w->wants_notice && seen_watch_is_idle(w) && now_ms - w->ticked_ms < IDLE_LOOK_MS)
+        return;
+    w->looks_due -= w->looks_due > 0;
+    w->ticked_ms = now_ms;
+    file_thread_add(w->thread, &w->job);
+}
+
+static void
+seen_watch_on_changed(struct ev_loop *loop, ev_signal *signal, int events)
+{
+    struct seen_watch *w = signal->data;
     (void)loop;
     (void)events;
-    if (file_thread_jobs(w->thread) == 0)
-        file_thread_add(w->thread, &w->job);
+    w->looks_due = SETTLING_LOOKS;
 }
 
 static void
@@ -132,12 +206,15 @@ seen_watch_open(struct persister *p)
     w->p = p;
     w->logged = s->arrived != 0 ? s->arrived : s->outdated;
     snprintf(w->name, sizeof w->name, "%.*s", (int)sizeof s->name, s->name);
-    ev_timer_init(&w->timer, seen_watch_on_timer, 0., LOOK_S);
+    w->watched[DATA_DIR] = w->watched[PARENT_DIR] = -1;
+    w->looks_due = SETTLING_LOOKS;
+    ev_signal_init(&w->changed, seen_watch_on_changed, SIGIO);
     ev_io_init(&w->looked, seen_watch_on_looked, file_thread_event(w->thread), EV_READ);
-    w->timer.data = w;
+    w->changed.data = w;
     w->looked.data = w->thread;
-    ev_timer_start(p->loop, &w->timer);
+    ev_signal_start(p->loop, &w->changed);
     ev_io_start(p->loop, &w->looked);
+    seen_watch_tick(w);
     return w;
 }
 
@@ -150,8 +227,11 @@ seen_watch_thread(const struct seen_watch *w)
 void
 seen_watch_close(struct seen_watch *w)
 {
-    ev_timer_stop(w->p->loop, &w->timer);
     ev_io_stop(w->p->loop, &w->looked);
     file_thread_stop(w->thread);
+    for (unsigned i = 0; i < WATCHED_DIRS; i++)
+        if (w->watched[i] >= 0)
+            close(w->watched[i]);
+    ev_signal_stop(w->p->loop, &w->changed); /* from here on SIGIO would kill the process */
     free(w);
 }

@@ -3,17 +3,27 @@
  * It also notices when another directory takes the data directory's path. A thread makes the system
  * calls, because a share may not answer, and reads the file only when that has changed.
  *
+ * A start after a kill could take a file that the persister has not seen for a backup to restore.
+ * So it looks at each tick, unless the data are unchanged and the kernel reports the directory's
+ * changes. The kernel does not report every swap of a directory, so it still looks every 1.2 s.
+ *
  * Process: persister. Locks: none. Crash: the successor looks again. Fails: returned.
  */
 #ifndef KVSTASH_PERSIST_SEEN_WATCH_H
 #define KVSTASH_PERSIST_SEEN_WATCH_H
 
+#include <stdbool.h>
+
 struct persister;
 struct seen_watch;
 
-/* Begins to look ten times a second, on p's loop. NULL with errno: no memory or no thread. */
+/* Begins the first look, and takes SIGIO on p's loop. NULL with errno: no memory or no thread. */
 struct seen_watch *seen_watch_open(struct persister *p);
 void seen_watch_close(struct seen_watch *w);
+/* Begins a look if one is due. Call it ten times a second, unless the watch is idle. */
+void seen_watch_tick(struct seen_watch *w);
+/* Will a change of the file wake the loop? Then ticks may be rare. */
+bool seen_watch_is_idle(const struct seen_watch *w);
 /* Its thread, for other short jobs. seen_watch_close finishes them. */
 struct file_thread *seen_watch_thread(const struct seen_watch *w);
 

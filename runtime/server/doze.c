@@ -87,7 +87,12 @@ is_slow(const ev_timer *cron)
 void
 doze_pace_cron(const struct control_sh *c, struct ev_loop *loop, ev_timer *cron)
 {
-    const bool dozes = doze_is_on(c);
+    doze_set_cron(c, loop, cron, doze_is_on(c));
+}
+
+void
+doze_set_cron(const struct control_sh *c, struct ev_loop *loop, ev_timer *cron, bool dozes)
+{
     if (dozes == is_slow(cron))
         return;
     const ev_tstamp after = dozes ? (double)doze_sleep_ns(c, clock_ns()) / 1e9 : 0.;

@@ -11,8 +11,8 @@
  * A replicator with peers reports activity all the time, so the timers of replication and failover
  * never change.
  *
- * The persister does not doze. A start after a kill could take a snapshot file that the persister
- * has not seen yet for a backup to restore (persist/seen.h), so its looks must not get rarer.
+ * The persister dozes only without the append-only file, and while the kernel reports changes of
+ * the snapshot file to it (persist/seen_watch.h).
  *
  * Process: any. Locks: none. Crash: if a process dies before it has set that timer, the others
  * wake up to DOZE_MS later.
@@ -48,6 +48,8 @@ void doze_start_cron(struct ev_loop *loop, ev_timer *cron,
     void (*callback)(struct ev_loop *loop, ev_timer *cron, int events));
 /* Before each wait: sets that timer's period. At the end of a doze the timer fires at once. */
 void doze_pace_cron(const struct control_sh *c, struct ev_loop *loop, ev_timer *cron);
+/* The same for a process that may have to stay awake while the server dozes. */
+void doze_set_cron(const struct control_sh *c, struct ev_loop *loop, ev_timer *cron, bool dozes);
 /* How many rounds of regular work are due when that timer fires: 1, or DOZE_ROUNDS. */
 unsigned doze_rounds(const struct control_sh *c, const ev_timer *cron);
 

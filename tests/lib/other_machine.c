@@ -153,6 +153,8 @@ fcntl(int fd, int command, ...)
     va_end(ap);
     if (command == F_SETPIPE_SZ && lacks("large_pipes"))
         return refuse(EPERM);
+    if (command == F_NOTIFY && lacks("file_notices"))
+        return refuse(EINVAL);
     if (command == F_SETFL && (argument & O_DIRECT) && lacks("direct_io"))
         return refuse(EINVAL);
     return (int)syscall(SYS_fcntl, fd, command, argument);

@@ -21,6 +21,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import aof_server  # noqa: E402
 import frozen  # noqa: E402
 import harness  # noqa: E402
+import other_machine  # noqa: E402
 import released  # noqa: E402
 import seeds  # noqa: E402
 
@@ -89,7 +90,7 @@ class Story:
         assert done.returncode == 0, done
 
     def replace_snapshot(self, command):
-        """A running server looks at the file ten times a second; no operator is faster."""
+        """A running server sees the file within a tenth of a second; no operator is faster."""
         known, since = (self.snapshot(), self.saved), len(self.server.read_log())
         self.shell(command)
         if not self.server.is_running() or self.snapshot() in known:
@@ -252,6 +253,13 @@ class Story:
             self.judge(end, not habits)
 
 
+class WithoutNotices(harness.Kvstash):
+    """Its file system does not report changes, as on a share."""
+
+    def arguments(self):
+        return [*other_machine.imitate(lacks="file_notices"), *super().arguments()]
+
+
 def last_release():
     try:
         return released.program(next(iter(released.commits().values())))
@@ -263,7 +271,8 @@ def last_release():
 def main():
     release = last_release()
     for n in range(harness.number(8)):
-        server = harness.Kvstash(workers=1, region_size=32 << 20, saves=True)
+        kind = WithoutNotices if n % 4 == 2 else harness.Kvstash
+        server = kind(workers=1, region_size=32 << 20, saves=True)
         server.program = release if n % 4 == 3 else None
         story = Story(random.Random("%d %d" % (seeds.SEED, n)), n % 3 == 1, server)
         # A start of another test would remove the region while its directory is away.

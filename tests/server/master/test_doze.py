@@ -7,13 +7,16 @@ import concurrent.futures
 import contextlib
 import os
 import signal
+import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import aof_server  # noqa: E402
 import crashes  # noqa: E402
 import harness  # noqa: E402
+import other_machine  # noqa: E402
 import stepped_clock  # noqa: E402
 import workers  # noqa: E402
 
@@ -60,7 +63,7 @@ def it_dozes_beside_idle_clients():
         pids, clients = pids_of(server), server.connect_all()
         clients[0].command("SET", "session", 1, "EX", 3600)
         clients[1].send("BLPOP", "queue", 0)
-        # The housekeeper also trims spans once a second. The persister must go on watching files.
+        # The housekeeper also trims spans once a second. The persister paces the log.
         wait_for_window("the others doze", pids, lambda n: n.pop("persister") >= AWAKE and
                         n.pop("housekeeper") <= 2 * DOZING and max(n.values()) <= DOZING)
         assert clients[0].command("RPUSH", "queue", "job") == 1
@@ -107,6 +110,35 @@ def a_request_wakes_each_process():
         with after_timer(server, "master") as pids:
             end_doze(server, pids, lambda: c.send("PING"))
         assert c.read() == "PONG"
+
+
+def a_dozing_persister_sees_other_files_at_once():
+    for command in ("cp ../other dump.rdb", "mv ../other dump.rdb",
+                    "cd .. && mv data old && mkdir data"):
+        with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
+            os.mkdir(data := folder + "/data")
+            with stepped_clock.Kvstash("--dir", data) as server:
+                server.command("SAVE")
+                os.rename(data + "/dump.rdb", folder + "/other")
+                server.command("SET", "a", 1)
+                server.command("SAVE")
+                with after_timer(server, "persister"):
+                    subprocess.run(command, shell=True, cwd=data, check=True)
+                    for _ in range(SOON_MS // 100):
+                        time.sleep(0.5)  # the clock does not wait for the thread that looks
+                        server.advance(100)
+                    server.expect_logged("was replaced")
+
+
+def the_persister_polls_if_it_would_get_no_notice():
+    for lacks, command in (("file_notices", "true"), ("", "ln dump.rdb link"),
+                           ("", "mv dump.rdb target && ln -s target dump.rdb")):
+        with other_machine.Server(other_machine.imitate(lacks=lacks)) as server:
+            server.command("SAVE")
+            subprocess.run(command, shell=True, cwd=server.dir, check=True)
+            pids = pids_of(server)
+            wait_for_doze(pids)
+            wait_for_window("ten looks a second", pids, lambda n: n["persister"] >= 2 * AWAKE)
 
 
 def a_hanging_worker_is_noticed_at_its_next_beat():
@@ -240,7 +272,8 @@ CASES = (servers_of_a_host_wake_at_different_times, the_rate_of_a_burst_is_right
          short_timers_prevent_it, timeouts_and_save_points_pass,
          a_hanging_worker_is_noticed_at_its_next_beat, a_shutdown_wakes_the_housekeeper,
          an_offload_worker_ends_on_time, a_stuck_process_keeps_the_watchdog_awake,
-         the_timeout_counts_from_the_stall)
+         the_timeout_counts_from_the_stall, a_dozing_persister_sees_other_files_at_once,
+         the_persister_polls_if_it_would_get_no_notice)
 
 
 def main():
