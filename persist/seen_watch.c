@@ -79,7 +79,7 @@ ask_for_notice(struct seen_watch *w)
 {
     static const char *const paths[] = {[DATA_DIR] = ".", [PARENT_DIR] = ".."};
     static const int events[] = {
-        [DATA_DIR] = DN_CREATE | DN_DELETE | DN_MODIFY | DN_ATTRIB, [PARENT_DIR] = DN_RENAME};
+        [DATA_DIR] = DN_CREATE | DN_DELETE | DN_MODIFY | DN_ATTRIB, [PARENT_DIR] = DN_DELETE};
     for (unsigned i = 0; i < WATCHED_DIRS; i++) {
         if (w->watched[i] < 0)
             w->watched[i] = openat(w->p->dir, paths[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -93,7 +93,8 @@ drop(struct follower *f, const char *why)
     if (f->asked.options & PASSAGE_ONCE)
         log_verbose("snapshot transfer to %s: %s", f->asked.ip, why);
     else
-        log_notice("cannot accept replica %s:%u: %s", f->asked.ip, f->asked.port, why);
+        log_notice("%s replica %s:%u: %s", is_online(f) ? "disconnected" : "cannot accept",
+            f->asked.ip, f->asked.port, why);
     f->gone = true;
     listed_end(f->r, &f->session);
     ev_io_stop(f->r->loop, &f->io);
@@ -817,8 +818,8 @@ watch(struct follower *f, int64_t now)
             lose(f, "no data received within repl-timeout");
         else if (judge_lag(f, now) == LAG_DISCONNECT)
             drop(f,
-                "it reads too slowly (client-output-buffer-limit replica). With repl-backpressure "
-                "yes, writers wait for a replica that still reads");
+                "it reads too slowly (client-output-buffer-limit replica). The setting "
+                "repl-backpressure decides whether writers wait for a replica that still reads");
     } else if (state == FOLLOWER_COPIES && needs(f) != UINT64_MAX) {
         /* No output limit applies yet, so the stream would grow until the region is full. */
         if (now / 1000000 - MAX(f->signed_ns / 1000000, atomic_load(&f->sh->acked_ms)) > timeout_ms)

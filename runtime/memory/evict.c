@@ -138,12 +138,13 @@ free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
 {
     struct evict_group *g = j->group;
     const uint64_t expired = expire_for_room(e, g->of ? g->of->db : EXPIRE_ANY_DB, bytes);
-    const uint64_t goal = j->freed + bytes;
     j->freed += expired;
     if (expired > 0 || !has_policy(e, g))
         return expired > 0;
     j->usage = measure_limit(e, g); /* another process may have just deleted the expired keys */
-    if (evict_account_goal(&j->usage, j->room) == 0)
+    const uint64_t needed = evict_account_goal(&j->usage, j->room);
+    const uint64_t goal = j->freed + (needed < bytes ? needed : bytes);
+    if (needed == 0)
         return true;
     events_look(e); /* who is to know of the keys that go */
     do {

@@ -40,7 +40,7 @@ SETUPS = (
     Setup("everysec", ("sessions", "pages"), LOG),
     Setup("always", ("sessions", "one writer"), (*LOG, "--appendfsync", "always")),
     Setup("replica", ("sessions", "pages", "limiter"), replicas=1),
-    Setup("log and replica", ("sessions", "limiter"), LOG, replicas=1),
+    Setup("log and replica", ("sessions", "pages"), LOG, replicas=1),
     Setup("TLS", ("sessions", "pages", "new connections"), has_tls=True),
     Setup("ACL user", ("limiter",), has_user=True),
     Setup("full cache", ("sessions", "pages"),

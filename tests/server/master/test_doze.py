@@ -114,7 +114,8 @@ def a_request_wakes_each_process():
 
 def a_dozing_persister_sees_other_files_at_once():
     for command in ("cp ../other dump.rdb", "mv ../other dump.rdb",
-                    "cd .. && mv data old && mkdir data"):
+                    "cd .. && mv data old && mkdir data",
+                    "cd .. && mkdir elsewhere && mv data elsewhere && mkdir data"):
         with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
             os.mkdir(data := folder + "/data")
             with stepped_clock.Kvstash("--dir", data) as server:

@@ -87,6 +87,25 @@ def after_the_directory_was_swapped(habit, count):
         expect_keys_at_start(server, count)
 
 
+def one_write_follows_a_swap_that_the_kernel_does_not_report():
+    server = new_server()
+    os.makedirs(os.path.join(server.dir, "volume/data"))
+    server.options = [*server.options, "--dir", os.path.join(server.dir, "volume/data")]
+    with own_region_folder(server), server:
+        write(server, "a", 10)
+        assert server.command("SAVE") == "OK"
+        shell(server, "cp -a volume backup")
+        write(server, "b", 10)
+        assert server.command("SAVE") == "OK"
+        time.sleep(LOOKS_S)  # the persister stops polling
+        shell(server, "mv volume former && mv backup volume")
+        time.sleep(0.2)
+        write(server, "later", 1)
+        server.expect_logged("was replaced, but the server still writes to the former one")
+        server.kill_everything()
+        expect_keys_at_start(server, 21)
+
+
 def an_export_that_only_root_can_read():
     if os.geteuid() != 0:
         print("skipped: an export that the server cannot read needs root")
@@ -199,6 +218,7 @@ def main():
     harness.case(an_export_into_a_renamed_directory)
     harness.case(after_the_directory_was_swapped, "cp a data/dump.rdb", 10)
     harness.case(after_the_directory_was_swapped, "true", 120)
+    harness.case(one_write_follows_a_swap_that_the_kernel_does_not_report)
     harness.case(kills_while_the_log_is_switched_off_and_on)
     harness.case(an_export_that_only_root_can_read)
     harness.case(a_kill_cuts_an_export_off)

@@ -205,7 +205,7 @@ def backpressure(primary, _):
             waited_ms = number(primary, "repl_backpressure_ms")
             write(primary, 24)  # the replica reads no more
             primary.expect_logged("reads too slowly")
-            primary.expect_logged("With repl-backpressure yes")
+            primary.expect_logged("The setting repl-backpressure")
             assert number(primary, "repl_backpressure_ms") - waited_ms < 3000
 
 
