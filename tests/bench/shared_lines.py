@@ -8,9 +8,9 @@ import pathlib
 import platform
 import random
 import statistics
-import subprocess
 
 import harness
+import preload
 import replica_pair
 
 LINE = 64
@@ -25,7 +25,7 @@ class Traced(harness.Kvstash):
                          "--hugepages", "never", "--slowlog-log-slower-than", -1,
                          workers=3, region_size=4 << 30, check=False)
         source = pathlib.Path(__file__).with_name("line_trace.c")
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", self.dir + "/trace.so", source], check=True)
+        preload.build(self.dir + "/trace.so", source)
         with open(self.dir + "/trace", "w+b") as f:
             f.truncate(1 << 20)
             self.words = memoryview(mmap.mmap(f.fileno(), 0)).cast("q")

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 
 import harness
+import preload
 import successor
 import workers
 
@@ -18,14 +19,12 @@ def library(*flags):
     atexit.register(shutil.rmtree, folder)
     os.chmod(folder, 0o755)
     path, source = folder + "/other_machine.so", harness.TOP + "/tests/lib/other_machine.c"
-    subprocess.run(["gcc", "-O1", "-shared", "-fPIC", *flags, "-o", path, source], check=True)
-    return path
+    return preload.build(path, source, *flags)
 
 
 def imitate(processors=0, page_bytes=0, lacks="", flags=()):
     """The words in front of a program."""
-    asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-    return ["env", "LD_PRELOAD=" + library(*flags), "ASAN_OPTIONS=" + asan, "OTHER_LACKS=" + lacks,
+    return [*preload.words(library(*flags)), "OTHER_LACKS=" + lacks,
             "OTHER_PROCESSORS=%d" % processors, "OTHER_PAGE_BYTES=%d" % page_bytes]
 
 

@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 
 import harness
+import preload
 
 CLI = os.path.join(os.path.dirname(os.path.abspath(harness.KVSTASH)), "kvstash-cli")
 KEYS = 8000
@@ -54,9 +55,8 @@ def stopped_midway(server, *words):
     line = [CLI, "restore", "-y", "-p", str(server.port), "--pipeline", "1", *map(str, words)]
     with tempfile.TemporaryDirectory() as folder:
         library = folder + "/stop_often.so"
-        subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, STOP_OFTEN], check=True)
-        sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-        added = {"LD_PRELOAD": library, "KVTEST_STOP_WHILE": library, "ASAN_OPTIONS": sanitizer}
+        preload.build(library, STOP_OFTEN)
+        added = {**preload.variables(library), "KVTEST_STOP_WHILE": library}
         with subprocess.Popen(
             line, stderr=subprocess.PIPE, text=True, env={**os.environ, **added}
         ) as process:

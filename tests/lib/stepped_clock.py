@@ -5,11 +5,11 @@ assert after how many milliseconds something happens, however busy the machine i
 import contextlib
 import mmap
 import os
-import subprocess
 import threading
 import time
 
 import harness
+import preload
 
 STEP_MS = 10
 STEP_NS = STEP_MS * 1000000
@@ -24,7 +24,7 @@ class Kvstash(harness.Kvstash):
         super().__init__(*options, **more)
         library, page = os.path.join(self.dir, "clock.so"), os.path.join(self.dir, "clock")
         source = os.path.join(harness.TOP, "tests/lib/stepped_clock.c")
-        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", library, source], check=True)
+        preload.build(library, source)
         self.environment = ["LD_PRELOAD=" + library, "STEPPED_CLOCK=" + page]
         with open(page, "w+b") as f:
             f.truncate(mmap.PAGESIZE)

@@ -9,7 +9,8 @@ import collections
 import mmap
 import os
 import struct
-import subprocess
+
+import preload
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "file_tap.c")
 
@@ -33,16 +34,14 @@ class Tap:
         self.page_path = os.path.join(folder, "tap.page")
         self.journal = os.path.join(folder, "tap.journal")
         if not os.path.exists(self.library):
-            subprocess.run(["gcc", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", self.library, SOURCE, "-lpthread"], check=True)
+            preload.build(self.library, SOURCE, "-O2", "-Wall", "-Wextra", "-Werror", "-lpthread")
         with open(self.page_path, "wb") as f:
             f.write(bytes(PAGE_BYTES))
         with open(self.page_path, "r+b") as f:
             self.page = mmap.mmap(f.fileno(), PAGE_BYTES)
 
     def environment(self, directory, journal=False):
-        # AddressSanitizer wants to be the first that is loaded; the tap hands on to it
-        asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-        more = {"LD_PRELOAD": self.library, "FILE_TAP_DIR": directory, "FILE_TAP_PAGE": self.page_path, "ASAN_OPTIONS": asan}
+        more = {**preload.variables(self.library), "FILE_TAP_DIR": directory, "FILE_TAP_PAGE": self.page_path}
         if journal:
             more["FILE_TAP_JOURNAL"] = self.journal
         return dict(os.environ, **more)

@@ -11,6 +11,7 @@ import unittest.mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import preload  # noqa: E402
 import series_payload  # noqa: E402
 import values_dump  # noqa: E402
 
@@ -268,9 +269,8 @@ def errors_of_accept(server, _):
     """CVE-2025-48367. A worker logs it when it stops accepting."""
     library = os.path.join(server.dir, "bad_accept.so")
     source = os.path.join(harness.TOP, "tests/lib/bad_accept.c")
-    subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, source], check=True)
-    sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-    with unittest.mock.patch.dict(os.environ, LD_PRELOAD=library, ASAN_OPTIONS=sanitizer):
+    preload.build(library, source)
+    with unittest.mock.patch.dict(os.environ, preload.variables(library)):
         with harness.Kvstash(workers=1) as other:
             assert all(other.command("PING") == "PONG" for _ in range(20))
     assert "cannot accept" not in other.log, other.log

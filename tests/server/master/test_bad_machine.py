@@ -16,6 +16,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import frozen  # noqa: E402
 import harness  # noqa: E402
+import preload  # noqa: E402
 import successor  # noqa: E402
 from aof_server import persister_pid, rewritten  # noqa: E402
 from rewinding import CLI  # noqa: E402
@@ -45,10 +46,8 @@ def contents(folder):
 
 
 def bad_page(library, name, byte):
-    """Words in front of a program. AddressSanitizer wants to be the first library."""
-    asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-    return ("env", "LD_PRELOAD=" + library, "BAD_FILE=" + name, "BAD_BYTE=%d" % byte,
-            "ASAN_OPTIONS=" + asan)
+    """Words in front of a program."""
+    return (*preload.words(library), "BAD_FILE=" + name, "BAD_BYTE=%d" % byte)
 
 
 def read_errors(library, name, *options):
@@ -209,7 +208,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         library = os.path.join(folder, "bad_machine.so")
         source = os.path.join(harness.TOP, "tests/lib/bad_machine.c")
-        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", library, source], check=True)
+        preload.build(library, source)
         harness.case(read_errors, library, "dump.rdb")
         harness.case(read_errors, library, ".incr.aof", "--appendonly", "yes")
         harness.case(read_error_for_the_next_persister, library)

@@ -6,7 +6,6 @@ import fcntl
 import os
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import time
@@ -15,6 +14,7 @@ from unittest import mock
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import crashes  # noqa: E402
 import harness  # noqa: E402
+import preload  # noqa: E402
 import successor  # noqa: E402
 import workers  # noqa: E402
 
@@ -59,8 +59,7 @@ int kill(int pid, int number) {
 @contextlib.contextmanager
 def server_with(source, folder, **more):
     shim = os.path.join(folder, "shim.so")
-    command = ["cc", "-shared", "-fPIC", "-o", shim, "-xc", "-", "-ldl"]
-    subprocess.run(command, input=source, text=True, check=True)
+    preload.build(shim, text=source)
     with mock.patch.dict(os.environ, LD_PRELOAD=shim, FORKED=os.path.join(folder, "forked")):
         with successor.Upgradable(**more) as server:
             yield server

@@ -11,13 +11,13 @@ import re
 import signal
 import socket
 import struct
-import subprocess
 import sys
 import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import preload  # noqa: E402
 from collector import Collector, RudeCollector, attributes, check  # noqa: E402
 
 PARENT = "00f067aa0ba902b7"
@@ -350,10 +350,8 @@ def name_service_that_hangs():
     ours = dict(os.environ)
     with tempfile.TemporaryDirectory() as folder:
         shim = os.path.join(folder, "no_names.so")
-        subprocess.run([*ours.get("CC", "cc").split(), "-shared", "-fPIC", "-xc", "-", "-o", shim],
-                       input=NO_NAMES, text=True, check=True, timeout=harness.REPLY_S)
-        asan = ours.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-        os.environ.update(LD_PRELOAD=shim, ASAN_OPTIONS=asan)
+        preload.build(shim, text=NO_NAMES)
+        os.environ.update(preload.variables(shim))
         try:
             yield
         finally:
