@@ -6,6 +6,7 @@
 #include "master/settings/carried.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -23,6 +24,7 @@
 
 #define FILE_MAX (1 << 30)
 #define USERS "user"
+#define DEFAULT_WORKERS "default-workers" /* older programs skip a name that they do not know */
 
 static struct config_sh asked; /* what files and options said last */
 /* Those whose value has come from the program before, or for which the file has changed: the value
@@ -95,6 +97,10 @@ carried_write(const struct settings *begun, const struct control_sh *control)
     struct buf b;
     buf_init(&b);
     config_copy(&live, &control->config.live);
+    snprintf(said, sizeof said, "%u", headcount_default(begun));
+    put(&b, DEFAULT_WORKERS);
+    put(&b, said);
+    put(&b, "");
     for (int id = 0; id < PARAM_COUNT; id++) {
         text_of(&begun->values, id, was);
         text_of(&asked, id, said);
@@ -122,16 +128,26 @@ carried_write(const struct settings *begun, const struct control_sh *control)
     return fd;
 }
 
+/* 0.9.0 does not state its default. The number that it had before a CONFIG SET stands for that. */
+static void
+take_default_workers(struct settings *s, const char *number)
+{
+    static bool is_taken;
+    if (is_taken)
+        return;
+    is_taken = true;
+    headcount_inherit(s, (unsigned)strtoul(number, NULL, 10));
+    note_asked(&s->values, PARAM_WORKERS);
+}
+
 static void
 take_one(struct settings *s, const char *name, const char *said, const char *live)
 {
     char own[PARAM_TEXT_MAX], why[PARAM_ERROR_MAX];
     struct param_value v = {0};
     int id = param_find(name, strlen(name));
-    if (id == PARAM_WORKERS) { /* the default is not the number that served, but this one */
-        headcount_inherit(s, (unsigned)strtoul(said, NULL, 10));
-        note_asked(&s->values, id);
-    }
+    if (id == PARAM_WORKERS || strcmp(name, DEFAULT_WORKERS) == 0)
+        take_default_workers(s, said);
     if (id < 0 || strcmp(text_of(&s->values, id, own), said) != 0)
         return;
     config_get(&s->values, id, &v);

@@ -2,6 +2,7 @@
 """How many workers a server starts on a large node, and what it does under a limit on processes."""
 import contextlib
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -68,6 +69,21 @@ def number_stays():
         configure("region-size 512mb\nworkers 4\n")
         server.upgrade(harness.KVSTASH)
         assert server.count_workers() == 4
+
+
+def default_returns():
+    """The operator deletes `workers` from the file."""
+    for order, set_before in (signal.SIGHUP, 2), (signal.SIGUSR2, 2), (signal.SIGUSR2, 1):
+        server = Server(imitate(4), workers=None)
+        file = pathlib.Path(server.dir, "redis.conf")
+        file.write_text("workers 2\n", encoding="ascii")
+        server.options += ["--redis-conf", str(file)]
+        with server:
+            set_workers(server, set_before)
+            file.write_text("timeout 0\n", encoding="ascii")
+            server.process.send_signal(order)
+            server.says(successor.TOOK_OVER)
+            assert server.count_workers() == 4 and "worker_per_core" not in server.fallbacks()
 
 
 def number_of_a_release_stays():
@@ -151,6 +167,7 @@ def persister_cannot_return(has_standby, status, *options):
 def main():
     harness.case(default_follows_the_scarcest)
     harness.case(number_stays)
+    harness.case(default_returns)
     harness.case(number_of_a_release_stays)
     for numbers in (12, None, 1), (50, None, 12), (19, 8, 8):
         harness.case(starts_whole_or_not_at_all, *numbers)
