@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -402,13 +403,22 @@ is_self(const char *name)
         its.st_ino == own.st_ino;
 }
 
+/* After a search in the PATH, argv[0] lacks the folder, but the argument of execve has it. */
+static const char *
+invoked_path(void)
+{
+    const char *name = here.argv[0], *executed = (const char *)getauxval(AT_EXECFN);
+    const char *slash = executed ? strrchr(executed, '/') : NULL;
+    return name && slash && strcmp(slash + 1, name) == 0 ? executed : name;
+}
+
 /* The kernel knows only the file, which may have been moved away for a new one, or lie behind a link.
  * A program that came by a handover was told the name. */
 static void
 find_program(void)
 {
     static const char gone[] = " (deleted)";
-    const char *name = here.argv[0];
+    const char *name = invoked_path();
     bool relative = name && name[0] != '/';
     if (name && strchr(name, '/') && (!relative || here.home[0]) && (here.come || is_self(name))) {
         snprintf(here.program, sizeof here.program, "%s%s%s", relative ? here.home : "",

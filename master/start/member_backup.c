@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/sibling.h"
 #include "lib/base/supervise.h"
 #include "lib/base/xassert.h"
 #include "master/handover.h"
@@ -226,7 +227,6 @@ member_backup_prepare(struct member_backup *b, struct settings *settings, const 
 {
     static struct restore_until until;
     const char *dir = settings_text(settings, PARAM_DIR);
-    const char *program = handover_program(), *slash = strrchr(program, '/');
     *b = (struct member_backup){0};
     if (!o->restore_from || !settings_text(settings, PARAM_QUORUM_MEMBERS)[0])
         return MEMBER_BACKUP_READY;
@@ -234,8 +234,7 @@ member_backup_prepare(struct member_backup *b, struct settings *settings, const 
         return refuse_backup(b, "%s. Nothing is changed", until.why);
     const uint64_t argument = o->restore_until ? restored_checksum_until(o->restore_from, &until)
                                                : restored_checksum_argument(o->restore_from);
-    snprintf(b->tool, sizeof b->tool, "%.*skvstash-cli", slash ? (int)(slash - program + 1) : 0,
-        program);
+    sibling_path(handover_program(), "kvstash-cli", b->tool, sizeof b->tool);
     snprintf(b->staged, sizeof b->staged, "%s/" MEMBER_BACKUP_PREFIX "%016" PRIx64, dir, argument);
     return decide(b, settings, o, argument);
 }

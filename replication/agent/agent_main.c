@@ -19,6 +19,7 @@
 #include "replication/agent/program.h"
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/sibling.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
@@ -52,9 +53,7 @@ struct agent {
 static void
 name_program(struct agent *a)
 {
-    const char *own = a->engine.control->program, *slash = strrchr(own, '/');
-    snprintf(a->program.path, sizeof a->program.path, "%.*s" PROGRAM,
-        slash ? (int)(slash - own + 1) : 0, own);
+    sibling_path(a->engine.control->program, PROGRAM, a->program.path, sizeof a->program.path);
     a->program.argv[0] = PROGRAM;
     a->program.argv[1] = a->engine.cluster ? "--node" : "--member";
     a->program.label = a->engine.cluster ? "cluster" : "sentinel";
