@@ -214,7 +214,8 @@ shm_region_map(struct shm_region *r, struct shm_error *e)
     void *at = (void *)SHM_BASE_ADDRESS;
     void *p = mmap(at, r->bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED_NOREPLACE | MAP_NORESERVE, r->fd, 0);
     if (p == MAP_FAILED || p != at)
-        return fail(e, "cannot map %zu bytes of %s at %p: %s", r->bytes, r->path, at, strerror(errno));
+        return fail(e, "cannot map %zu bytes of %s at %p: %s%s", r->bytes, r->path, at, strerror(errno),
+            errno == ENOMEM ? "; raise the limit on address space (ulimit -v), or choose a smaller --region-size for a new region" : "");
     r->base = p;
     /* a dump of gigabytes would keep the dead process's locks held meanwhile */
     madvise(p, r->bytes, MADV_DONTDUMP);

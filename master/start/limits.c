@@ -38,6 +38,7 @@
 #define TABLES_NOTABLE_PART 32u      /* and this part of the region */
 
 static struct budget budget; /* its memory is read again whenever a region is sized */
+static int64_t lowered_clients; /* the maxclients that the open file limit has forced */
 
 static uint64_t
 least(uint64_t a, uint64_t b)
@@ -421,7 +422,17 @@ fit_descriptors(struct settings *s, uint32_t own)
     clients = l.rlim_cur > own ? l.rlim_cur - own : 1;
     fallback_use(FALLBACK_MAXCLIENTS, "only %lu file descriptors are allowed: maxclients is %lu", (unsigned long)l.rlim_cur,
         (unsigned long)clients);
-    settings_set_number(s, PARAM_MAXCLIENTS, (int64_t)clients);
+    lowered_clients = (int64_t)clients;
+    settings_set_number(s, PARAM_MAXCLIENTS, lowered_clients);
+}
+
+void
+limits_follow_clients(int64_t maxclients)
+{
+    static int64_t before; /* a reload lowers the number before that is in force */
+    if (maxclients != before && maxclients != lowered_clients)
+        fallback_end(FALLBACK_MAXCLIENTS);
+    before = maxclients;
 }
 
 void

@@ -60,5 +60,7 @@ uint32_t limits_own_descriptors(const struct settings *s);
 /* Raises the process's limit of descriptors; where fewer are allowed than its own and maxclients, lowers maxclients and says so.
  * Warns if maxclients-reserved then takes all places. */
 void limits_fit_clients(struct settings *s, uint32_t own);
+/* This number is in force. If somebody has set it, that ends the fallback. */
+void limits_follow_clients(int64_t maxclients);
 
 #endif

@@ -164,6 +164,7 @@ act_on_changes(struct serve *s)
     s->forks = s->children->forks;
     proc_title_set(&control->config.live, control->config_file);
     headcount_follow(&control->config.live);
+    limits_follow_clients(config_value(&control->config.live, PARAM_MAXCLIENTS));
     oom_adjust(&control->config.live, s->children);
 }
 

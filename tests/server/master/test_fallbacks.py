@@ -159,6 +159,21 @@ def settings_are_no_fallbacks():
         assert server.fallbacks() <= {"time_slices", "futex_waitv", "log_pipe"}, server.fallbacks()
 
 
+def a_number_that_fits_ends_the_warning():
+    with CASES["MAXCLIENTS"]() as server:
+        assert "maxclients" in server.fallbacks()
+        assert server.command("CONFIG", "SET", "maxclients", 500) == "OK"
+        harness.wait_for("its end", lambda: "maxclients" not in server.fallbacks())
+
+
+def few_addresses_name_the_remedy():
+    server = Server(["prlimit", "--as=%d" % (1 << 30)], region_size=1 << 30)
+    try:
+        assert "ulimit -v" in server.refusal()
+    finally:
+        server.discard()
+
+
 def deadly_filter():
     calls = "sched_setattr", "sched_yield", "io_uring_setup", "futex_waitv", "seccomp"
     with filters.filtered(filters.KILL, *calls), Server([]) as server:
@@ -179,6 +194,8 @@ def main():
         if sys.argv[1:]:
             return
         harness.case(settings_are_no_fallbacks)
+        harness.case(a_number_that_fits_ends_the_warning)
+        harness.case(few_addresses_name_the_remedy)
         harness.case(deadly_filter)
         for program in harness.KVSTASH, next_program:
             harness.case(closed_clients_leave_nothing, ["prlimit", "--nofile=200"],
