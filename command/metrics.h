@@ -82,7 +82,7 @@ double metrics_refused_for(const struct metrics *r, bool disk); /* else memory *
 typedef void metric_each_fn(struct metrics *r, const struct metric *m);
 metric_each_fn metrics_instance, metrics_db_keys, metrics_db_expiring, metrics_db_ttl,
     metrics_db_usage, metrics_errors, metrics_refused;
-metric_each_fn metrics_certificates;
+metric_each_fn metrics_certificates, metrics_certificate_lifetimes;
 metric_each_fn metrics_calls, metrics_call_seconds, metrics_rejected, metrics_failed;
 metric_each_fn metrics_spike_last, metrics_spike_seconds, metrics_waits, metrics_wait_seconds;
 metric_each_fn metrics_latency_us, metrics_latency_s, metrics_percentiles;

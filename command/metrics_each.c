@@ -69,6 +69,15 @@ metrics_certificates(struct metrics *r, const struct metric *m)
             give(r, m, "certificate", tls_role_name(role), (double)expiry.at[role]);
 }
 
+void
+metrics_certificate_lifetimes(struct metrics *r, const struct metric *m)
+{
+    const struct tls_expiry expiry = metrics_tls_expiry(r->engine);
+    for (enum tls_role role = 0; role < TLS_ROLES; role++)
+        if (expiry.at[role])
+            give(r, m, "certificate", tls_role_name(role), (double)expiry.lifetime_s[role]);
+}
+
 /* ---- commands, errors ------------------------------------------------------------------------ */
 
 static void

@@ -21,6 +21,8 @@ GAUGE("redis_up", NULL, NULL, "1 if the server is reachable.", .number = one),
     GAUGE("kvstash_tls_certificate_expiry_timestamp_seconds", NULL, "seconds",
         "Unix time at which a certificate in use expires: server, client, or the earliest ca.",
         .each = metrics_certificates),
+    GAUGE("kvstash_tls_certificate_lifetime_seconds", NULL, "seconds",
+        "Whole period of validity of a certificate in use.", .each = metrics_certificate_lifetimes),
     /* clients */
     GAUGE("redis_connected_clients", "connected_clients", NULL, "Connected clients.",
         SLOTS(clients)),

@@ -258,9 +258,10 @@ warn_of(const char *certificate, time_t end, time_t now)
 
 /* Once a day. */
 static void
-warn(time_t now)
+warn(time_t now, bool auto_reloads)
 {
-    if (keeper.ends.own == 0 || now - keeper.told < DAY_S)
+    if (keeper.ends.own == 0 || now - keeper.told < DAY_S ||
+        (auto_reloads && !tls_expiry_is_near(&keeper.vault->expiry, now)))
         return;
     warn_of("", keeper.ends.own, now);
     const time_t client = keeper.vault->expiry.at[TLS_ROLE_CLIENT];
@@ -282,5 +283,5 @@ tls_keeper_look(const struct heritage *h, struct control_sh *control)
         return;
     keeper.looked_ns = now_ns;
     turn_keys(h->tls, now_ns, config_value(&control->config.live, PARAM_TLS_SESSION_CACHE_TIMEOUT));
-    warn(time(NULL));
+    warn(time(NULL), config_value(&control->config.live, PARAM_TLS_AUTO_RELOAD_INTERVAL) > 0);
 }

@@ -249,7 +249,7 @@ tls_ends(const struct sentinel *s, char text[TLS_ENDS_TEXT])
     const time_t now = time(NULL), end = tls_expiry_own(&expiry);
     char day[32];
     struct tm tm;
-    if (!end || end - now > TLS_WARN_S)
+    if (!end || end - now > TLS_WARN_S || (s->tls->reload_s && !tls_expiry_is_near(&expiry, now)))
         return false;
     strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", gmtime_r(&end, &tm));
     snprintf(text, TLS_ENDS_TEXT,
@@ -265,9 +265,10 @@ tls_turn(struct sentinel *s)
     reload_if_renewed(s);
     if (s->tls->told_ms && clock_ms() - s->tls->told_ms < DAY_MS)
         return;
+    if (!tls_ends(s, text))
+        return;
     s->tls->told_ms = clock_ms();
-    if (tls_ends(s, text))
-        log_warning("%s", text);
+    log_warning("%s", text);
 }
 
 SSL_CTX *

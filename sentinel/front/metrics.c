@@ -136,6 +136,15 @@ certificates(struct look *l)
 }
 
 static void
+certificate_lifetimes(struct look *l)
+{
+    const struct tls_expiry expiry = tls_dates(l->sentinel);
+    for (enum tls_role role = 0; role < TLS_ROLES; role++)
+        if (expiry.at[role])
+            GIVE(l, (double)expiry.lifetime_s[role], {"certificate", tls_role_name(role)});
+}
+
+static void
 others(struct look *l)
 {
     char name[ENDPOINT_TEXT];
@@ -389,6 +398,8 @@ static const struct row rows[] = {
     {"kvstash_sentinel_clients", GAUGE, NULL, "Connected clients", .number = clients},
     {"kvstash_sentinel_tls_certificate_expiry_timestamp_seconds", GAUGE, "seconds",
         "When a certificate in use expires, as Unix time", .each = certificates},
+    {"kvstash_sentinel_tls_certificate_lifetime_seconds", GAUGE, "seconds",
+        "Whole period of validity of a certificate in use", .each = certificate_lifetimes},
     {"kvstash_sentinel_other_up", GAUGE, NULL,
         "1 if the other sentinel is alive (it is writing to etcd)", .each = others},
 

@@ -15,7 +15,6 @@
 
 #define NEARLY 0.9 /* of a limit */
 #define LATE_S 5
-#define EXPIRY_HOURS (7 * 24) /* as in the alert KvstashCertificateExpires */
 
 /* A metric, or its share of a limit, that is as large as `from`, or a status that is 0. */
 static const struct alarm {
@@ -132,9 +131,9 @@ static void
 tell_expiry(json_t *all, const struct engine *e)
 {
     const struct tls_expiry expiry = metrics_tls_expiry(e);
-    const time_t end = tls_expiry_own(&expiry);
-    const double hours = difftime(end, time(NULL)) / 3600;
-    if (end && hours < EXPIRY_HOURS)
+    const time_t now = time(NULL);
+    const double hours = difftime(tls_expiry_own(&expiry), now) / 3600;
+    if (tls_expiry_is_near(&expiry, now))
         json_array_append_new(all,
             hours > 0 ? json_sprintf("a TLS certificate expires in %.1f hours: renew it", hours)
                       : json_string("a TLS certificate has expired: renew it"));

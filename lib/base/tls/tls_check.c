@@ -17,9 +17,6 @@
 
 typedef STACK_OF(X509) certificates;
 
-static const char no_issuer[] =
-    "lacks an issuer certificate that is currently sent to clients: is the file truncated?";
-
 static bool
 fail(struct tls_fault *f, enum tls_part part, const char *why)
 {
@@ -186,7 +183,10 @@ compare(const certificates *sent, const certificates *trusted, const certificate
         return fail(f, TLS_CERT, damaged);
     if (are_damaged(trusted, trusted_before))
         return fail(f, TLS_TRUSTED, damaged);
-    return !lacks_issuer(sent, trusted, sent_before) || fail(f, TLS_CERT, no_issuer);
+    return !lacks_issuer(sent, trusted, sent_before) ||
+        fail(f, TLS_CERT,
+            "lacks an issuer certificate that is currently sent to clients: is the file "
+            "truncated?");
 }
 
 bool
@@ -212,15 +212,27 @@ tls_check(SSL_CTX *ctx, const struct tls_material *next, const struct tls_materi
 
 /* ---- renewals -------------------------------------------------------------------------------- */
 
+static bool
+has_intermediate(const certificates *chain)
+{
+    for (int i = 1; i < sk_X509_num(chain); i++) {
+        X509 *issuer = sk_X509_value(chain, i);
+        if (X509_self_signed(issuer, 0) != 1 && has_issued(issuer, sk_X509_value(chain, 0)))
+            return true;
+    }
+    return false;
+}
+
 /* Why peers would refuse the new chain; NULL if there is no known reason. */
 static const char *
 renewal_fault(const certificates *sent, const certificates *trusted, const certificates *before)
 {
     if (sk_X509_num(sent) <= 0)
         return NULL;
-    if (lacks_issuer(sent, trusted, before))
-        return no_issuer;
-    const X509 *own = sk_X509_value(sent, 0);
+    X509 *own = sk_X509_value(sent, 0);
+    /* A CA may sign each renewal with another intermediate. */
+    if (has_intermediate(before) && !has_issuer(sent, own) && !has_issuer(trusted, own))
+        return "lacks its issuer's certificate: append that, or send SIGHUP if clients have it";
     if (sk_X509_num(before) > 0 && X509_cmp(own, sk_X509_value(before, 0)) == 0)
         return NULL;
     const time_t now = time(NULL);

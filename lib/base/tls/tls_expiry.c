@@ -3,6 +3,9 @@
 
 #include <openssl/bn.h>
 #include <stdio.h>
+#include <sys/param.h>
+
+#define DAY_S ((time_t)86400)
 
 static const struct {
     const char *name;
@@ -24,6 +27,9 @@ note_certificate(struct tls_expiry *e, enum tls_role role, const X509 *x)
 {
     BIGNUM *serial = ASN1_INTEGER_to_BN(X509_get0_serialNumber(x), NULL);
     char *digits = serial ? BN_bn2hex(serial) : NULL;
+    int days = 0, seconds = 0;
+    ASN1_TIME_diff(&days, &seconds, X509_get0_notBefore(x), X509_get0_notAfter(x));
+    e->lifetime_s[role] = days * DAY_S + seconds;
     e->at[role] = tls_certificate_end(x);
     snprintf(e->serial[role], sizeof e->serial[role], "%s", digits ? digits : "");
     OPENSSL_free(digits);
@@ -54,4 +60,13 @@ tls_expiry_own(const struct tls_expiry *e)
 {
     const time_t server = e->at[TLS_ROLE_SERVER], client = e->at[TLS_ROLE_CLIENT];
     return !server || (client && client < server) ? client : server;
+}
+
+bool
+tls_expiry_is_near(const struct tls_expiry *e, time_t now)
+{
+    for (enum tls_role role = TLS_ROLE_SERVER; role <= TLS_ROLE_CLIENT; role++)
+        if (e->at[role] && e->at[role] - now < MIN(7 * DAY_S, e->lifetime_s[role] / 4))
+            return true;
+    return false;
 }

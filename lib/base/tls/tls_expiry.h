@@ -18,6 +18,7 @@ enum tls_role {
 
 struct tls_expiry {
     time_t at[TLS_ROLES];                    /* Unix time; 0: there is no such certificate */
+    time_t lifetime_s[TLS_ROLES];            /* from the start of its validity to the end */
     char serial[TLS_ROLES][TLS_SERIAL_TEXT]; /* in hexadecimal */
 };
 
@@ -27,5 +28,8 @@ const char *tls_role_name(enum tls_role role);
 struct tls_expiry tls_expiry_of(const struct tls_material *m);
 /* The earlier date of the server's and the client's certificate; 0 without both. */
 time_t tls_expiry_own(const struct tls_expiry *e);
+/* Has the server's or the client's certificate less than seven days left, and less than a quarter
+ * of its lifetime? cert-manager and certbot renew when a third is left. The alerts have this rule. */
+bool tls_expiry_is_near(const struct tls_expiry *e, time_t now);
 
 #endif

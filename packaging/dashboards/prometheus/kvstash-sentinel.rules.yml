@@ -48,9 +48,12 @@ groups:
           summary: "the sentinel {{ $labels.instance }} does not answer"
           description: Restart it. If another sentinel fails, failover may become impossible.
       - alert: KvstashSentinelCertificateExpires
+        # A short-lived certificate is renewed when a third of its lifetime is left.
         # A list of CAs often keeps expired ones that nobody needs.
         expr: >-
           kvstash_sentinel_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          unless kvstash_sentinel_tls_certificate_expiry_timestamp_seconds - time()
+          >= kvstash_sentinel_tls_certificate_lifetime_seconds / 4
           unless kvstash_sentinel_tls_certificate_expiry_timestamp_seconds{certificate="ca"} < time()
         for: 10m
         labels: {severity: ticket}

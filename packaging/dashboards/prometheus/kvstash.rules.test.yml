@@ -3,7 +3,7 @@ rule_files:
   - kvstash.rules.yml
 evaluation_interval: 1m
 tests:
-  - name: certificates that expire soon or have expired; a renewed one, and an old CA
+  - name: certificates that expire soon or have expired; a renewed one, a short-lived one, and an old CA
     interval: 1m
     input_series:
       - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="a", certificate="server"}', values: 500000x20}
@@ -11,6 +11,9 @@ tests:
       - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="a", certificate="ca"}', values: 500000x20}
       - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="b", certificate="server"}', values: 500000x12 700000x8}
       - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="b", certificate="ca"}', values: 1x20}
+      - {series: 'kvstash_tls_certificate_lifetime_seconds{instance="a", certificate="server"}', values: 7776000x20}
+      - {series: 'kvstash_tls_certificate_expiry_timestamp_seconds{instance="c", certificate="server"}', values: 30000x20}
+      - {series: 'kvstash_tls_certificate_lifetime_seconds{instance="c", certificate="server"}', values: 86400x20}
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="KvstashCertificateExpires", alertstate="firing"})
         eval_time: 18m

@@ -124,9 +124,12 @@ groups:
           summary: "{{ $labels.instance }} skipped {{ $value | humanize }} commands of its append-only file"
           description: They failed during loading. The log lists them and shows where the original file is kept.
       - alert: KvstashCertificateExpires
+        # A short-lived certificate is renewed when a third of its lifetime is left.
         # A list of CAs often keeps expired ones that nobody needs.
         expr: >-
           kvstash_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          unless kvstash_tls_certificate_expiry_timestamp_seconds - time()
+          >= kvstash_tls_certificate_lifetime_seconds / 4
           unless kvstash_tls_certificate_expiry_timestamp_seconds{certificate="ca"} < time()
         for: 10m
         labels: {severity: ticket}

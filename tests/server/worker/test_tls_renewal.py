@@ -20,6 +20,7 @@ from replica_group import Member  # noqa: E402
 
 LOADED, REFUSED = "certificate and key were reloaded", "TLS reload failed"
 METRIC = "tls_certificate_expiry_timestamp_seconds"
+LIFETIME = "tls_certificate_lifetime_seconds"
 QUIET_S = 3.5  # enough for two readings
 
 
@@ -51,8 +52,10 @@ class Files(tls_parts.Authority):
                 "tls-auto-reload-interval %d" % interval,
                 *("tls-%s-file %s" % (kind, self.live / name) for kind, name in names.items())]
 
-    def dated(self, name, first_year, last_year):
-        """Another certificate for this key."""
+    def dated(self, name, *days):
+        """Another certificate for this key, valid between two days that count from now."""
+        start, end = (
+            time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + n * 86400)) for n in days)
         pathlib.Path(self.path("index")).write_bytes(b"")
         pathlib.Path(self.path("ca.cnf")).write_text(
             f"[x]\ndatabase={self.dir}/index\nserial={self.dir}/ca.srl\npolicy=p\n"
@@ -61,8 +64,17 @@ class Files(tls_parts.Authority):
         return tls_parts.openssl(
             f"ca -batch -notext -config {self.dir}/ca.cnf -name x -md sha256"
             f" -outdir {self.dir} -cert {self.dir}/ca.crt -keyfile {self.dir}/ca.key"
-            f" -in {self.dir}/csr -startdate {first_year}0101000000Z"
-            f" -enddate {last_year}0101000000Z")
+            f" -in {self.dir}/csr -startdate {start} -enddate {end}")
+
+    def chain(self, name):
+        """A certificate for the server's key, and the new intermediate that has signed it."""
+        issuer = self.path(name)
+        tls_parts.openssl(
+            f"req -x509 -newkey {tls_parts.ON_P256} -nodes -subj /CN={name} -CA {self.dir}/ca.crt"
+            f" -CAkey {self.dir}/ca.key -keyout {issuer}.key -out {issuer}.crt")
+        return tls_parts.openssl(
+            f"req -x509 -key {self.live}/server.key -subj /CN=a -CA {issuer}.crt"
+            f" -CAkey {issuer}.key"), self.read(name + ".crt")
 
     def fact(self, name, option):
         said = tls_parts.openssl("x509 -noout " + option, self.read(name + ".crt"))
@@ -94,8 +106,8 @@ def unfit_files_change_nothing(files, programs, ports):
         ("server.key", None, "No such file"),
         ("client.crt", b"", "is empty"),
         ("ca.crt", b"", "ca.crt"),
-        ("server.crt", files.dated("server", 2090, 2091), "not valid yet"),
-        ("client.crt", files.dated("client", 2001, 2002), "has expired"),
+        ("server.crt", files.dated("server", 100, 200), "not valid yet"),
+        ("client.crt", files.dated("client", -200, -100), "has expired"),
     ):
         starts = [len(p.server.read_log()) for p in programs]
         (files.live / name).unlink()
@@ -114,17 +126,41 @@ def unfit_files_change_nothing(files, programs, ports):
     assert not any(counts(LOADED, programs)), "the files are the same as before"
 
 
-def dates_are_reported(files, server, pages, soon):
+def dates_are_reported(files, server, pages):
     info = server.info("tls")
     for role in "server", "client", "ca":
+        start = ssl.cert_time_to_seconds(files.fact(role, "-startdate"))
         end = ssl.cert_time_to_seconds(files.fact(role, "-enddate"))
         assert info["tls_%s_cert_serial" % role] == files.fact(role, "-serial")
         assert abs(int(info["tls_%s_cert_expires_in_seconds" % role]) + time.time() - end) < 600
         for prefix, port in zip(("kvstash_", "kvstash_sentinel_"), pages):
             values, _ = exporting.read_text(exporting.ask(port, "/metrics")[2], False)
             assert values[prefix + METRIC, (("certificate", role),)] == end
-    alarms = json.loads(exporting.ask(pages[0], "/status")[2])["alarms"]
-    assert any("certificate expires" in alarm for alarm in alarms) == soon, alarms
+            assert values[prefix + LIFETIME, (("certificate", role),)] == end - start
+
+
+def offer(files, programs, certificate, outcome):
+    expected = [n + 1 for n in counts(outcome, programs)]
+    (files.live / "server.crt").write_bytes(certificate)
+    harness.wait_for(outcome, lambda: counts(outcome, programs) == expected)
+
+
+def only_a_late_renewal_alarms(files, programs, pages):
+    for days, is_late in ((-0.6, 0.4), False), ((-80, 10), False), ((-0.8, 0.2), True):
+        assert not any(counts("certificate expires", programs))
+        offer(files, programs, files.dated("server", *days), LOADED)
+        for port in pages:
+            alarms = json.loads(exporting.ask(port, "/status")[2])["alarms"]
+            assert any("certificate expires" in alarm for alarm in alarms) == is_late, alarms
+    harness.wait_for("the warnings", lambda: all(counts("certificate expires", programs)))
+
+
+def a_new_intermediate_must_come_along(files, programs):
+    (first, old), (second, new) = files.chain("old"), files.chain("new")
+    offer(files, programs, first + old, LOADED)
+    for incomplete in first, second, second + old:
+        offer(files, programs, incomplete, "lacks its issuer")
+    offer(files, programs, second + new, LOADED)
 
 
 def links_use_a_new_authority(files, primary, ports):
@@ -157,10 +193,12 @@ def servers_and_a_sentinel(files):
         stack.callback(sentinel.end)
         programs = primary, replica, sentinel
         harness.case(unfit_files_change_nothing, files, programs, ports)
-        harness.case(dates_are_reported, files, primary, pages, True)
+        harness.case(dates_are_reported, files, primary, pages)
         harness.case(links_use_a_new_authority, files, primary, ports)
-        harness.case(dates_are_reported, files, primary, pages, False)
+        harness.case(dates_are_reported, files, primary, pages)
         assert counts(LOADED, programs) == [1, 1, 1]
+        harness.case(only_a_late_renewal_alarms, files, programs, pages)
+        harness.case(a_new_intermediate_must_come_along, files, programs)
 
 
 def a_member_passes_the_interval_to_its_sentinel(files):
