@@ -34,6 +34,23 @@
 
 /* ---- the server ------------------------------------------------------------------------------ */
 
+/* /ready has a line for each reason, and the page has one for all. */
+static json_t *
+join_reasons(const struct buf *lines)
+{
+    struct buf text;
+    buf_init(&text);
+    for (size_t i = 0; i + 1 < buf_pending(lines); i++) {
+        if (buf_head(lines)[i] == '\n')
+            buf_append_str(&text, "; ");
+        else
+            buf_append(&text, buf_head(lines) + i, 1);
+    }
+    json_t *joined = shown(buf_head(&text), buf_pending(&text), 0);
+    buf_destroy(&text);
+    return joined;
+}
+
 static json_t *
 tell_server(const struct engine *e)
 {
@@ -46,7 +63,7 @@ tell_server(const struct engine *e)
     json_t *server = json_pack("{s:s, s:I, s:I, s:b, s:o, s:I, s:I, s:I, s:I}", "version",
         KVSTASH_VERSION, "port", (json_int_t)c->port, "uptime_s",
         (json_int_t)((clock_wall_ms() - c->started_ms) / 1000), "ready", ready, "why",
-        shown(buf_head(&why), ready ? 0 : buf_pending(&why) - 1, 0), "maxmemory",
+        ready ? json_string("") : join_reasons(&why), "maxmemory",
         (json_int_t)config_number(e, PARAM_MAXMEMORY), "region",
         (json_int_t)shm_region_room(e->region), "maxclients",
         (json_int_t)config_number(e, PARAM_MAXCLIENTS), "peak", (json_int_t)m.peak);
