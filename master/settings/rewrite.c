@@ -145,12 +145,13 @@ rewrite_replace(const char *path, const struct buf *text)
     struct stat st;
     mode_t mask = umask(0);
     umask(mask);
-    mode_t mode = stat(path, &st) == 0 ? st.st_mode & 07777 : 0644 & ~mask;
+    const bool is_new = stat(path, &st) != 0; /* then the mode that a share forces will do */
+    mode_t mode = is_new ? 0644 & ~mask : st.st_mode & 07777;
     snprintf(aside, sizeof aside, "%s.new-%d", path, (int)getpid());
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return errno;
-    bool ok = fd_write_all(fd, buf_head(text), buf_pending(text)) && fsync(fd) == 0 && fd_set_mode(fd, mode);
+    bool ok = fd_write_all(fd, buf_head(text), buf_pending(text)) && fsync(fd) == 0 && (fd_set_mode(fd, mode) || is_new);
     int error = ok ? 0 : errno;
     close(fd);
     if (ok && (rename(aside, path) != 0 || !fd_sync_parent(path)))

@@ -250,14 +250,14 @@ static int
 replace(const char *path, const char *aside, const struct buf *text)
 {
     struct stat st = {.st_mode = 0640, .st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
-    stat(path, &st);
+    const bool is_new = stat(path, &st) != 0; /* then the mode that a share forces will do */
     if (buf_failed(text))
         return ENOMEM;
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return errno;
-    bool good = fd_write_all(fd, text->data, text->len) && fd_set_mode(fd, st.st_mode & 07777) &&
-        fsync(fd) == 0;
+    bool good = fd_write_all(fd, text->data, text->len) &&
+        (fd_set_mode(fd, st.st_mode & 07777) || is_new) && fsync(fd) == 0;
     int error = good ? 0 : errno;
     if (fchown(fd, st.st_uid, st.st_gid) != 0)
         errno = 0; /* only root may give it back to its owner */

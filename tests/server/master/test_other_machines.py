@@ -7,6 +7,7 @@ of their files. test_fallbacks.py has those that lack something.
 import contextlib
 import glob
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -15,6 +16,7 @@ import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import own_sentinels  # noqa: E402
 import tls_parts  # noqa: E402
 import workers  # noqa: E402
 from other_machine import Server, as_user, imitate  # noqa: E402
@@ -152,6 +154,19 @@ def share_shows_one_owner(user, owner):
                            check=True)
 
 
+def new_files_take_the_mode_of_a_share():
+    """A sentinel that cannot store its id returns as another one, and never finds its etcd."""
+    with share(65534) as folder:
+        with own_sentinels.single("dir " + folder) as pod:
+            pod.start()
+            harness.wait_for("its id", lambda: os.path.exists(folder + "/kvstash-sentinel.id"))
+        users = pathlib.Path(folder, "users.acl")
+        users.touch()
+        with Server([], "--aclfile", users) as server:
+            users.unlink()
+            assert server.command("ACL", "SAVE") == "OK" and users.exists()
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         authority = tls_parts.Authority(folder)
@@ -171,6 +186,7 @@ def main():
     harness.case(volume_goes_to_another_user)
     harness.case(share_shows_one_owner, 61001, 0)
     harness.case(share_shows_one_owner, 0, 65534)
+    harness.case(new_files_take_the_mode_of_a_share)
 
 
 harness.run(main)
