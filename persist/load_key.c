@@ -64,7 +64,7 @@ load_collection(struct load_keys *k, const struct load_key *key, struct key_ref 
     xassert(type_rdb_type(key->form, key->module, &type));
     keyspace_new_value(&k->cmd, ref, type, &take.at);
     ref->expiry_ms = key->expires_ms;
-    const enum type_rdb_result built = type_rdb_build(&take, &k->value, key->form, &r);
+    const enum type_rdb_result built = type_rdb_build_with_progress(&take, &k->value, key->form, &r, k->progress, k->progress_arg);
     k->read_bytes = r.at - key->from;
     return result_of(k, built, &r);
 }

@@ -7,6 +7,7 @@
 
 #include "lib/format/rdb_value.h"
 #include "runtime/call/cmd.h"
+#include "runtime/value/type_rdb.h"
 #include "shm/index/shm_table.h"
 
 struct load_key {
@@ -38,6 +39,8 @@ struct load_keys {
     const char *wrong;
     size_t wrong_at;
     size_t read_bytes;       /* of the last value, as far as load_key came */
+    type_rdb_progress_fn *progress; /* gets offsets inside a large value; may be NULL */
+    void *progress_arg;
 };
 
 void load_keys_init(struct load_keys *k, struct engine *e, struct session *s, const void *image, size_t n);

@@ -33,6 +33,7 @@
 
 /* Keys of a batch: the more, the more of them are of one shard; but they and their records should stay in the second cache. */
 #define BATCH 1024u
+#define BATCH_BYTES (4u << 20) /* of the file; a larger value is a batch of its own, so that it can report its progress */
 /* Keys of a batch that are fetched at once. With fewer, memory is waited for; with more, what is fetched is driven out again: the
  * headers of segments all fall into one set of the first cache, which holds a dozen. */
 #define ROOM_BYTES 16384u /* of the file between two looks at the free memory */
@@ -271,10 +272,20 @@ put_batch(struct load *d)
     return result;
 }
 
+/* A batch loads its keys by shard. So all before the offset is done only if it has a single key. */
+static void
+report_progress(void *arg, size_t offset)
+{
+    struct load *d = arg;
+    if (d->n == 1)
+        loader_at(d->l, offset);
+}
+
 static enum load_result
 flush(struct load *d)
 {
     const uint64_t before = d->l->keys + d->empty;
+    loader_at(d->l, d->batch[0].from);
     loader_rest(d->l, d->n);
     sort_batch(d);
     enum load_result result = leave_shard(d, put_batch(d));
@@ -312,6 +323,8 @@ take_key(struct load *d)
         l->expired++;
         return LOAD_DONE;
     }
+    if (d->n > 0 && d->in.to - d->batch[0].from > BATCH_BYTES && flush(d) != LOAD_DONE)
+        return LOAD_FAILED;
     struct load_key *key = &d->batch[d->n];
     *key = (struct load_key){.name = d->in.key, .position = position, .shard = shard, .db = (unsigned)d->in.db, .form = d->in.type, .module = d->in.module,
         .expires_ms = d->in.expires_ms, .idle_s = d->in.idle_s, .freq = d->in.freq, .from = d->in.from, .to = d->in.to};
@@ -602,6 +615,8 @@ load_rdb(struct loader *l, const struct load_file *f, bool in_aof, size_t *end)
     config_read_text(l->engine, PARAM_RDB_SKIP_MODULES, d.skip_modules);
     load_keys_init(&d.keys, l->engine, &l->session, f->bytes, f->n);
     d.keys.templates = &d.in.templates;
+    d.keys.progress = report_progress;
+    d.keys.progress_arg = &d;
     d.keys.replace = l->replace;
     d.keys.absent = l->keeps && !l->replace;
     bool open = rdb_in_open(&d.in, f->bytes, f->n);

@@ -19,6 +19,7 @@
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
 
+#define PROGRESS_BYTES (64u << 10)
 
 /* ---- payloads ------------------------------------------------------------------------------------------------- */
 
@@ -159,15 +160,35 @@ type_rdb_avoids_copy(const struct type_take *t, size_t bytes)
     return t->at.tx->bare && t->at.tx->journal && bytes > RESTORE_PIECES_FROM_BYTES && bytes > shm_region_room(t->at.region) / RESTORE_PIECES_PART;
 }
 
+struct building {
+    struct type_take *take;
+    const struct rdb_read *cursor;
+    size_t report_at; /* the offset from which the next report is due */
+    type_rdb_progress_fn *progress;
+    void *arg;
+};
+
 static bool
 take_piece(void *arg, const struct rdb_piece *p)
 {
-    struct type_take *t = arg;
+    struct building *b = arg;
+    struct type_take *t = b->take;
+    if (b->cursor->at >= b->report_at) {
+        b->progress(b->arg, b->cursor->at);
+        b->report_at = b->cursor->at + PROGRESS_BYTES;
+    }
     return type_row_of(t->at.type)->take(t, p) && type_rdb_free_outgrown(t->at.tx);
 }
 
 enum type_rdb_result
 type_rdb_build(struct type_take *t, struct rdb_value *v, unsigned form, struct rdb_read *r)
+{
+    return type_rdb_build_with_progress(t, v, form, r, NULL, NULL);
+}
+
+enum type_rdb_result
+type_rdb_build_with_progress(struct type_take *t, struct rdb_value *v, unsigned form, struct rdb_read *r, type_rdb_progress_fn *progress,
+    void *arg)
 {
     static const char *const refused[] = {[SHM_TYPE_SET] = "a member appears twice in a set",
         [SHM_TYPE_ZSET] = "a member appears twice in a sorted set", [SHM_TYPE_HASH] = "a field appears twice in a hash",
@@ -175,15 +196,17 @@ type_rdb_build(struct type_take *t, struct rdb_value *v, unsigned form, struct r
     static_assert(RDB_STRING_MAX <= SHM_BLOB_MAX, "what can be read can be kept");
     xassert_debug(!t->at.entry && t->at.tx->active);
     size_t at = r->at;
+    struct building b = {.take = t, .cursor = r, .report_at = progress ? at + PROGRESS_BYTES : SIZE_MAX, .progress = progress, .arg = arg};
     t->version = RDB_MODULE_VERSION(module_of(form, *r));
     t->packed = is_packed(form);
     t->timed = form == RDB_FORM_SET_LISTPACK_EX || form == RDB_FORM_SET_METADATA;
     t->count = plain_count(form, *r);
     v->fn = take_piece;
-    v->arg = t;
+    v->arg = &b;
     v->nodes = true;
     bool ok = type_build_end(t, rdb_value_read(v, form, r));
     v->fn = NULL;
+    v->arg = NULL;
     if (ok)
         return v->count > 0 || t->at.type == SHM_TYPE_STREAM ? TYPE_RDB_OK : TYPE_RDB_EMPTY; /* streams alone may be empty */
     if (t->at.tx->want != SHM_WANT_NOTHING || r->wrong == rdb_no_memory)

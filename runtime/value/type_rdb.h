@@ -41,6 +41,10 @@ enum type_rdb_result {
 /* Reads the value at the cursor and builds it. t->at: opened for its type (type_rdb_type), without a value (keyspace_new_value). v: its
  * depth is set; fn and arg are used here. After anything but OK what was built is to be taken back. */
 enum type_rdb_result type_rdb_build(struct type_take *t, struct rdb_value *v, unsigned form, struct rdb_read *r);
+/* The same, and calls `progress`, unless that is NULL, with the cursor's offset after about each 64 KiB of elements. */
+typedef void type_rdb_progress_fn(void *arg, size_t offset);
+enum type_rdb_result type_rdb_build_with_progress(struct type_take *t, struct rdb_value *v, unsigned form, struct rdb_read *r,
+    type_rdb_progress_fn *progress, void *arg);
 
 /* Blocks become free at the commit, and a growing index leaves several times its size behind. A loader undoes nothing, so it
  * commits on the way; any other transaction goes on. False: tx->want. */
