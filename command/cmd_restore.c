@@ -57,8 +57,10 @@ take_run(struct cmd *c, uint64_t run, bool only_if_idle)
     struct restoring_sh *r = restoring_shared(c->engine->control);
     config_enter(c->engine);
     const bool takes = !only_if_idle || r->run == run || !restoring_runs(c->engine->control);
-    if (takes)
+    if (takes) {
         r->run = run;
+        r->cleared_by = 0;
+    }
     for (unsigned i = 0; i < RESTORING_CLIENTS && takes; i++) {
         atomic_store(&r->client[i], i == 0 ? c->session->id : 0);
         atomic_store(&r->building[i], 0);
@@ -184,7 +186,8 @@ restore_clear(struct cmd *c)
         cmd_error(c, "ERR KVSTASH RESTORE MARK must come before CLEAR");
         return;
     }
-    if (!flush_keys(c) || !function_store_flush(c))
+    if (!flush_keys(c) || !function_store_flush(c) ||
+        !shm_tx_set64(c->tx, &restoring_shared(c->engine->control)->cleared_by, c->session->id))
         return;
     xassert(restoring_is_marked(c->engine->control));
     cmd_effectf(c, "FLUSHALL");

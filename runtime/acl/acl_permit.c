@@ -19,14 +19,15 @@ request_in(const struct engine *e, unsigned db, const struct command_row *row, i
     return (struct command_request){row, argc, argv, db, e->region->databases};
 }
 
-/* Does the tool of a restore build a value that its user could send in one RESTORE? */
+/* Does the tool of a restore build a value that its user could send in one RESTORE? Replies such
+ * as XCLAIM's show data that the user may not read, so the former data must be gone. */
 static bool
 is_piece_of_restore(
     const struct engine *e, const struct session *s, const struct command_request *q)
 {
     static const char *const names[] = {RESTORE_PIECES_COMMANDS, NULL};
     const char *const *name = names;
-    if (!restoring_is_marked(e->control) || !restoring_admits(e->control, s->id))
+    if (!restoring_has_cleared(e->control) || !restoring_admits(e->control, s->id))
         return false;
     while (*name && strcmp(*name, q->row->name) != 0)
         name++;

@@ -30,6 +30,15 @@ restoring_admits(const struct control_sh *c, uint64_t client)
     return false;
 }
 
+bool
+restoring_has_cleared(const struct control_sh *c)
+{
+    const struct restoring_sh *r = restoring_shared(c);
+    const uint64_t owner = atomic_load(&r->client[0]);
+    return restoring_is_marked(c) && owner != 0 &&
+        __atomic_load_n(&r->cleared_by, __ATOMIC_RELAXED) == owner;
+}
+
 static uint64_t
 hash_of_key(unsigned db, uint64_t position)
 {

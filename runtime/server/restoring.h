@@ -44,6 +44,8 @@ struct restoring_sh {
     /* For each of `client`: a hash of the key that it sends in pieces; 0: none. Its worker writes
      * this before the first piece, so a reader needs the lock of the key's shard. */
     _Atomic uint64_t building[RESTORING_CLIENTS];
+    /* T, under CHANNELS: the client whose run has deleted the former data. A new run stores 0. */
+    uint64_t cleared_by;
 };
 
 static inline struct restoring_sh *
@@ -97,6 +99,8 @@ int64_t restoring_served_s(const struct control_sh *c);
 bool restoring_bars_saves(const struct control_sh *c);
 /* Does the client with this ID belong to the current run? */
 bool restoring_admits(const struct control_sh *c, uint64_t client);
+/* Has the current run deleted the former data, so that all keys are its own? */
+bool restoring_has_cleared(const struct control_sh *c);
 /* Notes the key that this client sends in pieces, by its position in the index. NULL: it sends none
  * any more. False: the client belongs to no run. */
 bool restoring_set_building(

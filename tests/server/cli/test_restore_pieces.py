@@ -170,6 +170,24 @@ def all_types_come_back(backup, wanted):
         wrong_pieces_change_nothing(server, [w for w in restores if w[-1] == b"APPEND"])
 
 
+def the_right_to_restore_shows_no_former_data():
+    def steps(*names):
+        send(c, (("KVSTASH", "RESTORE", *name.split()) for name in names))
+
+    with harness.Kvstash() as server, server.connect() as c:
+        send(c, [("ACL", "SETUSER", "u", "on", ">p", "%W~own*", "+kvstash|restore", "+restore"),
+                 ("AUTH", "u", "p")])
+        for _ in range(2):  # the first run's CLEAR does not count for the second
+            server.command("XADD", "own", 1, "field", "secret")
+            server.command("XGROUP", "CREATE", "own", "g", 0)
+            steps("BEGIN 1", "MARK")
+            assert "NOPERM" in repr(c.command("XCLAIM", "own", "g", "c", 0, 1, "FORCE"))
+            steps("CLEAR")
+            assert c.command("RPUSH", "own list", 1) == 1
+            assert "NOPERM" in repr(c.command("RPUSH", "other", 1))
+            steps("END", "LEAVE")
+
+
 def values_of_renamed_commands_go_whole(backup, wanted):
     with harness.Kvstash("--rename-command", "ZADD", "", "--rename-command", "XGROUP", "other",
                          region_size=48 * MB) as server:
@@ -268,6 +286,7 @@ def the_memory_of_a_large_value_is_known_first(name, count, words_of):
 def main():
     harness.case(a_cache_evicts_only_whole_values)
     harness.case(a_cache_takes_a_backup_larger_than_its_region)
+    harness.case(the_right_to_restore_shows_no_former_data)
     for value in (("ZADD", 90000, lambda i: (i, i)), ("SADD", 230000, lambda i: (i,)),
                   ("RPUSH", 300000, lambda i: (i,)), ("XADD", 90000, lambda i: (i, "f", i)),
                   ("TS.MADD", 90000, lambda i: ("k", i, random.random())),
