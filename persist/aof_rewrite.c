@@ -99,6 +99,14 @@ limit_waiting(struct aof *a)
         aof_fail(a, a->phase, ENODATA, "its new base is not complete yet, and appendfsync is always");
 }
 
+/* A disk that hangs reports no error. */
+static void
+fail_if_first_base_hangs(struct aof *a)
+{
+    if (a->base_runs && owes_first_base(a) && snapshot_hangs(a->p->snapshot) && atomic_load(&shared(a)->aof_errno) == 0)
+        aof_fail(a, a->phase, ETIMEDOUT, "its first base makes no progress, and appendfsync is always; check the disk");
+}
+
 /* ---- the base stands --------------------------------------------------------------------------------------------------------- */
 
 /* The increment is on the disk before a manifest says that it is all there is behind the base. */
@@ -387,6 +395,7 @@ void
 aof_rewrite_turn(struct aof *a)
 {
     limit_waiting(a);
+    fail_if_first_base_hangs(a);
     if (a->task.runs || a->closing || (a->p->draining && a->published)) /* the first base is waited for: aof_finish */
         return;
     if (!a->base_runs) {

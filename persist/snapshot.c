@@ -94,7 +94,7 @@ struct snapshot {
     bool walked; /* all keys are written */
     char why[FILE_ASIDE_WHY_MAX];
     uint64_t crc, bytes;
-    int64_t began_ns, told_ns;
+    int64_t began_ns, told_ns, progress_ns;
     int64_t short_ns; /* since when it waits for memory; 0: it does not */
     int64_t waits_since_ns; /* for slow work (long_queue.h) */
     int64_t next_cut_ns;    /* no try before then, unless it gets its turn */
@@ -150,8 +150,9 @@ nap(struct snapshot *s)
 
 /* A disk may stall for some time during each snapshot. So the next one gets longer when one was given up. */
 static void
-note_progress(const struct snapshot *s)
+note_progress(struct snapshot *s)
 {
+    s->progress_ns = clock_ns();
     room_note_snapshot_progress(s->engine, HANGS_NS << s->given_up, s->order.purpose == SNAPSHOT_COPY);
 }
 
@@ -735,6 +736,12 @@ bool
 snapshot_runs(const struct snapshot *s)
 {
     return s->step != IDLE;
+}
+
+bool
+snapshot_hangs(const struct snapshot *s)
+{
+    return file_thread_jobs(s->thread) > 0 && clock_ns() - s->progress_ns > HANGS_NS << s->given_up;
 }
 
 void

@@ -73,6 +73,8 @@ bool snapshot_begin(struct snapshot *s, const struct snapshot_order *o);
  * same, but it has ended during a shutdown. Holds no lock afterwards. */
 void snapshot_free_leavings(struct shm_tx *tx);
 bool snapshot_runs(const struct snapshot *s);
+/* Has it waited so long for the disk that a write could give it up (room_ask_snapshot)? */
+bool snapshot_hangs(const struct snapshot *s);
 /* Wall clock of the last snapshot point. */
 int64_t snapshot_second(const struct snapshot *s);
 /* Ends it without a file; done is called (with aborted set) once the file thread has removed what there was. */

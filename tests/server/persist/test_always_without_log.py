@@ -38,6 +38,7 @@ def refuses_until_the_disk_works(server, disk):
     assert server.command("SET", "late", 1).text.startswith("MISCONF")
     assert status(server) == "err" and server.command("GET", "late") is None
     disk.disarm()
+    disk.set_write_rate(0)
     harness.wait_for("a write", lambda: server.command("SET", "late", 2) == "OK")
     assert status(server) == "ok"
     survives_a_reboot(server)
@@ -67,6 +68,15 @@ def after_config_set(disk, _):
         server.command("CONFIG", "SET", "appendfsync", "always")
         harness.wait_for("the next failure", lambda: status(server) == "err")
         refuses_until_the_disk_works(server, disk)
+
+
+def a_disk_that_hangs(disk, backup):
+    for options in ("--appendfsync", "always"), (*ALWAYS, "--restore-from", backup):
+        disk.set_write_rate(tap.HANGS)
+        with tapped(disk, *options) as server:
+            server.command("CONFIG", "SET", "appendonly", "yes")
+            harness.wait_for("the status", lambda s=server: status(s) == "err", 60)
+            refuses_until_the_disk_works(server, disk)
 
 
 def writes_wait_for_a_slow_base(_, backup):
@@ -101,7 +111,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         disk, backup = tap.Tap(folder), restoring.make_backup(folder)
         for case in (after_a_start_from_a_backup, after_config_set, writes_wait_for_a_slow_base,
-                     edited_log):
+                     a_disk_that_hangs, edited_log):
             harness.case(case, disk, backup)
 
 
