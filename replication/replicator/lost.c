@@ -51,9 +51,23 @@ is_data(const struct resp_request *q)
         !is_word(q, "spublish");
 }
 
+/* Expiry and eviction send these commands. */
+static bool
+is_deletion(const struct resp_request *q)
+{
+    return is_word(q, "del") || is_word(q, "unlink") || is_word(q, "hdel") || is_word(q, "srem");
+}
+
+static bool
+ends_with_own_writes(const struct replicator *r)
+{
+    const struct history_end own = replica_end(r->sh);
+    return strcmp(own.id, r->demoted.id) == 0 && own.offset == r->demoted.offset;
+}
+
 /* Those that say something of the data, one after the other. Returns how many change some. */
 static uint64_t
-pick_commands(struct buf *from, struct buf *to)
+pick_commands(struct buf *from, struct buf *to, bool skips_deletions)
 {
     static const struct resp_limits limits = {.bulk_max = INT64_MAX};
     struct resp_parser parser;
@@ -61,7 +75,7 @@ pick_commands(struct buf *from, struct buf *to)
     uint64_t n = 0;
     resp_parser_init(&parser);
     while (resp_parse(&parser, from, &limits, &q) == RESP_PARSE_REQUEST) {
-        if (is_data(&q)) {
+        if (is_data(&q) && !(skips_deletions && is_deletion(&q))) {
             n += !is_word(&q, "select") && !is_word(&q, "multi") && !is_word(&q, "exec");
             buf_append(to, buf_head(from), q.bytes);
         }
@@ -117,7 +131,10 @@ keep_tail(struct replicator *r, uint64_t token, uint64_t from, uint64_t db)
     buf_printf(&commands, "*2\r\n$6\r\nSELECT\r\n$%d\r\n%lu\r\n",
         snprintf(NULL, 0, "%lu", (unsigned long)db), (unsigned long)db);
     bool kept = read_stream(r, from, &bytes);
-    if (kept && (n = pick_commands(&bytes, &commands)) > 0)
+    /* Keys go on expiring between the two REPLICAOFs of a planned failover. A snapshot would hold
+     * no value that the new primary has not received. */
+    const bool skips_deletions = token == 0 && ends_with_own_writes(r);
+    if (kept && (n = pick_commands(&bytes, &commands, skips_deletions)) > 0)
         kept = token != 0 && keep_commands(r, token, n, &commands);
     buf_destroy(&bytes);
     buf_destroy(&commands);
@@ -142,8 +159,16 @@ continues_files(const struct replicator *r, const struct history_list *copy, boo
 static bool
 continues_stream(struct replicator *r, const struct history_list *copy)
 {
-    const struct history_end own = replica_end(r->sh), *theirs = history_find(copy, own.id);
-    return replica_has_data(r->sh) && theirs && keep_tail(r, 0, theirs->offset, 0);
+    if (!replica_has_data(r->sh))
+        return false;
+    struct replica_ids ids;
+    replica_ids(r->sh, &ids);
+    const struct history_end *theirs = history_find(copy, ids.id);
+    if (theirs)
+        return keep_tail(r, 0, theirs->offset, 0);
+    /* A promoted replica may return to its former primary. */
+    theirs = ids.second != UINT64_MAX ? history_find(copy, ids.id2) : NULL;
+    return theirs && theirs->offset >= ids.second - 1 && keep_tail(r, 0, ids.second - 1, 0);
 }
 
 void

@@ -51,6 +51,7 @@ struct replicator {
     ev_check after_wait;
     ev_timer cron, soon;
     struct history_end left_shard; /* the stream of a shard that this replica has left (lost.h) */
+    struct history_end demoted;    /* where its stream ended when it last became a replica */
 };
 
 /* INFO's bytes of replication: so many came from the leader, or went to a follower. */

@@ -145,6 +145,7 @@ follow(struct replicator *r, const struct replica_role *role)
         take_stream(r);
         l->applied = replica_offset(r->sh);
         l->applied_db = 0;
+        r->demoted = replica_end(r->sh);
         if (l->applied == 0 && !atomic_load(&r->sh->wanted)) /* its data are no stream's */
             atomic_store(&l->data, LEADER_DATA_NONE);
     }

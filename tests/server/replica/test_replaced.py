@@ -167,6 +167,38 @@ def ordinary_failover(*options):
         expect_none(primary, replica)
 
 
+def two_primaries_for_a_moment(is_undone, has_write):
+    """Both expire data between the two REPLICAOFs. Only a client's write needs a file."""
+    with linked() as (primary, replica):
+        for server in primary, replica:
+            assert server.command("DEBUG", "SET-ACTIVE-EXPIRE", 0) == "OK"
+        assert primary.command("SET", "brief", 1, "PX", 200) == "OK"
+        assert primary.command("HSETEX", "hash", "PX", 200, "FIELDS", 1, "brief", 1) == 1
+        settle(replica, primary)
+        assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        demoted, other = (replica, primary) if is_undone else (primary, replica)
+        keys = demoted.command("DBSIZE")
+        assert demoted.command("DEBUG", "SET-ACTIVE-EXPIRE", 1) == "OK"
+        harness.wait_for("the expiry", lambda: demoted.command("DBSIZE") == keys - 2)
+        assert not has_write or demoted.command("SET", "new", 1) == "OK"
+        pair.follow(demoted, other)
+        if has_write:
+            expect_kept(demoted, other, "new")
+        else:
+            expect_none(demoted, other)
+
+
+def primary_loses_a_deletion():
+    with linked() as (primary, replica):
+        assert primary.command("SET", "gone", 1) == primary.command("SAVE") == "OK"
+        assert primary.command("DEL", "gone") == 1
+        settle(replica, primary)
+        primary.lose_memory()
+        primary.start()
+        settle(replica, primary)
+        assert len(replica.kept()) == 1
+
+
 def backlog_has_expired():
     with linked("--repl-backlog-ttl", 1) as (primary, replica):
         replica.stop()
@@ -337,6 +369,10 @@ def main():
                  emptied_replica_spares_its_files):
         harness.case(case)
         harness.case(case, *LOG)
+    for is_undone in False, True:
+        harness.case(two_primaries_for_a_moment, is_undone, False)
+        harness.case(two_primaries_for_a_moment, is_undone, True)
+    harness.case(primary_loses_a_deletion)
     for case in (primary_loses_unsaved_writes, backlog_has_expired, cache_keeps_nothing,
                  readers_do_not_wait, failure_stops_no_sync, diskless_sync_gets_room_if_it_fits):
         harness.case(case)
