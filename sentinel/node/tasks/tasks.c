@@ -220,6 +220,9 @@ give_up(struct sentinel *s)
 {
     const struct task *t = s->node->task;
     const char *why = grow_trouble(s);
+    if (!why && !t->now.looked && t->now.awaits_save && strcmp(t->words[0], "FORGET") == 0)
+        why = "the node keeps its former slots' keys until their owners have saved them: repeat "
+              "this command later, or shut the node down first";
     if (!why && t->now.looked && strcmp(t->words[0], "FORGET") == 0)
         why = "the node is forgotten, but etcd still needs it: keep it running, and repeat this "
               "command";

@@ -80,12 +80,31 @@ forgot(struct sentinel *s, void *arg, const char *wrong)
     t->step = STEP_ASKS;
 }
 
+/* A primary that has given all its slots away keeps their keys until the new owners have saved
+ * them. Once forgotten it would never delete them, and would refuse CLUSTER RESET. */
+static bool
+awaits_deletion(struct sentinel *s, const char *id)
+{
+    const struct roster *r = &s->node->roster;
+    const struct roster_node *n = id ? roster_find(r, id) : NULL;
+    if (!n || roster_members(r, n->group) > 1 || roster_count_slots(r, n->group) > 0 ||
+        node_is_down(s, n, true))
+        return false;
+    struct progress *now = &s->node->task->now;
+    for (unsigned i = 0; i < r->unsaved_count; i++)
+        now->awaits_save |= strcmp(r->unsaved[i].source, n->group) == 0;
+    return now->awaits_save && roster_leftovers(r, n->group);
+}
+
 /* The answer waits until the engine can do without the node: mostly it is switched off next. */
 void
 tasks_forget(struct sentinel *s)
 {
     struct task *t = s->node->task;
     if (!t->now.looked) {
+        t->step = STEP_ASKS;
+        if (awaits_deletion(s, t->words[1]))
+            return;
         t->step = STEP_RUNS;
         node_change(s, forget, forgot, t->words);
     } else if (s->node->state == NODE_ALONE || grow_expel(s, t->words[1])) {
