@@ -142,7 +142,8 @@ free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
     if (expired > 0 || !has_policy(e, g))
         return expired > 0;
     j->usage = measure_limit(e, g); /* another process may have just deleted the expired keys */
-    const uint64_t needed = evict_account_goal(&j->usage, j->room);
+    const bool for_region = e->evict->reason == EVICT_FOR_REGION; /* whatever maxmemory allows */
+    const uint64_t needed = for_region ? bytes : evict_account_goal(&j->usage, j->room);
     const uint64_t goal = j->freed + (needed < bytes ? needed : bytes);
     if (needed == 0)
         return true;
