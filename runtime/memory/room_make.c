@@ -13,6 +13,7 @@
 #include "shm/alloc/shm_reclaim.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/log/shm_spill.h"
+#include "shm/shm_cut.h"
 #include "shm/shm_keep.h"
 
 #define TURN_NS 1000000
@@ -54,10 +55,22 @@ lacking_spans(const struct engine *e)
     return spans_short_of(e, room_wanted(e->control));
 }
 
+/* Old versions keep their spans in use, so a region that shrank during a snapshot would evict far
+ * more keys than it has to. */
+static bool
+puts_off_shrinking(const struct shm_region *r)
+{
+    return shm_headroom_floor(r, SHM_RANK_CLIENT) > shm_span_reserve(r) + shm_headroom_spans(r) &&
+        shm_cut_has_leavings(r);
+}
+
 static uint64_t
 spans_to_evict_for(struct engine *e)
 {
-    const uint64_t spans = spans_short_of(e, room_wanted_by_eviction(e->control));
+    const uint64_t wanted = room_wanted_by_eviction(e->control);
+    if (wanted == 0 && puts_off_shrinking(e->region))
+        return 0;
+    const uint64_t spans = spans_short_of(e, wanted);
     return spans > 0 && evict_may(e) ? spans : 0;
 }
 

@@ -85,6 +85,26 @@ def cache_evicts(limit_mb, workers):
         assert server.command("DBSIZE") > keys * 0.6
 
 
+def a_save_costs_a_cache_no_more_keys():
+    with harness.Kvstash(*PLAIN, region_size=56 * MB) as server:
+        with server.connect() as c:
+            keys = 0
+            while c.pipeline([("SET", keys + i, NOISE[:500]) for i in range(500)])[-1] == "OK":
+                keys += 500
+        save_and_stop(server)
+        server.region_size = 50 * MB
+        server.start()
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 1000)
+        server.command("BGSAVE")
+        server.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        wait_for("progress", lambda: int(server.info()["current_save_keys_processed"]) > 3000)
+        assert server.command("DBSIZE") > keys * 0.95
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 0)
+        wait_for("evictions", lambda: server.command("DBSIZE") < keys * 0.95)
+        gives_back(server)
+        assert server.command("DBSIZE") > keys * 0.75
+
+
 def store_keeps_all(options):
     """A kill does not make the borrowed room its own."""
     with Contained(160 * MB, *PLAIN, *options) as server:
@@ -199,7 +219,8 @@ def main():
             (region_size_with_more_workers,), (restarts_add_no_room,), (advice_suffices, ()),
             (advice_suffices, LOG), (small_file_system,), (cache_evicts, 144, 2),
             (cache_evicts, 160, 12), (store_keeps_all, ()), (store_keeps_all, LOG),
-            (smaller_replica_follows,), (kernel_kills_no_load,)):
+            (smaller_replica_follows,), (kernel_kills_no_load,),
+            (a_save_costs_a_cache_no_more_keys,)):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 
