@@ -22,7 +22,7 @@
     { "match", 'm', FLAG_TEXT, FIELD(match), "pattern", NULL, 0, 0, "Only keys that match the pattern, in the syntax of KEYS" },   \
     { "no-match", 'M', FLAG_TEXT, FIELD(no_match), "pattern", NULL, 0, 0, "Only keys that do not match the pattern" },        \
     { "type", 't', FLAG_TEXT, FIELD(type), "types", NULL, 0, 0,                                                               \
-      "Only keys of these types: string, list, set, zset, hash, stream, module; comma-separated" },                      \
+      "Only keys of these types: string, list, set, zset, hash, stream, array, module; comma-separated" },               \
     { "no-type", 'T', FLAG_TEXT, FIELD(no_type), "types", NULL, 0, 0, "Exclude keys of these types" },                           \
     { "db", 'n', FLAG_TEXT, FIELD(db), "numbers", NULL, 0, 0, "Only these databases, comma-separated" },                  \
     { "no-db", 'N', FLAG_TEXT, FIELD(no_db), "numbers", NULL, 0, 0, "Exclude these databases" }

@@ -150,7 +150,7 @@ add_needed_bytes(void *arg, const struct rdb_piece *p)
     const bool is_field = p->kind == RDB_PIECE_FIELD;
     const bool is_plain = is_field
         ? !shm_upgrade_allows_cold(tx->region)
-        : p->kind == RDB_PIECE_ELEMENT || p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_NODE;
+        : p->kind == RDB_PIECE_ELEMENT || p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_NODE || p->kind == RDB_PIECE_INDEXED;
     if (is_field && p->name.bytes)
         tx->needed_bytes += p->name.len;
     if (is_plain && p->value.bytes)

@@ -159,6 +159,12 @@ add_piece(void *arg, const struct rdb_piece *p)
         n = snprintf(text, sizeof text, "%lu.%lu", (unsigned long)p->id.ms, (unsigned long)p->id.seq);
         mix(v->digest, v->sum, text, (size_t)n);
         break;
+    case RDB_PIECE_CURSOR:
+        mix(v->digest, v->sum, &p->count, sizeof p->count);
+        break;
+    case RDB_PIECE_INDEXED:
+        combine_pair(v, &p->value, &p->count, sizeof p->count, false);
+        break;
     case RDB_PIECE_PART:
         if (p->part == RDB_MODULE_STRING)
             mix_string(v->digest, v->sum, &p->value);

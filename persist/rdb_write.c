@@ -529,8 +529,8 @@ sink_end(void *arg)
 enum rdb_dialect
 rdb_write_version(struct buf *out, const struct shm_cut *cut, enum rdb_dialect wanted)
 {
-    if (cut->timed_sets > 0) { /* Valkey's files have no form for them */
-        rdb_out_header_timed_sets(out);
+    if (cut->timed_sets > 0 || cut->arrays > 0) { /* Valkey's files have no form for them */
+        rdb_out_header_version(out, cut->timed_sets > 0 ? RDB_VERSION_TIMED_SETS : RDB_VERSION_ARRAYS);
         return RDB_DIALECT_REDIS;
     }
     if (cut->timed > 0)

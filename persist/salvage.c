@@ -78,8 +78,11 @@ salvage_begin(struct shm_region *r, struct shm_cut *cut)
     if (!shm_ring_used_for(r, SHM_RING_FILE)) /* changes have drawn none, but the file is newer */
         atomic_fetch_add(&r->header->ticket, 1);
     cut->ticket = atomic_load(&r->header->ticket);
-    for (unsigned shard = 0; shard < r->nshards; shard++)
+    for (unsigned shard = 0; shard < r->nshards; shard++) {
         cut->timed += r->shards[shard].timed != 0;
+        for (unsigned db = 0; db < r->databases; db++)
+            cut->arrays += shm_region_dbroot(r, shard, db)->arrays;
+    }
 }
 
 /* ---- search indexes -------------------------------------------------------------------------- */

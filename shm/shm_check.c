@@ -54,7 +54,7 @@ struct walk {
     uint64_t bytes;       /* of the shard's blocks reached */
     unsigned account;     /* that has what is reached now (shm_account.h); 0: none */
     uint64_t *of_account; /* bytes reached, by account; NULL: the walk ignores leaks and counts of bytes */
-    uint64_t counted, expiring, expiry_sum, timed;
+    uint64_t counted, expiring, expiry_sum, timed, arrays;
     uint64_t kept, keeps; /* the shard's roots that say they have a keep, and keeps that say they have a root */
     bool search_is_sound;
     bool is_brief; /* as in struct shm_check_part */
@@ -251,13 +251,14 @@ static void
 check_fields(struct walk *w, struct shm_tree_sh *t)
 {
     struct shm_tree fields = shm_tree_of_fields(w->r, w->shard, t);
-    uint64_t counted = w->counted, expiring = w->expiring, expiry_sum = w->expiry_sum, timed = w->timed;
+    uint64_t counted = w->counted, expiring = w->expiring, expiry_sum = w->expiry_sum, timed = w->timed, arrays = w->arrays;
     check_keep_word(w, t->keep, t);
     check_tree(w, &fields);
     w->counted = counted;
     w->expiring = expiring;
     w->expiry_sum = expiry_sum;
     w->timed = timed;
+    w->arrays = arrays;
 }
 
 static bool check_ref(void *arg, enum shm_ref kind, shm_off block, const void *what);
@@ -374,6 +375,7 @@ check_entry(struct walk *w, const struct shm_tree *t, const struct shm_segment_s
     if (wrong)
         return; /* its value part may be short */
     w->timed += shm_timed_share(e, shm_entry_due(e));
+    w->arrays += shm_entry_is(e, SHM_TYPE_ARRAY);
     if (shm_entry_earliest(e) >= 0 && shm_entry_earliest(e) < s->min_expiry)
         fault(w, "shard %u: entry at %lx expires before its segment's earliest expiry time", w->shard, (unsigned long)off);
 }
@@ -457,7 +459,7 @@ static void
 check_tree(struct walk *w, const struct shm_tree *t)
 {
     struct part all = {t, t->skip_bits ? (uint64_t)t->shard << (64 - t->skip_bits) : 0, t->skip_bits};
-    w->counted = w->expiring = w->expiry_sum = w->timed = 0;
+    w->counted = w->expiring = w->expiry_sum = w->timed = w->arrays = 0;
     if (t->sh->root)
         check_child(w, &all, t->sh->root, 0);
     if (w->counted > 0 && shm_false_alarm("tree"))
@@ -794,6 +796,8 @@ check_shard(struct walk *w, unsigned shard)
         if (w->expiring != root->expires || w->expiry_sum != root->expiry_sum)
             fault(w, "shard %u database %u: counts %lu keys with expiry, has %lu, or the sum of their expiry times is wrong", shard, db,
                 (unsigned long)root->expires, (unsigned long)w->expiring);
+        if (w->arrays != root->arrays)
+            fault(w, "shard %u database %u: counts %u arrays, has %lu", shard, db, root->arrays, (unsigned long)w->arrays);
         if (w->timed != shm_timed_word(w->r, shard, db))
             fault(w, "shard %u database %u: counts %lu keys whose members expire, has %lu, or the number of sets among them is wrong",
                 shard, db, (unsigned long)shm_timed_count(w->r, shard, db), (unsigned long)(uint32_t)w->timed);

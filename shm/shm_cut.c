@@ -88,7 +88,7 @@ keep_all(struct shm_tx *tx, struct shm_cut *cut)
 {
     const struct shm_region *r = tx->region;
     memset(cut->db, 0, r->trees * sizeof *cut->db);
-    cut->timed = cut->timed_sets = 0;
+    cut->timed = cut->timed_sets = cut->arrays = 0;
     cut->epoch = atomic_load(&r->header->snapshot_epoch) + 1;
     cut->ticket = atomic_load(&r->header->ticket);
     cut->second = clock_wall_ms() / 1000;
@@ -100,6 +100,7 @@ keep_all(struct shm_tx *tx, struct shm_cut *cut)
             const struct shm_dbroot_sh *root = shm_region_dbroot(r, shard, db);
             cut->db[db].keys += root->tree.count;
             cut->db[db].expires += root->expires;
+            cut->arrays += root->arrays;
             cut->timed += shm_timed_count(r, shard, db);
             cut->timed_sets += shm_timed_sets(r, shard, db);
             if (!keep_database(tx, shard, db, cut->epoch))

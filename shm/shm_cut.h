@@ -23,6 +23,7 @@ struct shm_cut {
     uint64_t noted[2]; /* what stood then at tx->cut_notes */
     uint64_t timed;    /* keys whose members expire, in all databases */
     uint64_t timed_sets; /* the sets among them */
+    uint64_t arrays;     /* keys of that type */
     struct shm_cut_db {
         uint64_t keys, expires;
     } db[SHM_DATABASES_MAX + 1]; /* and function libraries; a cut touches only those that the region has */

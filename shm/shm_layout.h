@@ -44,6 +44,7 @@ _Static_assert(SHM_MUTEX_MORE <= 1, "what lies behind a mutex can make way for o
 #define SHM_CORE_MIXED 14u              /* since then there are mixed spans (shm_mixed.h) */
 #define SHM_CORE_COLD 15u               /* values may be compressed; cold-compression raises a region to this */
 #define SHM_CORE_TIMED_SETS 16u         /* members of sets may expire; the first such set raises a region to this */
+#define SHM_CORE_ARRAYS 17u             /* keys may be arrays; the first one raises a region to this */
 #define SHM_CORE_OLDEST 9u              /* of those that a start makes one of this version (shm_upgrade.h) */
 #ifdef __aarch64__
 #define SHM_BASE_ADDRESS 0x2000000000UL /* some kernels give a process 39 bits of addresses */
@@ -199,7 +200,8 @@ shm_trees(uint32_t shards, uint32_t databases)
 /* ---- one database of one shard: class T ---- */
 struct shm_dbroot_sh {
     struct shm_tree_sh tree;
-    uint64_t expires;    /* entries with an expiry */
+    uint32_t expires;    /* entries with an expiry */
+    uint32_t arrays;     /* a snapshot with one needs a newer RDB version; 0 before SHM_CORE_ARRAYS */
     uint64_t expiry_sum; /* sum of their expiry times in ms (wraps), for avg_ttl */
 };
 

@@ -422,9 +422,9 @@ check_header(const struct shm_header_sh *h, uint64_t bytes, const char *path, st
     struct shm_header_sh expected = *h;
     if (h->magic != SHM_MAGIC && h->magic != SHM_MAGIC_CLUSTER)
         return fail(e, "%s exists but is not a kv-stash region; choose another file with --region, or move this one away", path);
-    if (h->core_version < SHM_CORE_OLDEST || h->core_version > SHM_CORE_TIMED_SETS)
+    if (h->core_version < SHM_CORE_OLDEST || h->core_version > SHM_CORE_ARRAYS)
         return fail(e, "%s has region format %u, this program reads %u to %u; start the program that wrote it, or remove "
-                       "the file to start from the data directory", path, h->core_version, SHM_CORE_OLDEST, SHM_CORE_TIMED_SETS);
+                       "the file to start from the data directory", path, h->core_version, SHM_CORE_OLDEST, SHM_CORE_ARRAYS);
     /* the file may be longer: by the shared page's new place, also when an upgrade died before it counted */
     if (shm_page_end(h) > bytes || h->shards < 1 || h->shards > SHM_SHARDS_MAX || h->databases < 1 ||
         h->databases > SHM_DATABASES_MAX || h->slots < 1 || h->slots > SHM_SLOTS_MAX ||

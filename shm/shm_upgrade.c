@@ -146,3 +146,9 @@ shm_upgrade_allow_timed_sets(struct shm_region *r)
 {
     raise_core_version(r, SHM_CORE_TIMED_SETS);
 }
+
+void
+shm_upgrade_allow_arrays(struct shm_region *r)
+{
+    raise_core_version(r, SHM_CORE_ARRAYS);
+}

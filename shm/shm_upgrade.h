@@ -12,6 +12,7 @@
  *                  cold-compression takes this step.
  *   core 15 -> 16  likewise: sets whose members expire. The first such set takes this step, also
  *                  from an earlier number.
+ *   core 16 -> 17  likewise: arrays.
  *
  * What has grown gets a new place behind the file's old end, so nothing that is referred to moves, and the time does not
  * depend on the data:
@@ -53,6 +54,8 @@ shm_upgrade_allows_cold(const struct shm_region *r)
 /* Allows the layouts of SHM_CORE_TIMED_SETS and all earlier ones, before the first such set is
  * written. Any process may call it, without a lock; an undo does not take it back. */
 void shm_upgrade_allow_timed_sets(struct shm_region *r);
+/* The same for SHM_CORE_ARRAYS. */
+void shm_upgrade_allow_arrays(struct shm_region *r);
 /* Puts a header in place that an upgrade had finished when it died. At the attach, before the header is judged. */
 void shm_upgrade_finish(int fd, struct shm_header_sh *h, uint64_t file_bytes);
 /* The places of what has grown, for a region that was made smaller; returns where they end. */

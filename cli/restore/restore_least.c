@@ -83,6 +83,8 @@ tally_piece(void *arg, const struct rdb_piece *p)
         t->member_bytes += bytes_of_string(&p->value, t->has_holes) +
             (t->family == RDB_SET ? SET_SLOT_BYTES : ZSET_MEMBER_BYTES);
     }
+    if (p->kind == RDB_PIECE_INDEXED) /* an array may store no lengths */
+        t->bytes += bytes_of_element(&p->value, t->has_holes) - 1;
     if (p->kind == RDB_PIECE_ENTRY)
         t->bytes += STREAM_ENTRY_BYTES + p->count; /* each value ends with its size */
     if (p->kind == RDB_PIECE_PENDING)

@@ -151,7 +151,7 @@ restore_values_add(struct restore_values *v, unsigned primary, const struct item
     struct restore_batch *b = &v->batches[primary];
     struct question *q = &b->open[b->count];
     const struct rdb_form_row *row = rdb_form(key->form);
-    const bool may_be_foreign = !row || row->family == RDB_MODULE;
+    const bool may_be_foreign = !row || row->family == RDB_MODULE || row->family == RDB_ARRAY;
     const double weight = weight_of(v, from, key->place);
     if (!b->answers || (weight == 0 && !may_be_foreign))
         return true;

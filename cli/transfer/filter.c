@@ -62,7 +62,7 @@ fill_types(unsigned *types, const char *flag, const char *text, char *error)
 {
     if (text == NULL || each_word(text, add_type, types))
         return true;
-    snprintf(error, FLAG_ERROR_MAX, "--%s is '%.60s': must be one or more of string, list, set, zset, hash, stream, module", flag, text);
+    snprintf(error, FLAG_ERROR_MAX, "--%s is '%.60s': must be one or more of string, list, set, zset, hash, stream, array, module", flag, text);
     return false;
 }
 

@@ -62,11 +62,11 @@ put_key(struct rdb *r, const struct item *item)
         out_file_write(&r->out, item->value.data, item->value.len);
 }
 
-/* Redis 7.0 and 7.4 know the forms up to these. */
+/* Redis 7.0 and 7.4 know the forms up to these. Arrays have no older form, and go as the sets of put_timed do. */
 static bool
 form_is_written(const struct rdb *r, unsigned form)
 {
-    return form <= (r->timed ? RDB_FORM_HASH_LISTPACK_EX : RDB_FORM_STREAM_LISTPACKS_2);
+    return form == RDB_FORM_ARRAY || form <= (r->timed ? RDB_FORM_HASH_LISTPACK_EX : RDB_FORM_STREAM_LISTPACKS_2);
 }
 
 /* A hash or set whose members may expire. The file's version is written before the first such set

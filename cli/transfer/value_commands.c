@@ -33,6 +33,7 @@ struct making {
     struct buf group, consumer;
     bool stopped;
     bool takes_timed;        /* this reading puts only the elements that expire; the other one only the rest */
+    uint64_t cursor;         /* of an array */
     /* of a stream */
     struct buf pending;      /* struct rdb_id: those of all groups, ascending; what was passed gives room for those in `gone` */
     size_t pending_at;
@@ -122,6 +123,27 @@ put_scored(struct making *m, const struct rdb_piece *p)
     char score[40];
     snprintf(score, sizeof score, isinf(p->score) ? (p->score > 0 ? "inf" : "-inf") : "%.17g", p->score);
     return put_element(m, "ZADD", 2, (struct resp_arg[]){ text_of(score), string_of(&p->value) });
+}
+
+static struct resp_arg
+index_of(char text[DECIMAL_CHARS_MAX], uint64_t index)
+{
+    return (struct resp_arg){ .data = text, .len = decimal_write_unsigned(index, text) };
+}
+
+static bool
+put_indexed(struct making *m, const struct rdb_piece *p)
+{
+    char index[DECIMAL_CHARS_MAX];
+    return put_element(m, "ARMSET", 2, (struct resp_arg[]){ index_of(index, p->count), string_of(&p->value) });
+}
+
+/* It follows the elements, because ARSEEK makes no key. */
+static bool
+put_cursor(struct making *m)
+{
+    char index[DECIMAL_CHARS_MAX];
+    return m->cursor == 0 || hand_out(m, 3, (struct resp_arg[]){ text_of("ARSEEK"), m->item->key, index_of(index, m->cursor) });
 }
 
 /* The expiry of the field or member that was just put, if it has one. */
@@ -335,6 +357,11 @@ put_piece(void *arg, const struct rdb_piece *p)
         return put_scored(m, p);
     case RDB_PIECE_FIELD:
         return m->family == RDB_HASH ? put_field(m, p) : put_entry_field(m, p);
+    case RDB_PIECE_CURSOR:
+        m->cursor = p->count;
+        return true;
+    case RDB_PIECE_INDEXED:
+        return put_indexed(m, p);
     case RDB_PIECE_ENTRY:
         return put_entry(m, p);
     case RDB_PIECE_STREAM:
@@ -443,7 +470,7 @@ put_key(struct making *m, struct rdb_value *v, char *error)
             *error = '\0';
         return false;
     }
-    if (flush(m) && (m->family != RDB_STREAM || end_stream(m)) && put_expiry(m))
+    if (flush(m) && (m->family != RDB_STREAM || end_stream(m)) && put_cursor(m) && put_expiry(m))
         return true;
     snprintf(error, VALUE_ERROR_MAX, "%s", m->stopped ? "" : "out of memory for its commands");
     return false;

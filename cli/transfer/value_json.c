@@ -100,6 +100,23 @@ put_element(struct writing *w, const struct rdb_piece *p)
         buf_printf(w->to, ",%" PRId64 "]", p->expires_ms);
 }
 
+/* Many readers of JSON would round a larger number. */
+static void
+put_index(struct buf *to, const char *before, uint64_t index, const char *after)
+{
+    const char *quote = index < UINT64_C(1) << 53 ? "" : "\"";
+    buf_printf(to, "%s%s%" PRIu64 "%s%s", before, quote, index, quote, after);
+}
+
+static void
+put_indexed(struct writing *w, const struct rdb_piece *p)
+{
+    comma(w);
+    put_index(w->to, "[", p->count, ",");
+    put_string(w->to, &p->value);
+    buf_append(w->to, "]", 1);
+}
+
 static void
 put_scored(struct writing *w, const struct rdb_piece *p)
 {
@@ -216,6 +233,12 @@ put_piece(void *arg, const struct rdb_piece *p)
             return put_field(w, p) && !buf_failed(w->to);
         put_word_pair(w, p);
         break;
+    case RDB_PIECE_CURSOR:
+        put_index(w->to, "\"cursor\":", p->count, ",\"elements\":[");
+        break;
+    case RDB_PIECE_INDEXED:
+        put_indexed(w, p);
+        break;
     case RDB_PIECE_ENTRY:
         put_entry(w, p);
         break;
@@ -249,7 +272,7 @@ static const struct {
 } around[] = {
     [RDB_STRING] = { "", "" }, [RDB_LIST] = { "[", "]" },  [RDB_SET] = { "[", "]" },
     [RDB_ZSET] = { "[", "]" }, [RDB_HASH] = { "{", "}" },  [RDB_STREAM] = { "{\"entries\":[", "]}" },
-    [RDB_MODULE] = { "", "" },
+    [RDB_ARRAY] = { "{", "]}" }, [RDB_MODULE] = { "", "" },
 };
 
 static bool

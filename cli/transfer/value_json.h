@@ -6,6 +6,7 @@
  *   list     ["a","b"]                       zset    [["member",1.5],["other","inf"]]
  *   set      ["a","b"]                       module  {"form":7,"rdb":{"base64":"..."}}
  *   json     the document itself
+ *   array    {"cursor":2,"elements":[[0,"a"],[7,"b"]]}, by ascending index; numbers from 2^53 on are strings
  *   stream   {"entries":[["1-1",["field","value", ...]], ...],"length":1,"last_id":"1-1","first_id":"1-1","max_deleted_id":"0-0",
  *             "entries_added":1,"groups":[{"name":"g","last_id":"1-1","entries_read":1,
  *             "consumers":[{"name":"c","seen_ms":1,"pending":[["1-1",delivered_ms,deliveries], ...]}, ...]}, ...]}

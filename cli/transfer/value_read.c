@@ -15,6 +15,7 @@
 #include "lib/base/base64.h"
 #include "lib/base/clock.h"
 #include "cli/transfer/value_time.h"
+#include "lib/format/rdb_array.h"
 #include "lib/format/rdb_out.h"
 #include "lib/json/json_parse.h"
 
@@ -202,6 +203,58 @@ read_zset(struct reading *g, struct json_part value)
     return true;
 }
 
+/* ---- arrays ---------------------------------------------------------------------------------- */
+
+/* A number, or a string with its digits. */
+static bool
+read_index(struct reading *g, struct json_part part, uint64_t *index)
+{
+    const size_t quote = part.n >= 2 && part.at[0] == '"';
+    bool ok = part.n > 2 * quote;
+    *index = 0;
+    for (const char *c = part.at + quote; ok && c < part.at + part.n - quote; c++)
+        ok = *c >= '0' && *c <= '9' && !__builtin_mul_overflow(*index, 10, index) &&
+            !__builtin_add_overflow(*index, *c - '0', index);
+    return ok || reading_wrong(g, "an index or the cursor is not an unsigned 64-bit integer");
+}
+
+static bool
+read_indexed(struct reading *g, struct json_part element)
+{
+    struct json_items pair;
+    struct json_part first, second;
+    struct resp_arg bytes;
+    uint64_t index;
+    if (!json_open(&pair, element, '[') || pair.count != 2)
+        return reading_wrong(g, "an element is not an index-value pair");
+    json_next(&pair, NULL, &first);
+    json_next(&pair, NULL, &second);
+    if (!read_index(g, first, &index) || !reading_bytes(g, second, &bytes))
+        return false;
+    if (!rdb_array_out_element(g->out, index, bytes.data, bytes.len))
+        rdb_out_string(g->out, bytes.data, bytes.len, RDB_PLAIN);
+    return true;
+}
+
+static bool
+read_array(struct reading *g, struct json_part value)
+{
+    enum { CURSOR, ELEMENTS, MEMBERS };
+    static const char *const names[] = {"cursor", "elements"};
+    struct json_part member[MEMBERS], element;
+    struct json_items items;
+    uint64_t cursor = 0;
+    if (!reading_members(g, value, names, member, MEMBERS) || !member[ELEMENTS].at ||
+        !json_open(&items, member[ELEMENTS], '[') || items.count == 0)
+        return reading_wrong(g, "an array needs 'elements', with at least one index-value pair");
+    bool ok = !member[CURSOR].at || read_index(g, member[CURSOR], &cursor);
+    g->form = RDB_FORM_ARRAY;
+    rdb_array_out_head(g->out, items.count, cursor);
+    while (ok && json_next(&items, NULL, &element))
+        ok = read_indexed(g, element);
+    return ok;
+}
+
 /* ---- hashes ---------------------------------------------------------------------------------- */
 
 struct field {
@@ -289,7 +342,8 @@ read_module(struct reading *g, struct json_part value)
         !reading_bytes(g, member[RDB], &bytes))
         return reading_wrong(g, "a module value needs 'form' and 'rdb'");
     const struct rdb_form_row *row = rdb_form((unsigned)form);
-    if (!row || row->family != RDB_MODULE)
+    /* Exports up to 0.9.0 have arrays as such values. */
+    if (!row || (row->family != RDB_MODULE && row->family != RDB_ARRAY))
         return reading_wrong(g, "its 'form' is not a module value type");
     g->form = (unsigned)form;
     buf_append(g->out, bytes.data, bytes.len);
@@ -340,6 +394,7 @@ static const struct {
     {"zset", read_zset},
     {"hash", read_hash},
     {"stream", reading_stream},
+    {"array", read_array},
     {"module", read_module},
     {"json", read_document},
     {VALUE_DOCUMENT, read_document},

@@ -9,7 +9,7 @@
 static const char *const categories[] = {"keyspace", "read", "write", "set", "sortedset", "list",
     "hash", "string", "bitmap", "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow",
     "blocking", "dangerous", "connection", "transaction", "scripting", "json", "bloom", "cuckoo",
-    "cms", "topk", "tdigest", "timeseries", "search"};
+    "cms", "topk", "tdigest", "timeseries", "search", "array"};
 _Static_assert(sizeof categories / sizeof categories[0] == ACL_CATEGORIES, "a name for each");
 
 static struct {

@@ -57,7 +57,7 @@ void acl_commands_put(struct acl_set *s, unsigned command, bool allow);
 void acl_commands_put_all(struct acl_set *s, uint64_t categories, bool allow);
 
 /* ---- categories ---- */
-#define ACL_CATEGORIES 29
+#define ACL_CATEGORIES 30
 #define ACL_CATEGORIES_7_0 21 /* those of Redis 7.0 come first */
 /* The name of category number i, whose bit is 1 << i. */
 const char *acl_category_name(unsigned i);

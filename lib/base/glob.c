@@ -2,6 +2,8 @@
  * So no pattern can overflow the stack (CVE-2024-31228). */
 #include "lib/base/glob.h"
 
+#define COUNT_EVERY 4096u /* bytes of the pattern */
+
 /* Does the class that begins at p[0] == '[' hold c? *used gets the bytes of the class. */
 static bool
 in_class(const char *p, size_t plen, unsigned char c, size_t *used)
@@ -45,8 +47,9 @@ is_literal(char c)
     return c != '*' && c != '?' && c != '[' && c != '\\';
 }
 
-bool
-glob_match(const char *pattern, size_t plen, const char *text, size_t len)
+/* Inlined, so that glob_match, which has no `count`, does not pay for counting. */
+static inline __attribute__((always_inline)) bool
+match_text(const char *pattern, size_t plen, const char *text, size_t len, glob_count_fn *count, void *arg, size_t *read)
 {
     size_t p = 0, t = 0, used, star = (size_t)-1, star_text = 0;
     if (len == 0) /* as in Redis, whose commands take "*" for no pattern */
@@ -56,7 +59,13 @@ glob_match(const char *pattern, size_t plen, const char *text, size_t len)
             return false;
         p = ++t;
     }
-    while (t < len) {
+    for (*read = t; t < len; *read += used) {
+        if (count && *read >= COUNT_EVERY) {
+            if (!count(arg, *read))
+                return false;
+            *read = 0;
+        }
+        used = 1;
         if (p < plen && pattern[p] == '*') {
             star = ++p;
             star_text = t;
@@ -66,12 +75,29 @@ glob_match(const char *pattern, size_t plen, const char *text, size_t len)
         } else if (star != (size_t)-1) {
             p = star;
             t = ++star_text;
-        } else
+        } else {
+            *read += used;
             return false;
+        }
     }
-    while (p < plen && pattern[p] == '*')
-        p++;
+    for (; p < plen && pattern[p] == '*'; p++)
+        ++*read;
     return p == plen;
+}
+
+bool
+glob_match(const char *pattern, size_t plen, const char *text, size_t len)
+{
+    size_t read = 0;
+    return match_text(pattern, plen, text, len, NULL, NULL, &read);
+}
+
+bool
+glob_match_counted(const char *pattern, size_t plen, const char *text, size_t len, glob_count_fn *count, void *arg)
+{
+    size_t read = 0;
+    const bool matches = match_text(pattern, plen, text, len, count, arg, &read);
+    return count(arg, read) && matches;
 }
 
 bool

@@ -9,6 +9,10 @@
 #include <stddef.h>
 
 bool glob_match(const char *pattern, size_t plen, const char *text, size_t len);
+/* The same for long texts. It tells `count` how many bytes of the pattern it has read, every few thousand and at the end. If that
+ * returns false, it stops without a match. */
+typedef bool glob_count_fn(void *arg, size_t bytes);
+bool glob_match_counted(const char *pattern, size_t plen, const char *text, size_t len, glob_count_fn *count, void *arg);
 
 /* Does the pattern match every text that begins with this prefix? It finds that only of patterns that end with a star. */
 bool glob_covers_prefix(const char *pattern, size_t plen, const char *prefix, size_t len);

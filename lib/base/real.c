@@ -199,15 +199,23 @@ real_digits(double v, char digits[REAL_DIGITS], int *power)
 size_t
 real_write_short(double v, char text[REAL_CHARS])
 {
-    char digits[REAL_DIGITS], *to = text;
+    char digits[REAL_DIGITS];
     int power;
     if (v == 0 || !isfinite(v))
         return real_write(v, text);
     if (fabs(v) < PACKED_MAX && v == (double)(int64_t)v)
         return decimal_write((int64_t)v, text);
-    if (v < 0)
+    const int n = real_digits(fabs(v), digits, &power);
+    return real_write_digits(v < 0, digits, n, power, text);
+}
+
+size_t
+real_write_digits(bool is_negative, const char *digits, int n, int power, char text[REAL_CHARS])
+{
+    const int last = power - n + 1;
+    char *to = text;
+    if (is_negative)
         *to++ = '-';
-    int n = real_digits(fabs(v), digits, &power), last = power - n + 1;
     if (last >= 0 && power < n + ZEROS_BEHIND_MAX) { /* a whole number */
         to = put_zeros(put(to, digits, n), last);
     } else if (last < 0 && (last >= -PLACES_MAX || abs(power) < EXPONENT_PLAIN_MAX)) {

@@ -24,6 +24,9 @@ size_t real_write_short(double v, char text[REAL_CHARS]);
  * of ten, of the first one. Returns how many. */
 #define REAL_DIGITS 18u
 int real_digits(double v, char digits[REAL_DIGITS], int *power);
+/* Lays out n such digits as real_write_short does. */
+size_t real_write_digits(
+    bool is_negative, const char *digits, int n, int power, char text[REAL_CHARS]);
 /* As "%.*f" writes a number whose size is below REAL_FIXED_MAX, with 0 to REAL_PLACES_MAX digits behind the point. */
 #define REAL_FIXED_MAX 1e13
 #define REAL_PLACES_MAX 17u

@@ -21,6 +21,7 @@
 #define RDB_HEAD 9u         /* bytes of magic and version */
 #define RDB_VERSION 10u     /* as written, unless fields of a hash expire */
 #define RDB_VERSION_TIMED 12u /* as written then, or Valkey's first (enum rdb_dialect) */
+#define RDB_VERSION_ARRAYS 14u /* as written if there are arrays; Valkey has none */
 #define RDB_VERSION_TIMED_SETS 17u /* as written if members of a set expire; Valkey has no such form */
 #define RDB_VERSION_MAX 15u /* of Redis 8.10, whose types are all known */
 #define RDB_MAGIC_VALKEY "VALKEY"
@@ -74,7 +75,7 @@ enum rdb_form {
     RDB_FORM_HASH_LISTPACK_EX = 25,
     RDB_FORM_STREAM_LISTPACKS_4 = 26, /* with what producers have sent, of 8.6 */
     RDB_FORM_STREAM_LISTPACKS_5 = 27, /* with entries that were given back, of 8.8 */
-    RDB_FORM_ARRAY = 28, /* of 8.8; it is stepped over and passed on, as a module's value is */
+    RDB_FORM_ARRAY = 28, /* rdb_array.h */
     RDB_FORM_HASH_COMPACT_PACK = 29, /* these four: rdb_compact.h */
     RDB_FORM_HASH_COMPACT_PACK_REF = 30,
     RDB_FORM_HASH_COMPACT = 31,
@@ -85,7 +86,7 @@ enum rdb_form {
     RDB_FORMS_REDIS, /* so many have these numbers in files */
     RDB_FORM_VALKEY_BASE = 64, /* Valkey's own types, from 22 on, have this added; exports store the sum */
     RDB_FORM_HASH_VALKEY = RDB_FORM_VALKEY_BASE + 22, /* each field with its expiry */
-    RDB_FORM_PATH_HASH = RDB_FORM_VALKEY_BASE + 23,   /* of Valkey 9.2; it is stepped over too */
+    RDB_FORM_PATH_HASH = RDB_FORM_VALKEY_BASE + 23,   /* of Valkey 9.2; it is stepped over and passed on, as a module's value is */
     RDB_FORMS,
 };
 #define RDB_TYPE_HASH_VALKEY 22u

@@ -39,7 +39,7 @@ static const struct rdb_form_row rows[RDB_FORMS] = {
     [RDB_FORM_HASH_LISTPACK_EX] = {"hash-listpack-md", RDB_HASH, "8s", NULL},
     [RDB_FORM_STREAM_LISTPACKS_4] = {"stream-v4", RDB_STREAM, "", "ss"},
     [RDB_FORM_STREAM_LISTPACKS_5] = {"stream-v5", RDB_STREAM, "", "ss"},
-    [RDB_FORM_ARRAY] = {"array", RDB_MODULE, "", NULL},
+    [RDB_FORM_ARRAY] = {"array", RDB_ARRAY, "", NULL},
     [RDB_FORM_HASH_COMPACT_PACK] = {"hash-compact-listpack", RDB_HASH, "", NULL},
     [RDB_FORM_HASH_COMPACT_PACK_REF] = {"hash-template-listpack", RDB_HASH, "", NULL},
     [RDB_FORM_HASH_COMPACT] = {"hash-compact", RDB_HASH, "", NULL},
@@ -94,7 +94,7 @@ rdb_form(unsigned type)
 const char *
 rdb_family_name(enum rdb_family family)
 {
-    static const char *const names[] = {"string", "list", "set", "zset", "hash", "stream", "module"};
+    static const char *const names[] = {"string", "list", "set", "zset", "hash", "stream", "array", "module"};
     return names[family];
 }
 
@@ -219,8 +219,7 @@ rdb_form_module_id(const char *name, unsigned version)
     return id << 10 | version;
 }
 
-/* count | 0, or 1 and the index of the last insertion | for each element: index, kind, value.
- * Source: DUMP of Redis 8.8. */
+/* rdb_array.h has the form. */
 static bool
 skip_array(struct rdb_read *r)
 {

@@ -7,7 +7,7 @@
 
 #include "lib/format/rdb_read.h"
 
-enum rdb_family { RDB_STRING, RDB_LIST, RDB_SET, RDB_ZSET, RDB_HASH, RDB_STREAM, RDB_MODULE };
+enum rdb_family { RDB_STRING, RDB_LIST, RDB_SET, RDB_ZSET, RDB_HASH, RDB_STREAM, RDB_ARRAY, RDB_MODULE };
 
 struct rdb_form_row {
     const char *name; /* of this form, for messages; NULL: there is no such type */
@@ -34,7 +34,7 @@ rdb_form_has_module(unsigned form)
 const char *rdb_form_unread_name(unsigned byte, bool valkey);
 /* NULL: there is no such type. */
 const struct rdb_form_row *rdb_form(unsigned type);
-/* As TYPE answers: string, list, set, zset, hash, stream, module. */
+/* As TYPE answers: string, list, set, zset, hash, stream, array, module. */
 const char *rdb_family_name(enum rdb_family family);
 
 /* Steps over a value of this type, from its first byte behind the key: every length is checked, nothing inside strings. */

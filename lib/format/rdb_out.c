@@ -151,9 +151,9 @@ rdb_out_header_timed(struct buf *out, enum rdb_dialect dialect)
 }
 
 void
-rdb_out_header_timed_sets(struct buf *out)
+rdb_out_header_version(struct buf *out, unsigned version)
 {
-    buf_printf(out, RDB_MAGIC "%04u", RDB_VERSION_TIMED_SETS);
+    buf_printf(out, RDB_MAGIC "%04u", version);
 }
 
 void

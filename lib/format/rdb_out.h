@@ -38,8 +38,8 @@ void rdb_out_compressed(struct buf *out, const struct buf *packed, uint64_t n);
 void rdb_out_header(struct buf *out);
 /* The same if fields of hashes expire, which the usual version does not know. */
 void rdb_out_header_timed(struct buf *out, enum rdb_dialect dialect);
-/* The same for a file in which members of sets expire. Its dialect is Redis's. */
-void rdb_out_header_timed_sets(struct buf *out);
+/* The same with this version of Redis's dialect. */
+void rdb_out_header_version(struct buf *out, unsigned version);
 void rdb_out_aux(struct buf *out, const char *name, const char *value);
 void rdb_out_aux_int(struct buf *out, const char *name, int64_t value);
 /* From here on keys are this database's. The counts are hints for who loads. */

@@ -421,6 +421,8 @@ rdb_value_read(struct rdb_value *v, unsigned form, struct rdb_read *r)
         return read_intset(v, r);
     if (rdb_compact_is(form))
         return rdb_compact_each(r, form, deliver_compact_field, &(struct compact_reader){v, r});
+    if (row->family == RDB_ARRAY)
+        return rdb_array_read(v, r);
     if (row->family == RDB_STREAM)
         return rdb_stream_read(v, form, r);
     return read_collection(v, form, row->family, r);

@@ -25,6 +25,7 @@
  *             if producers have sent ids: IDMP count (seconds that they are remembered), read (ids of a producer at
  *             most), added, seen_ms (ids ever added, and repeated); for each producer: PRODUCER name; then for each of
  *             his ids: SENT name, id (the entry); IDMP again, since a file has the counts at the end
+ *   array     CURSOR count (the index of the next insertion); then by ascending index: INDEXED count (index), value
  *   module    PART part, and with it count (SINT, UINT), score (FLOAT, DOUBLE) or value (STRING); the
  *             last one's part is RDB_MODULE_EOF. The module's id is not among them (rdb_module_id)
  *
@@ -61,6 +62,8 @@ enum rdb_piece_kind {
     RDB_PIECE_PRODUCER,
     RDB_PIECE_SENT,
     RDB_PIECE_ACTIVE, /* last: active_ms of the consumer `name` in the group `value` */
+    RDB_PIECE_CURSOR,
+    RDB_PIECE_INDEXED,
 };
 
 struct rdb_id {

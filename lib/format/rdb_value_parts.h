@@ -28,6 +28,8 @@ bool rdb_value_unseen(struct rdb_seen *seen, struct rdb_read *r, const struct rd
 
 /* A stream, from its first byte (rdb_stream.c). */
 bool rdb_stream_read(struct rdb_value *v, unsigned form, struct rdb_read *r);
+/* An array (rdb_array.c). */
+bool rdb_array_read(struct rdb_value *v, struct rdb_read *r);
 /* A module's value, from its id on (rdb_module.c). */
 bool rdb_module_read(struct rdb_value *v, unsigned form, struct rdb_read *r);
 

@@ -41,6 +41,6 @@ enum restore_piece_record {
 #define RESTORE_PIECES_COMMANDS                                                                    \
     "exists", "pexpireat", "setrange", "rpush", "sadd", "spexpireat", "zadd", "hset",              \
         "hpexpireat", "xadd", "xsetid", "xtrim", "xdel", "xclaim", "xgroup|create",                \
-        "xgroup|createconsumer", "bf.loadchunk", "cf.loadchunk"
+        "xgroup|createconsumer", "bf.loadchunk", "cf.loadchunk", "armset", "arseek"
 
 #endif

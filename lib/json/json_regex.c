@@ -24,6 +24,8 @@
 #define OPTIONS                                                                                    \
     (PCRE2_UTF | PCRE2_UCP | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT)
 #define LEGACY_OPTIONS (PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C)
+#define UNICODE_OPTIONS (PCRE2_UTF | PCRE2_UCP)
+#define KEPT_STEPS_MAX 1024u /* a longer match may have taken much memory, so that is freed */
 #define HEAP_LIMIT_KIB 16384u
 #define FOLDED_MAX (1u << 23) /* characters, about 50 ms: compiling reports no progress */
 #define STEPS_PER_MATCH 32u
@@ -48,11 +50,15 @@ compile(enum json_regex_use use, const struct buf *pattern, uint32_t options, in
     *error = PCRE2_ERROR_HEAP_FAILED;
     pcre2_code *code = NULL;
     bool legacy = use == JSON_REGEX_LEGACY;
+    options |= legacy ? LEGACY_OPTIONS : OPTIONS;
+    if (use == JSON_REGEX_BYTES)
+        options &= ~UNICODE_OPTIONS;
     if (context && !buf_failed(pattern)) {
         pcre2_set_newline(context,
-            legacy || use == JSON_REGEX_OPERATOR ? PCRE2_NEWLINE_LF : PCRE2_NEWLINE_ANYCRLF);
+            use == JSON_REGEX_SEARCH || use == JSON_REGEX_MATCH ? PCRE2_NEWLINE_ANYCRLF
+                                                                : PCRE2_NEWLINE_LF);
         code = pcre2_compile((const uint8_t *)(pattern->len ? pattern->data : ""), pattern->len,
-            (legacy ? LEGACY_OPTIONS : OPTIONS) | options, error, &at, context);
+            options, error, &at, context);
     }
     pcre2_compile_context_free(context);
     return code;
@@ -102,9 +108,12 @@ json_regex_compile(struct json_regex *r, enum json_regex_use use, const char *pa
     if (has_pattern(r, use, pattern, n))
         return r->status;
     json_regex_free(r);
-    if (n > (use == JSON_REGEX_LEGACY ? JSON_LEGACY_PATTERN_MAX : JSON_REGEX_MAX))
+    if (use != JSON_REGEX_BYTES &&
+        n > (use == JSON_REGEX_LEGACY ? JSON_LEGACY_PATTERN_MAX : JSON_REGEX_MAX))
         return r->status = JSON_REGEX_TOO_LARGE;
     struct json_pattern_costs costs = json_pattern_costs(pattern, n);
+    if (use == JSON_REGEX_BYTES) /* a class of bytes is a bitmap */
+        costs.folded_characters = costs.class_bytes = 0;
     if (costs.folded_characters > FOLDED_MAX && use != JSON_REGEX_LEGACY)
         return r->status = JSON_REGEX_TOO_LARGE;
     json_work_add(work, (n + 1) * STEPS_PER_COMPILED_BYTE + costs.folded_characters);
@@ -153,6 +162,8 @@ json_regex_free(struct json_regex *r)
 {
     pcre2_code_free(r->backtracking);
     pcre2_code_free(r->automaton);
+    pcre2_match_data_free(r->result);
+    pcre2_match_context_free(r->context);
     buf_destroy(&r->pattern);
     *r = (struct json_regex){0};
 }
@@ -260,15 +271,20 @@ json_regex_matches(struct json_regex *r, const char *text, size_t n, struct json
     json_work_allow_search(work, n);
     if (!json_work_add(work, STEPS_PER_MATCH + n / 4)) /* PCRE2 looks for a first character */
         return false;
+    const uint64_t began = work->done;
+    r->context = r->context ? r->context : pcre2_match_context_create(NULL);
+    r->result = r->result ? r->result : pcre2_match_data_create(1, NULL);
     struct attempt a = {.regex = r,
         .work = work,
         .text = (const uint8_t *)text,
         .n = n,
-        .context = pcre2_match_context_create(NULL),
-        .result = pcre2_match_data_create(1, NULL)};
+        .context = r->context,
+        .result = r->result};
     int found = a.context && a.result ? run_matchers(r, &a) : PCRE2_ERROR_NOMEMORY;
-    pcre2_match_data_free(a.result);
-    pcre2_match_context_free(a.context);
+    if (work->done - began > KEPT_STEPS_MAX) {
+        pcre2_match_data_free(r->result);
+        r->result = NULL;
+    }
     if (work->stop == JSON_STOP_STEPS)
         work->stop = JSON_STOP_REGEX;
     if (found < PCRE2_ERROR_NOMATCH)

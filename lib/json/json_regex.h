@@ -1,4 +1,4 @@
-/* json_regex.h - the regular expressions of filters: =~, match() and search().
+/* json_regex.h - the regular expressions of filters: =~, match() and search(); and of ARGREP.
  *
  * The syntax is PCRE2's. As in RedisJSON, \w, \d and \b know all of Unicode, and $ matches only at
  * the very end. A match counts its steps (json_work.h), so it reports progress and has a bound. The
@@ -21,6 +21,7 @@ enum json_regex_use {
     JSON_REGEX_SEARCH,   /* so does search(), whose dot matches neither CR nor LF (RFC 9485) */
     JSON_REGEX_MATCH,    /* match() is search() for the whole text */
     JSON_REGEX_LEGACY,   /* =~ of release 0.4.0 (json_legacy.h); its matches count no steps */
+    JSON_REGEX_BYTES, /* as =~, for any bytes in pattern and text; the caller limits the length */
 };
 
 enum json_regex_status {
@@ -39,6 +40,8 @@ struct json_regex {
     int error;             /* INVALID: PCRE2's code */
     void *backtracking;    /* READY: PCRE2's compiled pattern */
     void *automaton;       /* the same for its DFA matcher; NULL until a text needs it */
+    void *context;         /* PCRE2's state for matching; NULL until the first text */
+    void *result;          /* likewise; it keeps the memory for backtracking */
     bool regular;          /* there is an automaton, or one can be made */
     bool refers_back;      /* the pattern has back references */
     bool has_script_run;   /* (*sr:...), whose end reads all that the group has matched */

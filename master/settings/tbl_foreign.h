@@ -100,7 +100,7 @@ FOREIGN("slot-migration-max-failover-repl-bytes", "Valkey 9.0", IDLE, "0",
 
 /* ---- of the modules that come with Redis 8 -------------------------------------------------------------------------------- */
 
-FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "arrays are not supported")
+FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "kv-stash chooses the layout of arrays itself")
 FOREIGN("search-*", "Redis 8.0", IDLE, NULL,
     "search has only the settings that CONFIG GET search-* lists")
 FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")

@@ -9,7 +9,7 @@
 
 #define PLACES 2048u /* of rows, by their address: half full at most */
 
-_Static_assert(1ull << (ACL_CATEGORIES - 1) == ACL_SEARCH, "in the order of enum command_acl");
+_Static_assert(1ull << (ACL_CATEGORIES - 1) == ACL_ARRAY, "in the order of enum command_acl");
 
 static struct {
     const struct command_row *row;

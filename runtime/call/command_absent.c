@@ -5,10 +5,6 @@
 #include <strings.h>
 
 const struct command_absent commands_absent[] = {
-    {"arrays",
-        "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
-        "armset arnext arop arring arscan arseek arset",
-        "@array"},
     {"cluster", "clusterscan cluster|flushslot cluster|syncslots trimslots", ""},
     {"hashes", "himport", "himport|*"},
     {"keys", "bless", "bless|*"},

@@ -27,7 +27,7 @@ extern const struct command_absent commands_absent[];
 /* Is it one of these commands? `name` has `len` bytes, in any case. */
 bool command_absent_is(const char *name, size_t len);
 /* May an ACL rule have this after its sign, although kv-stash has no such command or category? For
- * example "@array" or "backup|start". */
+ * example "@pathhash" or "backup|start". */
 bool command_absent_is_rule(const char *name, size_t len);
 
 #endif

@@ -121,6 +121,7 @@ enum command_acl {
     ACL_TDIGEST = 1 << 26,
     ACL_TIMESERIES = 1 << 27,
     ACL_SEARCH = 1 << 28,
+    ACL_ARRAY = 1 << 29,
 };
 
 /* What becomes of a command between MULTI and EXEC, unless it is refused there (CMD_NO_MULTI). */

@@ -16,6 +16,7 @@
 #include "runtime/config/redis_version.h"
 
 const struct command_row *const command_groups[] = {
+    command_rows_array,
     command_rows_bitmap,
     command_rows_bloom,
     command_rows_cluster,

@@ -18,7 +18,7 @@ extern const struct command_row command_rows_bitmap[], command_rows_bloom[], com
     command_rows_string[], command_rows_transactions[], command_rows_vector[],
     command_rows_t_digest[], command_rows_top_k[];
 extern const struct command_row command_rows_search[], command_rows_series[],
-    command_rows_suggestion[];
+    command_rows_suggestion[], command_rows_array[];
 
 /* Lists of rows, one for each group, each ended by a row without a name. NULL ends the list. */
 extern const struct command_row *const command_groups[];

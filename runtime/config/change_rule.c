@@ -52,7 +52,7 @@ read_rule(const struct param_arg word[WORDS], struct change_rule *to)
     if (!is_plain_word(&word[PATTERN]))
         return "PATTERN must have no blanks, quotes or control characters; write ? for each";
     if (!read_classes(&word[CLASSES], to))
-        return "CLASSES must be one or more letters of Ag$lshzxetd, and may add v for values";
+        return "CLASSES must be one or more letters of Ag$lshzxetda, and may add v for values";
     if (!decimal_read(word[MAXLEN].data, word[MAXLEN].len, &length) || length < 1)
         return "MAXLEN must be a number of entries, at least 1";
     to->db = (unsigned)db;

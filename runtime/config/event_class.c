@@ -16,6 +16,9 @@ events_parse(const char *text, size_t n, int64_t *events)
             return false;
         *events |= at ? 1 << (at - letters) : KEYSPACE_ALL;
     }
+    /* The ten older classes together have always been shown and stored as A. */
+    if (((*events | KEYSPACE_ARRAY) & KEYSPACE_ALL) == KEYSPACE_ALL)
+        *events |= KEYSPACE_ARRAY;
     return true;
 }
 
@@ -24,7 +27,7 @@ events_format(int64_t events, char text[EVENTS_TEXT_MAX])
 {
     bool all = (events & KEYSPACE_ALL) == KEYSPACE_ALL;
     if (all) /* 'n' stays, unlike in Redis before 8.12: upgrades and CONFIG REWRITE store this text */
-        events &= ~(int64_t)(KEYSPACE_ALL | KEYSPACE_ARRAY);
+        events &= ~(int64_t)KEYSPACE_ALL;
     char *to = text;
     if (all)
         *to++ = 'A';

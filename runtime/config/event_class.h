@@ -25,7 +25,7 @@ enum keyspace_class {
     KEYSPACE_MISS = 1 << 11,        /* m: a key that was read is not there */
     KEYSPACE_OVERWRITTEN = 1 << 14, /* o: a key got a new value in the place of its whole old one */
     KEYSPACE_TYPE_CHANGED = 1 << 15, /* c: and the new value is of another type */
-    KEYSPACE_ARRAY = 1 << 16,        /* a: accepted, though there are no arrays */
+    KEYSPACE_ARRAY = 1 << 16,        /* a */
 };
 /* And where they are told. */
 #define EVENTS_BY_KEY (1 << 12)   /* K */
@@ -44,7 +44,7 @@ enum keyspace_class {
 #define EVENTS_STREAMED (1 << 24) /* change-stream has rules (runtime/exec/change_events.h) */
 #define EVENTS_TTL_RULE (1 << 25) /* database-ttl is set (runtime/exec/ttl_rule.h) */
 
-#define KEYSPACE_ALL (KEYSPACE_NEW - 1) /* the classes of the letter A */
+#define KEYSPACE_ALL ((KEYSPACE_NEW - 1) | KEYSPACE_ARRAY) /* the classes of the letter A */
 
 /* The letters as bits. False: one of them means nothing. */
 bool events_parse(const char *letters, size_t n, int64_t *events);

@@ -393,7 +393,7 @@ param_allowed(const struct param *p, char text[PARAM_TEXT_MAX])
         list_words(p, "some of ", text);
         return;
     case PARAM_EVENTS:
-        snprintf(text, PARAM_TEXT_MAX, "letters of Ag$lshzxeKEtmdnoc");
+        snprintf(text, PARAM_TEXT_MAX, "letters of Ag$lshzxeKEtmdnoca");
         return;
     case PARAM_OUTPUT_LIMIT:
         snprintf(text, PARAM_TEXT_MAX, "normal, replica or pubsub, two sizes and seconds; up to three times");

@@ -395,7 +395,7 @@ PARAM_NUMBER(RDB_SKIP_UNKNOWN, "rdb-skip-unknown", NULL, BOOL, "no", OWN, PERSIS
     "When loading a snapshot or an append-only file, skip and log data of missing modules and "
     "values that exceed a limit; with no, the load fails.")
 PARAM_TEXT(RDB_SKIP_MODULES, "rdb-skip-modules", NULL, STRING, "", OWN | MULTI, PERSISTENCE,
-    "Like rdb-skip-unknown, but only for these space-separated modules: search, array, or the name "
+    "Like rdb-skip-unknown, but only for these space-separated modules: search, or the name "
     "in the load error. Keys that can be loaded are never skipped.")
 PARAM_NUMBER(RDB_DEL_SYNC_FILES, "rdb-del-sync-files", NULL, BOOL, "no", IDLE, PERSISTENCE,
     "Remove snapshots that were made for replication only.")
@@ -594,14 +594,14 @@ PARAM_NUMBER(PROMETHEUS_TLS, "prometheus-tls", NULL, BOOL, "no", IMMUTABLE | OWN
     "client with a certificate signed by a CA in tls-ca-cert-file needs no password.")
 PARAM_NUMBER(NOTIFY_KEYSPACE_EVENTS, "notify-keyspace-events", NULL, EVENTS, "", 0, OBSERVABILITY,
     "Which changes of keys are published: K on a channel for each key, E on one for each event, of "
-    "the classes g$lshzxetd (A: all of them), n, m, o, c. S, T, I and V also name the fields of "
+    "the classes g$lshzxetda (A: all of them), n, m, o, c. S, T, I and V also name the fields of "
     "hashes.")
 PARAM_TEXT(CHANGE_STREAM, "change-stream", NULL,
     CHECKED(change_rule_check, "up to 8 rules of the words STREAM DB PATTERN CLASSES MAXLEN"), "",
     MULTI | OWN, OBSERVABILITY,
     "Rules of the form STREAM DB PATTERN CLASSES MAXLEN. Each event of these classes on a matching "
     "key adds an entry to the stream, in the transaction of the change. CLASSES are letters of "
-    "Ag$lshzxetd, and v for the values of expired keys. Lines of a redis.conf and options add up; "
+    "Ag$lshzxetda, and v for the values of expired keys. Lines of a redis.conf and options add up; "
     "CONFIG SET replaces all rules. Not for clusters.")
 PARAM_NUMBER(CRASH_LOG_ENABLED, "crash-log-enabled", NULL, BOOL, "yes", 0, OBSERVABILITY,
     "Log which command a crashed process ran, and its stack.")
@@ -647,11 +647,11 @@ PARAM_NUMBER(AOF_LOAD_CORRUPT_TAIL_MAX_SIZE, "aof-load-corrupt-tail-max-size", N
     INT(0, INT64_MAX, "bytes"), "0", IDLE | OWN, PERSISTENCE,
     "Maximum size of a damaged append-only file tail to drop; kv-stash refuses to start instead.")
 PARAM_NUMBER(ARRAY_SLICE_SIZE, "array-slice-size", NULL, INT(1, INT32_MAX, "elements"), "4096",
-    IDLE | OWN, STORAGE, "For arrays, which kv-stash does not have.")
+    IDLE | OWN, STORAGE, "Tunes Redis's layout of arrays; kv-stash chooses its own.")
 PARAM_NUMBER(ARRAY_SPARSE_KMAX, "array-sparse-kmax", NULL, INT(0, INT32_MAX, "elements"), "10",
-    IDLE | OWN, STORAGE, "For arrays, which kv-stash does not have.")
+    IDLE | OWN, STORAGE, "Tunes Redis's layout of arrays; kv-stash chooses its own.")
 PARAM_NUMBER(ARRAY_SPARSE_KMIN, "array-sparse-kmin", NULL, INT(0, INT32_MAX, "elements"), "5",
-    IDLE | OWN, STORAGE, "For arrays, which kv-stash does not have.")
+    IDLE | OWN, STORAGE, "Tunes Redis's layout of arrays; kv-stash chooses its own.")
 PARAM_NUMBER(CLUSTER_COMPATIBILITY_SAMPLE_RATIO, "cluster-compatibility-sample-ratio", NULL,
     INT(0, 100, "percent"), "0", IDLE | OWN, CLUSTER,
     "Share of commands that are checked for keys of several slots, for statistics.")

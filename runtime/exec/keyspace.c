@@ -285,10 +285,10 @@ static bool
 account_expiry(struct cmd *c, const struct key_ref *ref, int64_t from, int64_t to)
 {
     struct shm_dbroot_sh *root = dbroot(c, ref);
-    uint64_t count = root->expires - (from != -1) + (to != -1);
+    uint32_t count = root->expires - (from != -1) + (to != -1);
     uint64_t sum = root->expiry_sum - (from != -1 ? (uint64_t)from : 0) +
         (to != -1 ? (uint64_t)to : 0);
-    if (count != root->expires && !shm_tx_set64(c->tx, &root->expires, count))
+    if (count != root->expires && !shm_tx_set32(c->tx, &root->expires, count))
         return false;
     return sum == root->expiry_sum || shm_tx_set64(c->tx, &root->expiry_sum, sum);
 }
@@ -308,6 +308,17 @@ account_timed(struct cmd *c, const struct key_ref *ref, uint64_t from, uint64_t 
     const struct shm_region *r = c->engine->region;
     return shm_timed_set(
         c->tx, ref->shard, ref->db, shm_timed_word(r, ref->shard, ref->db) - from + to);
+}
+
+/* An entry enters (+1) or leaves (-1) the key's database, which counts its arrays. */
+static inline bool
+account_array(struct cmd *c, const struct key_ref *ref, const struct shm_entry_sh *e, int change)
+{
+    if (__builtin_expect(shm_entry_type(e) != SHM_TYPE_ARRAY, 1))
+        return true;
+    uint32_t *count = &dbroot(c, ref)->arrays;
+    shm_upgrade_allow_arrays(c->engine->region);
+    return shm_tx_set32(c->tx, count, *count + (uint32_t)change);
 }
 
 /* One key more (+1) or less (-1) in its key slot. */
@@ -422,7 +433,8 @@ insert(struct cmd *c, struct key_ref *ref, shm_off entry)
     keyspace_event(c, ref, KEYSPACE_NEW, "new");
     return account_keyslot(c, ref, 1) && (expiry == -1 || account_expiry(c, ref, -1, expiry)) &&
         note_expiry(c, ref, shm_entry_earliest(ref->place.entry)) &&
-        account_timed(c, ref, 0, timed_share(ref->place.entry));
+        account_timed(c, ref, 0, timed_share(ref->place.entry)) &&
+        account_array(c, ref, ref->place.entry, 1);
 }
 
 /* Puts the entry in the present one's place; the old one is still to be freed. */
@@ -436,7 +448,8 @@ replace(struct cmd *c, struct key_ref *ref, shm_off entry)
     ref->place.entry = new;
     return (from == to || account_expiry(c, ref, from, to)) &&
         note_expiry(c, ref, shm_entry_earliest(new)) &&
-        account_timed(c, ref, timed_share(old), timed_share(new));
+        account_timed(c, ref, timed_share(old), timed_share(new)) &&
+        account_array(c, ref, old, -1) && account_array(c, ref, new, 1);
 }
 
 bool
@@ -468,6 +481,7 @@ detach(struct cmd *c, struct key_ref *ref)
     if (!tell_leaving(c, ref) || (expiry != -1 && !account_expiry(c, ref, expiry, -1)))
         return false;
     return account_timed(c, ref, timed_share(ref->place.entry), 0) && account_keyslot(c, ref, -1) &&
+        account_array(c, ref, ref->place.entry, -1) &&
         shm_table_remove(c->tx, &ref->tree, ref->position, &ref->place);
 }
 

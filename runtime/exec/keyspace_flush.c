@@ -73,8 +73,9 @@ flush_tree(struct cmd *c, unsigned shard, unsigned db, uint64_t *keys)
     if (!taken && d->tree.root == 0)
         return true;
     return shm_tx_set64(c->tx, &d->tree.root, 0) && shm_tx_set64(c->tx, &d->tree.count, 0) &&
-        shm_tx_set64(c->tx, &d->expires, 0) && shm_tx_set64(c->tx, &d->expiry_sum, 0) &&
-        shm_timed_set(c->tx, shard, db, 0) && shm_account_flush(c->tx, shard, db) &&
+        shm_tx_set32(c->tx, &d->expires, 0) && shm_tx_set64(c->tx, &d->expiry_sum, 0) &&
+        shm_tx_set32(c->tx, &d->arrays, 0) && shm_timed_set(c->tx, shard, db, 0) &&
+        shm_account_flush(c->tx, shard, db) &&
         (!keyspace_counts_slots(c, db) || flush_slots(c, shard));
 }
 

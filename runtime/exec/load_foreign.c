@@ -197,7 +197,7 @@ load_foreign_lacks(const struct resp_request *q, struct load_foreign *f)
         return false;
     if (strcmp(f->module, "unknown") == 0) /* modules' commands have a dot */
         return memchr(q->argv[0].data, '.', q->argv[0].len) != NULL;
-    return load_foreign_is_named(f, "array pathhash graphdata");
+    return load_foreign_is_named(f, "pathhash graphdata");
 }
 
 static bool

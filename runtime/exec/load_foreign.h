@@ -1,5 +1,5 @@
 /* load_foreign.h - what a sound snapshot or log may have and kv-stash cannot hold: keys and other
- * data of missing modules, arrays, values beyond a limit, and commands that it cannot run.
+ * data of missing modules and types, values beyond a limit, and commands that it cannot run.
  *
  * Each stops the load, unless rdb-skip-unknown or rdb-skip-modules lets the loader leave it out. A
  * replica then leaves out the later writes too.

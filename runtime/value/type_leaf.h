@@ -11,6 +11,7 @@ enum type_leaf {
     TYPE_LEAF_JSON = 5,         /* tokens of a document */
     TYPE_LEAF_SERIES = 6,       /* a frame of samples */
     TYPE_LEAF_SET = 7,          /* members of a large set */
+    TYPE_LEAF_ARRAY = 8,        /* a pack of an array's elements */
 };
 
 /* Tells shm_seq.h how a document's leaves are checked. Once, before any process forks. Here, because
@@ -24,5 +25,7 @@ void type_stream_init(void);
 void type_series_init(void);
 /* The same for the leaves of sets, and what they refer to. */
 void type_set_init(void);
+/* The same for arrays. */
+void type_array_init(void);
 
 #endif

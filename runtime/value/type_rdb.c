@@ -31,6 +31,7 @@ type_rdb_save_footer(struct buf *out)
     uint8_t type = out->len > 0 ? (uint8_t)out->data[0] : 0; /* FUNCTION DUMP may have nothing */
     uint16_t version = type == RDB_FORM_HASH_METADATA ? RDB_VERSION_TIMED
         : type == RDB_FORM_SET_METADATA               ? RDB_VERSION_TIMED_SETS
+        : type == RDB_FORM_ARRAY                      ? RDB_VERSION_ARRAYS
         : type == RDB_TYPE_HASH_VALKEY                ? RDB_VERSION_VALKEY
                                                       : RDB_VERSION;
     buf_append(out, &version, sizeof version);
@@ -64,7 +65,8 @@ bool
 type_rdb_type(unsigned form, uint64_t module, unsigned *type)
 {
     static const uint8_t types[] = {[RDB_STRING] = SHM_TYPE_STRING, [RDB_LIST] = SHM_TYPE_LIST, [RDB_SET] = SHM_TYPE_SET,
-        [RDB_ZSET] = SHM_TYPE_ZSET, [RDB_HASH] = SHM_TYPE_HASH, [RDB_STREAM] = SHM_TYPE_STREAM, [RDB_MODULE] = SHM_TYPE_MODULE};
+        [RDB_ZSET] = SHM_TYPE_ZSET, [RDB_HASH] = SHM_TYPE_HASH, [RDB_STREAM] = SHM_TYPE_STREAM, [RDB_ARRAY] = SHM_TYPE_ARRAY,
+        [RDB_MODULE] = SHM_TYPE_MODULE};
     *type = form == RDB_FORM_MODULE_2 ? type_module_of(module) : types[rdb_form(form)->family];
     const struct type_ops *row = type_row_of(*type);
     if (!row || (*type == SHM_TYPE_STREAM && !row->save)) /* what cannot be saved is not taken */
@@ -192,7 +194,7 @@ type_rdb_build_with_progress(struct type_take *t, struct rdb_value *v, unsigned 
 {
     static const char *const refused[] = {[SHM_TYPE_SET] = "a member appears twice in a set",
         [SHM_TYPE_ZSET] = "a member appears twice in a sorted set", [SHM_TYPE_HASH] = "a field appears twice in a hash",
-        [SHM_TYPE_STREAM] = "a stream's structure is inconsistent"};
+        [SHM_TYPE_STREAM] = "a stream's structure is inconsistent", [SHM_TYPE_ARRAY] = "an array is damaged"};
     static_assert(RDB_STRING_MAX <= SHM_BLOB_MAX, "what can be read can be kept");
     xassert_debug(!t->at.entry && t->at.tx->active);
     size_t at = r->at;

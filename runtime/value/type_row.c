@@ -23,6 +23,7 @@ static const struct type_ops *const rows[SHM_TYPES] = {
     [SHM_TYPE_TOP_K] = &type_top_k_ops,
     [SHM_TYPE_T_DIGEST] = &type_t_digest_ops,
     [SHM_TYPE_SERIES] = &type_series_ops,
+    [SHM_TYPE_ARRAY] = &type_array_ops,
 };
 
 const struct type_ops *

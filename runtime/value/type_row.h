@@ -194,7 +194,7 @@ struct type_ops {
 extern const struct type_ops type_string_ops, type_list_ops, type_hash_ops, type_stream_ops,
     type_set_ops, type_zset_ops, type_bloom_ops, type_json_ops, type_vectors_ops, type_cuckoo_ops,
     type_count_min_ops, type_top_k_ops, type_t_digest_ops;
-extern const struct type_ops type_series_ops;
+extern const struct type_ops type_series_ops, type_array_ops;
 
 /* The row of a type (enum shm_type; fields are strings); NULL: there is no such type yet. */
 const struct type_ops *type_row_of(unsigned type);

@@ -424,13 +424,14 @@ type_save_form(const struct shm_entry_sh *e, bool in_parts, enum rdb_dialect dia
     static const struct {
         uint8_t parts, whole, packed;
         const char *shown; /* as OBJECT ENCODING says of the packed ones; NULL: there are none */
-    } of[16] = {
+    } of[SHM_TYPES] = {
         [SHM_TYPE_STRING] = {RDB_FORM_STRING, RDB_FORM_STRING, 0, NULL},
         [SHM_TYPE_LIST] = {RDB_FORM_LIST, RDB_FORM_LIST_QUICKLIST_2, 0, NULL},
         [SHM_TYPE_SET] = {RDB_FORM_SET, RDB_FORM_SET, RDB_FORM_SET_INTSET, "intset"},
         [SHM_TYPE_ZSET] = {RDB_FORM_ZSET_2, RDB_FORM_ZSET_2, RDB_FORM_ZSET_LISTPACK, "listpack"},
         [SHM_TYPE_HASH] = {RDB_FORM_HASH, RDB_FORM_HASH, RDB_FORM_HASH_LISTPACK, "listpack"},
         [SHM_TYPE_STREAM] = {RDB_FORM_STREAM_LISTPACKS_2, RDB_FORM_STREAM_LISTPACKS_2, 0, NULL},
+        [SHM_TYPE_ARRAY] = {RDB_FORM_ARRAY, RDB_FORM_ARRAY, 0, NULL},
     };
     unsigned type = shm_entry_type(e);
     if (type_row(e)->module.id)
@@ -450,7 +451,7 @@ save_value(struct buf *raw, const struct type_at *v, enum rdb_dialect dialect)
 {
     const struct type_ops *row = type_row(v->entry);
     unsigned form = type_save_form(v->entry, false, dialect);
-    if (!forms[form].piece || (row->module.id && row->save)) { /* streams write their own */
+    if (!forms[form].piece || (row->module.id && row->save)) { /* the type writes itself */
         for (uint64_t place = 0; place != TYPE_SAVE_END && !buf_failed(raw);)
             row->save(v, &place, raw);
         return;

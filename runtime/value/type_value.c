@@ -30,6 +30,7 @@ type_value_init(void)
     type_set_init();
     type_stream_init();
     type_series_init();
+    type_array_init();
 }
 
 bool

@@ -49,10 +49,10 @@ add_commands(void)
 static bool
 lacks(const char *name, size_t len)
 {
-    static const char *const names[] = {"@array", "@pathhash", "acl|delrole", "acl|digest",
-        "acl|getrole", "acl|roles", "acl|setrole", "client|caching", "client|capa",
-        "client|getredir", "client|import-source", "client|no-evict", "client|no-touch",
-        "client|pause", "client|reply", "client|tracking", "client|trackinginfo", "client|unblock",
+    static const char *const names[] = {"@pathhash", "acl|delrole", "acl|digest", "acl|getrole",
+        "acl|roles", "acl|setrole", "client|caching", "client|capa", "client|getredir",
+        "client|import-source", "client|no-evict", "client|no-touch", "client|pause",
+        "client|reply", "client|tracking", "client|trackinginfo", "client|unblock",
         "client|unpause", "command|getkeys", "command|getkeysandflags"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (len == strlen(names[i]) && strncasecmp(name, names[i], len) == 0)

@@ -45,6 +45,7 @@ enum shm_type {
     SHM_TYPE_FURTHER = 15, /* no type: an entry has it in the place of those that follow */
     SHM_TYPE_FURTHER_FIRST = 16,
     SHM_TYPE_SERIES = 16,
+    SHM_TYPE_ARRAY = 17, /* since SHM_CORE_ARRAYS */
     SHM_TYPES = 24,
 };
 

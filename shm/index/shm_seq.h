@@ -198,7 +198,7 @@ struct shm_leaf_ops {
 /* For the region's check: is the node's room one that nodes with keys of so many words have? */
 bool shm_seq_node_has_shape(const struct shm_seq_node_sh *n);
 /* Told once before any process forks; by kind: 0 .. SHM_LEAF_KINDS - 1. NULL: its leaves refer to nothing. */
-#define SHM_LEAF_KINDS 8u
+#define SHM_LEAF_KINDS 9u
 void shm_seq_set_leaf_ops(unsigned kind, const struct shm_leaf_ops *ops);
 /* Calls fn for each blob of the leaf that may be moved. */
 void shm_seq_leaf_blobs(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg);

@@ -192,6 +192,28 @@ def lists(size: int, keys: int) -> Scene:
     return Scene("lists", size, keys, filled("RPUSH", size, keys, name), rows)
 
 
+def arrays(size: int, keys: int) -> Scene:
+    """Each key is a full ring. `numbers` has integers, at every thousandth index."""
+    def fill() -> Iterator[Command]:
+        yield from filled("ARINSERT", size, keys, name)()
+        yield "ARMSET", "numbers", *(word for n in range(size) for word in (n * 1000, n))
+    some = halves(size, keys)
+    rows = plain("ARCOUNT {k}", "ARLEN {k}", "ARNEXT {k}", "ARINFO {k}", "ARGET {k} {p}",
+                 "ARGET numbers {p}000, sparse", "ARMGET {k} 0 {p} {half}",
+                 "ARGETRANGE {k} 0 9, 10", "ARGETRANGE {k} 0 {size}, all", "ARLASTITEMS {k} 10",
+                 "ARSCAN {k} {p} {size} LIMIT 10", "AROP numbers 0 {size}000 SUM, SUM",
+                 "AROP {k} 0 {size} MATCH {m}, MATCH", "ARGREP {k} - + MATCH 777, MATCH",
+                 "ARGREP {k} - + GLOB *77?, GLOB", "ARGREP {k} - + RE :[0-2]+7$, RE",
+                 "ARSET {k} {p} {m}", "ARSET {k} 0 {mm}, 10", "ARMSET {k} {p} {m} {half} {m}",
+                 "ARRING {k} {size} {m}", "ARSEEK {k} {size}")
+    rows += [some("ARINSERT {k} {m}", reset="ARSEEK {k} {size}",
+                  after="ARDELRANGE {k} {size} {size}0"),
+             some("ARDEL {k} {p}", after="ARSET {k} {p} {m}"),
+             on_copy("ARDELRANGE c{i} 0 {half}, half", size),
+             on_copy("ARRING c{i} {half} {m}, resize", size), *whole_collection("array", size)]
+    return Scene("arrays", size, keys, fill, rows)
+
+
 def sets(size: int, keys: int) -> Scene:
     some = halves(size, keys)
     return Scene("sets", size, keys, filled("SADD", size, keys, name), [
@@ -389,7 +411,7 @@ FAMILIES = (
     (bitmaps, ((128, 8), (16384, 8), (2 << 20, 8))),
     (hyperloglogs, ((20, 30), (800, 30), (20000, 30))),
     *((family, SHAPES) for family in (hashes, expiring_fields, lists, sets, sorted_sets,
-                                      sorted_names, places)),
+                                      sorted_names, places, arrays)),
     (integer_sets, ((10, 400), (500, 16), (50000, 2))),
     (streams, ((10, 400), (1000, 8), (50000, 1))),
     (vector_sets, ((10, 1), (300, 1), (5000, 1))),

@@ -9,6 +9,7 @@ import time
 
 import applications
 import builds
+import array_memory
 import cache
 import churn
 import cluster_search
@@ -289,6 +290,7 @@ SECTIONS = [
     Section("search", "Indexing and queries on real text", searches.run),
     Section("documents", "CPU per command on JSON documents and sketches", documents.run),
     Section("newer-types", "JSON documents and sketches beside another server", newer_types.run),
+    Section("arrays", "Memory of arrays", array_memory.run),
     Section("time-series", "Time series: memory, CPU, and the waits of others", time_series.run),
     Section("together", "Transactions, waiting clients, subscribers", together.together),
     Section("scripts", "CPU per EVALSHA", scripts.run),

@@ -30,7 +30,8 @@ go_round(const struct item *item, struct value_reader *second)
         xassert(value_from_json(second, buf_head(&one), buf_pending(&one) - 1, &again, error));
         xassert(again.kind == item->kind && again.db == item->db && again.expires_ms == item->expires_ms && again.form == item->form);
         check_same(&again.key, &item->key);
-        check_same(&again.value, &item->value);
+        if (item->form != RDB_FORM_ARRAY) /* as a "module" it may have come with other tags for the same texts */
+            check_same(&again.value, &item->value);
         xassert(value_to_json(&other, &v, &again, error));
         xassert(other.len == one.len && memcmp(one.data, other.data, one.len) == 0);
     }

@@ -29,7 +29,7 @@ take(void *arg, const struct rdb_piece *p)
     *(uint64_t *)arg += p->kind == RDB_PIECE_ELEMENT || p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_FIELD;
     if (p->kind == RDB_PIECE_FIELD || p->kind == RDB_PIECE_GROUP || p->kind == RDB_PIECE_CONSUMER)
         touch(&p->name);
-    if (p->kind <= RDB_PIECE_FIELD)
+    if (p->kind <= RDB_PIECE_FIELD || p->kind == RDB_PIECE_INDEXED)
         touch(&p->value);
     return true;
 }

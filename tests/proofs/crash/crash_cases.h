@@ -27,6 +27,7 @@ struct crash_case {
     X(set)                                                                                         \
     X(zset)                                                                                        \
     X(stream)                                                                                      \
+    X(array)                                                                                       \
     X(series)                                                                                      \
     X(search)                                                                                      \
     X(hyperloglog)                                                                                 \

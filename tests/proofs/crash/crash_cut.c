@@ -36,6 +36,7 @@ static const char before[] =
     "RPUSH few a b; RPUSH list @names:e:0:900 @bytes:l:9000; SADD ints 1 2 3; SADD set @names:s:0:600; ZADD pack 1 a 2 b;"
     "ZADD zset @scored:m:0:400; XADD log 1-1 f @bytes:x:3000; XADD log 2-1 f @bytes:x:3000; XADD log 3-1 f @bytes:x:20000;"
     "XADD log 4-1 f v; XGROUP CREATE log g 0; XREADGROUP GROUP g one COUNT 3 STREAMS log >; XADD entry 1-1 f v; RPUSH left @names:e:0:900;"
+    "ARINSERT array @names:e:0:900 @bytes:l:9000; ARRING ring 300 @names:e:0:400; ARSET cell 5 a;"
     "SADD grows @names:s:0:150 @bytes:s:9000; SADD goes @names:s:0:300;"
     "XADD leaving 1-1 f @bytes:x:9000; XGROUP CREATE leaving g 0; XREADGROUP GROUP g one STREAMS leaving >";
 /* Leaves old versions, keeps, overlays, orphans and a flushed tree. */
@@ -46,6 +47,7 @@ static const char changes[] =
     "LPUSH few z; RPOP list; LSET list 450 new; LPUSH list @names:n:0:300; SADD ints word; SREM set s7 s8; ZADD pack 3 c; ZINCRBY zset 5000 m1;"
     "ZREM zset m2 m3; XACK log g 1-1; XDEL log 3-1; XADD log 5-1 f @bytes:y:3000; XREADGROUP GROUP g two STREAMS log >; XADD entry 2-1 f w;"
     "SADD set @names:n:0:200 @bytes:n:9000; SADD grows @names:n:0:250; SREM goes @names:s:0:150; DEL goes;"
+    "ARINSERT array z; ARMSET array 7 longer 900 short; ARDELRANGE array 200 600; ARRING ring 280 a; ARSET cell 5 b;"
     "RENAME left list2; LTRIM list2 100 200; DEL leaving";
 
 /* ---- what children do ---------------------------------------------------------------------------------------- */

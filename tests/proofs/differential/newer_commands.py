@@ -35,6 +35,10 @@ POOLS = {
     "list": '.tags .kind .year ["red","a"] [1,1980] [] "dark_red"',
     "compare": "== != < <= > >=",
     "reckon": "+ - * / % **",
+    "array": "a0 a1 a0 a1 a0 a1 s0",
+    "index": "0 0 1 2 3 4 5 7 12 02 9223372036854775808 18446744073709551614",
+    "element": "a ab Ab hello 1 7 -3 300 2.5 3.4 1e3 -0.0 9223372036854775807",
+    "regex": r"^a l{2} ^.$ \d\.\d [[:upper:]] (a|7)$ b** [^a-z]+",
     "junk": "x 0 -1 99 NX FIELDS IDS COUNT 1.5",
 }
 FIELDS = "FIELDS (1 <field>|2 <field> <field>|3 <field> <field> <field>)"
@@ -107,6 +111,19 @@ GENERATORS = {
         "VRANGE <vectors> (-|`<member>|{<member>) (+|`<member>|{<member>) [(<small>|-1)]",
         "VSIM v(0|1) VALUES 2 1 1 TRUTH FILTER " + CONDITION,
         "VSIM v(0|1) VALUES 2 1 1 TRUTH FILTER %s~(and|or)~%s" % (CONDITION, CONDITION),
+        "SET s0 v",
+    ],
+    "arrays": [
+        "ARSET <array> <index> <element> [<element> <element>]",
+        "ARMSET <array> <index> <element> [<index> <element>]",
+        "(ARINSERT <array>|ARRING <array> <count>) <element> [<element>]",
+        "(ARSEEK|ARDEL|ARGET) <array> <index>",
+        "(ARDELRANGE|ARGETRANGE|ARMGET) <array> <index> <index>",
+        "(ARLEN|ARCOUNT|ARNEXT|TYPE) <array>",
+        "ARSCAN <array> <index> <index> [LIMIT <small>]",
+        "AROP <array> <index> <index> (SUM|MIN|MAX|AND|OR|XOR|USED|MATCH <element>)",
+        "ARGREP <array> (-|<index>) (+|<index>) (EXACT <element>|MATCH <element>|GLOB a*)"
+        " [RE <regex>] [(AND|OR)] [NOCASE] [WITHVALUES] [LIMIT <count>]",
         "SET s0 v",
     ],
 }

@@ -34,7 +34,7 @@ def without_estimates(data):
 
 def plain_values(data):
     """The keys of those types that Redis shows exactly as kv-stash does."""
-    plain = ("string", "list", "set", "zset", "hash")
+    plain = ("string", "list", "set", "zset", "hash", "array")
     return {path: value for path, value in data.items() if data.get(path[:2], [None])[0] in plain}
 
 

@@ -36,6 +36,8 @@ TYPES = {
                    lambda n: [["ZREM", element(n)], ["ZADD", n, element(-n)]]),
     "list": (lambda ns: [["RPUSH", *map(element, ns)]],
              lambda n: [["LSET", n, element(-n)], ["LPOP"], ["RPUSH", element(n)]]),
+    "array": (lambda ns: [["ARMSET", *pairs(ns)]],
+              lambda n: [["ARDEL", n], ["ARSET", n + 1, element(-n)[n % 9:]]]),
     "string": (lambda ns: [["APPEND", b"".join(map(element, ns))]],
                lambda n: [["SETRANGE", n * ELEMENT_BYTES, element(-n)]]),
     "stream": (lambda ns: [["XADD", n + 1, *pairs(range(n, n + 10))] for n in ns[::10]],

@@ -41,7 +41,8 @@ RENAMES = 0.04  # the share of batches that begin with the RENAME of a large val
 ASIDES = 0.1  # the share of batches with commands that neither read nor write keys
 BALLAST = b"ballast:"  # in the names of the plain keys that fill memory
 RESET = [b"RESET"]
-BASIC = ["string", "hash", "list", "set", "sorted-set", "stream", "json"]  # groups of commands
+# Groups of commands.
+BASIC = ["string", "hash", "list", "set", "sorted-set", "stream", "json", "array"]
 KEY = re.compile(rb"[a-z-]+:\d+k*")
 
 
@@ -82,6 +83,7 @@ def large_value(group, variant):
     return [{"hash": [b"HSET", *pairs, b"a", text], "sorted-set": [b"ZADD", *pairs, b"1", text],
              "set": [b"SADD", text, *(b"m%020d" % i for i in range(9000))],
              "list": [b"RPUSH", *[text] * 40, *[PROSE[:40]] * 5000],
+             "array": [b"ARINSERT", *[text] * 40, *[PROSE[:40]] * 5000],
              "string": [b"SET", (NOISE, PROSE)[variant] * 4]}[group]]
 
 
@@ -160,7 +162,8 @@ class Load(writes.Writes):
             is_far = self.rng.random() < 0.01 and not self.plan.has_small_region
             length = TWO_LEVELS - self.rng.randrange(3) if is_far else self._length()
             return [b"%d" % (length * (1 if row.group == "string" else 8))]
-        if wide and (a.pool is values.MOMENTS or a.pool is values.DOUBLES):
+        if wide and any(a.pool is pool for pool in (values.MOMENTS, values.DOUBLES,
+                                                    values.BY_NAME["array index"])):
             return [b"%d" % self.rng.randrange(5000)]
         if wide and a.pool is values.INTEGERS and a.name not in ("port", "iterator"):
             return [b"%d" % self.rng.randrange(-300, 600)]

@@ -13,6 +13,7 @@ READS = {
     "zset": [["ZRANGE", 0, -1, "WITHSCORES"]],
     "hash": [["HGETALL"]],
     "stream": [["XINFO STREAM", "FULL", "COUNT", 0]],
+    "array": [["ARSCAN", 0, 2**64 - 2], ["ARNEXT"]],
     "ReJSON-RL": [["JSON.GET"]],
     "vectorset": [["VRANGE", "-", "+", -1]],
     "TDIS-TYPE": [["TDIGEST.MIN"], ["TDIGEST.MAX"], ["TDIGEST.QUANTILE", 0.1, 0.5, 0.9]],

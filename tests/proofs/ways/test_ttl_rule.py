@@ -29,7 +29,7 @@ LOGS = "--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percent
 # Redis 7.0 lacks these, or its result depends on chance: a range of names among different scores.
 NOT_IN_REDIS = (r"hp?expire|^h[gs]etex (EX|PX)|^xcfgset|^xidmprecord|^xnack|^v(add|rem|setattr)|"
                 r"^(json|bf|cf|cms|topk|tdigest|ts|_?ft)\.|^zremrangebylex|^zrangestore BYLEX|"
-                r"sort BY.*sort ALPHA|\bsp?expire|^saddex (EX|PX)")
+                r"sort BY.*sort ALPHA|\bsp?expire|^saddex (EX|PX)|^ar")
 # They bring keys as they are, or only store a count.
 NO_WRITES = b"SWAPDB", b"PFCOUNT", b"PFDEBUG"
 # For each key: database, name, expiry. With ARGV[1] also its value; of a stream, the entries.

@@ -72,6 +72,9 @@ BY_NAME = {
     "username": pool("default"),
     **dict.fromkeys(["db", "destination-db", "index1", "index2"], DATABASES),
     "lset index": pool(INTEGERS[0], [2**31 - 1, -2**31]),  # Redis 7.2 cuts it to 32 bits
+    **dict.fromkeys(["array index", "array start", "array end"],
+                    pool("0 1 2 3 5 100 255 256 300 599", [4096, 2**32, 2**63, UINT_MAX - 1, -1])),
+    "array size": pool("3 5 300 600 600", [0, 1, INT_MAX]),
     "frequency": pool("0 5 255", "256 -1"),
     "sort pattern": pool("# nosort string:* hash:*->a"),
     "offset": pool("0 1 2 7 100", [70000, -1, "#3", INT_MAX]),
@@ -183,6 +186,8 @@ FILL = {
              "HSET K a 1 b 2 c 3; HPEXPIRE K 500000000 FIELDS 2 a b"],
     "sorted-set": ["ZADD K 1 a 2 b 3 c 4 d 5 1", "ZADD K 0 a 0 b 0 c 0 d 0 e",
                    "ZADD K 1 a 2 b " + " ".join("%d m%d" % (i, i) for i in range(150))],
+    "array": ["ARRING K 5 a 1 2.5 d e f", "ARMSET K 1 a 5 b 300 c 4294967296 d",
+              "ARINSERT K " + " ".join([MANY] * 4)],
     "geo": ["GEOADD K 13.3 38.1 a 13.1 38.05 b 13.5 37.9 c 15 37.5 d"],
     "stream": [ENTRIES + "; XGROUP CREATE K g 0; XREADGROUP GROUP g ann COUNT 5 STREAMS K >"
                "; XACK K g 1-1 2-1"],

@@ -67,9 +67,8 @@ def check_redis_8():
         assert c.command("VADD", "v", "VALUES", 2, 1, 2, "e") == 1
         assert c.command("ACL", "SETUSER", "app", "+@all", "-@array", "-hotkeys") == "OK"
         check(redis, 0, "works +modules +vectorset is built in", "works +types +vectorset: 1")
-        assert c.command("ARSET", "a\x1b", 0, "x") == 1
-        check(redis, 1, r'FAILS +types +array .* "a\\x1[bB]" in database 0',
-              "FAILS +commands +arset .*: 1$", "Next: resolve the 2 ")
+        assert c.command("ARSET", "a", 0, "x") == 1
+        check(redis, 0, "works +types +array: 1")
 
 
 def add_modules(listener, valkey):
@@ -84,7 +83,7 @@ def add_modules(listener, valkey):
             reply = c.read_raw()
             if words == [b"FT._LIST"]:
                 reply = harness.encode(b"index" + db)
-            elif words == [b"TYPE", b"filter"]:
+            elif words == [b"TYPE", b"filter\x1b"]:
                 reply = b"+bloomfltr\r\n"
             client.sendall(reply)
 
@@ -96,13 +95,14 @@ def check_valkey():
     with harness.Redis(program=VALKEY91) as valkey, valkey.connect() as c:
         said = check(valkey, 0, r"note +server +Valkey version 9\.1", "works +modules +lua is")
         assert "not built in" not in said, said
-        c.pipeline([("SET", "k", 1), ("SELECT", 3), ("SET", "filter", 1)])
+        c.pipeline([("SET", "k", 1), ("SELECT", 3), ("SET", "filter\x1b", 1)])
         with socket.create_server(("127.0.0.1", 0)) as listener:
             threading.Thread(target=add_modules, args=(listener, valkey), daemon=True).start()
             check(types.SimpleNamespace(port=listener.getsockname()[1]), 1,
                   "FAILS +modules .* index0 of database 0 .*rdb-skip-modules search",
                   "FAILS +modules .* index3 of database 3 ", "works +types +string: 1 keys",
-                  'FAILS +types +bloomfltr .*"filter" in database 3.*rdb-skip-modules bf$')
+                  r'FAILS +types +bloomfltr .*"filter\\x1[bB]" in database 3'
+                  '.*rdb-skip-modules bf$')
 
 
 def check_program(folder):

@@ -33,6 +33,8 @@ def collections():
     yield "SETRANGE", "sparse", 300000, random.randbytes(600000)
     yield "SETBIT", "sparse", 8000000, 0
     yield "RPUSH", "list", *texts(9000), "", -1 << 63, *texts(1, 100000)
+    yield "ARRING", "array", 8000, *texts(9000), "", -1 << 63, *texts(1, 100000)
+    yield "ARSET", "array", 2**64 - 2, "1.5"
     yield "SADD", "set", *texts(7000), "timed"
     yield "SPEXPIREAT", "set", LATER, "MEMBERS", 1, "timed"
     yield "ZADD", "zset", "-inf", "low", *(w for t in texts(7000) for w in (random.random(), t))
@@ -295,6 +297,7 @@ def main():
     ids = [random.getrandbits(63) for _ in range(30000)]
     floats = json.dumps([random.random() for _ in ids])
     harness.case(own_backup_is_not_refused, ("RPUSH", 0, *ids))
+    harness.case(own_backup_is_not_refused, ("ARINSERT", 0, *ids))
     harness.case(own_backup_is_not_refused, ("JSON.SET", 0, "$", floats))
     harness.case(a_key_that_stands_twice_is_no_success)
     with harness.Kvstash() as source, source.connect() as c:

@@ -45,10 +45,29 @@ SADD set:{n} *members; SADD odd:{n} *others; SADD ints:{n} *numbers; RPUSH list:
 ZADD zset:{n} *scored; ZADD zodd:{n} *rescored; ZADD lex:{n} *level; GEOADD geo:{n} *places
 HSET hash:{n} *fields; SETRANGE string:{n} {bytes} x; MSET *strings; PFADD pf:{n} *members
 EVAL *stream_of 1 stream:{n} {n}; XGROUP CREATE stream:{n} g 0
+ARINSERT array:{n} *members
 JSON.SET doc:{n} $ *document; EVAL *suggestions_of 1 words:{n} {n}
 """
 FEEDS = """
 append = SETRANGE t {bytes} x; APPEND t *blob
+arcount = ARCOUNT array:{n}
+ardel = COPY array:{n} t; ARDEL t *numbers
+ardelrange = COPY array:{n} t; ARDELRANGE t *numbers
+arget = ARGET array:{n} 5
+argetrange = ARGETRANGE array:{n} 1 {n}
+argrep = ARGREP array:{n} - + RE m.*7$ GLOB *3 MATCH 55 NOCASE
+arinfo = ARINFO array:{n} FULL
+arinsert = ARINSERT t *members
+arlastitems = ARLASTITEMS array:{n} {n}
+arlen = ARLEN array:{n}
+armget = ARMGET array:{n} *numbers
+armset = ARMSET t *rescored
+arnext = ARNEXT array:{n}
+arop = AROP array:{n} 0 {n} SUM
+arring = COPY array:{n} t; ARSEEK t 5; ARRING t {bytes} a
+arscan = ARSCAN array:{n} {n} 0
+arseek = ARSEEK array:{n} {n}
+arset = COPY array:{n} t; ARSET t 5 *others
 bf.add = BF.RESERVE t 0.01 {n}; BF.ADD t a
 bf.card = BF.RESERVE t 0.01 {n}; BF.CARD t
 bf.debug = BF.RESERVE t 0.01 {n}; BF.DEBUG t
@@ -109,6 +128,7 @@ copy = COPY ints:{n} t
 copy = COPY zset:{n} t
 copy = COPY hash:{n} t
 copy = COPY list:{n} t
+copy = COPY array:{n} t
 copy = COPY string:{n} t
 copy = COPY stream:{n} t
 decr = SET t 5; DECR t

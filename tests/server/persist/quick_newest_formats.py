@@ -13,7 +13,7 @@ from values_dump import payload  # noqa: E402
 
 CLI = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
 FIELDS = {b"age": b"30", b"name": b"aaaaaaaa"}
-ARRAY = b"\x1c\x01\x00\x00\x03\x01x"
+PATH_HASH = b"\x17\x01\x01/\x01\x01f\x01v"
 
 
 def length(n):
@@ -128,8 +128,8 @@ def unreadable_snapshots():
 
 
 def unreadable_values_in_logs():
-    lost = [("array", harness.encode("RESTORE", "lost", 0, payload(ARRAY, 14))),
-            ("array", harness.encode("ARSET", "lost", 0, "x")),
+    lost = [("pathhash", harness.encode("RESTORE", "lost", 0, payload(PATH_HASH, 81))),
+            ("array", harness.encode("ARNEWER", "lost", 0, "x")),
             ("unknown", harness.encode("RESTORE-ASKING", "lost", 0, payload(b"\x21\x00", 17))),
             ("unknown", harness.encode("RESTORE", "lost", 0, payload(b"\x10\x03bad"))),
             ("graphdata", harness.encode("GRAPH.QUERY", "lost", "CREATE ()")),

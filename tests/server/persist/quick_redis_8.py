@@ -83,7 +83,6 @@ def check_foreign(folder):
              ("search", aux("ft_index0", 23, 1, 1, b"index"), "ft_index0 of the module search"),
              ("search", aux("Vk-Search", 1, 2, 1, 1, b"index"), "search indexes of Valkey"),
              ("bf", MODULE + b"\x01f" + module("bloomfltr", 1, 1, 2, b"bits"), "filter of Valkey"),
-             ("array", ARRAY + b"\x01a" + AN_ARRAY, 'key "a"'),
              ("Anybodys1", MODULE + b"\x01o" + module("Anybodys1", 0, 1), 'key "o"'),
              ("ReJSON", MODULE + b"\x01j" + module("ReJSON-RL", 99, b"1"), "encoding 99"),
              ("bf", MODULE + b"\x01b" + huge_filter(), "2 GiB"),
@@ -102,7 +101,7 @@ def check_foreign(folder):
         payload = values_dump.payload(MODULE + vector_set(4097, b""))
         assert "4096 dimensions" in server.command("RESTORE", "k", 0, payload).text
         payload = values_dump.payload(ARRAY + AN_ARRAY)
-        assert "'array'" in server.command("RESTORE", "k", 0, payload).text
+        assert server.command("RESTORE", "k", 0, payload) == "OK"
     largest = MODULE + b"\x01v" + vector_set(4096, b"x" * 65536)
     path = snapshot(folder + "/all.rdb", largest, *[record for _, record, _ in cases])
     for options in ("--rdb-skip-modules", *names), ("--rdb-skip-unknown", "yes"):

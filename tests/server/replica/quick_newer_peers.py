@@ -33,23 +33,26 @@ def catch_up(primary, replica):
 
 
 def skipped_types_cost_no_full_sync():
-    for setting in ("--rdb-skip-modules", "array vectorset"), ("--rdb-skip-unknown", "yes"):
-        with harness.Redis(*AT_ONCE, program=REDIS88) as primary, primary.connect() as c:
-            say(c, "ARSET a 0 x", "SET replaced v")
+    """Redis 8.8 has no type that kv-stash lacks, so renamed commands stand for a module's."""
+    module = "--rename-command", "ARSET", "GRAPH.SET", "--rename-command", "ARDEL", "GRAPH.DEL"
+    for setting in ("--rdb-skip-modules", "graphdata vectorset"), ("--rdb-skip-unknown", "yes"):
+        with harness.Redis(*AT_ONCE, *module, program=REDIS88) as primary, primary.connect() as c:
+            say(c, "SET replaced v")
+            assert c.command("VADD", "wide", *WIDE_VECTOR, "e", "NOQUANT") == 1
             with by_default("--replicaof", "127.0.0.1", primary.port, *setting) as replica:
                 assert catch_up(primary, replica) == 1
-                say(c, "ARSET a 1 x", "MULTI", "INCR n", "ARINSERT b y", "INCR n", "EXEC",
-                    "EXPIRE a 1000", "ARDEL a 0", "COPY a c")
-                array = c.command("DUMP", "a")
-                assert c.command("RESTORE", "replaced", 0, array, "REPLACE") == "OK"
+                say(c, "GRAPH.SET a 1 x", "MULTI", "INCR n", "GRAPH.SET b 0 y", "INCR n", "EXEC",
+                    "EXPIRE a 1000", "COPY a c")
+                wide = c.command("DUMP", "wide")
+                assert c.command("RESTORE", "replaced", 0, wide, "REPLACE") == "OK"
                 if "vectorset" in setting[1]:
                     assert c.command("VADD", "v", *WIDE_VECTOR, "e", "NOQUANT") == 1
                 assert catch_up(primary, replica) == 1
                 assert sorted(replica.command("KEYS", "*")) == [b"mark", b"n"]
                 assert replica.command("GET", "n") == b"2"
-                replica.expect_logged("left out the primary's 'ARSET'")
-                say(c, *["ARSET a 1 x"] * 40, "ARMSET a 2 y")
-                replica.expect_logged("left out the primary's 'ARMSET'")
+                replica.expect_logged("left out the primary's 'GRAPH.SET'")
+                say(c, *["GRAPH.SET a 1 x"] * 40, "GRAPH.DEL a 1")
+                replica.expect_logged("left out the primary's 'GRAPH.DEL'")
 
 
 def renamed_commands_are_not_skipped():

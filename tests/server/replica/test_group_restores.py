@@ -403,13 +403,13 @@ def the_advice_names_no_option_of_the_tool(folder):
 
 
 def the_skip_settings_count(folder):
-    """A snapshot of Redis has an array. The second one replaces it, as on a test system."""
-    backup, array = pathlib.Path(folder, "b"), b"\x1c\x01a\x01\x00\x00\x03\x01x"
-    head = b"REDIS0014\xfa\x08used-mem\x011\xfe\x00"
-    for setting in "rdb-skip-modules array", "rdb-skip-unknown yes":
+    """A snapshot of Valkey has a path hash. The second one replaces it, as on a test system."""
+    backup, paths = pathlib.Path(folder, "b"), b"\x17\x01a\x01\x01/\x01\x01f\x01v"
+    head = b"VALKEY081\xfa\x08used-mem\x011\xfe\x00"
+    for setting in "rdb-skip-modules pathhash", "rdb-skip-unknown yes":
         with group_of_one(setting) as a:
             for value in b"one", b"two":
-                backup.write_bytes(head + array + b"\x00\x01k\x03" + value + b"\xff" + bytes(8))
+                backup.write_bytes(head + paths + b"\x00\x01k\x03" + value + b"\xff" + bytes(8))
                 begin(a, str(backup))()
                 expect_value(value, a)
                 write_and_end([a])
