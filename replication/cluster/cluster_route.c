@@ -174,7 +174,7 @@ look_up(struct question *q, const struct resp_arg *key)
 static bool
 is_about_channels(const struct cmd *c)
 {
-    return c->row->flags & CMD_NOT_KEYS;
+    return c->row->flags & CMD_PUBSUB;
 }
 
 /* While the cluster is down; HERE: it may go on. */
@@ -260,7 +260,7 @@ judge(struct question *q)
     bool own = m->owner[q->slot] == m->myself;
     if (own && is_leaving(q, m))
         return LEAVES;
-    if (m->other[q->slot] != CLUSTER_NOBODY && !channels) {
+    if (m->other[q->slot] != CLUSTER_NOBODY && !(q->cmd->row->flags & CMD_NOT_KEYS)) {
         enum verdict open = judge_open(q, own);
         if (open != MOVED)
             return open;
@@ -349,7 +349,7 @@ role_holds(const struct check_request *q)
             config_yes(e, PARAM_REPLICA_SERVE_STALE_DATA);
     if (write_hold_may_write(q) || (e->exec.stale && !(q->row->flags & CMD_STALE)))
         return true;
-    return !(q->session->flags & SESSION_READONLY) && !(q->row->flags & CMD_NOT_KEYS) &&
+    return !(q->session->flags & SESSION_READONLY) && !(q->row->flags & CMD_PUBSUB) &&
         cluster_route_slot(q, &slot);
 }
 

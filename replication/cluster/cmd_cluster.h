@@ -11,6 +11,10 @@ command_fn cmd_cluster_help, cmd_cluster_info, cmd_cluster_links, cmd_cluster_my
 command_fn cmd_cluster_shards, cmd_cluster_slots;
 /* cmd_cluster_keys.c: slots and keys */
 command_fn cmd_cluster_countkeys, cmd_cluster_getkeys, cmd_cluster_keyslot;
+/* cmd_cluster_scan.c: the keys of all nodes */
+command_fn cmd_clusterscan;
+/* slot_clear.c: deleting the keys of a slot */
+command_fn cmd_cluster_flushslot;
 /* cmd_cluster_stats.c: what is in each slot */
 command_fn cmd_cluster_slotstats;
 /* cmd_cluster_moves.c: slots with their keys */

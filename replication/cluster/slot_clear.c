@@ -1,4 +1,5 @@
-/* slot_clear.c - KVSTASH CLEAR and STRAYS: keys in slots that other nodes serve (handover.h).
+/* slot_clear.c - deletes the keys of slots. CLUSTER FLUSHSLOT does so in one transaction. KVSTASH
+ * CLEAR and STRAYS are for keys in slots that other nodes serve (handover.h).
  *
  * The node's agent knows which of these keys a move has left behind (sentinel/node/slots/moves_sweep.h). Some go
  * with each call, so that nobody waits long for the shard's lock.
@@ -8,7 +9,9 @@
  */
 #include "lib/base/slot_set.h"
 #include "replication/cluster/cluster.h"
+#include "replication/cluster/cmd_cluster.h"
 #include "replication/cluster/handover.h"
+#include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
@@ -35,15 +38,15 @@ note_name(void *arg, uint64_t position, struct shm_place *p)
     if (f->n == AT_ONCE || shm_table_keyslot(position) != f->slot)
         return;
     type_string_view_key(&name, f->region, p->entry);
-    if (!buf_reserve(&f->text, name.len))
-        return; /* another time */
+    if (!buf_reserve(&f->text, name.len + 1))
+        return;
     type_string_copy(&name, 0, f->text.data + f->text.len, name.len);
     f->text.len += name.len;
     f->len[f->n++] = name.len;
 }
 
 static bool
-delete_key(struct cmd *w, const char *name, size_t len)
+delete_key(struct cmd *w, const char *name, size_t len, const char *event)
 {
     struct key_ref ref;
     if (!keyspace_find(w, 0, name, len, true, &ref))
@@ -51,32 +54,82 @@ delete_key(struct cmd *w, const char *name, size_t len)
     if (!keyspace_delete(w, &ref))
         return false;
     keyspace_log_delete(w, 0, name, len);
-    keyspace_changed(w, &ref, KEYSPACE_GENERIC, NULL, 1);
+    keyspace_changed(w, &ref, KEYSPACE_GENERIC, event, 1);
     return true;
+}
+
+/* Deletes up to AT_ONCE keys of the slot from position *from on, and moves that on. Returns how
+ * many it has found; a failure stands in tx->want. */
+static unsigned
+delete_some(struct cmd *w, uint64_t *from, const char *event)
+{
+    struct shm_region *r = w->engine->region;
+    struct names f = {.region = r, .slot = shm_table_keyslot(*from)};
+    struct shm_tree t = shm_tree_of_db(r, shm_region_shard(r, *from), 0);
+    uint64_t next = *from;
+    do {
+        *from = next; /* the last bucket may have more keys than were noted */
+        cmd_progress(w);
+    } while (shm_table_scan(&t, &next, note_name, &f) && f.n < AT_ONCE &&
+        shm_table_keyslot(next) == f.slot);
+    const char *name = f.text.data;
+    for (unsigned i = 0; i < f.n && delete_key(w, name, f.len[i], event); i++)
+        name += f.len[i];
+    if (buf_failed(&f.text))
+        w->tx->want = SHM_WANT_HEAP;
+    buf_destroy(&f.text);
+    return f.n;
+}
+
+/* The log gets a DEL for each key, which older replicas and the target of a slot move understand. */
+static void
+flush_slot(struct cmd *c, unsigned slot)
+{
+    uint64_t from = shm_table_keyslot_begin(slot);
+    if (!cmd_begin(c, shm_region_shard(c->engine->region, from)) ||
+        !cmd_step(c, c->engine->region->keyslots[slot]))
+        return;
+    while (delete_some(c, &from, "del") == AT_ONCE && c->tx->want == SHM_WANT_NOTHING)
+        ;
+    cmd_effect_none(c);
+    resp_out_ok(c->out);
+}
+
+void
+cmd_cluster_flushslot(struct cmd *c)
+{
+    const struct cluster_map_sh *m = c->engine->map;
+    unsigned slot;
+    if (!cluster_is_on(c) || !cmd_cluster_slot(c, 2, &slot))
+        return;
+    if (c->argc > 4)
+        cmd_error_subcommand(c);
+    else if (c->argc == 4 && !cmd_arg_is(c, 3, "sync") && !cmd_arg_is(c, 3, "async"))
+        cmd_error_syntax(c);
+    else if (m && cluster_map_hands(m, slot)) /* the target might not get the deletions */
+        cmd_error(c, "TRYAGAIN The slot is being migrated to another node");
+    else if (!m || !cluster_is_foreign(m, slot))
+        flush_slot(c, slot);
+    else if (c->engine->region->keyslots[slot] > 0) /* they may be arriving in a slot move */
+        cmd_error(c, "ERR Another node serves slot %u; send the command there", slot);
+    else
+        resp_out_ok(c->out);
 }
 
 /* False: not now. *gone grows by the keys that it has deleted; not at all: none are left. */
 static bool
 clear_some(struct engine *e, unsigned slot, unsigned *gone)
 {
-    struct names f = {.region = e->region, .slot = slot};
-    uint64_t cursor = shm_table_keyslot_begin(f.slot);
+    uint64_t cursor = shm_table_keyslot_begin(slot);
     uint16_t shard = (uint16_t)shm_region_shard(e->region, cursor);
     struct cmd w;
     if (!own_write_begin(&w, e, &shard, 1, PATIENCE_US))
         return false;
-    struct shm_tree t = shm_tree_of_db(e->region, shard, 0);
     bool follows = exec_keeps_all(e); /* since a moment ago: its leader deletes them */
-    while (!follows && f.n < AT_ONCE && shm_table_keyslot(cursor) == slot &&
-        shm_table_scan(&t, &cursor, note_name, &f))
-        cmd_progress(&w);
-    const char *name = f.text.data;
-    for (unsigned i = 0; i < f.n && delete_key(&w, name, f.len[i]); i++)
-        name += f.len[i];
-    buf_destroy(&f.text);
+    const unsigned found = follows ? 0 : delete_some(&w, &cursor, NULL);
     if (!own_write_commit(&w))
         return false;
-    *gone += f.n;
+    *gone += found;
     return !follows;
 }
 

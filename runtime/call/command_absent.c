@@ -5,7 +5,7 @@
 #include <strings.h>
 
 const struct command_absent commands_absent[] = {
-    {"cluster", "clusterscan cluster|flushslot cluster|syncslots trimslots", ""},
+    {"cluster", "cluster|syncslots trimslots", ""},
     {"hashes", "himport", "himport|*"},
     {"keys", "bless", "bless|*"},
     {"path hashes", "", "@pathhash ph*"},

@@ -21,7 +21,6 @@
 
 #define CURSOR_SHIFT 12     /* a cursor is the leading 52 bits of a position: below 2^53 */
 #define SCAN_HOLD 256u      /* entries looked at before the lock is dropped for others */
-#define SCAN_COUNT 10       /* without COUNT */
 #define STEP_ENTRIES 16u    /* that count as one small step of a long read (long_read.h) */
 #define DBSIZE_TRIES 3      /* without locks */
 #define RANDOM_TRIES 100    /* keys met by chance; then the first one that is not expired */
@@ -36,6 +35,7 @@ struct scan {
     struct resp_out found;
     uint64_t count;               /* names found */
     uint64_t seen;                /* entries looked at */
+    uint64_t last;                /* the highest position that counts */
 };
 
 static bool
@@ -94,14 +94,14 @@ scan_one(void *arg, uint64_t position, struct shm_place *p)
 {
     struct scan *s = arg;
     s->seen++;
-    if (may_match(s, p->entry))
+    if (position <= s->last && may_match(s, p->entry))
         collect(s, position, p->entry);
 }
 
 static void
 scan_init(struct scan *s, struct cmd *c)
 {
-    *s = (struct scan){.c = c};
+    *s = (struct scan){.c = c, .last = UINT64_MAX};
     buf_init(&s->names);
     s->found = (struct resp_out){.buf = &s->names, .version = c->out->version};
 }
@@ -138,10 +138,10 @@ scan_from(struct scan *s, uint64_t *next, uint64_t want)
             s->c->tx->want = SHM_WANT_NOTHING; /* what was seen is an answer */
             break;
         }
-        while (shm_table_scan(&t, &position, scan_one, s) && s->seen < until)
+        while (shm_table_scan(&t, &position, scan_one, s) && s->seen < until && position <= s->last)
             ;
         cmd_leave_read(s->c);
-    } while (position != 0 && (s->seen < want || position >> CURSOR_SHIFT == first));
+    } while (position != 0 && position <= s->last && (s->seen < want || position >> CURSOR_SHIFT == first));
     *next = position;
     return true;
 }
@@ -183,25 +183,36 @@ cmd_scan_options(struct cmd *c, int first, bool has_type, struct cmd_scan_option
 }
 
 void
-cmd_scan(struct cmd *c)
+cmd_scan_range(struct cmd *c, const struct cmd_scan_options *o, uint64_t from, uint64_t end, cmd_scan_cursor_fn *out_cursor, const void *arg)
 {
     struct scan s;
-    char cursor[TYPE_STRING_DIGITS];
-    uint64_t from;
-    struct cmd_scan_options options = {.count = SCAN_COUNT};
-    if (!cmd_arg_cursor(c, 1, &from) || !cmd_scan_options(c, 2, true, &options))
-        return;
     scan_init(&s, c);
-    s.match = options.match;
-    s.type = options.type;
-    from <<= CURSOR_SHIFT;
-    if (!scan_from(&s, &from, (uint64_t)options.count)) {
+    s.match = o->match;
+    s.type = o->type;
+    s.last = end - 1;
+    if (!scan_from(&s, &from, (uint64_t)o->count)) {
         buf_destroy(&s.names);
         return;
     }
     resp_out_array(c->out, 2);
-    resp_out_bulk(c->out, cursor, type_string_render_int((int64_t)(from >> CURSOR_SHIFT), cursor));
+    out_cursor(c, from == 0 || from > s.last ? end : from, arg);
     scan_reply(&s);
+}
+
+static void
+out_number_cursor(struct cmd *c, uint64_t next, const void *arg)
+{
+    (void)arg;
+    resp_out_bulk_int(c->out, (int64_t)(next >> CURSOR_SHIFT));
+}
+
+void
+cmd_scan(struct cmd *c)
+{
+    uint64_t from;
+    struct cmd_scan_options options = {.count = CMD_SCAN_COUNT};
+    if (cmd_arg_cursor(c, 1, &from) && cmd_scan_options(c, 2, true, &options))
+        cmd_scan_range(c, &options, from << CURSOR_SHIFT, 0, out_number_cursor, NULL);
 }
 
 struct walk {

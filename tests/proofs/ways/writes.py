@@ -84,7 +84,8 @@ def rows_that(server, fit):
     with server.connect() as c:
         c.command("HELLO", 3)
         facts = [row for command in c.command("COMMAND") for row in [command, *command[9]]
-                 if command[0] != b"kvstash"]  # its writes run FT.* commands for a cluster
+                 if command[0] != b"kvstash"  # its writes run FT.* commands for a cluster
+                 and row[0] != b"cluster|flushslot"]  # it needs a cluster
         docs = c.command("COMMAND", "DOCS")
     for doc in list(docs.values()):
         docs.update(doc.get(b"subcommands", {}))

@@ -18,6 +18,7 @@ import cases_leave  # noqa: E402
 import cases_map  # noqa: E402
 import cases_moves  # noqa: E402
 import cases_restarts  # noqa: E402
+import cases_scan  # noqa: E402
 import cases_stats  # noqa: E402
 import cases_take  # noqa: E402
 import cases_tasks  # noqa: E402
@@ -26,7 +27,7 @@ from cluster_agent import started  # noqa: E402
 MODULES = (
     cases_map,  # first: nobody has told the servers a map
     cases_compare, cases_leave, cases_moves, cases_tasks, cases_fill, cases_stats, cases_take,
-    cases_busy,
+    cases_scan, cases_busy,
     cases_restarts,  # last: the first server ends without a cluster
 )  # fmt: skip
 
