@@ -17,6 +17,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_in.h"
 #include "lib/format/rdb_search.h"
 #include "replication/replica/votes.h"
@@ -106,7 +107,7 @@ fail_reading(struct load *d)
     struct buf text;
     buf_init(&text);
     rdb_in_complain(&d->in, &text);
-    return fail(d, d->in.r.wrong_at, &text, LOADER_REMEDY_CHECK);
+    return fail(d, d->in.r.wrong_at, &text, d->in.r.wrong == rdb_dragonfly_dfs ? "see dragonfly.md" : LOADER_REMEDY_CHECK);
 }
 
 static enum load_result
@@ -600,7 +601,7 @@ tell(const struct load *d)
         log_warning("%s: %lu items that this version does not support were left out, because of %s", d->f->path, (unsigned long)d->skipped,
             d->skip_foreign ? "rdb-skip-unknown" : "rdb-skip-modules");
     if (d->in.protected_keys && d->l->own == 0 && strcmp(database_limit_policy_name((unsigned)config_number(d->l->engine, PARAM_MAXMEMORY_POLICY)), "noeviction") != 0)
-        log_warning("%s: %lu keys were protected from eviction by BLESS, and may be evicted here: move them to a database "
+        log_warning("%s: %lu keys were protected from eviction by BLESS or STICK, and may be evicted here: move them to a database "
             "whose database-limit has the policy noeviction", d->f->path, (unsigned long)d->in.protected_keys);
     if (d->empty)
         log_warning("%s: %lu keys with empty values were skipped", d->f->path, (unsigned long)d->empty);

@@ -38,7 +38,7 @@ struct survey {
     const char *broken;  /* why the check cannot go on; NULL: it can */
     const char *subject; /* of the findings that come now */
     unsigned findings[VERDICTS];
-    bool quiet, can_replicate;
+    bool quiet, can_replicate, is_dragonfly;
     struct type_count type[TYPES_MAX];
     unsigned types;
     uint64_t keys; /* that were looked at */
@@ -144,7 +144,10 @@ check_role(struct survey *s, const char *info)
         (int)strcspn(version, "\r\n"), version, memory);
     if (info_find(info, "role:slave"))
         report(s, NOTE, "it is a replica; check its primary too, whose clients send the writes");
-    if (info_number(info, "cluster_enabled:"))
+    s->is_dragonfly = info_find(info, "dragonfly_version:") != NULL;
+    if (s->is_dragonfly)
+        report(s, NOTE, "it is Dragonfly; move by SAVE RDB or by an export: see dragonfly.md");
+    else if (info_number(info, "cluster_enabled:"))
         report(s, NOTE, "it is a node of a cluster; check each primary, and create a new cluster");
     else if (info_number(info, "redis_version:") < 7)
         report(s, NOTE, "kv-stash can be a replica of Redis 7.0 and later only");
@@ -162,7 +165,11 @@ check_commands(struct survey *s, const char *info)
         char name[128];
         uint64_t calls = number_after(at, ":calls=");
         snprintf(name, sizeof name, "%.*s", (int)strcspn(at, ":\r\n"), at);
-        if (check_target_has(&s->target, "command", name))
+        if (s->is_dragonfly && calls > 0 && strcasecmp(name, "hsetex") == 0)
+            report(s, NOTE, "hsetex works only in its form with FIELDS");
+        if (s->is_dragonfly && calls > 0 && strcasecmp(name, "saddex") == 0)
+            report(s, FAILS, "saddex has other arguments here; calls so far: %" PRIu64, calls);
+        else if (check_target_has(&s->target, "command", name))
             there++;
         else if (calls > 0 && strcasecmp(name, "ft._list") != 0) /* check_indexes sends that */
             report(s, FAILS, "%s is missing in kv-stash; calls so far: %" PRIu64, name, calls);
@@ -241,6 +248,11 @@ static void
 check_modules(struct survey *s, const char *info)
 {
     const char *at = info_find(info, "module:name=");
+    if (s->is_dragonfly) { /* it names modules, but has none */
+        if (info_number(info, "search_num_indices:") > 0)
+            report(s, FAILS, "search indexes do not come along; send their FT.CREATE again");
+        return;
+    }
     if (!at) {
         report(s, WORKS, "none is loaded");
         return;
@@ -321,7 +333,13 @@ static void
 check_type(struct survey *s, const struct type_count *t)
 {
     const char *module = rdb_module_owner(t->name);
-    if (check_target_has(&s->target, "type", t->name))
+    if (s->is_dragonfly && module && strcmp(module, "bf") == 0)
+        report(s, FAILS,
+            "%s of Dragonfly cannot be loaded: %" PRIu64
+            " keys, such as \"%s\" in database %" PRIu64
+            "; skip them with rdb-skip-modules bf, and fill them again",
+            t->name, t->keys, t->key, t->db);
+    else if (check_target_has(&s->target, "type", t->name))
         report(s, WORKS, "%s: %" PRIu64 " keys", t->name, t->keys);
     else if (strcmp(t->name, "bitmap") == 0)
         report(s, NOTE, "bitmap: %" PRIu64 " keys become strings, of at most 512 MiB", t->keys);
@@ -392,6 +410,10 @@ is_local_setting(const char *name)
 static void
 check_settings(struct survey *s, const char *info)
 {
+    if (s->is_dragonfly) {
+        report(s, NOTE, "Dragonfly's flags have other names here: see dragonfly.md");
+        return;
+    }
     struct resp_value *all = ask(s, RESP_ARRAY, "CONFIG", "GET", "*");
     struct buf lines = {0};
     size_t count = 0;

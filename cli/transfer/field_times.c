@@ -29,7 +29,8 @@ field_times_in(unsigned form)
     return form == RDB_FORM_HASH_METADATA || form == RDB_FORM_HASH_METADATA_PRE_GA ||
         form == RDB_FORM_HASH_LISTPACK_EX || form == RDB_FORM_HASH_LISTPACK_EX_PRE_GA ||
         form == RDB_FORM_HASH_VALKEY || form == RDB_FORM_SET_LISTPACK_EX ||
-        form == RDB_FORM_SET_METADATA;
+        form == RDB_FORM_SET_METADATA || form == RDB_FORM_DRAGONFLY_HASH ||
+        form == RDB_FORM_DRAGONFLY_SET;
 }
 
 static void

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_bitmap.h"
 #include "lib/format/rdb_compact.h"
 #include "lib/format/rdb_out.h"
@@ -65,18 +66,18 @@ item_expand_bitmap(struct rdb_read *r, struct buf *room)
     return ok && (!buf_failed(room) || rdb_read_fail(r, rdb_no_memory));
 }
 
-/* Turns a compact hash into a usual one, and a roaring bitmap into a string, which lies in `room`; sinks know no other.
- * r: at the key's value. False: r->wrong. */
+/* Turns a compact hash into a usual one, a roaring bitmap into a string, and Dragonfly's JSON into Redis's. The result lies in
+ * `room`; sinks know no other. r: at the key's value. False: r->wrong. */
 static inline bool
 item_expand(struct item *item, struct rdb_read *r, struct buf *room)
 {
-    const bool is_bitmap = item->form == RDB_FORM_BITMAP;
-    if (!is_bitmap && !rdb_compact_is(item->form))
+    const bool is_bitmap = item->form == RDB_FORM_BITMAP, is_json = item->form == RDB_FORM_DRAGONFLY_JSON;
+    if (!is_bitmap && !is_json && !rdb_compact_is(item->form))
         return true;
     buf_clear(room, SIZE_MAX);
-    if (is_bitmap ? !item_expand_bitmap(r, room) : !rdb_compact_expand(r, item->form, room))
+    if (is_bitmap ? !item_expand_bitmap(r, room) : is_json ? !rdb_dragonfly_expand_json(r, room) : !rdb_compact_expand(r, item->form, room))
         return false;
-    item->form = is_bitmap ? RDB_FORM_STRING : RDB_FORM_HASH;
+    item->form = is_bitmap ? RDB_FORM_STRING : is_json ? RDB_FORM_MODULE_2 : RDB_FORM_HASH;
     item->value = (struct resp_arg){ .data = room->data, .len = room->len };
     return true;
 }

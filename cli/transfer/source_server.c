@@ -29,7 +29,7 @@ struct server {
     int64_t scan_count;
     bool has_time;             /* the server knows PEXPIRETIME */
     uint64_t *db, dbs, at_db;  /* which databases; owned */
-    bool selected;
+    bool selected, is_dragonfly;
     char cursor[32];
     bool ended;                /* SCAN's cursor was 0 */
     struct resp_value *keys;   /* SCAN's reply */
@@ -121,6 +121,21 @@ is_truly_empty(struct server *s, char *error)
         snprintf(error, SOURCE_ERROR_MAX, "%s", info == NULL ? s->link.error : "the server is a replica without keys whose link is down: export its primary");
     resp_value_destroy(info);
     return ok;
+}
+
+/* Dragonfly has no functions, though it knows the command, and does not tell whether members expire. */
+static bool
+ask_maker(struct server *s, char *error)
+{
+    struct resp_value *info = ask(s, 2, (const char *const[]){ "INFO", "server" });
+    if (info == NULL) {
+        snprintf(error, SOURCE_ERROR_MAX, "%s", s->link.error);
+        return false;
+    }
+    if (info->text != NULL && strstr(info->text, "\ndragonfly_version:") != NULL)
+        s->is_dragonfly = s->functions_asked = s->source.timed = true;
+    resp_value_destroy(info);
+    return true;
 }
 
 static bool
@@ -230,7 +245,7 @@ take_dump(struct server *s, struct item *item)
     memcpy(&sum, d->text + d->len - sizeof sum, sizeof sum);
     if (sum != 0 && sum != crc64(0, d->text, d->len - sizeof sum))
         return "damaged DUMP payload";
-    item->form = rdb_form_of_byte((uint8_t)d->text[0], version >= RDB_VERSION_VALKEY);
+    item->form = rdb_dragonfly_form_of_byte((uint8_t)d->text[0], version, version >= RDB_VERSION_VALKEY);
     if (item->form >= RDB_FORMS)
         return "unknown value type";
     item->value = (struct resp_arg){ .data = d->text + 1, .len = d->len - 1 - FOOTER_BYTES };
@@ -319,7 +334,7 @@ give_function(struct server *s, struct item *item)
 static bool
 count_indexes(struct server *s, char *error)
 {
-    static const char field[] = "\nsearch_number_of_indexes:";
+    const char *field = s->is_dragonfly ? "\nsearch_num_indices:" : "\nsearch_number_of_indexes:";
     struct resp_value *info = ask(s, 2, (const char *const[]){ "INFO", "search" });
     if (info == NULL) {
         snprintf(error, SOURCE_ERROR_MAX, "%s", s->link.error);
@@ -445,7 +460,7 @@ source_open_server(const struct link_address *address, const struct filter *filt
     s->step = 1;
     if (!link_open(&s->link, address))
         snprintf(error, SOURCE_ERROR_MAX, "%s", s->link.error);
-    else if (allows_reading(s, error) && ask_databases(s, error) && count_indexes(s, error))
+    else if (allows_reading(s, error) && ask_databases(s, error) && ask_maker(s, error) && count_indexes(s, error))
         return &s->source;
     server_close(&s->source);
     return NULL;

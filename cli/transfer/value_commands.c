@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/transfer/field_times.h"
 #include "lib/base/crc.h"
 
 #define ELEMENTS_MAX 64u
@@ -420,7 +421,7 @@ read_with(struct making *m, struct rdb_value *v, rdb_value_fn *fn, char *error)
 static bool
 put_pieces(struct making *m, struct rdb_value *v, char *error)
 {
-    m->takes_timed = m->item->form == RDB_FORM_SET_METADATA || m->item->form == RDB_FORM_SET_LISTPACK_EX;
+    m->takes_timed = m->family == RDB_SET && field_times_in(m->item->form);
     if (m->takes_timed && !read_with(m, v, put_piece, error))
         return false;
     m->takes_timed = false;

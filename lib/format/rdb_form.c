@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/format/rdb_compact.h"
+#include "lib/format/rdb_dragonfly.h"
 
 static const struct rdb_form_row rows[RDB_FORMS] = {
     [RDB_FORM_STRING] = {"string", RDB_STRING, "s", NULL},
@@ -47,6 +48,14 @@ static const struct rdb_form_row rows[RDB_FORMS] = {
     [RDB_FORM_BITMAP] = {"bitmap", RDB_STRING, "ls", NULL},
     [RDB_FORM_SET_LISTPACK_EX] = {"set-listpack-md", RDB_SET, "8s", NULL},
     [RDB_FORM_SET_METADATA] = {"set-hashtable-md", RDB_SET, "8", "ls"},
+    [RDB_FORM_DRAGONFLY_JSON] = {"JSON of Dragonfly", RDB_MODULE, "s", NULL},
+    [RDB_FORM_DRAGONFLY_HASH] = {"hash of Dragonfly", RDB_HASH, "", "sss"},
+    [RDB_FORM_DRAGONFLY_SET] = {"set of Dragonfly", RDB_SET, "", "ss"},
+    [RDB_FORM_DRAGONFLY_BLOOM] = {"Bloom filter of Dragonfly", RDB_MODULE, "", NULL},
+    [RDB_FORM_DRAGONFLY_BLOOM_CHUNKS] = {"Bloom filter of Dragonfly", RDB_MODULE, "", NULL},
+    [RDB_FORM_DRAGONFLY_COUNT_MIN] = {"count-min sketch of Dragonfly", RDB_MODULE, "", NULL},
+    [RDB_FORM_DRAGONFLY_TOP_K] = {"top-k of Dragonfly", RDB_MODULE, "", NULL},
+    [RDB_FORM_DRAGONFLY_CUCKOO] = {"cuckoo filter of Dragonfly", RDB_MODULE, "", NULL},
     [RDB_FORM_HASH_VALKEY] = {"hash-with-expiries", RDB_HASH, "", "ss8"},
     [RDB_FORM_PATH_HASH] = {"pathhash", RDB_MODULE, "", NULL},
 };
@@ -68,6 +77,8 @@ rdb_form_unread_name(unsigned byte, bool valkey)
 unsigned
 rdb_form_byte(unsigned form)
 {
+    if (rdb_dragonfly_is(form))
+        return form - RDB_FORM_DRAGONFLY_JSON + RDB_TYPE_DRAGONFLY_FIRST;
     return form > RDB_FORM_VALKEY_BASE ? form - RDB_FORM_VALKEY_BASE : form;
 }
 
@@ -78,7 +89,8 @@ rdb_form_version(unsigned form)
         unsigned last_form, version;
     } versions[] = {{RDB_FORM_STREAM_LISTPACKS, 9}, {RDB_FORM_STREAM_LISTPACKS_2, 10}, {RDB_FORM_STREAM_LISTPACKS_3, 11},
         {RDB_FORM_HASH_LISTPACK_EX, 12}, {RDB_FORM_STREAM_LISTPACKS_4, 13}, {RDB_FORM_ARRAY, 14}, {RDB_FORM_HASH_COMPACT_REF, 15},
-        {RDB_FORM_BITMAP, 16}, {RDB_FORM_SET_METADATA, 17}, {RDB_FORM_HASH_VALKEY, RDB_VERSION_VALKEY}};
+        {RDB_FORM_BITMAP, 16}, {RDB_FORM_SET_METADATA, 17}, {RDB_FORM_DRAGONFLY_CUCKOO, RDB_VERSION_DRAGONFLY},
+        {RDB_FORM_HASH_VALKEY, RDB_VERSION_VALKEY}};
     for (size_t i = 0; i < sizeof versions / sizeof versions[0]; i++)
         if (form <= versions[i].last_form)
             return versions[i].version;
@@ -261,6 +273,8 @@ rdb_form_skip(struct rdb_read *r, unsigned type)
         return skip_array(r);
     if (type == RDB_FORM_PATH_HASH)
         return skip_path_hash(r);
+    if (rdb_dragonfly_is_sketch(type))
+        return rdb_dragonfly_skip_sketch(r, type);
     if (rdb_compact_is(type))
         return rdb_compact_skip(r, type);
     if (!skip_parts(r, row->head) || (row->element && !skip_counted(r, row->element)))

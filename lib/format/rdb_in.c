@@ -7,6 +7,7 @@
  */
 #include "lib/format/rdb_in.h"
 
+#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_function.h"
 
 #include "lib/base/crc.h"
@@ -88,7 +89,7 @@ read_slot(struct rdb_in *in)
 static bool
 read_aux(struct rdb_in *in)
 {
-    return rdb_read_string(&in->r, &in->key, &in->scratch[0]) && rdb_read_string(&in->r, &in->value, &in->scratch[1]);
+    return rdb_read_string(&in->r, &in->key, &in->scratch[0]) && rdb_read_string(&in->r, &in->value, &in->scratch[1]) && rdb_dragonfly_take_aux(in);
 }
 
 static bool
@@ -250,7 +251,7 @@ read_key(struct rdb_in *in, unsigned type)
     size_t at = r->at - 1;
     in->type_at = at;
     in->type_byte = type;
-    in->type = rdb_form_of_byte(type, in->valkey);
+    in->type = rdb_dragonfly_form_of_byte(type, in->version, in->valkey);
     if (!rdb_read_string(r, &in->key, &in->scratch[0]))
         return RDB_IN_WRONG;
     in->has_key = true;
@@ -282,6 +283,10 @@ rdb_in_next(struct rdb_in *in)
             break;
         }
         uint8_t byte = r->bytes[r->at++];
+        if (rdb_dragonfly_is_opcode(in, byte)) {
+            rdb_dragonfly_read_record(in, byte); /* a failure ends the loop */
+            continue;
+        }
         if (byte < OP_FIRST)
             return read_key(in, byte);
         if (!(in->valkey && byte < RDB_OP_SLOT_INFO ? refuse_opcode(in) : opcodes[byte - OP_FIRST].read(in)))

@@ -57,7 +57,7 @@ struct rdb_in {
     uint64_t module;    /* id of the module whose the value is, 0: none (rdb_form_module_name) */
 
     /* END */
-    uint64_t protected_keys; /* that their server never evicted (BLESS) */
+    uint64_t protected_keys; /* that their server never evicted (BLESS, or Dragonfly's STICK) */
     size_t summed; /* the checksum covers this many bytes from the beginning */
     uint64_t sum;  /* as it stands in the image; 0: none */
 
@@ -65,6 +65,7 @@ struct rdb_in {
     struct rdb_templates templates;
     struct rdb_scratch scratch[2];
     struct buf function; /* a library's text that does not stand so in the file */
+    bool names_dragonfly; /* an AUX field has named it as the writer */
     bool has_key; /* the key is known, for a message */
     bool fresh;   /* nothing has been said yet of the next key */
 };

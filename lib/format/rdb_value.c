@@ -11,6 +11,7 @@
 
 #include "lib/format/rdb_bitmap.h"
 #include "lib/format/rdb_compact.h"
+#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_value_parts.h"
 
 #define FIELD_EXPIRY_MAX ((1ull << 48) - 2) /* of 7.4 */
@@ -348,6 +349,38 @@ read_bitmap(struct rdb_value *v, struct rdb_read *r)
     return rdb_bitmap_read(r, v->fn ? &v->piece.value : NULL, &v->scratch[1]) && rdb_value_emit(v, RDB_PIECE_STRING);
 }
 
+/* ---- Dragonfly's forms ---- */
+
+static bool
+read_dragonfly_field(struct rdb_value *v, struct rdb_read *r, uint64_t base)
+{
+    uint64_t ms;
+    (void)base;
+    return read_name(v, r) && read_value(v, r) && rdb_dragonfly_read_expiry(r, &ms) && set_expiry(v, r, ms) && deliver_field(v, r);
+}
+
+static bool
+read_dragonfly_member(struct rdb_value *v, struct rdb_read *r, uint64_t base)
+{
+    uint64_t ms;
+    (void)base;
+    return read_value(v, r) && rdb_dragonfly_read_expiry(r, &ms) && set_expiry(v, r, ms) && deliver_member(v, r);
+}
+
+/* As the parts of the module's value that it stands for. */
+static bool
+read_dragonfly_json(struct rdb_value *v, struct rdb_read *r)
+{
+    v->count = 1;
+    v->piece.part = RDB_MODULE_STRING;
+    if (!read_value(v, r) || !rdb_value_emit(v, RDB_PIECE_PART))
+        return false;
+    v->piece.part = RDB_MODULE_EOF;
+    return rdb_value_emit(v, RDB_PIECE_PART);
+}
+
+/* ---- the table ---- */
+
 #define NO_PACK -1
 
 static const struct {
@@ -376,6 +409,8 @@ static const struct {
     [RDB_FORM_HASH_LISTPACK_EX] = {NULL, RDB_LISTPACK, true, true},
     [RDB_FORM_SET_LISTPACK_EX] = {NULL, RDB_LISTPACK, true, true},
     [RDB_FORM_SET_METADATA] = {read_expiring_member, NO_PACK, true, false},
+    [RDB_FORM_DRAGONFLY_HASH] = {read_dragonfly_field, NO_PACK, false, false},
+    [RDB_FORM_DRAGONFLY_SET] = {read_dragonfly_member, NO_PACK, false, false},
     [RDB_FORM_HASH_VALKEY] = {read_field_with_expiry, NO_PACK, false, false},
 };
 
@@ -411,6 +446,8 @@ rdb_value_read(struct rdb_value *v, unsigned form, struct rdb_read *r)
     rdb_seen_clear(&v->seen[0]);
     if (!row)
         return rdb_form_skip(r, form);
+    if (form == RDB_FORM_DRAGONFLY_JSON)
+        return read_dragonfly_json(v, r);
     if (row->family == RDB_MODULE)
         return rdb_module_read(v, form, r);
     if (form == RDB_FORM_STRING)

@@ -13,6 +13,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/format/rdb_bitmap.h"
+#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_module.h"
 #include "lib/format/restore_pieces.h"
 #include "runtime/value/type_build.h"
@@ -67,7 +68,7 @@ type_rdb_type(unsigned form, uint64_t module, unsigned *type)
     static const uint8_t types[] = {[RDB_STRING] = SHM_TYPE_STRING, [RDB_LIST] = SHM_TYPE_LIST, [RDB_SET] = SHM_TYPE_SET,
         [RDB_ZSET] = SHM_TYPE_ZSET, [RDB_HASH] = SHM_TYPE_HASH, [RDB_STREAM] = SHM_TYPE_STREAM, [RDB_ARRAY] = SHM_TYPE_ARRAY,
         [RDB_MODULE] = SHM_TYPE_MODULE};
-    *type = form == RDB_FORM_MODULE_2 ? type_module_of(module) : types[rdb_form(form)->family];
+    *type = form == RDB_FORM_MODULE_2 ? type_module_of(module) : form == RDB_FORM_DRAGONFLY_JSON ? SHM_TYPE_JSON : types[rdb_form(form)->family];
     const struct type_ops *row = type_row_of(*type);
     if (!row || (*type == SHM_TYPE_STREAM && !row->save)) /* what cannot be saved is not taken */
         return false;
@@ -79,6 +80,8 @@ static uint64_t
 module_of(unsigned form, struct rdb_read r)
 {
     uint64_t id = 0;
+    if (form == RDB_FORM_DRAGONFLY_JSON)
+        return rdb_dragonfly_json_id();
     return form == RDB_FORM_MODULE_2 && rdb_read_length(&r, &id) ? id : 0;
 }
 
@@ -134,7 +137,7 @@ plain_count(unsigned form, struct rdb_read r)
 {
     uint64_t count = 0, due;
     bool plain = form == RDB_FORM_LIST || form == RDB_FORM_SET || form == RDB_FORM_ZSET || form == RDB_FORM_ZSET_2 || form == RDB_FORM_HASH ||
-                 form == RDB_FORM_HASH_METADATA_PRE_GA || form == RDB_FORM_HASH_VALKEY ||
+                 form == RDB_FORM_HASH_METADATA_PRE_GA || form == RDB_FORM_HASH_VALKEY || form == RDB_FORM_DRAGONFLY_HASH || form == RDB_FORM_DRAGONFLY_SET ||
                  ((form == RDB_FORM_HASH_METADATA || form == RDB_FORM_SET_METADATA) && rdb_read_u64(&r, &due));
     return plain && rdb_read_length(&r, &count) && count <= rdb_read_left(&r) ? count : 0;
 }
@@ -201,7 +204,7 @@ type_rdb_build_with_progress(struct type_take *t, struct rdb_value *v, unsigned 
     struct building b = {.take = t, .cursor = r, .report_at = progress ? at + PROGRESS_BYTES : SIZE_MAX, .progress = progress, .arg = arg};
     t->version = RDB_MODULE_VERSION(module_of(form, *r));
     t->packed = is_packed(form);
-    t->timed = form == RDB_FORM_SET_LISTPACK_EX || form == RDB_FORM_SET_METADATA;
+    t->timed = form == RDB_FORM_SET_LISTPACK_EX || form == RDB_FORM_SET_METADATA || form == RDB_FORM_DRAGONFLY_SET;
     t->count = plain_count(form, *r);
     v->fn = take_piece;
     v->arg = &b;
@@ -214,7 +217,7 @@ type_rdb_build_with_progress(struct type_take *t, struct rdb_value *v, unsigned 
     if (t->at.tx->want != SHM_WANT_NOTHING || r->wrong == rdb_no_memory)
         return TYPE_RDB_NO_MEMORY;
     if (!r->wrong) /* the type refused a piece */
-        rdb_read_fail_at(r, at, form == RDB_FORM_MODULE_2 ? "a module's value is damaged" : refused[t->at.type]);
+        rdb_read_fail_at(r, at, rdb_form(form)->family == RDB_MODULE ? "a module's value is damaged" : refused[t->at.type]);
     return TYPE_RDB_BAD;
 }
 
@@ -237,10 +240,11 @@ check_value(struct type_rdb *d, bool deep)
 enum type_rdb_result
 type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, bool deep)
 {
-    bool valkey = n >= TYPE_RDB_FOOTER && version_of(bytes, n) >= RDB_VERSION_VALKEY;
-    *d = (struct type_rdb){.r = rdb_read_of(bytes, 1, n), .form = n > 0 ? rdb_form_of_byte((uint8_t)bytes[0], valkey) : RDB_FORMS};
+    const unsigned version = n >= TYPE_RDB_FOOTER ? version_of(bytes, n) : 0;
+    bool valkey = version >= RDB_VERSION_VALKEY;
+    *d = (struct type_rdb){.r = rdb_read_of(bytes, 1, n), .form = n > 0 ? rdb_dragonfly_form_of_byte((uint8_t)bytes[0], version, valkey) : RDB_FORMS};
     const struct rdb_form_row *row = rdb_form(d->form);
-    bool newer = valkey || (n >= TYPE_RDB_FOOTER && version_of(bytes, n) >= RDB_VERSION_MAX);
+    bool newer = valkey || version >= RDB_VERSION_MAX;
     if (newer && (d->type_name = rdb_form_unread_name((uint8_t)bytes[0], valkey)))
         return TYPE_RDB_UNKNOWN;
     if (!row || d->form == RDB_FORM_MODULE_1)
