@@ -35,6 +35,7 @@ struct rdb {
     int64_t db;       /* -1: none yet */
     struct field_times times;
     bool timed;       /* version 12 */
+    bool has_arrays;
 };
 
 static void
@@ -93,6 +94,14 @@ rdb_put(struct sink *s, const struct item *item)
     if (item->kind == ITEM_COMMAND) {
         snprintf(s->error, SINK_ERROR_MAX, "an append-only file's commands cannot be written as RDB: load the file into a server and export from there");
         return SINK_REFUSED;
+    }
+    if (item->kind == ITEM_KEY && rdb_dragonfly_is_sketch(item->form)) {
+        snprintf(s->error, SINK_ERROR_MAX, "no other server reads a %s: add its items again", rdb_form(item->form)->name);
+        return SINK_REFUSED;
+    }
+    if (item->kind == ITEM_KEY && item->form == RDB_FORM_ARRAY && !r->has_arrays) {
+        fputs("kvstash-cli: the file has arrays, which need Redis 8.8 or kv-stash 0.10.0; --no-type array leaves them out\n", stderr);
+        r->has_arrays = true;
     }
     if (item->kind == ITEM_KEY && field_times_in(item->form)) {
         result = put_timed(r, item);

@@ -12,6 +12,7 @@
 #include "master/settings/users.h"
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
+#include "runtime/exec/load_foreign.h"
 #include "shm/alloc/shm_back.h"
 #include "shm/alloc/shm_hollow.h"
 
@@ -54,6 +55,12 @@ notices_settings(const struct settings *s)
                         "must send exactly the same bytes",
                 s->where[id], params[id].name);
     }
+    if (load_foreign_is_named(
+            &(struct load_foreign){.module = "array"}, settings_text(s, PARAM_RDB_SKIP_MODULES)))
+        log_warning("%s: rdb-skip-modules names array, but arrays are now loaded. If an older "
+                    "version has skipped some on this replica, they get wrong contents until a "
+                    "full sync: send REPLICAOF NO ONE, then REPLICAOF again",
+            s->where[PARAM_RDB_SKIP_MODULES]);
     if (users_doubt()[0])
         log_warning("%s", users_doubt());
     if (s->source[PARAM_REQUIREPASS] != SETTINGS_DEFAULT && !settings_text(s, PARAM_REQUIREPASS)[0])

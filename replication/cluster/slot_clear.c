@@ -1,5 +1,5 @@
-/* slot_clear.c - deletes the keys of slots. CLUSTER FLUSHSLOT does so in one transaction. KVSTASH
- * CLEAR and STRAYS are for keys in slots that other nodes serve (handover.h).
+/* slot_clear.c - deletes the keys of slots. CLUSTER FLUSHSLOT is for clients. KVSTASH CLEAR and
+ * STRAYS are for keys in slots that other nodes serve (handover.h).
  *
  * The node's agent knows which of these keys a move has left behind (sentinel/node/slots/moves_sweep.h). Some go
  * with each call, so that nobody waits long for the shard's lock.
@@ -15,6 +15,7 @@
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
+#include "runtime/exec/replay.h"
 #include "runtime/server/received.h"
 #include "shm/tx/shm_lock.h"
 
@@ -81,18 +82,28 @@ delete_some(struct cmd *w, uint64_t *from, const char *event)
     return f.n;
 }
 
-/* The log gets a DEL for each key, which older replicas and the target of a slot move understand. */
+/* The log gets a DEL for each key, which older replicas and the target of a slot move understand.
+ * The command comes again for a large slot, and passes all checks again. In MULTI, a script or a log
+ * it is part of one transaction. */
 static void
 flush_slot(struct cmd *c, unsigned slot)
 {
     uint64_t from = shm_table_keyslot_begin(slot);
-    if (!cmd_begin(c, shm_region_shard(c->engine->region, from)) ||
-        !cmd_step(c, c->engine->region->keyslots[slot]))
+    const unsigned shard = shm_region_shard(c->engine->region, from);
+    const bool is_atomic = shm_tx_holds(c->tx, shard) || replay_is(c);
+    bool has_more = true;
+    if (!cmd_begin(c, shard) || (is_atomic && !cmd_step(c, c->engine->region->keyslots[slot])))
         return;
-    while (delete_some(c, &from, "del") == AT_ONCE && c->tx->want == SHM_WANT_NOTHING)
-        ;
+    for (unsigned gone = 0; has_more && (is_atomic || gone < CALL_KEYS); gone += AT_ONCE)
+        has_more = delete_some(c, &from, "del") == AT_ONCE && c->tx->want == SHM_WANT_NOTHING;
     cmd_effect_none(c);
-    resp_out_ok(c->out);
+    if (!has_more) {
+        resp_out_ok(c->out);
+    } else if (cmd_commit(c)) {
+        c->engine->exec.changes += c->dirty;
+        c->dirty = 0;
+        c->again = true;
+    }
 }
 
 void

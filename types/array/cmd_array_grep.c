@@ -35,7 +35,8 @@ struct grep {
     int64_t limit;
     bool needs_all, with_values, ignores_case;
     struct json_work work;
-    struct buf text; /* of the current element, if that has to be copied */
+    uint64_t reserve; /* work that cheap elements may leave to later ones, at most */
+    struct buf text;  /* of the current element, if that has to be copied */
 };
 
 /* ---- arguments ---- */
@@ -206,6 +207,8 @@ is_found(struct grep *g, const struct string_view *element)
 {
     const char *text = NULL;
     bool is_folded = false;
+    if (g->work.limit > g->work.done + g->reserve)
+        g->work.limit = g->work.done + g->reserve;
     json_work_allow(&g->work, (uint64_t)g->count, element->len);
     json_work_allow_search(&g->work, element->len);
     for (struct predicate *p = g->predicates; p < g->predicates + g->count; p++) {
@@ -267,6 +270,7 @@ cmd_argrep(struct cmd *c)
     struct array_key key;
     uint64_t first, last;
     json_work_begin(&g.work, report_grep_work, c);
+    g.reserve = g.work.limit;
     if (read_bound(c, 2, &first) && read_bound(c, 3, &last) && read_options(c, &g) &&
         prepare_predicates(c, &g) && cmd_array_open(c, false, &key))
         search_range(c, &g, &key.value, first, last);

@@ -81,6 +81,18 @@ def flushes_one_slot(cluster):
     assert scanned(cluster, "COUNT", 1000) == sorted(KEYS[:301])
 
 
+def flushes_a_large_slot(cluster):
+    fill(cluster)
+    server, slot = cluster.nodes[1].server, key_slot("a")
+    many = ["MSET", *(word for i in range(20000) for word in ("{a}%d" % i, 1))]
+    with server.connect() as c:
+        assert c.command(*many) == "OK"
+        assert c.command("CLUSTER", "FLUSHSLOT", slot) == "OK"
+        assert c.command("CLUSTER", "COUNTKEYSINSLOT", slot) == 0
+        assert c.pipeline([many, ["MULTI"], ["CLUSTER", "FLUSHSLOT", slot],
+                           ["CLUSTER", "COUNTKEYSINSLOT", slot], ["EXEC"]])[-1] == ["OK", 0]
+
+
 def flushes_are_replayed(_):
     """Valkey logs the command itself."""
     with started(1, "--appendonly", "yes", "--appendfsync", "always") as cluster:
@@ -97,5 +109,5 @@ def flushes_are_replayed(_):
         assert server.command("KEYS", "*") == [b"c"]
 
 
-CASES = scans_all_nodes, flushes_one_slot, flushes_are_replayed
+CASES = scans_all_nodes, flushes_one_slot, flushes_a_large_slot, flushes_are_replayed
 NODES = 3

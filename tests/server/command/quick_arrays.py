@@ -96,7 +96,7 @@ def only_arrays_raise_the_version(server, c):
     for ending in "ARDEL k 0", "SET k v", "SWAPDB 0 1; SELECT 1; FLUSHDB; SELECT 0":
         assert magic_after("DEL k; ARSET j 0 x; EXPIRE j 999; RENAME j k") == b"REDIS0014"
         assert magic_after(ending) == b"REDIS0010", ending
-    say(c, "CONFIG SET rdb-dialect valkey rdb-skip-modules array")
+    say(c, "CONFIG SET rdb-dialect valkey")
     assert magic_after("HSETEX h EX 999 FIELDS 1 f v") == b"VALKEY080"
     assert magic_after("ARSET k 0 x") == b"REDIS0014" and say(c, "ARGET k 0") == b"x"
 
@@ -146,7 +146,8 @@ def events_and_rights(server, c):
 def main():
     cases = (replies, writes_match_the_model, patterns, payloads, only_arrays_raise_the_version,
              exports, events_and_rights)
-    with harness.Kvstash() as server, server.connect() as c:
+    with harness.Kvstash("--rdb-skip-modules", "array") as server, server.connect() as c:
+        server.expect_logged("arrays are now loaded")
         for case in [case for case in cases if case.__name__ in sys.argv] or cases:
             say(c, "FLUSHALL")
             harness.case(case, server, c)

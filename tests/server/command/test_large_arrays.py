@@ -59,8 +59,9 @@ def long_commands_move(server, c):
 
 
 def patterns_have_a_bound(server, c):
-    """The server has one worker and one shard, so a write needs both while the search runs."""
-    c.command("ARSET", "k", 0, "match", "a" * 60000 + "!")
+    """The server has one worker and one shard, so a write needs both while the search runs. The
+    cheap long element must not pay for the costly one."""
+    c.command("ARSET", "k", 0, "match", "b" * 4 * MB, "a" * 60000 + "!")
     for predicate in ("GLOB", "*" + "a" * 30000 + "b"), ("RE", r"\<(a+)+$"):
         with server.connect() as searcher:
             searcher.send("ARGREP", "k", "-", "+", "EXACT", "match", *predicate)
@@ -85,9 +86,10 @@ def snapshots_ignore_later_writes(server, c):
     for _ in range(3):
         write(40)
         saved = copy.deepcopy(models)
-        with harness.settings({"rdb-key-save-delay": 300000}, server):
+        with harness.settings({"rdb-key-save-delay": 2000000}, server):
             c.command("BGSAVE")
             write(40)
+            assert server.info()["rdb_bgsave_in_progress"] == "1"
         harness.wait_for("the save", lambda: server.info()["rdb_bgsave_in_progress"] == "0")
         for key, model in models.items():
             model.check(c, key)
