@@ -23,7 +23,7 @@ def requests(kind: str, content: str, count: int) -> Iterator[bytes]:
         for turn in values, values[::-1]:
             yield from [harness.encode("ARRING", "k", count, *turn)] * (count // BATCH)
     elif kind == "sparse":
-        pairs = (word for i, value in enumerate(values) for word in ("#####%07d" % (i * GAP), value))
+        pairs = (w for i, value in enumerate(values) for w in ("#####%07d" % (i * GAP), value))
         request = harness.encode("ARMSET", "k", *pairs)
         yield from (request.replace(b"#####", b"%05d" % n) for n in range(count // BATCH))
     else:

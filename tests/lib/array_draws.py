@@ -13,7 +13,8 @@ LENGTHS = (1, 7, 20, 256, 512, 1012, 2024, 8000, 8192)
 NUMBERS = ("0.0 -0.0 -0 01 +1 1. .5 1.50 1e3 1E-2 0x10 inf -inf nan 1e400 1e5000 1e17 "
            "99999999999999999 -9223372036854775808.5 9223372036854775807.5").split() + [" 1", "1 "]
 WRITES = "ARSET", "ARMSET", "ARINSERT", "ARRING", "ARSEEK", "ARDEL", "ARDELRANGE"
-ATOMS = (r"a a b B c 1 . \. \d \w \W \s \x61 \x{42} \n [ab] [^a] [a-c] [A-Z] []a] [\w] [a-] "
+# No letter in hex: whether NOCASE applies to one in Redis depends on the rest of the pattern.
+ATOMS = (r"a a b B c 1 . \. \d \w \W \s \x31 \x{2e} \n [ab] [^a] [a-c] [A-Z] []a] [\w] [a-] "
          r"[[:digit:]] [[:upper:]] [^[:alpha:]] \-").split() + [" ", "\xe9"]
 WRONG_PATTERNS = r"( a** a{256} a{2,1} a{ a{} [a [b-a] [[:x:]] [[.a.]] \ (a)\1 \9 (?x) \x{6".split()
 
@@ -181,6 +182,7 @@ class Model:
         return int(before > 0) if name == "ARSEEK" else abs(len(self.at) - before)
 
     def check(self, c, key):
+        """RESP2 has large indexes as strings."""
         elements, cursor = c.pipeline([["ARSCAN", key, 0, END - 1], ["ARNEXT", key]])
-        assert list(map(tuple, elements)) == sorted(self.at.items()), key
-        assert cursor == (None if self.cursor == END else self.cursor), (key, cursor)
+        assert [(int(i), value) for i, value in elements] == sorted(self.at.items()), key
+        assert self.cursor == (END if cursor is None else int(cursor)), (key, cursor)

@@ -28,11 +28,12 @@ SHOWN = 3  # differences of each command
 
 def record(program, seed="1"):
     rng = random.Random(seed)
+    own_rng = {"arrays": random.Random(seed)}  # so that the older generators keep their requests
     with harness.Redis(program=program) as server, server.connect() as c:
         with lzma.open(RECORDING, "wb", preset=9) as f:
             for version in (2, 3):
-                for templates in newer_commands.GENERATORS.values():
-                    drawn = newer_commands.requests(rng, templates, REQUESTS)
+                for name, templates in newer_commands.GENERATORS.items():
+                    drawn = newer_commands.requests(own_rng.get(name, rng), templates, REQUESTS)
                     for words in [["HELLO", version], *drawn]:
                         c.send(*words)
                         f.write(harness.encode(*words) + c.read_raw())

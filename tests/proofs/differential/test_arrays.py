@@ -95,9 +95,12 @@ def replies_agree(ours, theirs):
 
 
 def longest_range_agrees(*servers):
-    replies = [(s.command("ARSET", "far", 999999, "x"), s.command("ARGETRANGE", "far", 0, 999999))
-               for s in servers]
-    assert replies[0] == replies[1] and replies[0][1][-1] == b"x"
+    for server in servers:
+        with server.connect() as c:
+            c.command("ARSET", "far", 999999, "x")
+            for words in ["ARGETRANGE", "far", 0, 999999], ["ECHO", MARK], ["ECHO", MARK]:
+                c.send(*words)
+            assert raw_replies(c, 1) == [b"*1000000\r\n" + b"$-1\r\n" * 999999 + b"$1\r\nx\r\n"]
 
 
 def events_agree(*servers):

@@ -2,9 +2,13 @@
 import glob
 
 import harness
-from cluster_agent import error, key_slot, started
+from cluster_agent import key_slot, started
 
 KEYS = [b"", *(b"k%d" % i for i in range(300)), *(b"{a}%d" % i for i in range(900))]
+
+
+def error(reply, beginning):
+    assert isinstance(reply, harness.Error) and reply.text.startswith(beginning), reply
 
 
 def routed(cluster, *words):
@@ -44,7 +48,8 @@ def scans_all_nodes(cluster):
         assert scanned(cluster, *options) == sorted(KEYS), options
     assert scanned(cluster, "SLOT", slot, "COUNT", 90) == tagged
     assert scanned(cluster, "MATCH", "{a}*", "COUNT", 90) == tagged
-    assert scanned(cluster, "TYPE", "set", "COUNT", 900) == scanned(cluster, "MATCH", "k7") == [b"k7"]
+    assert scanned(cluster, "TYPE", "set", "COUNT", 900) == [b"k7"]
+    assert scanned(cluster, "MATCH", "k7") == [b"k7"]
     assert scanned(cluster, "MATCH", "{a}*", "SLOT", 1) == scanned(cluster, "SLOT", 16383) == []
     assert key_slot(routed(cluster, "CLUSTERSCAN", 0, "MATCH", "{a}*")[0].decode()) == slot
 

@@ -4,6 +4,7 @@ proofs/differential/quick_recorded.py has more replies, as Redis 8.8 gave them."
 import base64
 import json
 import os
+import pathlib
 import random
 import struct
 import subprocess
@@ -46,7 +47,8 @@ def writes_match_the_model(server, c):
         for _ in range(3):
             writes = [draws.write() for _ in range(40)]
             for words, reply in zip(writes, c.pipeline(list(map(encoded, writes)))):
-                assert model.apply(*words) == (reply if isinstance(reply, int) else None), words[:5]
+                number = None if isinstance(reply, harness.Error) else int(reply)
+                assert model.apply(*words) == number, words[:5]
             assert c.command("ARLASTITEMS", key, 300, "REV") == model.last_items(300)
             assert c.command("ARLASTITEMS", key, 300) == model.last_items(300)[::-1]
         model.check(c, key)
@@ -106,12 +108,12 @@ def exports(server, c):
         done = subprocess.run([CLI, tool, "-p", str(server.port), *words], capture_output=True,
                               text=True, check=False, timeout=harness.REPLY_S)
         assert (done.returncode != 0) == status, done
-        return done.stdout + done.stderr
 
     def imported(kind, value, status=0):
-        with open(server.dir + "/line.json", "w", encoding="utf-8") as file:
+        with open(f"{server.dir}/{random.random()}.json", "w", encoding="utf-8") as file:
             json.dump({"db": 0, "key": kind, "type": kind, "value": value}, file)
-        return cli("import", file.name, status=status)
+        cli("import", file.name, status=status)
+        return status and pathlib.Path(file.name + ".import-rejects").read_text(encoding="utf-8")
 
     c.command("ARMSET", "k", 1, b"\xff", 2**53, "1.5", END - 1, "")
     c.command("ARRING", "ring", 300, *range(400), "x" * 20000)

@@ -616,7 +616,7 @@ def keyed_commands(rows):
     for row in rows:
         name = row[0].decode()
         names.add(name)
-        if row[3] != 0 or row[8]:
+        if (row[3] != 0 or row[8]) and name != "clusterscan":  # its cursor is no key
             keyed.add(name)
         inner = keyed_commands(row[9])
         keyed |= inner[0]

@@ -36,7 +36,8 @@ def memory_follows_the_elements(server, c):
         doomed = random.sample(indexes, COUNT * 99 // 100)
         assert c.command("ARDEL", "k", *doomed) == len(doomed)
         assert_each_takes(30)
-        assert c.command("ARGREP", "k", "-", "+", "GLOB", "*") == sorted({*indexes} - {*doomed})
+        left = c.command("ARGREP", "k", "-", "+", "GLOB", "*")
+        assert list(map(int, left)) == sorted({*indexes} - {*doomed})
         server.check_region()
 
 
@@ -50,7 +51,8 @@ def long_commands_move(server, c):
     for line, is_long in (
             ("ARGETRANGE none 0 99999", 1), ("ARLASTITEMS k 30000", 1), ("AROP k 0 99999 MAX", 1),
             ("ARGREP k - + RE ^a.*z", 1), ("ARRING k 30000 new", 1), ("ARRING k 30000 newer", 0),
-            ("ARSCAN k 0 99999 LIMIT 5", 0), ("AROP k 0 99999 USED", 0), ("ARDELRANGE k 9 29990", 0)):
+            ("ARSCAN k 0 99999 LIMIT 5", 0), ("AROP k 0 99999 USED", 0),
+            ("ARDELRANGE k 9 29990", 0)):
         before = moves()
         assert not isinstance(server.command(*line.split()), harness.Error), line
         assert moves() - before == is_long, line
@@ -133,7 +135,8 @@ def main():
              snapshots_ignore_later_writes, defragmentation_keeps_them,
              a_full_server_deletes_and_loads)
     for case in [case for case in cases if case.__name__ in sys.argv] or cases:
-        with harness.Kvstash("--shards", 1, workers=1, region_size=64 * MB) as server, \
+        size = 64 if case is a_full_server_deletes_and_loads else 512  # for offload workers
+        with harness.Kvstash("--shards", 1, workers=1, region_size=size * MB) as server, \
                 server.connect() as c:
             harness.case(case, server, c)
 

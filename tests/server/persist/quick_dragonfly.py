@@ -28,7 +28,8 @@ SKETCHES = (("Bloom filter", b"\x21" + BLOOM + b"\7\2ab" * 2),
             ("cuckoo filter", b"\x25\2\x14\1\4\1\0\2" + CHUNKS * 2))
 STICKY = b"\xdc\3\0\0\0flag"
 INFO = (b"# Server\r\nredis_version:7.4.0\r\ndragonfly_version:df-v1.35.0\r\n"
-        b"cmdstat_saddex:calls=3\r\ncmdstat_fieldttl:calls=1\r\n# Keyspace\r\ndb0:keys=4,expires=0\r\n")
+        b"cmdstat_saddex:calls=3\r\ncmdstat_fieldttl:calls=1\r\n"
+        b"# Keyspace\r\ndb0:keys=4,expires=0\r\n")
 
 
 def snapshot(server, before=b"", head=b"\xfa\6df-ver\4df-v"):
@@ -63,7 +64,7 @@ def snapshots_and_payloads_load(server):
         assert isinstance(server.command("RESTORE", "k", 0, payload(wrong, 9)), harness.Error)
     assert_whole_and_flush(server)
     for words in ("import",), ("restore", "--no-keep"):
-        tool(words[0], server, *words[1:], snapshot(server))
+        tool(words[0], server, *words[1:], snapshot(server).rename(server.dir + "/copy.rdb"))
         assert_whole_and_flush(server)
 
 
@@ -73,7 +74,8 @@ def the_rest_is_refused_by_name(server):
         snapshot(server, record)
         assert_refused(server, name + " of Dragonfly", "rdb-skip-modules bf")
     path = snapshot(server, b"".join(records))
-    assert "top-k of Dragonfly" in tool("import", server, path, status=1)
+    assert "5 rejected" in tool("import", server, path, status=1)
+    assert b"top-k of Dragonfly" in path.with_suffix(".rdb.import-rejects").read_bytes()
     with harness.settings({"rdb-skip-modules": "bf"}, server):
         assert server.command("DEBUG", "RELOAD", "NOSAVE") == "OK"
     assert_whole_and_flush(server)
