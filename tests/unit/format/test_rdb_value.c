@@ -207,6 +207,10 @@ list_piece(void *arg, const struct rdb_piece *p)
     case RDB_PIECE_PRODUCER:
         snprintf(at, room, "producer %.*s ", name_len, name);
         break;
+    case RDB_PIECE_CURSOR:
+    case RDB_PIECE_INDEXED:
+        snprintf(at, room, "[%lu] ", (unsigned long)p->count);
+        break;
     case RDB_PIECE_ACTIVE:
         snprintf(at, room, "%.*s active %ld ", name_len, name, (long)p->active_ms);
         break;
