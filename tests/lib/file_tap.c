@@ -219,7 +219,7 @@ below(int at, const char *name, char *room)
         room[n -= room[n - 1] == '/' ? 1 : 2] = '\0';
     if (n + 1 == folder_len && strncmp(room, folder, n) == 0)
         return "";
-    return strncmp(room, folder, folder_len) == 0 ? room + folder_len : NULL;
+    return strncmp(room, folder, folder_len) == 0 && strcmp(room + folder_len, "..") != 0 ? room + folder_len : NULL;
 }
 
 static bool
