@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
@@ -235,7 +236,7 @@ read_words(struct cmd *c, struct words *w)
             if (!cmd_arg_int(c, i + 2, &port))
                 return false;
             memcpy(w->to.host, cmd_arg(c, i + 1), n < REPLICA_HOST_MAX ? n : REPLICA_HOST_MAX - 1);
-            w->to.port = (uint32_t)port;
+            w->to.port = port > 0 && port <= UINT16_MAX ? (uint32_t)port : UINT32_MAX;
             i += 2;
         } else if (cmd_arg_is(c, i, "force") && !w->force) {
             w->force = true;
@@ -277,7 +278,7 @@ begin(struct engine *e, const struct words *w)
     if (!why) {
         f->to = w->to;
         f->force = w->force;
-        f->until_ms = w->timeout_ms ? clock_ms() + w->timeout_ms : 0;
+        f->until_ms = w->timeout_ms ? clock_ms() + MIN(w->timeout_ms, INT64_MAX / 2) : 0;
         f->pause_ms = atomic_load(&e->control->pause_until_ms);
         f->pause_all = atomic_load(&e->control->pause_all);
         f->epoch = 0;

@@ -111,7 +111,8 @@ add_arguments(struct line ***end, char *const *argv)
 static const char *
 shown(const struct line *l)
 {
-    bool secret = strcasestr(l->text, "pass") || strcasecmp(l->argv[0], "user") == 0;
+    bool secret = strcasestr(l->text, "pass") || strcasecmp(l->argv[0], "user") == 0 ||
+        strchr(l->text, '@'); /* a URL with a login */
     return secret ? l->argv[strcasecmp(l->argv[0], "sentinel") == 0 && l->argc > 1] : l->text;
 }
 

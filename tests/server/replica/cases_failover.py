@@ -94,6 +94,10 @@ def breaks_off(leader, follower, pid):
             assert leader.command("FAILOVER", "TIMEOUT", 300) == "OK"
             assert c.command("SET", "after", "the time") == "OK"
             assert state(leader) == "no-failover"
+            assert "not a replica" in refused(leader, "TO", "127.0.0.1", follower.port + 2**32).text
+            assert leader.command("FAILOVER", "TIMEOUT", 2**63 - 1) == "OK"
+            assert state(leader) == "waiting-for-sync"
+            assert leader.command("FAILOVER", "ABORT") == "OK"
             assert leader.command("FAILOVER") == "OK"
             assert state(leader) == "waiting-for-sync"
             assert refused(leader).text == "ERR FAILOVER already in progress."

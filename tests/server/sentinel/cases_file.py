@@ -51,6 +51,7 @@ def mistakes(w):
         status, text = says(path)
         assert status == 1 and told in text, "%s: %s" % (line, text)
         assert ":3: '" in text or "tls" in line or "quote" in text, text
+        assert "secret" not in text, text
     with open(path, "w", encoding="utf-8") as f:
         f.write(GOOD)
     assert says(path) == (0, path + " is valid\n"), says(path)
