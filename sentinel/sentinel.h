@@ -184,6 +184,7 @@ struct change {
     bool deposed;                 /* the old leader was told to follow */
     bool may_stay;                /* no follower was ready: it may be chosen itself (group.stays) */
     int64_t told_ms;              /* `chosen` was told to lead, without leases */
+    struct in_sync_list in_sync;  /* with which `chosen` begins, by the answers that elected it */
 };
 
 /* What the engine has of a group. */

@@ -38,6 +38,8 @@ may_leave(struct conn *c)
     const struct session *s = &c->session;
     unsigned own = s->quorum > s->quorum_before ? s->quorum : s->quorum_before;
     const struct engine *e = &c->worker->engine;
+    if (own == 1 && s->quorum_before == 1 && awaited_count(e) > 0)
+        own = 0; /* only a part of this pipeline has opted out of write-quorum in-sync */
     if (!c->held || c->goal.ticket != s->confirmed)
         c->goal = (struct quorum_goal){.ticket = s->confirmed, .offset = UINT64_MAX};
     return (s->durable == 0 || is_durable(c)) &&

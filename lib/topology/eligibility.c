@@ -143,7 +143,7 @@ awaits_primary(const struct eligibility_group *g, const struct eligibility_serve
 static bool
 is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    return g->in_sync && (s->synced || s->restored || !RULE(ONLY_SYNCED)) &&
+    return g->in_sync && (s->synced || !RULE(ONLY_SYNCED)) && !s->restored &&
         (s->complete || !RULE(STILL_COMPLETE));
 }
 
@@ -152,7 +152,7 @@ is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s
 static bool
 awaits_synced_node(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    if (!g->in_sync || is_in_sync(g, s))
+    if (!g->in_sync || is_in_sync(g, s) || s->restored)
         return false;
     for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
         if (x->answers && is_in_sync(g, x))
@@ -177,10 +177,12 @@ judge_server(const struct eligibility_group *g, const struct eligibility_server 
     const bool is_stale = !r.is_in_sync && !s->was_primary && awaits_primary(g, s);
     const bool is_out = awaits_synced_node(g, s);
     r.is_recent = r.is_in_sync || (!is_out && !is_stale && !lost_link_early(g, s));
+    /* `listed` goes by addresses, and guards a lease. If all nodes hold, none has one. */
+    const bool is_known = s->listed || (r.is_in_sync && g->all_compared);
     if (is_out && !s->forced)
         r.obstacles |= OBSTACLE_OUT_OF_SYNC;
     if (!s->obeys || (s->priority == 0 && RULE(PRIORITY)) ||
-        (s->was_primary ? g->replaces_primary : !s->listed && RULE(KNOWN)))
+        (s->was_primary ? g->replaces_primary : !is_known && RULE(KNOWN)))
         r.obstacles |= OBSTACLE_EXCLUDED;
     if (!s->ordered) {
         r.obstacles |= s->manual ? OBSTACLE_MANUAL : 0;

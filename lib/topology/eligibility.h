@@ -57,7 +57,7 @@ struct eligibility_server {
     bool answers;       /* they are from the last seconds */
     bool holds;         /* it has loaded its files, and promised to follow this election's winner */
     bool complete;      /* it has all that it ever acknowledged */
-    bool restored;      /* its data are a backup, which is meant to replace all writes */
+    bool restored;      /* its data are a backup, and count as without in_sync */
     bool wrote_data;    /* it is or was the primary under `token` */
     bool takes_writes;  /* it still is, so `offset` may be outdated */
     bool from_files;    /* it has loaded its files, and has not caught up since */

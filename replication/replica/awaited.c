@@ -103,6 +103,8 @@ uint64_t
 awaited_confirmed(const struct engine *e)
 {
     const struct awaited_copy copy = awaited_read(e);
+    if (copy.version.token < atomic_load(&votes_shared(e->control)->leads))
+        return 0;
     return in_sync_confirmed(
         &copy.list, awaited_shared(e)->node, acked_by, replica_shared(e->control));
 }

@@ -42,7 +42,8 @@ void awaited_take(struct engine *e, const struct awaited_copy *next);
 /* The server has left its shard. */
 void awaited_forget(struct engine *e);
 
-/* Up to which offset have all awaited replicas acknowledged? UINT64_MAX: there are none. */
+/* Up to which offset have all awaited replicas acknowledged? UINT64_MAX: there are none.
+ * 0 also if the list is from before this primary's term. */
 uint64_t awaited_confirmed(const struct engine *e);
 /* Appends the lines of KVSTASH STATE that sentinel/node/in_sync_keeper.h decides by. */
 void awaited_describe(struct engine *e, struct buf *text);

@@ -44,8 +44,9 @@ static bool
 awaited_replicas_have(const struct engine *e, struct quorum_goal *goal)
 {
     const struct votes_sh *v = votes_shared(e->control);
-    return atomic_load(&v->data) == atomic_load(&v->leads) &&
-        awaited_confirmed(e) >= needed_offset(e, goal);
+    const uint64_t confirmed = awaited_confirmed(e);
+    return atomic_load(&v->data) == atomic_load(&v->leads) && confirmed != 0 &&
+        confirmed >= needed_offset(e, goal);
 }
 
 bool

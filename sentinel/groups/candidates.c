@@ -245,7 +245,7 @@ name_awaited_primary(const struct group *g, unsigned obstacles, char *text, size
 bool
 candidates_explain_wait(const struct group *g, char *text, size_t size)
 {
-    const struct member *primary = NULL;
+    const struct member *primary = NULL, *synced = NULL;
     unsigned all = 0;
     if (!g->record.leases || !g->leader->down || g->change.state > CHANGE_HOLDS)
         return false;
@@ -263,9 +263,16 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
         if (candidates_was_primary(m) &&
             (judged.obstacles & (OBSTACLE_WRITE_QUORUM | OBSTACLE_STALE)))
             primary = m;
+        if (judged.is_in_sync && (judged.obstacles & OBSTACLE_MANUAL))
+            synced = m;
         all |= judged.obstacles & (OBSTACLE_STALE | OBSTACLE_MANUAL);
     }
-    if (primary && (silent_replica(g) || g->record.in_sync.count == 0))
+    if (synced)
+        snprintf(text, size,
+            "The replica %s has every acknowledged write, but cluster-replica-no-failover is set, "
+            "or most nodes do not reach it. To promote it, run CLUSTER FAILOVER FORCE there",
+            synced->name);
+    else if (primary && (silent_replica(g) || g->record.in_sync.count == 0))
         name_awaited_replica(primary, text, size);
     else if (all)
         name_awaited_primary(g, all, text, size);

@@ -175,7 +175,7 @@ record(struct group *g, const struct endpoint *leader, bool changing)
         next.members = next.others = others = heirs_of(
             g, changing || !g->change.chosen ? g->leader : g->change.chosen);
     if (next.in_sync.count > 0 && !changing)
-        next.in_sync = candidates_still_in_sync(g);
+        next.in_sync = g->change.in_sync;
     agree_record(g, &next);
     names_clear(&others);
 }
@@ -311,6 +311,7 @@ hold(struct group *g)
         c->chosen = m;
         event_member(LOG_LEVEL_WARNING, "+selected-slave", m);
     }
+    c->in_sync = candidates_still_in_sync(g);
     m->promoted = true;
     event_member(LOG_LEVEL_NOTICE, "+failover-state-wait-promotion", m);
     go(g, CHANGE_PROMOTES);

@@ -281,6 +281,14 @@ is_silent(const struct member *m)
         (!candidates_answers(m) || clock_ms() - m->orders.at_ms > m->group->down_after_ms);
 }
 
+/* Its list would be empty, which ends write-quorum in-sync. Only a server of 0.9.0 never has an ID. */
+static bool
+awaits_node_id(const struct member *m)
+{
+    return m->group->record.in_sync.count > 0 && !m->orders.node[0] &&
+        m->orders.durability.persistence != PERSISTENCE_UNKNOWN;
+}
+
 struct member *
 elect_choose(struct group *g)
 {
@@ -308,6 +316,8 @@ elect_choose(struct group *g)
     if (result != ELECTION_WON)
         return NULL;
     if (lease_has_begun(g) && !all[r.winner]->orders.data && has_unheard_heir(g))
+        return NULL;
+    if (awaits_node_id(all[r.winner]) || (m && c->catches && awaits_node_id(m)))
         return NULL;
     xassert(!orders_say_loading(&all[r.winner]->orders));
     if (r.may_lack || candidates_is_out_of_sync(all[r.winner]))

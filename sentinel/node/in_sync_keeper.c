@@ -101,7 +101,7 @@ observe_replicas(const struct member *primary, const char *state)
 
 /* ---- the next list ---- */
 
-/* An agent whose heartbeat this one has not read yet changes nothing. */
+/* An agent without a heartbeat counts as new. If it is old, its first one ends the option. */
 static bool
 all_agents_know_option(const struct group *g)
 {

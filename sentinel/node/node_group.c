@@ -128,17 +128,13 @@ has_told_position(const struct member *m)
         (c->state != CHANGE_HOLDS || o->held == c->epoch || (!o->token && orders_are_blank(o)));
 }
 
-/* Does a node with a new data directory have its name or its address? */
+/* Does a node with a new data directory have its name? An address would prove nothing. */
 static bool
 is_replaced(const struct group *g, const struct roster_node *n)
 {
     const struct sentinel *s = g->sentinel;
     for (const struct other *o = s->others; o; o = o->next)
         if (agree_lives(s, o) && strcmp(o->report.replaces, n->id) == 0)
-            return true;
-    for (const struct member *m = NULL; (m = member_next(g, m));)
-        if (node_is_at(s, n, &m->at) && candidates_answers(m) && m->orders.node[0] &&
-            !roster_find(&s->node->roster, m->orders.node))
             return true;
     return false;
 }

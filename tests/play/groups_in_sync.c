@@ -205,11 +205,12 @@ Test(in_sync, either_of_two_replicas_has_all_writes)
     }
 }
 
-Test(in_sync, a_rolling_restart_pauses_no_writer_for_a_second)
+static void
+restart_in_turn(int nodes)
 {
-    while (next_seed(3, PERSISTENCE_LOG)) {
+    while (next_seed(nodes, PERSISTENCE_LOG)) {
         for (int n = 0; n < shard_nodes; n++) {
-            const int i = (int)((seed + (unsigned)n) % 3);
+            const int i = (int)((seed + (unsigned)n) % (unsigned)nodes);
             shut_down(i);
             play_run_ms(play_between(0, 4000));
             servers[i].networks += seed & 1;
@@ -218,6 +219,16 @@ Test(in_sync, a_rolling_restart_pauses_no_writer_for_a_second)
         }
         EXPECT(writes.pause < 1000 * MS, "writes have paused");
     }
+}
+
+Test(in_sync, a_rolling_restart_with_one_replica_pauses_no_writer_for_a_second)
+{
+    restart_in_turn(2);
+}
+
+Test(in_sync, a_rolling_restart_with_two_replicas_pauses_no_writer_for_a_second)
+{
+    restart_in_turn(3);
 }
 
 Test(in_sync, the_option_ends_only_when_etcd_has_recorded_that)
@@ -323,6 +334,21 @@ Test(in_sync, a_new_primary_waits_although_its_own_agent_has_sent_no_list)
         play_run_ms(200);
         server_end(1);
         expect_writes();
+    }
+}
+
+Test(in_sync, the_list_stays_if_the_winner_dies_before_etcd_records_it)
+{
+    while (next_seed(3, PERSISTENCE_LOG)) {
+        drop_replica(2);
+        server_end(0);
+        RUN_UNTIL(servers[1].role == LEADS, BACK_MS);
+        play_cut(0, 1, true), play_cut(0, 2, true), play_cut(1, 2, true);
+        play_run_ms(10);
+        server_end(1);
+        play_run_ms(5000);
+        play_heal();
+        expect_wait(2, "CLUSTER FAILOVER FORCE");
     }
 }
 

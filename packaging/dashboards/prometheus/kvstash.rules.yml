@@ -117,6 +117,17 @@ groups:
           summary: "write-quorum in-sync does not protect the shard of {{ $labels.instance }}"
           description: >-
             Some of its nodes lack the setting, or are older than 0.10.0. See docs/failures.md.
+      - alert: KvstashShardNotInSync
+        expr: >-
+          (redis_cluster_enabled == 1 unless on (job, instance) kvstash_write_quorum_copies > 0)
+          and on (job, namespace, service) kvstash_write_quorum_copies > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Other shards have write-quorum in-sync, but that of {{ $labels.instance }} does not"
+          description: >-
+            Its failover may lose writes. Upgrade its nodes, and give them the setting. This rule takes the nodes
+            of one job, or of one Kubernetes Service, for one cluster. See docs/failures.md.
       - alert: KvstashLogCommandsSkipped
         expr: kvstash_aof_load_skipped_commands > 0
         labels: {severity: ticket}

@@ -23,11 +23,12 @@ ROWS = {"single": Row("a single server", "single", LOG),
 COLUMNS = ("process", "machine", "disk", "network", "replica", "power")
 
 # Writes may be lost if they were sent from so many seconds after the failure, up to so many.
-# A storm's timeouts are 5 s. All limits leave room for a busy machine.
-LOSSES = {"none": (math.inf, 0), "tail": (-1, 1), "1 s": (-3, 3), "lease": (-1, 6),
-          "since": (-1, math.inf), "all": (-math.inf, math.inf)}
-# The longest pause in seconds. With "repair" and "you" it counts from the operator's action.
-PAUSES = {"0 s": 2, "3 s": 5, "failover": 25, "repair": 60, "you": 10}
+# A storm's timeouts are 5 s.
+LOSSES = {"none": (math.inf, 0), "lag": (-1, 2), "unsaved": (-3, 3), "lease": (-1, 6),
+          "split": (-1, math.inf), "all": (-math.inf, math.inf)}
+# The longest pause in seconds, with the 0.2 s between a client's writes.
+# With "repair" and "manual" it counts from the operator's action.
+PAUSES = {"0 s": 1.2, "3 s": 3.2, "failover": 15, "repair": 60, "manual": 10}
 
 
 def read():

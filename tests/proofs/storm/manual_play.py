@@ -14,10 +14,14 @@ from storm_play import agreed_items, shard_of
 from writer import Writer
 
 BEFORE_S = 5  # of writes before a failure
+LAG_S = 0.6
 OPERATOR_S = 4  # until an operator acts
 
 
 def fail(shape, column, primary, replicas):
+    if column in ("machine", "disk") and replicas:  # else they would have all writes by luck
+        primary.cut(*replicas)
+        time.sleep(LAG_S)
     if column == "process":
         worker = re.search(r"^worker.*pid=(\d+)", primary.text("INFO", "processes"), re.M)
         os.kill(int(worker[1]), signal.SIGKILL)
@@ -51,14 +55,14 @@ def disturb(shape, writer, column, pause):
     """Returns the time of the failure, and the longest pause until the shape serves again."""
     def serves():
         return writer.has_written_since(acted + 1) and (
-            pause not in ("failover", "you") or writer.history.writes[-1].primary != primary.name)
+            pause not in ("failover", "manual") or writer.history.writes[-1].primary != primary.name)
 
     primary, *replicas = shard_of(shape, writer.slot)
     time.sleep(BEFORE_S)
     note("failure:", column, primary)
     failed = since = time.time()
     fail(shape, column, primary, replicas)
-    if pause in ("repair", "you"):
+    if pause in ("repair", "manual"):
         time.sleep(OPERATOR_S)
         since = time.time()
         if pause == "repair":

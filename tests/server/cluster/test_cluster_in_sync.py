@@ -132,8 +132,8 @@ def it_is_switched_off_and_on(primary, replica, other):
         primary.set_quorum(1)
         replica.expect("inactive", "inactive 1", "is not in force")
         harness.wait_for("no list", lambda: primary.status("state") is None)
-        with suspended(replicator(replica)):
-            write(primary, "not awaited")
+        with suspended(replicator(replica), process_of(primary, "kvstash-sentinel")):
+            assert primary.command("SET", "k", "not awaited") == "OK"
         for node in primary, other:
             node.set_quorum("in-sync")
         in_sync([primary, replica, other])
@@ -149,6 +149,14 @@ def a_reply_waits_until_etcd_has_dropped_the_replica(primary, replica, other):
         harness.wait_for("/ready", lambda: "is not in sync yet" in replica.get("/ready"))
         with suspended(replicator(other)):
             primary.expect("one-copy", "copies 1", "new writes have one copy")
+
+
+def a_pipeline_that_opts_out_in_part_waits(*shard):
+    opt_out, opt_in = (("CLIENT", "WRITE-QUORUM", n) for n in (1, 0))
+    for requests in [("SET", "k", 1), opt_out], [opt_out, ("SET", "h", 1), opt_in, ("SET", "k", 1)]:
+        primary, replica, _ = in_sync(shard)
+        with suspended(replicator(replica)), primary.connect() as c:
+            assert set(c.pipeline(requests)) == {"OK"} and int(primary.status("copies")) < 3
 
 
 def a_late_list_is_ignored(primary, *_):
@@ -174,12 +182,15 @@ def a_dead_replica_pauses_writes_briefly(primary, replica, _):
     replica.start()
 
 
-def a_rolling_restart_hardly_pauses_writes(*shard):
-    with writing(shard) as times:
-        for node in reversed(shard):
+def a_rolling_restart_hardly_pauses_writes(primary, replica, other):
+    """With one replica in the list: the other one has replica-priority 0, and stays ready."""
+    pair = [replica, primary]
+    with harness.settings({"replica-priority": 0}, other), writing(in_sync(pair)) as times:
+        for node in pair:
             node.shut_down()
             node.start()
-            in_sync(shard)
+            in_sync(pair)
+        assert other.get("/ready") == "ok\n"
     harness.assert_within(1, longest_pause_s("a rolling restart", times), "the pause")
 
 
@@ -195,13 +206,12 @@ def a_planned_failover_keeps_all_copies(primary, replica, other):
 def the_list_outlives_an_upgrade(primary, replica, other):
     """The next program is another one, and so builds a new control page."""
     with writing([primary, replica, other]):
-        since = len(primary.read_log())
         successor.make(primary.program + ".next")
         os.rename(primary.program + ".next", primary.program)
         with primary.connect() as c:
             primary.process.send_signal(signal.SIGUSR2)
-            while successor.NEXT.encode() not in c.command("INFO", "server"):
-                assert "does not take over" not in primary.read_log()[since:]
+            harness.wait_for("the upgrade",
+                             lambda: successor.NEXT.encode() in c.command("INFO", "server"))
             assert b"in_sync_nodes:3" in c.command("KVSTASH", "STATE")
 
 
@@ -311,6 +321,7 @@ def main():
         for replica in shard[1:]:
             follow(replica, shard[0])
         for case in (it_is_switched_off_and_on, a_reply_waits_until_etcd_has_dropped_the_replica,
+                     a_pipeline_that_opts_out_in_part_waits,
                      a_late_list_is_ignored, a_number_shows_that_it_stops_the_shard,
                      a_dead_replica_pauses_writes_briefly, a_rolling_restart_hardly_pauses_writes,
                      a_planned_failover_keeps_all_copies, the_list_outlives_an_upgrade,

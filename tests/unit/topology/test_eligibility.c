@@ -80,7 +80,19 @@ Test(eligibility, in_sync_the_newest_node_leads_if_all_answer_and_none_is_in_syn
     g.replaces_primary = true;
     cr_expect_eq(decide(), 0, "a planned failover promotes a node that is not in sync");
     s[OTHER].synced = true;
+    s[OTHER].listed = false; /* another node has got its address */
     cr_expect_eq(decide(), 1u << OTHER);
+}
+
+Test(eligibility, in_sync_a_backup_leads_as_without_the_option)
+{
+    begin(true, PERSISTENCE_LOG, 0);
+    g.in_sync = s[PRIMARY].synced = s[REPLICA].synced = s[REPLICA].restored = true;
+    answer(REPLICA, REBOOTED, 1);
+    s[REPLICA].token = 1000;
+    cr_expect_eq(decide(), 0, "a replica's backup replaces a silent primary");
+    answer(PRIMARY, REBOOTED, 100);
+    cr_expect_eq(decide(), 1u << REPLICA);
 }
 
 Test(eligibility, which_replica_replaces_a_silent_primary)
