@@ -55,7 +55,8 @@ def disturb(shape, writer, column, pause):
     """Returns the time of the failure, and the longest pause until the shape serves again."""
     def serves():
         return writer.has_written_since(acted + 1) and (
-            pause not in ("failover", "manual") or writer.history.writes[-1].primary != primary.name)
+            pause not in ("failover", "manual")
+            or writer.history.writes[-1].primary != primary.name)
 
     primary, *replicas = shard_of(shape, writer.slot)
     time.sleep(BEFORE_S)

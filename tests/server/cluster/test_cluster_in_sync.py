@@ -15,6 +15,7 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
+import cluster_listed  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 import slot_writers  # noqa: E402
@@ -306,6 +307,23 @@ def a_shard_waits_until_a_silent_node_is_forgotten(primary, replica, other):
     other.lost = True
 
 
+def a_new_node_of_the_same_name_ends_the_wait():
+    with cluster_listed.ListedCluster(3, replicas=2) as listed:
+        nodes = [listed.start(i, *OPTION, "--cluster-node-timeout", 5000) for i in range(3)]
+        listed.wait_ready()
+        three_vote(nodes)
+        primary, *replicas = sorted(nodes, key=lambda n: not n.leads())
+        write(primary, "copied")
+        with suspended(*map(replicator, replicas)):
+            assert primary.command("SET", "alone", 1) == "OK"
+            primary.lose()
+        replicas[0].expect_logged("Waiting for the primary " + primary.at)
+        listed.start(nodes.index(primary), *OPTION)
+        harness.wait_for("a primary", lambda: any(n.ask("GET", "k") == b"copied" for n in replicas))
+        assert any("may lack the last writes" in n.read_log() for n in replicas)
+        listed.wait_ready()
+
+
 def installed_node():
     """Its programs are in a folder of its own, where an upgrade can replace them."""
     node = Node(*OPTION)
@@ -315,7 +333,13 @@ def installed_node():
     return node
 
 
+def is_chosen(case):
+    return case.__name__ in sys.argv or not sys.argv[1:]
+
+
 def main():
+    if is_chosen(a_new_node_of_the_same_name_ends_the_wait):
+        harness.case(a_new_node_of_the_same_name_ends_the_wait)
     with started(3, installed_node) as shard:
         assert shard[0].command("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         for replica in shard[1:]:
@@ -329,7 +353,7 @@ def main():
                      a_healthy_replica_stays_listed_under_load, backups_are_restored,
                      beside_0_9_0_it_is_not_in_force,
                      a_shard_waits_until_a_silent_node_is_forgotten):
-            if case.__name__ in sys.argv or not sys.argv[1:]:
+            if is_chosen(case):
                 three_vote(shard)
                 harness.case(case, *in_sync(shard))
 
