@@ -270,7 +270,7 @@ send_file(struct follower *f)
         ssize_t n = sendfile(f->fd, f->file, &f->file_at, PIECE);
         if (n < 0 && errno == EINTR)
             continue;
-        if (n <= 0 && errno != EAGAIN) {
+        if (n == 0 || (n < 0 && errno != EAGAIN)) {
             drop(f, n == 0 ? "the full sync file was truncated" : strerror(errno));
             return false;
         }
