@@ -80,7 +80,9 @@ class Round:
     def regex(self, depth=0):
         def item():
             if self.rng.random() < 0.1 and not depth:
-                return self.pick(("^", "$", r"\b", r"\B", r"\<", r"\>"))
+                # With an atom, as Redis tries only the first alternative that can be empty.
+                anchor = self.pick(("^", "$", r"\b", r"\B", r"\<", r"\>"))
+                return "".join(self.rng.sample((anchor, self.pick(ATOMS)), 2))
             nests = depth < 2 and self.rng.random() < 0.15
             atom = "(%s)" % self.regex(depth + 1) if nests else self.pick(ATOMS)
             bounds = () if nests or depth else ("{2}", "{1,2}", "{,2}", "{2,}")

@@ -67,8 +67,11 @@ def read_digested(c, db, keys, into):
 def read_database(c, db, digests, bulk, into):
     keys = c.pipeline([["SELECT", db], ["KEYS", "*"]])[1]
     if bulk:
-        read_digested(c, db, [key for key in keys if bulk in key], into)
-        keys = [key for key in keys if bulk not in key]
+        # Numbered keys are strings. Redis has other digests of arrays, so these are read in full.
+        digested = {key for key in keys if bulk in key
+                    and (key[-1:].isdigit() or c.command("TYPE", key) != "array")}
+        read_digested(c, db, sorted(digested), into)
+        keys = [key for key in keys if key not in digested]
     kinds = c.pipeline([["TYPE", key] for key in keys])
     asked = [reads(key, kind, digests) for key, kind in zip(keys, kinds)]
     replies = iter(c.pipeline([command for commands in asked for command in commands]))
