@@ -132,7 +132,7 @@ cmd_arop(struct cmd *c)
     if (total.operation == OP_USED) {
         total.count = type_array_rank(&key.value, high + 1) - type_array_rank(&key.value, low);
     } else {
-        type_array_walk_begin(&walk, &key.value, low, high);
+        type_array_walk_begin(&walk, &key.value, a, b); /* rounding depends on the direction */
         while (type_array_walk_next(&walk, &item))
             if (!add_element(c, &total, &item))
                 return;

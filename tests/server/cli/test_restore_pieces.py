@@ -305,9 +305,11 @@ def main():
             send(c, commands())
         backup, wanted = source.dir + "/backup.rdb", contents(source)
         tool("snapshot", source, backup)
-        for case in (all_types_come_back, values_of_renamed_commands_go_whole,
-                     older_servers_get_what_they_know):
+        for case in all_types_come_back, values_of_renamed_commands_go_whole:
             harness.case(case, backup, wanted)
+        assert source.command("DEL", "array") == 1  # the release has none
+        tool("snapshot", source, backup := source.dir + "/older.rdb")
+        harness.case(older_servers_get_what_they_know, backup, contents(source))
 
 
 harness.run(main)

@@ -59,6 +59,11 @@ def writes_match_the_model(server, c):
     assert say(c, "DEBUG RELOAD; DEBUG DIGEST") == digest
 
 
+def sums_follow_the_direction(_server, c):
+    assert say(c, "ARSET k 0 1 1e40 -1e40; AROP k 0 2 SUM") == b"0"
+    assert say(c, "AROP k 2 0 SUM") == b"1"
+
+
 def patterns(_server, c):
     c.command("ARSET", "k", 0, "a", "ab", "a\nb", "", "AA", "a)", "\\", b"\0\xff", 12)
     for pattern, found in (
@@ -147,7 +152,7 @@ def events_and_rights(server, c):
 
 def main():
     cases = (replies, writes_match_the_model, patterns, payloads, only_arrays_raise_the_version,
-             exports, events_and_rights)
+             exports, events_and_rights, sums_follow_the_direction)
     with harness.Kvstash("--rdb-skip-modules", "array") as server, server.connect() as c:
         server.expect_logged("arrays are now loaded")
         for case in [case for case in cases if case.__name__ in sys.argv] or cases:
