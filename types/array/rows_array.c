@@ -21,7 +21,7 @@ const struct command_row command_rows_array[] = {
         ARGS(ARG("key", KEY))},
     {.name = "ardel", .run = cmd_ardel, .arity = -3, DELETES(CMD_FAST),
         .complexity = "O(log N) for each index",
-        .summary = "Deletes elements of an array. The others keep their indexes.",
+        .summary = "Deletes elements of an array without moving the others.",
         ARGS(ARG("key", KEY), ARG("index", INTEGER, .flags = ARG_MULTIPLE))},
     {.name = "ardelrange", .run = cmd_ardelrange, .arity = -4, DELETES(0),
         .complexity = "O(log N) for each range; memory is freed in the background",

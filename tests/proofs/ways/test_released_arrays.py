@@ -8,6 +8,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import released  # noqa: E402
+from restoring import tool  # noqa: E402
 
 
 def refusal(program, server):
@@ -33,6 +34,7 @@ def main():
         assert "region format 17" in refusal(older, server)
         server.start()
         assert server.command("SAVE") == "OK"
+        tool("snapshot", server, backup := server.dir + "/backup.rdb")
         server.stop()
         assert "rdb-skip-modules array" in refusal(older, server)
 
@@ -41,6 +43,7 @@ def main():
         server.stop()
         server.program = older
         server.start()
+        assert "(type array)" in tool("restore", server, "--no-keep", backup, status=1)
         assert server.command("KEYS", "*") == [b"kept"]
 
 

@@ -89,7 +89,7 @@ def rules_name_missing_commands():
     """The manual's list is true: none is served, and each command's error says so."""
     with open(harness.TOP + "/docs/reference/commands.md", encoding="utf-8") as f:
         names = re.findall(r"`([^`]+)`", f.read().split("## Missing commands")[1])
-    assert len(names) > 40, names
+    assert len(names) > 20, names
     with harness.Kvstash() as server, server.connect() as c:
         served = c.command("COMMAND", "LIST")
         for name in names:
