@@ -3,6 +3,7 @@
  * Process: workers. Locks: none.
  */
 #include "types/common/cmd_rows.h"
+#include "replication/replica/emptied.h"
 #include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
@@ -11,6 +12,10 @@ void
 cmd_bgrewriteaof(struct cmd *c)
 {
     const struct control_sh *control = c->engine->control;
+    if (emptied_by_full_sync(control)) {
+        cmd_error(c, "ERR A failed full sync has left this replica empty, and its files have the former data: wait for the next full sync");
+        return;
+    }
     if (atomic_load(&control->persist.rewrite_runs) || !order_ask(c->engine, ORDER_REWRITE, 0)) {
         cmd_error(c, "ERR Background append only file rewriting already in progress");
         return;

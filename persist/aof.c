@@ -19,6 +19,7 @@
 #include "lib/base/log/log.h"
 #include "persist/aof_end.h"
 #include "persist/feed.h"
+#include "replication/replica/emptied.h"
 #include "shm/shm_crash.h"
 
 /* With appendfsync no, the lines of a log report no sync until it is closed. A start writes only so much of it again. */
@@ -739,6 +740,21 @@ follow_parameter(struct aof *a)
         switch_off(a);
 }
 
+/* The log has the data that a failed full sync has deleted. No base of the empty server may replace it, and a promoted server must not
+ * append to it. aof_work_open moves it aside. */
+static void
+spare_former_data(struct aof *a)
+{
+    const struct control_sh *c = a->p->engine.control;
+    if (!(atomic_load(&c->persist.other_log) & EMPTIED_LOG))
+        return;
+    a->base_may_begin = false;
+    if (a->base_runs && !a->base_cut)
+        aof_rewrite_abort(a);
+    if (!emptied_by_full_sync(c) && a->phase == AOF_RUNNING && !a->task.runs && aof_is_at_rest(a))
+        need_base(a);
+}
+
 /* The phases' own steps; true: again in a millisecond. */
 static bool
 step(struct aof *a)
@@ -765,6 +781,7 @@ aof_turn(struct aof *a)
     file_thread_collect(a->syncer);
     look_at_task(a);
     follow_parameter(a);
+    spare_former_data(a);
     aof_rewrite_turn(a);
     aof_way_back_turn(a);
     aof_aside_turn(a);

@@ -286,6 +286,7 @@ run(struct reread *r, const struct buf *waiting)
             loading_progress(r->sh).passed_s);
         users_library_note_full_sync(&r->p->engine);
         r->p->saves.files_are_last_copy = false;
+        atomic_fetch_and(&r->p->shared->other_log, ~EMPTIED_LOG);
         aof_begin_anew(r->p->aof);
         if (copy_outdates_disk(r))
             received_save_note_copy(&r->p->saves.received, r->loader.keys);
@@ -376,10 +377,12 @@ protect_files(struct reread *r)
     struct history_sh *history = &replica_shared(p->engine.control)->history;
     if (!emptied_by_full_sync(p->engine.control)) {
         p->saves.files_are_last_copy = !r->keeps && votes_has_any_data(&p->engine);
+        if (votes_has_any_data(&p->engine) && config_yes(&p->engine, PARAM_APPENDONLY))
+            atomic_fetch_or(&p->shared->other_log, EMPTIED_LOG);
         if (!history_loaded(history, control_changes(p->engine.control)))
             history->loaded = replica_end(replica_shared(p->engine.control));
-    } else if (p->saves.files_are_last_copy && !wants(r, LOADING_RELOAD_NOSAVE) && config_yes(&p->engine, PARAM_APPENDONLY)) {
-        atomic_store(&p->shared->other_log, 1);
+    } else if (p->saves.files_are_last_copy && !wants(r, LOADING_RELOAD_NOSAVE)) {
+        emptied_keep_log(p->shared);
     }
 }
 

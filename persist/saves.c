@@ -152,10 +152,13 @@ on_cut(void *arg, uint64_t ticket)
 static void
 keep_last_copy(struct saves *s)
 {
-    if (!s->files_are_last_copy || config_yes(s->engine, PARAM_APPENDONLY))
+    char name[PARAM_TEXT_MAX];
+    if (!s->files_are_last_copy)
         return;
     s->files_are_last_copy = false;
-    if (replaced_keep(s->dir, s->name))
+    emptied_keep_log(&s->engine->control->persist);
+    config_read_text(s->engine, PARAM_DBFILENAME, name);
+    if (replaced_keep(s->dir, name))
         atomic_fetch_add(&s->engine->control->persist.replaced.files, 1); /* sync_files.c then counts them */
 }
 
@@ -333,6 +336,8 @@ saves_look(struct saves *s)
     make_way(s);
     yield_to_writes(s);
     received_save_look(&s->received);
+    if (!emptied_by_full_sync(s->engine->control) && !order_is_open(order(s, ORDER_RELOAD)))
+        keep_last_copy(s);
     if (snapshot_runs(s->snapshot) || first_base_runs(p) ||
         loading_is_partial(&s->engine->control->loading))
         return;

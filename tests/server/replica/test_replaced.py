@@ -261,7 +261,7 @@ def cut_off(replica):
 def emptied_replica_spares_its_files(*options):
     with emptied(*options) as (_, replica):
         cut_off(replica)
-        assert not options or "Background" in replica.command("BGREWRITEAOF")
+        assert not options or "left this replica empty" in repr(replica.command("BGREWRITEAOF"))
         assert replica.command("CONFIG", "SET", "save", "1 0") == "OK"
         time.sleep(2.5)
         replica.options = list(options)
@@ -269,10 +269,52 @@ def emptied_replica_spares_its_files(*options):
         assert replica.command("GET", "old") == b"1" and not replica.kept()
 
 
-def expect_old_key_kept(replica):
-    (path,) = replica.kept()
-    with harness.Kvstash("--restore-from", path, workers=1) as reader:
-        assert reader.command("GET", "old") == b"1"
+def expect_old_key_kept(replica, copies=1):
+    assert len(replica.kept()) == copies, replica.kept()
+    for path in replica.kept():
+        with harness.Kvstash("--restore-from", path, workers=1) as reader:
+            assert reader.command("GET", "old") == b"1"
+
+
+def promoted_replica_begins_a_new_log():
+    with emptied(*LOG) as (_, replica):
+        cut_off(replica)
+        assert replica.command("REPLICAOF", "NO", "ONE") == replica.command("SET", "new", 1) == "OK"
+        replica.options = list(LOG)
+        replica.restart()
+        assert replica.command("MGET", "old", "new") == [None, b"1"]
+        expect_old_key_kept(replica, 2)
+
+
+def promoted_replica_follows_an_empty_primary(*options):
+    with emptied(*options) as (primary, replica):
+        cut_off(replica)
+        primary.come_back_empty()
+        assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        pair.follow(replica, primary)
+        settle(replica, primary)
+        expect_old_key_kept(replica, 2 if options else 1)
+
+
+def load_fails_before_the_first_base():
+    with linked(own=(*LOG, "--save", "")) as (primary, replica):
+        replica.stop()
+        assert primary.command("MSET", *range(4000)) == "OK"
+        primary.outrun_backlog()
+        replica.region_size = 24 * MB
+        replica.options += ["--rdb-key-save-delay", "200000"]
+        replica.start()
+        harness.wait_for("the base", lambda: replica.field("current_save_keys_total") > 2000)
+        cut_off(replica)
+        for n in range(24):
+            assert primary.command("SET", n, b"x" * MB) == "OK"
+        primary.outrun_backlog()
+        assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+        replica.expect_logged("this server is empty until the next full sync")
+        cut_off(replica)
+        replica.options = list(LOG)
+        replica.restart()
+        expect_old_key_kept(replica)
 
 
 def emptied_replica_is_told_to_save(is_promoted):
@@ -366,7 +408,7 @@ def diskless_sync_gets_room_if_it_fits():
 
 def main():
     for case in (empty_primary, older_primary, ordinary_restarts, ordinary_failover,
-                 emptied_replica_spares_its_files):
+                 emptied_replica_spares_its_files, promoted_replica_follows_an_empty_primary):
         harness.case(case)
         harness.case(case, *LOG)
     for is_undone in False, True:
@@ -374,7 +416,8 @@ def main():
         harness.case(two_primaries_for_a_moment, is_undone, True)
     harness.case(primary_loses_a_deletion)
     for case in (primary_loses_unsaved_writes, backlog_has_expired, cache_keeps_nothing,
-                 readers_do_not_wait, failure_stops_no_sync, diskless_sync_gets_room_if_it_fits):
+                 readers_do_not_wait, failure_stops_no_sync, diskless_sync_gets_room_if_it_fits,
+                 promoted_replica_begins_a_new_log, load_fails_before_the_first_base):
         harness.case(case)
     for case in (new_role_cancels_the_sync, failed_load_spares_the_snapshot,
                  failed_load_spares_the_log, emptied_replica_is_told_to_save):
