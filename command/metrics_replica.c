@@ -4,7 +4,7 @@
 
 #include "lib/base/clock.h"
 #include "command/metrics.h"
-#include "replication/replica/replica.h"
+#include "replication/replica/replica_info.h"
 
 #define PORT_MAX 12
 
@@ -45,13 +45,13 @@ leader(const struct metrics *r)
 void
 metrics_link_up(struct metrics *r, const struct metric *m)
 {
-    give_link(r, m, atomic_load(&leader(r)->state) == LEADER_CONNECTED);
+    give_link(r, m, replica_info_link(leader(r)) == LEADER_CONNECTED);
 }
 
 void
 metrics_link_heard(struct metrics *r, const struct metric *m)
 {
-    bool up = atomic_load(&leader(r)->state) == LEADER_CONNECTED;
+    bool up = replica_info_link(leader(r)) == LEADER_CONNECTED;
     give_link(r, m, up ? seconds_since(atomic_load(&leader(r)->heard_ms)) : -1);
 }
 

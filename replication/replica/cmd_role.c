@@ -63,7 +63,7 @@ cmd_role(struct cmd *c)
         [LEADER_CONNECTED] = "connected"};
     const struct replica_sh *r = replica_shared(c->engine->control);
     const struct replica_role role = replica_told_role(c->engine);
-    uint32_t state = atomic_load(&r->leader.state);
+    uint32_t state = replica_info_link(&r->leader);
     if (!replica_info_wait(c))
         return;
     if (!role.host[0]) {

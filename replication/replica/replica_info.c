@@ -40,14 +40,21 @@ put_phase(struct buf *text, const struct leader_sh *l, const struct loading_sh *
     buf_printf(text, "master_sync_phase:%s\r\nmaster_sync_phase_perc:%.2f\r\n", name, percent);
 }
 
+enum leader_state
+replica_info_link(const struct leader_sh *l)
+{
+    const enum leader_state state = atomic_load(&l->state);
+    return state == LEADER_CONNECTED && atomic_load(&l->down_ms) != 0 ? LEADER_CONNECT : state;
+}
+
 static void
 put_leader(const struct engine *e, struct buf *text, const struct replica_sh *r,
     const struct replica_role *role)
 {
     const struct leader_sh *l = &r->leader;
-    uint32_t state = atomic_load(&l->state);
+    uint32_t state = replica_info_link(l);
     int64_t down_ms = atomic_load(&l->down_ms);
-    bool up = state == LEADER_CONNECTED && down_ms == 0;
+    bool up = state == LEADER_CONNECTED;
     const char *fault = l->fault[atomic_load(&l->fault_now) % 2];
     buf_printf(text, "role:slave\r\nmaster_host:%s\r\nmaster_port:%u\r\nmaster_link_status:%s\r\n",
         role->host, role->port, up ? "up" : "down");

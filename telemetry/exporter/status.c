@@ -20,7 +20,7 @@
 #include "lib/web/shown.h"
 #include "command/metrics.h"
 #include "runtime/observe/slowlog.h"
-#include "replication/replica/replica.h"
+#include "replication/replica/replica_info.h"
 #include "runtime/server/control.h"
 #include "runtime/server/offload.h"
 #include "runtime/server/usage.h"
@@ -228,7 +228,7 @@ tell_links(const struct engine *e)
         json_array_append_new(all,
             json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "master", "host",
                 shown(role.host, strlen(role.host), 0), "port", (json_int_t)role.port, "state",
-                states[atomic_load(&r->leader.state)], "behind", (json_int_t)0));
+                states[replica_info_link(&r->leader)], "behind", (json_int_t)0));
     for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
         const struct follower_sh *f = &r->follower[i];
         uint32_t state = atomic_load(&f->state);
