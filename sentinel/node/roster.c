@@ -365,7 +365,8 @@ roster_end_unsaved(struct roster *r, const char *id, bool is_lost)
         if (strcmp(move->id, id) != 0)
             continue;
         for (int slot = -1; is_lost && (slot = slot_set_next(&move->slots, slot)) >= 0;)
-            roster_drop_leftover(r, move->source, (unsigned)slot);
+            for (unsigned left = r->left; left-- > 0;)
+                roster_drop_leftover(r, r->leftovers[left].group, (unsigned)slot);
         *move = r->unsaved[--r->unsaved_count];
         return;
     }
@@ -439,8 +440,8 @@ unsaved_of(const struct roster *r)
     for (unsigned i = 0; i < r->unsaved_count; i++) {
         const struct roster_unsaved *move = &r->unsaved[i];
         json_object_set_new(all, move->id,
-            needed(json_pack("{s:s, s:s, s:o}", "source", move->source, "receipt", move->receipt,
-                "slots", text_of(&move->slots))));
+            needed(
+                json_pack("{s:s, s:o}", "receipt", move->receipt, "slots", text_of(&move->slots))));
     }
     return all;
 }
@@ -531,14 +532,11 @@ static bool
 take_unsaved(struct roster *r, const char *id, json_t *value)
 {
     struct roster_unsaved move = {0};
-    const char *source, *receipt, *slots;
-    if (json_unpack(value, "{s:s, s:s, s:s}", "source", &source, "receipt", &receipt, "slots",
-            &slots) != 0 ||
-        !is_id(id) || !is_id(source) || strlen(receipt) >= sizeof move.receipt ||
-        !slot_set_read(&move.slots, slots, strlen(slots)))
+    const char *receipt, *slots;
+    if (json_unpack(value, "{s:s, s:s}", "receipt", &receipt, "slots", &slots) != 0 || !is_id(id) ||
+        strlen(receipt) >= sizeof move.receipt || !slot_set_read(&move.slots, slots, strlen(slots)))
         return false;
     snprintf(move.id, sizeof move.id, "%s", id);
-    snprintf(move.source, sizeof move.source, "%s", source);
     snprintf(move.receipt, sizeof move.receipt, "%s", receipt);
     roster_add_unsaved(r, &move);
     return true;

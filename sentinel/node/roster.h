@@ -50,7 +50,6 @@ struct roster_leftover {
 #define ROSTER_RECEIPT 96
 struct roster_unsaved {
     char id[SENTINEL_ID + 1];     /* of the move */
-    char source[SENTINEL_ID + 1]; /* the group that had the slots */
     char receipt[ROSTER_RECEIPT]; /* of the target's server */
     struct slot_set slots;        /* never empty; a slot leaves it with its next owner */
 };
@@ -119,8 +118,8 @@ void roster_drop_leftover(struct roster *r, const char *group, unsigned slot);
 
 void roster_add_unsaved(struct roster *r, const struct roster_unsaved *move);
 bool roster_is_unsaved(const struct roster *r, unsigned slot);
-/* Takes the move with this id off the list, if it is there. is_lost: its source's copies are no
- * leftovers any more, so nobody deletes them. */
+/* Takes the move with this id off the list, if it is there. is_lost: no copy of its slots is a
+ * leftover any more, so nobody deletes one. An earlier owner may have the only saved copy. */
 void roster_end_unsaved(struct roster *r, const char *id, bool is_lost);
 
 /* " 0-5460 5462", as files and CLUSTER NODES have them. */

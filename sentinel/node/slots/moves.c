@@ -128,7 +128,6 @@ change(struct sentinel *s, struct roster *r, void *arg)
         return "ERR this node is no longer a primary, or was re-elected during the migration";
     struct roster_unsaved unsaved = {0};
     memcpy(unsaved.id, m->facts.id, sizeof unsaved.id);
-    memcpy(unsaved.source, m->from, sizeof unsaved.source);
     memcpy(unsaved.receipt, m->receipt, sizeof unsaved.receipt);
     for (int slot = -1; (slot = slot_set_next(&m->facts.slots, slot)) >= 0;) {
         if (roster_is_owner(r, slot, own))

@@ -7,10 +7,11 @@
  *     2. waits until the server has saved
  *     3. takes these moves off the list, all in one change
  *
- * If the shard has lost the keys meanwhile, the source has the only copy. Step 3 then also ends the
- * source's leftovers, so that it keeps the keys and reports them as strays (strays.h).
+ * If the shard has lost the keys meanwhile, only former owners have them. Step 3 then also ends
+ * their leftovers, so that they keep the keys and report them as strays (strays.h).
  *
- * Agents of 0.9.0 ignore the list and drop it when they write the roster; nobody waits then.
+ * Agents of 0.9.0 ignore the list and drop it when they write the roster, as each new primary does
+ * (home.c); nobody waits then.
  *
  * Process: sentinel, as a cluster's node. Crash: the next agent or primary begins at step 1.
  */
@@ -19,10 +20,11 @@
 
 #include "sentinel/node/node.h"
 
-/* Why a slot cannot move back yet: that would begin with the deletion of the only saved copy. */
+/* Why a slot cannot move back yet, or on key by key: that would delete the only saved copy. */
 #define MOVES_SAVED_AWAITED                                                                        \
-    "the slot's owner has not saved it since its last move: send BGSAVE there, or if its disk "    \
-    "fails, CONFIG SET save \"\" appendonly no"
+    "the slot's owner has not saved it since its last move: check its disk, and without "          \
+    "appendonly send BGSAVE there. CONFIG SET save \"\" appendonly no also ends the wait, but a "  \
+    "restart can then lose its keys"
 
 struct moves_saved;
 

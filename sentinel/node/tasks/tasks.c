@@ -222,7 +222,7 @@ give_up(struct sentinel *s)
     const char *why = grow_trouble(s);
     if (!why && !t->now.looked && t->now.awaits_save && strcmp(t->words[0], "FORGET") == 0)
         why = "the node keeps its former slots' keys until their owners have saved them: repeat "
-              "this command later, or shut the node down first";
+              "this command later, and keep the node, which may have the only saved copy";
     if (!why && t->now.looked && strcmp(t->words[0], "FORGET") == 0)
         why = "the node is forgotten, but etcd still needs it: keep it running, and repeat this "
               "command";

@@ -80,6 +80,21 @@ forgot(struct sentinel *s, void *arg, const char *wrong)
     t->step = STEP_ASKS;
 }
 
+/* Nobody deletes the copy of a slot whose owner is gone, so FORGET would wait in vain. */
+static bool
+has_copy_to_delete(const struct sentinel *s, const char *group)
+{
+    const struct roster *r = &s->node->roster;
+    const struct slot_set *left = roster_leftovers(r, group);
+    for (int slot = -1; left && (slot = slot_set_next(left, slot)) >= 0;) {
+        const char *owner = roster_owner(r, slot);
+        const struct roster_node *primary = owner ? node_leader(s, owner) : NULL;
+        if (roster_is_unsaved(r, (unsigned)slot) || (primary && !node_is_down(s, primary, false)))
+            return true;
+    }
+    return false;
+}
+
 /* A primary that has given all its slots away keeps their keys until the new owners have saved
  * them. Once forgotten it would never delete them, and would refuse CLUSTER RESET. */
 static bool
@@ -87,13 +102,14 @@ awaits_deletion(struct sentinel *s, const char *id)
 {
     const struct roster *r = &s->node->roster;
     const struct roster_node *n = id ? roster_find(r, id) : NULL;
-    if (!n || roster_members(r, n->group) > 1 || roster_count_slots(r, n->group) > 0 ||
-        node_is_down(s, n, true))
+    if (!n || strcmp(id, s->id) == 0 || !tasks_named_group(s, r, id) ||
+        roster_count_slots(r, n->group) > 0 || node_is_down(s, n, true))
         return false;
     struct progress *now = &s->node->task->now;
-    for (unsigned i = 0; i < r->unsaved_count; i++)
-        now->awaits_save |= strcmp(r->unsaved[i].source, n->group) == 0;
-    return now->awaits_save && roster_leftovers(r, n->group);
+    /* After the deletion it joins another shard, and takes its replicas along (slots/emptied.h). */
+    const bool joins = now->awaits_save && s->node->migrates && roster_members(r, n->group) > 1;
+    now->awaits_save = joins || has_copy_to_delete(s, n->group);
+    return now->awaits_save;
 }
 
 /* The answer waits until the engine can do without the node: mostly it is switched off next. */

@@ -357,10 +357,8 @@ meets_old_keys(struct sentinel *s)
     struct slot_set slots = {{0}};
     if (strcmp(t->words[2], "IMPORTING") != 0)
         return false;
-    if (roster_has_leftover(&s->node->roster, node_own_group(s), slot)) {
-        t->now.awaits_save = roster_is_unsaved(&s->node->roster, (unsigned)slot);
+    if (roster_has_leftover(&s->node->roster, node_own_group(s), slot))
         return true;
-    }
     if (names_count(t->words) < 6 || strcmp(t->words[5], "FOREIGN") != 0)
         return false;
     t->now.counts_ms = t->now.counts_ms ?: clock_ms();
@@ -462,6 +460,21 @@ give(struct sentinel *s)
     }
 }
 
+/* A move key by key has no receipt, so the former owner would delete the only saved copy. */
+static bool
+awaits_save(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    const struct roster *r = &s->node->roster;
+    const int slot = atoi(t->words[1]);
+    const char *next = strcmp(t->words[2], "NODE") == 0 ? tasks_named_group(s, r, t->words[3])
+                                                        : NULL;
+    const bool stays = strcmp(t->words[2], "STABLE") == 0 ||
+        (next && roster_is_owner(r, slot, next));
+    t->now.awaits_save = !stays && roster_is_unsaved(r, (unsigned)slot);
+    return t->now.awaits_save;
+}
+
 void
 tasks_set_slot(struct sentinel *s)
 {
@@ -469,6 +482,8 @@ tasks_set_slot(struct sentinel *s)
     bool moves = names_count(words) > 2;
     if (!moves || (strcmp(words[2], "STABLE") != 0 && !words[3]))
         tasks_fail(s, "ERR Invalid CLUSTER SETSLOT action or number of arguments");
+    else if (awaits_save(s))
+        s->node->task->step = STEP_ASKS;
     else if (strcmp(words[2], "NODE") == 0)
         give(s);
     else if (!node_leads(s))

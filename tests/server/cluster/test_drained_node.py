@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """redis-cli removes a node whose slots have just moved to a node that is still saving them."""
+import concurrent.futures
+import contextlib
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -9,23 +12,32 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
+import released  # noqa: E402
 
 KEYS = ["{b}%d" % n for n in range(1000)]
 SLOT = cluster.slot_of("b")
+SLOW = {"rdb-key-save-delay": 200000}
 
 
 def saving_node():
     return cluster.Node("--save", "3600 1", "--cluster-node-timeout", 15000)
 
 
-def main():
-    with cluster_nodes.started(2, saving_node) as (target, source):
+@contextlib.contextmanager
+def filled(count):
+    with cluster_nodes.started(count, saving_node) as nodes:
+        target, source = nodes[:2]
         assert source.ask("CLUSTER", "ADDSLOTS", SLOT) == "OK"
         assert target.ask("CLUSTER", "ADDSLOTSRANGE", 0, SLOT - 1, SLOT + 1, 16383) == "OK"
         words = [word for key in KEYS for word in (key, 1)]
         harness.wait_for("the keys", lambda: source.command("MSET", *words) == "OK")
+        yield nodes
+
+
+def during_the_save():
+    with filled(2) as (target, source):
         name = source.id()
-        with harness.settings({"rdb-key-save-delay": 200000}, target):
+        with harness.settings(SLOW, target):
             cluster.import_slots(target, SLOT, SLOT)
             harness.wait_for("the source has no slot", lambda: not source.slots())
             tool = subprocess.Popen(["redis-cli", "--cluster", "del-node", target.at, name])
@@ -35,6 +47,62 @@ def main():
         assert tool.wait(harness.WAIT_S) == 0
         assert name.encode() not in target.command("CLUSTER", "NODES")
         assert (source.command("DBSIZE"), target.command("DBSIZE")) == (0, len(KEYS))
+
+
+def before_the_deletion():
+    with filled(2) as (target, source), concurrent.futures.ThreadPoolExecutor() as pool:
+        name = source.id()
+        agent = cluster_nodes.process_of(source, "kvstash-sentinel")
+        with harness.settings(SLOW, target):
+            cluster.import_slots(target, SLOT, SLOT)
+            harness.wait_for("the source has no slot", lambda: not source.slots())
+            harness.suspend(agent)
+        try:
+            harness.wait_for("the save", lambda: target.info()["kvstash_received_unsaved"] == "0")
+            time.sleep(1)
+            reply = pool.submit(cluster_nodes.forget, target, name)
+            time.sleep(1)
+            assert name.encode() in target.command("CLUSTER", "NODES")
+        finally:
+            os.kill(agent, signal.SIGCONT)
+        assert reply.result() == "OK" == cluster_nodes.reset(source)
+
+
+def source_has_a_replica():
+    with filled(3) as (target, source, replica), concurrent.futures.ThreadPoolExecutor() as pool:
+        cluster_nodes.follow(replica, source)
+        with harness.settings(SLOW, target):
+            cluster.import_slots(target, SLOT, SLOT)
+            reply = pool.submit(cluster_nodes.forget, target, source.id())
+            time.sleep(2)
+            assert not reply.done(), reply.result()
+        assert reply.result() == "OK", reply.result()
+
+
+def older_replica_replaces_the_target():
+    """Version 0.9.0 reports no save, so nobody may wait for one."""
+    program = released.program(released.commits()["0.9.0"])
+    with filled(3) as (target, source, replica):
+        cluster_nodes.three_vote((target, source, replica))
+        replica.stop()
+        replica.program = program
+        replica.start()
+        cluster_nodes.follow(replica, target)
+        cluster_nodes.wait_for_heirs(replica)
+        with harness.settings(SLOW, target):
+            cluster.import_slots(target, SLOT, SLOT)
+            time.sleep(2)
+            assert source.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) == len(KEYS)
+            assert replica.ask("CLUSTER", "FAILOVER") == "OK"
+            source.expect_logged("deleted the keys that migrations left")
+            assert target.info()["kvstash_received_unsaved"] != "0"
+        assert replica.ask("DBSIZE") == len(KEYS)
+
+
+def main():
+    for case in (during_the_save, before_the_deletion, source_has_a_replica,
+                 older_replica_replaces_the_target):
+        harness.case(case)
 
 
 harness.run(main)

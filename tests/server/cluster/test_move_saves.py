@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Moved keys are on some disk at every moment, and a move brings no deleted key back."""
+import concurrent.futures
 import itertools
 import os
 import pathlib
@@ -119,6 +120,43 @@ def move_back_waits_for_the_save(source, target, _):
         assert "appendonly no" in repr(source.ask(*status))
     harness.wait_for("the move back", lambda: 40 in source.slots())
     assert count(source, 40) == KEYS and "has not saved" not in repr(source.ask(*status))
+    await_file(target, 40, 0)
+
+
+def fix_waits_for_the_save(source, target, _):
+    """The tool gives the slot to the node with the most keys, which is the source."""
+    fill(source, 50)
+    fix = "fix", source.at, "--cluster-search-multiple-owners"
+    with concurrent.futures.ThreadPoolExecutor() as pool, harness.settings(SLOW, target):
+        cluster.import_slots(target, 50, 50)
+        assert target.command("DEL", keys_of(50)[0]) == 1
+        agree(source, target)
+        done = tool(*fix)
+        assert target.command("EXISTS", *keys_of(50)) == KEYS - 1, done.stdout
+        assert tool("check", source.at).returncode == 0
+        claim = pool.submit(source.command, "CLUSTER", "SETSLOT", 50, "NODE", source.id())
+        time.sleep(1)
+    assert claim.result() == "OK"
+    assert source.command("EXISTS", *keys_of(50)) == KEYS - 1
+
+
+def slot_moves_on_unsaved(first, second, third):
+    fill(first, 60)
+    with harness.settings(SLOW, second, third):
+        cluster.import_slots(second, 60, 60)
+        agree(first, second, third)
+        refusal = third.command("CLUSTER", "SETSLOT", 60, "IMPORTING", second.id())
+        assert "has not saved" in repr(refusal), refusal
+        # The move's own snapshot must be fast, so from now on the saves fail instead.
+        os.mkdir(second.dir + "/folder")
+        assert second.command("CONFIG", "SET", "dbfilename", "folder") == "OK"
+        assert second.command("BGSAVE") == "Background saving started"
+        assert second.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
+        cluster.import_slots(third, 60, 60)
+        reboot(second)
+        reboot(third)
+    first.expect_logged("clients cannot reach %d keys" % KEYS)
+    assert [count(node, 60) for node in (first, second, third)] == [KEYS, 0, 0]
 
 
 def log_is_synced(source, target, _):
@@ -180,8 +218,13 @@ def main():
         for case in (source_waits_for_one_save, replica_of_the_target_saves,
                      failed_save_stops_nobody, log_is_synced, source_keeps_what_the_target_loses,
                      deleted_keys_stay_deleted, new_shard_leaves_no_file,
-                     move_back_waits_for_the_save):
+                     move_back_waits_for_the_save, fix_waits_for_the_save):
             harness.case(case, source, target, replica)
+    with cluster_nodes.started(3, saving_node) as nodes:
+        for node, slots in zip(nodes, ((0, 99), (100, 199), (200, 16383))):
+            assert node.ask("CLUSTER", "ADDSLOTSRANGE", *slots) == "OK"
+        cluster_nodes.three_vote(nodes)
+        harness.case(slot_moves_on_unsaved, *nodes)
 
 
 harness.run(main)
