@@ -136,7 +136,7 @@ hello_reply(struct cmd *c)
     resp_out_bulk_str(c->out, "mode");
     resp_out_bulk_str(c->out, c->engine->cluster ? "cluster" : "standalone");
     resp_out_bulk_str(c->out, "role");
-    resp_out_bulk_str(c->out, replica_told_role(c->engine).host[0] ? "replica" : "master");
+    resp_out_bulk_str(c->out, replica_reported_role(c->engine).host[0] ? "replica" : "master");
     resp_out_bulk_str(c->out, "modules");
     cmd_module_list(c);
     if (zone[0]) {

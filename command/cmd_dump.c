@@ -275,7 +275,7 @@ is_answered(struct restore *r)
     bool found = keyspace_write(c, 0, &r->ref);
     if (!key_may_arrive(departure_has(c->engine, r->ref.position)))
         cmd_error(c, "TRYAGAIN This key is being migrated to another node");
-    else if (cluster_gives_keys(m, keyslot_of(cmd_arg(c, 1), cmd_arg_len(c, 1))) && key_is_outdated(found))
+    else if (cluster_is_migrating(m, keyslot_of(cmd_arg(c, 1), cmd_arg_len(c, 1))) && key_is_outdated(found))
         resp_out_ok(c->out);
     else
         return false;

@@ -6,7 +6,7 @@
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "lib/format/restore_mark.h"
-#include "replication/replica/cmd_link.h"
+#include "replication/replica/cmd_handshake.h"
 #include "replication/replica/votes.h"
 #include "runtime/acl/acl_permit.h"
 #include "runtime/clients/clients.h"

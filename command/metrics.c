@@ -409,7 +409,7 @@ save_runs(const struct metrics *r)
 /* As in Redis a copy for followers counts too. */
 NUMBER(saves_now)
 {
-    return save_runs(r) || replica_copies(replica_shared(r->engine->control));
+    return save_runs(r) || replica_makes_snapshot(replica_shared(r->engine->control));
 }
 
 NUMBER(save_takes_s)
@@ -549,7 +549,7 @@ NUMBER(unanswered)
 
 NUMBER(followers)
 {
-    return replica_followers(replica(r));
+    return replica_count_connected(replica(r));
 }
 
 NUMBER(stream_offset)
@@ -559,18 +559,18 @@ NUMBER(stream_offset)
 
 NUMBER(stream_is_kept)
 {
-    return replica_keeps(replica(r));
+    return replica_has_backlog(replica(r));
 }
 
 NUMBER(stream_first)
 {
-    return replica_keeps(replica(r)) ? (double)atomic_load(&replica(r)->stream.first) + 1 : 0;
+    return replica_has_backlog(replica(r)) ? (double)atomic_load(&replica(r)->stream.first) + 1 : 0;
 }
 
 NUMBER(stream_kept)
 {
     const struct replica_sh *s = replica(r);
-    return replica_keeps(s) ? (double)(replica_offset(s) - atomic_load(&s->stream.first)) : 0;
+    return replica_has_backlog(s) ? (double)(replica_offset(s) - atomic_load(&s->stream.first)) : 0;
 }
 
 NUMBER(full_copies)

@@ -36,29 +36,29 @@ give_link(struct metrics *r, const struct metric *m, double value)
     give_labelled(r, m, value, NULL);
 }
 
-static const struct leader_sh *
+static const struct upstream_sh *
 leader(const struct metrics *r)
 {
-    return &replica_shared(r->engine->control)->leader;
+    return &replica_shared(r->engine->control)->upstream;
 }
 
 void
 metrics_link_up(struct metrics *r, const struct metric *m)
 {
-    give_link(r, m, replica_info_link(leader(r)) == LEADER_CONNECTED);
+    give_link(r, m, replica_info_link(leader(r)) == UPSTREAM_CONNECTED);
 }
 
 void
 metrics_link_heard(struct metrics *r, const struct metric *m)
 {
-    bool up = replica_info_link(leader(r)) == LEADER_CONNECTED;
+    bool up = replica_info_link(leader(r)) == UPSTREAM_CONNECTED;
     give_link(r, m, up ? seconds_since(atomic_load(&leader(r)->heard_ms)) : -1);
 }
 
 void
 metrics_link_copies(struct metrics *r, const struct metric *m)
 {
-    give_link(r, m, atomic_load(&leader(r)->state) == LEADER_SYNC);
+    give_link(r, m, atomic_load(&leader(r)->state) == UPSTREAM_SYNC);
 }
 
 void
@@ -84,29 +84,29 @@ metrics_link_info(struct metrics *r, const struct metric *m)
 
 static void
 each_follower(
-    struct metrics *r, const struct metric *m, double (*value)(const struct follower_sh *f))
+    struct metrics *r, const struct metric *m, double (*value)(const struct downstream_sh *f))
 {
     const struct replica_sh *s = replica_shared(r->engine->control);
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &s->follower[i];
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        const struct downstream_sh *f = &s->downstream[i];
         uint32_t state = atomic_load(&f->state);
         char port[PORT_MAX];
         snprintf(port, sizeof port, "%u", f->port);
         const struct metric_label labels[] = {{"slave_ip", f->ip}, {"slave_port", port},
-            {"slave_state", follower_state_name(state)}, {0}};
-        if (state != FOLLOWER_NONE)
+            {"slave_state", downstream_state_name(state)}, {0}};
+        if (state != DOWNSTREAM_NONE)
             r->give(r->arg, m, &(struct metric_sample){.labels = labels, .value = value(f)});
     }
 }
 
 static double
-offset(const struct follower_sh *f)
+offset(const struct downstream_sh *f)
 {
     return (double)atomic_load(&f->acked);
 }
 
 static double
-lag(const struct follower_sh *f)
+lag(const struct downstream_sh *f)
 {
     return seconds_since(atomic_load(&f->acked_ms));
 }

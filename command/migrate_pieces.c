@@ -243,7 +243,7 @@ let_go(struct cmd *c)
     bool there = keyspace_write(c, 0, &ref);
     if (there)
         departure_is_here(c->engine, k->position, true); /* if this was undone before */
-    if (there && k->node && !key_may_go(is_settled(c, k->node))) {
+    if (there && k->node && !key_may_delete(is_settled(c, k->node))) {
         resp_out_int(c->out, MIGRATE_STAYS);
         return;
     }

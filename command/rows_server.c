@@ -10,7 +10,7 @@
 #include "command/cmd_module.h"
 #include "command/cmd_restore.h"
 #include "replication/replica/cmd_kvstash.h"
-#include "replication/replica/cmd_link.h"
+#include "replication/replica/cmd_handshake.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/cmd_role.h"
 #include "types/common/cmd_rows.h"

@@ -181,9 +181,9 @@ take_map(void)
     int fd = handover_map();
     if (fd < 0)
         return;
-    bool fits = region.cluster && fstat(fd, &st) == 0 && st.st_size > 0 && st.st_size <= CLUSTER_CARRY_MAX;
+    bool fits = region.cluster && fstat(fd, &st) == 0 && st.st_size > 0 && st.st_size <= CLUSTER_EXPORT_MAX;
     char *text = fits ? malloc((size_t)st.st_size) : NULL;
-    if (text && (pread(fd, text, (size_t)st.st_size, 0) != st.st_size || !cluster_take(&region, text, (size_t)st.st_size)))
+    if (text && (pread(fd, text, (size_t)st.st_size, 0) != st.st_size || !cluster_import_map(&region, text, (size_t)st.st_size)))
         log_warning("cannot take over the cluster map from the previous binary: no keys are served until this node's agent sends it again");
     free(text);
     close(fd);

@@ -127,7 +127,7 @@ map_file(const struct control_sh *c)
 {
     struct buf text;
     buf_init(&text);
-    cluster_carry(c, &text);
+    cluster_export_map(c, &text);
     int fd = buf_pending(&text) > 0 && !buf_failed(&text) ? memfd_create("kvstash-map", MFD_CLOEXEC)
                                                           : 0;
     if (fd > 0 && !fd_write_all(fd, buf_head(&text), buf_pending(&text))) {

@@ -10,7 +10,7 @@
 #include "lib/base/log/log.h"
 #include "persist/feed.h"
 #include "persist/snapshot.h"
-#include "replication/replica/passage.h"
+#include "replication/replica/sync_handoff.h"
 #include "runtime/server/process.h"
 #include "shm/shm_proc.h"
 
@@ -49,11 +49,11 @@ take_file(struct persister *p)
 static bool
 give(struct persister *p)
 {
-    const struct passage message = {.kind = PASSAGE_COPY,
+    const struct sync_handoff message = {.kind = SYNC_HANDOFF_SNAPSHOT,
         .number = atomic_load(&shared(p)->asked),
         .from = feed_place(p->feed)->offset};
     int fd = take_file(p);
-    bool ok = fd >= 0 && passage_give(p->heritage->passage.give, &message, fd);
+    bool ok = fd >= 0 && sync_handoff_send(p->heritage->passage.give, &message, fd);
     if (!ok)
         log_warning(
             "cannot pass the full sync snapshot to the replicator process: %s", strerror(errno));
@@ -123,7 +123,7 @@ copies_turn(struct persister *p)
         .arg = p};
     if (p->copies)
         tell_offset(p);
-    else if (atomic_load(&r->copy.ended) >> 1 != atomic_load(&r->copy.asked) && replica_keeps(r) &&
+    else if (atomic_load(&r->copy.ended) >> 1 != atomic_load(&r->copy.asked) && replica_has_backlog(r) &&
         !snapshot_runs(p->snapshot))
         snapshot_begin(p->snapshot, &order);
 }

@@ -297,7 +297,7 @@ add_own(struct feed *f)
     bool pings = votes_needs_lease(&f->p->engine) || !exec_keeps_all(&f->p->engine);
     if (atomic_load(&f->sh->failover.state) != FAILOVER_NONE && !votes_on(&f->p->engine))
         return;
-    if (!is_stepping_down(&f->p->engine) && is_ping_due(f, now) && replica_followers(f->sh) > 0 &&
+    if (!is_stepping_down(&f->p->engine) && is_ping_due(f, now) && replica_count_connected(f->sh) > 0 &&
         pings) {
         f->pinged_ns = now;
         ping(f);
@@ -326,11 +326,11 @@ static struct sample
 take_sample(const struct feed *f)
 {
     const struct votes_sh *v = votes_shared(f->p->engine.control);
-    const struct leader_sh *l = &f->sh->leader;
+    const struct upstream_sh *l = &f->sh->upstream;
     const bool managed = managed_on(&f->p->engine);
     if (v->list.version.token == 0 && !managed)
         return (struct sample){0};
-    bool copied = atomic_load(&l->data) == LEADER_DATA_COPIED;
+    bool copied = atomic_load(&l->data) == UPSTREAM_DATA_COPIED;
     bool applies = replica_has_data(f->sh) && replica_role(f->sh).host[0];
     struct token_position p = {.group = v->list.id, .token = atomic_load(&v->data)};
     if (managed)
@@ -438,8 +438,8 @@ feed_place(const struct feed *f)
 static void
 try_to_begin(struct feed *f)
 {
-    struct leader_sh *l = &f->sh->leader;
-    atomic_store(&l->feeds, LEADER_FEEDS_SOON);
+    struct upstream_sh *l = &f->sh->upstream;
+    atomic_store(&l->feeds, UPSTREAM_FEEDS_SOON);
     if (atomic_load(&l->reads) != 0)
         return;
     begin(f);
@@ -452,14 +452,14 @@ try_to_begin(struct feed *f)
 static bool
 is_left(const struct feed *f)
 {
-    return !f->on && atomic_load(&f->sh->leader.feeds) != LEADER_FEEDS_NOT &&
+    return !f->on && atomic_load(&f->sh->upstream.feeds) != UPSTREAM_FEEDS_NOT &&
         shm_ring_used_for(f->p->engine.region, SHM_RING_STREAM);
 }
 
 bool
 feed_is_through(const struct feed *f)
 {
-    return !f->on || replica_followers(f->sh) == 0 || f->merge.reader.expected >= ticket(f);
+    return !f->on || replica_count_connected(f->sh) == 0 || f->merge.reader.expected >= ticket(f);
 }
 
 /* Says whether a worker is to wake this process after its next commit. */
@@ -500,7 +500,7 @@ has_dense_writes(struct feed *f)
 bool
 feed_turn(struct feed *f)
 {
-    struct leader_sh *l = &f->sh->leader;
+    struct upstream_sh *l = &f->sh->upstream;
     bool reads = atomic_load(&l->reads) != 0,
          wanted = !reads && (atomic_load(&f->sh->wanted) != 0 || has_quorum(f));
     bool left = is_left(f), more = true;
@@ -510,7 +510,7 @@ feed_turn(struct feed *f)
         try_to_begin(f);
     else if (!wanted && f->on && (!reads || f->merge.reader.expected >= ticket(f)))
         end(f, reads);
-    atomic_store(&l->feeds, f->on || left ? LEADER_FEEDS : LEADER_FEEDS_NOT);
+    atomic_store(&l->feeds, f->on || left ? UPSTREAM_FEEDS : UPSTREAM_FEEDS_NOT);
     if (!f->on) {
         wake_replicator(f);
         return false;

@@ -102,7 +102,7 @@ put_line(const struct shm_region *r, const struct history_list *h, uint64_t next
 static bool
 has_replicated(const struct replica_sh *replica)
 {
-    return replica_keeps(replica) || atomic_load(&replica->history.now) != 0;
+    return replica_has_backlog(replica) || atomic_load(&replica->history.now) != 0;
 }
 
 bool

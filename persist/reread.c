@@ -190,10 +190,10 @@ lose(struct reread *r, const struct buf *waiting)
 
 /* The replicator asks for what is behind the data, whatever dies meanwhile. */
 static void
-tell_data(struct reread *r, enum leader_data data)
+tell_data(struct reread *r, enum upstream_data data)
 {
     if (wants(r, LOADING_RELOAD_COPY))
-        atomic_store(&replica_shared(r->p->engine.control)->leader.data, data);
+        atomic_store(&replica_shared(r->p->engine.control)->upstream.data, data);
 }
 
 /* ---- the load ---------------------------------------------------------------------------------------------------------------- */
@@ -268,7 +268,7 @@ static void
 run(struct reread *r, const struct buf *waiting)
 {
     struct shm_region *region = r->p->engine.region;
-    tell_data(r, LEADER_DATA_NONE);
+    tell_data(r, UPSTREAM_DATA_NONE);
     if (wants(r, LOADING_RELOAD_COPY))
         history_clear(&replica_shared(r->p->engine.control)->history);
     search_await_readers(&r->p->engine);
@@ -294,7 +294,7 @@ run(struct reread *r, const struct buf *waiting)
     if (!wants(r, LOADING_RELOAD_COPY | LOADING_RELOAD_LOG)) /* if the file is a backup, the next start must not load it a second time */
         atomic_store(&r->p->shared->save.known.name, 0);
     atomic_store(&r->p->shared->seen.wrote_ms, clock_wall_ms());
-    tell_data(r, LEADER_DATA_COPIED);
+    tell_data(r, UPSTREAM_DATA_COPIED);
     atomic_store(&r->sh->keys, r->loader.keys);
     atomic_store(&r->sh->expired, r->loader.expired);
     loading_tell_skipped(r->sh);
@@ -337,7 +337,7 @@ static bool
 is_only_copy(const struct reread *r)
 {
     const struct engine *e = &r->p->engine;
-    return !wants(r, LOADING_RELOAD_ANYWAY) && votes_on(e) && !votes_had_leader(e->control) && !replica_shared(e->control)->leader.configured.host[0];
+    return !wants(r, LOADING_RELOAD_ANYWAY) && votes_on(e) && !votes_had_primary(e->control) && !replica_shared(e->control)->upstream.configured.host[0];
 }
 
 /* Keeps the snapshot that was just saved of the data that a full copy replaces. False: the order was answered. */
@@ -595,7 +595,7 @@ has_new_role(const struct reread *r)
         return false;
     const struct replica_role now = replica_role(replica_shared(e->control));
     config_enter(e);
-    const struct replica_role asked = replica_shared(e->control)->leader.asked;
+    const struct replica_role asked = replica_shared(e->control)->upstream.asked;
     config_leave(e);
     return !replica_role_is_same(&asked, &now);
 }

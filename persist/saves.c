@@ -289,7 +289,7 @@ static bool
 copy_waits(const struct saves *s)
 {
     const struct replica_sh *r = replica_shared(s->engine->control);
-    return replica_copies(r) && replica_keeps(r);
+    return replica_makes_snapshot(r) && replica_has_backlog(r);
 }
 
 /* Has somebody asked for another snapshot, or changed the settings that need this one? */

@@ -316,7 +316,7 @@ put_aux(struct snapshot *s)
     rdb_out_aux_int(&s->out, "kvstash-shards", s->engine->cluster ? count_shards(s->engine->control) : 1);
     rdb_out_aux_int(&s->out, "aof-base", s->order.purpose == SNAPSHOT_AOF_BASE);
     rdb_out_aux(&s->out, "kvstash-lineage", lineage);
-    if (replica_keeps(replica_shared(s->engine->control))) { /* its offset stands at the end */
+    if (replica_has_backlog(replica_shared(s->engine->control))) { /* its offset stands at the end */
         struct replica_ids ids;
         replica_ids(replica_shared(s->engine->control), &ids);
         rdb_out_aux(&s->out, "repl-id", ids.id);
@@ -659,7 +659,7 @@ snapshot_open(struct ev_loop *loop, struct engine *e, struct feed *feed)
     s->loop = loop;
     s->engine = e;
     s->feed = feed;
-    e->tx.cut_notes = &replica_shared(e->control)->leader.applied;
+    e->tx.cut_notes = &replica_shared(e->control)->upstream.applied;
     s->shared = &e->control->persist.snapshot;
     int timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
     s->thread = timer < 0 ? NULL : file_thread_start("kv-snapshot");

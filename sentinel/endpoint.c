@@ -32,7 +32,7 @@ take_first(struct addrinfo *found, char ip[INET6_ADDRSTRLEN])
 }
 
 static bool
-ask(const char *host, int flags, char ip[INET6_ADDRSTRLEN])
+resolve_host(const char *host, int flags, char ip[INET6_ADDRSTRLEN])
 {
     struct addrinfo *found, hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags};
     return getaddrinfo(host, NULL, &hints, &found) == 0 && take_first(found, ip);
@@ -40,7 +40,7 @@ ask(const char *host, int flags, char ip[INET6_ADDRSTRLEN])
 
 /* The place of the name, or the one whose answer is the oldest. */
 static struct known *
-place_of(const char *host)
+cache_entry_of(const char *host)
 {
     struct known *oldest = known;
     for (struct known *k = known; k < known + KEPT; k++) {
@@ -58,16 +58,16 @@ look_up(const char *host, bool names, int64_t kept_ms, char ip[INET6_ADDRSTRLEN]
 {
     if (!host[0] || strlen(host) >= ENDPOINT_HOST)
         return false;
-    if (ask(host, AI_NUMERICHOST, ip))
+    if (resolve_host(host, AI_NUMERICHOST, ip))
         return true;
     if (!names)
         return false;
-    struct known *k = place_of(host);
+    struct known *k = cache_entry_of(host);
     int64_t began = clock_ms(), age_ms = began - k->answered_ms;
     if (strcasecmp(k->host, host) != 0 ||
         (age_ms >= kept_ms && age_ms >= k->took_ms * KEPT_FACTOR)) {
         *k = (struct known){.host = ""};
-        if (!ask(host, 0, k->ip))
+        if (!resolve_host(host, 0, k->ip))
             k->ip[0] = '\0';
         snprintf(k->host, sizeof k->host, "%s", host);
         k->answered_ms = clock_ms();
@@ -86,7 +86,7 @@ is_host(const char *host)
     return n > 0 && n < ENDPOINT_HOST && host[n] == '\0';
 }
 
-enum endpoint_wrong
+enum endpoint_status
 endpoint_set(struct endpoint *e, const char *host, int64_t port, bool names)
 {
     *e = (struct endpoint){.port = (int)port};
@@ -96,7 +96,7 @@ endpoint_set(struct endpoint *e, const char *host, int64_t port, bool names)
         return ENDPOINT_UNKNOWN;
     snprintf(e->host, sizeof e->host, "%s", host);
     if (look_up(host, names, KEPT_MS, e->ip))
-        return ENDPOINT_RIGHT;
+        return ENDPOINT_OK;
     e->ip[0] = '\0';
     return ENDPOINT_UNKNOWN;
 }

@@ -22,14 +22,14 @@ struct endpoint {
     int port;
 };
 
-enum endpoint_wrong {
-    ENDPOINT_RIGHT,
+enum endpoint_status {
+    ENDPOINT_OK,
     ENDPOINT_BAD_PORT,
     ENDPOINT_UNKNOWN /* the name; host and port are set all the same, unless it can be no host */
 };
 
 /* names: may the host be a name? */
-enum endpoint_wrong endpoint_set(struct endpoint *e, const char *host, int64_t port, bool names);
+enum endpoint_status endpoint_set(struct endpoint *e, const char *host, int64_t port, bool names);
 /* Looks the name up again, unless it has just done so; keeps the old address if nobody knows it. */
 void endpoint_renew(struct endpoint *e);
 /* The same without waiting: call it again with the same name until it returns true. A process

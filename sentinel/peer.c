@@ -47,7 +47,7 @@ log_in_again(struct peer *p, const struct resp_value *reply)
 }
 
 static void
-give(struct peer *p, const struct resp_value *reply)
+dispatch_reply(struct peer *p, const struct resp_value *reply)
 {
     struct waiting w = {p->callbacks.told, p->callbacks.arg};
     if (p->first < p->end)
@@ -68,7 +68,7 @@ read_answers(struct wire *wire)
     bool closed = false;
     p->closed = &closed;
     while ((result = resp_read(p->reader, &p->wire.in, &reply)) == RESP_READ_VALUE) {
-        give(p, reply);
+        dispatch_reply(p, reply);
         resp_value_destroy(reply);
         if (closed)
             return;
@@ -79,7 +79,7 @@ read_answers(struct wire *wire)
 }
 
 static void
-lose(struct wire *wire)
+peer_on_lost(struct wire *wire)
 {
     struct peer *p = (struct peer *)wire;
     char why[sizeof p->wire.why]; /* who is told may close the peer, and go on reading */
@@ -95,7 +95,7 @@ peer_open(struct ev_loop *loop, const struct endpoint *to, const char *source, S
     p->callbacks = *callbacks;
     p->reader = needed(resp_reader_create());
     p->wire.read = read_answers;
-    p->wire.lost = lose;
+    p->wire.lost = peer_on_lost;
     wire_connect(&p->wire, loop, to, source, tls);
     return p;
 }
@@ -162,7 +162,7 @@ peer_ask_words(struct peer *p, peer_answer *answer, void *arg, unsigned n,
 }
 
 unsigned
-peer_waits(const struct peer *p)
+peer_pending(const struct peer *p)
 {
     return p ? p->end - p->first : 0;
 }

@@ -33,7 +33,7 @@ void peer_ask_words(struct peer *p, peer_answer *answer, void *arg, unsigned n,
 typedef void peer_login(void *arg, struct peer *p);
 void peer_keep_login(struct peer *p, peer_login *log_in, void *arg);
 /* How many answers are still to come. */
-unsigned peer_waits(const struct peer *p);
+unsigned peer_pending(const struct peer *p);
 /* Has the other side accepted the TCP connection? It may have closed it since. */
 bool peer_was_accepted(const struct peer *p);
 /* The address that this machine has on the connection; false: none yet. */

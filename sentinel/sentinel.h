@@ -24,30 +24,30 @@
 #define SENTINEL_ID 40
 #define GROUP_NAME_MAX 255
 #define IDENTITY_MAX 200  /* of an engine (owner.h) */
-#define MEMORY_TEXT 640   /* of what servers keep of their group: ten addresses */
+#define STORED_GROUP_TEXT 640   /* of what servers keep of their group: ten addresses */
 #define RECEIPTS_TEXT 171 /* likewise: ten checksums */
 #define REFUSAL_TEXT 200  /* of a server's error */
-#define OUTCOME_TEXT 512  /* why a change of leaders did not come about (outcome.h) */
-#define PAST_KEPT 10u     /* changes of a group */
+#define FAILOVER_RESULT_TEXT 512  /* why a change of leaders did not come about (outcome.h) */
+#define FAILOVER_HISTORY_KEPT 10u     /* changes of a group */
 #define HELLO_CHANNEL "__sentinel__:hello"
 
 struct group;
 struct peer;
 
-enum role { ROLE_LEADER, ROLE_FOLLOWER };
+enum role { ROLE_PRIMARY, ROLE_REPLICA };
 /* How far a follower has come that is to follow a new leader. */
-enum move { MOVE_NONE, MOVE_SENT, MOVE_BEGUN, MOVE_DONE };
+enum reconf_step { RECONF_NONE, RECONF_SENT, RECONF_BEGUN, RECONF_DONE };
 
 /* `data` of a server that still loads its files: they may be newer than those of any other. */
-#define ORDERS_DATA_LOADING UINT64_MAX
+#define SERVER_STATE_LOADING UINT64_MAX
 
 /* What a kv-stash server tells of the role that sentinels gave it (KVSTASH STATE). */
-struct orders {
+struct server_state {
     int64_t at_ms, asked_ms; /* when it came; when it was last asked for, 0: an answer came since */
-    int64_t ordered_ms;      /* the last order */
+    int64_t role_sent_ms;      /* the last order */
     uint64_t token, leads, led, data, offset;
     int64_t priority, lease_ms, lasts_ms, clock_ns;
-    bool complete, managed, is_leader;
+    bool complete, managed, is_primary;
     bool from_files;       /* it started from files, and has not caught up with a leader since */
     bool ends;             /* it is about to end in order */
     bool restored;         /* `data` is the token of a backup, and no leader's */
@@ -55,7 +55,7 @@ struct orders {
     uint64_t held;         /* the token that it promised to hold for, by this sentinel's order */
     uint64_t extended;     /* the token under which it last took a lease from this sentinel */
     int64_t complained_ms; /* when the log was last told what it refuses */
-    char engine[IDENTITY_MAX + 1]; /* to which it belongs */
+    char etcd[IDENTITY_MAX + 1]; /* to which it belongs */
     bool is_owned;                 /* that was this sentinel's when it answered */
     int64_t claimed_ms;            /* when it was last told another one */
     /* ---- as in struct eligibility_server ---- */
@@ -72,9 +72,9 @@ struct orders {
     bool keeps;          /* it can */
     int64_t silent_ms;   /* no sentinel of its engine had a say for so long */
     int64_t reminded_ms; /* when it was last told */
-    char members[MEMORY_TEXT], engine_at[MEMORY_TEXT];
+    char members[STORED_GROUP_TEXT], etcd_at[STORED_GROUP_TEXT];
     bool names; /* it also keeps these, and how long leases are */
-    char known_as[IDENTITY_MAX + 1], sentinels[MEMORY_TEXT];
+    char known_as[IDENTITY_MAX + 1], sentinels[STORED_GROUP_TEXT];
     /* ---- checksums of --restore-from (receipts.h); 0: none ---- */
     bool lists;            /* it states these */
     uint64_t argument;     /* with which it runs */
@@ -121,25 +121,25 @@ struct member {
     char run_id[SENTINEL_ID + 1]; /* "": not known */
     enum role reported;
     int64_t reported_ms;              /* since when */
-    char follows_host[ENDPOINT_HOST]; /* "": nobody that is known */
-    int follows_port;
-    int64_t follows_ms; /* since when */
-    int64_t strayed_ms; /* when clients were last told that it strays */
+    char upstream_host[ENDPOINT_HOST]; /* "": nobody that is known */
+    int upstream_port;
+    int64_t upstream_ms; /* since when */
+    int64_t corrected_ms; /* when clients were last told that it strays */
     bool link_up;
     int64_t link_down_ms; /* for so long */
     int priority;
     bool announced;
     uint64_t offset;   /* a follower's in its leader's stream */
     bool lacks_pause;  /* this sentinel's user may not say CLIENT PAUSE there */
-    bool speaks;       /* KVSTASH, */
-    bool is_mute;      /* or it is too old for that */
+    bool is_kvstash;       /* KVSTASH, */
+    bool refuses_kvstash;      /* or it is too old for that */
     bool stated;       /* it has told its state, */
     bool votes;        /* and that it votes, */
     int64_t leases_ms; /* and how long leases are at most, 0: it was not told: as it said last */
-    struct orders orders;
+    struct server_state state;
 
     /* ---- a change of leaders ---- */
-    enum move move;
+    enum reconf_step move;
     int64_t moved_ms;
     bool promoted;
 
@@ -154,19 +154,19 @@ struct rename {
     char *from, *to;
 };
 
-enum change_state {
-    CHANGE_NONE,
-    CHANGE_CLAIMS,   /* asks the engine whether this sentinel may act */
-    CHANGE_SELECTS,  /* looks for the best follower */
-    CHANGE_CATCHES,  /* the leader lives: it takes no writes until the follower has all */
-    CHANGE_HOLDS,    /* with leases: until all hold for the new token, and the old lease is over */
-    CHANGE_PROMOTES, /* tells it to lead, and waits until it does */
-    CHANGE_RECORDS,  /* tells the engine */
-    CHANGE_FOLLOWS,  /* the others are to follow */
+enum failover_step {
+    FAILOVER_IDLE,
+    FAILOVER_CLAIMING,   /* asks the engine whether this sentinel may act */
+    FAILOVER_SELECTING,  /* looks for the best follower */
+    FAILOVER_CATCHING_UP,  /* the leader lives: it takes no writes until the follower has all */
+    FAILOVER_PROMISING,    /* with leases: until all hold for the new token, and the old lease is over */
+    FAILOVER_PROMOTING, /* tells it to lead, and waits until it does */
+    FAILOVER_RECORDING,  /* tells the engine */
+    FAILOVER_RECONFIGURING,  /* the others are to follow */
 };
 
-struct change {
-    enum change_state state;
+struct failover {
+    enum failover_step state;
     bool forced;   /* somebody ordered it, */
     bool may_lose; /* and accepts the loss of writes that the chosen follower lacks */
     uint64_t epoch;
@@ -178,7 +178,7 @@ struct change {
     struct member *wanted; /* by whose order: no other one is chosen; NULL: any */
     struct member *chosen;
     int64_t paused_ms;            /* when the leader was last told to let its writers wait */
-    uint64_t catches;             /* up to here; 0: not known yet, */
+    uint64_t target_offset;             /* up to here; 0: not known yet, */
     char stream[SENTINEL_ID + 1]; /* in this history (master_replid) */
     uint64_t explained;           /* the epoch for which the log has told why nobody leads */
     bool deposed;                 /* the old leader was told to follow */
@@ -193,7 +193,7 @@ struct record {
     uint64_t epoch;
     char by[SENTINEL_ID + 1]; /* the sentinel that wrote it */
     bool changing;            /* it changes the leader */
-    struct endpoint leader;
+    struct endpoint primary;
     bool leases;               /* see lease.h */
     char **members;            /* followers that may lead next: addresses */
     char **others;             /* those of which the leader knows, or is about to */
@@ -207,7 +207,7 @@ struct record {
 
 /* Why a leader was changed. */
 enum cause {
-    CAUSE_ORDER,  /* SENTINEL FAILOVER */
+    CAUSE_MANUAL,  /* SENTINEL FAILOVER */
     CAUSE_SILENT, /* it did not answer */
     CAUSE_REFUSES, /* it answered, and did not serve: it loaded its files, ran a script, or had no lease any more */
     CAUSE_DEPOSED,   /* it said that it leads no more */
@@ -215,7 +215,7 @@ enum cause {
     CAUSES
 };
 
-struct past_change {
+struct failover_entry {
     uint64_t epoch;
     int64_t at_ms;    /* wall clock, when the new one led */
     int64_t pause_ms; /* for so long nobody led before */
@@ -224,9 +224,9 @@ struct past_change {
     char by[ENDPOINT_TEXT];                      /* the sentinel */
 };
 
-struct past {
+struct failover_history {
     unsigned n;
-    struct past_change change[PAST_KEPT]; /* the newest first */
+    struct failover_entry failover[FAILOVER_HISTORY_KEPT]; /* the newest first */
 
     /* ---- what this sentinel did since it began ---- */
     uint64_t made[CAUSES], failed;
@@ -234,11 +234,11 @@ struct past {
 
     /* ---- the change that it makes ---- */
     int64_t since_ms; /* since when nobody leads */
-    struct past_change now;
+    struct failover_entry now;
 };
 
 /* The key that is written when a lease is renewed. */
-struct beat {
+struct last_renewal {
     int64_t revision, seen_ms; /* since when it has that */
     int64_t lasts_ms;          /* from then on: no lease that was given up to there lasts longer */
     uint64_t token;            /* of the leader that got it; 0: an earlier version wrote the key */
@@ -251,17 +251,17 @@ struct beat {
 };
 
 /* Does a sentinel know better than the engine who leads? */
-enum insist {
-    INSIST_NOT,
-    INSIST_FILE, /* somebody may have changed the file, while no sentinel ran */
-    INSIST_ORDER /* somebody said SENTINEL MONITOR */
+enum override {
+    OVERRIDE_NONE,
+    OVERRIDE_FILE, /* somebody may have changed the file, while no sentinel ran */
+    OVERRIDE_COMMAND /* somebody said SENTINEL MONITOR */
 };
 
 struct group {
     struct sentinel *sentinel;
     struct group *next;
     char *name;
-    struct member *leader, *followers;
+    struct member *primary, *replicas;
     int64_t quorum, parallel_syncs;
     int64_t down_after_ms, failover_timeout_ms, reboot_after_ms;
     char *auth_user, *auth_pass, *notification_script, *reconfig_script; /* NULL: none */
@@ -270,23 +270,23 @@ struct group {
     bool odown;     /* enough sentinels hold the leader for down */
     int64_t odown_ms;
     bool wait_logged; /* a node has logged whom its shard waits for */
-    enum insist insists;
+    enum override overrides;
     int64_t contest_ms; /* since when the engine names another leader, and that is not settled */
-    bool is_rivals;     /* the log was told that it belongs to another engine */
+    bool has_other_owner;     /* the log was told that it belongs to another engine */
     struct record record;
-    struct beat beat;
-    struct change change;
-    uint64_t stays_epoch;     /* the last change that failed, */
-    char stays[OUTCOME_TEXT]; /* and why */
-    struct past past;         /* changes of its leader (past.h) */
-    uint64_t outlook_crc;     /* of the reason that the log has (outlook.h); 0: all is well, */
-    int64_t outlook_ms;       /* and since when that is outdated; 0: it is not */
+    struct last_renewal renewal;
+    struct failover failover;
+    uint64_t failed_epoch;     /* the last change that failed, */
+    char stays[FAILOVER_RESULT_TEXT]; /* and why */
+    struct failover_history history;         /* changes of its leader (past.h) */
+    uint64_t failover_check_crc;     /* of the reason that the log has (outlook.h); 0: all is well, */
+    int64_t failover_check_ms;       /* and since when that is outdated; 0: it is not */
     int64_t owned_ms;         /* since when its servers belong to this engine; 0: they do not */
     int64_t found_ms;         /* when a follower was last found */
     bool is_reset;            /* SENTINEL RESET has made it forget servers that are away */
     int64_t idle_ms;          /* since when its leader says that it does not lead (begin.h) */
     int64_t unwatched_ms;     /* when it was removed (unwatch.h) */
-    bool doubts;              /* the engine is asked whether a server strays (follow.h) */
+    bool checks_record;              /* the engine is asked whether a server strays (follow.h) */
     uint64_t id;              /* as its voting servers state it (identity.h); 0: not known */
     char voters[MEMBER_LIST_TEXT]; /* their list in force; "": not known */
 };
@@ -304,8 +304,8 @@ struct report {
 };
 
 /* Another sentinel, as the engine or the file tells. */
-struct other {
-    struct other *next;
+struct other_sentinel {
+    struct other_sentinel *next;
     char id[SENTINEL_ID + 1];
     struct endpoint at;
     int64_t seen_ms; /* when it last wrote into the engine */
@@ -325,7 +325,7 @@ struct other {
 /* SENTINEL DEBUG shows and sets them. */
 struct periods {
     int64_t info, ping, ask, publish, down_after, failover_timeout, tilt_trigger, tilt;
-    int64_t follow_timeout, reconnect, election, script_runtime, script_retry;
+    int64_t reconf_timeout, reconnect, election, script_runtime, script_retry;
 };
 
 struct settings {
@@ -343,23 +343,23 @@ struct settings {
     char *page;          /* where the page and metrics are served, as place_split takes it */
     bool page_tls;       /* over TLS */
     bool open;           /* protected-mode no: they are shown to all machines without a password */
-    char *engine;        /* URLs of one that exists */
-    char *engine_prefix; /* of its keys */
-    char *engine_user, *engine_password; /* NULL: it has no users */
-    int64_t engine_port;
+    char *etcd;        /* URLs of one that exists */
+    char *etcd_prefix; /* of its keys */
+    char *etcd_user, *etcd_password; /* NULL: it has no users */
+    int64_t etcd_port;
     int64_t leader_port;      /* forwarded to the leader of the first group; 0: none */
     int64_t io_threads;       /* that forward it */
     bool is_member;           /* a server with `group` has started it, and writes its file */
     bool is_removed;          /* that server is not in its group's list of members */
-    int64_t engine_member_ms; /* who is away for so long gives its place in the engine to another */
+    int64_t etcd_member_ms; /* who is away for so long gives its place in the engine to another */
 };
 
 struct scripts;
 struct clients;
 struct users;
-struct agree;
-struct engine;
-struct members;
+struct consensus;
+struct etcd_cluster;
+struct etcd_health;
 struct pages;
 struct leader_port;
 struct tls;
@@ -398,13 +398,13 @@ struct sentinel {
     struct periods periods;
     struct group *groups;
     struct group *unwatched; /* removed ones, for some seconds */
-    struct other *others;
+    struct other_sentinel *others;
     struct scripts *scripts;
     struct clients *clients;
     struct users *users;
-    struct agree *agree;
-    struct engine *engine;
-    struct members *members;
+    struct consensus *consensus;
+    struct etcd_cluster *etcd;
+    struct etcd_health *members;
     struct pages *pages;
     struct leader_port *leader_port; /* NULL: there is none */
     struct tls *tls;

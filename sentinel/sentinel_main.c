@@ -29,26 +29,26 @@
 #include "lib/base/supervise.h"
 #include "lib/base/title.h"
 #include "lib/base/version.h"
-#include "sentinel/groups/agree.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/front/client.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
-#include "sentinel/engine/grow.h"
-#include "sentinel/engine/members.h"
-#include "sentinel/engine/space.h"
-#include "sentinel/groups/memory.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/etcd/etcd_health.h"
+#include "sentinel/etcd/space.h"
+#include "sentinel/groups/stored_group.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/node/node_process.h"
-#include "sentinel/groups/outlook.h"
+#include "sentinel/groups/failover_check.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/forward/leader_port.h"
 #include "sentinel/front/pages.h"
 #include "sentinel/front/ready.h"
-#include "sentinel/front/read.h"
-#include "sentinel/front/save.h"
+#include "sentinel/front/config_read.h"
+#include "sentinel/front/config_save.h"
 #include "sentinel/groups/scripts.h"
 #include "sentinel/tls.h"
 #include "sentinel/groups/unwatch.h"
@@ -59,7 +59,7 @@
 #define URGENT_S 0.02
 #define LINGER_MS 12000       /* less than the service files wait for this process to exit, */
 #define MEMBER_LINGER_MS 4000 /* and than a server with `group` does */
-#define WHY READ_WHY
+#define WHY CONFIG_READ_WHY
 #define OWN_FILES 200   /* files, the engine, other sentinels */
 #define THREAD_FILES 2  /* of each further thread of the forwarder */
 #define SERVER_FILES 20 /* of a group: two for each server */
@@ -93,7 +93,7 @@ set_defaults(struct sentinel *s)
     s->settings.io_threads = 1;
     s->settings.log_level = LOG_LEVEL_NOTICE;
     s->settings.supervised = 3; /* no */
-    s->settings.engine_member_ms = 600000;
+    s->settings.etcd_member_ms = 600000;
     s->settings.deny_scripts = true;
     s->periods = (struct periods){.info = 10000,
         .ping = 1000,
@@ -103,7 +103,7 @@ set_defaults(struct sentinel *s)
         .failover_timeout = 180000,
         .tilt_trigger = 2000,
         .tilt = 30000,
-        .follow_timeout = 10000,
+        .reconf_timeout = 10000,
         .reconnect = 15000,
         .election = 10000,
         .script_runtime = 60000,
@@ -121,7 +121,7 @@ configure(struct sentinel *s, const char *file, char *const *argv)
         snprintf(why, sizeof why, "%s: %s", file, strerror(errno));
         refuse(why);
     }
-    if (!read_settings(s, s->settings.file, argv, why))
+    if (!config_read_settings(s, s->settings.file, argv, why))
         refuse(why);
     if (s->settings.dir)
         mkdir(
@@ -133,7 +133,7 @@ configure(struct sentinel *s, const char *file, char *const *argv)
     if (s->settings.dir)
         need_replace(&s->settings.dir, path);
     if (s->settings.is_member)
-        save_read_id(s->id);
+        config_save_read_id(s->id);
     if (s->settings.leader_port && group_count(s) != 1)
         refuse("leader-port forwards to the primary of one group: configure exactly one `sentinel "
                "monitor` line");
@@ -166,7 +166,7 @@ open_log(const struct settings *x)
 
 /* Without a descriptor for a connection to a server that server would look dead. */
 static void
-make_room(struct sentinel *s)
+raise_file_limit(struct sentinel *s)
 {
     struct rlimit l;
     rlim_t own = OWN_FILES + SERVER_FILES * group_count(s) +
@@ -192,26 +192,26 @@ make_room(struct sentinel *s)
 /* ---- the loop -------------------------------------------------------------------------------- */
 
 static void
-turn(struct sentinel *s)
+sentinel_turn(struct sentinel *s)
 {
     int64_t max_clients = s->settings.max_clients, io_threads = s->settings.io_threads;
     s->hurries = false;
-    read_changes(s);
+    config_read_changes(s);
     if (s->settings.max_clients != max_clients || s->settings.io_threads != io_threads)
-        make_room(s);
+        raise_file_limit(s);
     atomic_store(&log_level, s->settings.log_level);
     watch_turn(s);
-    agree_turn(s);
+    consensus_turn(s);
     node_turn(s);
-    memory_turn(s);
+    stored_group_turn(s);
     owner_turn(s);
     lease_turn(s);
     unwatch_turn(s);
-    change_turn(s);
+    failover_turn(s);
     leader_port_turn(s);
-    outlook_turn(s);
+    failover_check_turn(s);
     clients_turn(s);
-    members_turn(s);
+    etcd_health_turn(s);
     space_turn(s);
     scripts_turn(s);
     tls_turn(s);
@@ -223,8 +223,8 @@ on_time(struct ev_loop *loop, ev_timer *timer, int events)
 {
     struct sentinel *s = timer->data;
     (void)events;
-    turn(s);
-    timer->repeat = change_is_urgent(s) ? URGENT_S : TURN_S;
+    sentinel_turn(s);
+    timer->repeat = failover_is_urgent(s) ? URGENT_S : TURN_S;
     ev_timer_again(loop, timer);
 }
 
@@ -234,12 +234,12 @@ before_wait(struct ev_loop *loop, ev_prepare *prepare, int events)
     struct sentinel *s = prepare->data;
     (void)loop;
     (void)events;
-    if (s->hurries || change_is_urgent(s))
-        turn(s);
+    if (s->hurries || failover_is_urgent(s))
+        sentinel_turn(s);
 }
 
 static void
-end(struct ev_loop *loop, ev_signal *signal, int events)
+on_stop_signal(struct ev_loop *loop, ev_signal *signal, int events)
 {
     (void)signal;
     (void)events;
@@ -257,11 +257,11 @@ reopen_log(struct ev_loop *loop, ev_signal *signal, int events)
 }
 
 static void
-read_anew(struct ev_loop *loop, ev_signal *signal, int events)
+on_sighup(struct ev_loop *loop, ev_signal *signal, int events)
 {
     (void)loop;
     (void)events;
-    tls_read_anew(signal->data);
+    tls_reload_files(signal->data);
 }
 
 /* Keeps running while etcd needs this sentinel's member. */
@@ -269,10 +269,10 @@ static void
 linger(struct sentinel *s)
 {
     int64_t since_ms = clock_ms(), most_ms = s->settings.is_member ? MEMBER_LINGER_MS : LINGER_MS;
-    if (s->exits_now || grow_may_exit(s, since_ms))
+    if (s->exits_now || etcd_members_may_exit(s, since_ms))
         return;
     log_notice("waiting up to %d s for etcd to change its members", (int)(most_ms / 1000));
-    while (!s->exits_now && !grow_may_exit(s, since_ms) && clock_ms() - since_ms < most_ms)
+    while (!s->exits_now && !etcd_members_may_exit(s, since_ms) && clock_ms() - since_ms < most_ms)
         ev_run(s->loop, EVRUN_ONCE);
 }
 
@@ -289,16 +289,16 @@ run(struct sentinel *s)
     ev_timer_start(s->loop, &timer);
     ev_prepare_start(s->loop, &prepare);
     for (unsigned i = 0; i < 2; i++) {
-        ev_signal_init(&signals[i], end, ends[i]);
+        ev_signal_init(&signals[i], on_stop_signal, ends[i]);
         ev_signal_start(s->loop, &signals[i]);
     }
     ev_signal_init(&signals[2], reopen_log, SIGUSR1);
     ev_signal_start(s->loop, &signals[2]);
-    ev_signal_init(&signals[3], read_anew, SIGHUP);
+    ev_signal_init(&signals[3], on_sighup, SIGHUP);
     signals[3].data = s;
     ev_signal_start(s->loop, &signals[3]);
     ev_run(s->loop, 0);
-    read_changes(s);
+    config_read_changes(s);
     linger(s);
 }
 
@@ -310,11 +310,11 @@ announce(struct sentinel *s)
     if (!s->id[0])
         sentinel_make_id(s->id);
     s->running = true;
-    save_file(s);
+    config_save_file(s);
     log_warning("Sentinel ID is %s", s->id);
     for (struct group *g = s->groups; g; g = g->next) {
-        g->insists = s->settings.is_member ? INSIST_NOT : INSIST_FILE;
-        event_member_text(LOG_LEVEL_WARNING, "+monitor", g->leader, " quorum %d", (int)g->quorum);
+        g->overrides = s->settings.is_member ? OVERRIDE_NONE : OVERRIDE_FILE;
+        event_member_text(LOG_LEVEL_WARNING, "+monitor", g->primary, " quorum %d", (int)g->quorum);
     }
 }
 
@@ -337,7 +337,7 @@ serve(struct sentinel *s)
         refuse("cannot daemonize");
     panic_log_watch("the sentinel", NULL); /* a daemon has another process id */
     open_log(&s->settings);
-    make_room(s);
+    raise_file_limit(s);
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN);                                   /* until all is there */
     s->loop = ev_default_loop(EVBACKEND_EPOLL | EVFLAG_NOENV); /* the one that knows of children */
@@ -352,18 +352,18 @@ serve(struct sentinel *s)
     name_process(&s->settings);
     scripts_open(s);
     announce(s);
-    agree_open(s);
+    consensus_open(s);
     node_start(s);
     supervise_begin(s->settings.supervised);
     supervise_ready("Watches");
     daemon_report(NULL);
     run(s);
     supervise_ending();
-    save_file(s);
+    config_save_file(s);
     leader_port_close(s);
     pages_close(s);
     node_close(s);
-    agree_close(s);
+    consensus_close(s);
     daemon_pid_file_remove(); /* before the next one writes it */
     clients_close(s);
     names_clear(&s->told);

@@ -214,7 +214,7 @@ tls_open(struct sentinel *s, char *why, size_t size)
 }
 
 void
-tls_read_anew(struct sentinel *s)
+tls_reload_files(struct sentinel *s)
 {
     char why[PATH_MAX + TLS_PEM_WHY_MAX];
     if (!tls_open(s, why, sizeof why))
@@ -243,7 +243,7 @@ tls_dates(const struct sentinel *s)
 }
 
 bool
-tls_ends(const struct sentinel *s, char text[TLS_ENDS_TEXT])
+tls_expiry_warning(const struct sentinel *s, char text[TLS_WARNING_TEXT])
 {
     const struct tls_expiry expiry = tls_dates(s);
     const time_t now = time(NULL), end = tls_expiry_own(&expiry);
@@ -252,7 +252,7 @@ tls_ends(const struct sentinel *s, char text[TLS_ENDS_TEXT])
     if (!end || end - now > TLS_WARN_S || (s->tls->reload_s && !tls_expiry_is_near(&expiry, now)))
         return false;
     strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", gmtime_r(&end, &tm));
-    snprintf(text, TLS_ENDS_TEXT,
+    snprintf(text, TLS_WARNING_TEXT,
         "this sentinel's certificate %s on %s UTC: replace it and send SIGHUP",
         end > now ? "expires" : "expired", day);
     return true;
@@ -261,11 +261,11 @@ tls_ends(const struct sentinel *s, char text[TLS_ENDS_TEXT])
 void
 tls_turn(struct sentinel *s)
 {
-    char text[TLS_ENDS_TEXT];
+    char text[TLS_WARNING_TEXT];
     reload_if_renewed(s);
     if (s->tls->told_ms && clock_ms() - s->tls->told_ms < DAY_MS)
         return;
-    if (!tls_ends(s, text))
+    if (!tls_expiry_warning(s, text))
         return;
     s->tls->told_ms = clock_ms();
     log_warning("%s", text);

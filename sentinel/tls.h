@@ -16,12 +16,12 @@ void tls_set_reload_interval(struct sentinel *s, int64_t seconds);
 /* Makes what the directives ask for. */
 bool tls_open(struct sentinel *s, char *why, size_t size);
 /* What the same files have now, for connections from now on. */
-void tls_read_anew(struct sentinel *s);
+void tls_reload_files(struct sentinel *s);
 /* When the certificates in use expire. */
 struct tls_expiry tls_dates(const struct sentinel *s);
-#define TLS_ENDS_TEXT 160
+#define TLS_WARNING_TEXT 160
 /* Does a certificate end soon, or has it ended? A sentence. */
-bool tls_ends(const struct sentinel *s, char text[TLS_ENDS_TEXT]);
+bool tls_expiry_warning(const struct sentinel *s, char text[TLS_WARNING_TEXT]);
 /* Loads renewed files, and logs that sentence once a day. */
 void tls_turn(struct sentinel *s);
 SSL_CTX *tls_server(const struct sentinel *s);

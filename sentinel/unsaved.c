@@ -47,7 +47,7 @@ advice(int error)
 }
 
 void
-unsaved_tell(const char *path, int error)
+unsaved_report(const char *path, int error)
 {
     struct unsaved **place = find(path), *x = *place;
     if (x && x->error == error && clock_ms() - x->told_ms < REPEAT_MS)

@@ -9,7 +9,7 @@
 #define KVSTASH_SENTINEL_UNSAVED_H
 
 /* The file cannot be written; error: of errno. */
-void unsaved_tell(const char *path, int error);
+void unsaved_report(const char *path, int error);
 /* It has been written. */
 void unsaved_end(const char *path);
 

@@ -45,7 +45,7 @@ explain(unsigned long error)
 
 /* What a call of OpenSSL came to. False: the connection is broken. */
 static bool
-judge(struct wire *w, int result)
+check_tls_result(struct wire *w, int result)
 {
     int error = SSL_get_error(w->tls, result);
     if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE)
@@ -60,7 +60,7 @@ judge(struct wire *w, int result)
 static void
 watch(struct wire *w)
 {
-    bool writes = w->state == WIRE_CONNECTS || (w->tls && SSL_want_write(w->tls)) ||
+    bool writes = w->state == WIRE_CONNECTING || (w->tls && SSL_want_write(w->tls)) ||
         (w->state == WIRE_OPEN && buf_pending(&w->out) > 0);
     int events = (w->held ? 0 : EV_READ) | (writes ? EV_WRITE : 0);
     if (w->io.fd < 0 || (ev_is_active(&w->io) && (w->io.events & (EV_READ | EV_WRITE)) == events))
@@ -80,7 +80,7 @@ push(struct wire *w)
             ERR_clear_error();
             int did = SSL_write(w->tls, buf_head(&w->out), n > INT32_MAX ? INT32_MAX : (int)n);
             if (did <= 0)
-                return judge(w, did);
+                return check_tls_result(w, did);
             buf_consume(&w->out, (size_t)did);
         } else {
             ssize_t did = send(w->io.fd, buf_head(&w->out), n, MSG_NOSIGNAL);
@@ -107,7 +107,7 @@ pull(struct wire *w)
             ERR_clear_error();
             n = SSL_read(w->tls, to, STEP);
             if (n <= 0)
-                return judge(w, (int)n);
+                return check_tls_result(w, (int)n);
         } else {
             n = recv(w->io.fd, to, STEP, 0);
             if (n == 0)
@@ -123,37 +123,37 @@ pull(struct wire *w)
 
 /* Goes on with the connection's beginning. False: it is not there yet, or broken. */
 static bool
-begin(struct wire *w)
+continue_connect(struct wire *w)
 {
-    if (w->state == WIRE_CONNECTS) {
+    if (w->state == WIRE_CONNECTING) {
         int error = 0;
         socklen_t len = sizeof error;
         getsockopt(w->io.fd, SOL_SOCKET, SO_ERROR, &error, &len);
         if (error)
             return fail(w, strerror(error));
         w->accepted = true;
-        w->state = w->tls ? WIRE_SHAKES : WIRE_OPEN;
+        w->state = w->tls ? WIRE_HANDSHAKE : WIRE_OPEN;
     }
-    if (w->state == WIRE_SHAKES) {
+    if (w->state == WIRE_HANDSHAKE) {
         ERR_clear_error();
         int done = SSL_do_handshake(w->tls);
         if (done == 1)
             w->state = WIRE_OPEN;
         else
-            judge(w, done);
+            check_tls_result(w, done);
     }
     return w->state == WIRE_OPEN;
 }
 
 static void
-turn(struct ev_loop *loop, ev_io *io, int events)
+wire_on_socket(struct ev_loop *loop, ev_io *io, int events)
 {
     struct wire *w = io->data;
     size_t had = buf_pending(&w->in), unsent = buf_pending(&w->out);
-    bool shakes = w->state == WIRE_SHAKES;
+    bool shakes = w->state == WIRE_HANDSHAKE;
     (void)loop;
     (void)events;
-    bool is_open = begin(w), opens = is_open && shakes && w->opened;
+    bool is_open = continue_connect(w), opens = is_open && shakes && w->opened;
     if (is_open && push(w) && !w->held)
         pull(w);
     if (opens || buf_pending(&w->in) > had) {
@@ -182,7 +182,7 @@ open_wire(struct wire *w, struct ev_loop *loop, int fd)
     w->loop = loop;
     buf_init(&w->in);
     buf_init(&w->out);
-    ev_io_init(&w->io, turn, fd, EV_READ);
+    ev_io_init(&w->io, wire_on_socket, fd, EV_READ);
     w->io.data = w;
     if (fd >= 0)
         wire_socket_prepare(fd);
@@ -253,7 +253,7 @@ wire_connect(struct wire *w, struct ev_loop *loop, const struct endpoint *to, co
 {
     int fd = wire_socket_connect(to, source, false), error = errno;
     open_wire(w, loop, fd);
-    w->state = WIRE_CONNECTS;
+    w->state = WIRE_CONNECTING;
     if (fd < 0)
         fail(w, error == EDESTADDRREQ ? "cannot resolve the host name" : strerror(error));
     else if (tls)
@@ -267,7 +267,7 @@ void
 wire_accept(struct wire *w, struct ev_loop *loop, int fd, SSL_CTX *tls)
 {
     open_wire(w, loop, fd);
-    w->state = tls ? WIRE_SHAKES : WIRE_OPEN;
+    w->state = tls ? WIRE_HANDSHAKE : WIRE_OPEN;
     if (tls && !begin_tls(w, tls, false))
         ev_feed_event(loop, &w->io, EV_READ);
     watch(w);
@@ -285,13 +285,13 @@ wire_flush(struct wire *w)
 void
 wire_secure(struct wire *w, SSL_CTX *tls, bool connects)
 {
-    w->state = WIRE_SHAKES;
+    w->state = WIRE_HANDSHAKE;
     begin_tls(w, tls, connects);
     ev_feed_event(w->loop, &w->io, EV_READ); /* the client speaks first */
 }
 
 void
-wire_hold(struct wire *w, bool held)
+wire_pause_reads(struct wire *w, bool held)
 {
     if (w->held == held || w->state == WIRE_BROKEN)
         return;
@@ -311,12 +311,12 @@ wire_move(struct wire *to, struct wire *from, struct ev_loop *loop)
     to->in = from->in;
     to->out = from->out;
     to->state = from->state;
-    ev_io_init(&to->io, turn, from->io.fd, EV_READ);
+    ev_io_init(&to->io, wire_on_socket, from->io.fd, EV_READ);
     to->io.data = to;
     from->tls = NULL;
     buf_init(&from->in);
     buf_init(&from->out);
-    ev_io_init(&from->io, turn, -1, EV_READ);
+    ev_io_init(&from->io, wire_on_socket, -1, EV_READ);
     watch(to);
     ev_feed_event(loop, &to->io, EV_READ);
 }

@@ -18,7 +18,7 @@
 
 #define WIRE_WHY 256
 
-enum wire_state { WIRE_CONNECTS, WIRE_SHAKES, WIRE_OPEN, WIRE_BROKEN };
+enum wire_state { WIRE_CONNECTING, WIRE_HANDSHAKE, WIRE_OPEN, WIRE_BROKEN };
 
 struct wire {
     struct ev_loop *loop;
@@ -47,7 +47,7 @@ void wire_flush(struct wire *w);
  * its client. */
 void wire_secure(struct wire *w, SSL_CTX *tls, bool connects);
 /* Reads no more until it is said otherwise: its owner has no room for more. */
-void wire_hold(struct wire *w, bool held);
+void wire_pause_reads(struct wire *w, bool held);
 /* The connection of `from` becomes that of `to`, which has its functions already, in another loop.
  * `from` is only to be closed then. */
 void wire_move(struct wire *to, struct wire *from, struct ev_loop *loop);

@@ -78,7 +78,7 @@ give_back(struct conn *c)
 static uint64_t
 led_under(const struct worker *w)
 {
-    uint64_t role = atomic_load(&replica_shared(w->engine.control)->leader.role_now);
+    uint64_t role = atomic_load(&replica_shared(w->engine.control)->upstream.role_now);
     return shm_mode_role(w->engine.region) == SHM_FOLLOWS ? 0 : role + 1;
 }
 

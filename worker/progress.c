@@ -12,7 +12,7 @@
 #include "runtime/clients/subscriptions.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/multi.h"
-#include "replication/replica/cmd_link.h"
+#include "replication/replica/cmd_handshake.h"
 #include "runtime/memory/reserve.h"
 #include "shm/shm_crash.h"
 #include "worker/early.h"
@@ -33,7 +33,7 @@ static bool
 goes_on(const struct session *s)
 {
     return !(s->flags & OWN_FLAGS) && !(session_listens(s) && (s->flags & SESSION_WAITS)) &&
-        !s->migration && s->awaits == 0 && !s->returns && !cmd_link_has_begun(s);
+        !s->migration && s->awaits == 0 && !s->returns && !cmd_handshake_has_begun(s);
 }
 
 /* Is there a place for the names of its channels? Others need pieces for their requests and replies. */

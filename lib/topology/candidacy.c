@@ -23,7 +23,7 @@ enum candidacy_act
 candidacy_rest(struct candidacy *c, const struct candidacy_now *now, enum candidacy_why why)
 {
     /* after a split vote, the candidate with an order goes first */
-    bool hurries = now->insists && c->step == CANDIDACY_HOLDS && why == CANDIDACY_LOSES;
+    bool hurries = now->insists && c->step == CANDIDACY_VOTES && why == CANDIDACY_LOSES;
     begin_step(c, CANDIDACY_RESTS, now->ms);
     c->why = why;
     /* the candidate that it has just voted for may have no majority without this follower */
@@ -37,7 +37,7 @@ candidacy_stand(struct candidacy *c, uint64_t token, int64_t now_ms)
 {
     xassert(c->step == CANDIDACY_ASKS && token != 0);
     c->token = token;
-    begin_step(c, CANDIDACY_HOLDS, now_ms);
+    begin_step(c, CANDIDACY_VOTES, now_ms);
 }
 
 static bool
@@ -52,7 +52,7 @@ static bool
 lacks_best(const struct candidacy *c)
 {
     xassert(could_win(c) && c->elected.winner >= 0);
-    return c->step == CANDIDACY_HOLDS && c->election.answer[c->elected.winner].data < c->best &&
+    return c->step == CANDIDACY_VOTES && c->election.answer[c->elected.winner].data < c->best &&
         (!c->best_excused || c->elected.may_lack);
 }
 
@@ -71,7 +71,7 @@ is_settled(struct candidacy *c, const struct candidacy_now *now)
 /* Has the same one led for a while? Without this server it may have no majority, and answer nobody. There was time
  * already if this server holds for that one. */
 static bool
-finds_leader(struct candidacy *c, const struct candidacy_now *now)
+finds_primary(struct candidacy *c, const struct candidacy_now *now)
 {
     bool known = now->expected || c->leads == now->promised;
     if (c->leads != c->found)
@@ -109,7 +109,7 @@ is_needed_as_replica(const struct candidacy *c)
 }
 
 static enum candidacy_act
-hear_all(struct candidacy *c, const struct candidacy_now *now)
+evaluate_answers(struct candidacy *c, const struct candidacy_now *now)
 {
     if (c->outdated && RULE(NEWEST_LIST)) {
         candidacy_rest(c, now, CANDIDACY_NO_REASON);
@@ -121,12 +121,12 @@ hear_all(struct candidacy *c, const struct candidacy_now *now)
     if (!is_settled(c, now))
         return CANDIDACY_WAIT;
     bool insists = now->insists && c->self >= 0; /* no order helps a server that is no member */
-    if (c->step == CANDIDACY_ASKS && (insists ? is_needed_as_replica(c) : finds_leader(c, now)))
-        return CANDIDACY_FOLLOW;
+    if (c->step == CANDIDACY_ASKS && (insists ? is_needed_as_replica(c) : finds_primary(c, now)))
+        return CANDIDACY_REPLICATE;
     if (c->step == CANDIDACY_ASKS && is_last_resort(c, now))
         return CANDIDACY_LEAVE;
     if (c->step == CANDIDACY_ASKS && now->looks)
-        return candidacy_rest(c, now, c->leads ? CANDIDACY_NO_REASON : CANDIDACY_LEADERLESS);
+        return candidacy_rest(c, now, c->leads ? CANDIDACY_NO_REASON : CANDIDACY_NO_PRIMARY);
     if (c->self < 0)
         return candidacy_rest(c, now, CANDIDACY_UNKNOWN);
     if (!could_win(c))
@@ -143,11 +143,11 @@ hear_all(struct candidacy *c, const struct candidacy_now *now)
     if (c->step == CANDIDACY_ASKS)
         return c->alive && !now->insists ? candidacy_rest(c, now, CANDIDACY_NOT_NEEDED)
                                          : CANDIDACY_STAND;
-    xassert(c->step == CANDIDACY_HOLDS && c->token == now->promised);
+    xassert(c->step == CANDIDACY_VOTES && c->token == now->promised);
     if (c->result == ELECTION_NEEDS_TIME)
         return CANDIDACY_WAIT;
     if (c->elected.winner == c->self)
-        return CANDIDACY_LEAD;
+        return CANDIDACY_PROMOTE;
     begin_step(c, CANDIDACY_COPIES, now->ms);
     return CANDIDACY_COPY;
 }
@@ -166,8 +166,8 @@ candidacy_turn(struct candidacy *c, const struct candidacy_now *now)
         begin_step(c, CANDIDACY_ASKS, now->ms);
         return CANDIDACY_ASK;
     case CANDIDACY_ASKS:
-    case CANDIDACY_HOLDS:
-        return hear_all(c, now);
+    case CANDIDACY_VOTES:
+        return evaluate_answers(c, now);
     case CANDIDACY_COPIES:
         if (now->copies)
             c->since_ms = now->ms;

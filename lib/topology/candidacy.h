@@ -19,7 +19,7 @@
 
 #include "lib/topology/election.h"
 
-enum candidacy_step { CANDIDACY_RESTS, CANDIDACY_ASKS, CANDIDACY_HOLDS, CANDIDACY_COPIES };
+enum candidacy_step { CANDIDACY_RESTS, CANDIDACY_ASKS, CANDIDACY_VOTES, CANDIDACY_COPIES };
 
 /* Why it rests. */
 enum candidacy_why {
@@ -30,7 +30,7 @@ enum candidacy_why {
     CANDIDACY_YIELDS,     /* it holds for another candidate */
     CANDIDACY_NO_COPY,    /* elected.winner does not send its data */
     CANDIDACY_NO_KEYS,    /* elected.winner has keys from before the group, and stands itself */
-    CANDIDACY_LEADERLESS, /* it only looked who leads, and nobody does */
+    CANDIDACY_NO_PRIMARY, /* it only looked who leads, and nobody does */
     CANDIDACY_NO_VOTE,    /* best_member has not voted */
 };
 
@@ -44,7 +44,7 @@ struct candidacy {
     unsigned alive; /* members other than this one that lead, or whose leader lives */
     bool outdated;  /* the newest list that a voter has is not the one that was asked */
     int self;       /* which member this server is; -1: it has not heard itself */
-    int leader;     /* the member other than this one that leads under the highest token */
+    int primary;     /* the member other than this one that leads under the highest token */
     uint64_t leads; /* that token; 0: none has said that it leads */
     bool unserved;  /* that one has no lease */
     enum election_result result;
@@ -77,8 +77,8 @@ enum candidacy_act {
     CANDIDACY_ASK,  /* ask all members, with token 0 */
     CANDIDACY_STAND, /* take a new token, store the promise, call candidacy_stand, and ask all members */
     CANDIDACY_COPY, /* copy from elected.winner, and then lead */
-    CANDIDACY_LEAD,
-    CANDIDACY_FOLLOW, /* follow `leader`: nobody else may tell this server to */
+    CANDIDACY_PROMOTE,
+    CANDIDACY_REPLICATE, /* follow `leader`: nobody else may tell this server to */
     CANDIDACY_LEAVE,  /* follow nobody any more, and stand for election as after a start */
 };
 enum candidacy_act candidacy_turn(struct candidacy *c, const struct candidacy_now *now);

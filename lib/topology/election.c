@@ -35,7 +35,7 @@ election_by_vote(struct election *e, unsigned members, unsigned write_quorum, bo
     unsigned whole = RULE(MAJORITY) ? whole_needed(count(members), write_quorum) : 1;
     *e = (struct election){.members = members,
         .candidates = members,
-        .holds_needed = majority,
+        .votes_needed = majority,
         .ordered = ordered,
         .whole_needed = larger(whole, majority)};
 }
@@ -45,7 +45,7 @@ election_by_order(struct election *e, unsigned members, unsigned write_quorum)
 {
     *e = (struct election){.members = members,
         .candidates = members,
-        .holds_needed = 1,
+        .votes_needed = 1,
         .whole_needed = write_quorum > 1 ? whole_needed(count(members), write_quorum) : 1};
 }
 
@@ -90,7 +90,7 @@ newest(const struct election *e, unsigned set)
 
 /* How long may a leader still answer clients to whom one of these members is bound? */
 static int64_t
-still_answers_ms(const struct election *e, unsigned here)
+old_lease_left_ms(const struct election *e, unsigned here)
 {
     uint64_t stopped = 0;
     int64_t left = 0;
@@ -119,7 +119,7 @@ those_with(const struct election *e, unsigned set, enum election_memory worst)
 }
 
 static unsigned
-those_that_hold(const struct election *e)
+those_that_voted(const struct election *e)
 {
     unsigned found = 0;
     for (unsigned i = 0; e->members >> i; i++)
@@ -186,10 +186,10 @@ founders(const struct election *e, unsigned here)
 static enum election_result
 decide(const struct election *e, struct elected *r)
 {
-    r->here = those_that_hold(e);
+    r->here = those_that_voted(e);
     unsigned whole = those_with(e, r->here, ELECTION_WHOLE);
     unsigned filled = those_with(e, r->here, ELECTION_LACKS), from = whole;
-    r->needed = e->holds_needed;
+    r->needed = e->votes_needed;
     if (count(r->here) < r->needed)
         return ELECTION_NEEDS_MEMBERS;
     if (e->diverged)
@@ -208,7 +208,7 @@ decide(const struct election *e, struct elected *r)
         return ELECTION_NEEDS_MEMBERS;
     r->winner = winner;
     r->may_lack = !has_all && e->answer[winner].data != 0; /* 0: no leader has confirmed anything */
-    r->wait_ms = still_answers_ms(e, r->here);
+    r->wait_ms = old_lease_left_ms(e, r->here);
     return r->wait_ms > 0 ? ELECTION_NEEDS_TIME : ELECTION_WON;
 }
 
@@ -217,7 +217,7 @@ election_decide(const struct election *e, struct elected *r)
 {
     xassert(e->members != 0 && e->members < 1u << ELECTION_MEMBERS);
     xassert((e->candidates & ~e->members) == 0);
-    xassert(e->holds_needed >= 1 && e->whole_needed >= 1);
+    xassert(e->votes_needed >= 1 && e->whole_needed >= 1);
     *r = (struct elected){.winner = -1};
     enum election_result result = decide(e, r);
     bool chosen = result == ELECTION_WON || result == ELECTION_NEEDS_TIME;
@@ -329,7 +329,7 @@ election_explain(const struct election *e, const struct elected *r, enum electio
 /* ---- tokens ---------------------------------------------------------------------------------- */
 
 bool
-election_may_hold(uint64_t promised, uint64_t token)
+election_may_vote(uint64_t promised, uint64_t token)
 {
     return token > promised || !RULE(HOLD_HIGHER);
 }

@@ -59,7 +59,7 @@ struct election {
     unsigned running;      /* those that run, whatever they answer: nobody is told to start them */
     unsigned candidates;   /* those of them that may lead */
     unsigned preferred;    /* of equals this one leads; 0: any */
-    unsigned holds_needed; /* so many must hold, */
+    unsigned votes_needed; /* so many must hold, */
     unsigned whole_needed; /* and so many with whole data, unless all members hold */
     bool ordered;          /* somebody told the preferred one to lead */
     bool forced;           /* the writes that only absent members have may be given up */
@@ -107,7 +107,7 @@ const char *election_explain(const struct election *e, const struct elected *r,
 #define ELECTION_FORCED_STEP (1u << 20)
 
 /* May a member that holds for a token promise this one to a candidate? */
-bool election_may_hold(uint64_t promised, uint64_t token);
+bool election_may_vote(uint64_t promised, uint64_t token);
 /* The token of a restored backup or a forced election. It is above `highest`, and above the unknown
  * tokens of absent members. now_s: seconds since 1970. 0: there is no higher number. */
 uint64_t election_forced_token(uint64_t highest, uint64_t now_s);

@@ -115,27 +115,27 @@ elector_is_twice(const struct elector *e, unsigned i)
 static bool
 is_admitted(const struct elector_peer *p)
 {
-    const struct votes_answer *said = &p->answer;
+    const struct votes_answer *reply = &p->answer;
     return p->vote == MEMBERSHIP_VOTE &&
-        (said->list.version.token != 0 || (said->data != 0 && !said->outside));
+        (reply->list.version.token != 0 || (reply->data != 0 && !reply->outside));
 }
 
 static struct election_answer
 ballot_of(const struct elector *e, const struct elector_facts *f, const struct elector_peer *p)
 {
-    const struct votes_answer *said = &p->answer;
+    const struct votes_answer *reply = &p->answer;
     return (struct election_answer){
-        .holds = e->vote.token == 0 || said->granted || votes_as(p, f->run_id),
-        .memory = said->memory,
-        .keys = RULE(KEYS_FIRST) ? said->keys : ELECTION_NO_KEYS,
-        .origin = said->origin,
-        .data = said->data,
-        .offset = said->offset,
-        .led = said->led,
+        .holds = e->vote.token == 0 || reply->granted || votes_as(p, f->run_id),
+        .memory = reply->memory,
+        .keys = RULE(KEYS_FIRST) ? reply->keys : ELECTION_NO_KEYS,
+        .origin = reply->origin,
+        .data = reply->data,
+        .offset = reply->offset,
+        .led = reply->led,
         .new_disk = !is_admitted(p),
-        .followed = said->list.version.token,
-        .bound_to = said->data ? said->data : UINT64_MAX,
-        .bound_until_ms = p->answered_ms + said->lasts_ms};
+        .followed = reply->list.version.token,
+        .bound_to = reply->data ? reply->data : UINT64_MAX,
+        .bound_until_ms = p->answered_ms + reply->lasts_ms};
 }
 
 /* A member with another list has no vote, but while it serves clients nobody stands against it. */
@@ -143,13 +143,13 @@ static void
 note_primary(struct elector *e, unsigned i, uint64_t own_token)
 {
     const struct elector_peer *p = &e->peer[i];
-    const struct votes_answer *said = &p->answer;
-    if (p->vote != MEMBERSHIP_NO_VOTE ? said->alive : said->leads != 0 && !said->unserved)
+    const struct votes_answer *reply = &p->answer;
+    if (p->vote != MEMBERSHIP_NO_VOTE ? reply->alive : reply->leads != 0 && !reply->unserved)
         e->vote.alive |= 1u << i;
-    if (p->related && said->leads > e->vote.leads && said->leads > own_token) {
-        e->vote.leads = said->leads;
-        e->vote.leader = (int)i;
-        e->vote.unserved = said->unserved;
+    if (p->related && reply->leads > e->vote.leads && reply->leads > own_token) {
+        e->vote.leads = reply->leads;
+        e->vote.primary = (int)i;
+        e->vote.unserved = reply->unserved;
     }
 }
 
@@ -203,9 +203,9 @@ ignore_outside_tokens(struct elector *e)
     struct election_answer *ballot = e->vote.election.answer;
     bool has_data = false;
     for (unsigned i = 0; i < e->members; i++) {
-        const struct votes_answer *said = &e->peer[i].answer;
-        bool tagged = said->ancestry > ANCESTRY_ROOT;
-        has_data |= ballot[i].holds && (said->list.id != 0 || tagged) &&
+        const struct votes_answer *reply = &e->peer[i].answer;
+        bool tagged = reply->ancestry > ANCESTRY_ROOT;
+        has_data |= ballot[i].holds && (reply->list.id != 0 || tagged) &&
             (ballot[i].data != 0 || ballot[i].keys != ELECTION_NO_KEYS);
     }
     for (unsigned i = 0; i < e->members && has_data && RULE(OWN_TOKEN); i++)
@@ -290,10 +290,10 @@ settle_divergence(struct elector *e)
     struct election *election = &e->vote.election;
     unsigned listed = 0, emptied = 0;
     for (unsigned i = 0; i < e->members; i++) {
-        const struct votes_answer *said = &e->peer[i].answer;
-        if (!election->answer[i].holds || said->ancestry == 0)
+        const struct votes_answer *reply = &e->peer[i].answer;
+        if (!election->answer[i].holds || reply->ancestry == 0)
             continue;
-        if (said->data == 0)
+        if (reply->data == 0)
             emptied |= 1u << i;
         else
             listed |= 1u << i;
@@ -314,23 +314,23 @@ settle_divergence(struct elector *e)
  * but are another group. self: its place as a bit; 0: not known. */
 static bool
 is_split_off(const struct elector *e, const struct elector_facts *f,
-    const struct votes_answer *said, unsigned self)
+    const struct votes_answer *reply, unsigned self)
 {
-    return f->list->named && said->list.version.token != 0 &&
-        ancestry_misses(f->ancestry, said->ancestry) && strcmp(said->list.text, e->asked) != 0 &&
-        !(member_list_common(e->asked, said->list.text) & self);
+    return f->list->named && reply->list.version.token != 0 &&
+        ancestry_misses(f->ancestry, reply->ancestry) && strcmp(reply->list.text, e->asked) != 0 &&
+        !(member_list_common(e->asked, reply->list.text) & self);
 }
 
 /* ---- the count ------------------------------------------------------------------------------- */
 
 static void
-note_list(struct elector *e, const struct elector_facts *f, const struct votes_answer *said)
+note_list(struct elector *e, const struct elector_facts *f, const struct votes_answer *reply)
 {
-    bool diverged = f->list->version.token != 0 && said->data >= f->data &&
-        ancestry_misses(said->ancestry, f->ancestry);
-    if (membership_is_newer(said->list.version, e->next.version) && !diverged &&
-        elector_is_token(f->promised, said->list.version.token) && RULE(NEWEST_LIST))
-        e->next = said->list;
+    bool diverged = f->list->version.token != 0 && reply->data >= f->data &&
+        ancestry_misses(reply->ancestry, f->ancestry);
+    if (membership_is_newer(reply->list.version, e->next.version) && !diverged &&
+        elector_is_token(f->promised, reply->list.version.token) && RULE(NEWEST_LIST))
+        e->next = reply->list;
 }
 
 static unsigned
@@ -463,7 +463,7 @@ situation(const struct elector *e, const struct elector_facts *f)
         .copies = f->syncs || f->streams,
         .looks = looks,
         .overdue = looks && is_overdue(f),
-        .expected = f->configured >> e->vote.leader & 1,
+        .expected = f->configured >> e->vote.primary & 1,
         .surveys = looks && is_probed(e, f),
         .chance_ms = (unsigned)(f->random % CANDIDACY_CHANCE_MS)};
 }
@@ -547,7 +547,7 @@ win_election(struct elector *e, const struct elector_facts *f)
     e->id = group_id_choose(e->id, e->vote.elected.here == e->vote.election.members, f->random);
     e->won = (struct member_list){.version = {e->vote.token, 1}, .id = e->id, .named = true};
     copy_addresses(e->won.text, e->asked);
-    return ELECTOR_LEAD;
+    return ELECTOR_PROMOTE;
 }
 
 static bool
@@ -605,7 +605,7 @@ elector_step(struct elector *e, const struct elector_facts *f)
     take_order(e, f->order);
     enum candidacy_step before = e->vote.step;
     e->deposed_by = 0;
-    e->counted = before == CANDIDACY_ASKS || before == CANDIDACY_HOLDS;
+    e->counted = before == CANDIDACY_ASKS || before == CANDIDACY_VOTES;
     if (e->counted)
         count_answers(e, f);
     if (invitation_is_over(e, f))
@@ -626,11 +626,11 @@ elector_step(struct elector *e, const struct elector_facts *f)
         return ELECTOR_STAND;
     case CANDIDACY_COPY:
         return ELECTOR_COPY;
-    case CANDIDACY_LEAD:
+    case CANDIDACY_PROMOTE:
         return win_election(e, f);
-    case CANDIDACY_FOLLOW:
-        if (f->leads == 0 && !(f->followed >> e->vote.leader & 1))
-            return ELECTOR_FOLLOW;
+    case CANDIDACY_REPLICATE:
+        if (f->leads == 0 && !(f->followed >> e->vote.primary & 1))
+            return ELECTOR_REPLICATE;
         elector_fail(e, f); /* a new link would not help */
         return end_attempt(e, f);
     case CANDIDACY_LEAVE:

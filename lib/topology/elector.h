@@ -96,8 +96,8 @@ enum elector_action {
     ELECTOR_ASK,    /* ask all members with vote.token, which is 0 */
     ELECTOR_STAND,  /* drop the link, store a promise of at least next_token; then elector_stand */
     ELECTOR_COPY,   /* copy from vote.elected.winner */
-    ELECTOR_LEAD,   /* store `won`, and lead under vote.token */
-    ELECTOR_FOLLOW, /* follow vote.leader */
+    ELECTOR_PROMOTE,   /* store `won`, and lead under vote.token */
+    ELECTOR_REPLICATE, /* follow vote.leader */
     ELECTOR_LEAVE,  /* follow nobody, and so stand for election */
     ELECTOR_END,    /* the attempt is over: close its connections */
 };

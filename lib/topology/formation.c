@@ -28,7 +28,7 @@ formation_next(const enum listed_state states[], unsigned count, unsigned self)
 /* A master without a token would seem to have lost its data beside a replica that has one, and
  * nobody could lead that shard. */
 bool
-formation_has_joined(const struct joiner_sight *node)
+formation_has_joined(const struct joiner_facts *node)
 {
     return node->lives && node->is_alone && (node->has_lease || !RULE(FIRST_LEASE));
 }
@@ -44,7 +44,7 @@ first_in_domain(const char *const domains[], unsigned node)
 }
 
 unsigned
-formation_deal(const char *const domains[], unsigned count, unsigned replicas, unsigned master_of[])
+formation_assign(const char *const domains[], unsigned count, unsigned replicas, unsigned master_of[])
 {
     xassert(count > 0 && count <= NODE_LIST_MAX);
     unsigned shards = replicas < count ? count / (1 + replicas) : 1, dealt = 0;
@@ -77,10 +77,10 @@ formation_deal(const char *const domains[], unsigned count, unsigned replicas, u
 }
 
 int
-formation_shard_for(const struct shard_sight shards[], unsigned count, unsigned replicas)
+formation_shard_for(const struct formation_shard shards[], unsigned count, unsigned replicas)
 {
-    const struct shard_sight *best = NULL;
-    for (const struct shard_sight *s = shards; s < shards + count; s++) {
+    const struct formation_shard *best = NULL;
+    for (const struct formation_shard *s = shards; s < shards + count; s++) {
         xassert(s->nodes > 0);
         if (s->nodes > replicas)
             continue;
@@ -92,15 +92,15 @@ formation_shard_for(const struct shard_sight shards[], unsigned count, unsigned 
 }
 
 enum succession
-formation_succeed(const struct predecessor_sight *old)
+formation_replace(const struct predecessor_facts *old)
 {
     if (!old->is_silent && RULE(SILENT_NAME))
         return SUCCESSION_WAIT_FOR_SILENCE;
-    if (old->engine_is_weak && RULE(MEMBER_FIRST))
-        return SUCCESSION_WAIT_FOR_ENGINE;
-    if (old->other_leads)
-        return SUCCESSION_FOLLOW;
+    if (old->etcd_is_weak && RULE(MEMBER_FIRST))
+        return SUCCESSION_WAIT_FOR_ETCD;
+    if (old->has_other_primary)
+        return SUCCESSION_REPLICATE;
     if ((!old->all_replaced && RULE(ALL_REPLACED)) || (old->may_have_lease && RULE(OLD_LEASE)))
-        return SUCCESSION_WAIT_FOR_MASTER;
+        return SUCCESSION_WAIT_FOR_PRIMARY;
     return SUCCESSION_TAKE_SLOTS;
 }

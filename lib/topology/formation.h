@@ -35,48 +35,48 @@ struct formation_step formation_next(
     const enum listed_state states[], unsigned count, unsigned self);
 
 /* A listed node in the map of a cluster that has no slots yet. */
-struct joiner_sight {
+struct joiner_facts {
     bool lives;
     bool is_alone;  /* it is the master of a shard of its own, without replicas */
     bool has_lease; /* as that master, so its data have a token */
 };
 
 /* May it get slots, or a master? */
-bool formation_has_joined(const struct joiner_sight *node);
+bool formation_has_joined(const struct joiner_facts *node);
 
 /* Divides the nodes into count / (1 + replicas) shards, at least one, and returns that number.
  * Sets master_of[i] to the master of node i, which is i for a master. Nodes with equal domains can
  * fail together: they get different shards if there are enough, and the masters are spread over
  * the domains. */
-unsigned formation_deal(
+unsigned formation_assign(
     const char *const domains[], unsigned count, unsigned replicas, unsigned master_of[]);
 
 /* A shard, as a node that joins sees it. */
-struct shard_sight {
+struct formation_shard {
     unsigned nodes;
     bool shares_domain; /* one of them is in the new node's failure domain */
 };
 
 /* The shard that gets a new node as its replica. -1: all have enough, and it is a new master. */
-int formation_shard_for(const struct shard_sight shards[], unsigned count, unsigned replicas);
+int formation_shard_for(const struct formation_shard shards[], unsigned count, unsigned replicas);
 
 /* The node that had a new node's name, and its shard. */
-struct predecessor_sight {
+struct predecessor_facts {
     bool is_silent;      /* it gives no sign of life any more */
-    bool engine_is_weak; /* the engine still counts on its member, or is replacing a member */
-    bool other_leads;    /* another node, which lives, is the shard's master */
+    bool etcd_is_weak; /* the engine still counts on its member, or is replacing a member */
+    bool has_other_primary;    /* another node, which lives, is the shard's master */
     bool all_replaced;   /* each node of the shard has a successor, or lives and has no data */
     bool may_have_lease; /* the shard's master may still answer clients */
 };
 
 enum succession {
     SUCCESSION_WAIT_FOR_SILENCE,
-    SUCCESSION_WAIT_FOR_ENGINE, /* the new node takes the old one's member first */
-    SUCCESSION_WAIT_FOR_MASTER,
-    SUCCESSION_FOLLOW,     /* it replaces the old node, as a replica */
+    SUCCESSION_WAIT_FOR_ETCD, /* the new node takes the old one's member first */
+    SUCCESSION_WAIT_FOR_PRIMARY,
+    SUCCESSION_REPLICATE,     /* it replaces the old node, as a replica */
     SUCCESSION_TAKE_SLOTS, /* no node has the shard's keys: it serves the slots without them */
 };
 
-enum succession formation_succeed(const struct predecessor_sight *old);
+enum succession formation_replace(const struct predecessor_facts *old);
 
 #endif

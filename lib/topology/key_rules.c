@@ -4,7 +4,7 @@
 #include "lib/topology/rule.h"
 
 enum key_place
-key_place(const struct key_sight *k)
+key_place(const struct key_request_facts *k)
 {
     if (k->own && k->gone > 0 && !k->restores)
         return k->here > 0 ? KEY_LATER : KEY_THERE;
@@ -27,13 +27,13 @@ key_is_here(bool found, bool departs)
 }
 
 bool
-key_may_depart(bool departs)
+key_may_migrate(bool departs)
 {
     return !departs || !RULE(ONE_COPY);
 }
 
 bool
-key_may_go(bool settled)
+key_may_delete(bool settled)
 {
     return !settled || !RULE(SETTLED_SLOT);
 }

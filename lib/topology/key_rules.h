@@ -23,7 +23,7 @@ enum key_place {
 };
 
 /* What a master knows of the keys of a request, under their locks. */
-struct key_sight {
+struct key_request_facts {
     bool own;      /* it owns the slot */
     bool asking;   /* the client was sent by the owner */
     bool restores; /* another node sends a copy */
@@ -34,15 +34,15 @@ struct key_sight {
     unsigned here, gone; /* keys */
 };
 
-enum key_place key_place(const struct key_sight *k);
+enum key_place key_place(const struct key_request_facts *k);
 
 /* Is the key this master's? It may have been deleted while a copy of it was on the way. */
 bool key_is_here(bool found, bool departs);
 /* May another client send it? One does already, or not. */
-bool key_may_depart(bool departs);
+bool key_may_migrate(bool departs);
 /* A copy has arrived at another master of the cluster. May the key go? settled: this one owns the slot, and
  * sends nobody there. */
-bool key_may_go(bool settled);
+bool key_may_delete(bool settled);
 /* A copy comes from another master, which deletes the key when it has arrived. May it be taken? departs: a
  * copy goes out at the same time, and when that has arrived the key is deleted here. */
 bool key_may_arrive(bool departs);

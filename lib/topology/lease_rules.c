@@ -46,7 +46,7 @@ lease_rules_end(int64_t had, int64_t since, int64_t lasts, int64_t now, bool for
 }
 
 bool
-lease_rules_follows(uint64_t promised, uint64_t token)
+lease_rules_may_replicate(uint64_t promised, uint64_t token)
 {
     return token != 0 && (token >= promised || !RULE(FOLLOW_HIGHER));
 }
@@ -58,7 +58,7 @@ lease_rules_counts(bool forgets, bool answers)
 }
 
 bool
-lease_rules_lives(bool copies, int64_t silent_ms)
+lease_rules_is_alive(bool copies, int64_t silent_ms)
 {
     return silent_ms < (copies ? SILENT_COPY_MS : SILENT_MS) || (copies && !RULE(BROKEN_COPY));
 }

@@ -34,7 +34,7 @@ uint64_t lease_rules_confirmed(const uint64_t acked[], unsigned n, unsigned othe
 int64_t lease_rules_end(int64_t had, int64_t since, int64_t lasts, int64_t now, bool for_good);
 
 /* Does a member that holds for `promised` follow a leader with this token? */
-bool lease_rules_follows(uint64_t promised, uint64_t token);
+bool lease_rules_may_replicate(uint64_t promised, uint64_t token);
 
 /* Does its following prolong the lease? forgets: the member has lost its promises, and made none since, so it
  * may have held for a newer leader. answers: the leader has a lease without it. */
@@ -42,6 +42,6 @@ bool lease_rules_counts(bool forgets, bool answers);
 
 /* Does a member say that its leader lives, which has said nothing for so long? Then nobody stands for election
  * without an order. copies: it gets a full copy, and the leader may be making that yet. */
-bool lease_rules_lives(bool copies, int64_t silent_ms);
+bool lease_rules_is_alive(bool copies, int64_t silent_ms);
 
 #endif

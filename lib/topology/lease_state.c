@@ -100,7 +100,7 @@ lease_state_check(const struct votes_sh *v, uint64_t token, int64_t until_ns, in
 {
     int64_t had_ns = atomic_load(&v->lease_ns);
     if (atomic_load(&v->leads) != token)
-        return LEASE_NOT_LED;
+        return LEASE_NOT_PRIMARY;
     return (had_ns >= 0 && now_ns >= had_ns) || now_ns >= until_ns ? LEASE_LATE : LEASE_GRANTED;
 }
 

@@ -50,7 +50,7 @@ void lease_state_begin_unrecorded(const struct votes_store *s);
 /* Call it regularly. True: the first lease has come, and the data have just got its token. */
 bool lease_state_own_data(const struct votes_store *s);
 
-enum lease_grant { LEASE_GRANTED, LEASE_NOT_LED, LEASE_LATE };
+enum lease_grant { LEASE_GRANTED, LEASE_NOT_PRIMARY, LEASE_LATE };
 /* Would the server take this lease? Changes nothing. */
 enum lease_grant lease_state_check(
     const struct votes_sh *v, uint64_t token, int64_t until_ns, int64_t now_ns);

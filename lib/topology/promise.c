@@ -34,7 +34,7 @@ is_plausible(const struct votes_sh *v, uint64_t token)
 bool
 promise_ask(struct votes_sh *v, uint64_t token, bool ordered)
 {
-    if (!election_may_hold(highest_token(v), token) || !is_plausible(v, token))
+    if (!election_may_vote(highest_token(v), token) || !is_plausible(v, token))
         return false;
     if (ordered)
         atomic_store(&v->ordered, token);
@@ -70,7 +70,7 @@ static bool
 hears_primary(const struct promise_facts *f)
 {
     return (f->syncs && f->loads) ||
-        ((f->syncs || f->streams) && lease_rules_lives(f->syncs, f->silent_ms));
+        ((f->syncs || f->streams) && lease_rules_is_alive(f->syncs, f->silent_ms));
 }
 
 static enum election_keys
@@ -139,7 +139,7 @@ bool
 promise_is_deposed(const struct votes_sh *v)
 {
     uint64_t leads = atomic_load(&v->leads);
-    return leads != 0 && !lease_rules_follows(atomic_load(&v->heard), leads);
+    return leads != 0 && !lease_rules_may_replicate(atomic_load(&v->heard), leads);
 }
 
 uint64_t
@@ -176,7 +176,7 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
         return PROMISE_NO_PRIMARY;
     if (v->list.named && !o->named && !o->same_list && ancestry_misses(ancestry, o->ancestry))
         return PROMISE_SPLIT_OFF;
-    if (!lease_rules_follows(promised, o->token) || !is_plausible(v, o->token))
+    if (!lease_rules_may_replicate(promised, o->token) || !is_plausible(v, o->token))
         return PROMISE_BAD_TOKEN;
     if (o->votes && !lease_rules_counts(promised == 0, o->serves))
         return PROMISE_FORGOTTEN;
@@ -194,7 +194,7 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
     bool diverged = v->list.version.token != 0 && ancestry_misses(o->ancestry, ancestry);
     if (diverged && !o->serves && !has_elected(v, o))
         return o->named ? PROMISE_DEPOSE : PROMISE_SPLIT_OFF;
-    return PROMISE_FOLLOW;
+    return PROMISE_REPLICATE;
 }
 
 bool
@@ -219,5 +219,5 @@ promise_check_order(const struct votes_sh *v, const struct promise_order *o)
         return PROMISE_LOADING;
     if (o->promotes && o->held != o->token)
         return PROMISE_NOT_HELD;
-    return o->adopts && !o->is_primary ? PROMISE_NOT_LEADING : PROMISE_OBEY;
+    return o->adopts && !o->is_primary ? PROMISE_NOT_PROMOTED : PROMISE_OBEY;
 }

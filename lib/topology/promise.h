@@ -66,7 +66,7 @@ struct promise_offer {
     bool votes;         /* this server has quorum-members */
 };
 enum promise_verdict {
-    PROMISE_FOLLOW,     /* store its token and list before any acknowledgement */
+    PROMISE_REPLICATE,     /* store its token and list before any acknowledgement */
     PROMISE_NO_PRIMARY, /* this one and the rest refuse the link */
     PROMISE_BAD_TOKEN,
     PROMISE_SPLIT_OFF, /* servers of another list have gone on without asking this member */
@@ -92,7 +92,7 @@ enum promise_refusal {
     PROMISE_TOO_HIGH,
     PROMISE_LOADING,
     PROMISE_NOT_HELD,
-    PROMISE_NOT_LEADING,
+    PROMISE_NOT_PROMOTED,
 };
 enum promise_refusal promise_check_order(const struct votes_sh *v, const struct promise_order *o);
 

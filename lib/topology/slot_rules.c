@@ -6,7 +6,7 @@
 bool
 slot_consent_counts(const struct slot_consent *c)
 {
-    return c->same_owner && c->same_leader && (!c->struck || !RULE(STRUCK)) &&
+    return c->same_owner && c->same_primary && (!c->struck || !RULE(STRUCK)) &&
         c->age_ms <= SLOT_CONSENT_MS;
 }
 
@@ -17,7 +17,7 @@ slot_must_drain(int64_t keys)
 }
 
 bool
-slot_must_strike(bool leads, bool led)
+slot_must_fence(bool leads, bool led)
 {
     return leads && !led && RULE(NEW_MASTER);
 }

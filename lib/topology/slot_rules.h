@@ -21,7 +21,7 @@
 
 struct slot_consent {
     bool same_owner,
-        same_leader; /* the slot's group is the one that was asked, and nobody else has led it since */
+        same_primary; /* the slot's group is the one that was asked, and nobody else has led it since */
     bool struck;     /* somebody has changed the map since so that earlier consents are void */
     int64_t age_ms;
 };
@@ -32,7 +32,7 @@ bool slot_consent_counts(const struct slot_consent *c);
 bool slot_must_drain(int64_t keys);
 /* A node leads its group, or does not, and did when its server got the last map: has it to strike
  * before the next one? */
-bool slot_must_strike(bool leads, bool led);
+bool slot_must_fence(bool leads, bool led);
 /* A server began to lead under this token, and its agent tells a map with the last token that it knew: does it serve
  * by that map? Else the agent may have hung while another server led, which let slots go. */
 bool slot_map_counts(uint64_t known, uint64_t began);

@@ -22,7 +22,7 @@
 /* ---- the disk: replica/token_file.h explains each line of kvstash.token ---- */
 
 #define TOKEN_FILE_GROUP 101u    /* bytes of a name, including the NUL */
-#define TOKEN_FILE_ENGINE 201u   /* likewise */
+#define TOKEN_FILE_ETCD 201u   /* likewise */
 #define TOKEN_FILE_TEXT 641u     /* of ten addresses */
 #define TOKEN_FILE_RECEIPTS 171u /* of ten checksums */
 
@@ -33,7 +33,7 @@ struct token_wish {
 
 /* A server keeps these for its sentinels. Each text is one line. */
 struct token_memory {
-    char engine[TOKEN_FILE_ENGINE], engine_at[TOKEN_FILE_TEXT], members[TOKEN_FILE_TEXT];
+    char etcd[TOKEN_FILE_ETCD], etcd_at[TOKEN_FILE_TEXT], members[TOKEN_FILE_TEXT];
     char known_as[TOKEN_FILE_GROUP];
     char sentinels[TOKEN_FILE_TEXT], receipts[TOKEN_FILE_RECEIPTS];
     uint32_t leases_ms; /* 0: not known */

@@ -91,7 +91,7 @@ loss_note_look(const struct control_sh *c)
     const bool asks_disk = clock_ms() - note.looked_ms >= LOOK_MS;
     if (asks_disk)
         note.looked_ms = clock_ms();
-    const bool follows = atomic_load(&replica_shared(c)->leader.state) == LEADER_CONNECTED;
+    const bool follows = atomic_load(&replica_shared(c)->upstream.state) == UPSTREAM_CONNECTED;
     const bool is_restored = note.restores &&
         (!config_value(&c->config.live, PARAM_APPENDONLY) || remedy_has_log(c));
     if (!is_restored && !follows && !(asks_disk && is_file_gone()))

@@ -289,7 +289,7 @@ is_in_service(const struct control_sh *c, bool ready)
     if (atomic_load(&c->members) == 0)
         return ready;
     return lease_state_lasts(votes_shared(c), clock_boot_ns()) ||
-        atomic_load(&replica_shared(c)->leader.state) == LEADER_CONNECTED;
+        atomic_load(&replica_shared(c)->upstream.state) == UPSTREAM_CONNECTED;
 }
 
 /* Only a primary confirms writes that an announced restore would replace. A candidate that copies
@@ -302,7 +302,7 @@ end_announcement(const struct control_sh *c)
         return;
     const struct replica_role role = replica_role(replica_shared(c));
     const bool follows = role.host[0] && !votes_is_alone(&role) &&
-        atomic_load(&replica_shared(c)->leader.state) == LEADER_CONNECTED;
+        atomic_load(&replica_shared(c)->upstream.state) == UPSTREAM_CONNECTED;
     if (follows || atomic_load(&c->members) == 0 || restoring_served_s(c) >= ANNOUNCED_S)
         atomic_fetch_and(awaited, ~RESTORING_ANNOUNCED);
 }

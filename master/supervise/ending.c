@@ -111,10 +111,10 @@ static void
 tell_followers(const struct replica_sh *r, uint64_t offset)
 {
     unsigned online = 0, lack = 0;
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &r->follower[i];
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        const struct downstream_sh *f = &r->downstream[i];
         uint64_t acked = atomic_load(&f->acked);
-        if (atomic_load(&f->state) != FOLLOWER_ONLINE)
+        if (atomic_load(&f->state) != DOWNSTREAM_ONLINE)
             continue;
         online++;
         if (acked >= offset)

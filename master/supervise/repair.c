@@ -39,8 +39,8 @@ reload_log(const struct heritage *h, const struct control_sh *c)
 static bool
 awaits_full_sync(struct repair *r, const struct control_sh *c)
 {
-    const uint32_t state = atomic_load(&replica_shared(c)->leader.state);
-    if (r->linked_ns == 0 || state == LEADER_CONNECTED || state == LEADER_SYNC)
+    const uint32_t state = atomic_load(&replica_shared(c)->upstream.state);
+    if (r->linked_ns == 0 || state == UPSTREAM_CONNECTED || state == UPSTREAM_SYNC)
         r->linked_ns = clock_ns();
     return clock_ns() - r->linked_ns < UNLINKED_NS;
 }

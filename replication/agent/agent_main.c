@@ -15,8 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "replication/agent/node_file.h"
-#include "replication/agent/program.h"
+#include "replication/agent/sentinel_conf.h"
+#include "replication/agent/subprocess.h"
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/base/sibling.h"
@@ -37,7 +37,7 @@
 
 struct agent {
     struct engine engine;
-    struct program program;
+    struct subprocess program;
     char file[PATH_MAX];
     struct buf text, next;
     size_t fixed;         /* bytes of the text that need a new start when they change */
@@ -69,21 +69,21 @@ is_same(const struct buf *a, size_t a_len, const struct buf *b, size_t b_len)
 
 /* A cluster node's new addresses and ports restart the program; the server and its lease go on. */
 static void
-look_at_parameters(struct agent *a)
+update_conf(struct agent *a)
 {
     uint64_t generation = atomic_load(&a->engine.control->config.generation) + 1;
     const struct control_sh *c = a->engine.control;
-    bool copies = node_file_copies(&a->engine), removed = node_file_is_removed(&a->engine);
+    bool copies = sentinel_conf_awaits_sync(&a->engine), removed = sentinel_conf_is_removed(&a->engine);
     /* the last server of a group goes on without quorum-members: its sentinel stays as it is */
     bool is_last = !a->engine.cluster && !config_value(&c->config.live, PARAM_QUORUM_MEMBERS);
     size_t fixed;
     if (!votes_runs_sentinel(c) || is_last ||
         (a->config_seen == generation && a->copies == copies && a->removed == removed) ||
         (a->failed_ms && clock_ms() - a->failed_ms < AGAIN_MS) ||
-        !node_file_make(&a->engine, &a->next, &fixed))
+        !sentinel_conf_make(&a->engine, &a->next, &fixed))
         return;
     bool same = is_same(&a->next, buf_pending(&a->next), &a->text, buf_pending(&a->text));
-    if (!same && !node_file_write(&a->engine, &a->next, a->file, sizeof a->file)) {
+    if (!same && !sentinel_conf_write(&a->engine, &a->next, a->file, sizeof a->file)) {
         log_warning("cannot write %s: %s; the built-in sentinel cannot start without this file",
             a->file, strerror(errno));
         a->failed_ms = clock_ms();
@@ -101,12 +101,12 @@ look_at_parameters(struct agent *a)
     a->next = had;
     a->fixed = fixed;
     if (ends)
-        program_end(&a->program);
+        subprocess_stop(&a->program);
 }
 
 /* They may have other ones in them now, under the same names. */
 static void
-look_at_certificates(struct agent *a)
+reload_certificates(struct agent *a)
 {
     uint64_t last = order_last(order_of(a->engine.control, ORDER_USE_CONFIG)).number;
     if (last != a->files_seen && a->program.pid)
@@ -118,7 +118,7 @@ look_at_certificates(struct agent *a)
  * clients' tasks come in between, and it does no more for a node that stays after all. A master that ends waits
  * for no replica if all of them have gone since: mostly everything ends then. */
 static void
-look_at_order(struct agent *a)
+handle_away_order(struct agent *a)
 {
     struct engine *e = &a->engine;
     struct order_sh *order = order_of(e->control, ORDER_AWAY);
@@ -126,7 +126,7 @@ look_at_order(struct agent *a)
         return;
     struct order_last last = order_last(order);
     if (a->away != last.number || !a->task)
-        a->task = cluster_tasks_give(e, last.what == CONTROL_AWAY_UPGRADE ? "AWAY" : "AWAY END");
+        a->task = cluster_tasks_submit(e, last.what == CONTROL_AWAY_UPGRADE ? "AWAY" : "AWAY END");
     if (a->away != last.number)
         a->away_ms = clock_ms();
     a->away = last.number;
@@ -144,17 +144,17 @@ static void
 turn(struct agent *a, const struct heritage *h)
 {
     struct shm_slot_sh *slot = &h->region->slots[a->engine.slot];
-    look_at_parameters(a);
-    look_at_certificates(a);
-    look_at_order(a);
+    update_conf(a);
+    reload_certificates(a);
+    handle_away_order(a);
     if (buf_pending(&a->text))
-        program_turn(&a->program);
+        subprocess_turn(&a->program);
     struct pollfd wait[] = {
-        {.fd = h->orders, .events = POLLIN}, {.fd = a->program.said, .events = POLLIN}};
+        {.fd = h->orders, .events = POLLIN}, {.fd = a->program.log_fd, .events = POLLIN}};
     poll(wait, sizeof wait / sizeof wait[0], TURN_MS);
     if (wait[1].revents & POLLHUP)
         usleep(TURN_MS); /* it has just ended */
-    program_hear(&a->program);
+    subprocess_forward_log(&a->program);
     if (a->program.was_ready)
         atomic_store(&votes_shared(a->engine.control)->sentinel_waits, 0);
     process_turned(slot);
@@ -168,7 +168,7 @@ agent_main(const struct heritage *h, unsigned slot)
         return false;
     buf_init(&a.text);
     buf_init(&a.next);
-    program_init(&a.program);
+    subprocess_init(&a.program);
     a.program.wake = h->wake[slot];
     a.program.master = h->master;
     if (!engine_open(&a.engine, h->region, slot)) {
@@ -180,8 +180,8 @@ agent_main(const struct heritage *h, unsigned slot)
     process_up(h, slot);
     while (process_orders(h) == PROCESS_GO_ON)
         turn(&a, h);
-    look_at_parameters(&a); /* the server may just have been removed from its group */
-    program_end(&a.program);
+    update_conf(&a); /* the server may just have been removed from its group */
+    subprocess_stop(&a.program);
     buf_destroy(&a.text);
     buf_destroy(&a.next);
     engine_close(&a.engine);

@@ -8,7 +8,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/slot_set.h"
-#include "replication/cluster/cluster_leave.h"
+#include "replication/cluster/cluster_unblock.h"
 #include "replication/cluster/cluster_route.h"
 #include "replication/cluster/cluster_text.h"
 #include "replication/cluster/fanout_link.h"
@@ -41,7 +41,7 @@ static bool
 open_engine(struct engine *e)
 {
     if (e->cluster)
-        e->exec.cluster = &cluster_questions;
+        e->exec.cluster = &cluster_exec_hooks;
     return true;
 }
 
@@ -56,8 +56,8 @@ static void
 regular(struct engine *e)
 {
     if (e->cluster) {
-        cluster_leave(e);
-        slot_saves_look(e);
+        cluster_unblock(e);
+        slot_saves_check(e);
     }
     fanout_query_tidy();
 }
@@ -93,23 +93,23 @@ is_old(const struct control_sh *c, const struct cluster_map_sh *m)
 
 /* Does this server lead, but not by the map? */
 static bool
-leads_before_map(const struct engine *e)
+is_primary_with_old_map(const struct engine *e)
 {
     return shm_mode_role(e->region) == SHM_LEADS && is_old(e->control, e->map);
 }
 
 void
-cluster_look(struct engine *e)
+cluster_load_map(struct engine *e)
 {
     const struct cluster_sh *s = cluster_shared(e->control);
     uint64_t now = atomic_load(&s->now); /* behind the turn's epoch; pairs with cluster_publish */
     e->map = now ? &s->map[now % 2] : NULL;
     e->exec.map_follows = e->map &&
-        ((cluster_map_myself(e->map)->flags & CLUSTER_REPLICA) || leads_before_map(e));
+        ((cluster_map_myself(e->map)->flags & CLUSTER_REPLICA) || is_primary_with_old_map(e));
     e->exec.map_reads = e->exec.map_follows && atomic_load(&votes_shared(e->control)->complete) &&
         replica_has_data(replica_shared(e->control));
     e->exec.own_slots = e->map && !cluster_is_down(e) ? e->map->own : no_slots;
-    e->exec.hands_over = e->map && e->map->hands_ms != 0;
+    e->exec.hands_over = e->map && e->map->handover_ms != 0;
     e->exec.fills = atomic_load(&s->fills);
 }
 
@@ -139,13 +139,13 @@ is_cut_off(const struct engine *e)
 bool
 cluster_role_is_new(const struct engine *e)
 {
-    int64_t since_ms = clock_ms() - atomic_load(&replica_shared(e->control)->leader.role_ms);
+    int64_t since_ms = clock_ms() - atomic_load(&replica_shared(e->control)->upstream.role_ms);
     return since_ms < (is_cut_off(e) ? CUT_OFF_MS : ROLE_MS);
 }
 
 /* A master by its map may be the last to hear that another one has its slots. */
 static bool
-leads_no_more(const struct engine *e)
+was_demoted(const struct engine *e)
 {
     return !e->exec.map_follows && (is_alone(e) || shm_mode_role(e->region) == SHM_FOLLOWS) &&
         !cluster_role_is_new(e);
@@ -155,7 +155,7 @@ bool
 cluster_is_down(const struct engine *e)
 {
     const struct cluster_map_sh *m = e->map;
-    return !m || leads_no_more(e) || leads_before_map(e) ||
+    return !m || was_demoted(e) || is_primary_with_old_map(e) ||
         (config_yes(e, PARAM_CLUSTER_REQUIRE_FULL_COVERAGE) &&
             (m->assigned < CLUSTER_SLOTS || m->lost > 0));
 }
@@ -186,7 +186,7 @@ uint64_t
 cluster_count_strays(const struct engine *e)
 {
     uint64_t found = atomic_load(&cluster_shared(e->control)->strays);
-    uint64_t foreign = found ? cluster_questions.count_elsewhere(e) : 0;
+    uint64_t foreign = found ? cluster_exec_hooks.count_elsewhere(e) : 0;
     return found < foreign ? found : foreign;
 }
 
@@ -194,7 +194,7 @@ cluster_count_strays(const struct engine *e)
 
 /* The other copy is written, and then it counts. */
 static bool
-put(const struct shm_region *r, struct cluster_sh *s, const struct cluster_map_sh *m)
+store_map(const struct shm_region *r, struct cluster_sh *s, const struct cluster_map_sh *m)
 {
     uint64_t now = atomic_load(&s->now);
     struct cluster_map_sh *to = &s->map[(now + 1) % 2];
@@ -214,10 +214,10 @@ cluster_publish(struct engine *e, const struct cluster_map_sh *m, uint64_t now)
     struct cluster_sh *s = cluster_shared(e->control);
     config_enter(e);
     errno = 0;
-    bool done = atomic_load(&s->now) == now && put(e->region, s, m);
+    bool done = atomic_load(&s->now) == now && store_map(e->region, s, m);
     config_leave(e);
     if (done)
-        cluster_look(e); /* this worker is in the middle of a turn */
+        cluster_load_map(e); /* this worker is in the middle of a turn */
     e->exec.passed = NULL;
     return done;
 }
@@ -237,20 +237,20 @@ is_sound(const struct cluster_map_sh *m)
 }
 
 void
-cluster_carry(const struct control_sh *c, struct buf *text)
+cluster_export_map(const struct control_sh *c, struct buf *text)
 {
     const struct cluster_sh *s = cluster_shared(c);
-    struct slot_set hands;
+    struct slot_set handover;
     uint64_t now = atomic_load(&s->now);
     if (now == 0 || !is_sound(&s->map[now % 2]) || is_old(c, &s->map[now % 2]))
         return;
     const struct cluster_map_sh *m = &s->map[now % 2];
     buf_printf(text, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRId64, m->generation, m->text_crc,
-        m->text_bytes, m->hands_ms);
-    if (m->hands_ms != 0) {
-        memcpy(hands.word, m->hands, sizeof m->hands);
+        m->text_bytes, m->handover_ms);
+    if (m->handover_ms != 0) {
+        memcpy(handover.word, m->handover, sizeof m->handover);
         buf_append_str(text, " ");
-        slot_set_write(&hands, text);
+        slot_set_write(&handover, text);
     }
     buf_append_str(text, "\n");
     cluster_text_write(m, text);
@@ -259,32 +259,32 @@ cluster_carry(const struct control_sh *c, struct buf *text)
 /* The first line, which ends at `end`: what the agent knows the map by, since the agent tells it again
  * and knows its own text; and slots that are being handed over, whose clients go on waiting. */
 static bool
-take_rest(struct cluster_map_sh *m, const char *text, const char *end)
+read_first_line(struct cluster_map_sh *m, const char *text, const char *end)
 {
-    struct slot_set hands;
+    struct slot_set handover;
     char *at;
     m->generation = strtoull(text, &at, 10);
     m->text_crc = strtoull(at, &at, 10);
     m->text_bytes = strtoull(at, &at, 10);
     if (at < end)
-        m->hands_ms = strtoll(at, &at, 10);
-    if (m->hands_ms == 0)
+        m->handover_ms = strtoll(at, &at, 10);
+    if (m->handover_ms == 0)
         return at == end;
-    if (at >= end || !slot_set_read(&hands, at + 1, (size_t)(end - at - 1)))
+    if (at >= end || !slot_set_read(&handover, at + 1, (size_t)(end - at - 1)))
         return false;
-    memcpy(m->hands, hands.word, sizeof m->hands);
-    cluster_map_settle(m);
+    memcpy(m->handover, handover.word, sizeof m->handover);
+    cluster_map_derive(m);
     return true;
 }
 
 bool
-cluster_take(struct shm_region *r, const char *text, size_t len)
+cluster_import_map(struct shm_region *r, const char *text, size_t len)
 {
     char error[CLUSTER_ERROR_MAX];
     const char *line = len ? memchr(text, '\n', len) : NULL;
     struct cluster_map_sh *m = line ? malloc(sizeof *m) : NULL;
     bool ok = m && cluster_text_read(m, line + 1, len - (size_t)(line + 1 - text), error);
-    ok = ok && take_rest(m, text, line) && put(r, cluster_shared(r->shared), m);
+    ok = ok && read_first_line(m, text, line) && store_map(r, cluster_shared(r->shared), m);
     free(m);
     return ok;
 }

@@ -23,7 +23,7 @@
 
 struct cluster_sh {
     _Atomic uint64_t now;        /* C: map[now % 2] counts; 0: there is none */
-    _Atomic uint32_t hands_left; /* C: 1: who had slots handed over has gone (handover.h) */
+    _Atomic uint32_t handover_abandoned; /* C: 1: who had slots handed over has gone (handover.h) */
     _Atomic uint64_t fills;      /* C: the client that copies slots to this node; 0: none did */
     _Atomic uint64_t strays;     /* C: keys that KVSTASH STRAYS found last */
     /* C: the client that has last named the owner of a slot with keys here, and that slot */
@@ -44,12 +44,12 @@ cluster_shared(const struct control_sh *c)
 }
 
 /* At the begin of a worker's turn: the map that it goes by. */
-void cluster_look(struct engine *e);
+void cluster_load_map(struct engine *e);
 static inline void
 cluster_turn(struct engine *e)
 {
     if (__builtin_expect(e->cluster, 0)) {
-        cluster_look(e);
+        cluster_load_map(e);
         e->broadcasts = e->map && e->map->nodes > 1;
     }
 }
@@ -69,7 +69,7 @@ cluster_is_foreign(const struct cluster_map_sh *m, unsigned slot)
 /* Does this node own the slot, and does it go away key by key? What it has of the slot is newer than any copy
  * that another node sends back: that one was left there when a move broke off. */
 static inline bool
-cluster_gives_keys(const struct cluster_map_sh *m, unsigned slot)
+cluster_is_migrating(const struct cluster_map_sh *m, unsigned slot)
 {
     return m->owner[slot] == m->myself && m->other[slot] != CLUSTER_NOBODY;
 }
@@ -102,11 +102,11 @@ bool cluster_publish(struct engine *e, const struct cluster_map_sh *m, uint64_t 
 
 /* ---- the master, while nobody else is there ---- */
 
-#define CLUSTER_CARRY_MAX (8u << 20) /* bytes of such a text */
+#define CLUSTER_EXPORT_MAX (8u << 20) /* bytes of such a text */
 
 /* The map as a text, with what the agent knows it by in front; nothing if there is none. */
-void cluster_carry(const struct control_sh *c, struct buf *text);
+void cluster_export_map(const struct control_sh *c, struct buf *text);
 /* Behind parts_start. False: it is no such text, or there is no memory. */
-bool cluster_take(struct shm_region *r, const char *text, size_t len);
+bool cluster_import_map(struct shm_region *r, const char *text, size_t len);
 
 #endif

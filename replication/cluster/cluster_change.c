@@ -10,7 +10,7 @@
 
 /* A bit of session->awaits_reply: step 3. Above it stands the map's number in step 1, and after step 3
  * the next log sequence number. */
-#define COUNTS 1
+#define PUBLISHED 1
 
 /* Have all workers ended the turns that they had begun before this epoch? Nobody else goes by a map. */
 static bool
@@ -39,7 +39,7 @@ make_map(struct cmd *c, const struct cluster_map_sh *old, cluster_change_fn *cha
     if (!m)
         cmd_error(c, "ERR out of process memory for the cluster map");
     if (m && change(c, old, m)) {
-        cluster_map_settle(m);
+        cluster_map_derive(m);
         return m;
     }
     free(m);
@@ -49,7 +49,7 @@ make_map(struct cmd *c, const struct cluster_map_sh *old, cluster_change_fn *cha
 void
 cluster_change_await(struct cmd *c)
 {
-    await_turns(c, COUNTS);
+    await_turns(c, PUBLISHED);
 }
 
 /* Step 2. False: an error was replied, or the command begins anew. */
@@ -65,7 +65,7 @@ write_map(struct cmd *c, cluster_change_fn *change)
     else if (m && !done)
         c->again = true; /* somebody else was faster */
     if (done)
-        await_turns(c, COUNTS);
+        await_turns(c, PUBLISHED);
     else
         c->session->awaits = 0;
     free(m);
@@ -81,12 +81,12 @@ cluster_change(struct cmd *c, cluster_change_fn *change)
     if (!s->awaits)
         await_turns(c, (int64_t)(atomic_load(&cluster_shared(c->engine->control)->now) << 1));
     bool passed = have_passed(c->engine, s->awaits);
-    if (passed && !(s->awaits_reply & COUNTS)) {
+    if (passed && !(s->awaits_reply & PUBLISHED)) {
         if (!write_map(c, change))
             return false;
         passed = have_passed(c->engine, s->awaits);
     }
-    if (passed && s->awaits_reply == COUNTS)
+    if (passed && s->awaits_reply == PUBLISHED)
         c->session->awaits_reply |= (int64_t)(atomic_load(&c->engine->region->header->ticket) << 1);
     c->again = !passed;
     return passed;
@@ -95,6 +95,6 @@ cluster_change(struct cmd *c, cluster_change_fn *change)
 uint64_t
 cluster_change_ticket(const struct cmd *c)
 {
-    xassert(c->session->awaits_reply & COUNTS);
+    xassert(c->session->awaits_reply & PUBLISHED);
     return ((uint64_t)c->session->awaits_reply >> 1) - 1;
 }

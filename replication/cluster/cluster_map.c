@@ -7,9 +7,9 @@
 #include "lib/base/clock.h"
 
 bool
-cluster_map_hands_late(const struct cluster_map_sh *m)
+cluster_map_handover_is_late(const struct cluster_map_sh *m)
 {
-    return m->hands_ms != 0 && clock_ms() - m->hands_ms >= CLUSTER_HANDS_MS;
+    return m->handover_ms != 0 && clock_ms() - m->handover_ms >= CLUSTER_HANDOVER_MS;
 }
 
 /* Those of the own ones that this node has for itself. */
@@ -17,7 +17,7 @@ static void
 settle_own(struct cluster_map_sh *m, const struct cluster_range *r)
 {
     for (unsigned slot = r->from; slot <= r->to; slot++)
-        if (m->other[slot] == CLUSTER_NOBODY && !cluster_map_hands(m, slot))
+        if (m->other[slot] == CLUSTER_NOBODY && !cluster_map_in_handover(m, slot))
             m->own[slot / 64] |= 1ull << (slot % 64);
 }
 
@@ -36,7 +36,7 @@ settle_slots(struct cluster_map_sh *m)
         n->slots += count;
         m->assigned += count;
         m->fail += n->flags & CLUSTER_FAIL ? count : 0;
-        m->lost += (n->flags & CLUSTER_FAIL) && !n->heir ? count : 0;
+        m->lost += (n->flags & CLUSTER_FAIL) && !n->has_successor ? count : 0;
         m->pfail += (n->flags & (CLUSTER_FAIL | CLUSTER_PFAIL)) == CLUSTER_PFAIL ? count : 0;
         if (r.owner == m->myself)
             settle_own(m, &r);
@@ -54,7 +54,7 @@ find_before(const struct cluster_map_sh *old, unsigned place, const char *id)
 }
 
 void
-cluster_map_carry_met(const struct cluster_map_sh *old, struct cluster_map_sh *new)
+cluster_map_set_link_times(const struct cluster_map_sh *old, struct cluster_map_sh *new)
 {
     int64_t now = clock_wall_ms();
     for (unsigned i = 0; i < new->nodes; i++) {
@@ -66,7 +66,7 @@ cluster_map_carry_met(const struct cluster_map_sh *old, struct cluster_map_sh *n
 }
 
 void
-cluster_map_settle(struct cluster_map_sh *m)
+cluster_map_derive(struct cluster_map_sh *m)
 {
     m->masters = m->assigned = m->pfail = m->fail = m->lost = 0;
     memset(m->own, 0, sizeof m->own);

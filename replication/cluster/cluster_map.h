@@ -23,7 +23,7 @@
 #define CLUSTER_IP_MAX 46u
 #define CLUSTER_HOST_MAX 256u
 #define CLUSTER_NOBODY UINT16_MAX
-#define CLUSTER_HANDS_MS 5000 /* clients wait so long for a slot that is being handed over */
+#define CLUSTER_HANDOVER_MS 5000 /* clients wait so long for a slot that is being handed over */
 
 enum cluster_flag {
     CLUSTER_MYSELF = 1 << 0,
@@ -49,7 +49,7 @@ struct cluster_node_sh {
     uint16_t next_replica;             /* of the same master */
     bool connected;
     bool copies;        /* it is a replica that has no data yet */
-    bool heir;          /* it has failed, and a replica of it is about to lead */
+    bool has_successor;          /* it has failed, and a replica of it is about to lead */
     bool lacks_catalog; /* it is this node, and may lack search indexes of the cluster */
     int64_t ping_ms, pong_ms;
     int64_t met_ms; /* wall clock: since when this node has had it for connected; 0: it has not */
@@ -69,8 +69,8 @@ struct cluster_map_sh {
     uint64_t own[CLUSTER_SLOTS / 64]; /* bits: slots that this node has for itself */
     /* slots that are being handed over (handover.h): they are nobody's own; since when clients wait for
      * them, monotonic, 0: there are none */
-    uint64_t hands[CLUSTER_SLOTS / 64];
-    int64_t hands_ms;
+    uint64_t handover[CLUSTER_SLOTS / 64];
+    int64_t handover_ms;
     uint16_t owner[CLUSTER_SLOTS]; /* CLUSTER_NOBODY: none */
     uint16_t other[CLUSTER_SLOTS]; /* the node with which this one exchanges the slot; likewise */
     struct cluster_node_sh node[CLUSTER_NODES_MAX];
@@ -91,19 +91,19 @@ cluster_map_myself(const struct cluster_map_sh *m)
 
 /* Is the slot being handed over? Then nobody knows yet whether this node still has it. */
 static inline bool
-cluster_map_hands(const struct cluster_map_sh *m, unsigned slot)
+cluster_map_in_handover(const struct cluster_map_sh *m, unsigned slot)
 {
-    return m->hands[slot / 64] >> (slot % 64) & 1;
+    return m->handover[slot / 64] >> (slot % 64) & 1;
 }
 
 /* Have its clients waited for CLUSTER_HANDS_MS? */
-bool cluster_map_hands_late(const struct cluster_map_sh *m);
+bool cluster_map_handover_is_late(const struct cluster_map_sh *m);
 
 /* What follows from owners, others and masters. The rest of the map is whole. */
-void cluster_map_settle(struct cluster_map_sh *m);
+void cluster_map_derive(struct cluster_map_sh *m);
 
 /* Nodes that were connected by the old map, too, have been so since then. old: NULL: there is none. */
-void cluster_map_carry_met(const struct cluster_map_sh *old, struct cluster_map_sh *new);
+void cluster_map_set_link_times(const struct cluster_map_sh *old, struct cluster_map_sh *new);
 
 /* The node with this name, whose letters may be of either case; CLUSTER_NOBODY: there is none. */
 unsigned cluster_map_find(const struct cluster_map_sh *m, const char *id, size_t len);

@@ -39,7 +39,7 @@ enum verdict {
     UNMARKED
 };
 
-struct question {
+struct route {
     struct cmd *cmd;
     uint64_t flags;               /* of its row; of EXEC, also of what it will run */
     bool locked;                  /* the keys' shards are held */
@@ -54,11 +54,11 @@ struct question {
 
 /* ---- its keys -------------------------------------------------------------------------------- */
 
-typedef void key_fn(struct question *q, const struct resp_arg *key);
+typedef void key_fn(struct route *q, const struct resp_arg *key);
 
 /* False: no private memory. */
 static bool
-each_key_of(struct question *q, const struct command_row *row, int argc,
+each_key_of(struct route *q, const struct command_row *row, int argc,
     const struct resp_arg *argv, key_fn *fn)
 {
     struct command_key few[CMD_KEYS_STACK], *found = few;
@@ -77,7 +77,7 @@ each_key_of(struct question *q, const struct command_row *row, int argc,
 }
 
 static bool
-each_key(struct question *q, key_fn *fn)
+each_key(struct route *q, key_fn *fn)
 {
     const struct cmd *c = q->cmd;
     const struct multi *m = c->session->multi;
@@ -90,7 +90,7 @@ each_key(struct question *q, key_fn *fn)
 }
 
 static void
-compare(struct question *q, const struct resp_arg *key)
+compare(struct route *q, const struct resp_arg *key)
 {
     if (!q->first) {
         q->first = key;
@@ -104,7 +104,7 @@ compare(struct question *q, const struct resp_arg *key)
 }
 
 static bool
-find_key(struct question *q, const struct resp_arg *key, uint64_t position, struct key_ref *ref)
+find_key(struct route *q, const struct resp_arg *key, uint64_t position, struct key_ref *ref)
 {
     const struct engine *e = q->cmd->engine;
     bool found = keyspace_find(q->cmd, 0, key->data, key->len, false, ref);
@@ -115,7 +115,7 @@ find_key(struct question *q, const struct resp_arg *key, uint64_t position, stru
 
 /* A key of the same slot is in the same shard, whose lock is held. */
 static void
-count_link(struct question *q, struct series_text name)
+count_link(struct route *q, struct series_text name)
 {
     const struct engine *e = q->cmd->engine;
     const struct resp_arg key = {.data = name.bytes, .len = name.len};
@@ -130,7 +130,7 @@ count_link(struct question *q, struct series_text name)
 /* The other ends of a series' rules count as keys of the request. A command that missed one would
  * take it for deleted, and end the rule. */
 static void
-count_links(struct question *q, struct series_key *key)
+count_links(struct route *q, struct series_key *key)
 {
     if (!(q->flags & (CMD_FOLLOWS_LINKS | CMD_MAY_REPLICATE)) || !series_key_attach(q->cmd, key))
         return;
@@ -141,7 +141,7 @@ count_links(struct question *q, struct series_key *key)
 }
 
 static bool
-is_here(struct question *q, const struct resp_arg *name, uint64_t position)
+is_here(struct route *q, const struct resp_arg *name, uint64_t position)
 {
     struct series_key key;
     bool found = find_key(q, name, position, &key.ref);
@@ -152,7 +152,7 @@ is_here(struct question *q, const struct resp_arg *name, uint64_t position)
 
 /* A key whose shard is busy counts as being here: the command looks again when it has the lock. */
 static void
-look_up(struct question *q, const struct resp_arg *key)
+look_up(struct route *q, const struct resp_arg *key)
 {
     struct cmd *c = q->cmd;
     struct shm_region *r = c->engine->region;
@@ -179,7 +179,7 @@ is_about_channels(const struct cmd *c)
 
 /* While the cluster is down; HERE: it may go on. */
 static enum verdict
-judge_down(const struct question *q)
+route_while_down(const struct route *q)
 {
     const struct engine *e = q->cmd->engine;
     if (is_about_channels(q->cmd))
@@ -191,7 +191,7 @@ judge_down(const struct question *q)
 
 /* The slot moves, from here or to here. HERE: the request is served as if it did not. */
 static enum verdict
-judge_open(struct question *q, bool own)
+route_open_slot(struct route *q, bool own)
 {
     const struct cmd *c = q->cmd;
     bool asking = (c->session->flags & SESSION_ASKING) || (q->flags & CMD_ASKING);
@@ -202,7 +202,7 @@ judge_open(struct question *q, bool own)
         return TRY_AGAIN;
     static const enum verdict verdicts[] = {
         [KEY_HERE] = HERE, [KEY_THERE] = ASK, [KEY_OWNED] = MOVED, [KEY_LATER] = TRY_AGAIN};
-    return verdicts[key_place(&(struct key_sight){.own = own,
+    return verdicts[key_place(&(struct key_request_facts){.own = own,
         .asking = asking,
         .restores = q->flags & CMD_ASKING,
         .several = q->several,
@@ -215,9 +215,9 @@ judge_open(struct question *q, bool own)
 /* The slot is being handed over. Requests for its keys wait, but not for ever; and a script that runs
  * already finds out only now that it wants such a key. */
 static bool
-is_leaving(const struct question *q, const struct cluster_map_sh *m)
+is_leaving(const struct route *q, const struct cluster_map_sh *m)
 {
-    return cluster_map_hands(m, q->slot) && (q->locked || cluster_map_hands_late(m));
+    return cluster_map_in_handover(m, q->slot) && (q->locked || cluster_map_handover_is_late(m));
 }
 
 /* The owner has sent the client here by a mark that this master has not yet, or no longer. If it were sent back at
@@ -230,7 +230,7 @@ is_early(const struct session *s, const struct cluster_map_sh *m)
 
 /* MIGRATE may send stray keys away: for sentinel/node/slots/restore.h, and `redis-cli --cluster fix`. */
 static bool
-sends_strays(const struct question *q, const struct cluster_map_sh *m)
+sends_strays(const struct route *q, const struct cluster_map_sh *m)
 {
     const struct cmd *c = q->cmd;
     return c->row->tell_keys == command_keys_migrate && cluster_is_foreign(m, q->slot) &&
@@ -238,7 +238,7 @@ sends_strays(const struct question *q, const struct cluster_map_sh *m)
 }
 
 static enum verdict
-judge(struct question *q)
+route_request(struct route *q)
 {
     const struct engine *e = q->cmd->engine;
     const struct session *s = q->cmd->session;
@@ -254,14 +254,14 @@ judge(struct question *q)
         return UNSERVED;
     if (q->cross)
         return CROSS_SLOT;
-    enum verdict down = cluster_is_down(e) ? judge_down(q) : HERE;
+    enum verdict down = cluster_is_down(e) ? route_while_down(q) : HERE;
     if (down != HERE)
         return down;
     bool own = m->owner[q->slot] == m->myself;
     if (own && is_leaving(q, m))
         return LEAVES;
     if (m->other[q->slot] != CLUSTER_NOBODY && !(q->cmd->row->flags & CMD_NOT_KEYS)) {
-        enum verdict open = judge_open(q, own);
+        enum verdict open = route_open_slot(q, own);
         if (open != MOVED)
             return open;
     }
@@ -275,7 +275,7 @@ judge(struct question *q)
 }
 
 static void
-tell_node(const struct question *q, const char *word, unsigned node)
+reply_redirect(const struct route *q, const char *word, unsigned node)
 {
     const struct cmd *c = q->cmd;
     const struct cluster_node_sh *n = &c->engine->map->node[node];
@@ -286,7 +286,7 @@ tell_node(const struct question *q, const char *word, unsigned node)
 }
 
 static void
-tell(const struct question *q, enum verdict v)
+reply_verdict(const struct route *q, enum verdict v)
 {
     static const char *const texts[] = {
         [TRY_AGAIN] = "TRYAGAIN Multiple keys request during rehashing of slot",
@@ -300,9 +300,9 @@ tell(const struct question *q, enum verdict v)
     };
     const struct cluster_map_sh *m = q->cmd->engine->map;
     if (v == MOVED)
-        tell_node(q, "MOVED", m->owner[q->slot]);
+        reply_redirect(q, "MOVED", m->owner[q->slot]);
     else if (v == ASK)
-        tell_node(q, "ASK", m->other[q->slot]);
+        reply_redirect(q, "ASK", m->other[q->slot]);
     else
         resp_out_error(q->cmd->out, texts[v]);
 }
@@ -311,7 +311,7 @@ bool
 cluster_route_slot(const struct check_request *r, unsigned *slot)
 {
     struct cmd c = cmd_of(r->engine, r->session, r->row, r->argc, r->argv, r->out);
-    struct question q = {.cmd = &c, .flags = r->flags};
+    struct route q = {.cmd = &c, .flags = r->flags};
     bool found = each_key(&q, compare) && q.first;
     *slot = q.slot;
     return found;
@@ -322,7 +322,7 @@ cluster_route_slot(const struct check_request *r, unsigned *slot)
 /* By the map this server's master has the slot, or had it when this server last led; but this server leads now. If it
  * sent clients there, they would be sent back, again and again. */
 static bool
-is_heir(const struct check_request *q)
+is_successor(const struct check_request *q)
 {
     const struct cluster_map_sh *m = q->engine->map;
     unsigned slot;
@@ -343,7 +343,7 @@ role_holds(const struct check_request *q)
     if (!cluster_role_is_new(e))
         return false;
     if (!e->exec.follows)
-        return e->exec.map_follows && is_heir(q);
+        return e->exec.map_follows && is_successor(q);
     if (e->exec.map_follows)
         return !e->exec.map_reads && (q->flags & CMD_READONLY) &&
             config_yes(e, PARAM_REPLICA_SERVE_STALE_DATA);
@@ -359,14 +359,14 @@ bool
 check_slot(const struct check_request *r)
 {
     struct cmd c = cmd_of(r->engine, r->session, r->row, r->argc, r->argv, r->out);
-    struct question q = {.cmd = &c, .flags = r->flags};
-    enum verdict v = judge(&q);
+    struct route q = {.cmd = &c, .flags = r->flags};
+    enum verdict v = route_request(&q);
     if ((v == MOVED || v == DOWN) && !r->engine->exec.follows && role_holds(r))
         return false; /* it waits */
     if (v == ASK)     /* if a replica took over that still had the key, its old value would count */
         exec_note_ticket(&c);
     if (v != HERE)
-        tell(&q, v);
+        reply_verdict(&q, v);
     else if (q.open && !multi_queues(r->session, r->row))
         r->session->flags |= SESSION_OPEN_SLOT;
     return v != HERE;
@@ -377,11 +377,11 @@ check_slot(const struct check_request *r)
 static bool
 has_keys(struct cmd *c)
 {
-    struct question q = {.cmd = c, .flags = multi_flags(c->session, c->row), .locked = true};
-    enum verdict v = judge(&q);
+    struct route q = {.cmd = c, .flags = multi_flags(c->session, c->row), .locked = true};
+    enum verdict v = route_request(&q);
     if (v == HERE)
         return true;
-    tell(&q, v);
+    reply_verdict(&q, v);
     c->failed = true;
     return false;
 }
@@ -389,8 +389,8 @@ has_keys(struct cmd *c)
 static const char *
 refuses_call(struct cmd *c, int *slot)
 {
-    struct question q = {.cmd = c, .flags = c->row->flags, .locked = true};
-    enum verdict v = judge(&q);
+    struct route q = {.cmd = c, .flags = c->row->flags, .locked = true};
+    enum verdict v = route_request(&q);
     if (v == READS_ONLY)
         return "Script attempted to execute a write command while the cluster is down and readonly";
     if (v == DOWN)
@@ -429,7 +429,7 @@ count_elsewhere(const struct engine *e)
     return m ? cluster_count_foreign(e, m, NULL) : 0;
 }
 
-const struct exec_cluster cluster_questions = {.has_keys = has_keys,
+const struct exec_cluster cluster_exec_hooks = {.has_keys = has_keys,
     .refuses_call = refuses_call,
     .is_elsewhere = is_elsewhere,
     .count_elsewhere = count_elsewhere,

@@ -16,7 +16,7 @@
 #include "runtime/call/command_row.h"
 #include "runtime/exec/exec_slots.h"
 
-extern const struct exec_cluster cluster_questions;
+extern const struct exec_cluster cluster_exec_hooks;
 
 /* The slot of the request's keys. False: it has none. */
 bool cluster_route_slot(const struct check_request *r, unsigned *slot);

@@ -128,7 +128,7 @@ cluster_tasks_ask(struct cmd *c, const uint64_t *slots, const char *format, ...)
 }
 
 uint64_t
-cluster_tasks_give(struct engine *e, const char *format, ...)
+cluster_tasks_submit(struct engine *e, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);

@@ -55,7 +55,7 @@ void cluster_tasks_ask(struct cmd *c, const uint64_t *slots, const char *format,
     __attribute__((format(printf, 3, 4)));
 
 /* The agent's process has one itself, and takes its answer. 0: there is no room; such a task has failed. */
-uint64_t cluster_tasks_give(struct engine *e, const char *format, ...)
+uint64_t cluster_tasks_submit(struct engine *e, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 enum cluster_task_state cluster_tasks_take(struct engine *e, uint64_t id);
 

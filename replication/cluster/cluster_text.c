@@ -13,7 +13,7 @@
 #include "lib/base/decimal.h"
 
 #define PORT_MAX 65535
-#define BUS_BEHIND 10000 /* of a node that does not tell its port: so far behind the clients' */
+#define BUS_PORT_OFFSET 10000 /* of a node that does not tell its port: so far behind the clients' */
 #define SHOWN_MAX 64     /* of a wrong word, in an error */
 
 static const struct {
@@ -171,19 +171,19 @@ read_endpoint(const struct reader *r, struct cluster_node_sh *n, struct piece p)
         return false;
     if (bus.len > 0)
         return copy_port(r, &n->bus_port, bus);
-    n->bus_port = n->port > PORT_MAX - BUS_BEHIND ? 0 : (uint16_t)(n->port + BUS_BEHIND);
+    n->bus_port = n->port > PORT_MAX - BUS_PORT_OFFSET ? 0 : (uint16_t)(n->port + BUS_PORT_OFFSET);
     return true;
 }
 
 /* A further fact; those that a later version has are passed over. */
 static bool
-read_fact(const struct reader *r, struct cluster_node_sh *n, struct piece value)
+read_aux_field(const struct reader *r, struct cluster_node_sh *n, struct piece value)
 {
     struct piece name = cut(&value, '=');
     if (is(name, "tls-port"))
         return copy_port(r, &n->tls_port, value);
     n->copies |= is(name, "copies") && is(value, "yes");
-    n->heir |= is(name, "heir") && is(value, "yes");
+    n->has_successor |= is(name, "heir") && is(value, "yes");
     n->lacks_catalog |= is(name, "catalog") && is(value, "no");
     return !is(name, "shard-id") || copy_id(r, n->shard, value);
 }
@@ -196,7 +196,7 @@ read_address(const struct reader *r, struct cluster_node_sh *n, struct piece p)
     for (bool first = true; p.len > 0; first = false) {
         struct piece fact = cut(&p, ',');
         bool host = first && !memchr(fact.at, '=', fact.len);
-        if (!(host ? copy_name(r, n->host, sizeof n->host, fact) : read_fact(r, n, fact)))
+        if (!(host ? copy_name(r, n->host, sizeof n->host, fact) : read_aux_field(r, n, fact)))
             return false;
     }
     return true;
@@ -384,7 +384,7 @@ cluster_text_read(
         return fail(&r, "no node is 'myself'");
     if (!each_line(&r, all, read_relations))
         return false;
-    cluster_map_settle(m);
+    cluster_map_derive(m);
     return true;
 }
 
@@ -455,7 +455,7 @@ cluster_text_write(const struct cluster_map_sh *m, struct buf *text)
             buf_printf(text, ",shard-id=%s", n->shard);
         if (n->copies)
             buf_append_str(text, ",copies=yes");
-        if (n->heir)
+        if (n->has_successor)
             buf_append_str(text, ",heir=yes");
         if (n->lacks_catalog)
             buf_append_str(text, ",catalog=no");

@@ -21,7 +21,7 @@
 #include "runtime/server/usage.h"
 
 #define PORT_MAX 65535
-#define BUS_BEHIND 10000 /* the port of a node's agent, unless it is told */
+#define BUS_PORT_OFFSET 10000 /* the port of a node's agent, unless it is told */
 
 /* The map, unless the command has asked already, or is refused. */
 static const struct cluster_map_sh *
@@ -194,7 +194,7 @@ cmd_cluster_flushslots(struct cmd *c)
 
 /* The master in argument 4; NULL: an error was replied. */
 static const struct cluster_node_sh *
-read_master(struct cmd *c, const struct cluster_map_sh *m, const char *unknown)
+read_primary(struct cmd *c, const struct cluster_map_sh *m, const char *unknown)
 {
     unsigned node = cluster_map_find(m, cmd_arg(c, 4), cmd_arg_len(c, 4));
     if (node == CLUSTER_NOBODY)
@@ -224,17 +224,17 @@ may_revive_keys(const struct cmd *c, const struct cluster_map_sh *m, unsigned sl
 /* What the agent has to know of the slot's keys here: one without any need not leave key by key. And if there
  * are some before others come, the slot's owner has to send clients here. */
 static const char *
-tell_keys(const struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bool goes)
+keys_hint(const struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bool goes)
 {
     bool some = departure_slot_keys(c->engine, slot) > 0;
-    bool rests = m->other[slot] == CLUSTER_NOBODY && !cluster_map_hands(m, slot);
+    bool rests = m->other[slot] == CLUSTER_NOBODY && !cluster_map_in_handover(m, slot);
     if (!goes && some)
         return may_revive_keys(c, m, slot) ? " KEYS FOREIGN" : " KEYS";
     return goes && !some && rests ? " EMPTY" : "";
 }
 
 static void
-exchange_slot(struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bool goes)
+mark_slot(struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bool goes)
 {
     bool own = m->owner[slot] == m->myself;
     if (goes && !own) {
@@ -245,10 +245,10 @@ exchange_slot(struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bool
         cmd_error(c, "ERR I'm already the owner of hash slot %u", slot);
         return;
     }
-    const struct cluster_node_sh *n = read_master(c, m, "I don't know about node");
+    const struct cluster_node_sh *n = read_primary(c, m, "I don't know about node");
     if (n)
         cluster_tasks_ask(c, NULL, "SETSLOT %u %s %s%s", slot, goes ? "MIGRATING" : "IMPORTING",
-            n->id, tell_keys(c, m, slot, goes));
+            n->id, keys_hint(c, m, slot, goes));
 }
 
 /* Does the node have the slot already, and nothing moves? Tools that move slots tell all masters which node got
@@ -263,7 +263,7 @@ is_given(const struct cluster_map_sh *m, unsigned slot, const struct cluster_nod
 static void
 give_slot(struct cmd *c, const struct cluster_map_sh *m, unsigned slot)
 {
-    const struct cluster_node_sh *n = read_master(c, m, "Unknown node");
+    const struct cluster_node_sh *n = read_primary(c, m, "Unknown node");
     if (!n)
         return;
     const bool keeps_keys = n != cluster_map_myself(m) && departure_slot_keys(c->engine, slot) > 0;
@@ -294,7 +294,7 @@ cmd_cluster_setslot(struct cmd *c)
     if (!cmd_cluster_slot(c, 2, &slot))
         return;
     if (c->argc == 5 && (cmd_arg_is(c, 3, "migrating") || cmd_arg_is(c, 3, "importing")))
-        exchange_slot(c, m, slot, cmd_arg_is(c, 3, "migrating"));
+        mark_slot(c, m, slot, cmd_arg_is(c, 3, "migrating"));
     else if (c->argc == 5 && cmd_arg_is(c, 3, "node"))
         give_slot(c, m, slot);
     else if (c->argc == 4 && cmd_arg_is(c, 3, "stable"))
@@ -348,7 +348,7 @@ cmd_cluster_meet(struct cmd *c)
     if (!read_port(c, 3, "base", &port) || (c->argc == 5 && !read_port(c, 4, "bus", &bus)))
         return;
     if (c->argc < 5)
-        bus = port + BUS_BEHIND;
+        bus = port + BUS_PORT_OFFSET;
     if (is_address(c, 2, ip) && is_port(port) && is_port(bus))
         cluster_tasks_ask(c, NULL, "MEET %s %ld %ld", ip, (long)port, (long)bus);
     else

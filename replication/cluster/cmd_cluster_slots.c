@@ -35,7 +35,7 @@ is_available(const struct engine *e, const struct cluster_node_sh *n)
 /* ---- SLOTS ----------------------------------------------------------------------------------- */
 
 static void
-put_fact(struct resp_out *out, const char *name, const char *value)
+put_field(struct resp_out *out, const char *name, const char *value)
 {
     resp_out_bulk_str(out, name);
     resp_out_bulk_str(out, value);
@@ -49,8 +49,8 @@ put_node(struct cmd *c, const struct cluster_node_sh *n)
     char own_ip[CLUSTER_IP_MAX], own_host[CLUSTER_HOST_MAX], own[CLUSTER_HOST_MAX];
     const char *ip = cluster_address_ip(n, c->session, own_ip);
     const char *host = cluster_address_host(c->engine, n, own_host);
-    bool tells_ip = type != CLUSTER_ENDPOINT_IP;
-    bool tells_host = type != CLUSTER_ENDPOINT_HOST && host[0];
+    bool shows_ip = type != CLUSTER_ENDPOINT_IP;
+    bool shows_host = type != CLUSTER_ENDPOINT_HOST && host[0];
     resp_out_array(c->out, 4);
     if (type == CLUSTER_ENDPOINT_UNKNOWN)
         resp_out_null(c->out);
@@ -58,11 +58,11 @@ put_node(struct cmd *c, const struct cluster_node_sh *n)
         resp_out_bulk_str(c->out, cluster_address_endpoint(c->engine, n, c->session, own));
     resp_out_int(c->out, cluster_address_port(n, c->session));
     resp_out_bulk(c->out, n->id, CLUSTER_ID);
-    resp_out_map(c->out, (size_t)tells_ip + tells_host);
-    if (tells_ip)
-        put_fact(c->out, "ip", ip);
-    if (tells_host)
-        put_fact(c->out, "hostname", host);
+    resp_out_map(c->out, (size_t)shows_ip + shows_host);
+    if (shows_ip)
+        put_field(c->out, "ip", ip);
+    if (shows_host)
+        put_field(c->out, "hostname", host);
 }
 
 static void
@@ -118,14 +118,14 @@ put_details(struct cmd *c, const struct cluster_node_sh *n)
         resp_out_bulk_str(c->out, "tls-port");
         resp_out_int(c->out, n->tls_port);
     }
-    put_fact(c->out, "ip", cluster_address_ip(n, c->session, own_ip));
-    put_fact(c->out, "endpoint", cluster_address_endpoint(c->engine, n, c->session, own));
+    put_field(c->out, "ip", cluster_address_ip(n, c->session, own_ip));
+    put_field(c->out, "endpoint", cluster_address_endpoint(c->engine, n, c->session, own));
     if (host[0])
-        put_fact(c->out, "hostname", host);
-    put_fact(c->out, "role", replica ? "replica" : "master");
+        put_field(c->out, "hostname", host);
+    put_field(c->out, "role", replica ? "replica" : "master");
     resp_out_bulk_str(c->out, "replication-offset");
     resp_out_int(c->out, offset_of(c->engine, n));
-    put_fact(c->out, "health",
+    put_field(c->out, "health",
         n->flags & CLUSTER_FAIL      ? "fail"
             : has_data(c->engine, n) ? "online"
                                      : "loading");

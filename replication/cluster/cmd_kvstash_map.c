@@ -37,7 +37,7 @@ read_map(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh 
     }
     decimal_read(cmd_arg(c, 2), cmd_arg_len(c, 2), &generation); /* it was judged before */
     new->generation = (uint64_t)generation;
-    cluster_map_carry_met(old, new);
+    cluster_map_set_link_times(old, new);
     if (old)
         handover_carry(old, new);
     slot_saves_note_map(c->engine, old, new);

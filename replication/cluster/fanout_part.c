@@ -95,7 +95,7 @@ fanout_part_list_leaving(struct cmd *c, struct fanout_part *part)
 {
     buf_clear(&part->leaving, SIZE_MAX);
     for (int slot = -1; part->has_leaving && (slot = slot_set_next(&part->slots, slot)) >= 0;)
-        if (cluster_gives_keys(c->engine->map, (unsigned)slot))
+        if (cluster_is_migrating(c->engine->map, (unsigned)slot))
             list_slot(c, part, (unsigned)slot);
 }
 
@@ -116,7 +116,7 @@ check_slots(const struct engine *e, struct fanout_part *part, bool arrive)
         for (uint64_t bits = part->slots.word[word] & ~m->own[word]; bits; bits &= bits - 1) {
             const unsigned slot = word * 64 + (unsigned)__builtin_ctzll(bits);
             const bool is_owner = m->owner[slot] == m->myself;
-            if (cluster_map_hands(m, slot) || m->other[slot] == CLUSTER_NOBODY ||
+            if (cluster_map_in_handover(m, slot) || m->other[slot] == CLUSTER_NOBODY ||
                 is_owner == arrive)
                 return "slots are changing their owner";
             part->has_leaving |= is_owner;
@@ -157,13 +157,13 @@ read_head(
 
 /* `said` is what the command has replied, of which only an error counts. */
 static enum fanout_reply
-write_reply(const struct fanout_part *part, const struct buf *said, struct buf *reply)
+write_reply(const struct fanout_part *part, const struct buf *output, struct buf *reply)
 {
-    reply->failed = buf_failed(said) || buf_failed(&part->out) || buf_failed(&part->leaving);
+    reply->failed = buf_failed(output) || buf_failed(&part->out) || buf_failed(&part->leaving);
     if (part->refusal) {
         buf_printf(reply, "TRYAGAIN %s", part->refusal);
-    } else if (said->len >= 3 && said->data[0] == '-') {
-        buf_append(reply, said->data + 1, said->len - 3);
+    } else if (output->len >= 3 && output->data[0] == '-') {
+        buf_append(reply, output->data + 1, output->len - 3);
     } else {
         pack_string(reply, part->out.data ?: "", part->out.len);
         if (part->leaving.len > 0)
@@ -179,12 +179,12 @@ fanout_part_run(struct cmd *c, struct unpack head, struct unpack context, struct
 {
     struct fanout_session *own = part_session_look(c->session, PART_cluster);
     struct fanout_part part = {.context = context};
-    struct buf said = {0}, keys = {0};
+    struct buf output = {0}, keys = {0};
     struct resp_out *clients = c->out, out = *clients;
     enum fanout_reply result = FANOUT_REPLY_NONE;
     bool arrive;
     xassert(own && !own->part);
-    out.buf = &said;
+    out.buf = &output;
     c->out = &out;
     own->part = &part;
     if (read_head(c, head, &part, &keys, &arrive) && !part.refusal)
@@ -193,10 +193,10 @@ fanout_part_run(struct cmd *c, struct unpack head, struct unpack context, struct
     c->out = clients;
     c->failed = false;
     if (!c->again && c->tx->want == SHM_WANT_NOTHING)
-        result = write_reply(&part, &said, reply);
+        result = write_reply(&part, &output, reply);
     if (result == FANOUT_REPLY_PART && arrive)
         pack_number(reply, (uint64_t)(clock_ms() - departure_last_return_ms(c->engine)));
-    buf_destroy(&said);
+    buf_destroy(&output);
     buf_destroy(&keys);
     buf_destroy(&part.out);
     buf_destroy(&part.leaving);

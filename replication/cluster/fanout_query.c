@@ -394,7 +394,7 @@ ask_other_node(struct gathering *g, struct ask *a)
     if (!node || (g->request->kind != FANOUT_NODES && (node->flags & CLUSTER_REPLICA)))
         return try_later(g, a, "TRYAGAIN", "it is not a primary of the cluster");
     if (node->flags & CLUSTER_FAIL)
-        return node->heir || node->slots == 0 ? try_later(g, a, "CLUSTERDOWN", "it has failed")
+        return node->has_successor || node->slots == 0 ? try_later(g, a, "CLUSTERDOWN", "it has failed")
                                               : give_up(g, a, "CLUSTERDOWN", "it has failed");
     if (!a->link && (a->link = fanout_link_take(g->cmd->engine, node)))
         write_request(g, a);

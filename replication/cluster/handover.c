@@ -17,8 +17,8 @@ static bool
 any(const struct cluster_map_sh *m)
 {
     uint64_t bits = 0;
-    for (size_t i = 0; i < sizeof m->hands / sizeof m->hands[0]; i++)
-        bits |= m->hands[i];
+    for (size_t i = 0; i < sizeof m->handover / sizeof m->handover[0]; i++)
+        bits |= m->handover[i];
     return bits != 0;
 }
 
@@ -29,8 +29,8 @@ handover_holds(const struct check_request *q)
 {
     const struct cluster_map_sh *m = q->engine->map;
     unsigned slot;
-    return m->hands_ms != 0 && !(q->session->flags & SESSION_FILLS) &&
-        cluster_route_slot(q, &slot) && cluster_map_hands(m, slot);
+    return m->handover_ms != 0 && !(q->session->flags & SESSION_FILLS) &&
+        cluster_route_slot(q, &slot) && cluster_map_in_handover(m, slot);
 }
 
 /* ---- the slots ------------------------------------------------------------------------------- */
@@ -69,13 +69,13 @@ read_node(struct cmd *c, const struct cluster_map_sh *m)
 
 /* Nobody copies the slots: they should have no key. */
 static bool
-is_counted(const struct cmd *c)
+is_release(const struct cmd *c)
 {
     return c->row->run == cmd_kvstash_release;
 }
 
 static bool
-hand(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
+pause_slots(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
 {
     struct slot_set s;
     if (!read_map(c, old, &s) || read_node(c, m) == CLUSTER_NOBODY)
@@ -87,21 +87,21 @@ hand(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
     for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++) {
         if (!slot_set_has(&s, slot))
             continue;
-        if (m->owner[slot] != m->myself || (m->other[slot] != CLUSTER_NOBODY && !is_counted(c))) {
+        if (m->owner[slot] != m->myself || (m->other[slot] != CLUSTER_NOBODY && !is_release(c))) {
             cmd_error(
                 c, "ERR Slot %u is not owned by this node, or is already being migrated", slot);
             return false;
         }
-        if (cluster_map_hands(m, slot)) { /* KEEP of that hand-over may still come */
+        if (cluster_map_in_handover(m, slot)) { /* KEEP of that hand-over may still come */
             cmd_error(
                 c, "ERR Slot %u is being handed over already: try again in some seconds", slot);
             return false;
         }
-        m->hands[slot / 64] |= 1ull << (slot % 64);
+        m->handover[slot / 64] |= 1ull << (slot % 64);
     }
-    if (m->hands_ms == 0) { /* else others wait already, and no longer because of these */
-        atomic_store(&cluster_shared(c->engine->control)->hands_left, 0);
-        m->hands_ms = clock_ms();
+    if (m->handover_ms == 0) { /* else others wait already, and no longer because of these */
+        atomic_store(&cluster_shared(c->engine->control)->handover_abandoned, 0);
+        m->handover_ms = clock_ms();
     }
     return true;
 }
@@ -112,36 +112,36 @@ hand_over(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh
     struct slot_set s;
     unsigned node = read_map(c, old, &s) ? read_node(c, m) : CLUSTER_NOBODY;
     for (unsigned slot = 0; slot < CLUSTER_SLOTS && node != CLUSTER_NOBODY; slot++)
-        if (slot_set_has(&s, slot) && cluster_map_hands(m, slot))
+        if (slot_set_has(&s, slot) && cluster_map_in_handover(m, slot))
             m->owner[slot] = (uint16_t)node;
     return node != CLUSTER_NOBODY;
 }
 
 static bool
-keep(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
+resume_slots(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
 {
     struct slot_set s;
     if (!read_map(c, old, &s))
         return false;
     for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++)
-        if (slot_set_has(&s, slot) && cluster_map_hands(m, slot)) {
+        if (slot_set_has(&s, slot) && cluster_map_in_handover(m, slot)) {
             m->owner[slot] = m->myself;
-            m->hands[slot / 64] &= ~(1ull << (slot % 64));
+            m->handover[slot / 64] &= ~(1ull << (slot % 64));
         }
     if (!any(m))
-        m->hands_ms = 0;
+        m->handover_ms = 0;
     return true;
 }
 
 void
 handover_carry(const struct cluster_map_sh *old, struct cluster_map_sh *new)
 {
-    for (unsigned slot = 0; slot < CLUSTER_SLOTS && old->hands_ms != 0; slot++) {
-        if (!cluster_map_hands(old, slot) || new->owner[slot] != new->myself)
+    for (unsigned slot = 0; slot < CLUSTER_SLOTS && old->handover_ms != 0; slot++) {
+        if (!cluster_map_in_handover(old, slot) || new->owner[slot] != new->myself)
             continue;
         unsigned owner = cluster_map_find(new, old->node[old->owner[slot]].id, CLUSTER_ID);
-        new->hands[slot / 64] |= 1ull << (slot % 64);
-        new->hands_ms = old->hands_ms;
+        new->handover[slot / 64] |= 1ull << (slot % 64);
+        new->handover_ms = old->handover_ms;
         new->owner[slot] = (uint16_t)owner;
     }
 }
@@ -150,12 +150,12 @@ void
 handover_session_end(struct engine *e, struct session *s)
 {
     if (s->flags & SESSION_HANDS)
-        atomic_store(&cluster_shared(e->control)->hands_left, 1);
+        atomic_store(&cluster_shared(e->control)->handover_abandoned, 1);
 }
 
 /* What became of the slots is known. */
 static void
-settle(struct cmd *c)
+end_handover(struct cmd *c)
 {
     c->session->flags &= ~(uint64_t)SESSION_HANDS;
     resp_out_ok(c->out);
@@ -163,7 +163,7 @@ settle(struct cmd *c)
 
 /* Has the stream the slots' last writes? On a busy server it never has those of all other slots. */
 static bool
-is_through(const struct cmd *c)
+stream_has_writes(const struct cmd *c)
 {
     return tickets_offset(&replica_shared(c->engine->control)->tickets, cluster_change_ticket(c)) !=
         UINT64_MAX;
@@ -172,16 +172,16 @@ is_through(const struct cmd *c)
 /* Slots whose clients have waited for too long, for the agent; an empty text: none. Those that were handed
  * over, too, as long as no map has said so: they may have come back before the agent heard of it. */
 static void
-tell_stuck(struct cmd *c)
+reply_stuck(struct cmd *c)
 {
     const struct cluster_map_sh *m = c->engine->map;
     struct slot_set s = {{0}};
     struct buf text;
-    bool late = m && m->hands_ms != 0 &&
-        (cluster_map_hands_late(m) ||
-            atomic_load(&cluster_shared(c->engine->control)->hands_left) != 0);
+    bool late = m && m->handover_ms != 0 &&
+        (cluster_map_handover_is_late(m) ||
+            atomic_load(&cluster_shared(c->engine->control)->handover_abandoned) != 0);
     for (unsigned slot = 0; late && slot < CLUSTER_SLOTS; slot++)
-        if (cluster_map_hands(m, slot))
+        if (cluster_map_in_handover(m, slot))
             slot_set_add(&s, slot);
     buf_init(&text);
     slot_set_write(&s, &text);
@@ -203,10 +203,10 @@ count_keys(struct cmd *c)
 
 /* Do clients of the slots wait now? False: an error was replied, or the request runs again. */
 static bool
-has_handed(struct cmd *c)
+has_paused(struct cmd *c)
 {
     c->session->flags |= SESSION_HANDS;
-    if (cluster_change(c, hand))
+    if (cluster_change(c, pause_slots))
         return true;
     if (!c->again)
         c->session->flags &= ~(uint64_t)SESSION_HANDS;
@@ -216,7 +216,7 @@ has_handed(struct cmd *c)
 void
 cmd_kvstash_release(struct cmd *c)
 {
-    if (has_handed(c))
+    if (has_paused(c))
         resp_out_int(c->out, (int64_t)count_keys(c));
 }
 
@@ -224,12 +224,12 @@ void
 cmd_kvstash_hand(struct cmd *c)
 {
     if (c->argc == 2 && cluster_is_on(c))
-        tell_stuck(c);
+        reply_stuck(c);
     if (c->argc == 3 || c->argc > 4)
         cmd_error_syntax(c);
-    if (c->argc != 4 || !has_handed(c))
+    if (c->argc != 4 || !has_paused(c))
         return;
-    if (is_through(c))
+    if (stream_has_writes(c))
         resp_out_int(c->out, (int64_t)replica_offset(replica_shared(c->engine->control)));
     else
         c->again = true;
@@ -239,14 +239,14 @@ void
 cmd_kvstash_handed(struct cmd *c)
 {
     if (cluster_change(c, hand_over))
-        settle(c);
+        end_handover(c);
 }
 
 void
 cmd_kvstash_keep(struct cmd *c)
 {
-    if (cluster_change(c, keep))
-        settle(c);
+    if (cluster_change(c, resume_slots))
+        end_handover(c);
 }
 
 /* ---- keys ------------------------------------------------------------------------------------ */

@@ -27,7 +27,7 @@ is_at(const struct cluster_node_sh *n, const char *ip, uint32_t port)
 
 /* A failed replica may return and take over, for as long as the agents name it with the lease. */
 static bool
-may_take_over(const struct cluster_node_sh *n, const struct managed_others *named)
+may_take_over(const struct cluster_node_sh *n, const struct managed_successors *named)
 {
     for (unsigned i = 0; i < named->n; i++)
         if (is_at(n, named->at[i].host, named->at[i].port))
@@ -64,15 +64,15 @@ reply_offset(struct cmd *c)
 static bool
 has_acknowledged(const struct replica_sh *r, const struct cluster_node_sh *n, uint64_t offset)
 {
-    for (const struct follower_sh *f = r->follower; f < r->follower + REPLICA_FOLLOWERS; f++)
-        if (atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->acked) >= offset &&
+    for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++)
+        if (atomic_load(&f->state) == DOWNSTREAM_ONLINE && atomic_load(&f->acked) >= offset &&
             is_at(n, f->ip, f->port))
             return true;
     return false;
 }
 
 static void
-reply_timeout(struct cmd *c, const struct managed_others *named, uint64_t offset)
+reply_timeout(struct cmd *c, const struct managed_successors *named, uint64_t offset)
 {
     const struct replica_sh *r = replica_shared(c->engine->control);
     struct buf names;
@@ -93,7 +93,7 @@ reply_progress(struct cmd *c, uint64_t offset, int64_t waited_ms)
     struct engine *e = c->engine;
     const struct replica_sh *r = replica_shared(e->control);
     config_enter(e);
-    const struct managed_others named = managed_shared(e->control)->others;
+    const struct managed_successors named = managed_shared(e->control)->others;
     config_leave(e);
     unsigned needed = 0;
     for (const struct cluster_node_sh *n = NULL; (n = next_replica(e->map, n));)

@@ -117,7 +117,7 @@ cmd_cluster_flushslot(struct cmd *c)
         cmd_error_subcommand(c);
     else if (c->argc == 4 && !cmd_arg_is(c, 3, "sync") && !cmd_arg_is(c, 3, "async"))
         cmd_error_syntax(c);
-    else if (m && cluster_map_hands(m, slot)) /* the target might not get the deletions */
+    else if (m && cluster_map_in_handover(m, slot)) /* the target might not get the deletions */
         cmd_error(c, "TRYAGAIN The slot is being migrated to another node");
     else if (!m || !cluster_is_foreign(m, slot))
         flush_slot(c, slot);
@@ -136,12 +136,12 @@ clear_some(struct engine *e, unsigned slot, unsigned *gone)
     struct cmd w;
     if (!own_write_begin(&w, e, &shard, 1, PATIENCE_US))
         return false;
-    bool follows = exec_keeps_all(e); /* since a moment ago: its leader deletes them */
-    const unsigned found = follows ? 0 : delete_some(&w, &cursor, NULL);
+    bool is_replica = exec_keeps_all(e); /* since a moment ago: its leader deletes them */
+    const unsigned found = is_replica ? 0 : delete_some(&w, &cursor, NULL);
     if (!own_write_commit(&w))
         return false;
     *gone += found;
-    return !follows;
+    return !is_replica;
 }
 
 static void

@@ -32,7 +32,7 @@ compare_owners(struct engine *e, const struct cluster_map_sh *m)
     const struct cluster_node_sh *myself = cluster_map_myself(m);
     const bool is_replica = myself->flags & CLUSTER_REPLICA;
     const bool is_unlinked = is_replica &&
-        atomic_load(&replica_shared(e->control)->leader.state) != LEADER_CONNECTED;
+        atomic_load(&replica_shared(e->control)->upstream.state) != UPSTREAM_CONNECTED;
     struct slot_set elsewhere = s->elsewhere;
     bool gains = false, loses = false;
     for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++) {
@@ -66,7 +66,7 @@ slot_saves_note_map(
 }
 
 void
-slot_saves_look(struct engine *e)
+slot_saves_check(struct engine *e)
 {
     struct cluster_sh *s = cluster_shared(e->control);
     if (e->slot != 0 || !atomic_load(&s->awaits_deletions) || count_keys(e, &s->elsewhere) > 0)

@@ -24,6 +24,6 @@ command_fn cmd_kvstash_received;
 void slot_saves_note_map(
     struct engine *e, const struct cluster_map_sh *old, const struct cluster_map_sh *new);
 /* Regular work: has a replica received the last deletion of a move? */
-void slot_saves_look(struct engine *e);
+void slot_saves_check(struct engine *e);
 
 #endif

@@ -17,8 +17,8 @@ count_links(const struct engine *e, const char *id)
 {
     const struct replica_sh *r = replica_shared(e->control);
     unsigned count = 0;
-    for (const struct follower_sh *f = r->follower; f < r->follower + REPLICA_FOLLOWERS; f++)
-        count += atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->says) &&
+    for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++)
+        count += atomic_load(&f->state) == DOWNSTREAM_ONLINE && atomic_load(&f->says) &&
             clock_ms() - atomic_load(&f->acked_ms) < SILENT_MS &&
             (!id || memcmp(f->node, id, CLUSTER_ID) == 0);
     return count;
@@ -45,14 +45,14 @@ find_missing_nodes(const struct engine *e, const struct in_sync_list *list, stru
         return;
     const unsigned master = *(const volatile uint16_t *)&map->node[own].master;
     const unsigned primary = master < CLUSTER_NODES_MAX ? master : own;
-    const bool leads = !replica_role(replica_shared(e->control)).host[0], is_short = s->waits;
-    s->waits |= !leads && (primary == own || (map->node[primary].flags & CLUSTER_FAIL));
+    const bool is_primary = !replica_role(replica_shared(e->control)).host[0], is_short = s->waits;
+    s->waits |= !is_primary && (primary == own || (map->node[primary].flags & CLUSTER_FAIL));
     for (unsigned i = 0; i < map->nodes && i < CLUSTER_NODES_MAX; i++) {
         const struct cluster_node_sh *n = &map->node[i];
         if (i == own || (i != primary && n->master != primary))
             continue;
         const bool is_needed = is_short || in_sync_state_of(list, n->id) != IN_SYNC_UNLISTED;
-        if (leads ? is_needed && count_links(e, n->id) == 0
+        if (is_primary ? is_needed && count_links(e, n->id) == 0
                   : s->waits && (n->flags & CLUSTER_FAIL)) {
             s->waits = true;
             add_address(s, n);

@@ -80,9 +80,9 @@ awaited_forget(struct engine *e)
 }
 
 static bool
-is_link_of(const struct follower_sh *f, const char *id)
+is_link_of(const struct downstream_sh *f, const char *id)
 {
-    return atomic_load(&f->state) == FOLLOWER_ONLINE && memcmp(f->node, id, IN_SYNC_ID) == 0;
+    return atomic_load(&f->state) == DOWNSTREAM_ONLINE && memcmp(f->node, id, IN_SYNC_ID) == 0;
 }
 
 /* The replicator keeps one link for each node. */
@@ -90,7 +90,7 @@ static uint64_t
 acked_by(const void *replica, const char *id)
 {
     const struct replica_sh *r = replica;
-    for (const struct follower_sh *f = r->follower; f < r->follower + REPLICA_FOLLOWERS; f++) {
+    for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++) {
         if (!is_link_of(f, id))
             continue;
         const uint64_t acked = atomic_load(&f->acked);
@@ -112,7 +112,7 @@ awaited_confirmed(const struct engine *e)
 static void
 describe_links(const struct replica_sh *r, struct buf *text)
 {
-    for (const struct follower_sh *f = r->follower; f < r->follower + REPLICA_FOLLOWERS; f++) {
+    for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++) {
         char id[IN_SYNC_ID + 1] = "";
         memcpy(id, f->node, IN_SYNC_ID);
         if (in_sync_is_id(id) && is_link_of(f, id))

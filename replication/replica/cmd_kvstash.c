@@ -16,7 +16,7 @@
 #include "lib/topology/eligibility.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/managed.h"
-#include "replication/replica/own_files.h"
+#include "replication/replica/startup_load.h"
 #include "replication/replica/replica_info.h"
 #include "runtime/call/cmd.h"
 #include "runtime/config/config.h"
@@ -38,7 +38,7 @@ static void
 put_role(struct buf *text, const struct engine *e, const struct votes_answer *a)
 {
     const struct replica_sh *r = replica_shared(e->control);
-    const struct replica_role role = replica_told_role(e);
+    const struct replica_role role = replica_reported_role(e);
     bool leads = !role.host[0], alone = votes_is_alone(&role);
     buf_printf(text, "role:%s\r\n", leads ? "leader" : alone ? "alone" : "follower");
     buf_printf(text, "data:%lu\r\noffset:%lu\r\ncomplete:%d\r\n", (unsigned long)a->data,
@@ -48,7 +48,7 @@ put_role(struct buf *text, const struct engine *e, const struct votes_answer *a)
     else
         buf_printf(text, "leader:%s %u\r\n", role.host, role.port);
     buf_printf(
-        text, "link:%s\r\n", atomic_load(&r->leader.state) == LEADER_CONNECTED ? "up" : "down");
+        text, "link:%s\r\n", atomic_load(&r->upstream.state) == UPSTREAM_CONNECTED ? "up" : "down");
 }
 
 static enum persistence
@@ -91,7 +91,7 @@ correct_first_snapshot(const struct control_sh *c, struct votes_answer *a)
 }
 
 static void
-describe(struct cmd *c)
+reply_state(struct cmd *c)
 {
     struct engine *e = c->engine;
     const struct votes_sh *v = votes_shared(e->control);
@@ -99,7 +99,7 @@ describe(struct cmd *c)
     struct votes_answer a;
     struct buf text;
     buf_init(&text);
-    bool loads = own_files_are_loading(e->control);
+    bool loads = startup_load_is_running(e->control);
     votes_describe(e, &a);
     /* a sentinel of 5a9b743c ignores `loading`, and takes data:0 for an empty server */
     if (loads && managed_on(e))
@@ -122,8 +122,8 @@ describe(struct cmd *c)
         order_is_open(order_of(e->control, ORDER_SHUTDOWN)));
     buf_printf(&text, "loading:%d\r\n", loads);
     buf_printf(&text, "priority:%ld\r\nvotes:%d\r\nengine:%s\r\n", (long)votes_priority(e),
-        votes_on(e), m->engine);
-    buf_printf(&text, "members:%s\r\nengine_at:%s\r\nsilent_ms:%ld\r\n", m->members, m->engine_at,
+        votes_on(e), m->etcd);
+    buf_printf(&text, "members:%s\r\nengine_at:%s\r\nsilent_ms:%ld\r\n", m->members, m->etcd_at,
         managed_silent_ms(e));
     buf_printf(&text, "known_as:%s\r\nleases_ms:%u\r\nsentinels:%s\r\n", m->known_as, m->leases_ms,
         m->sentinels);
@@ -143,8 +143,8 @@ describe(struct cmd *c)
 void
 cmd_kvstash_state(struct cmd *c)
 {
-    managed_look(c->engine);
-    describe(c);
+    managed_note_poll(c->engine);
+    reply_state(c);
 }
 
 /* ---- arguments ------------------------------------------------------------------------------- */
@@ -199,7 +199,7 @@ read_group(struct cmd *c, int at, struct managed_order *by)
 }
 
 static bool
-read_leader(struct cmd *c, struct replica_role *role)
+read_primary(struct cmd *c, struct replica_role *role)
 {
     int64_t port;
     size_t n = cmd_arg_len(c, 4);
@@ -217,7 +217,7 @@ read_leader(struct cmd *c, struct replica_role *role)
 
 /* False: an error was replied. */
 static bool
-read_words(struct cmd *c, struct words *w)
+read_role_args(struct cmd *c, struct words *w)
 {
     static const char *const names[] = {"hold", "lead", "adopt", "follow", "free", "leave"};
     unsigned i = 0;
@@ -232,7 +232,7 @@ read_words(struct cmd *c, struct words *w)
         cmd_error_syntax(c);
         return false;
     }
-    return (i != FOLLOW || read_leader(c, &w->role)) && read_group(c, more, &w->by);
+    return (i != FOLLOW || read_primary(c, &w->role)) && read_group(c, more, &w->by);
 }
 
 /* ---- ROLE ------------------------------------------------------------------------------------ */
@@ -263,8 +263,8 @@ is_stale(struct cmd *c, const struct words *w)
             .promotes = w->what == LEAD,
             .adopts = w->what == ADOPT,
             .held = atomic_load(&managed_shared(e->control)->held),
-            .is_primary = !replica_told_role(e).host[0],
-            .loads = own_files_are_loading(e->control)});
+            .is_primary = !replica_reported_role(e).host[0],
+            .loads = startup_load_is_running(e->control)});
     if (refusal == PROMISE_STALE)
         cmd_error(c, "STALE This server has already accepted election token %lu",
             (unsigned long)promised);
@@ -277,7 +277,7 @@ is_stale(struct cmd *c, const struct words *w)
         cmd_error(c,
             "STALE This server was not put on hold with this token, or has since changed role or "
             "lost its data");
-    else if (refusal == PROMISE_NOT_LEADING)
+    else if (refusal == PROMISE_NOT_PROMOTED)
         cmd_error(c, "STALE This server is not the primary");
     else if (w->what == FREE && managed_is_leased(e))
         cmd_error(c,
@@ -304,16 +304,16 @@ cmd_kvstash_role(struct cmd *c)
     const struct votes_sh *v = votes_shared(c->engine->control);
     struct words w;
     unsigned failed;
-    if (!read_words(c, &w))
+    if (!read_role_args(c, &w))
         return;
     if (votes_on(c->engine)) { /* it leads and follows as before: only its engine is forgotten */
-        managed_leave_engine(c->engine);
-        describe(c);
+        managed_unbind_etcd(c->engine);
+        reply_state(c);
         return;
     }
     if (!c->session->awaits) {
         if (is_done(c->engine, &w)) {
-            describe(c);
+            reply_state(c);
             return;
         }
         if (is_stale(c, &w))
@@ -329,8 +329,8 @@ cmd_kvstash_role(struct cmd *c)
             failed ? "ERR Cannot save the election token; see the server log"
                    : "STALE This server has accepted a different election token");
     else
-        describe(c);
-    managed_hear(c->engine);
+        reply_state(c);
+    managed_note_order(c->engine);
 }
 
 /* ---- LEASE ----------------------------------------------------------------------------------- */
@@ -338,7 +338,7 @@ cmd_kvstash_role(struct cmd *c)
 void
 cmd_kvstash_lease(struct cmd *c)
 {
-    struct managed_others others = {0};
+    struct managed_successors others = {0};
     char error[PARAM_ERROR_MAX];
     uint64_t token;
     int64_t clock_ns, ms;
@@ -348,15 +348,15 @@ cmd_kvstash_lease(struct cmd *c)
         !cmd_arg_int_range(c, 4, 1, MANAGED_LEASE_MAX_MS, &ms,
             "ERR The lease must last from 1 to 86400000 milliseconds"))
         return;
-    if (c->argc > 5 && !managed_read_others(cmd_arg(c, 5), cmd_arg_len(c, 5), &others, error)) {
+    if (c->argc > 5 && !managed_read_successors(cmd_arg(c, 5), cmd_arg_len(c, 5), &others, error)) {
         cmd_error(c, "ERR %s", error);
         return;
     }
     switch (managed_give_lease(c->engine, token, clock_ns, ms, &others)) {
     case LEASE_GRANTED:
-        describe(c);
+        reply_state(c);
         break;
-    case LEASE_NOT_LED:
+    case LEASE_NOT_PRIMARY:
         cmd_error(c, "STALE This server is not the primary for token %lu", (unsigned long)token);
         break;
     case LEASE_LATE:
@@ -389,16 +389,16 @@ read_text(struct cmd *c, int at, const char *what, char *text, size_t size)
 void
 cmd_kvstash_engine(struct cmd *c)
 {
-    char old[MANAGED_ENGINE_MAX + 1], new[MANAGED_ENGINE_MAX + 1], at[TOKEN_FILE_TEXT] = "";
+    char old[MANAGED_ETCD_MAX + 1], new[MANAGED_ETCD_MAX + 1], at[TOKEN_FILE_TEXT] = "";
     if (!read_text(c, 2, "The etcd identifier is", old, sizeof old) ||
         !read_text(c, 3, "The etcd identifier is", new, sizeof new) ||
         (c->argc > 4 && !read_text(c, 4, "The list of sentinels is", at, sizeof at)))
         return;
-    if (managed_change_engine(c->engine, old, new, at))
-        describe(c);
+    if (managed_bind_etcd(c->engine, old, new, at))
+        reply_state(c);
     else
         cmd_error(c, "STALE This server is bound to the etcd cluster '%s'",
-            managed_shared(c->engine->control)->engine);
+            managed_shared(c->engine->control)->etcd);
 }
 
 /* ---- GROUP ----------------------------------------------------------------------------------- */
@@ -408,9 +408,9 @@ cmd_kvstash_group(struct cmd *c)
 {
     struct token_memory m = {0};
     int64_t leases_ms = 0;
-    if (!read_text(c, 2, "The etcd identifier is", m.engine, sizeof m.engine) ||
+    if (!read_text(c, 2, "The etcd identifier is", m.etcd, sizeof m.etcd) ||
         !read_text(c, 3, "The list of servers is", m.members, sizeof m.members) ||
-        !read_text(c, 4, "The list of sentinels is", m.engine_at, sizeof m.engine_at) ||
+        !read_text(c, 4, "The list of sentinels is", m.etcd_at, sizeof m.etcd_at) ||
         (c->argc > 5 && !read_text(c, 5, "The name is", m.known_as, sizeof m.known_as)) ||
         (c->argc > 6 &&
             !cmd_arg_int_range(c, 6, 0, MANAGED_LEASE_MAX_MS, &leases_ms,
@@ -421,10 +421,10 @@ cmd_kvstash_group(struct cmd *c)
         return;
     m.leases_ms = (uint32_t)leases_ms;
     if (managed_keep(c->engine, &m))
-        describe(c);
+        reply_state(c);
     else
         cmd_error(c, "STALE This server is bound to the etcd cluster '%s'",
-            managed_shared(c->engine->control)->engine);
+            managed_shared(c->engine->control)->etcd);
 }
 
 /* ---- IN-SYNC --------------------------------------------------------------------------------- */
@@ -454,6 +454,6 @@ cmd_kvstash_in_sync(struct cmd *c)
     } else {
         awaited_take(e, &next);
         managed_wake_workers(e);
-        describe(c);
+        reply_state(c);
     }
 }

@@ -28,17 +28,17 @@
 /* ---- ROLE ------------------------------------------------------------------------------------ */
 
 static void
-tell_leader(struct cmd *c, const struct replica_sh *r)
+reply_as_primary(struct cmd *c, const struct replica_sh *r)
 {
     unsigned online = replica_count(r, REPLICA_IS_ONLINE, 0);
     resp_out_array(c->out, 3);
     resp_out_bulk_str(c->out, "master");
     resp_out_int(c->out, (int64_t)replica_offset(r));
     resp_out_array(c->out, online);
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS && online > 0; i++) {
-        const struct follower_sh *f = &r->follower[i];
+    for (unsigned i = 0; i < DOWNSTREAM_MAX && online > 0; i++) {
+        const struct downstream_sh *f = &r->downstream[i];
         char text[24];
-        if (atomic_load(&f->state) != FOLLOWER_ONLINE)
+        if (atomic_load(&f->state) != DOWNSTREAM_ONLINE)
             continue;
         online--;
         resp_out_array(c->out, 3);
@@ -55,19 +55,19 @@ tell_leader(struct cmd *c, const struct replica_sh *r)
 void
 cmd_role(struct cmd *c)
 {
-    static const char *const words[] = {[LEADER_NONE] = "connect",
-        [LEADER_CONNECT] = "connect",
-        [LEADER_CONNECTING] = "connecting",
-        [LEADER_HANDSHAKE] = "handshake",
-        [LEADER_SYNC] = "sync",
-        [LEADER_CONNECTED] = "connected"};
+    static const char *const words[] = {[UPSTREAM_NONE] = "connect",
+        [UPSTREAM_CONNECT] = "connect",
+        [UPSTREAM_CONNECTING] = "connecting",
+        [UPSTREAM_HANDSHAKE] = "handshake",
+        [UPSTREAM_SYNC] = "sync",
+        [UPSTREAM_CONNECTED] = "connected"};
     const struct replica_sh *r = replica_shared(c->engine->control);
-    const struct replica_role role = replica_told_role(c->engine);
-    uint32_t state = replica_info_link(&r->leader);
+    const struct replica_role role = replica_reported_role(c->engine);
+    uint32_t state = replica_info_link(&r->upstream);
     if (!replica_info_wait(c))
         return;
     if (!role.host[0]) {
-        tell_leader(c, r);
+        reply_as_primary(c, r);
         return;
     }
     resp_out_array(c->out, 5);
@@ -75,7 +75,7 @@ cmd_role(struct cmd *c)
     resp_out_bulk_str(c->out, role.host);
     resp_out_int(c->out, role.port);
     resp_out_bulk_str(c->out, words[state]);
-    resp_out_int(c->out, state == LEADER_CONNECTED ? (int64_t)replica_offset(r) : -1);
+    resp_out_int(c->out, state == UPSTREAM_CONNECTED ? (int64_t)replica_offset(r) : -1);
 }
 
 /* ---- REPLICAOF ------------------------------------------------------------------------------- */
@@ -105,7 +105,7 @@ read_role(struct cmd *c, struct replica_role *role)
 static bool
 is_late(struct cmd *c)
 {
-    const struct leader_sh *l = &replica_shared(c->engine->control)->leader;
+    const struct upstream_sh *l = &replica_shared(c->engine->control)->upstream;
     int64_t since = clock_ms() - l->asked_ms;
     char why[VOTES_WHY];
     if (!votes_on(c->engine) || !cmd_arg_is(c, 1, "no") || since < ORDER_MS)

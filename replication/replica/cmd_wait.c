@@ -26,7 +26,7 @@ struct acks {
 };
 
 static void
-leave(struct engine *e, const struct ack_wait *w)
+unlink_wait(struct engine *e, const struct ack_wait *w)
 {
     for (struct ack_wait **at = &e->ack_waits; *at; at = &(*at)->next) {
         if (*at != w)
@@ -41,7 +41,7 @@ end_session(struct engine *e, struct session *s)
 {
     const struct ack_wait *w = part_session_look(s, PART_replica_wait);
     if (w && w->session)
-        leave(e, w);
+        unlink_wait(e, w);
 }
 
 const struct part part_replica_wait = {.name = "replica_wait",
@@ -145,7 +145,7 @@ wait_for(struct cmd *c, struct ack_wait *w, int64_t timeout_ms)
 }
 
 static bool
-follows(const struct cmd *c)
+is_replica(const struct cmd *c)
 {
     return replica_role(replica_shared(c->engine->control)).host[0] != '\0';
 }
@@ -155,7 +155,7 @@ cmd_wait(struct cmd *c)
 {
     struct ack_wait w = {0};
     int64_t timeout_ms;
-    if (follows(c)) {
+    if (is_replica(c)) {
         cmd_error(c,
             "ERR WAIT cannot be used with replica instances. Please also note that since "
             "Redis 4.0 if a replica is configured to be writable (which is not the default) writes "
@@ -176,7 +176,7 @@ cmd_waitaof(struct cmd *c)
             c, 2, 0, INT64_MAX, &w.replicas, "ERR value is out of range, must be positive") ||
         !cmd_arg_timeout_ms(c, 3, &timeout_ms))
         return;
-    if (follows(c))
+    if (is_replica(c))
         cmd_error(c,
             "ERR WAITAOF cannot be used with replica instances. Please also note that writes to "
             "replicas are just local and are not propagated.");
@@ -199,7 +199,7 @@ waits(struct engine *e, struct ack_wait *w)
 }
 
 static void
-look_at_acks(struct engine *e)
+check_acks(struct engine *e)
 {
     uint32_t awaited = 0;
     for (struct ack_wait **at = &e->ack_waits, *w; (w = *at) != NULL;) {
@@ -220,7 +220,7 @@ cmd_wait_turn(struct engine *e)
 {
     const struct replica_sh *r = replica_shared(e->control);
     uint64_t acks = atomic_load_explicit(&r->acks, memory_order_acquire);
-    uint64_t role = atomic_load_explicit(&r->leader.role_now, memory_order_acquire);
+    uint64_t role = atomic_load_explicit(&r->upstream.role_now, memory_order_acquire);
     if (__builtin_expect(role != e->role_seen, 0)) {
         if (e->role_seen != 0 && replica_role(r).host[0])
             waiting_close_all(e,
@@ -232,6 +232,6 @@ cmd_wait_turn(struct engine *e)
             e->ack_waits && (acks != e->acks_seen || synced(e) != e->synced_seen), 0)) {
         e->acks_seen = acks;
         e->synced_seen = synced(e);
-        look_at_acks(e);
+        check_acks(e);
     }
 }

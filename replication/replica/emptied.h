@@ -16,7 +16,7 @@ static inline bool
 emptied_by_full_sync(const struct control_sh *c)
 {
     const struct replica_sh *r = replica_shared(c);
-    return atomic_load(&r->leader.data) == LEADER_DATA_NONE && atomic_load(&r->history.now) != 0 &&
+    return atomic_load(&r->upstream.data) == UPSTREAM_DATA_NONE && atomic_load(&r->history.now) != 0 &&
         history_get(&r->history).count == 0;
 }
 

@@ -15,7 +15,7 @@
 #include "shm/alloc/shm_epoch.h"
 
 static struct failover_sh *
-of(const struct engine *e)
+failover_shared(const struct engine *e)
 {
     return &replica_shared(e->control)->failover;
 }
@@ -25,7 +25,7 @@ of(const struct engine *e)
 /* Under CONFIG, when the state is known: if the worker that has begun the failover dies in here, the
  * replicator does it. */
 static void
-hold_writes(struct engine *e)
+pause_writes(struct engine *e)
 {
     struct control_sh *c = e->control;
     atomic_store(&c->pause_all, 0);
@@ -33,7 +33,7 @@ hold_writes(struct engine *e)
 }
 
 static void
-let_write(struct engine *e, const struct failover_sh *f)
+resume_writes(struct engine *e, const struct failover_sh *f)
 {
     struct control_sh *c = e->control;
     if (atomic_load(&c->pause_until_ms) != INT64_MAX)
@@ -45,12 +45,12 @@ let_write(struct engine *e, const struct failover_sh *f)
 /* ---- the followers ---------------------------------------------------------------------------- */
 
 /* NULL: there is none at this address. */
-static const struct follower_sh *
+static const struct downstream_sh *
 find(const struct replica_sh *r, const struct replica_role *at)
 {
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &r->follower[i];
-        if (atomic_load(&f->state) != FOLLOWER_NONE && f->port == at->port &&
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        const struct downstream_sh *f = &r->downstream[i];
+        if (atomic_load(&f->state) != DOWNSTREAM_NONE && f->port == at->port &&
             strcasecmp(f->ip, at->host) == 0)
             return f;
     }
@@ -59,18 +59,18 @@ find(const struct replica_sh *r, const struct replica_role *at)
 
 /* Who leads next: the one that is named, or any, if it has all that there is. In a group that votes the
  * stream goes on with pings, which the next leader gets when it is elected. */
-static const struct follower_sh *
+static const struct downstream_sh *
 successor(const struct engine *e, unsigned excluded)
 {
     const struct replica_sh *r = replica_shared(e->control);
     const struct replica_role *to = &r->failover.to;
     uint64_t end = votes_on(e) ? r->failover.end : replica_offset(r);
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &r->follower[i];
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        const struct downstream_sh *f = &r->downstream[i];
         if (excluded & (1u << atomic_load(&f->member) >> 1))
             continue;
         /* if the stream is empty, only an acknowledgement shows that it has loaded its copy */
-        if (atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->says) &&
+        if (atomic_load(&f->state) == DOWNSTREAM_ONLINE && atomic_load(&f->says) &&
             atomic_load(&f->acked) >= end && (!to->host[0] || f == find(r, to)))
             return f;
     }
@@ -83,14 +83,14 @@ void
 failover_end(struct engine *e, bool leads, const char *why)
 {
     static const struct replica_role none;
-    struct failover_sh *f = of(e);
+    struct failover_sh *f = failover_shared(e);
     config_enter(e);
     bool runs = atomic_load(&f->state) != FAILOVER_NONE;
     if (runs && leads)
-        replica_ask_role_inside(
+        replica_ask_role_locked(
             e, &none, NULL); /* first: after a death here the failover goes on */
     if (runs)
-        let_write(e, f);
+        resume_writes(e, f);
     atomic_store(&f->state, FAILOVER_NONE);
     config_leave(e);
     if (runs)
@@ -100,10 +100,10 @@ failover_end(struct engine *e, bool leads, const char *why)
 bool
 failover_yields(struct engine *e, const struct replica_role *to)
 {
-    const struct failover_sh *f = of(e);
+    const struct failover_sh *f = failover_shared(e);
     config_enter(e);
     bool runs = atomic_load(&f->state) != FAILOVER_NONE;
-    bool other = atomic_load(&f->state) == FAILOVER_FOLLOWS &&
+    bool other = atomic_load(&f->state) == FAILOVER_REPLICATES &&
         (f->to.port != to->port || strcasecmp(f->to.host, to->host) != 0);
     config_leave(e);
     if (other)
@@ -112,14 +112,14 @@ failover_yields(struct engine *e, const struct replica_role *to)
 }
 
 static void
-follow(struct engine *e, const struct replica_role *to)
+switch_to_successor(struct engine *e, const struct replica_role *to)
 {
-    struct failover_sh *f = of(e);
+    struct failover_sh *f = failover_shared(e);
     config_enter(e);
     bool waits = atomic_load(&f->state) == FAILOVER_WAITS;
     if (waits) {
         f->to = *to;
-        atomic_store(&f->state, FAILOVER_FOLLOWS);
+        atomic_store(&f->state, FAILOVER_REPLICATES);
         SHM_POINT();
     }
     config_leave(e);
@@ -132,27 +132,27 @@ static bool
 lacks_order(const struct engine *e)
 {
     const struct replica_sh *r = replica_shared(e->control);
-    return failover_state(r) == FAILOVER_FOLLOWS && !replica_role(r).host[0] &&
+    return failover_state(r) == FAILOVER_REPLICATES && !replica_role(r).host[0] &&
         !order_is_open(order_of(e->control, ORDER_REPLICAOF));
 }
 
 static void
-ask_to_follow(struct engine *e)
+ask_to_replicate(struct engine *e)
 {
     config_enter(e);
     if (lacks_order(e)) /* still: FAILOVER ABORT */
-        replica_ask_role_inside(e, &of(e)->to, NULL);
+        replica_ask_role_locked(e, &failover_shared(e)->to, NULL);
     config_leave(e);
 }
 
 /* The writes that began before clients were held back have ended. */
 static bool
-rests(struct engine *e, struct failover_sh *f)
+writes_have_drained(struct engine *e, struct failover_sh *f)
 {
     if (f->epoch == 0) {
         config_enter(e);
         if (atomic_load(&f->state) == FAILOVER_WAITS) /* still: FAILOVER ABORT */
-            hold_writes(e);
+            pause_writes(e);
         config_leave(e);
         f->end = 0;
         f->epoch = shm_epoch_raise(e->region);
@@ -172,9 +172,9 @@ static void
 look_for_successor(struct engine *e, struct failover_sh *f, struct failover_survey survey)
 {
     bool late = f->until_ms != 0 && clock_ms() >= f->until_ms;
-    bool caught_up = rests(e, f) && successor(e, 0);
+    bool caught_up = writes_have_drained(e, f) && successor(e, 0);
     unsigned excluded = survey.unable | (late ? 0 : survey.pending);
-    const struct follower_sh *next = caught_up ? successor(e, excluded) : NULL;
+    const struct downstream_sh *next = caught_up ? successor(e, excluded) : NULL;
     struct votes_sh *v = votes_shared(e->control);
     uint64_t chosen = atomic_load(&v->successor);
     if (next && chosen) /* this server leads on until that one asks for its vote (resign.h) */
@@ -182,10 +182,10 @@ look_for_successor(struct engine *e, struct failover_sh *f, struct failover_surv
     if (next && !chosen) {
         struct replica_role to = {.port = next->port};
         memcpy(to.host, next->ip, sizeof next->ip);
-        follow(e, &to);
+        switch_to_successor(e, &to);
     } else if (late && f->force) {
         struct replica_role to = f->to;
-        follow(e, &to);
+        switch_to_successor(e, &to);
     } else if (caught_up && !f->force && !successor(e, survey.unable)) {
         failover_end(e, false,
             "the replica could not be elected: it must reach itself and a majority at the "
@@ -205,9 +205,9 @@ failover_look(struct engine *e, struct failover_survey survey)
     if (waits && replica_role(r).host[0]) /* its group has elected another one meanwhile */
         failover_end(e, false, "this server is no longer the primary");
     else if (waits)
-        look_for_successor(e, of(e), survey);
+        look_for_successor(e, failover_shared(e), survey);
     if (lacks_order(e)) /* now, or since a predecessor died */
-        ask_to_follow(e);
+        ask_to_replicate(e);
 }
 
 /* ---- the command ------------------------------------------------------------------------------ */
@@ -220,7 +220,7 @@ struct words {
 
 /* TO host port, TIMEOUT milliseconds, FORCE: each once. False: an error was replied. */
 static bool
-read_words(struct cmd *c, struct words *w)
+read_options(struct cmd *c, struct words *w)
 {
     int64_t port;
     for (int i = 1; i < c->argc; i++) {
@@ -252,18 +252,18 @@ read_words(struct cmd *c, struct words *w)
 static const char *
 refusal(const struct replica_sh *r, const struct words *w)
 {
-    const struct follower_sh *to = w->to.host[0] ? find(r, &w->to) : NULL;
+    const struct downstream_sh *to = w->to.host[0] ? find(r, &w->to) : NULL;
     if (failover_state(r) != FAILOVER_NONE)
         return "ERR FAILOVER already in progress.";
     if (replica_role(r).host[0])
         return "ERR FAILOVER is not valid when server is a replica.";
-    if (replica_followers(r) == 0)
+    if (replica_count_connected(r) == 0)
         return "ERR FAILOVER requires connected replicas.";
     if (w->force && (!w->to.host[0] || w->timeout_ms == 0))
         return "ERR FAILOVER with force option requires both a timeout and target HOST and IP.";
     if (w->to.host[0] && !to)
         return "ERR FAILOVER target HOST and PORT is not a replica.";
-    if (to && atomic_load(&to->state) != FOLLOWER_ONLINE)
+    if (to && atomic_load(&to->state) != DOWNSTREAM_ONLINE)
         return "ERR FAILOVER target replica is not online.";
     return NULL;
 }
@@ -272,7 +272,7 @@ refusal(const struct replica_sh *r, const struct words *w)
 static const char *
 begin(struct engine *e, const struct words *w)
 {
-    struct failover_sh *f = of(e);
+    struct failover_sh *f = failover_shared(e);
     config_enter(e);
     const char *why = refusal(replica_shared(e->control), w);
     if (!why) {
@@ -285,7 +285,7 @@ begin(struct engine *e, const struct words *w)
         SHM_POINT();
         atomic_store(&f->state, FAILOVER_WAITS);
         SHM_POINT();
-        hold_writes(e);
+        pause_writes(e);
     }
     config_leave(e);
     return why;
@@ -310,7 +310,7 @@ cmd_failover(struct cmd *c)
     if (managed_refuses(c))
         return;
     if (c->argc != 2 || !cmd_arg_is(c, 1, "abort")) {
-        if (!read_words(c, &w))
+        if (!read_options(c, &w))
             return;
         const char *why = begin(c->engine, &w);
         if (why)
@@ -323,6 +323,6 @@ cmd_failover(struct cmd *c)
         cmd_error(c, "ERR No failover in progress.");
         return;
     }
-    failover_end(c->engine, failover_state(r) == FAILOVER_FOLLOWS, "FAILOVER ABORT");
+    failover_end(c->engine, failover_state(r) == FAILOVER_REPLICATES, "FAILOVER ABORT");
     resp_out_ok(c->out);
 }

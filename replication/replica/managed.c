@@ -14,7 +14,7 @@
 static void
 remember(struct managed_sh *m, const struct token_memory *memory)
 {
-    memcpy(m->engine_at, memory->engine_at, sizeof m->engine_at);
+    memcpy(m->etcd_at, memory->etcd_at, sizeof m->etcd_at);
     memcpy(m->members, memory->members, sizeof m->members);
     memcpy(m->known_as, memory->known_as, sizeof m->known_as);
     memcpy(m->sentinels, memory->sentinels, sizeof m->sentinels);
@@ -37,10 +37,10 @@ start(struct control_sh *c)
         /* the replicator reads it again; until then a sentinel that asks is told this */
         atomic_store(&votes_shared(c)->promised, f.promised);
         atomic_store(&votes_shared(c)->acked_ns, clock_boot_ns());
-        memcpy(m->engine, f.memory.engine, sizeof m->engine);
+        memcpy(m->etcd, f.memory.etcd, sizeof m->etcd);
     }
     const bool has_file = votes_read_file(c, &f);
-    if (has_file && strcmp(m->engine, f.memory.engine) == 0)
+    if (has_file && strcmp(m->etcd, f.memory.etcd) == 0)
         remember(m, &f.memory);
     m->backup = has_file ? f.argument : 0;
     m->backup_token = has_file && f.restored ? f.data : 0;
@@ -100,7 +100,7 @@ uint64_t
 managed_ask_role(struct engine *e, const struct managed_order *o, const struct replica_role *role)
 {
     config_enter(e);
-    uint64_t awaits = replica_ask_role_inside(e, role, o);
+    uint64_t awaits = replica_ask_role_locked(e, role, o);
     config_leave(e);
     return awaits;
 }
@@ -108,13 +108,13 @@ managed_ask_role(struct engine *e, const struct managed_order *o, const struct r
 /* ---- the lease ------------------------------------------------------------------------------- */
 
 bool
-managed_read_others(
-    const char *text, size_t len, struct managed_others *o, char error[PARAM_ERROR_MAX])
+managed_read_successors(
+    const char *text, size_t len, struct managed_successors *o, char error[PARAM_ERROR_MAX])
 {
     struct param_value v = {0};
     if (!param_parse_text(&params[PARAM_QUORUM_MEMBERS], text, len, &v, error))
         return false;
-    *o = (struct managed_others){.known = 1};
+    *o = (struct managed_successors){.known = 1};
     o->n = votes_split(v.text, o->at);
     return true;
 }
@@ -131,7 +131,7 @@ managed_wake_workers(struct engine *e)
 /* The list is there before the lease, whose word changes with each list: who is just prolonging it by
  * the old one then fails (replicator/lease.c). */
 static void
-name_others(struct engine *e, const struct managed_others *others)
+set_successors(struct engine *e, const struct managed_successors *others)
 {
     struct managed_sh *m = managed_shared(e->control);
     config_enter(e);
@@ -144,14 +144,14 @@ name_others(struct engine *e, const struct managed_others *others)
 
 enum lease_grant
 managed_give_lease(struct engine *e, uint64_t token, int64_t clock_ns, int64_t ms,
-    const struct managed_others *others)
+    const struct managed_successors *others)
 {
     struct votes_sh *v = votes_shared(e->control);
     int64_t until = clock_ns + ms * 1000000;
     enum lease_grant result = lease_state_check(v, token, until, clock_boot_ns());
     if (result != LEASE_GRANTED)
         return result;
-    name_others(e, others);
+    set_successors(e, others);
     result = lease_state_grant(v, token, until, clock_boot_ns());
     if (result != LEASE_GRANTED)
         return result;
@@ -165,28 +165,28 @@ bool
 managed_is_leased(const struct engine *e)
 {
     const struct managed_sh *m = managed_shared(e->control);
-    return m->engine[0] && clock_boot_ns() < atomic_load(&m->leased_ns);
+    return m->etcd[0] && clock_boot_ns() < atomic_load(&m->leased_ns);
 }
 
 /* ---- the engine ------------------------------------------------------------------------------ */
 
 bool
-managed_change_engine(struct engine *e, const char *old, const char *new, const char *at)
+managed_bind_etcd(struct engine *e, const char *old, const char *new, const char *at)
 {
     struct managed_sh *m = managed_shared(e->control);
     config_enter(e);
-    bool same = strcmp(m->engine, old) == 0;
+    bool same = strcmp(m->etcd, old) == 0;
     if (same && new[0]) {
         /* the new engine knows nobody yet who may lead after this leader, and learns it here */
-        snprintf(m->engine, sizeof m->engine, "%s", new);
-        snprintf(m->engine_at, sizeof m->engine_at, "%s", at);
+        snprintf(m->etcd, sizeof m->etcd, "%s", new);
+        snprintf(m->etcd_at, sizeof m->etcd_at, "%s", at);
         atomic_fetch_add(&m->told, 1);
     } else if (same) {
         managed_forget(m);
     }
     config_leave(e);
     if (same)
-        managed_hear(e);
+        managed_note_order(e);
     return same;
 }
 
@@ -196,13 +196,13 @@ void
 managed_forget(struct managed_sh *m)
 {
     static const struct token_memory nothing;
-    m->engine[0] = '\0';
+    m->etcd[0] = '\0';
     remember(m, &nothing);
     atomic_fetch_add(&m->told, 1);
 }
 
 void
-managed_leave_engine(struct engine *e)
+managed_unbind_etcd(struct engine *e)
 {
     config_enter(e);
     managed_forget(managed_shared(e->control));
@@ -214,7 +214,7 @@ managed_keep(struct engine *e, const struct token_memory *memory)
 {
     struct managed_sh *m = managed_shared(e->control);
     config_enter(e);
-    bool same = strcmp(m->engine, memory->engine) == 0;
+    bool same = strcmp(m->etcd, memory->etcd) == 0;
     if (same) {
         remember(m, memory);
         atomic_fetch_add(&m->told, 1);
@@ -227,8 +227,8 @@ struct token_memory
 managed_memory(const struct managed_sh *m)
 {
     struct token_memory x = {.leases_ms = m->leases_ms};
-    snprintf(x.engine, sizeof x.engine, "%s", m->engine);
-    snprintf(x.engine_at, sizeof x.engine_at, "%s", m->engine_at);
+    snprintf(x.etcd, sizeof x.etcd, "%s", m->etcd);
+    snprintf(x.etcd_at, sizeof x.etcd_at, "%s", m->etcd_at);
     snprintf(x.members, sizeof x.members, "%s", m->members);
     snprintf(x.known_as, sizeof x.known_as, "%s", m->known_as);
     snprintf(x.sentinels, sizeof x.sentinels, "%s", m->sentinels);
@@ -237,7 +237,7 @@ managed_memory(const struct managed_sh *m)
 }
 
 void
-managed_hear(struct engine *e)
+managed_note_order(struct engine *e)
 {
     _Atomic int64_t *spoken = &managed_shared(e->control)->spoken_ns;
     int64_t had = atomic_load(spoken), now = clock_boot_ns();
@@ -259,7 +259,7 @@ managed_silent_ms(const struct engine *e)
 }
 
 void
-managed_look(struct engine *e)
+managed_note_poll(struct engine *e)
 {
     atomic_store(&managed_shared(e->control)->looked_ns, clock_boot_ns());
 }

@@ -33,11 +33,11 @@
 #include "replication/replica/token_file.h"
 #include "replication/replica/votes.h"
 
-#define MANAGED_ENGINE_MAX (TOKEN_FILE_ENGINE - 1)
+#define MANAGED_ETCD_MAX (TOKEN_FILE_ETCD - 1)
 #define MANAGED_LEASE_MAX_MS 86400000
 
 /* Servers that may lead next, by the addresses that INFO shows of followers. */
-struct managed_others {
+struct managed_successors {
     uint32_t known; /* 0: nobody has named them: the lease does not go on without a sentinel */
     uint32_t n;
     struct replica_role at[VOTES_MEMBERS];
@@ -56,18 +56,18 @@ struct managed_sh {
     /* the last token that it was told to hold for, and no role since: under this it may lead */
     _Atomic uint64_t held;
     char group[TOKEN_FILE_GROUP];
-    char engine[MANAGED_ENGINE_MAX + 1]; /* C, under CONFIG: to which it belongs */
+    char etcd[MANAGED_ETCD_MAX + 1]; /* C, under CONFIG: to which it belongs */
     /* ---- what does not: under CONFIG ---- */
     struct managed_order hold; /* with the number of the order to hold */
     struct managed_order role; /* likewise to take a role: whom to follow stands in replica.h */
     /* both outlive the program too: its lease goes on by itself while the engine pauses */
-    struct managed_others others;
+    struct managed_successors others;
     _Atomic uint64_t others_given; /* how often; raised behind them */
     _Atomic int64_t leased_ns; /* the end of the last lease that a sentinel gave (clock_boot_ns) */
     /* until then the sentinels of its engine had something to say: an order, or a lease (clock_boot_ns) */
     _Atomic int64_t spoken_ns;
     /* what it keeps for them, beside `engine`, as token_file.h has it */
-    char engine_at[TOKEN_FILE_TEXT], members[TOKEN_FILE_TEXT], known_as[TOKEN_FILE_GROUP];
+    char etcd_at[TOKEN_FILE_TEXT], members[TOKEN_FILE_TEXT], known_as[TOKEN_FILE_GROUP];
     char sentinels[TOKEN_FILE_TEXT], receipts[TOKEN_FILE_RECEIPTS];
     uint32_t leases_ms;
     _Atomic uint64_t told;     /* how often these changed; raised behind them */
@@ -110,8 +110,8 @@ uint64_t managed_ask_role(
 /* ---- the lease ---- */
 
 /* In the form of quorum-members. False, with the reason. */
-bool managed_read_others(
-    const char *text, size_t len, struct managed_others *o, char error[PARAM_ERROR_MAX]);
+bool managed_read_successors(
+    const char *text, size_t len, struct managed_successors *o, char error[PARAM_ERROR_MAX]);
 
 /* Has a sentinel of the server's engine given it a lease that still lasts? */
 bool managed_is_leased(const struct engine *e);
@@ -121,11 +121,11 @@ void managed_wake_workers(struct engine *e);
 
 /* The lease runs for so long from this value of clock_boot_ns on. */
 enum lease_grant managed_give_lease(struct engine *e, uint64_t token, int64_t clock_ns, int64_t ms,
-    const struct managed_others *others);
+    const struct managed_successors *others);
 
 /* False: the engine is not the old one. Texts end with 0. at: where the new one's members are; "": that is told
  * later (managed_keep). The server keeps its group's addresses, unless the new text is empty. */
-bool managed_change_engine(struct engine *e, const char *old, const char *new, const char *at);
+bool managed_bind_etcd(struct engine *e, const char *old, const char *new, const char *at);
 
 /* ---- what it keeps for sentinels that have lost everything (sentinel/groups/memory.h) ---- */
 
@@ -135,13 +135,13 @@ bool managed_keep(struct engine *e, const struct token_memory *memory);
 struct token_memory managed_memory(const struct managed_sh *m);
 void managed_forget(struct managed_sh *m);
 /* The server belongs to no engine any more, so that sentinels with another one may take it. */
-void managed_leave_engine(struct engine *e);
+void managed_unbind_etcd(struct engine *e);
 /* A sentinel of its engine has given an order. */
-void managed_hear(struct engine *e);
+void managed_note_order(struct engine *e);
 /* For how long none of them has said anything. */
 long managed_silent_ms(const struct engine *e);
 /* Sentinels ask each server that they know for its state once a second. One of them asks now. */
-void managed_look(struct engine *e);
+void managed_note_poll(struct engine *e);
 /* For how long no sentinel has asked. */
 long managed_unseen_ms(const struct engine *e);
 

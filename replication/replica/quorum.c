@@ -10,9 +10,9 @@ unsigned
 quorum_count_connected(const struct replica_sh *r)
 {
     unsigned n = 0;
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        uint32_t state = atomic_load(&r->follower[i].state);
-        n += state != FOLLOWER_NONE && state != FOLLOWER_TAKES && r->follower[i].port != 0;
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        uint32_t state = atomic_load(&r->downstream[i].state);
+        n += state != DOWNSTREAM_NONE && state != DOWNSTREAM_IMPORTS && r->downstream[i].port != 0;
     }
     return n;
 }
@@ -35,7 +35,7 @@ static uint64_t
 needed_offset(const struct engine *e, struct quorum_goal *goal)
 {
     const uint64_t offset = offset_of(e, goal);
-    const uint64_t promoted = atomic_load(&replica_shared(e->control)->leader.promoted);
+    const uint64_t promoted = atomic_load(&replica_shared(e->control)->upstream.promoted);
     return offset > promoted ? offset : promoted;
 }
 

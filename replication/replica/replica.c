@@ -43,7 +43,7 @@ replica_end(const struct replica_sh *r)
 {
     struct replica_ids ids;
     replica_ids(r, &ids);
-    const uint64_t offset = replica_role(r).host[0] ? r->leader.applied : replica_offset(r);
+    const uint64_t offset = replica_role(r).host[0] ? r->upstream.applied : replica_offset(r);
     return history_make_end(ids.id, offset, true);
 }
 
@@ -67,7 +67,7 @@ replica_set_ids(struct replica_sh *r, const struct replica_ids *ids)
 
 /* A name that no other stream has, and none before it. */
 static void
-begin_anew(struct replica_sh *r)
+reset_ids(struct replica_sh *r)
 {
     struct replica_ids ids = {.second = UINT64_MAX};
     new_id(ids.id);
@@ -105,10 +105,10 @@ change_role(struct replica_sh *r, const struct replica_role *role)
 {
     bool leads = replica_role(r).host[0] == '\0';
     if (leads && role->host[0])
-        atomic_store(&r->leader.data, LEADER_DATA_NONE);
+        atomic_store(&r->upstream.data, UPSTREAM_DATA_NONE);
     if (!leads && !role->host[0]) {
         replica_shift_ids(r);
-        atomic_store(&r->leader.data, LEADER_DATA_APPLIED);
+        atomic_store(&r->upstream.data, UPSTREAM_DATA_APPLIED);
         atomic_store(&r->wanted, 1);
     }
     replica_set_role(r, role);
@@ -123,25 +123,25 @@ start(struct control_sh *c)
     const struct replica_role role = configured(c);
     const bool led = atomic_load(&r->ids_now) != 0 && !replica_role(r).host[0];
     if (atomic_load(&r->ids_now) == 0) {
-        const struct replica_role first = votes_had_leader(c) ? (struct replica_role){0} : role;
-        begin_anew(r);
+        const struct replica_role first = votes_had_primary(c) ? (struct replica_role){0} : role;
+        reset_ids(r);
         replica_set_role(r, &first);
         atomic_store(&r->needed, UINT64_MAX);
-        atomic_store(&r->leader.data, first.host[0] ? LEADER_DATA_NONE : LEADER_DATA_APPLIED);
+        atomic_store(&r->upstream.data, first.host[0] ? UPSTREAM_DATA_NONE : UPSTREAM_DATA_APPLIED);
     } else if (atomic_load(&c->managed) == 0 &&
-        !replica_role_is_same(&role, &r->leader.configured)) {
+        !replica_role_is_same(&role, &r->upstream.configured)) {
         change_role(r, &role);
     }
-    r->leader.configured = role;
-    atomic_store(&r->leader.role_ms, clock_ms());
+    r->upstream.configured = role;
+    atomic_store(&r->upstream.role_ms, clock_ms());
     /* who led steps down as soon as its stream has all that is in its log (replicator/role.c) */
     if (!led && !replica_role(r).host[0] && votes_must_wait(c))
         replica_set_role(r, &votes_alone);
-    atomic_store(&c->alone, votes_is_alone(&r->leader.role[atomic_load(&r->leader.role_now) % 2]));
+    atomic_store(&c->alone, votes_is_alone(&r->upstream.role[atomic_load(&r->upstream.role_now) % 2]));
     bool follows = replica_role(r).host[0] != '\0';
-    atomic_store(&r->leader.state, follows ? LEADER_CONNECT : LEADER_NONE);
-    atomic_store(&r->leader.reads, follows);
-    atomic_store(&r->leader.feeds, 0);
+    atomic_store(&r->upstream.state, follows ? UPSTREAM_CONNECT : UPSTREAM_NONE);
+    atomic_store(&r->upstream.reads, follows);
+    atomic_store(&r->upstream.feeds, 0);
     if (follows) /* it was elected, and then the server ended */
         atomic_store(&votes_shared(c)->leads, 0);
 }
@@ -153,15 +153,15 @@ replica_begin(struct shm_region *region)
     if (replica_role(r).host[0])
         shm_mode_follow_first(region);
     else if (shm_ring_used_for(region, SHM_RING_STREAM))
-        atomic_store(&r->leader.feeds, LEADER_FEEDS);
+        atomic_store(&r->upstream.feeds, UPSTREAM_FEEDS);
 }
 
 void
 replica_shift_ids(struct replica_sh *r)
 {
     struct replica_ids ids;
-    if (atomic_load(&r->leader.data) != LEADER_DATA_APPLIED) {
-        begin_anew(r); /* a full copy was lost: the data are no stream's */
+    if (atomic_load(&r->upstream.data) != UPSTREAM_DATA_APPLIED) {
+        reset_ids(r); /* a full copy was lost: the data are no stream's */
         remember(r, history_make_end(replica_end(r).id, 0, true)); /* ends the state of emptied.h */
         return;
     }
@@ -176,10 +176,10 @@ struct replica_role
 replica_role(const struct replica_sh *r)
 {
     for (;;) {
-        uint64_t now = atomic_load(&r->leader.role_now);
-        struct replica_role role = *(const volatile struct replica_role *)&r->leader.role[now % 2];
+        uint64_t now = atomic_load(&r->upstream.role_now);
+        struct replica_role role = *(const volatile struct replica_role *)&r->upstream.role[now % 2];
         atomic_thread_fence(memory_order_acquire);
-        if (atomic_load(&r->leader.role_now) == now)
+        if (atomic_load(&r->upstream.role_now) == now)
             return role;
     }
 }
@@ -187,21 +187,21 @@ replica_role(const struct replica_sh *r)
 void
 replica_set_role(struct replica_sh *r, const struct replica_role *role)
 {
-    uint64_t next = atomic_load(&r->leader.role_now) + 1;
-    r->leader.role[next % 2] = *role;
-    atomic_store(&r->leader.role_ms, clock_ms());
-    atomic_store(&r->leader.role_now, next); /* pairs with replica_role */
+    uint64_t next = atomic_load(&r->upstream.role_now) + 1;
+    r->upstream.role[next % 2] = *role;
+    atomic_store(&r->upstream.role_ms, clock_ms());
+    atomic_store(&r->upstream.role_now, next); /* pairs with replica_role */
 }
 
 /* What is written down stands before the order's number: the replicator reads the newest. */
 uint64_t
-replica_ask_role_inside(
+replica_ask_role_locked(
     struct engine *e, const struct replica_role *role, const struct managed_order *by)
 {
     static const struct managed_order nobody;
     managed_shared(e->control)->role = by ? *by : nobody;
-    replica_shared(e->control)->leader.asked = *role;
-    replica_shared(e->control)->leader.asked_ms = clock_ms();
+    replica_shared(e->control)->upstream.asked = *role;
+    replica_shared(e->control)->upstream.asked_ms = clock_ms();
     return order_ask(e, ORDER_REPLICAOF, 0);
 }
 
@@ -209,7 +209,7 @@ uint64_t
 replica_ask_role(struct engine *e, const struct replica_role *role)
 {
     config_enter(e);
-    uint64_t awaits = replica_ask_role_inside(e, role, NULL);
+    uint64_t awaits = replica_ask_role_locked(e, role, NULL);
     config_leave(e);
     return awaits;
 }
@@ -246,10 +246,10 @@ replica_trim(const struct replica_sh *r, struct shm_stream *s, uint64_t backlog)
 }
 
 void
-replica_cut(const struct replica_sh *r, struct shm_stream *s)
+replica_truncate(const struct replica_sh *r, struct shm_stream *s)
 {
-    uint64_t applied = r->leader.applied;
-    if (atomic_load(&r->leader.data) != LEADER_DATA_APPLIED || applied >= s->at)
+    uint64_t applied = r->upstream.applied;
+    if (atomic_load(&r->upstream.data) != UPSTREAM_DATA_APPLIED || applied >= s->at)
         return;
     if (applied < atomic_load(&s->sh->first)) {
         shm_stream_reset(s, applied, 0);
@@ -262,7 +262,7 @@ replica_cut(const struct replica_sh *r, struct shm_stream *s)
 void
 replica_rewritten(struct control_sh *c)
 {
-    replica_shared(c)->leader.configured = configured(c);
+    replica_shared(c)->upstream.configured = configured(c);
 }
 
 void
@@ -270,7 +270,7 @@ replica_forget(struct replica_sh *r)
 {
     remember(r, replica_end(r));
     atomic_store(&r->wanted, 0);
-    begin_anew(r);
+    reset_ids(r);
 }
 
 void
@@ -286,17 +286,17 @@ replica_loaded(struct shm_region *region, unsigned rings)
     uint64_t token = votes_loaded(c, s, knows || log, &whole);
     knows = strlen(s->id) == REPLICA_ID;
     if (!knows && token != 0) { /* a log does not say how far its stream is; its data count */
-        r->leader.applied = votes_shared(c)->end.next ? votes_shared(c)->end.offset : 0;
-        atomic_store(&r->leader.data, LEADER_DATA_APPLIED);
+        r->upstream.applied = votes_shared(c)->end.next ? votes_shared(c)->end.offset : 0;
+        atomic_store(&r->upstream.data, UPSTREAM_DATA_APPLIED);
     }
     if (!knows || (token == 0 && !s->has_offset))
         return;
     if (replica_role(r).host[0]) {
         memset(ids.id2, '0', REPLICA_ID);
         memcpy(ids.id, s->id, sizeof ids.id);
-        r->leader.copy = (struct leader_copy){
+        r->upstream.copy = (struct upstream_copy){
             .ids = ids, .offset = s->offset, .token = token, .whole = whole};
-        atomic_store(&r->leader.data, LEADER_DATA_COPIED);
+        atomic_store(&r->upstream.data, UPSTREAM_DATA_COPIED);
         return;
     }
     if (!shm_ring_switch_alone(region, rings, SHM_RING_STREAM, &e))
@@ -318,9 +318,9 @@ replica_loaded(struct shm_region *region, unsigned rings)
 /* The stream's bytes lie where they were; their spans tell which they are (shm_stream_take). */
 static const struct part_last lasts[] = {RANGE(LAST_REPLICA_IDS, ids_now, wanted),
     RANGE(LAST_REPLICA_WANTED, wanted, needed),
-    RANGE(LAST_REPLICA_ROLE, leader.role_now, leader.asked),
-    RANGE(LAST_REPLICA_APPLIED, leader.applied, leader.copy),
-    RANGE(LAST_REPLICA_HISTORY, history, follower), RANGE(LAST_REPLICA_STREAM, stream, stream.span),
+    RANGE(LAST_REPLICA_ROLE, upstream.role_now, upstream.asked),
+    RANGE(LAST_REPLICA_APPLIED, upstream.applied, upstream.copy),
+    RANGE(LAST_REPLICA_HISTORY, history, downstream), RANGE(LAST_REPLICA_STREAM, stream, stream.span),
     {0}};
 
 const struct part part_replica = {.name = "replica",
@@ -331,29 +331,29 @@ const struct part part_replica = {.name = "replica",
     .start = start};
 
 const char *
-follower_state_name(uint32_t state)
+downstream_state_name(uint32_t state)
 {
-    static const char *const names[] = {[FOLLOWER_NONE] = "none",
-        [FOLLOWER_WAITS] = "wait_bgsave",
-        [FOLLOWER_COPIES] = "send_bulk",
-        [FOLLOWER_ONLINE] = "online",
-        [FOLLOWER_TAKES] = "takes_slots"};
+    static const char *const names[] = {[DOWNSTREAM_NONE] = "none",
+        [DOWNSTREAM_WAITS] = "wait_bgsave",
+        [DOWNSTREAM_SYNCS] = "send_bulk",
+        [DOWNSTREAM_ONLINE] = "online",
+        [DOWNSTREAM_IMPORTS] = "takes_slots"};
     return names[state];
 }
 
 unsigned
-replica_followers(const struct replica_sh *r)
+replica_count_connected(const struct replica_sh *r)
 {
     unsigned n = 0;
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++)
-        n += atomic_load(&r->follower[i].state) != FOLLOWER_NONE;
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++)
+        n += atomic_load(&r->downstream[i].state) != DOWNSTREAM_NONE;
     return n;
 }
 
 /* ---- followers that are online --------------------------------------------------------------- */
 
 static bool
-is_so(const struct follower_sh *f, enum replica_fact fact, uint64_t than)
+meets_condition(const struct downstream_sh *f, enum replica_fact fact, uint64_t than)
 {
     bool says = atomic_load(&f->says) != 0;
     uint64_t acked = atomic_load(&f->acked);
@@ -368,7 +368,7 @@ is_so(const struct follower_sh *f, enum replica_fact fact, uint64_t than)
         return atomic_load(&f->synced) >= than;
     case REPLICA_LACKS:
         return acked < than;
-    case REPLICA_HAS_SPOKEN:
+    case REPLICA_ACKED_SINCE:
         return atomic_load(&f->acked_ms) >= (int64_t)than;
     }
     never_reached("unknown replication condition");
@@ -378,9 +378,9 @@ unsigned
 replica_count(const struct replica_sh *r, enum replica_fact fact, uint64_t than)
 {
     unsigned n = 0;
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++)
-        n += atomic_load(&r->follower[i].state) == FOLLOWER_ONLINE &&
-            is_so(&r->follower[i], fact, than);
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++)
+        n += atomic_load(&r->downstream[i].state) == DOWNSTREAM_ONLINE &&
+            meets_condition(&r->downstream[i], fact, than);
     return n;
 }
 
@@ -388,9 +388,9 @@ uint64_t
 replica_newest(const struct replica_sh *r)
 {
     uint64_t newest = 0;
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &r->follower[i];
-        bool speaks = atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->says);
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        const struct downstream_sh *f = &r->downstream[i];
+        bool speaks = atomic_load(&f->state) == DOWNSTREAM_ONLINE && atomic_load(&f->says);
         newest = speaks && f->client > newest ? f->client : newest;
     }
     return newest;
@@ -399,6 +399,6 @@ replica_newest(const struct replica_sh *r)
 bool
 replica_is_written(const struct replica_sh *r, uint64_t ticket)
 {
-    return atomic_load(&r->leader.feeds) != LEADER_FEEDS ||
+    return atomic_load(&r->upstream.feeds) != UPSTREAM_FEEDS ||
         shm_stream_place(&r->stream).mark + 1 >= ticket;
 }

@@ -25,19 +25,19 @@
 #include "lib/topology/votes_address.h"
 
 #define REPLICA_ID 40u
-#define REPLICA_FOLLOWERS 64u
+#define DOWNSTREAM_MAX 64u
 #define REPLICA_FROM_REDIS "OK redis" /* the reply to REPLCONF kvstash-server with from_redis set */
 
-enum follower_state {
-    FOLLOWER_NONE,   /* the place is free */
-    FOLLOWER_WAITS,  /* for a full copy to begin */
-    FOLLOWER_COPIES, /* it is sent one */
-    FOLLOWER_ONLINE,
-    FOLLOWER_TAKES, /* no follower of this server: it gets the stream for slots that leave it */
+enum downstream_state {
+    DOWNSTREAM_NONE,   /* the place is free */
+    DOWNSTREAM_WAITS,  /* for a full copy to begin */
+    DOWNSTREAM_SYNCS, /* it is sent one */
+    DOWNSTREAM_ONLINE,
+    DOWNSTREAM_IMPORTS, /* no follower of this server: it gets the stream for slots that leave it */
 };
 
 /* S of the replicator. */
-struct follower_sh {
+struct downstream_sh {
     _Atomic uint32_t state;
     uint32_t port; /* on which it says that it listens */
     char ip[64];
@@ -64,17 +64,17 @@ struct replica_copy_sh {
 };
 
 /* How far the link to the leader is; the words are those of ROLE. */
-enum leader_state {
-    LEADER_NONE,    /* this server leads */
-    LEADER_CONNECT, /* it will be tried again */
-    LEADER_CONNECTING,
-    LEADER_HANDSHAKE,
-    LEADER_SYNC, /* a full copy comes, or is loaded */
-    LEADER_CONNECTED,
+enum upstream_state {
+    UPSTREAM_NONE,    /* this server leads */
+    UPSTREAM_CONNECT, /* it will be tried again */
+    UPSTREAM_CONNECTING,
+    UPSTREAM_HANDSHAKE,
+    UPSTREAM_SYNC, /* a full copy comes, or is loaded */
+    UPSTREAM_CONNECTED,
 };
 
-#define LEADER_FAULT 512u
-#define LEADER_DIVERGED_MS 600000 /* so long after a divergence the next one is a repetition */
+#define UPSTREAM_FAULT 512u
+#define UPSTREAM_DIVERGED_MS 600000 /* so long after a divergence the next one is a repetition */
 
 /* Names of the stream. */
 struct replica_ids {
@@ -84,21 +84,21 @@ struct replica_ids {
 };
 
 /* What the data of a server that follows are. */
-enum leader_data {
-    LEADER_DATA_APPLIED, /* those of the stream, up to `applied` */
-    LEADER_DATA_NONE,    /* nobody's: a full copy is being loaded, or could not be */
-    LEADER_DATA_COPIED,  /* those of the full copy that was loaded */
+enum upstream_data {
+    UPSTREAM_DATA_APPLIED, /* those of the stream, up to `applied` */
+    UPSTREAM_DATA_NONE,    /* nobody's: a full copy is being loaded, or could not be */
+    UPSTREAM_DATA_COPIED,  /* those of the full copy that was loaded */
 };
 
 /* Does the persister's feed write the stream? */
-enum leader_feeds {
-    LEADER_FEEDS_NOT,
-    LEADER_FEEDS, /* every commit from now on */
-    LEADER_FEEDS_SOON,
+enum upstream_feeds {
+    UPSTREAM_FEEDS_NOT,
+    UPSTREAM_FEEDS, /* every commit from now on */
+    UPSTREAM_FEEDS_SOON,
 };
 
 /* Which stream goes on behind a full copy, and where. */
-struct leader_copy {
+struct upstream_copy {
     struct replica_ids ids;
     uint64_t offset, db;
     uint64_t token; /* of the leader, in a group (votes.h); 0: nobody knows it */
@@ -106,7 +106,7 @@ struct leader_copy {
 };
 
 /* S of the replicator, but for the role that is asked for. */
-struct leader_sh {
+struct upstream_sh {
     _Atomic uint64_t role_now;              /* which role counts: role_now % 2 */
     struct replica_role role[2];            /* at first the master's: written in turns */
     struct replica_role configured;         /* by the configuration of the last start */
@@ -122,12 +122,12 @@ struct leader_sh {
      * there */
     uint64_t applied, applied_db;
     _Atomic uint64_t data;   /* enum leader_data; while a copy is loaded the persister's */
-    struct leader_copy copy; /* of the last one that came: written before its load is asked for */
+    struct upstream_copy copy; /* of the last one that came: written before its load is asked for */
     /* what is wrong with the link (the text that counts: fault_now % 2); "": nothing */
     _Atomic uint64_t fault_now;
-    char fault[2][LEADER_FAULT];
+    char fault[2][UPSTREAM_FAULT];
     /* 1: the stream cannot go on here, so the next link begins with a full copy */
-    _Atomic uint32_t begins_anew;
+    _Atomic uint32_t needs_full_sync;
     /* 1: the commands of the last leader came from Redis (exec/replay.h). It stays after a promotion,
      * because the backlog still has them. Released versions have padding here, which is 0. */
     _Atomic uint32_t from_redis;
@@ -148,7 +148,7 @@ struct leader_sh {
 enum failover_state {
     FAILOVER_NONE,
     FAILOVER_WAITS,   /* for a follower to have everything */
-    FAILOVER_FOLLOWS, /* this server asks the follower to lead */
+    FAILOVER_REPLICATES, /* this server asks the follower to lead */
 };
 struct failover_sh {
     _Atomic uint32_t state; /* C, under CONFIG; the rest is written before it */
@@ -186,9 +186,9 @@ struct replica_sh {
     struct tickets_sh tickets; /* S of the persister */
     struct failover_sh failover;
     struct replica_copy_sh copy;
-    struct leader_sh leader;
+    struct upstream_sh upstream;
     struct history_sh history;
-    struct follower_sh follower[REPLICA_FOLLOWERS];
+    struct downstream_sh downstream[DOWNSTREAM_MAX];
     struct shm_stream_sh stream; /* last: most of it has no memory before there is a stream */
 };
 
@@ -219,7 +219,7 @@ uint64_t replica_ask_role(struct engine *e, const struct replica_role *role);
 /* The same while the caller holds CONFIG. by: the sentinel's order (managed.h); NULL: it was somebody
  * else. */
 struct managed_order;
-uint64_t replica_ask_role_inside(
+uint64_t replica_ask_role_locked(
     struct engine *e, const struct replica_role *role, const struct managed_order *by);
 /* Another leader begins: the old id stays valid up to here. */
 void replica_shift_ids(struct replica_sh *r);
@@ -227,7 +227,7 @@ void replica_shift_ids(struct replica_sh *r);
 void replica_trim(const struct replica_sh *r, struct shm_stream *s, uint64_t backlog);
 /* Takes back what the leader has said and this server has not run: half a transaction. The stream
  * ends where the data do. Its followers are closed, and its next bytes have another name. */
-void replica_cut(const struct replica_sh *r, struct shm_stream *s);
+void replica_truncate(const struct replica_sh *r, struct shm_stream *s);
 /* At a start, before anybody else is there: who follows takes no writes, and what a leader's log has is
  * not all in its stream yet. */
 void replica_begin(struct shm_region *region);
@@ -244,18 +244,18 @@ void replica_forget(struct replica_sh *r);
 static inline bool
 replica_has_data(const struct replica_sh *r)
 {
-    return atomic_load(&r->leader.data) == LEADER_DATA_APPLIED;
+    return atomic_load(&r->upstream.data) == UPSTREAM_DATA_APPLIED;
 }
 /* Does somebody write the stream, and keep its end? */
 static inline bool
-replica_keeps(const struct replica_sh *r)
+replica_has_backlog(const struct replica_sh *r)
 {
-    return atomic_load(&r->leader.feeds) == LEADER_FEEDS || atomic_load(&r->leader.reads) != 0;
+    return atomic_load(&r->upstream.feeds) == UPSTREAM_FEEDS || atomic_load(&r->upstream.reads) != 0;
 }
 /* As INFO calls it. */
-const char *follower_state_name(uint32_t state);
+const char *downstream_state_name(uint32_t state);
 /* Followers that have everything up to now or are getting it: INFO's connected_slaves. */
-unsigned replica_followers(const struct replica_sh *r);
+unsigned replica_count_connected(const struct replica_sh *r);
 /* How many are online, and this is true of them? */
 enum replica_fact {
     REPLICA_IS_ONLINE,
@@ -263,7 +263,7 @@ enum replica_fact {
     REPLICA_VOTES_AND_HAS, /* and has a vote */
     REPLICA_HAS_SYNCED, /* its disk has that; an offset of 0 also counts those that have nothing there */
     REPLICA_LACKS,      /* it does not have all that stands before this offset */
-    REPLICA_HAS_SPOKEN, /* since then; monotonic milliseconds */
+    REPLICA_ACKED_SINCE, /* since then; monotonic milliseconds */
 };
 unsigned replica_count(const struct replica_sh *r, enum replica_fact fact, uint64_t than);
 /* Of those that are online and have said something, the number among clients of the one that came last; 0:
@@ -273,7 +273,7 @@ uint64_t replica_newest(const struct replica_sh *r);
 bool replica_is_written(const struct replica_sh *r, uint64_t ticket);
 /* Is a full copy being made? */
 static inline bool
-replica_copies(const struct replica_sh *r)
+replica_makes_snapshot(const struct replica_sh *r)
 {
     return atomic_load(&r->copy.ended) >> 1 != atomic_load(&r->copy.asked);
 }

@@ -13,7 +13,7 @@
 /* ---- of a server that follows another one ---------------------------------------------------- */
 
 static void
-put_copy(struct buf *text, const struct leader_sh *l)
+put_full_sync(struct buf *text, const struct upstream_sh *l)
 {
     uint64_t all = atomic_load(&l->copy_bytes), read = atomic_load(&l->copy_read);
     buf_printf(text, "master_sync_total_bytes:%lu\r\nmaster_sync_read_bytes:%lu\r\n",
@@ -26,53 +26,53 @@ put_copy(struct buf *text, const struct leader_sh *l)
 
 /* The step of the full sync, and how far that step is. */
 static void
-put_phase(struct buf *text, const struct leader_sh *l, const struct loading_sh *loading)
+put_phase(struct buf *text, const struct upstream_sh *l, const struct loading_sh *loading)
 {
     const uint32_t phase = atomic_load(&loading->phase);
     const uint64_t all = atomic_load(&l->copy_bytes), read = atomic_load(&l->copy_read);
     const char *name = "transfer";
     double percent = all ? 100.0 * (double)read / (double)all : 0.0;
     if (phase == LOADING_CHECKS || phase == LOADING_RUNS ||
-        atomic_load(&l->data) == LEADER_DATA_COPIED) {
+        atomic_load(&l->data) == UPSTREAM_DATA_COPIED) {
         name = phase == LOADING_CHECKS ? "check" : "load";
         percent = loading_progress(loading).percent;
     }
     buf_printf(text, "master_sync_phase:%s\r\nmaster_sync_phase_perc:%.2f\r\n", name, percent);
 }
 
-enum leader_state
-replica_info_link(const struct leader_sh *l)
+enum upstream_state
+replica_info_link(const struct upstream_sh *l)
 {
-    const enum leader_state state = atomic_load(&l->state);
-    return state == LEADER_CONNECTED && atomic_load(&l->down_ms) != 0 ? LEADER_CONNECT : state;
+    const enum upstream_state state = atomic_load(&l->state);
+    return state == UPSTREAM_CONNECTED && atomic_load(&l->down_ms) != 0 ? UPSTREAM_CONNECT : state;
 }
 
 static void
-put_leader(const struct engine *e, struct buf *text, const struct replica_sh *r,
+put_upstream(const struct engine *e, struct buf *text, const struct replica_sh *r,
     const struct replica_role *role)
 {
-    const struct leader_sh *l = &r->leader;
+    const struct upstream_sh *l = &r->upstream;
     uint32_t state = replica_info_link(l);
     int64_t down_ms = atomic_load(&l->down_ms);
-    bool up = state == LEADER_CONNECTED;
+    bool up = state == UPSTREAM_CONNECTED;
     const char *fault = l->fault[atomic_load(&l->fault_now) % 2];
     buf_printf(text, "role:slave\r\nmaster_host:%s\r\nmaster_port:%u\r\nmaster_link_status:%s\r\n",
         role->host, role->port, up ? "up" : "down");
     buf_printf(text, "master_last_io_seconds_ago:%ld\r\nmaster_sync_in_progress:%d\r\n",
-        up ? (long)((clock_ms() - atomic_load(&l->heard_ms)) / 1000) : -1L, state == LEADER_SYNC);
+        up ? (long)((clock_ms() - atomic_load(&l->heard_ms)) / 1000) : -1L, state == UPSTREAM_SYNC);
     buf_printf(text, "slave_read_repl_offset:%lu\r\nslave_repl_offset:%lu\r\n",
         (unsigned long)replica_offset(r), (unsigned long)l->applied);
     buf_printf(text, "replica_full_sync_buffer_size:%lu\r\nreplica_full_sync_buffer_peak:%lu\r\n",
         (unsigned long)atomic_load(&l->spooled), (unsigned long)atomic_load(&l->spooled_peak));
-    if (state == LEADER_SYNC) {
-        put_copy(text, l);
+    if (state == UPSTREAM_SYNC) {
+        put_full_sync(text, l);
         put_phase(text, l, &e->control->loading);
     }
     if (!up)
         buf_printf(text, "master_link_down_since_seconds:%ld\r\n",
             down_ms ? (long)((clock_ms() - down_ms) / 1000) : -1L);
     if (!up && fault[0])
-        buf_printf(text, "master_link_error:%.*s\r\n", (int)LEADER_FAULT - 1, fault);
+        buf_printf(text, "master_link_error:%.*s\r\n", (int)UPSTREAM_FAULT - 1, fault);
     buf_printf(text, "replica_divergences:%lu\r\n", (unsigned long)atomic_load(&l->divergences));
     buf_printf(text, "slave_priority:%ld\r\nslave_read_only:%d\r\nreplica_announced:%d\r\n",
         (long)votes_priority(e), config_yes(e, PARAM_REPLICA_READ_ONLY),
@@ -82,20 +82,20 @@ put_leader(const struct engine *e, struct buf *text, const struct replica_sh *r,
 /* ---- of all ---------------------------------------------------------------------------------- */
 
 static void
-put_followers(const struct engine *e, struct buf *text, const struct replica_sh *r)
+put_replicas(const struct engine *e, struct buf *text, const struct replica_sh *r)
 {
     int64_t lag_ms = config_number(e, PARAM_MIN_REPLICAS_MAX_LAG) * 1000;
     unsigned n = 0;
-    buf_printf(text, "connected_slaves:%u\r\n", replica_followers(r));
+    buf_printf(text, "connected_slaves:%u\r\n", replica_count_connected(r));
     if (config_number(e, PARAM_MIN_REPLICAS_TO_WRITE) != 0 && lag_ms != 0)
         buf_printf(text, "min_slaves_good_slaves:%u\r\n",
-            replica_count(r, REPLICA_HAS_SPOKEN, (uint64_t)(clock_ms() - lag_ms)));
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &r->follower[i];
+            replica_count(r, REPLICA_ACKED_SINCE, (uint64_t)(clock_ms() - lag_ms)));
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        const struct downstream_sh *f = &r->downstream[i];
         uint32_t state = atomic_load(&f->state);
-        if (state != FOLLOWER_NONE)
+        if (state != DOWNSTREAM_NONE)
             buf_printf(text, "slave%u:ip=%s,port=%u,state=%s,offset=%lu,lag=%ld\r\n", n++, f->ip,
-                f->port, follower_state_name(state), (unsigned long)atomic_load(&f->acked),
+                f->port, downstream_state_name(state), (unsigned long)atomic_load(&f->acked),
                 (long)((clock_ms() - atomic_load(&f->acked_ms)) / 1000));
     }
 }
@@ -155,17 +155,17 @@ put_stream(struct engine *e, struct buf *text, const struct replica_sh *r)
 {
     static const char *const failovers[] = {[FAILOVER_NONE] = "no-failover",
         [FAILOVER_WAITS] = "waiting-for-sync",
-        [FAILOVER_FOLLOWS] = "failover-in-progress"};
+        [FAILOVER_REPLICATES] = "failover-in-progress"};
     struct replica_ids ids;
     uint64_t end = replica_offset(r), first = atomic_load(&r->stream.first);
     /* who finds the same offset at leader and follower may read here what was written there */
-    uint64_t applied = replica_has_data(r) ? r->leader.applied : 0;
-    uint64_t told = shm_mode_role(e->region) == SHM_FOLLOWS ? applied : end;
-    bool kept = replica_keeps(r);
+    uint64_t applied = replica_has_data(r) ? r->upstream.applied : 0;
+    uint64_t reported = shm_mode_role(e->region) == SHM_FOLLOWS ? applied : end;
+    bool kept = replica_has_backlog(r);
     replica_ids(r, &ids);
     buf_printf(text, "master_failover_state:%s\r\nmaster_replid:%s\r\nmaster_replid2:%s\r\n",
         failovers[failover_state(r)], ids.id, ids.id2);
-    buf_printf(text, "master_repl_offset:%lu\r\nsecond_repl_offset:%ld\r\n", (unsigned long)told,
+    buf_printf(text, "master_repl_offset:%lu\r\nsecond_repl_offset:%ld\r\n", (unsigned long)reported,
         (long)ids.second);
     if (votes_on(e))
         buf_printf(text, "quorum_members:%u\r\nquorum_token:%lu\r\nquorum_leads:%d\r\n",
@@ -205,7 +205,7 @@ replica_info_wait(struct cmd *c)
 }
 
 struct replica_role
-replica_told_role(const struct engine *e)
+replica_reported_role(const struct engine *e)
 {
     const struct replica_role role = replica_role(replica_shared(e->control));
     bool begins = !role.host[0] && shm_mode_role(e->region) == SHM_FOLLOWS;
@@ -216,11 +216,11 @@ void
 replica_info(struct engine *e, struct buf *text)
 {
     const struct replica_sh *r = replica_shared(e->control);
-    const struct replica_role role = replica_told_role(e);
+    const struct replica_role role = replica_reported_role(e);
     if (role.host[0])
-        put_leader(e, text, r, &role);
+        put_upstream(e, text, r, &role);
     else
         buf_append_str(text, "role:master\r\n");
-    put_followers(e, text, r);
+    put_replicas(e, text, r);
     put_stream(e, text, r);
 }

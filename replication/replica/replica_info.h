@@ -14,8 +14,8 @@
 bool replica_info_wait(struct cmd *c);
 void replica_info(struct engine *e, struct buf *text);
 /* The role as clients are told it: a server that begins to lead says so when it takes writes. */
-struct replica_role replica_told_role(const struct engine *e);
+struct replica_role replica_reported_role(const struct engine *e);
 /* The link's state as users see it: an open connection to an unreachable primary counts as none. */
-enum leader_state replica_info_link(const struct leader_sh *l);
+enum upstream_state replica_info_link(const struct upstream_sh *l);
 
 #endif

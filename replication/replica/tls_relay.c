@@ -35,7 +35,7 @@ struct tls_relay {
     int peer_events, clear_events; /* that are waited for */
     struct buf in, out;            /* from the peer, and to it */
     bool in_ended, out_ended;      /* the peer, or the owner, says nothing more */
-    bool deaf;                     /* the peer hears nothing more */
+    bool cannot_send;                     /* the peer hears nothing more */
     bool moved;                    /* it has taken something since the last look */
     unsigned looks;                /* so far, while the handshake lasts */
     char fault[TLS_SESSION_WHY];
@@ -49,12 +49,12 @@ static void
 note_fault(struct tls_relay *t)
 {
     tls_session_fault(t->ssl, t->fault);
-    t->in_ended = t->deaf = true;
+    t->in_ended = t->cannot_send = true;
 }
 
 /* Our own records say it by errno. */
 static void
-look_errno(struct tls_relay *t, int result, bool reads)
+handle_errno(struct tls_relay *t, int result, bool reads)
 {
     if (result < 0 && (errno == EAGAIN || errno == EINTR)) {
         t->peer_events |= reads ? EV_READ : EV_WRITE;
@@ -62,18 +62,18 @@ look_errno(struct tls_relay *t, int result, bool reads)
     }
     if (result < 0 && errno == EPROTO) {
         snprintf(t->fault, sizeof t->fault, "TLS error: cannot read a record");
-        t->deaf = true;
+        t->cannot_send = true;
     }
     t->in_ended |= reads;
-    t->deaf |= !reads;
+    t->cannot_send |= !reads;
 }
 
 /* It has read or written nothing. */
 static void
-look_why(struct tls_relay *t, int result, bool reads)
+handle_no_progress(struct tls_relay *t, int result, bool reads)
 {
     if (t->own) {
-        look_errno(t, result, reads);
+        handle_errno(t, result, reads);
         return;
     }
     switch (SSL_get_error(t->ssl, result)) {
@@ -88,7 +88,7 @@ look_why(struct tls_relay *t, int result, bool reads)
         break;
     case SSL_ERROR_SYSCALL: /* a peer that has closed may have said why: that can still be read */
         t->in_ended |= reads;
-        t->deaf |= !reads;
+        t->cannot_send |= !reads;
         break;
     default:
         note_fault(t);
@@ -108,7 +108,7 @@ decrypt(struct tls_relay *t)
         t->in.len += n > 0 ? (size_t)n : 0;
     }
     if (n <= 0)
-        look_why(t, n, true);
+        handle_no_progress(t, n, true);
 }
 
 static void
@@ -136,7 +136,7 @@ carry_in(struct tls_relay *t)
 /* ---- from the owner to the peer -------------------------------------------------------------- */
 
 static void
-hear_owner(struct tls_relay *t)
+read_from_owner(struct tls_relay *t)
 {
     ssize_t n = recv(t->clear, t->out.data, PIECE, 0);
     if (n > 0)
@@ -151,7 +151,7 @@ static void
 encrypt(struct tls_relay *t)
 {
     int n = 1;
-    while (n > 0 && !t->deaf && buf_pending(&t->out) > 0) {
+    while (n > 0 && !t->cannot_send && buf_pending(&t->out) > 0) {
         ERR_clear_error();
         size_t all = buf_pending(&t->out);
         n = t->own ? (int)tls_socket_send(t->own, buf_head(&t->out), all)
@@ -160,8 +160,8 @@ encrypt(struct tls_relay *t)
         t->moved |= n > 0;
     }
     if (n <= 0)
-        look_why(t, n, false);
-    if (t->deaf)
+        handle_no_progress(t, n, false);
+    if (t->cannot_send)
         buf_clear(&t->out, t->out.cap);
 }
 
@@ -170,7 +170,7 @@ carry_out(struct tls_relay *t)
 {
     for (unsigned i = 0; i < TURN_PIECES; i++) {
         if (buf_pending(&t->out) == 0 && !t->out_ended)
-            hear_owner(t);
+            read_from_owner(t);
         if (buf_pending(&t->out) == 0)
             return;
         encrypt(t);
@@ -191,9 +191,9 @@ hang_up(struct tls_relay *t)
     ev_io_stop(t->loop, &t->on_clear);
     ev_timer_stop(t->loop, &t->look);
     ERR_clear_error();
-    if (!t->deaf && t->own)
+    if (!t->cannot_send && t->own)
         tls_socket_bye(t->own);
-    else if (!t->deaf && SSL_is_init_finished(t->ssl))
+    else if (!t->cannot_send && SSL_is_init_finished(t->ssl))
         SSL_shutdown(t->ssl); /* says goodbye, as far as the socket takes it */
     ERR_clear_error();
     conn_table_close(t->peer);
@@ -248,13 +248,13 @@ end_handshake(struct tls_relay *t)
 {
     snprintf(t->fault, sizeof t->fault, "no TLS response for %.0f s: check that the port uses TLS",
         HANDSHAKE_LOOKS * LOOK_S);
-    t->in_ended = t->deaf = true;
+    t->in_ended = t->cannot_send = true;
     carry(t);
 }
 
 /* While the peer takes nothing the owner is not heard. If it has closed, nobody else ends this. */
 static void
-on_look(struct ev_loop *loop, ev_timer *timer, int events)
+on_stall_check(struct ev_loop *loop, ev_timer *timer, int events)
 {
     struct tls_relay *t = timer->data;
     struct pollfd owner = {.fd = t->clear, .events = POLLRDHUP};
@@ -307,7 +307,7 @@ tls_relay_open(struct ev_loop *loop, SSL *ssl, struct tls_socket *own, int socke
     }
     ev_io_init(&t->on_peer, on_event, t->peer, EV_READ | EV_WRITE);
     ev_io_init(&t->on_clear, on_event, t->clear, EV_READ);
-    ev_timer_init(&t->look, on_look, LOOK_S, LOOK_S);
+    ev_timer_init(&t->look, on_stall_check, LOOK_S, LOOK_S);
     t->on_peer.data = t->on_clear.data = t->look.data = t;
     ev_io_start(loop, &t->on_peer); /* it can be written: the first event comes at once */
     ev_timer_start(loop, &t->look);

@@ -68,8 +68,8 @@ parse(struct token_file *f, const char *text)
     if (more && f->restored)
         sscanf(more, "\nargument %16" SCNx64, &f->argument);
     f->copied = strstr(text, "\ncopied\n") != NULL;
-    read_line(text, "engine", f->memory.engine, sizeof f->memory.engine);
-    read_line(text, "engine-at", f->memory.engine_at, sizeof f->memory.engine_at);
+    read_line(text, "engine", f->memory.etcd, sizeof f->memory.etcd);
+    read_line(text, "engine-at", f->memory.etcd_at, sizeof f->memory.etcd_at);
     read_line(text, "members", f->memory.members, sizeof f->memory.members);
     read_line(text, "known-as", f->memory.known_as, sizeof f->memory.known_as);
     read_line(text, "sentinels", f->memory.sentinels, sizeof f->memory.sentinels);
@@ -145,8 +145,8 @@ write_named(const struct token_file *f, const char *dir, const char *name)
         n += snprintf(text + n, sizeof text - (size_t)n, "restored\n");
     if (f->copied)
         n += snprintf(text + n, sizeof text - (size_t)n, "copied\n");
-    n += write_line(text + n, sizeof text - (size_t)n, "engine", f->memory.engine);
-    n += write_line(text + n, sizeof text - (size_t)n, "engine-at", f->memory.engine_at);
+    n += write_line(text + n, sizeof text - (size_t)n, "engine", f->memory.etcd);
+    n += write_line(text + n, sizeof text - (size_t)n, "engine-at", f->memory.etcd_at);
     n += write_line(text + n, sizeof text - (size_t)n, "members", f->memory.members);
     n += write_line(text + n, sizeof text - (size_t)n, "known-as", f->memory.known_as);
     n += write_line(text + n, sizeof text - (size_t)n, "sentinels", f->memory.sentinels);
@@ -189,7 +189,7 @@ token_file_write(const struct token_file *f, const char *dir)
 bool
 token_memory_is_same(const struct token_memory *a, const struct token_memory *b)
 {
-    return strcmp(a->engine, b->engine) == 0 && strcmp(a->engine_at, b->engine_at) == 0 &&
+    return strcmp(a->etcd, b->etcd) == 0 && strcmp(a->etcd_at, b->etcd_at) == 0 &&
         strcmp(a->members, b->members) == 0 && strcmp(a->known_as, b->known_as) == 0 &&
         strcmp(a->sentinels, b->sentinels) == 0 && a->leases_ms == b->leases_ms &&
         strcmp(a->receipts, b->receipts) == 0;

@@ -63,7 +63,7 @@ votes_read_file(const struct control_sh *c, struct token_file *f)
 }
 
 bool
-votes_had_leader(const struct control_sh *c)
+votes_had_primary(const struct control_sh *c)
 {
     struct token_file f;
     return atomic_load(&c->members) != 0 && votes_read_file(c, &f) && f.data != 0;
@@ -132,7 +132,7 @@ votes_ended(const struct control_sh *c, uint64_t next, uint64_t region)
         return false;
     replica_ids(r, &ids);
     f.end = (struct token_end){.next = next,
-        .offset = replica_role(r).host[0] ? r->leader.applied : replica_offset(r),
+        .offset = replica_role(r).host[0] ? r->upstream.applied : replica_offset(r),
         .region = region};
     memcpy(f.end.id, ids.id, sizeof f.end.id);
     return write_file(c, &f);
@@ -330,16 +330,16 @@ gather_facts(const struct engine *e)
     const struct replica_sh *r = replica_shared(e->control);
     const struct order_sh *reload = order_of(e->control, ORDER_RELOAD);
     const struct replica_role role = replica_role(r);
-    uint32_t state = atomic_load(&r->leader.state);
+    uint32_t state = atomic_load(&r->upstream.state);
     bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
     return (struct promise_facts){.now_ns = clock_boot_ns(),
         .has_data = replica_has_data(r),
-        .offset = leads ? replica_offset(r) : r->leader.applied,
+        .offset = leads ? replica_offset(r) : r->upstream.applied,
         .follows = role.host[0] && !votes_is_alone(&role),
-        .streams = state == LEADER_CONNECTED,
-        .syncs = state == LEADER_SYNC,
+        .streams = state == UPSTREAM_CONNECTED,
+        .syncs = state == UPSTREAM_SYNC,
         .loads = order_is_open(reload) && (order_last(reload).what & LOADING_RELOAD_COPY),
-        .silent_ms = clock_ms() - atomic_load(&r->leader.heard_ms),
+        .silent_ms = clock_ms() - atomic_load(&r->upstream.heard_ms),
         .outside_keys = votes_has_outside_data(e),
         .origin = origin_of(r)};
 }
@@ -551,7 +551,7 @@ check_lease(const struct check_request *q)
     return true;
 }
 
-enum member_link { MEMBER_AWAY, MEMBER_REFUSES, MEMBER_COPIES, MEMBER_FOLLOWS };
+enum member_link { MEMBER_AWAY, MEMBER_REFUSES, MEMBER_SYNCS, MEMBER_ONLINE };
 
 static enum member_link
 link_of(const struct engine *e, unsigned member)
@@ -559,15 +559,15 @@ link_of(const struct engine *e, unsigned member)
     const struct replica_sh *r = replica_shared(e->control);
     bool refuses = atomic_load(&votes_shared(e->control)->refuse) >> member & 1;
     enum member_link best = refuses ? MEMBER_REFUSES : MEMBER_AWAY;
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &r->follower[i];
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        const struct downstream_sh *f = &r->downstream[i];
         uint32_t state = atomic_load(&f->state);
-        if (state == FOLLOWER_NONE || atomic_load(&f->member) != member + 1)
+        if (state == DOWNSTREAM_NONE || atomic_load(&f->member) != member + 1)
             continue;
-        if (state != FOLLOWER_ONLINE || !atomic_load(&f->says)) /* it loads what it was sent */
-            best = best > MEMBER_COPIES ? best : MEMBER_COPIES;
+        if (state != DOWNSTREAM_ONLINE || !atomic_load(&f->says)) /* it loads what it was sent */
+            best = best > MEMBER_SYNCS ? best : MEMBER_SYNCS;
         else if (clock_ms() - atomic_load(&f->acked_ms) < ALIVE_MS)
-            best = MEMBER_FOLLOWS;
+            best = MEMBER_ONLINE;
     }
     return best;
 }
@@ -596,14 +596,14 @@ votes_missing(struct engine *e, char text[VOTES_WHY])
 {
     text[0] = '\0';
     unsigned away = name_members(e, MEMBER_AWAY, "start ", text);
-    unsigned copies = name_members(e, MEMBER_COPIES, "wait for the data to reach ", text);
+    unsigned copies = name_members(e, MEMBER_SYNCS, "wait for the data to reach ", text);
     unsigned refuse = name_members(e, MEMBER_REFUSES,
         "fix the rejected password: set requirepass and masterauth here to match ", text);
     return away + copies + refuse;
 }
 
 void
-votes_tell_why(struct engine *e, const char *why)
+votes_set_why(struct engine *e, const char *why)
 {
     struct votes_sh *v = votes_shared(e->control);
     config_enter(e);

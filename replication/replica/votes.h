@@ -82,7 +82,7 @@ votes_is_alone(const struct replica_role *role)
 bool votes_must_wait(struct control_sh *c);
 /* Before the replicator runs: has this member of quorum-members had a leader's data? It finds out who leads now. The
  * leader that the configuration names may have been replaced, or be lost. */
-bool votes_had_leader(const struct control_sh *c);
+bool votes_had_primary(const struct control_sh *c);
 /* What kvstash.token says, before the replicator runs. False: it cannot be read. */
 bool votes_read_file(const struct control_sh *c, struct token_file *f);
 /* A server of a group has loaded its files; they say how far they are in which stream, or nothing of that.
@@ -173,7 +173,7 @@ uint64_t votes_handover(const struct resp_request *q);
  * password. Returns how many members do not follow it. */
 unsigned votes_missing(struct engine *e, char text[VOTES_WHY]);
 /* Keeps the reason why nobody leads, or why the leader answers no client, for INFO and errors. */
-void votes_tell_why(struct engine *e, const char *why);
+void votes_set_why(struct engine *e, const char *why);
 void votes_read_why(const struct engine *e, char why[VOTES_WHY]);
 
 #endif

@@ -60,11 +60,11 @@ applier_begin(struct applier *a)
 {
     multi_end(&a->r->engine, &a->session);
     room_command_end(&a->r->engine, &a->session);
-    a->session.db = (unsigned)a->r->sh->leader.applied_db;
+    a->session.db = (unsigned)a->r->sh->upstream.applied_db;
 }
 
 void
-applier_look_ahead(struct applier *a, const struct resp_request *q, int n)
+applier_prefetch(struct applier *a, const struct resp_request *q, int n)
 {
     struct engine *e = &a->r->engine;
     shm_epoch_enter(e->region, e->slot); /* it reads without locks */
@@ -131,7 +131,7 @@ begin_call(struct applier *a, const struct command_row *row)
 }
 
 void
-applier_rest(struct applier *a)
+applier_flush_stats(struct applier *a)
 {
     if (a->calls.row)
         end_calls(a, ticks_now(a->r->engine.control->ns_per_tick));
@@ -139,7 +139,7 @@ applier_rest(struct applier *a)
 
 /* Clients that monitor see the stream, too. */
 static void
-show(struct applier *a, const struct cmd *c)
+feed_monitors(struct applier *a, const struct cmd *c)
 {
     struct engine *e = &a->r->engine;
     if (atomic_load_explicit(&monitor_shared(e->control)->watching, memory_order_relaxed) != 0)
@@ -194,10 +194,10 @@ awaits_readers(struct applier *a)
 
 /* The next commit stores how far the stream has run; what changes nothing is noted at once. */
 static enum applied
-run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end)
+apply_command(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end)
 {
     struct engine *e = &a->r->engine;
-    struct leader_sh *l = &a->r->sh->leader;
+    struct upstream_sh *l = &a->r->sh->upstream;
     struct commit_note note = {.words = &l->applied, .value = {end}, .may = has_no_error, .arg = a};
     if (awaits_cooler(a) || awaits_readers(a))
         return APPLIED_LATER;
@@ -217,7 +217,7 @@ run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end
     }
     a->calls.count++;
     e->exec.commands++;
-    show(a, c);
+    feed_monitors(a, c);
     if (!note.stored && !a->session.multi) {
         l->applied_db = a->session.db; /* SELECT, PING: to run them again does no harm */
         l->applied = end;              /* MULTI is run again, with what it collects */
@@ -232,7 +232,7 @@ take_dictionary(struct applier *a, struct resp_arg dictionary, uint64_t end)
     if (a->session.multi)
         return APPLIED;
     cold_share_take(&a->r->engine, 0, dictionary);
-    a->r->sh->leader.applied = end;
+    a->r->sh->upstream.applied = end;
     return APPLIED;
 }
 
@@ -242,7 +242,7 @@ collect(struct applier *a, const struct cmd *c, const struct resp_request *q)
 {
     if (!multi_add(a->session.multi, c->row, q->argc, q->argv))
         return lack_memory(a, q);
-    show(a, c);
+    feed_monitors(a, c);
     return APPLIED;
 }
 
@@ -296,7 +296,7 @@ skip(struct applier *a, const struct resp_request *q, const struct load_foreign 
             (int)(q->argv[0].len < 32 ? q->argv[0].len : 32), q->argv[0].data, f->module,
             (unsigned long)a->skipped);
     if (!a->session.multi)
-        a->r->sh->leader.applied = end;
+        a->r->sh->upstream.applied = end;
     return APPLIED;
 }
 
@@ -347,6 +347,6 @@ applier_run(struct applier *a, const struct resp_request *q, uint64_t end)
         return refuse(a, q, "%s", why);
     if (multi_queues(&a->session, c.row))
         return collect(a, &c, q);
-    const enum applied got = run(a, &c, q, end);
+    const enum applied got = apply_command(a, &c, q, end);
     return got == APPLIED_NOT ? skip_failed(a, &c, q, end) : got;
 }

@@ -56,10 +56,10 @@ void applier_begin(struct applier *a);
 void applier_yield(struct applier *a);
 /* The commands that will run next, in this order: the memory that they need is fetched for all at
  * once. */
-void applier_look_ahead(struct applier *a, const struct resp_request *q, int n);
+void applier_prefetch(struct applier *a, const struct resp_request *q, int n);
 /* end: the offset behind the command. */
 enum applied applier_run(struct applier *a, const struct resp_request *q, uint64_t end);
 /* No more comes now. */
-void applier_rest(struct applier *a);
+void applier_flush_stats(struct applier *a);
 
 #endif

@@ -9,7 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "replication/cluster/cluster.h"
-#include "replication/replicator/node_link.h"
+#include "replication/replicator/pubsub_link.h"
 #include "runtime/config/config.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/mail.h"
@@ -21,7 +21,7 @@
 /* Another node. */
 struct node {
     struct node *next;
-    struct node_link *link;
+    struct pubsub_link *link;
     uint64_t missed; /* messages since it had all */
     bool stays;      /* it is in the map that is being looked at */
 };
@@ -41,7 +41,7 @@ struct broadcast {
 /* ---- the nodes ------------------------------------------------------------------------------- */
 
 static unsigned
-group_of(const struct cluster_map_sh *m, unsigned node)
+shard_of(const struct cluster_map_sh *m, unsigned node)
 {
     return m->node[node].master == CLUSTER_NOBODY ? node : m->node[node].master;
 }
@@ -56,7 +56,7 @@ read_node(const struct broadcast *b, const struct cluster_map_sh *m, unsigned i,
     snprintf(node->id, sizeof node->id, "%.*s", (int)CLUSTER_ID, n->id);
     snprintf(node->own, sizeof node->own, "%.*s", (int)CLUSTER_ID, cluster_map_myself(m)->id);
     snprintf(node->at.host, sizeof node->at.host, "%.*s", (int)CLUSTER_IP_MAX - 1, n->ip);
-    node->same_group = group_of(m, i) == group_of(m, m->myself);
+    node->same_group = shard_of(m, i) == shard_of(m, m->myself);
     return i != m->myself && node->at.host[0];
 }
 
@@ -64,13 +64,13 @@ static void
 put_node(struct broadcast *b, const struct node_address *address)
 {
     struct node *n = b->nodes;
-    while (n && strcmp(node_link_node(n->link)->id, address->id) != 0)
+    while (n && strcmp(pubsub_link_node(n->link)->id, address->id) != 0)
         n = n->next;
     if (n) {
-        node_link_move(n->link, address);
+        pubsub_link_move(n->link, address);
     } else {
         n = calloc(1, sizeof *n);
-        struct node_link *link = n ? node_link_open(b->r, address) : NULL;
+        struct pubsub_link *link = n ? pubsub_link_open(b->r, address) : NULL;
         if (!link) {
             log_warning(
                 "cannot forward Pub/Sub messages to node %s: out of process memory", address->id);
@@ -99,14 +99,14 @@ sweep_nodes(struct broadcast *b)
             continue;
         }
         *at = n->next;
-        node_link_close(n->link);
+        pubsub_link_close(n->link);
         free(n);
     }
 }
 
 /* The map is not written while it counts: so it was whole if it still does behind the look. */
 static void
-look_at_map(struct broadcast *b)
+update_nodes(struct broadcast *b)
 {
     const struct cluster_sh *s = cluster_shared(b->r->engine.control);
     struct node_address node;
@@ -174,13 +174,13 @@ add(struct broadcast *b, const char *bytes, size_t len)
     b->last = m;
     b->bytes += memory_of(m);
     for (struct node *n = b->nodes; n; n = n->next)
-        node_link_add(n->link, m);
+        pubsub_link_add(n->link, m);
 }
 
 static bool
 is_lacking(const struct node *n, const struct message *m)
 {
-    return node_link_first(n->link) == m;
+    return pubsub_link_first(n->link) == m;
 }
 
 static void
@@ -196,7 +196,7 @@ remove_first(struct broadcast *b)
 
 /* What all nodes have. */
 static void
-forget(struct broadcast *b)
+free_sent(struct broadcast *b)
 {
     while (b->first) {
         const struct node *n = b->nodes;
@@ -212,14 +212,14 @@ forget(struct broadcast *b)
 static void
 miss(struct broadcast *b, struct node *n)
 {
-    const struct node_address *a = node_link_node(n->link);
+    const struct node_address *a = pubsub_link_node(n->link);
     if (n->missed++ == 0) {
         atomic_fetch_add(&b->sh->behind, 1);
         log_warning("dropping Pub/Sub messages for node %s:%u: it is unreachable or too slow",
             a->at.host, a->at.port);
     }
     atomic_fetch_add(&b->sh->dropped, 1);
-    node_link_skip(n->link);
+    pubsub_link_skip(n->link);
 }
 
 static bool
@@ -232,18 +232,18 @@ is_too_much(const struct broadcast *b)
     if (most == 0 || most > BROADCAST_BYTES)
         most = BROADCAST_BYTES;
     return (b->bytes > most && b->first != b->last) ||
-        clock_ns() - b->first->came_ns > node_link_limit_ns(b->r);
+        clock_ns() - b->first->came_ns > pubsub_link_limit_ns(b->r);
 }
 
 static void
 drop_old(struct broadcast *b)
 {
-    forget(b);
+    free_sent(b);
     while (is_too_much(b)) {
         for (struct node *n = b->nodes; n; n = n->next)
             if (is_lacking(n, b->first))
                 miss(b, n);
-        forget(b);
+        free_sent(b);
     }
 }
 
@@ -251,11 +251,11 @@ static void
 serve_all(struct broadcast *b)
 {
     for (struct node *n = b->nodes; n; n = n->next) {
-        node_link_serve(n->link);
-        if (n->missed == 0 || !node_link_is_up(n->link) || node_link_first(n->link))
+        pubsub_link_serve(n->link);
+        if (n->missed == 0 || !pubsub_link_is_up(n->link) || pubsub_link_first(n->link))
             continue;
         log_notice("node %s:%u missed %" PRIu64 " Pub/Sub messages and is receiving them again",
-            node_link_node(n->link)->at.host, node_link_node(n->link)->at.port, n->missed);
+            pubsub_link_node(n->link)->at.host, pubsub_link_node(n->link)->at.port, n->missed);
         n->missed = 0;
     }
 }
@@ -349,7 +349,7 @@ broadcast_turn(struct broadcast *b)
         shm_mail_front(b->r->engine.region, b->r->engine.slot) ==
             shm_mail_end(b->r->engine.region, b->r->engine.slot))
         return;
-    look_at_map(b);
+    update_nodes(b);
     if (take_mail(b))
         serve_all(b);
     drop_old(b);
@@ -367,7 +367,7 @@ broadcast_watch(struct broadcast *b)
     if (!b)
         return;
     open_box(b);
-    look_at_map(b);
+    update_nodes(b);
     serve_all(b);
     drop_old(b);
 }

@@ -14,15 +14,15 @@
 #include "replication/replica/failover.h"
 #include "replication/replica/votes.h"
 #include "replication/replicator/connect.h"
-#include "replication/replicator/hold.h"
-#include "replication/replicator/leader.h"
+#include "replication/replicator/token_store.h"
+#include "replication/replicator/upstream.h"
 #include "replication/replicator/replicator.h"
-#include "replication/replicator/say.h"
+#include "replication/replicator/peer_request.h"
 #include "lib/topology/elector.h"
 #include "lib/topology/list_change.h"
 
 #define ANSWER_MAX 4096u
-#define SAID_MAX CONNECT_WHY
+#define REASON_MAX CONNECT_WHY
 #define TAKEOVER_ADVICE                                                                            \
     ". To give up the writes that only absent servers have, run KVSTASH TAKEOVER here"
 
@@ -30,8 +30,8 @@ struct ask {
     struct candidate *c;
     struct connection link; /* ends when it has answered, or cannot be asked */
     bool up;
-    bool seeks;          /* its name is being looked up */
-    char said[SAID_MAX]; /* why it has not answered; "": nothing is known */
+    bool resolving;          /* its name is being looked up */
+    char reason[REASON_MAX]; /* why it has not answered; "": nothing is known */
 };
 
 struct candidate {
@@ -57,7 +57,7 @@ gather_facts(struct candidate *c)
 {
     const struct replicator *r = c->r;
     const struct votes_sh *v = votes_shared(r->engine.control);
-    const struct leader_sh *l = &r->sh->leader;
+    const struct upstream_sh *l = &r->sh->upstream;
     const struct replica_role role = replica_role(r->sh);
     struct elector_facts f = {.now_ms = clock_ms(),
         .wall_s = (uint64_t)(clock_wall_ms() / 1000),
@@ -80,8 +80,8 @@ gather_facts(struct candidate *c)
         .lacks_majority = r->lease.told,
         .fails_over = failover_state(r->sh) != FAILOVER_NONE,
         .resigns = r->resign.order != 0,
-        .syncs = atomic_load(&l->state) == LEADER_SYNC,
-        .streams = atomic_load(&l->state) == LEADER_CONNECTED,
+        .syncs = atomic_load(&l->state) == UPSTREAM_SYNC,
+        .streams = atomic_load(&l->state) == UPSTREAM_CONNECTED,
         .applied = l->applied,
         .down_ms = atomic_load(&l->down_ms),
         .heard_ms = atomic_load(&l->heard_ms),
@@ -98,7 +98,7 @@ gather_facts(struct candidate *c)
 static void
 end_ask(struct ask *a)
 {
-    a->seeks = false;
+    a->resolving = false;
     connect_end(&a->link);
 }
 
@@ -113,7 +113,7 @@ take_lines(struct ask *a)
         p->foreign = strcmp(line, "-" VOTES_OTHER_GROUP) == 0;
         p->runs = !p->foreign;
         if (line[0] == '-')
-            snprintf(a->said, sizeof a->said, "%s", line);
+            snprintf(a->reason, sizeof a->reason, "%s", line);
         if (p->foreign) {
             end_ask(a);
         } else if (strcmp(line, "-" VOTES_DISK_FAULT) == 0) {
@@ -122,7 +122,7 @@ take_lines(struct ask *a)
         } else if (line[0] == '+' && votes_read(line + 1, &answer)) {
             const struct elector_facts f = gather_facts(a->c);
             elector_hear(&a->c->elector, &f, i, &answer);
-            a->said[0] = '\0';
+            a->reason[0] = '\0';
             end_ask(a);
         }
     }
@@ -162,17 +162,17 @@ ask_member(struct ask *a, uint64_t token)
     char number[24], group[GROUP_ID_TEXT];
     end_ask(a);
     a->up = false;
-    a->said[0] = '\0';
+    a->reason[0] = '\0';
     enum connect_begun begun = connect_begin(&a->link);
-    a->seeks = begun == CONNECT_LATER;
+    a->resolving = begun == CONNECT_LATER;
     if (begun != CONNECT_BEGINS) {
-        snprintf(a->said, sizeof a->said, "%s", a->link.why);
+        snprintf(a->reason, sizeof a->reason, "%s", a->link.why);
         return;
     }
-    snprintf(a->said, sizeof a->said, "it does not answer");
+    snprintf(a->reason, sizeof a->reason, "it does not answer");
     snprintf(number, sizeof number, "%lu", (unsigned long)token);
-    say_login(&a->c->r->engine, &a->link.out);
-    say_command(&a->link.out,
+    peer_request_auth(&a->c->r->engine, &a->link.out);
+    peer_request_add(&a->link.out,
         (const char *const[]){"REPLCONF", "kvstash-hold", number,
             a->c->elector.order ? "ordered" : "keys", "1", "kvstash-member",
             votes_write_group(&a->c->r->engine, group), "keys", "2", NULL});
@@ -183,22 +183,22 @@ ask_member(struct ask *a, uint64_t token)
 /* One of those that do not count, and why; "": nothing is known. A disk fault comes first, because
  * such a member seems to be healthy. */
 static void
-complain(const struct candidate *c, char text[SAID_MAX])
+explain_missing_vote(const struct candidate *c, char text[REASON_MAX])
 {
     text[0] = '\0';
     for (unsigned i = 0; i < c->elector.members; i++) {
         const struct ask *a = &c->ask[i];
         const struct elector_peer *p = &c->elector.peer[i];
-        const char *said = p->foreign ? "it belongs to another group"
-            : p->answered_ms == 0     ? a->said
+        const char *reason = p->foreign ? "it belongs to another group"
+            : p->answered_ms == 0     ? a->reason
             : p->vote != MEMBERSHIP_VOTE
             ? "its quorum-members or write-quorum differ from this server's"
             : elector_is_twice(&c->elector, i)
             ? "it is listed twice in quorum-members, under different addresses"
             : c->elector.vote.election.answer[i].holds ? ""
                                                        : "it has voted for another candidate";
-        if (said[0] && (!text[0] || strcmp(said, "-" VOTES_DISK_FAULT) == 0))
-            snprintf(text, SAID_MAX, "; %.100s:%u: %.120s", a->link.to.host, a->link.to.port, said);
+        if (reason[0] && (!text[0] || strcmp(reason, "-" VOTES_DISK_FAULT) == 0))
+            snprintf(text, REASON_MAX, "; %.100s:%u: %.120s", a->link.to.host, a->link.to.port, reason);
     }
 }
 
@@ -212,18 +212,18 @@ needs_takeover(const struct candidacy *v)
 static void
 explain(const struct candidate *c, char why[CANDIDATE_WHY])
 {
-    char said[SAID_MAX], text[ELECTION_TEXT], names[VOTES_MEMBERS][REPLICA_HOST_MAX + 8];
+    char reason[REASON_MAX], text[ELECTION_TEXT], names[VOTES_MEMBERS][REPLICA_HOST_MAX + 8];
     const char *name[ELECTION_MEMBERS] = {0};
-    complain(c, said);
+    explain_missing_vote(c, reason);
     const struct candidacy *v = &c->elector.vote;
     bool needs_operator = needs_takeover(v) || v->result == ELECTION_NEEDS_ANCESTRY;
-    switch (v->why == CANDIDACY_LEADERLESS && needs_operator ? CANDIDACY_LOSES : v->why) {
+    switch (v->why == CANDIDACY_NO_PRIMARY && needs_operator ? CANDIDACY_LOSES : v->why) {
     case CANDIDACY_NO_REASON:
         why[0] = '\0';
         break;
     case CANDIDACY_UNKNOWN:
         snprintf(why, CANDIDATE_WHY,
-            "none of the addresses in quorum-members reaches this server%s", said);
+            "none of the addresses in quorum-members reaches this server%s", reason);
         break;
     case CANDIDACY_LOSES:
         for (unsigned i = 0; i < c->elector.members; i++) {
@@ -234,7 +234,7 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
         election_explain(&c->elector.vote.election, &c->elector.vote.elected,
             c->elector.vote.result, name, text);
         snprintf(
-            why, CANDIDATE_WHY, "%s%s%.180s", text, needs_takeover(v) ? TAKEOVER_ADVICE : "", said);
+            why, CANDIDATE_WHY, "%s%s%.180s", text, needs_takeover(v) ? TAKEOVER_ADVICE : "", reason);
         break;
     case CANDIDACY_NOT_NEEDED:
         snprintf(why, CANDIDATE_WHY, "another server is, or may still be, the primary");
@@ -258,9 +258,9 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
             "%s:%u has the newest data, but has not voted. If this lasts, check its disk, or stop "
             "it to elect a primary without its data%s",
             c->ask[c->elector.vote.best_member].link.to.host,
-            c->ask[c->elector.vote.best_member].link.to.port, said);
+            c->ask[c->elector.vote.best_member].link.to.port, reason);
         break;
-    case CANDIDACY_LEADERLESS:
+    case CANDIDACY_NO_PRIMARY:
         snprintf(why, CANDIDATE_WHY,
             "the group has no primary: start the last primary, or send REPLICAOF NO ONE to a "
             "running server");
@@ -275,8 +275,8 @@ refusing(const struct candidate *c)
     uint64_t all = 0;
     for (unsigned i = 0; i < c->elector.members; i++) {
         const struct ask *a = &c->ask[i];
-        bool refuses = strncmp(a->said, "-NOAUTH", strlen("-NOAUTH")) == 0 ||
-            strncmp(a->said, "-WRONGPASS", strlen("-WRONGPASS")) == 0;
+        bool refuses = strncmp(a->reason, "-NOAUTH", strlen("-NOAUTH")) == 0 ||
+            strncmp(a->reason, "-WRONGPASS", strlen("-WRONGPASS")) == 0;
         all |= (refuses ? 1ull : 0) << i;
     }
     return all;
@@ -285,7 +285,7 @@ refusing(const struct candidate *c)
 /* Told once for each reason in a row. Why a leader answers nobody is told
  * elsewhere (lease.c). */
 static void
-tell_why(struct candidate *c)
+report_reason(struct candidate *c)
 {
     char why[CANDIDATE_WHY] = "";
     struct votes_sh *v = votes_shared(c->r->engine.control);
@@ -300,7 +300,7 @@ tell_why(struct candidate *c)
     if (why[0] && strcmp(why, c->why) != 0)
         log_warning("%s%s", c->r->looks ? "" : "this server cannot become primary yet: ", why);
     memcpy(c->why, why, sizeof c->why);
-    votes_tell_why(&c->r->engine, why);
+    votes_set_why(&c->r->engine, why);
 }
 
 /* ---- actions --------------------------------------------------------------------------------- */
@@ -332,16 +332,16 @@ static enum candidate_result
 stand(struct candidate *c)
 {
     uint64_t token = votes_claim(&c->r->engine, c->elector.next_token - 1);
-    leader_follow(c->r->leader);
-    bool stored = hold_promise(c->r, token);
+    upstream_reconnect(c->r->upstream);
+    bool stored = token_store_promise(c->r, token);
     const struct elector_facts f = gather_facts(c); /* the disk may have taken long */
     if (!stored) {
         elector_fail(&c->elector, &f);
-        votes_tell_why(&c->r->engine, VOTES_DISK_FAULT);
+        votes_set_why(&c->r->engine, VOTES_DISK_FAULT);
         return CANDIDATE_RESTS;
     }
     if (f.forced) /* KVSTASH TAKEOVER would take the last reason for this attempt's failure */
-        votes_tell_why(&c->r->engine, "");
+        votes_set_why(&c->r->engine, "");
     elector_stand(&c->elector, &f, token);
     return ask_all(c);
 }
@@ -352,7 +352,7 @@ begin_copy(struct candidate *c)
     const struct replica_role *from = &c->ask[c->elector.vote.elected.winner].link.to;
     const struct votes_answer *newest = &c->elector.peer[c->elector.vote.elected.winner].answer;
     log_notice("%s:%u has newer data: copying what this server lacks", from->host, from->port);
-    leader_copy_from(c->r->leader, from, newest->data, newest->offset);
+    upstream_copy_from(c->r->upstream, from, newest->data, newest->offset);
     return CANDIDATE_RUNS;
 }
 
@@ -360,7 +360,7 @@ begin_copy(struct candidate *c)
 static enum candidate_result
 win(struct candidate *c, const struct elector_facts *f)
 {
-    const struct votes_store s = hold_store(c->r);
+    const struct votes_store s = token_store_handle(c->r);
     if (c->elector.vote.step == CANDIDACY_COPIES)
         data_token_set(&s, c->elector.peer[c->elector.vote.elected.winner].answer.data,
             data_token_stays_whole(s.sh));
@@ -387,15 +387,15 @@ win(struct candidate *c, const struct elector_facts *f)
 }
 
 static enum candidate_result
-rest(struct candidate *c, bool copied)
+end_attempt(struct candidate *c, bool copied)
 {
     if (c->elector.reports)
-        leader_report(c->r->leader, c->elector.vote.elected.here);
+        upstream_report(c->r->upstream, c->elector.vote.elected.here);
     if (c->elector.explains)
-        tell_why(c);
+        report_reason(c);
     end_all(c);
     if (copied)
-        leader_follow(c->r->leader);
+        upstream_reconnect(c->r->upstream);
     return CANDIDATE_RESTS;
 }
 
@@ -404,9 +404,9 @@ static void
 look_at_links(struct candidate *c)
 {
     for (unsigned i = 0; i < c->elector.members; i++) {
-        if (c->ask[i].seeks)
+        if (c->ask[i].resolving)
             ask_member(&c->ask[i], c->elector.vote.token);
-        c->elector.peer[i].open = c->ask[i].link.fd >= 0 || c->ask[i].seeks;
+        c->elector.peer[i].open = c->ask[i].link.fd >= 0 || c->ask[i].resolving;
     }
 }
 
@@ -420,7 +420,7 @@ candidate_turn(struct candidate *c, uint64_t order)
     }
     if (order != 0 && c->elector.order == 0) /* an earlier reason is no answer to this order */
         candidate_end(c);
-    if (before == CANDIDACY_ASKS || before == CANDIDACY_HOLDS)
+    if (before == CANDIDACY_ASKS || before == CANDIDACY_VOTES)
         look_at_links(c);
     struct elector_facts f = gather_facts(c);
     f.order = order;
@@ -440,16 +440,16 @@ candidate_turn(struct candidate *c, uint64_t order)
         return stand(c);
     case ELECTOR_COPY:
         return begin_copy(c);
-    case ELECTOR_LEAD:
+    case ELECTOR_PROMOTE:
         return win(c, &f);
-    case ELECTOR_FOLLOW:
+    case ELECTOR_REPLICATE:
         return CANDIDATE_FINDS;
     case ELECTOR_LEAVE:
         log_warning("the primary has not responded for twice down-after-milliseconds, and no "
                     "sentinel has replaced it: the servers are electing a new primary themselves");
         return CANDIDATE_LEAVES;
     case ELECTOR_END:
-        return rest(c, before == CANDIDACY_COPIES);
+        return end_attempt(c, before == CANDIDACY_COPIES);
     }
     never_reached("unknown election action");
 }
@@ -477,7 +477,7 @@ candidate_end(struct candidate *c)
     elector_reset(&c->elector);
     c->why[0] = '\0';
     if (atomic_load(&votes_shared(c->r->engine.control)->leads) == 0)
-        votes_tell_why(&c->r->engine, "");
+        votes_set_why(&c->r->engine, "");
 }
 
 void
@@ -502,9 +502,9 @@ candidate_looks(struct candidate *c)
 }
 
 struct replica_role
-candidate_leader(const struct candidate *c)
+candidate_primary(const struct candidate *c)
 {
-    return c->ask[c->elector.vote.leader].link.to;
+    return c->ask[c->elector.vote.primary].link.to;
 }
 
 void

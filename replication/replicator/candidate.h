@@ -32,7 +32,7 @@ enum candidate_result {
 /* Each turn, as long as this server is to lead, and does not. order: the number of the order to lead,
  * for which others that lead are to stop; 0: there is none. With r->looks it only asks who leads. */
 enum candidate_result candidate_turn(struct candidate *c, uint64_t order);
-struct replica_role candidate_leader(const struct candidate *c);
+struct replica_role candidate_primary(const struct candidate *c);
 /* Should this server ask the members who leads (elector_looks)? */
 bool candidate_looks(struct candidate *c);
 /* It has voted for another candidate. ordered: that one was told to lead. */

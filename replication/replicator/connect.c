@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "replication/replicator/clerk.h"
+#include "replication/replicator/helper.h"
 #include "replication/replicator/replicator.h"
 #include "replication/replicator/tls_client.h"
 
@@ -56,14 +56,14 @@ open_socket(const struct replicator *r, const struct replica_role *to, char why[
     int fd = -1;
     if (found)
         return open_to(found, why);
-    switch (clerk_find(r->clerk, to->host, &text)) {
-    case CLERK_ASKS:
+    switch (helper_resolve(r->helper, to->host, &text)) {
+    case HELPER_PENDING:
         snprintf(why, CONNECT_WHY, "its host name is still being resolved");
         return SOON;
-    case CLERK_FAILS:
+    case HELPER_FAILED:
         snprintf(why, CONNECT_WHY, "cannot resolve its host name: %.200s", text);
         return -1;
-    case CLERK_KNOWS:
+    case HELPER_RESOLVED:
         snprintf(why, CONNECT_WHY, "its host name resolves to no address");
         break;
     }

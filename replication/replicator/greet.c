@@ -12,7 +12,7 @@
 #include "replication/replica/managed.h"
 #include "replication/replicator/connect.h"
 #include "replication/replicator/replicator.h"
-#include "replication/replicator/say.h"
+#include "replication/replicator/peer_request.h"
 #include "runtime/config/config.h"
 
 #define ALONE_MS 3000  /* without a leader */
@@ -25,9 +25,9 @@
 static bool
 is_alone(const struct replicator *r)
 {
-    const struct leader_sh *l = &r->sh->leader;
+    const struct upstream_sh *l = &r->sh->upstream;
     int64_t down_ms = atomic_load(&l->down_ms);
-    return replica_role(r->sh).host[0] && atomic_load(&l->state) != LEADER_CONNECTED &&
+    return replica_role(r->sh).host[0] && atomic_load(&l->state) != UPSTREAM_CONNECTED &&
         down_ms != 0 && clock_ms() - down_ms > ALONE_MS;
 }
 
@@ -65,7 +65,7 @@ write_own(struct replicator *r, char text[OWN_TEXT])
     if (!ip[0])
         snprintf(ip, sizeof ip, "%s", own);
     if (ip[0] && !strchr(ip, ':'))
-        snprintf(text, OWN_TEXT, "%s/%ld/%s", ip, (long)say_own_port(&r->engine),
+        snprintf(text, OWN_TEXT, "%s/%ld/%s", ip, (long)peer_request_own_port(&r->engine),
             r->engine.control->run_id);
 }
 
@@ -86,8 +86,8 @@ write_greeting(struct replicator *r, struct token_memory *m)
     for (char *x = strtok_r(m->members, " ", &rest); x && n < WORDS - 1;
          x = strtok_r(NULL, " ", &rest))
         words[n++] = x;
-    say_login(&r->engine, &r->greet.link.out);
-    say_command(&r->greet.link.out, words);
+    peer_request_auth(&r->engine, &r->greet.link.out);
+    peer_request_add(&r->greet.link.out, words);
 }
 
 /* Each sentinel's address, and then its port on this machine: if all machines have moved, that is the only one
@@ -102,13 +102,13 @@ next_sentinel(const struct greet *g, const struct replica_role sentinel[], unsig
 }
 
 static void
-begin(struct replicator *r)
+begin_greeting(struct replicator *r)
 {
     struct greet *g = &r->greet;
     struct token_memory m = memory_of(r);
     struct replica_role sentinel[VOTES_MEMBERS];
     /* a sentinel of an earlier version tells only where the engine is */
-    unsigned n = votes_split(m.sentinels[0] ? m.sentinels : m.engine_at, sentinel);
+    unsigned n = votes_split(m.sentinels[0] ? m.sentinels : m.etcd_at, sentinel);
     g->began_ms = clock_ms();
     if (n == 0 || !m.members[0])
         return;
@@ -124,7 +124,7 @@ begin(struct replicator *r)
 
 /* False: it has ended. What it answers is of no interest, but unread it would cut off what was sent. */
 static bool
-go_on(struct replicator *r, int events)
+handle_io(struct replicator *r, int events)
 {
     struct greet *g = &r->greet;
     char answer[512];
@@ -145,7 +145,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
 {
     struct connection *c = &((struct replicator *)io->data)->greet.link;
     (void)loop;
-    if (go_on(io->data, events))
+    if (handle_io(io->data, events))
         connect_wait(c, EV_READ | (buf_pending(&c->out) > 0 ? EV_WRITE : 0));
     else
         connect_end(c);
@@ -165,5 +165,5 @@ greet_turn(struct replicator *r)
     if (g->link.fd >= 0 && lasts_ms >= (g->link.tls && !g->heard ? HANDSHAKE_MS : EACH_MS))
         connect_end(&g->link);
     else if (g->link.fd < 0 && is_lost(r) && lasts_ms >= EACH_MS)
-        begin(r);
+        begin_greeting(r);
 }

@@ -6,10 +6,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
-#include "replication/replicator/hold.h"
+#include "replication/replicator/token_store.h"
 #include "replication/replicator/replicator.h"
 #include "runtime/config/config.h"
-#include "replication/replicator/follower.h"
+#include "replication/replicator/downstream.h"
 
 void
 lease_note(struct replicator *r)
@@ -27,7 +27,7 @@ static uint64_t
 confirmed_by_all(struct replicator *r, const struct replica_links *links)
 {
     struct managed_sh *m = managed_shared(r->engine.control);
-    struct managed_others *others = &r->lease.others;
+    struct managed_successors *others = &r->lease.others;
     uint64_t given = atomic_load(&m->others_given);
     if (given != r->lease.others_given) {
         config_enter(&r->engine);
@@ -47,14 +47,14 @@ lease_renew(struct replicator *r)
     struct replica_links links;
     if (!votes_needs_lease(&r->engine) || atomic_load(&v->leads) == 0)
         return;
-    follower_links(r, &links);
+    downstream_links(r, &links);
     uint64_t offset = managed ? confirmed_by_all(r, &links)
                               : replica_links_confirmed(&links, votes_others(&r->engine));
-    const struct votes_store s = hold_store(r);
+    const struct votes_store s = token_store_handle(r);
     if (managed && r->engine.cluster && lease_state_own_data(&s))
-        follower_wake_workers(r);
+        downstream_wake_workers(r);
     if (lease_state_renew(&r->lease.state, &s, had, offset, managed, clock_boot_ns()))
-        atomic_store(&r->sh->leader.down_ms, 0);
+        atomic_store(&r->sh->upstream.down_ms, 0);
 }
 
 /* Clients of a leader that no majority follows get errors. Its log and INFO say who is missing. */
@@ -70,7 +70,7 @@ lease_watch(struct replicator *r)
         r->lease.told = false;
         atomic_store(&v->refuse, 0);
         if (atomic_load(&v->leads) != 0) {
-            votes_tell_why(&r->engine, "");
+            votes_set_why(&r->engine, "");
             log_notice("this server is serving clients again");
         }
     }
@@ -86,6 +86,6 @@ lease_watch(struct replicator *r)
         snprintf(why, sizeof why,
             "this primary is not serving clients because no majority of the group acknowledges its "
             "replication stream: check the replicas' disks and the network");
-    votes_tell_why(&r->engine, why);
+    votes_set_why(&r->engine, why);
     log_warning("%s", why);
 }

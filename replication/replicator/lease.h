@@ -16,7 +16,7 @@ struct replicator;
 
 struct lease {
     struct lease_state state;
-    struct managed_others others; /* copied when there are new ones */
+    struct managed_successors others; /* copied when there are new ones */
     uint64_t others_given;
     bool told;       /* that this primary has no lease, */
     uint64_t refuse; /* and that these refuse its login (votes.h) */

@@ -9,14 +9,14 @@
 #include "lib/base/log/log.h"
 #include "lib/base/rand.h"
 #include "lib/base/xassert.h"
-#include "replication/replicator/clerk.h"
-#include "replication/replicator/follower.h"
-#include "replication/replicator/hold.h"
-#include "replication/replicator/leader.h"
+#include "replication/replicator/helper.h"
+#include "replication/replicator/downstream.h"
+#include "replication/replicator/token_store.h"
+#include "replication/replicator/upstream.h"
 #include "replication/replicator/replicator.h"
 #include "lib/topology/list_change.h"
 
-#define TELL_MS 5000 /* a leader that waits so long with the next step says for whom */
+#define WARN_MS 5000 /* a leader that waits so long with the next step says for whom */
 
 /* ---- names and addresses --------------------------------------------------------------------- */
 
@@ -26,7 +26,7 @@ resolves_to(struct replicator *r, const char *host, const char *ip)
     const char *address;
     if (address_is_ip(host))
         return strcmp(host, ip) == 0;
-    if (clerk_find(r->clerk, host, &address) != CLERK_KNOWS)
+    if (helper_resolve(r->helper, host, &address) != HELPER_RESOLVED)
         return false;
     while (*address && strcmp(address, ip) != 0)
         address += strlen(address) + 1;
@@ -40,7 +40,7 @@ is_alias(void *replicator, const char *host, const char *other)
     struct replicator *r = replicator;
     char ip[REPLICA_HOST_MAX];
     const char *first = host;
-    if (!address_is_ip(host) && clerk_find(r->clerk, host, &first) != CLERK_KNOWS)
+    if (!address_is_ip(host) && helper_resolve(r->helper, host, &first) != HELPER_RESOLVED)
         return false;
     snprintf(ip, sizeof ip, "%s", first);
     return resolves_to(r, other, ip);
@@ -65,7 +65,7 @@ apply_list(struct replicator *r)
     struct votes_sh *v = votes_shared(r->engine.control);
     votes_list(&r->engine, &m->list);
     unsigned n = member_list_count(m->list.text);
-    follower_close_all(r, "the list of members or write-quorum has changed");
+    downstream_close_all(r, "the list of members or write-quorum has changed");
     list_change_find_self(v, &m->list);
     if (atomic_load(&v->unlisted) && atomic_load(&v->leads) != 0)
         log_warning("this primary (%s:%u) is no longer in quorum-members, so each write needs one "
@@ -87,7 +87,7 @@ members_adopt(struct replicator *r, const struct member_list *list)
     xassert(list->version.token != 0 && list->text[0]);
     if (member_list_is_same(list, had))
         return true;
-    if (!hold_list(r, list))
+    if (!token_store_save_list(r, list))
         return false;
     if (strcmp(list->text, had->text) != 0)
         log_notice("the voting members are now %s", list->text);
@@ -107,11 +107,11 @@ read_wish(struct replicator *r)
     config_read_text(&r->engine, PARAM_QUORUM_MEMBERS, text);
     bool changed = strcmp(text, wish->text) != 0;
     memcpy(wish->text, text, sizeof wish->text);
-    const struct votes_store s = hold_store(r);
+    const struct votes_store s = token_store_handle(r);
     if (text[0]) /* a file that cannot be read must not be replaced */
         wish->since_ms = r->has_token ? list_change_note_wish(&s, text, clock_wall_ms()) : 0;
     else /* the server leaves its group: this is how the last one goes on alone */
-        hold_list(r, &none);
+        token_store_save_list(r, &none);
     return changed;
 }
 
@@ -130,7 +130,7 @@ look_at_parameters(struct replicator *r)
     if (regroups)
         apply_list(r);
     if ((wishes || regroups) && replica_role(r->sh).host[0])
-        leader_follow(r->leader); /* the new link tells the wish */
+        upstream_reconnect(r->upstream); /* the new link tells the wish */
 }
 
 void
@@ -147,11 +147,11 @@ members_open(struct replicator *r)
 /* ---- the leader's steps ---------------------------------------------------------------------- */
 
 static void
-tell_wait(struct members *m, const char *missing, const char *wish)
+log_wait(struct members *m, const char *missing, const char *wish)
 {
     if (m->waits_ms == 0)
         m->waits_ms = clock_ms();
-    if (m->told || clock_ms() - m->waits_ms < TELL_MS)
+    if (m->told || clock_ms() - m->waits_ms < WARN_MS)
         return;
     m->told = true;
     if (missing[0])
@@ -173,7 +173,7 @@ members_watch(struct replicator *r)
     look_at_parameters(r);
     if (atomic_load(&v->leads) == 0 || !votes_on(&r->engine))
         return;
-    follower_links(r, &links);
+    downstream_links(r, &links);
     const struct replica_role own = v->own;
     const struct list_change_facts f = {.now_ms = clock_ms(),
         .has_lease = votes_has_lease(&r->engine),
@@ -191,7 +191,7 @@ members_watch(struct replicator *r)
     case LIST_CHANGE_REST:
         break;
     case LIST_CHANGE_WAIT:
-        tell_wait(m, change.missing, change.wish);
+        log_wait(m, change.missing, change.wish);
         break;
     case LIST_CHANGE_ADOPT:
         v->own = change.own;

@@ -18,9 +18,9 @@
 
 struct broadcast;
 struct candidate;
-struct clerk;
-struct follower;
-struct leader;
+struct helper;
+struct downstream;
+struct upstream;
 
 struct replicator {
     const struct heritage *heritage;
@@ -28,10 +28,10 @@ struct replicator {
     struct engine engine;
     struct replica_sh *sh;
     struct shm_stream stream; /* while this server follows another one */
-    struct leader *leader;
+    struct upstream *upstream;
     struct candidate *candidate;
     bool looks; /* the candidate only looks who leads (role.c) */
-    struct clerk *clerk;
+    struct helper *helper;
     struct broadcast *broadcast; /* NULL: this server is no node of a cluster */
     struct token_file token;     /* as the file is, once it was read or written (hold.c) */
     bool has_token;
@@ -41,12 +41,12 @@ struct replicator {
     struct greet greet;
     struct members members;
     struct resign resign;
-    struct follower *followers;
+    struct downstream *replicas;
     uint64_t owed; /* from here on the stream is kept for followers whose links have broken, */
     int64_t owed_until_ns; /* until then */
     /* there is no follower since then; 0: there is one, or nobody keeps a stream */
     int64_t alone_since_ns;
-    ev_io orders, wake, passage;
+    ev_io orders, wake, handoff;
     ev_prepare before_wait;
     ev_check after_wait;
     ev_timer cron, soon;

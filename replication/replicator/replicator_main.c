@@ -16,10 +16,10 @@
 #include "replication/replica/votes.h"
 #include "replication/replicator/broadcast.h"
 #include "replication/replicator/candidate.h"
-#include "replication/replicator/clerk.h"
-#include "replication/replicator/follower.h"
-#include "replication/replicator/hold.h"
-#include "replication/replicator/leader.h"
+#include "replication/replicator/helper.h"
+#include "replication/replicator/downstream.h"
+#include "replication/replicator/token_store.h"
+#include "replication/replicator/upstream.h"
 #include "replication/replicator/role.h"
 #include "runtime/server/doze.h"
 #include "runtime/server/process.h"
@@ -51,8 +51,8 @@ end_as_orphan(struct replicator *r)
 {
     bool is_last = shm_proc_is_dead(
         r->engine.region, heritage_first(r->heritage, SHM_PROC_PERSISTER));
-    follower_serve_all(r);
-    if (is_last && follower_all_have(r))
+    downstream_serve_all(r);
+    if (is_last && downstream_all_sent(r))
         _exit(1);
     come_back(r, SOON_S);
 }
@@ -75,16 +75,16 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     failover_look(&r->engine, resign_survey(r));
     resign_watch(r);
     lease_note(r);
-    if (hold_turn(r) || role_turn(r))
+    if (token_store_turn(r) || role_turn(r))
         come_back(r, SOON_S);
     broadcast_turn(r->broadcast);
-    if (r->followers) {
-        follower_serve_all(r);
+    if (r->replicas) {
+        downstream_serve_all(r);
         atomic_store(&own->sleeping, 1);
         /* pairs with the persister's, behind what it shows */
         atomic_thread_fence(memory_order_seq_cst);
         if (replica_offset(r->sh) != seen)
-            follower_serve_all(r);
+            downstream_serve_all(r);
     }
     if (!broadcast_sleeps(r->broadcast))
         come_back(r, 0.);
@@ -105,7 +105,7 @@ on_after_wait(struct ev_loop *loop, ev_check *c, int events)
 static bool
 has_peers(struct replicator *r)
 {
-    return r->followers || replica_role(r->sh).host[0] || r->engine.cluster ||
+    return r->replicas || replica_role(r->sh).host[0] || r->engine.cluster ||
         votes_on(&r->engine) || managed_on(&r->engine);
 }
 
@@ -127,9 +127,9 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     members_watch(r);
     role_close_clients(r);
     lease_watch(r);
-    hold_watch(r);
-    follower_watch_all(r);
-    leader_watch(r->leader);
+    token_store_watch(r);
+    downstream_watch_all(r);
+    upstream_watch(r->upstream);
     greet_turn(r);
     broadcast_watch(r->broadcast);
 }
@@ -154,23 +154,23 @@ on_wake(struct ev_loop *loop, ev_io *io, int events)
     (void)n;
     uint32_t wanted = atomic_exchange(&r->engine.region->slots[r->engine.slot].wanted, 0);
     if (wanted & SHM_PROC_WANTED_KILLS)
-        follower_watch_all(r);
+        downstream_watch_all(r);
     if (wanted & (SHM_PROC_WANTED_KILLS | SHM_PROC_WANTED_DURABLE))
-        leader_watch(r->leader);
+        upstream_watch(r->upstream);
 }
 
 static void
-on_passage(struct ev_loop *loop, ev_io *io, int events)
+on_handoff(struct ev_loop *loop, ev_io *io, int events)
 {
     struct replicator *r = ev_userdata(loop);
-    struct passage p;
+    struct sync_handoff p;
     int fd;
     (void)events;
-    while (passage_take(io->fd, &p, &fd)) {
-        if (p.kind == PASSAGE_COPY)
-            follower_copy(r, &p, fd);
+    while (sync_handoff_receive(io->fd, &p, &fd)) {
+        if (p.kind == SYNC_HANDOFF_SNAPSHOT)
+            downstream_take_snapshot(r, &p, fd);
         else
-            follower_begin(r, &p, fd);
+            downstream_begin(r, &p, fd);
     }
 }
 
@@ -207,13 +207,13 @@ start_watchers(struct replicator *r)
     ev_timer_init(&r->soon, on_soon, SOON_S, 0.);
     ev_io_init(&r->orders, on_orders, r->heritage->orders, EV_READ);
     ev_io_init(&r->wake, on_wake, r->heritage->wake[r->engine.slot], EV_READ);
-    ev_io_init(&r->passage, on_passage, r->heritage->passage.take, EV_READ);
+    ev_io_init(&r->handoff, on_handoff, r->heritage->passage.take, EV_READ);
     ev_prepare_start(r->loop, &r->before_wait);
     ev_check_start(r->loop, &r->after_wait);
     doze_start_cron(r->loop, &r->cron, on_cron);
     ev_io_start(r->loop, &r->orders);
     ev_io_start(r->loop, &r->wake);
-    ev_io_start(r->loop, &r->passage);
+    ev_io_start(r->loop, &r->handoff);
 }
 
 bool
@@ -235,26 +235,26 @@ replicator_main(const struct heritage *h, unsigned slot)
     r.sh = replica_shared(r.engine.control);
     shm_crash_watch(&r.sh->crash_asked);
     config_settle(&r.engine);
-    follower_inherit(&r);
-    r.leader = leader_open(&r);
+    downstream_inherit(&r);
+    r.upstream = upstream_open(&r);
     r.candidate = candidate_open(&r);
-    r.clerk = clerk_open(&r.engine, h);
+    r.helper = helper_open(&r.engine, h);
     greet_open(&r);
-    if (!r.leader || !r.candidate || !r.clerk)
+    if (!r.upstream || !r.candidate || !r.helper)
         _exit(1);
     sealed_start(&r.engine); /* before it hears anybody */
     r.broadcast = broadcast_open(&r);
     start_watchers(&r);
-    hold_open(&r);
+    token_store_open(&r);
     members_open(&r);
     role_open(&r);
     process_up(h, slot);
     ev_run(r.loop, 0);
-    follower_close_all(&r, "the server is shutting down");
+    downstream_close_all(&r, "the server is shutting down");
     broadcast_close(r.broadcast);
     candidate_close(r.candidate);
-    leader_close(r.leader);
-    clerk_close(r.clerk);
+    upstream_close(r.upstream);
+    helper_close(r.helper);
     engine_close(&r.engine);
     process_end(h, slot);
 }

@@ -6,7 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/failover.h"
-#include "replication/replicator/follower.h"
+#include "replication/replicator/downstream.h"
 #include "replication/replicator/replicator.h"
 #include "runtime/server/order.h"
 #include "runtime/server/process.h"
@@ -30,11 +30,11 @@ hands_over(struct replicator *r)
     struct votes_sh *v = votes_shared(r->engine.control);
     const struct replica_role role = replica_role(r->sh);
     struct replica_links links;
-    follower_links(r, &links);
+    downstream_links(r, &links);
     const struct resignation_facts f = {.now_ms = clock_ms(),
         .leads = atomic_load(&v->leads) != 0,
         .paused = failover_state(r->sh) == FAILOVER_WAITS,
-        .awaits_primary = failover_state(r->sh) == FAILOVER_FOLLOWS || votes_is_alone(&role),
+        .awaits_primary = failover_state(r->sh) == FAILOVER_REPLICATES || votes_is_alone(&role),
         .quorum = persist_quorum(&r->engine),
         .links = &links};
     enum resignation_action action = resignation_step(&r->resign.state, &f);
@@ -61,7 +61,7 @@ resign_survey(struct replicator *r)
     bool waits = clock_ms() - r->resign.survey_ms < RESIGNATION_TRY_MS;
     unsigned majority = member_list_count(r->members.list.text) / 2 + 1;
     struct replica_links links;
-    follower_links(r, &links);
+    downstream_links(r, &links);
     for (const struct replica_link *l = links.link; l < links.link + links.n; l++) {
         unsigned bit = l->reports ? 1u << l->member >> 1 : 0;
         if (l->reported_ms < r->resign.survey_ms)

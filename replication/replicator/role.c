@@ -11,9 +11,9 @@
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/candidate.h"
-#include "replication/replicator/follower.h"
-#include "replication/replicator/hold.h"
-#include "replication/replicator/leader.h"
+#include "replication/replicator/downstream.h"
+#include "replication/replicator/token_store.h"
+#include "replication/replicator/upstream.h"
 #include "runtime/server/order.h"
 #include "runtime/server/process.h"
 #include "shm/alloc/shm_back.h"
@@ -37,7 +37,7 @@ wake_persister(const struct replicator *r)
 static bool
 feeds(const struct replicator *r, bool wanted)
 {
-    return atomic_load(&r->sh->leader.feeds) == (wanted ? LEADER_FEEDS : LEADER_FEEDS_NOT);
+    return atomic_load(&r->sh->upstream.feeds) == (wanted ? UPSTREAM_FEEDS : UPSTREAM_FEEDS_NOT);
 }
 
 static void
@@ -49,17 +49,17 @@ put_text(char text[REPLICA_HOST_MAX + 16], const struct replica_role *role)
 }
 
 static bool
-is_told(struct replicator *r, const struct replica_role *role)
+matches_replicaof(struct replicator *r, const struct replica_role *role)
 {
-    char text[REPLICA_HOST_MAX + 16], told[PARAM_TEXT_MAX];
+    char text[REPLICA_HOST_MAX + 16], current[PARAM_TEXT_MAX];
     put_text(text, role);
-    config_read_text(&r->engine, PARAM_REPLICAOF, told);
-    return strcmp(text, told) == 0;
+    config_read_text(&r->engine, PARAM_REPLICAOF, current);
+    return strcmp(text, current) == 0;
 }
 
 /* CONFIG GET tells whom REPLICAOF has named, and CONFIG REWRITE keeps it. */
 static void
-tell(struct replicator *r, const struct replica_role *role)
+set_replicaof(struct replicator *r, const struct replica_role *role)
 {
     struct param_value v = {0};
     char text[REPLICA_HOST_MAX + 16], error[PARAM_ERROR_MAX];
@@ -100,7 +100,7 @@ settle_alone(const struct replicator *r, const struct replica_role *role)
     const struct engine *e = &r->engine;
     const bool awaits_data = managed_on(e) && !e->cluster && atomic_load(&e->control->alone) != 0 &&
         atomic_load(&votes_shared(e->control)->data) == 0 &&
-        atomic_load(&r->sh->leader.state) != LEADER_CONNECTED;
+        atomic_load(&r->sh->upstream.state) != UPSTREAM_CONNECTED;
     atomic_store(&e->control->alone, votes_is_alone(role) || awaits_data);
 }
 
@@ -114,9 +114,9 @@ role_note_link(const struct replicator *r)
 
 /* False: not yet. */
 static bool
-follow(struct replicator *r, const struct replica_role *role)
+become_replica(struct replicator *r, const struct replica_role *role)
 {
-    struct leader_sh *l = &r->sh->leader;
+    struct upstream_sh *l = &r->sh->upstream;
     struct votes_sh *v = votes_shared(r->engine.control);
     bool leads = atomic_load(&v->leads) != 0 ||
         (managed_on(&r->engine) && !replica_role(r->sh).host[0]); /* it led before it was managed */
@@ -147,12 +147,12 @@ follow(struct replicator *r, const struct replica_role *role)
         l->applied_db = 0;
         r->demoted = replica_end(r->sh);
         if (l->applied == 0 && !atomic_load(&r->sh->wanted)) /* its data are no stream's */
-            atomic_store(&l->data, LEADER_DATA_NONE);
+            atomic_store(&l->data, UPSTREAM_DATA_NONE);
     }
     atomic_store(&v->leads, 0); /* what it has is known now */
     atomic_store(&v->forced_ns, 0);
     candidate_end(r->candidate);
-    follower_close_all(r, "this server is switching to another primary");
+    downstream_close_all(r, "this server is switching to another primary");
     atomic_store(&l->renames, 0);
     if (!atomic_load(&v->closes) && leads) /* else when these are closed: they must not run first */
         end_pause(r);
@@ -165,11 +165,11 @@ follow(struct replicator *r, const struct replica_role *role)
     SHM_POINT();
     for (unsigned i = 0; i < r->engine.control->workers; i++)
         process_want(r->heritage, i, SHM_PROC_WANTED_LOOK); /* clients that wait are told */
-    tell(r, role);
+    set_replicaof(r, role);
     SHM_POINT();
-    leader_forget(r->leader);
-    leader_follow(r->leader);
-    leader_watch(r->leader); /* which connects: the next regular look is up to 0.1 s away */
+    upstream_clear_faults(r->upstream);
+    upstream_reconnect(r->upstream);
+    upstream_watch(r->upstream); /* which connects: the next regular look is up to 0.1 s away */
     return true;
 }
 
@@ -180,9 +180,9 @@ follow(struct replicator *r, const struct replica_role *role)
 static void
 rename_stream(struct replicator *r)
 {
-    struct leader_sh *l = &r->sh->leader;
+    struct upstream_sh *l = &r->sh->upstream;
     if (atomic_load(&l->renames) == 0) {
-        replica_cut(r->sh, &r->stream);
+        replica_truncate(r->sh, &r->stream);
         SHM_POINT();
         atomic_store(&l->promoted, replica_offset(r->sh) + 1);
         atomic_store(&l->renames, atomic_load(&r->sh->ids_now) + 1);
@@ -191,7 +191,7 @@ rename_stream(struct replicator *r)
     if (atomic_load(&r->sh->ids_now) < atomic_load(&l->renames))
         replica_shift_ids(r->sh);
     SHM_POINT();
-    atomic_store(&l->data, LEADER_DATA_APPLIED);
+    atomic_store(&l->data, UPSTREAM_DATA_APPLIED);
     SHM_POINT();
 }
 
@@ -199,7 +199,7 @@ rename_stream(struct replicator *r)
 static bool
 give_stream(struct replicator *r)
 {
-    struct leader_sh *l = &r->sh->leader;
+    struct upstream_sh *l = &r->sh->upstream;
     atomic_store(&r->sh->wanted, 1); /* followers of the old leader may come and go on */
     if (atomic_load(&l->reads)) {
         if (!feeds(r, false))
@@ -214,9 +214,9 @@ give_stream(struct replicator *r)
 
 /* Before the stream begins, which says the token first. */
 static void
-begin_to_lead(struct replicator *r)
+begin_lease(struct replicator *r)
 {
-    const struct votes_store s = hold_store(r);
+    const struct votes_store s = token_store_handle(r);
     if (awaited_count(&r->engine) > 0 && replica_role(r->sh).host[0])
         lease_state_begin_unrecorded(&s);
     else
@@ -226,30 +226,30 @@ begin_to_lead(struct replicator *r)
 
 /* False: not yet. */
 static bool
-lead(struct replicator *r)
+become_primary(struct replicator *r)
 {
     static const struct replica_role none;
     const struct votes_sh *v = votes_shared(r->engine.control);
     if (managed_on(&r->engine) && atomic_load(&v->leads) != atomic_load(&v->promised))
-        begin_to_lead(r); /* also if it does already: its clients stay */
+        begin_lease(r); /* also if it does already: its clients stay */
     if (replica_role(r->sh).host[0]) {
         candidate_end(r->candidate);
         if (votes_on(&r->engine))
-            begin_to_lead(r);
-        leader_leave(r->leader);
+            begin_lease(r);
+        upstream_disconnect(r->upstream);
         if (!votes_on(&r->engine)) /* else with its first lease (lease.c) */
-            atomic_store(&r->sh->leader.down_ms, 0);
-        follower_close_all(r, "the replication ID changed");
+            atomic_store(&r->sh->upstream.down_ms, 0);
+        downstream_close_all(r, "the replication ID changed");
         atomic_store(&votes_shared(r->engine.control)->began,
             managed_on(&r->engine) ? atomic_load(&v->promised) : 0);
         rename_stream(r);
         replica_set_role(r->sh, &none);
         atomic_store(&r->engine.control->alone, 0);
         SHM_POINT();
-        tell(r, &none);
+        set_replicaof(r, &none);
         SHM_POINT();
     }
-    atomic_store(&r->sh->leader.renames, 0);
+    atomic_store(&r->sh->upstream.renames, 0);
     if (shm_mode_role(r->engine.region) == SHM_LEADS)
         return true;
     if (!give_stream(r))
@@ -303,7 +303,7 @@ role_close_clients(struct replicator *r)
 bool
 role_step_down(struct replicator *r)
 {
-    if (!follow(r, &votes_alone))
+    if (!become_replica(r, &votes_alone))
         return false;
     log_warning(
         "this server is no longer the primary: another member of the group may have been elected");
@@ -320,7 +320,7 @@ has_won(const struct votes_sh *v)
 }
 
 /* What it is told last: the order's number, whom to follow, and which sentinel's order that is. */
-struct wish {
+struct role_order {
     bool ordered; /* else it is the role that it has */
     uint64_t number;
     struct replica_role role;
@@ -331,7 +331,7 @@ struct wish {
 /* Is its role settled? An order to lead is obeyed; without one it asks the others first. It may find one that
  * leads. */
 static bool
-is_elected(struct replicator *r, struct wish *w, bool *soon)
+is_elected(struct replicator *r, struct role_order *w, bool *soon)
 {
     if (!r->looks &&
         (!votes_on(&r->engine) || !replica_role(r->sh).host[0] ||
@@ -344,7 +344,7 @@ is_elected(struct replicator *r, struct wish *w, bool *soon)
     *soon = got == CANDIDATE_RUNS;
     w->found = got == CANDIDATE_FINDS;
     if (w->found)
-        w->role = candidate_leader(r->candidate);
+        w->role = candidate_primary(r->candidate);
     if (got == CANDIDATE_LEAVES)
         w->role = votes_alone;
     return got == CANDIDATE_WINS || got == CANDIDATE_LEAVES || w->found;
@@ -356,20 +356,20 @@ void
 role_open(struct replicator *r)
 {
     struct replica_role role = replica_role(r->sh);
-    if (!is_told(r, &role))
-        tell(r, &role); /* the region's counts, not that of the configuration */
+    if (!matches_replicaof(r, &role))
+        set_replicaof(r, &role); /* the region's counts, not that of the configuration */
     if (!role.host[0]) {
-        atomic_store(&r->sh->leader.state, LEADER_NONE);
+        atomic_store(&r->sh->upstream.state, UPSTREAM_NONE);
         return; /* an order that was broken off is begun again */
     }
     shm_mode_set_role(r->engine.region, r->engine.slot, SHM_FOLLOWS);
-    atomic_store(&r->sh->leader.reads, 1);
+    atomic_store(&r->sh->upstream.reads, 1);
     take_stream(r);
-    leader_follow(r->leader);
+    upstream_reconnect(r->upstream);
 }
 
 static void
-look_at_wish(struct replicator *r, struct wish *w)
+read_order(struct replicator *r, struct role_order *w)
 {
     const struct order_sh *o = order(r);
     w->ordered = order_is_open(o);
@@ -380,14 +380,14 @@ look_at_wish(struct replicator *r, struct wish *w)
         return;
     config_enter(&r->engine);
     w->number = order_last(o).number;
-    w->role = r->sh->leader.asked;
+    w->role = r->sh->upstream.asked;
     w->by = managed_shared(r->engine.control)->role;
     config_leave(&r->engine);
 }
 
 /* Without an order: is there nothing to do? */
 static bool
-rests(struct replicator *r, const struct replica_role *role)
+is_settled(struct replicator *r, const struct replica_role *role)
 {
     if (votes_is_alone(role)) /* it waits to be elected, or for an order: another one may lead */
         return !votes_on(&r->engine);
@@ -399,11 +399,11 @@ role_turn(struct replicator *r)
 {
     static const struct replica_role none;
     bool soon = true;
-    struct wish w;
-    look_at_wish(r, &w);
+    struct role_order w;
+    read_order(r, &w);
     if (!w.ordered && !w.role.host[0] && votes_must_wait(r->engine.control))
         return !role_step_down(r); /* quorum-members was set */
-    bool settled = !w.ordered && rests(r, &w.role);
+    bool settled = !w.ordered && is_settled(r, &w.role);
     bool looks = !w.ordered && (settled || votes_is_alone(&w.role)) &&
         candidate_looks(r->candidate);
     if (r->looks && !looks)
@@ -413,15 +413,15 @@ role_turn(struct replicator *r)
         return false;
     if (looks || (!w.ordered && votes_is_alone(&w.role)))
         w.role = none;
-    if (!leader_settle(r->leader))
+    if (!upstream_settle(r->upstream))
         return true;
-    if (w.ordered && !hold_obeys(r, &w.by)) {
+    if (w.ordered && !token_store_accept_order(r, &w.by)) {
         order_answer(order(r), w.number, 1);
         return false;
     }
     if (!w.role.host[0] && !is_elected(r, &w, &soon))
         return soon;
-    if (!(w.role.host[0] ? follow(r, &w.role) : lead(r)))
+    if (!(w.role.host[0] ? become_replica(r, &w.role) : become_primary(r)))
         return true;
     if (w.found)
         log_notice("%s:%u is the group's primary: this server becomes its replica", w.role.host,

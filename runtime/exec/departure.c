@@ -156,7 +156,7 @@ departure_begin(const struct engine *e, uint64_t position)
 {
     struct departure_sh *own = table_of(e->control, e->slot), *t;
     _Atomic uint64_t *key = find_other(e, position, NULL, &t), *before;
-    if (!key_may_depart(key && !((atomic_load(key) & LEFT) && is_read(e, t, false))))
+    if (!key_may_migrate(key && !((atomic_load(key) & LEFT) && is_read(e, t, false))))
         return false;
     if (!key || t != own)
         key = free_place(own);

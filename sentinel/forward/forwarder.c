@@ -37,7 +37,7 @@ static struct {
 } self = {.state.socket = -1};
 
 static void
-tell_sentinel(const char *text)
+send_to_sentinel(const char *text)
 {
     send(self.channel.fd, text, strlen(text) + 1, MSG_NOSIGNAL);
 }
@@ -45,7 +45,7 @@ tell_sentinel(const char *text)
 static _Noreturn void
 forwarder_fail(const char *why)
 {
-    tell_sentinel(why);
+    send_to_sentinel(why);
     _exit(1);
 }
 
@@ -318,7 +318,7 @@ forwarder_main(
     for (unsigned i = 0; i < self.state.head.listeners; i++)
         watch_listener(i);
     apply_settings();
-    tell_sentinel("");
+    send_to_sentinel("");
     ev_run(self.loop, 0);
     drain_and_exit();
 }

@@ -22,7 +22,7 @@
 struct leader_port {
     int channel;
     ev_io failure;
-    struct forwarder_settings told;
+    struct forwarder_settings sent;
 };
 
 /* By what the server has said last over this connection. */
@@ -31,14 +31,14 @@ takes_writes(const struct member *m)
 {
     if (m->down || !m->commands || !m->at.ip[0])
         return false;
-    return m->speaks ? m->orders.is_leader : m->info_ms && m->reported == ROLE_LEADER;
+    return m->is_kvstash ? m->state.is_primary : m->info_ms && m->reported == ROLE_PRIMARY;
 }
 
 /* Updates `to`. True: something has changed. */
 static bool
 update_settings(const struct sentinel *s, struct forwarder_settings *to)
 {
-    const struct member *m = s->groups ? group_leading(s->groups) : NULL;
+    const struct member *m = s->groups ? group_current_primary(s->groups) : NULL;
     struct forwarder_settings now = {
         .primary = m && takes_writes(m) ? m->at : (struct endpoint){.port = 0},
         .threads = (unsigned)s->settings.io_threads,
@@ -58,7 +58,7 @@ update_settings(const struct sentinel *s, struct forwarder_settings *to)
 
 /* Waits for the forwarder's next text. False, with the reason: it has failed. */
 static bool
-hear_forwarder(const struct leader_port *p, char *why, size_t size)
+read_from_forwarder(const struct leader_port *p, char *why, size_t size)
 {
     char text[FORWARDER_WHY] = "";
     ssize_t n = recv(p->channel, text, sizeof text - 1, 0);
@@ -73,7 +73,7 @@ leader_port_on_failure(struct ev_loop *loop, ev_io *io, int events)
     char why[FORWARDER_WHY];
     (void)loop;
     (void)events;
-    hear_forwarder(io->data, why, sizeof why);
+    read_from_forwarder(io->data, why, sizeof why);
     log_warning("this sentinel exits: %s", why);
     exit(1);
 }
@@ -85,7 +85,7 @@ fork_forwarder(struct sentinel *s, int channel)
     const char *master = s->settings.is_member ? getenv(MASTER_VARIABLE) : NULL;
     pid_t child = fork();
     if (child == 0 && fork() == 0)
-        forwarder_main(s, &s->leader_port->told, channel, (pid_t)strtol(master ?: "", NULL, 10));
+        forwarder_main(s, &s->leader_port->sent, channel, (pid_t)strtol(master ?: "", NULL, 10));
     if (child == 0)
         _exit(0);
     close(channel);
@@ -108,16 +108,16 @@ leader_port_open(struct sentinel *s, char *why, size_t size)
     }
     struct leader_port *p = s->leader_port = need(sizeof *p);
     p->channel = ends[0];
-    update_settings(s, &p->told);
+    update_settings(s, &p->sent);
     fork_forwarder(s, ends[1]);
     ev_io_init(&p->failure, leader_port_on_failure, p->channel, EV_READ);
     p->failure.data = p;
     ev_io_start(s->loop, &p->failure);
-    return hear_forwarder(p, why, size);
+    return read_from_forwarder(p, why, size);
 }
 
 static bool
-tell_forwarder(const struct leader_port *p, const struct forwarder_settings *settings)
+send_to_forwarder(const struct leader_port *p, const struct forwarder_settings *settings)
 {
     return send(p->channel, settings, sizeof *settings, MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
 }
@@ -128,9 +128,9 @@ leader_port_turn(struct sentinel *s)
     struct leader_port *p = s->leader_port;
     if (!p)
         return;
-    struct forwarder_settings next = p->told;
-    if (update_settings(s, &next) && tell_forwarder(p, &next))
-        p->told = next;
+    struct forwarder_settings next = p->sent;
+    if (update_settings(s, &next) && send_to_forwarder(p, &next))
+        p->sent = next;
 }
 
 void
@@ -140,8 +140,8 @@ leader_port_close(struct sentinel *s)
     if (!p)
         return;
     ev_io_stop(s->loop, &p->failure);
-    p->told.stops = true;
-    if (tell_forwarder(p, &p->told))
+    p->sent.stops = true;
+    if (send_to_forwarder(p, &p->sent))
         poll(&(struct pollfd){.fd = p->channel, .events = POLLIN}, 1, EXIT_MS);
     close(p->channel);
     free(p);

@@ -14,7 +14,7 @@
 #define NAMES_MAX 1000u /* there are some 50 types of events */
 
 static void
-tell(struct client *c, const char *pattern, const char *channel, const char *text)
+push_message(struct client *c, const char *pattern, const char *channel, const char *text)
 {
     resp_out_push(&c->out, pattern ? 4 : 3);
     resp_out_bulk_str(&c->out, pattern ? "pmessage" : "message");
@@ -31,10 +31,10 @@ channels_publish(struct sentinel *s, const char *channel, const char *text)
         size_t before = buf_pending(&c->wire.out);
         next = c->next;
         if (names_have(c->channels, channel))
-            tell(c, NULL, channel, text);
+            push_message(c, NULL, channel, text);
         for (char **p = c->patterns; p && *p; p++)
             if (glob_match(*p, strlen(*p), channel, strlen(channel)))
-                tell(c, *p, channel, text);
+                push_message(c, *p, channel, text);
         if (buf_pending(&c->wire.out) == before || c->closed)
             continue;
         wire_flush(&c->wire);
@@ -76,7 +76,7 @@ confirm(struct client *c, const char *what, const char *name)
 }
 
 static void
-begin(struct client *c, const struct request *q, char ***list, bool patterns)
+subscribe(struct client *c, const struct request *q, char ***list, bool patterns)
 {
     if ((unsigned)q->argc + names_count(*list) > NAMES_MAX) {
         resp_out_errorf(&c->out, "ERR a client may subscribe to at most %u channels", NAMES_MAX);
@@ -84,7 +84,7 @@ begin(struct client *c, const struct request *q, char ***list, bool patterns)
     }
     const int refused = user_refused_channel(c->user, c->last, q, patterns);
     if (refused) {
-        users_note(c->sentinel, c->user->name, "channel", q->argv[refused], c);
+        users_log_denial(c->sentinel, c->user->name, "channel", q->argv[refused], c);
         resp_out_error(&c->out,
             "NOPERM this user has no permissions to access one of the channels used as arguments");
         return;
@@ -97,7 +97,7 @@ begin(struct client *c, const struct request *q, char ***list, bool patterns)
 }
 
 static void
-end(struct client *c, const struct request *q, char ***list, const char *what)
+unsubscribe(struct client *c, const struct request *q, char ***list, const char *what)
 {
     for (int i = 1; i < q->argc; i++) {
         names_drop(list, q->argv[i]);
@@ -118,23 +118,23 @@ end(struct client *c, const struct request *q, char ***list, const char *what)
 void
 cmd_subscribe(struct client *c, const struct request *q)
 {
-    begin(c, q, &c->channels, false);
+    subscribe(c, q, &c->channels, false);
 }
 
 void
 cmd_psubscribe(struct client *c, const struct request *q)
 {
-    begin(c, q, &c->patterns, true);
+    subscribe(c, q, &c->patterns, true);
 }
 
 void
 cmd_unsubscribe(struct client *c, const struct request *q)
 {
-    end(c, q, &c->channels, "unsubscribe");
+    unsubscribe(c, q, &c->channels, "unsubscribe");
 }
 
 void
 cmd_punsubscribe(struct client *c, const struct request *q)
 {
-    end(c, q, &c->patterns, "punsubscribe");
+    unsubscribe(c, q, &c->patterns, "punsubscribe");
 }

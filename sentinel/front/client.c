@@ -100,7 +100,7 @@ has_right(const struct acl_user *u, const struct command *row, const struct requ
 }
 
 static bool
-may(struct client *c, const struct command *row, const struct request *q)
+check_access(struct client *c, const struct command *row, const struct request *q)
 {
     char name[COMMAND_NAME];
     command_full_name(row, name);
@@ -109,7 +109,7 @@ may(struct client *c, const struct command *row, const struct request *q)
         return false;
     }
     if (c->known && !(row->flags & COMMAND_NO_AUTH) && !has_right(c->user, row, q)) {
-        users_note(c->sentinel, c->user->name, "command", name, c);
+        users_log_denial(c->sentinel, c->user->name, "command", name, c);
         resp_out_errorf(
             &c->out, "NOPERM this user has no permissions to run the '%s' command", name);
         return false;
@@ -131,7 +131,7 @@ run(struct client *c, const struct request *q)
     const struct command *row = find(c, q);
     c->sentinel->clients->requests++;
     c->used_ms = clock_ms();
-    if (!row || !may(c, row, q))
+    if (!row || !check_access(c, row, q))
         return;
     c->last = row;
     row->run(c, q);
@@ -230,7 +230,7 @@ clients_turn(struct sentinel *s)
         c->awaits = NULL;
         free(c->awaited);
         c->awaited = NULL;
-        wire_hold(&c->wire, false);
+        wire_pause_reads(&c->wire, false);
         read_requests(&c->wire); /* what it has sent since may close any client */
         next = s->clients->first;
     }
@@ -267,7 +267,7 @@ lose(struct wire *w)
 }
 
 static void
-name_ends(struct client *c, int fd)
+set_addresses(struct client *c, int fd)
 {
     struct sockaddr_storage a = {0};
     socklen_t len = sizeof a;
@@ -279,7 +279,7 @@ name_ends(struct client *c, int fd)
 }
 
 static void
-greet(struct listener *l, int fd)
+add_client(struct listener *l, int fd)
 {
     struct sentinel *s = l->sentinel;
     struct clients *all = s->clients;
@@ -292,12 +292,12 @@ greet(struct listener *l, int fd)
     c->sentinel = s;
     c->id = ++all->last_id;
     c->user = user_find(s, "default");
-    c->known = user_knows(c->user, NULL);
+    c->known = user_accepts_password(c->user, NULL);
     c->since_ms = c->used_ms = clock_ms();
     c->wire.read = read_requests;
     c->wire.lost = lose;
     resp_parser_init(&c->parser);
-    name_ends(c, fd);
+    set_addresses(c, fd);
     wire_accept(&c->wire, s->loop, fd, l->tls ? tls_server(s) : NULL);
     c->out = (struct resp_out){.buf = &c->wire.out, .version = 2};
 }
@@ -328,7 +328,7 @@ take_client(struct ev_loop *loop, ev_io *io, int events)
         return;
     if (all->count < (unsigned long)l->sentinel->settings.max_clients ||
         is_expected(l->sentinel, fd)) {
-        greet(l, fd);
+        add_client(l, fd);
         return;
     }
     static const char full[] = "-ERR max number of clients reached\r\n";
@@ -339,7 +339,7 @@ take_client(struct ev_loop *loop, ev_io *io, int events)
 }
 
 void
-clients_leave(struct sentinel *s, const struct acl_user *user)
+clients_close_user(struct sentinel *s, const struct acl_user *user)
 {
     for (struct client *c = s->clients->first, *next; c; c = next) {
         next = c->next;

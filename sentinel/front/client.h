@@ -70,7 +70,7 @@ void clients_turn(struct sentinel *s);
 int clients_listen(const struct addrinfo *a, int backlog);
 void client_close(struct client *c);
 /* Logs it out if the user may do what it is for no more: the user is gone, or has changed. */
-void clients_leave(struct sentinel *s, const struct acl_user *user);
+void clients_close_user(struct sentinel *s, const struct acl_user *user);
 
 #define CLIENTS_BIND_DEFAULT "* -::*"
 struct clients_port {

@@ -39,11 +39,11 @@ cmd_function cmd_simulate_failure;
 /* Could the leader be replaced now: are there enough sentinels, and a server for its place? text: what
  * CKQUORUM says. */
 #define CKQUORUM_TEXT 800
-bool cmd_can_change(const struct group *g, char text[CKQUORUM_TEXT]);
+bool cmd_can_fail_over(const struct group *g, char text[CKQUORUM_TEXT]);
 /* Saves the settings; replies OK, or that the file could not be written. */
 void cmd_save_and_reply(struct client *c);
 /* engine.c */
-cmd_function cmd_engine;
+cmd_function cmd_etcd;
 /* way.c */
 cmd_function cmd_relay;
 /* meet.c */

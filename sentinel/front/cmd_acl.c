@@ -11,7 +11,7 @@
 #include "lib/base/decimal.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
-#include "sentinel/front/save.h"
+#include "sentinel/front/config_save.h"
 #include "sentinel/front/users.h"
 
 #define PASSWORD_BITS 256
@@ -56,10 +56,10 @@ cmd_acl_cat(struct client *c, const struct request *q)
 
 /* The file has the users, or the aclfile will when somebody says ACL SAVE. */
 static void
-keep(struct sentinel *s)
+save_users(struct sentinel *s)
 {
     if (!s->settings.aclfile)
-        save_file(s);
+        config_save_file(s);
 }
 
 void
@@ -75,7 +75,7 @@ cmd_acl_deluser(struct client *c, const struct request *q)
     for (int i = 2; i < q->argc; i++)
         gone += users_remove(c->sentinel, q->argv[i]);
     resp_out_int(&c->out, gone);
-    keep(c->sentinel);
+    save_users(c->sentinel);
 }
 
 void
@@ -225,7 +225,7 @@ cmd_acl_save(struct client *c, const struct request *q)
         acl_text_line(&b, c->sentinel->users->at[i]);
         buf_append_str(&b, "\n");
     }
-    if (save_text(c->sentinel->settings.aclfile, &b))
+    if (config_save_text(c->sentinel->settings.aclfile, &b))
         resp_out_ok(&c->out);
     else
         resp_out_error(&c->out,
@@ -235,7 +235,7 @@ cmd_acl_save(struct client *c, const struct request *q)
 }
 
 static void
-put_note(struct client *c, const struct users_note *n)
+put_log_entry(struct client *c, const struct users_log_entry *n)
 {
     resp_out_map(&c->out, 7);
     resp_out_bulk_str(&c->out, "count");
@@ -259,7 +259,7 @@ cmd_acl_log(struct client *c, const struct request *q)
 {
     int64_t most = 10;
     if (q->argc == 3 && strcasecmp(q->argv[2], "reset") == 0) {
-        users_forget_notes(c->sentinel);
+        users_reset_log(c->sentinel);
         resp_out_ok(&c->out);
         return;
     }
@@ -269,9 +269,9 @@ cmd_acl_log(struct client *c, const struct request *q)
     }
     struct resp_deferred place = resp_out_deferred_begin(&c->out);
     size_t n = 0;
-    for (const struct users_note *x = c->sentinel->users->notes; x && (int64_t)n < most;
+    for (const struct users_log_entry *x = c->sentinel->users->notes; x && (int64_t)n < most;
          x = x->next, n++)
-        put_note(c, x);
+        put_log_entry(c, x);
     resp_out_deferred_array(&c->out, place, n);
 }
 
@@ -289,7 +289,7 @@ cmd_acl_setuser(struct client *c, const struct request *q)
         return;
     }
     resp_out_ok(&c->out);
-    keep(c->sentinel);
+    save_users(c->sentinel);
 }
 
 void

@@ -14,7 +14,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
-#include "sentinel/front/save.h"
+#include "sentinel/front/config_save.h"
 #include "sentinel/front/users.h"
 #include "sentinel/version.h"
 
@@ -76,12 +76,12 @@ static bool
 log_in(struct client *c, const char *name, const char *password)
 {
     const struct acl_user *u = user_find(c->sentinel, name);
-    if (u && user_knows(u, password)) {
+    if (u && user_accepts_password(u, password)) {
         c->user = u;
         c->known = true;
         return true;
     }
-    users_note(c->sentinel, name, "auth", "AUTH", c);
+    users_log_denial(c->sentinel, name, "auth", "AUTH", c);
     resp_out_error(&c->out, "WRONGPASS invalid username-password pair or user is disabled.");
     return false;
 }

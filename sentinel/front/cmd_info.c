@@ -9,19 +9,19 @@
 #include "lib/base/build_id.h"
 #include "lib/base/clock.h"
 #include "lib/base/version.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/front/channels.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
-#include "sentinel/engine/engine.h"
+#include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/past.h"
+#include "sentinel/groups/failover_history.h"
 #include "sentinel/groups/scripts.h"
 #include "sentinel/version.h"
 
 #define SECOND_MS 1000
 #define DAY_S 86400
-#define FAILOVERS_TOLD 3u /* of each group */
+#define FAILOVERS_SHOWN 3u /* of each group */
 
 static void
 put_server(struct buf *b, const struct sentinel *s)
@@ -79,7 +79,7 @@ put_cpu(struct buf *b, const struct sentinel *s)
 const char *
 cmd_status(const struct group *g)
 {
-    return g->odown ? "odown" : g->leader->down ? "sdown" : "ok";
+    return g->odown ? "odown" : g->primary->down ? "sdown" : "ok";
 }
 
 static void
@@ -93,23 +93,23 @@ put_sentinel(struct buf *b, const struct sentinel *s)
         group_count(s), scripts_running(s), scripts_count(s), s->fails);
     for (const struct group *g = s->groups; g; g = g->next) {
         char text[CKQUORUM_TEXT];
-        if (!cmd_can_change(g, text))
+        if (!cmd_can_fail_over(g, text))
             buf_printf(b, "master%u_cannot_be_replaced:%s\r\n", i, text);
         buf_printf(b, "master%u:name=%s,status=%s,address=%s:%d,slaves=%u,sentinels=%u\r\n", i++,
-            g->name, cmd_status(g), endpoint_shown(&g->leader->at, s->settings.announce_names),
-            g->leader->at.port, member_count(g), other_count(g) + 1);
+            g->name, cmd_status(g), endpoint_shown(&g->primary->at, s->settings.announce_names),
+            g->primary->at.port, member_count(g), other_count(g) + 1);
     }
 }
 
 static void
-put_engine(struct buf *b, const struct sentinel *s)
+put_etcd(struct buf *b, const struct sentinel *s)
 {
-    const struct engine *e = engine_of(s);
+    const struct etcd_cluster *e = etcd_of(s);
     buf_printf(b, "engine_status:%s\r\nengine_urls:%s\r\nengine_process_id:%d\r\n",
         !e->store               ? "none"
-            : agree_is_fresh(s) ? "ok"
+            : consensus_is_fresh(s) ? "ok"
                                 : "silent",
-        e->store ? e->urls : "", e->member ? e->etcd.pid : 0);
+        e->store ? e->urls : "", e->member ? e->process.pid : 0);
 }
 
 /* The newest first. */
@@ -118,9 +118,9 @@ put_failovers(struct buf *b, const struct sentinel *s)
 {
     unsigned n = 0;
     for (const struct group *g = s->groups; g; g = g->next) {
-        const struct past *p = &g->past;
-        for (unsigned i = 0; i < p->n && i < FAILOVERS_TOLD; i++) {
-            const struct past_change *x = &p->change[i];
+        const struct failover_history *p = &g->history;
+        for (unsigned i = 0; i < p->n && i < FAILOVERS_SHOWN; i++) {
+            const struct failover_entry *x = &p->failover[i];
             buf_printf(b,
                 "failover%u:name=%s,time=%" PRId64 ",from=%s,to=%s,reason=%s,pause_ms=%" PRId64
                 ",sentinel=%s\r\n",
@@ -135,7 +135,7 @@ static const struct {
     void (*put)(struct buf *b, const struct sentinel *s);
 } sections[] = {{"server", "Server", put_server}, {"clients", "Clients", put_clients},
     {"stats", "Stats", put_stats}, {"cpu", "CPU", put_cpu}, {"sentinel", "Sentinel", put_sentinel},
-    {"engine", "Engine", put_engine}, {"failovers", "Failovers", put_failovers}};
+    {"engine", "Engine", put_etcd}, {"failovers", "Failovers", put_failovers}};
 
 static bool
 is_wanted(const struct request *q, const char *section)

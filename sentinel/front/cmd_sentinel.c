@@ -8,22 +8,22 @@
 #include "lib/base/decimal.h"
 #include "lib/base/glob.h"
 #include "lib/base/log/log.h"
-#include "sentinel/engine/engine.h"
-#include "sentinel/engine/grow.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/candidates.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
-#include "sentinel/groups/memory.h"
-#include "sentinel/groups/outcome.h"
-#include "sentinel/groups/outlook.h"
+#include "sentinel/groups/stored_group.h"
+#include "sentinel/groups/failover_result.h"
+#include "sentinel/groups/failover_check.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
-#include "sentinel/front/save.h"
+#include "sentinel/front/config_save.h"
 #include "sentinel/groups/scripts.h"
 #include "sentinel/groups/unwatch.h"
 
@@ -32,7 +32,7 @@
 void
 cmd_save_and_reply(struct client *c)
 {
-    if (save_file(c->sentinel))
+    if (config_save_file(c->sentinel))
         resp_out_ok(&c->out);
     else
         resp_out_error(&c->out, "ERR Failed to save config file. Check server logs.");
@@ -81,25 +81,25 @@ cmd_is_master_down(struct client *c, const struct request *q)
         resp_out_error(&c->out, "ERR value is not an integer or out of range");
         return;
     }
-    const struct group *g = group_find_leader(c->sentinel, q->argv[2], port);
+    const struct group *g = group_find_primary(c->sentinel, q->argv[2], port);
     resp_out_array(&c->out, 3);
-    resp_out_int(&c->out, g && g->leader->down);
+    resp_out_int(&c->out, g && g->primary->down);
     resp_out_bulk_str(&c->out, "*");
     resp_out_int(&c->out, 0);
 }
 
 bool
-cmd_can_change(const struct group *g, char text[CKQUORUM_TEXT])
+cmd_can_fail_over(const struct group *g, char text[CKQUORUM_TEXT])
 {
     const struct sentinel *s = g->sentinel;
-    char why[OUTLOOK_TEXT];
+    char why[FAILOVER_CHECK_TEXT];
     int usable = 1;
-    for (const struct other *o = s->others; o; o = o->next)
-        usable += other_watches(o, g->name) && agree_lives(s, o);
+    for (const struct other_sentinel *o = s->others; o; o = o->next)
+        usable += other_watches(o, g->name) && consensus_is_alive(s, o);
     bool few = usable < g->quorum;
-    bool alone = !agree_is_fresh(s); /* its engine decides, not how many were known once */
-    bool good = outlook_is_good(g, why);
-    if (good && !alone && other_count(g) >= 2 && json_array_size(grow_members(engine_of(s))) == 1) {
+    bool alone = !consensus_is_fresh(s); /* its engine decides, not how many were known once */
+    bool good = failover_check_passes(g, why);
+    if (good && !alone && other_count(g) >= 2 && json_array_size(etcd_members_recorded(etcd_of(s))) == 1) {
         snprintf(why, sizeof why,
             "The etcd cluster has only one member and would be lost with its machine: run three "
             "sentinels on three machines to get three members");
@@ -121,7 +121,7 @@ cmd_can_change(const struct group *g, char text[CKQUORUM_TEXT])
             good ? "" : ". ", why); /* sentinels meet at the servers */
     bool can = !few && !alone && good;
     size_t n = strlen(text);
-    if (!can && outlook_servers_elect(g))
+    if (!can && failover_check_servers_elect(g))
         snprintf(text + n, CKQUORUM_TEXT - n, ". Meanwhile " GROUP_ELECTION);
     return can;
 }
@@ -129,11 +129,11 @@ cmd_can_change(const struct group *g, char text[CKQUORUM_TEXT])
 void
 cmd_greet(struct client *c, const struct request *q)
 {
-    if (q->argc - 2 > MEMORY_GREETS) {
-        resp_out_errorf(&c->out, "ERR SENTINEL GREET takes %d arguments at most", MEMORY_GREETS);
+    if (q->argc - 2 > STORED_GROUP_GREET_WORDS) {
+        resp_out_errorf(&c->out, "ERR SENTINEL GREET takes %d arguments at most", STORED_GROUP_GREET_WORDS);
         return;
     }
-    memory_greeted(c->sentinel, q->argv + 2, q->argc - 2);
+    stored_group_on_greeting(c->sentinel, q->argv + 2, q->argc - 2);
     resp_out_ok(&c->out);
 }
 
@@ -144,7 +144,7 @@ cmd_ckquorum(struct client *c, const struct request *q)
     char text[CKQUORUM_TEXT];
     if (!g)
         return;
-    if (cmd_can_change(g, text))
+    if (cmd_can_fail_over(g, text))
         resp_out_simple(&c->out, text);
     else
         resp_out_error(&c->out, text);
@@ -158,19 +158,19 @@ struct failover_order {
 };
 
 static bool
-tell_outcome(struct client *c)
+reply_outcome(struct client *c)
 {
     const struct failover_order *o = c->awaited;
     const struct group *g = group_find(c->sentinel, o->group);
-    char why[OUTCOME_TEXT];
-    enum outcome outcome = g ? outcome_of(g, o->epoch, why) : OUTCOME_FAILED;
-    if (outcome == OUTCOME_RUNS && clock_ms() - o->since_ms < FAILOVER_MS)
+    char why[FAILOVER_RESULT_TEXT];
+    enum failover_result outcome = g ? failover_result_of(g, o->epoch, why) : FAILOVER_RESULT_FAILED;
+    if (outcome == FAILOVER_RESULT_RUNNING && clock_ms() - o->since_ms < FAILOVER_MS)
         return false;
     if (!g)
         resp_out_error(&c->out, "ERR No such master with that name");
-    else if (outcome == OUTCOME_DONE)
+    else if (outcome == FAILOVER_RESULT_DONE)
         resp_out_ok(&c->out);
-    else if (outcome == OUTCOME_RUNS)
+    else if (outcome == FAILOVER_RESULT_RUNNING)
         resp_out_errorf(&c->out, "INPROG The failover is still in progress: %s", why);
     else
         resp_out_errorf(&c->out, "NOGOODSLAVE The primary was not changed: %s", why);
@@ -188,17 +188,17 @@ cmd_failover(struct client *c, const struct request *q)
     }
     struct group *g = cmd_group(c, q->argv[2]);
     struct member *wanted = g && force && g->record.leases ? candidates_newest(g) : NULL;
-    const char *wrong = g ? change_order(g, wanted, force) : NULL;
+    const char *wrong = g ? failover_request(g, wanted, force) : NULL;
     if (wrong)
         resp_out_error(&c->out, wrong);
     if (wrong || !g)
         return;
     struct failover_order *o = need(sizeof *o);
-    *o = (struct failover_order){.epoch = g->change.epoch, .since_ms = clock_ms()};
+    *o = (struct failover_order){.epoch = g->failover.epoch, .since_ms = clock_ms()};
     snprintf(o->group, sizeof o->group, "%s", g->name);
     c->awaited = o;
-    c->awaits = tell_outcome;
-    wire_hold(&c->wire, true);
+    c->awaits = reply_outcome;
+    wire_pause_reads(&c->wire, true);
 }
 
 void
@@ -209,16 +209,16 @@ cmd_reset(struct client *c, const struct request *q)
     for (struct group *g = s->groups; g; g = g->next) {
         if (!glob_match(q->argv[2], q->len[2], g->name, strlen(g->name)))
             continue;
-        change_reset(g);
-        for (struct other *o = s->others, *next; o; o = next) {
+        failover_reset(g);
+        for (struct other_sentinel *o = s->others, *next; o; o = next) {
             next = o->next;
-            if (agree_lives(s, o) || !names_drop(&o->watches, g->name) ||
+            if (consensus_is_alive(s, o) || !names_drop(&o->watches, g->name) ||
                 names_count(o->watches) > 0)
                 continue;
-            agree_forget(s, o->id);
+            consensus_forget(s, o->id);
             other_remove(s, o);
         }
-        event_member(LOG_LEVEL_WARNING, "+reset-master", g->leader);
+        event_member(LOG_LEVEL_WARNING, "+reset-master", g->primary);
         n++;
     }
     resp_out_int(&c->out, n);
@@ -237,7 +237,7 @@ cmd_monitor(struct client *c, const struct request *q)
         resp_out_error(&c->out, "ERR Invalid port");
     } else if (quorum <= 0) {
         resp_out_error(&c->out, "ERR Quorum must be 1 or greater.");
-    } else if (endpoint_set(&at, q->argv[3], 1, s->settings.resolve) != ENDPOINT_RIGHT) {
+    } else if (endpoint_set(&at, q->argv[3], 1, s->settings.resolve) != ENDPOINT_OK) {
         resp_out_error(&c->out, "ERR Invalid IP address or hostname specified");
     } else {
         struct group *g = group_add(s, q->argv[2], q->argv[3], port, quorum, &wrong);
@@ -245,10 +245,10 @@ cmd_monitor(struct client *c, const struct request *q)
             resp_out_errorf(&c->out, "ERR %s", wrong);
             return;
         }
-        g->insists = INSIST_ORDER;
+        g->overrides = OVERRIDE_COMMAND;
         cmd_save_and_reply(c);
-        event_member_text(LOG_LEVEL_WARNING, "+monitor", g->leader, " quorum %d", (int)quorum);
-        agree_hurry(s);
+        event_member_text(LOG_LEVEL_WARNING, "+monitor", g->primary, " quorum %d", (int)quorum);
+        consensus_sync_now(s);
     }
 }
 
@@ -258,10 +258,10 @@ cmd_remove(struct client *c, const struct request *q)
     struct group *g = cmd_group(c, q->argv[2]);
     if (!g)
         return;
-    event_member(LOG_LEVEL_WARNING, "-monitor", g->leader);
+    event_member(LOG_LEVEL_WARNING, "-monitor", g->primary);
     unwatch_begin(g);
     cmd_save_and_reply(c);
-    agree_hurry(c->sentinel);
+    consensus_sync_now(c->sentinel);
 }
 
 void

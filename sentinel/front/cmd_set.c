@@ -13,7 +13,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/need.h"
 #include "sentinel/front/option.h"
-#include "sentinel/front/save.h"
+#include "sentinel/front/config_save.h"
 
 #define NOT_DENIED                                                                                 \
     "ERR Reconfiguration of scripts path is denied for security reasons. Check the "               \
@@ -61,7 +61,7 @@ take(struct client *c, struct group *g, const struct request *q, int i)
         if (!a[1][0] || !a[2][0])
             return refuse(c, "", a[0]);
         group_rename(g, a[1], a[2]);
-        event_member_text(LOG_LEVEL_WARNING, "+set", g->leader, " %s %s %s", a[0], a[1], a[2]);
+        event_member_text(LOG_LEVEL_WARNING, "+set", g->primary, " %s %s %s", a[0], a[1], a[2]);
         return 3;
     }
     if (!o || more < 1) {
@@ -71,7 +71,7 @@ take(struct client *c, struct group *g, const struct request *q, int i)
     }
     if (!set_option(c, g, o, a[1]))
         return 0;
-    event_member_text(LOG_LEVEL_WARNING, "+set", g->leader, " %s %s", a[0],
+    event_member_text(LOG_LEVEL_WARNING, "+set", g->primary, " %s %s", a[0],
         strcmp(o->name, "auth-pass") == 0 ? "******" : a[1]);
     return 2;
 }
@@ -86,7 +86,7 @@ cmd_set(struct client *c, const struct request *q)
     if (g && words > 0)
         cmd_save_and_reply(c);
     else if (g && i > 3)
-        save_file(c->sentinel); /* what came before the mistake is in force */
+        config_save_file(c->sentinel); /* what came before the mistake is in force */
 }
 
 /* ---- CONFIG ---------------------------------------------------------------------------------- */
@@ -183,7 +183,7 @@ static const struct {
     {"DEFAULT-FAILOVER-TIMEOUT", offsetof(struct periods, failover_timeout)},
     {"TILT-TRIGGER", offsetof(struct periods, tilt_trigger)},
     {"TILT-PERIOD", offsetof(struct periods, tilt)},
-    {"SLAVE-RECONF-TIMEOUT", offsetof(struct periods, follow_timeout)},
+    {"SLAVE-RECONF-TIMEOUT", offsetof(struct periods, reconf_timeout)},
     {"MIN-LINK-RECONNECT-PERIOD", offsetof(struct periods, reconnect)},
     {"ELECTION-TIMEOUT", offsetof(struct periods, election)},
     {"SCRIPT-MAX-RUNTIME", offsetof(struct periods, script_runtime)},

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/groups/agree.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/groups/groups.h"
@@ -67,7 +67,7 @@ add_flag(char flags[FLAGS_MAX], bool is, const char *name)
 
 /* Has this connection come to anything? Without its password a server answers all with errors. */
 static bool
-is_of_use(const struct member *m)
+is_usable(const struct member *m)
 {
     return member_is_connected(m) &&
         (m->answered_ms < m->commands_ms || m->good_ms >= m->commands_ms);
@@ -77,25 +77,25 @@ static void
 put_flags(struct fields *f, const struct member *m)
 {
     const struct group *g = m->group;
-    const struct change *c = &g->change;
-    bool leads = m == g->leader;
+    const struct failover *c = &g->failover;
+    bool is_primary = m == g->primary;
     char flags[FLAGS_MAX] = "";
     add_flag(flags, m->down, "s_down");
-    add_flag(flags, leads && g->odown, "o_down");
-    add_flag(flags, true, leads ? "master" : "slave");
-    add_flag(flags, !is_of_use(m), "disconnected");
-    add_flag(flags, leads && c->state != CHANGE_NONE, "failover_in_progress");
+    add_flag(flags, is_primary && g->odown, "o_down");
+    add_flag(flags, true, is_primary ? "master" : "slave");
+    add_flag(flags, !is_usable(m), "disconnected");
+    add_flag(flags, is_primary && c->state != FAILOVER_IDLE, "failover_in_progress");
     add_flag(flags, m->promoted, "promoted");
-    add_flag(flags, m->move == MOVE_SENT, "reconf_sent");
-    add_flag(flags, m->move == MOVE_BEGUN, "reconf_inprog");
-    add_flag(flags, m->move == MOVE_DONE, "reconf_done");
-    add_flag(flags, leads && c->forced, "force_failover");
+    add_flag(flags, m->move == RECONF_SENT, "reconf_sent");
+    add_flag(flags, m->move == RECONF_BEGUN, "reconf_inprog");
+    add_flag(flags, m->move == RECONF_DONE, "reconf_done");
+    add_flag(flags, is_primary && c->forced, "force_failover");
     add_flag(flags, m->script_killed, "script_kill_sent");
     text(f, "flags", flags);
 }
 
 static void
-put_leader(struct fields *f, const struct group *g)
+put_primary(struct fields *f, const struct group *g)
 {
     number(f, "config-epoch", (int64_t)g->epoch);
     number(f, "num-slaves", member_count(g));
@@ -110,12 +110,12 @@ put_leader(struct fields *f, const struct group *g)
 }
 
 static void
-put_follower(struct fields *f, const struct member *m)
+put_replica(struct fields *f, const struct member *m)
 {
     number(f, "master-link-down-time", m->link_down_ms);
     text(f, "master-link-status", m->link_up ? "ok" : "err");
-    text(f, "master-host", m->follows_host[0] ? m->follows_host : "?");
-    number(f, "master-port", m->follows_port);
+    text(f, "master-host", m->upstream_host[0] ? m->upstream_host : "?");
+    number(f, "master-port", m->upstream_port);
     number(f, "slave-priority", m->priority);
     number(f, "slave-repl-offset", (int64_t)m->offset);
     number(f, "replica-announced", m->announced);
@@ -125,37 +125,37 @@ static void
 put_member(struct client *c, const struct member *m)
 {
     const struct group *g = m->group;
-    bool leads = m == g->leader;
+    bool is_primary = m == g->primary;
     struct fields f = begin(c);
-    text(&f, "name", leads ? g->name : m->name);
+    text(&f, "name", is_primary ? g->name : m->name);
     text(&f, "ip", endpoint_shown(&m->at, c->sentinel->settings.announce_names));
     number(&f, "port", m->at.port);
     text(&f, "runid", m->run_id);
     put_flags(&f, m);
-    number(&f, "link-pending-commands", peer_waits(m->commands));
+    number(&f, "link-pending-commands", peer_pending(m->commands));
     number(&f, "link-refcount", 1);
-    if (leads && g->change.state != CHANGE_NONE)
-        text(&f, "failover-state", change_state_name(g->change.state));
+    if (is_primary && g->failover.state != FAILOVER_IDLE)
+        text(&f, "failover-state", failover_step_name(g->failover.state));
     age(&f, "last-ping-sent", m->waits_ms);
     age(&f, "last-ok-ping-reply", m->good_ms);
     age(&f, "last-ping-reply", m->answered_ms);
     if (m->down)
         age(&f, "s-down-time", m->down_ms);
-    if (leads && g->odown)
+    if (is_primary && g->odown)
         age(&f, "o-down-time", g->odown_ms);
     number(&f, "down-after-milliseconds", g->down_after_ms);
     age(&f, "info-refresh", m->info_ms);
-    text(&f, "role-reported", m->reported == ROLE_LEADER ? "master" : "slave");
+    text(&f, "role-reported", m->reported == ROLE_PRIMARY ? "master" : "slave");
     age(&f, "role-reported-time", m->reported_ms);
-    if (leads)
-        put_leader(&f, g);
+    if (is_primary)
+        put_primary(&f, g);
     else
-        put_follower(&f, m);
+        put_replica(&f, m);
     end(&f);
 }
 
 static void
-put_other(struct client *c, const struct other *o, const struct group *g)
+put_other(struct client *c, const struct other_sentinel *o, const struct group *g)
 {
     struct fields f = begin(c);
     unsigned groups = 0;
@@ -195,7 +195,7 @@ cmd_masters(struct client *c, const struct request *q)
     (void)q;
     resp_out_array(&c->out, group_count(c->sentinel));
     for (const struct group *g = c->sentinel->groups; g; g = g->next)
-        put_member(c, g->leader);
+        put_member(c, g->primary);
 }
 
 void
@@ -203,7 +203,7 @@ cmd_master(struct client *c, const struct request *q)
 {
     const struct group *g = cmd_group(c, q->argv[2]);
     if (g)
-        put_member(c, g->leader);
+        put_member(c, g->primary);
 }
 
 void
@@ -213,10 +213,10 @@ cmd_replicas(struct client *c, const struct request *q)
     size_t n = 0;
     if (!g)
         return;
-    for (const struct member *m = g->followers; m; m = m->next)
+    for (const struct member *m = g->replicas; m; m = m->next)
         n += m->announced;
     resp_out_array(&c->out, n);
-    for (const struct member *m = g->followers; m; m = m->next)
+    for (const struct member *m = g->replicas; m; m = m->next)
         if (m->announced)
             put_member(c, m);
 }
@@ -228,7 +228,7 @@ cmd_sentinels(struct client *c, const struct request *q)
     if (!g)
         return;
     resp_out_array(&c->out, other_count(g));
-    for (const struct other *o = c->sentinel->others; o; o = o->next)
+    for (const struct other_sentinel *o = c->sentinel->others; o; o = o->next)
         if (other_watches(o, g->name))
             put_other(c, o, g);
 }
@@ -243,12 +243,12 @@ cmd_get_master(struct client *c, const struct request *q)
         resp_out_null_array(&c->out);
         return;
     }
-    bool lost = !agree_is_fresh(c->sentinel) && other_count(g) > 0;
-    if (g->leader->down && (lost || owner_rival(g))) { /* another one may know better */
+    bool lost = !consensus_is_fresh(c->sentinel) && other_count(g) > 0;
+    if (g->primary->down && (lost || owner_rival(g))) { /* another one may know better */
         c->ends = true;
         return;
     }
-    const struct endpoint *at = group_leader(g);
+    const struct endpoint *at = group_primary_address(g);
     resp_out_array(&c->out, 2);
     resp_out_bulk_str(&c->out, endpoint_shown(at, c->sentinel->settings.announce_names));
     resp_out_bulk_int(&c->out, at->port);

@@ -81,10 +81,10 @@ command_upper(char to[COMMAND_NAME], const char *name)
     to[n] = '\0';
 }
 
-static void say(struct client *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void put_line(struct client *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 static void
-say(struct client *c, const char *format, ...)
+put_line(struct client *c, const char *format, ...)
 {
     char line[256];
     va_list ap;
@@ -101,14 +101,14 @@ command_help(struct client *c, const struct request *q)
     char name[COMMAND_NAME];
     size_t lines = 1;
     command_upper(name, q->argv[0]);
-    say(c, "%s <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", name);
+    put_line(c, "%s <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", name);
     for (unsigned i = 0; i < commands_count; i++) {
         const struct command *x = &commands[i];
         if (!x->sub || strcasecmp(x->name, q->argv[0]) != 0)
             continue;
         command_upper(name, x->sub);
-        say(c, "%s%s%s", name, x->arguments[0] ? " " : "", x->arguments);
-        say(c, "    %s.", x->sentence);
+        put_line(c, "%s%s%s", name, x->arguments[0] ? " " : "", x->arguments);
+        put_line(c, "    %s.", x->sentence);
         lines += 2;
     }
     resp_out_deferred_array(&c->out, place, lines);

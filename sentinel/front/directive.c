@@ -19,7 +19,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
-#include "sentinel/node/facts.h"
+#include "sentinel/node/node_settings.h"
 #include "sentinel/node/node_process.h"
 #include "sentinel/tls.h"
 
@@ -204,7 +204,7 @@ take_sentinel(struct reading *r)
     if (strlen(r->argv[4]) != SENTINEL_ID)
         return bad(r, "an id must have %d characters", SENTINEL_ID);
     endpoint_set(&at, r->argv[2], port, r->s->settings.resolve);
-    struct other *o = other_add(r->s, r->argv[4]);
+    struct other_sentinel *o = other_add(r->s, r->argv[4]);
     o->at = at;
     if (!other_watches(o, g->name))
         names_add(&o->watches, g->name);
@@ -240,23 +240,23 @@ TEXT(aclfile, aclfile)
 TEXT(unix_path, unix_path)
 TEXT(source, source)
 TEXT(syslog_ident, syslog_ident)
-TEXT(engine_prefix, engine_prefix)
+TEXT(etcd_prefix, etcd_prefix)
 
 /* Logs, pages and metrics show these addresses. */
 static bool
-take_engine(struct reading *r)
+take_etcd(struct reading *r)
 {
     if (strchr(r->argv[1], '@'))
         return bad(r,
             "a user and password in the URL would show in logs; use engine-user and "
             "engine-password");
-    need_replace(&r->s->settings.engine, r->argv[1]);
+    need_replace(&r->s->settings.etcd, r->argv[1]);
     return true;
 }
 
 /* etcd gets them in JSON. */
 static bool
-take_engine_login(struct reading *r)
+take_etcd_login(struct reading *r)
 {
     struct settings *x = &r->s->settings;
     json_t *text = json_string(r->argv[1]);
@@ -264,7 +264,7 @@ take_engine_login(struct reading *r)
         return bad(r, "the user and the password for etcd must be valid UTF-8");
     json_decref(text);
     bool is_user = strcasecmp(r->argv[0], "engine-user") == 0;
-    need_replace(is_user ? &x->engine_user : &x->engine_password, r->argv[1]);
+    need_replace(is_user ? &x->etcd_user : &x->etcd_password, r->argv[1]);
     return true;
 }
 
@@ -278,8 +278,8 @@ NUMBER(port, port, 0, 65535)
 NUMBER(tls_port, tls_port, 0, 65535)
 NUMBER(leader_port, leader_port, 0, 65535)
 NUMBER(io_threads, io_threads, 1, 256)
-NUMBER(engine_port, engine_port, 1001, 64535)
-NUMBER(engine_member_timeout, engine_member_ms, 5000, INT32_MAX)
+NUMBER(etcd_port, etcd_port, 1001, 64535)
+NUMBER(etcd_member_timeout, etcd_member_ms, 5000, INT32_MAX)
 NUMBER(backlog, backlog, 1, INT32_MAX)
 NUMBER(max_clients, max_clients, 1, INT32_MAX)
 
@@ -438,9 +438,9 @@ take_node(struct reading *r)
 }
 
 static bool
-take_fact(struct reading *r)
+take_node_setting(struct reading *r)
 {
-    if (!facts_set(r->s, r->argv[1], r->argv[2]))
+    if (!node_settings_set(r->s, r->argv[1], r->argv[2]))
         log_warning("ignoring an unknown or invalid setting from the local server: '%.64s %.64s'",
             r->argv[1], r->argv[2]);
     return true; /* the node does without it, and could not do without the others */
@@ -497,16 +497,16 @@ static const struct directive of_all[] = {
     {"tls-auto-reload-interval", 1, 1, FIRST, take_tls_reload, "SECONDS"},
     {"tls-prefer-server-ciphers", 1, 1, FIRST, take_tls, "yes|no"},
     {"node", 2, 8, FIRST, take_node, "NAME WORD ..."},
-    {"fact", 2, 2, FIRST, take_fact, "NAME VALUE"},
+    {"fact", 2, 2, FIRST, take_node_setting, "NAME VALUE"},
     {"prometheus-listen", 1, 1, FIRST, take_page, "PORT|ADDRESS:PORT"},
     {"prometheus-tls", 1, 1, FIRST, take_page_tls, "yes|no"},
     {"protected-mode", 1, 1, FIRST, take_protected, "yes|no"},
-    {"engine", 1, 1, FIRST, take_engine, "http://HOST:2379,..."},
-    {"engine-user", 1, 1, FIRST, take_engine_login, "NAME"},
-    {"engine-password", 1, 1, FIRST, take_engine_login, "PASSWORD"},
-    {"engine-prefix", 1, 1, FIRST, take_engine_prefix, "/NAME/"},
-    {"engine-port", 1, 1, FIRST, take_engine_port, "PORT"},
-    {"engine-member-timeout", 1, 1, FIRST, take_engine_member_timeout, "MILLISECONDS"},
+    {"engine", 1, 1, FIRST, take_etcd, "http://HOST:2379,..."},
+    {"engine-user", 1, 1, FIRST, take_etcd_login, "NAME"},
+    {"engine-password", 1, 1, FIRST, take_etcd_login, "PASSWORD"},
+    {"engine-prefix", 1, 1, FIRST, take_etcd_prefix, "/NAME/"},
+    {"engine-port", 1, 1, FIRST, take_etcd_port, "PORT"},
+    {"engine-member-timeout", 1, 1, FIRST, take_etcd_member_timeout, "MILLISECONDS"},
 };
 
 /* Of redis.conf. They say nothing to a sentinel, but redis-sentinel takes them, and writes some; people

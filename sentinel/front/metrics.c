@@ -8,23 +8,23 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/version.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
-#include "sentinel/engine/engine.h"
+#include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease_time.h"
-#include "sentinel/engine/members.h"
-#include "sentinel/groups/past.h"
+#include "sentinel/etcd/etcd_health.h"
+#include "sentinel/groups/failover_history.h"
 #include "sentinel/groups/scripts.h"
-#include "sentinel/groups/told.h"
+#include "sentinel/groups/server_stats.h"
 #include "sentinel/tls.h"
 
 #define LABELS_MAX 4
 
 struct row;
 /* One look at the sentinel. */
-struct look {
+struct scrape {
     struct sentinel *sentinel;
     struct buf *to;
     enum metric_form form;
@@ -38,12 +38,12 @@ struct row {
     const char *unit, *help;
     double (*number)(struct sentinel *s);
     double (*of_group)(const struct group *g); /* NAN: it has none */
-    void (*each)(struct look *l);
+    void (*each)(struct scrape *l);
 };
 
 /* A value with up to three labels; the first without a name ends them. */
 static void
-give(struct look *l, double value, const struct metric_label labels[LABELS_MAX])
+emit(struct scrape *l, double value, const struct metric_label labels[LABELS_MAX])
 {
     const struct row *r = l->row;
     if (!l->begun)
@@ -51,7 +51,7 @@ give(struct look *l, double value, const struct metric_label labels[LABELS_MAX])
     l->begun = true;
     metric_text_value(l->to, l->form, r->name, "", labels, NULL, value);
 }
-#define GIVE(l, value, ...) give(l, value, (const struct metric_label[LABELS_MAX]){__VA_ARGS__})
+#define EMIT(l, value, ...) emit(l, value, (const struct metric_label[LABELS_MAX]){__VA_ARGS__})
 
 static double
 seconds(int64_t ms)
@@ -121,77 +121,77 @@ failures(struct sentinel *s)
 }
 
 static void
-version(struct look *l)
+version(struct scrape *l)
 {
-    GIVE(l, 1, {"version", KVSTASH_VERSION}, {"id", l->sentinel->id});
+    EMIT(l, 1, {"version", KVSTASH_VERSION}, {"id", l->sentinel->id});
 }
 
 static void
-certificates(struct look *l)
-{
-    const struct tls_expiry expiry = tls_dates(l->sentinel);
-    for (enum tls_role role = 0; role < TLS_ROLES; role++)
-        if (expiry.at[role])
-            GIVE(l, (double)expiry.at[role], {"certificate", tls_role_name(role)});
-}
-
-static void
-certificate_lifetimes(struct look *l)
+certificates(struct scrape *l)
 {
     const struct tls_expiry expiry = tls_dates(l->sentinel);
     for (enum tls_role role = 0; role < TLS_ROLES; role++)
         if (expiry.at[role])
-            GIVE(l, (double)expiry.lifetime_s[role], {"certificate", tls_role_name(role)});
+            EMIT(l, (double)expiry.at[role], {"certificate", tls_role_name(role)});
 }
 
 static void
-others(struct look *l)
+certificate_lifetimes(struct scrape *l)
+{
+    const struct tls_expiry expiry = tls_dates(l->sentinel);
+    for (enum tls_role role = 0; role < TLS_ROLES; role++)
+        if (expiry.at[role])
+            EMIT(l, (double)expiry.lifetime_s[role], {"certificate", tls_role_name(role)});
+}
+
+static void
+others(struct scrape *l)
 {
     char name[ENDPOINT_TEXT];
-    for (const struct other *o = l->sentinel->others; o; o = o->next) {
+    for (const struct other_sentinel *o = l->sentinel->others; o; o = o->next) {
         endpoint_text(&o->at, l->sentinel->settings.announce_names, name);
-        GIVE(l, agree_lives(l->sentinel, o), {"sentinel", name}, {"id", o->id});
+        EMIT(l, consensus_is_alive(l->sentinel, o), {"sentinel", name}, {"id", o->id});
     }
 }
 
 /* ---- the engine ------------------------------------------------------------------------------ */
 
 static double
-engine_up(struct sentinel *s)
+etcd_up(struct sentinel *s)
 {
-    return agree_is_fresh(s);
+    return consensus_is_fresh(s);
 }
 
 static void
-member_up(struct look *l)
+member_up(struct scrape *l)
 {
-    const struct members *all = members_look(l->sentinel);
+    const struct etcd_health *all = etcd_health_get(l->sentinel);
     for (unsigned i = 0; i < all->n; i++)
         if (all->member[i].known)
-            GIVE(l, all->member[i].up, {"member", all->member[i].url});
+            EMIT(l, all->member[i].up, {"member", all->member[i].url});
 }
 
 static void
-member_bytes(struct look *l)
+member_bytes(struct scrape *l)
 {
-    const struct members *all = members_look(l->sentinel);
+    const struct etcd_health *all = etcd_health_get(l->sentinel);
     for (unsigned i = 0; i < all->n; i++)
         if (all->member[i].up && all->member[i].bytes > 0)
-            GIVE(l, (double)all->member[i].bytes, {"member", all->member[i].url});
+            EMIT(l, (double)all->member[i].bytes, {"member", all->member[i].url});
 }
 
 /* ---- groups ---------------------------------------------------------------------------------- */
 
 static double
-leader_up(const struct group *g)
+primary_up(const struct group *g)
 {
-    return !group_leading(g)->down && group_leading(g)->commands;
+    return !group_current_primary(g)->down && group_current_primary(g)->commands;
 }
 
 static double
 changing(const struct group *g)
 {
-    return g->change.state != CHANGE_NONE || g->record.changing;
+    return g->failover.state != FAILOVER_IDLE || g->record.changing;
 }
 
 static double
@@ -207,59 +207,59 @@ token(const struct group *g)
 }
 
 static double
-can_change(const struct group *g)
+can_fail_over(const struct group *g)
 {
     char text[CKQUORUM_TEXT];
-    return cmd_can_change(g, text);
+    return cmd_can_fail_over(g, text);
 }
 
 static double
 lease(const struct group *g)
 {
-    const struct orders *o = &group_leading(g)->orders;
+    const struct server_state *o = &group_current_primary(g)->state;
     return g->record.leases && o->at_ms ? seconds(lease_time_left(o)) : NAN;
 }
 
 static double
 failed(const struct group *g)
 {
-    return (double)g->past.failed;
+    return (double)g->history.failed;
 }
 
 static double
-last_change(const struct group *g)
+last_failover(const struct group *g)
 {
-    const struct past *p = &g->past;
-    return p->n ? floor(seconds(p->change[0].at_ms)) : NAN;
+    const struct failover_history *p = &g->history;
+    return p->n ? floor(seconds(p->failover[0].at_ms)) : NAN;
 }
 
 static double
 last_pause(const struct group *g)
 {
-    const struct past *p = &g->past;
-    return p->n ? seconds(p->change[0].pause_ms) : NAN;
+    const struct failover_history *p = &g->history;
+    return p->n ? seconds(p->failover[0].pause_ms) : NAN;
 }
 
 static void
-leader(struct look *l)
+primary(struct scrape *l)
 {
     char name[ENDPOINT_TEXT];
     for (const struct group *g = l->sentinel->groups; g; g = g->next) {
-        name_of(group_leading(g), name);
-        GIVE(l, 1, {"group", g->name}, {"leader", name});
+        name_of(group_current_primary(g), name);
+        EMIT(l, 1, {"group", g->name}, {"leader", name});
     }
 }
 
 static void
-each_follower(struct look *l, double (*number)(const struct member *m))
+each_replica(struct scrape *l, double (*number)(const struct member *m))
 {
     char name[ENDPOINT_TEXT];
     for (const struct group *g = l->sentinel->groups; g; g = g->next) {
         for (struct member *m = NULL; (m = member_next(g, m));) {
-            double value = m == group_leading(g) ? NAN : number(m);
+            double value = m == group_current_primary(g) ? NAN : number(m);
             name_of(m, name);
             if (!isnan(value))
-                GIVE(l, value, {"group", g->name}, {"follower", name});
+                EMIT(l, value, {"group", g->name}, {"follower", name});
         }
     }
 }
@@ -271,117 +271,117 @@ is_up(const struct member *m)
 }
 
 static void
-follower_up(struct look *l)
+replica_up(struct scrape *l)
 {
-    each_follower(l, is_up);
+    each_replica(l, is_up);
 }
 
 static double
 lag_of(const struct member *m)
 {
     struct lag lag;
-    return told_lag(m, &lag) && !lag.copies ? (double)lag.bytes : NAN;
+    return server_stats_lag(m, &lag) && !lag.copies ? (double)lag.bytes : NAN;
 }
 
 static void
-follower_lag(struct look *l)
+replica_lag(struct scrape *l)
 {
-    each_follower(l, lag_of);
+    each_replica(l, lag_of);
 }
 
 static void
-lost(struct look *l)
+lost(struct scrape *l)
 {
     char name[ENDPOINT_TEXT];
     for (const struct group *g = l->sentinel->groups; g; g = g->next) {
         for (struct member *m = NULL; (m = member_next(g, m));) {
             name_of(m, name);
-            if (m->info && m->speaks)
-                GIVE(l, (double)told_lost(m), {"group", g->name}, {"server", name});
+            if (m->info && m->is_kvstash)
+                EMIT(l, (double)server_stats_lost_writes(m), {"group", g->name}, {"server", name});
         }
     }
 }
 
 static void
-failovers(struct look *l)
+failovers(struct scrape *l)
 {
     for (const struct group *g = l->sentinel->groups; g; g = g->next)
         for (unsigned c = 0; c < CAUSES; c++)
-            GIVE(l, (double)g->past.made[c], {"group", g->name}, {"reason", cause_name(c)});
+            EMIT(l, (double)g->history.made[c], {"group", g->name}, {"reason", cause_name(c)});
 }
 
 static void
-failover_seconds(struct look *l)
+failover_seconds(struct scrape *l)
 {
     for (const struct group *g = l->sentinel->groups; g; g = g->next)
         for (unsigned c = 0; c < CAUSES; c++)
-            GIVE(l, seconds(g->past.pause_ms[c]), {"group", g->name}, {"reason", cause_name(c)});
+            EMIT(l, seconds(g->history.pause_ms[c]), {"group", g->name}, {"reason", cause_name(c)});
 }
 
 /* ---- as redis_exporter tells them ------------------------------------------------------------ */
 
 static void
-give_master(struct look *l, const struct group *g, double value)
+emit_master(struct scrape *l, const struct group *g, double value)
 {
     char name[ENDPOINT_TEXT];
-    name_of(g->leader, name);
-    GIVE(l, value, {"master_name", g->name}, {"master_address", name});
+    name_of(g->primary, name);
+    EMIT(l, value, {"master_name", g->name}, {"master_address", name});
 }
 
 static void
-master_status(struct look *l)
+master_status(struct scrape *l)
 {
     char name[ENDPOINT_TEXT];
     for (const struct group *g = l->sentinel->groups; g; g = g->next) {
-        name_of(g->leader, name);
-        GIVE(l, !g->leader->down, {"master_name", g->name}, {"master_address", name},
+        name_of(g->primary, name);
+        EMIT(l, !g->primary->down, {"master_name", g->name}, {"master_address", name},
             {"master_status", cmd_status(g)});
     }
 }
 
 static void
-slaves(struct look *l)
+slaves(struct scrape *l)
 {
     for (const struct group *g = l->sentinel->groups; g; g = g->next)
-        give_master(l, g, member_count(g));
+        emit_master(l, g, member_count(g));
 }
 
 static void
-ok_slaves(struct look *l)
+ok_slaves(struct scrape *l)
 {
     for (const struct group *g = l->sentinel->groups; g; g = g->next) {
         unsigned n = 0;
-        for (const struct member *m = g->followers; m; m = m->next)
+        for (const struct member *m = g->replicas; m; m = m->next)
             n += !m->down && member_is_connected(m);
-        give_master(l, g, n);
+        emit_master(l, g, n);
     }
 }
 
 static void
-sentinels(struct look *l)
+sentinels(struct scrape *l)
 {
     for (const struct group *g = l->sentinel->groups; g; g = g->next)
-        give_master(l, g, other_count(g) + 1);
+        emit_master(l, g, other_count(g) + 1);
 }
 
 static void
-ok_sentinels(struct look *l)
+ok_sentinels(struct scrape *l)
 {
     for (const struct group *g = l->sentinel->groups; g; g = g->next) {
         unsigned n = 1;
-        for (const struct other *o = l->sentinel->others; o; o = o->next)
+        for (const struct other_sentinel *o = l->sentinel->others; o; o = o->next)
             n += other_watches(o, g->name) && !o->down;
-        give_master(l, g, n);
+        emit_master(l, g, n);
     }
 }
 
 static void
-ckquorum(struct look *l)
+ckquorum(struct scrape *l)
 {
     char text[CKQUORUM_TEXT];
     for (const struct group *g = l->sentinel->groups; g; g = g->next) {
-        bool can = cmd_can_change(g, text);
-        GIVE(l, can, {"master_name", g->name}, {"message", text});
+        bool can = cmd_can_fail_over(g, text);
+        EMIT(l, can, {"master_name", g->name}, {"message", text});
     }
 }
 
@@ -405,15 +405,15 @@ static const struct row rows[] = {
 
     {"kvstash_sentinel_engine_up", GAUGE, NULL,
         "1 if etcd answered within 3 s; otherwise sentinels start no failover",
-        .number = engine_up},
+        .number = etcd_up},
     {"kvstash_sentinel_engine_member_up", GAUGE, NULL, "1 if this etcd member answers",
         .each = member_up},
     {"kvstash_sentinel_engine_member_bytes", GAUGE, "bytes",
         "Database size of this etcd member; etcd refuses writes at 2 GB", .each = member_bytes},
 
     {"kvstash_sentinel_leader_up", GAUGE, NULL, "1 if the group's primary answers",
-        .of_group = leader_up},
-    {"kvstash_sentinel_leader_info", GAUGE, NULL, "Current primary of the group", .each = leader},
+        .of_group = primary_up},
+    {"kvstash_sentinel_leader_info", GAUGE, NULL, "Current primary of the group", .each = primary},
     {"kvstash_sentinel_lease_seconds", GAUGE, "seconds",
         "Time left on the primary's lease; absent for a group without leases", .of_group = lease},
     {"kvstash_sentinel_token", GAUGE, NULL, "Epoch of the group; increases with each failover",
@@ -422,15 +422,15 @@ static const struct row rows[] = {
         "Number of sentinels that must consider the primary down to start a failover",
         .of_group = quorum},
     {"kvstash_sentinel_can_change", GAUGE, NULL,
-        "1 if the sentinels could fail over now (SENTINEL CKQUORUM)", .of_group = can_change},
+        "1 if the sentinels could fail over now (SENTINEL CKQUORUM)", .of_group = can_fail_over},
     {"kvstash_sentinel_changing", GAUGE, NULL, "1 if a failover is in progress",
         .of_group = changing},
     {"kvstash_sentinel_follower_up", GAUGE, NULL,
-        "1 if the replica answers and is connected to its primary", .each = follower_up},
+        "1 if the replica answers and is connected to its primary", .each = replica_up},
     {"kvstash_sentinel_follower_lag_bytes", GAUGE, "bytes",
         "Replication lag, as reported by the primary within the last 10 s; absent during a full "
         "sync",
-        .each = follower_lag},
+        .each = replica_lag},
     {"kvstash_sentinel_lost_writes", GAUGE, NULL,
         "Writes that only this server had when it was replaced as primary; they are saved in "
         "lost-TOKEN.aof in its directory",
@@ -442,7 +442,7 @@ static const struct row rows[] = {
     {"kvstash_sentinel_failovers_failed_total", COUNTER, NULL,
         "Failover attempts by this sentinel that found no server to promote", .of_group = failed},
     {"kvstash_sentinel_last_failover_timestamp_seconds", GAUGE, "seconds",
-        "Time of the last failover by any sentinel, as Unix time", .of_group = last_change},
+        "Time of the last failover by any sentinel, as Unix time", .of_group = last_failover},
     {"kvstash_sentinel_last_failover_pause_seconds", GAUGE, "seconds",
         "Time without a primary during the last failover", .of_group = last_pause},
 
@@ -471,15 +471,15 @@ metrics_write(struct buf *to, struct sentinel *s, enum metric_form form)
 {
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         const struct row *r = &rows[i];
-        struct look l = {.sentinel = s, .to = to, .form = form, .row = r};
+        struct scrape l = {.sentinel = s, .to = to, .form = form, .row = r};
         if (r->each)
             r->each(&l);
         else if (r->number)
-            GIVE(&l, r->number(s), {NULL, NULL});
+            EMIT(&l, r->number(s), {NULL, NULL});
         for (const struct group *g = s->groups; r->of_group && g; g = g->next) {
             double value = r->of_group(g);
             if (!isnan(value))
-                GIVE(&l, value, {"group", g->name});
+                EMIT(&l, value, {"group", g->name});
         }
     }
     metric_text_end(to, form);

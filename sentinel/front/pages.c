@@ -104,7 +104,7 @@ judge(void *owner, const struct reader *r, const char *const command[2])
     const struct acl_user *u = r->name && r->name[0] ? user_find(s, r->name) : standard;
     if (!r->proven && !r->here && !s->settings.open && (standard->flags & ACL_USER_NOPASS))
         return ACCESS_PROTECTED;
-    bool known = u && (r->proven && !r->name ? u->flags & ACL_USER_ON : user_knows(u, r->password));
+    bool known = u && (r->proven && !r->name ? u->flags & ACL_USER_ON : user_accepts_password(u, r->password));
     if (!known)
         return ACCESS_UNKNOWN;
     return user_may_run(u, command_find(command[0], command[1]), NULL) ? ACCESS_GIVEN

@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
-#include "sentinel/engine/engine.h"
-#include "sentinel/engine/grow.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 
 #define READY "READY=1\n" /* also in replication/agent/program.h */
@@ -23,16 +23,16 @@ explain_no_etcd(const struct sentinel *s, const char *cause)
 const char *
 ready_why_not(const struct sentinel *s)
 {
-    if (!engine_of(s)->store)
+    if (!etcd_of(s)->store)
         return explain_no_etcd(s, "etcd is not set up yet");
-    if (!agree_is_fresh(s))
+    if (!consensus_is_fresh(s))
         return explain_no_etcd(s, "etcd does not answer");
     for (const struct group *g = s->groups; g; g = g->next)
         if (g->record.is_foreign || (s->settings.is_member && !g->record.revision))
             return explain_no_etcd(s, "etcd has no record of this group");
-    if (grow_is_settled(s))
+    if (etcd_members_are_settled(s))
         return NULL;
-    return grow_is_member(s, s->id) && engine_of(s)->has_voted
+    return etcd_members_include(s, s->id) && etcd_of(s)->has_voted
         ? "etcd does not have its three members yet"
         : "this sentinel's etcd is not a voting member yet";
 }

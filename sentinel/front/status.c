@@ -9,18 +9,18 @@
 #include "lib/base/clock.h"
 #include "lib/base/json_put.h"
 #include "lib/base/version.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/front/ready.h"
-#include "sentinel/engine/engine.h"
+#include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
 #include "sentinel/groups/lease_time.h"
-#include "sentinel/engine/members.h"
-#include "sentinel/groups/outlook.h"
+#include "sentinel/etcd/etcd_health.h"
+#include "sentinel/groups/failover_check.h"
 #include "sentinel/groups/owner.h"
-#include "sentinel/groups/past.h"
-#include "sentinel/groups/told.h"
+#include "sentinel/groups/failover_history.h"
+#include "sentinel/groups/server_stats.h"
 #include "sentinel/lines.h"
 #include "sentinel/tls.h"
 #include "sentinel/groups/watch.h"
@@ -55,15 +55,15 @@ age_s(int64_t since_ms)
 static const char *
 step_of(const struct group *g)
 {
-    static const char *const steps[] = {[CHANGE_CLAIMS] = "claiming the failover in etcd",
-        [CHANGE_SELECTS] = "selecting a replica",
-        [CHANGE_CATCHES] = "waiting for a replica to catch up",
-        [CHANGE_HOLDS] = "waiting until the old primary has stopped serving",
-        [CHANGE_PROMOTES] = "promoting the replica",
-        [CHANGE_RECORDS] = "recording the new primary in etcd",
-        [CHANGE_FOLLOWS] = "pointing the replicas to the new primary"};
-    if (g->change.state != CHANGE_NONE)
-        return steps[g->change.state];
+    static const char *const steps[] = {[FAILOVER_CLAIMING] = "claiming the failover in etcd",
+        [FAILOVER_SELECTING] = "selecting a replica",
+        [FAILOVER_CATCHING_UP] = "waiting for a replica to catch up",
+        [FAILOVER_PROMISING] = "waiting until the old primary has stopped serving",
+        [FAILOVER_PROMOTING] = "promoting the replica",
+        [FAILOVER_RECORDING] = "recording the new primary in etcd",
+        [FAILOVER_RECONFIGURING] = "pointing the replicas to the new primary"};
+    if (g->failover.state != FAILOVER_IDLE)
+        return steps[g->failover.state];
     return g->record.changing ? "another sentinel is running the failover" : "";
 }
 
@@ -75,23 +75,23 @@ guard_of(const struct group *g)
 }
 
 static json_t *
-tell_server(const struct member *m)
+server_json(const struct member *m)
 {
     const struct group *g = m->group;
-    const struct orders *o = &m->orders;
-    bool leads = m == group_leading(g);
+    const struct server_state *o = &m->state;
+    bool is_primary = m == group_current_primary(g);
     struct lag lag;
     char fault[FAULT_TEXT];
     json_t *all = json_pack("{s:o, s:b, s:b, s:b, s:I, s:b, s:I, s:I}", "address",
-        address(&m->at, g->sentinel), "leads", leads, "up", !m->down && m->commands != NULL,
+        address(&m->at, g->sentinel), "leads", is_primary, "up", !m->down && m->commands != NULL,
         "linked", m->link_up, "silent_s", m->down ? age_s(m->good_ms) : (json_int_t)0, "chosen",
-        g->change.chosen == m, "priority", (json_int_t)m->priority, "lost",
-        (json_int_t)told_lost(m));
-    if (told_fault(m, fault))
+        g->failover.chosen == m, "priority", (json_int_t)m->priority, "lost",
+        (json_int_t)server_stats_lost_writes(m));
+    if (server_stats_fault(m, fault))
         json_object_set_new(all, "fault", text(fault));
-    if (leads && g->record.leases && o->at_ms)
+    if (is_primary && g->record.leases && o->at_ms)
         json_object_set_new(all, "lease_ms", json_integer(lease_time_left(o)));
-    if (!leads && told_lag(m, &lag)) {
+    if (!is_primary && server_stats_lag(m, &lag)) {
         json_object_set_new(all, "behind", json_integer((json_int_t)lag.bytes));
         json_object_set_new(all, "copies", json_boolean(lag.copies));
     }
@@ -99,56 +99,56 @@ tell_server(const struct member *m)
 }
 
 static json_t *
-tell_followers(const struct group *g)
+replicas_json(const struct group *g)
 {
     json_t *all = json_array();
     for (struct member *m = NULL; (m = member_next(g, m));)
-        if (m != group_leading(g) && json_array_size(all) < STATUS_FOLLOWERS)
-            json_array_append_new(all, tell_server(m));
+        if (m != group_current_primary(g) && json_array_size(all) < STATUS_REPLICAS)
+            json_array_append_new(all, server_json(m));
     return all;
 }
 
 static json_t *
-tell_group(const struct group *g)
+group_json(const struct group *g)
 {
-    struct member *leader = group_leading(g);
-    if (clock_ms() - leader->info_ms > FRESH_MS)
-        watch_ask(leader);
+    struct member *primary = group_current_primary(g);
+    if (clock_ms() - primary->info_ms > FRESH_MS)
+        watch_request_info(primary);
     return json_pack("{s:o, s:s, s:s, s:s, s:I, s:I, s:I, s:o, s:o, s:I}", "name", text(g->name),
         "status", cmd_status(g), "step", step_of(g), "guard", guard_of(g), "quorum",
         (json_int_t)g->quorum, "down_after_ms", (json_int_t)g->down_after_ms, "lease_ms",
-        (json_int_t)(g->down_after_ms * 4 / 5), "leader", tell_server(leader), "followers",
-        tell_followers(g), "members", (json_int_t)member_count(g) + 1);
+        (json_int_t)(g->down_after_ms * 4 / 5), "leader", server_json(primary), "followers",
+        replicas_json(g), "members", (json_int_t)member_count(g) + 1);
 }
 
 static bool
 is_in_trouble(const struct group *g)
 {
-    return group_leading(g)->down || step_of(g)[0];
+    return group_current_primary(g)->down || step_of(g)[0];
 }
 
 static json_t *
-tell_groups(const struct sentinel *s)
+groups_json(const struct sentinel *s)
 {
     json_t *all = json_array();
     for (unsigned pass = 0; pass < 2; pass++)
         for (const struct group *g = s->groups; g; g = g->next)
             if (is_in_trouble(g) == (pass == 0) && json_array_size(all) < STATUS_GROUPS)
-                json_array_append_new(all, tell_group(g));
+                json_array_append_new(all, group_json(g));
     return all;
 }
 
 /* Of all groups; the page sorts them. */
 static json_t *
-tell_past(const struct sentinel *s)
+failovers_json(const struct sentinel *s)
 {
     json_t *all = json_array();
     unsigned groups = 0;
     for (const struct group *g = s->groups; g && groups < STATUS_GROUPS; g = g->next) {
-        const struct past *p = &g->past;
+        const struct failover_history *p = &g->history;
         groups += p->n > 0;
         for (unsigned i = 0; i < p->n; i++) {
-            const struct past_change *x = &p->change[i];
+            const struct failover_entry *x = &p->failover[i];
             json_array_append_new(all,
                 json_pack("{s:o, s:I, s:I, s:s, s:o, s:o, s:o}", "group", text(g->name), "at_ms",
                     (json_int_t)x->at_ms, "pause_ms", (json_int_t)x->pause_ms, "why",
@@ -162,7 +162,7 @@ tell_past(const struct sentinel *s)
 /* ---- sentinels, engine ----------------------------------------------------------------------- */
 
 static json_t *
-tell_sentinels(const struct sentinel *s)
+sentinels_json(const struct sentinel *s)
 {
     json_t *all = json_array();
     struct endpoint own = {0};
@@ -170,7 +170,7 @@ tell_sentinels(const struct sentinel *s)
     json_array_append_new(all,
         json_pack("{s:o, s:s, s:b, s:b, s:I}", "address", address(&own, s), "id", s->id, "own", 1,
             "up", 1, "silent_s", (json_int_t)0));
-    for (const struct other *o = s->others; o && json_array_size(all) < STATUS_OTHERS; o = o->next)
+    for (const struct other_sentinel *o = s->others; o && json_array_size(all) < STATUS_OTHERS; o = o->next)
         json_array_append_new(all,
             json_pack("{s:o, s:s, s:b, s:b, s:I}", "address", address(&o->at, s), "id", o->id,
                 "own", 0, "up", !o->down, "silent_s", age_s(o->seen_ms)));
@@ -178,26 +178,26 @@ tell_sentinels(const struct sentinel *s)
 }
 
 static json_t *
-tell_engine(struct sentinel *s)
+etcd_json(struct sentinel *s)
 {
-    const struct members *members = members_look(s);
+    const struct etcd_health *members = etcd_health_get(s);
     json_t *all = json_array();
     for (unsigned i = 0; i < members->n; i++) {
-        const struct engine_member *m = &members->member[i];
+        const struct etcd_member_health *m = &members->member[i];
         json_array_append_new(all,
             json_pack("{s:o, s:b, s:b, s:b, s:I}", "url", text(m->url), "known", m->known, "up",
                 m->up, "leads", m->leads, "bytes", (json_int_t)m->bytes));
     }
     return json_pack(
-        "{s:b, s:b, s:o}", "up", agree_is_fresh(s), "given", engine_of(s)->given, "members", all);
+        "{s:b, s:b, s:o}", "up", consensus_is_fresh(s), "given", etcd_of(s)->is_external, "members", all);
 }
 
 /* ---- what somebody should look at ------------------------------------------------------------ */
 
-static void ring(json_t *all, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void add_alarm(json_t *all, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 static void
-ring(json_t *all, const char *format, ...)
+add_alarm(json_t *all, const char *format, ...)
 {
     char line[1024];
     va_list ap;
@@ -209,56 +209,56 @@ ring(json_t *all, const char *format, ...)
 }
 
 static void
-look_at_group(const struct group *g, json_t *all)
+add_group_alarms(const struct group *g, json_t *all)
 {
-    const struct member *leader = group_leading(g), *rival = owner_rival(g);
-    char said[CKQUORUM_TEXT], fault[FAULT_TEXT];
+    const struct member *primary = group_current_primary(g), *rival = owner_rival(g);
+    char reason[CKQUORUM_TEXT], fault[FAULT_TEXT];
     for (struct member *m = NULL; (m = member_next(g, m));) {
-        const char *role = m == leader ? "primary" : "replica";
-        if (told_fault(m, fault)) {
-            ring(all, "%s: the %s %s %s", g->name, role, m->name, fault);
+        const char *role = m == primary ? "primary" : "replica";
+        if (server_stats_fault(m, fault)) {
+            add_alarm(all, "%s: the %s %s %s", g->name, role, m->name, fault);
         } else if (m->down) {
-            told_silence(m, fault);
-            ring(all, "%s: the %s %s does not answer%s", g->name, role, m->name, fault);
-        } else if (m != leader && !m->link_up && !leader->down) {
+            server_stats_silence(m, fault);
+            add_alarm(all, "%s: the %s %s does not answer%s", g->name, role, m->name, fault);
+        } else if (m != primary && !m->link_up && !primary->down) {
             lines_copy(m->info, "master_link_error", fault, sizeof fault);
             if (fault[0]) /* else it begins to follow */
-                ring(all, "%s: the replica %s cannot replicate from its primary: %s", g->name,
+                add_alarm(all, "%s: the replica %s cannot replicate from its primary: %s", g->name,
                     m->name, fault);
         }
-        if (told_lost(m) > 0)
-            ring(all,
+        if (server_stats_lost_writes(m) > 0)
+            add_alarm(all,
                 "%s: %s had %lu writes that no other server has; they are in lost-TOKEN.aof there",
-                g->name, m->name, (unsigned long)told_lost(m));
+                g->name, m->name, (unsigned long)server_stats_lost_writes(m));
     }
-    if (!g->followers) /* else cmd_can_change tells what they lack */
-        ring(all, "%s: there is no replica to fail over to", g->name);
+    if (!g->replicas) /* else cmd_can_change tells what they lack */
+        add_alarm(all, "%s: there is no replica to fail over to", g->name);
     if (rival)
-        ring(all,
+        add_alarm(all,
             "%s: %s belongs to another etcd cluster, so this sentinel does not manage the group",
             g->name, rival->name);
-    else if (agree_is_fresh(g->sentinel) && !cmd_can_change(g, said))
-        ring(all, "%s: %s: %s", g->name,
-            outlook_servers_elect(g) ? "a failover would be slow" : "no failover is possible",
-            said);
+    else if (consensus_is_fresh(g->sentinel) && !cmd_can_fail_over(g, reason))
+        add_alarm(all, "%s: %s: %s", g->name,
+            failover_check_servers_elect(g) ? "a failover would be slow" : "no failover is possible",
+            reason);
 }
 
 static json_t *
-tell_alarms(struct sentinel *s)
+alarms_json(struct sentinel *s)
 {
     json_t *all = json_array();
-    const struct members *members = members_look(s);
+    const struct etcd_health *members = etcd_health_get(s);
     const char *why = ready_why_not(s);
-    char ends[TLS_ENDS_TEXT];
+    char ends[TLS_WARNING_TEXT];
     if (why) /* else look_at_group tells of each group */
-        ring(all, "%s", why);
-    if (tls_ends(s, ends))
-        ring(all, "%s", ends);
+        add_alarm(all, "%s", why);
+    if (tls_expiry_warning(s, ends))
+        add_alarm(all, "%s", ends);
     for (unsigned i = 0; i < members->n; i++)
         if (members->member[i].known && !members->member[i].up)
-            ring(all, "the etcd member %s does not answer", members->member[i].url);
+            add_alarm(all, "the etcd member %s does not answer", members->member[i].url);
     for (const struct group *g = s->groups; g; g = g->next)
-        look_at_group(g, all);
+        add_group_alarms(g, all);
     return all;
 }
 
@@ -271,7 +271,7 @@ status_write(struct buf *to, struct sentinel *s)
     json_put(to,
         json_pack("{s:s, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o}", "version", KVSTASH_VERSION,
             "port", port, "uptime_s", age_s(s->started_ms), "watched", (json_int_t)group_count(s),
-            "alarms", tell_alarms(s), "groups", tell_groups(s), "past", tell_past(s), "sentinels",
-            tell_sentinels(s), "engine", tell_engine(s)),
+            "alarms", alarms_json(s), "groups", groups_json(s), "past", failovers_json(s), "sentinels",
+            sentinels_json(s), "engine", etcd_json(s)),
         JSON_COMPACT);
 }

@@ -12,7 +12,7 @@
 #include "sentinel/sentinel.h"
 
 #define STATUS_GROUPS 50u
-#define STATUS_FOLLOWERS 30u /* of a group */
+#define STATUS_REPLICAS 30u /* of a group */
 #define STATUS_OTHERS 30u
 #define STATUS_ALARMS 20u
 

@@ -71,7 +71,7 @@ ROW("sentinel", "config", -3, ADMIN, 0, cmd_config, "GET <pattern> | SET <name> 
     "Settings for all groups")
 ROW("sentinel", "debug", -2, ADMIN, 0, cmd_debug, "[<name> <milliseconds> ...]",
     "Shows or sets internal timers")
-ROW("sentinel", "engine", 2, ADMIN, 0, cmd_engine, "",
+ROW("sentinel", "engine", 2, ADMIN, 0, cmd_etcd, "",
     "Returns etcd's address and credentials (used between sentinels)")
 ROW("sentinel", "failover", -3, ADMIN, 0, cmd_failover, "<master-name> [FORCE]",
     "Promotes a replica even though the primary is up; with FORCE, even if it lacks writes")

@@ -68,7 +68,7 @@ const struct acl_program acl_program = {.add_commands = add_commands,
 /* ---- rights ---------------------------------------------------------------------------------- */
 
 bool
-user_knows(const struct acl_user *u, const char *password)
+user_accepts_password(const struct acl_user *u, const char *password)
 {
     return (u->flags & ACL_USER_ON) &&
         ((u->flags & ACL_USER_NOPASS) ||
@@ -251,7 +251,7 @@ remove_at(struct sentinel *s, unsigned i)
     struct acl_user *u = all->at[i];
     memmove(&all->at[i], &all->at[i + 1], (--all->n - i) * sizeof(void *));
     if (s->clients)
-        clients_leave(s, u);
+        clients_close_user(s, u);
     acl_user_free(u);
 }
 
@@ -305,7 +305,7 @@ users_load(struct sentinel *s, const char *path, char *why, size_t size)
 /* ---- what was refused ------------------------------------------------------------------------ */
 
 static void
-free_note(struct users_note *n)
+free_note(struct users_log_entry *n)
 {
     free(n->user);
     free(n->object);
@@ -314,17 +314,17 @@ free_note(struct users_note *n)
 }
 
 void
-users_note(struct sentinel *s, const char *user, const char *reason, const char *object,
+users_log_denial(struct sentinel *s, const char *user, const char *reason, const char *object,
     const struct client *c)
 {
-    struct users_note *n = s->users->notes;
+    struct users_log_entry *n = s->users->notes;
     if (n && strcmp(n->user, user) == 0 && strcmp(n->object, object) == 0 && n->reason == reason) {
         n->count++;
         n->at_ms = clock_ms();
         return;
     }
     n = need(sizeof *n);
-    *n = (struct users_note){.next = s->users->notes,
+    *n = (struct users_log_entry){.next = s->users->notes,
         .at_ms = clock_ms(),
         .count = 1,
         .user = need_copy(user),
@@ -341,10 +341,10 @@ users_note(struct sentinel *s, const char *user, const char *reason, const char 
 }
 
 void
-users_forget_notes(struct sentinel *s)
+users_reset_log(struct sentinel *s)
 {
     while (s->users->notes) {
-        struct users_note *n = s->users->notes;
+        struct users_log_entry *n = s->users->notes;
         s->users->notes = n->next;
         free_note(n);
     }

@@ -17,8 +17,8 @@
 #define USERS_NOT_IN_WORDS " \t\r\n\v\f\"'" /* a line of the file would have another meaning */
 
 /* What was refused. */
-struct users_note {
-    struct users_note *next; /* an older one */
+struct users_log_entry {
+    struct users_log_entry *next; /* an older one */
     int64_t at_ms;
     uint64_t count;
     char *user, *object, *client;
@@ -28,7 +28,7 @@ struct users_note {
 struct users {
     struct acl_user **at; /* in the order of names; a user keeps its address until it is removed */
     unsigned n;
-    struct users_note *notes;
+    struct users_log_entry *notes;
 };
 
 void users_open(struct sentinel *s);
@@ -45,7 +45,7 @@ void users_require(struct sentinel *s, const char *password);
 const char *users_load(struct sentinel *s, const char *path, char *why, size_t size);
 
 /* Is the user switched on, and is this its password, if it needs one? NULL: none was given. */
-bool user_knows(const struct acl_user *u, const char *password);
+bool user_accepts_password(const struct acl_user *u, const char *password);
 /* q: the request, whose first argument a rule may name; or NULL. */
 bool user_may_run(const struct acl_user *u, const struct command *row, const struct request *q);
 /* For a SUBSCRIBE or PSUBSCRIBE that the user may run: the number of an argument that it may not
@@ -53,8 +53,8 @@ bool user_may_run(const struct acl_user *u, const struct command *row, const str
 int user_refused_channel(
     const struct acl_user *u, const struct command *row, const struct request *q, bool patterns);
 
-void users_note(struct sentinel *s, const char *user, const char *reason, const char *object,
+void users_log_denial(struct sentinel *s, const char *user, const char *reason, const char *object,
     const struct client *c);
-void users_forget_notes(struct sentinel *s);
+void users_reset_log(struct sentinel *s);
 
 #endif

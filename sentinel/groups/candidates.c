@@ -18,7 +18,7 @@
 bool
 candidates_answers(const struct member *m)
 {
-    return m->commands && m->orders.at_ms && clock_ms() - m->orders.at_ms < STATE_MS;
+    return m->commands && m->state.at_ms && clock_ms() - m->state.at_ms < STATE_MS;
 }
 
 bool
@@ -34,7 +34,7 @@ static bool
 had_primary_address(const struct member *m)
 {
     char primary[ENDPOINT_TEXT];
-    member_address(m->group->leader, primary);
+    member_address(m->group->primary, primary);
     return strcmp(m->former, primary) == 0;
 }
 
@@ -45,16 +45,16 @@ bool
 candidates_was_primary(const struct member *m)
 {
     const struct group *g = m->group;
-    const uint64_t led = m->orders.led;
-    const bool moved = led == g->epoch || (led == g->beat.token && !candidates_is_listed(m)) ||
+    const uint64_t led = m->state.led;
+    const bool moved = led == g->epoch || (led == g->renewal.token && !candidates_is_listed(m)) ||
         had_primary_address(m);
-    return m == g->leader || (led != 0 && moved && RULE(MOVED));
+    return m == g->primary || (led != 0 && moved && RULE(MOVED));
 }
 
 bool
 candidates_is_first_replica(const struct member *m)
 {
-    if (!group_is_new(m->group) || m->orders.offset == 0)
+    if (!group_is_new(m->group) || m->state.offset == 0)
         return false;
     const int64_t up_ms = (int64_t)lines_number(m->info, "uptime_in_seconds") * 1000;
     return up_ms > m->link_down_ms + SECOND_MS;
@@ -64,10 +64,10 @@ candidates_is_first_replica(const struct member *m)
 static int64_t
 primary_down_ms(const struct group *g)
 {
-    int64_t away = g->leader->down ? clock_ms() - g->leader->down_ms : 0, least = INT64_MAX;
-    if (g->leader->info_ms)
+    int64_t away = g->primary->down ? clock_ms() - g->primary->down_ms : 0, least = INT64_MAX;
+    if (g->primary->info_ms)
         return away;
-    for (const struct member *m = g->followers; m; m = m->next)
+    for (const struct member *m = g->replicas; m; m = m->next)
         if (m->info_ms && !m->down && m->link_down_ms < least)
             least = m->link_down_ms;
     return least != INT64_MAX && least > away ? least : away;
@@ -77,20 +77,20 @@ static struct eligibility_server
 describe_server(const struct member *m)
 {
     const struct group *g = m->group;
-    const struct orders *o = &m->orders;
-    struct eligibility_server s = {.obeys = m->speaks && o->is_owned && !o->is_forgotten,
+    const struct server_state *o = &m->state;
+    struct eligibility_server s = {.obeys = m->is_kvstash && o->is_owned && !o->is_forgotten,
         .priority = (unsigned)o->priority,
         .listed = candidates_is_listed(m),
         .was_primary = candidates_was_primary(m),
         .was_linked = member_was_linked(m),
-        .ordered = m == g->change.wanted || m == g->change.chosen,
-        .forced = m == g->change.wanted && g->change.may_lose,
+        .ordered = m == g->failover.wanted || m == g->failover.chosen,
+        .forced = m == g->failover.wanted && g->failover.may_lose,
         .synced = in_sync_state_of(&g->record.in_sync, o->node) == IN_SYNC_SYNCED,
         .restored = o->restored,
         .reported = o->at_ms != 0,
         .answers = candidates_answers(m),
-        .holds = g->change.state == CHANGE_HOLDS && m->commands && o->held == g->change.epoch &&
-            o->data != ORDERS_DATA_LOADING,
+        .holds = g->failover.state == FAILOVER_PROMISING && m->commands && o->held == g->failover.epoch &&
+            o->data != SERVER_STATE_LOADING,
         .wrote_data = o->data != 0 && (o->led == o->data || o->leads == o->data),
         .takes_writes = o->leads != 0,
         .restarted = o->restarted,
@@ -103,7 +103,7 @@ describe_server(const struct member *m)
         .token = o->data,
         .offset = o->offset,
         .link_down_ms = m->link_down_ms};
-    if (g->sentinel->hooks && m != g->leader)
+    if (g->sentinel->hooks && m != g->primary)
         g->sentinel->hooks->describe_replica(m, &s);
     return s;
 }
@@ -111,10 +111,10 @@ describe_server(const struct member *m)
 static struct eligibility_group
 describe_group(const struct group *g)
 {
-    struct eligibility_group facts = {.had_lease = g->record.leases && g->beat.revision != 0,
-        .durability = g->beat.durability,
+    struct eligibility_group facts = {.had_lease = g->record.leases && g->renewal.revision != 0,
+        .durability = g->renewal.durability,
         .in_sync = g->record.in_sync.count > 0,
-        .replaces_primary = g->change.forced,
+        .replaces_primary = g->failover.forced,
         .timeout_ms = g->down_after_ms,
         .primary_down_ms = primary_down_ms(g)};
     if (g->sentinel->hooks)
@@ -144,13 +144,13 @@ candidates_judge(const struct member *m)
 }
 
 bool
-candidates_needs_order(const struct member *m)
+candidates_is_manual_only(const struct member *m)
 {
     return candidates_judge(m).obstacles & ~(unsigned)(OBSTACLE_EXCLUDED | OBSTACLE_OLDER);
 }
 
 static bool
-has_more_data(const struct orders *a, const struct orders *b)
+has_more_data(const struct server_state *a, const struct server_state *b)
 {
     return a->data != b->data ? a->data > b->data : a->offset > b->offset;
 }
@@ -159,11 +159,11 @@ struct member *
 candidates_newest(const struct group *g)
 {
     struct member *best = NULL;
-    char wait[OUTCOME_TEXT];
+    char wait[FAILOVER_RESULT_TEXT];
     const bool waits = candidates_explain_wait(g, wait, sizeof wait);
-    for (struct member *m = waits ? g->leader : g->followers; m; m = member_next(g, m))
+    for (struct member *m = waits ? g->primary : g->replicas; m; m = member_next(g, m))
         if (candidates_answers(m) && !(candidates_judge(m).obstacles & OBSTACLE_EXCLUDED) &&
-            (!best || has_more_data(&m->orders, &best->orders)))
+            (!best || has_more_data(&m->state, &best->state)))
             best = m;
     return best;
 }
@@ -180,11 +180,11 @@ candidates_is_out_of_sync(const struct member *m)
 struct in_sync_list
 candidates_still_in_sync(const struct group *g)
 {
-    const struct orders *chosen = &g->change.chosen->orders;
+    const struct server_state *chosen = &g->failover.chosen->state;
     struct in_sync_list next = in_sync_begin(chosen->node);
     for (const struct member *m = NULL; !chosen->restored && (m = member_next(g, m));) {
-        const struct orders *o = &m->orders;
-        if (o->held == g->change.epoch && o->complete && !o->restored && !o->ends)
+        const struct server_state *o = &m->state;
+        if (o->held == g->failover.epoch && o->complete && !o->restored && !o->ends)
             in_sync_carry(&next, &g->record.in_sync, o->node);
     }
     return next;
@@ -195,7 +195,7 @@ candidates_still_in_sync(const struct group *g)
 static const struct member *
 silent_replica(const struct group *g)
 {
-    const struct member *m = g->followers;
+    const struct member *m = g->replicas;
     while (m && (candidates_answers(m) || !(candidates_is_listed(m) || g->record.in_sync.count)))
         m = m->next;
     return m;
@@ -207,10 +207,10 @@ static bool
 is_empty_beside_silent(const struct member *m, const struct eligibility *judged)
 {
     const struct group *g = m->group;
-    const struct member *silent = !candidates_answers(g->leader) ? g->leader
+    const struct member *silent = !candidates_answers(g->primary) ? g->primary
         : g->sentinel->hooks                                     ? NULL
                                                                  : silent_replica(g);
-    return judged->memory == ELECTION_EMPTY && silent && silent->speaks;
+    return judged->memory == ELECTION_EMPTY && silent && silent->is_kvstash;
 }
 
 static void
@@ -223,7 +223,7 @@ name_awaited_replica(const struct member *primary, char *text, size_t size)
     snprintf(text, size,
         "Waiting for the replica %s, which may have writes that the primary lost in its restart. "
         "Start that replica, or give those writes up: run %s %s%s",
-        (silent_replica(g) ?: g->leader)->name, is_cluster ? command : "SENTINEL FAILOVER",
+        (silent_replica(g) ?: g->primary)->name, is_cluster ? command : "SENTINEL FAILOVER",
         is_cluster ? primary->name : g->name, is_cluster ? "" : " FORCE on a sentinel");
 }
 
@@ -234,7 +234,7 @@ name_awaited_primary(const struct group *g, unsigned obstacles, char *text, size
     snprintf(text, size,
         "Waiting for the primary %s: no replica is promoted automatically, because %s. Start that "
         "primary, or give up the writes that only it has: run %s FAILOVER %s%sFORCE on a %s",
-        g->leader->name,
+        g->primary->name,
         obstacles & OBSTACLE_MANUAL
             ? "cluster-replica-no-failover is set, or most nodes do not reach the replica"
             : "each may lack writes",
@@ -247,10 +247,10 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
 {
     const struct member *primary = NULL, *synced = NULL;
     unsigned all = 0;
-    if (!g->record.leases || !g->leader->down || g->change.state > CHANGE_HOLDS)
+    if (!g->record.leases || !g->primary->down || g->failover.state > FAILOVER_PROMISING)
         return false;
-    if (g->record.in_sync.count > 0 && g->change.state == CHANGE_HOLDS &&
-        clock_ms() - g->change.since_ms < SECOND_MS)
+    if (g->record.in_sync.count > 0 && g->failover.state == FAILOVER_PROMISING &&
+        clock_ms() - g->failover.since_ms < SECOND_MS)
         return false; /* the nodes' answers are on their way */
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         if (!candidates_answers(m))

@@ -11,7 +11,7 @@
 /* The decision for this server, by the latest reports of its whole group. */
 struct eligibility candidates_judge(const struct member *m);
 /* Would this sentinel promote the replica only by an order, which nobody has given? */
-bool candidates_needs_order(const struct member *m);
+bool candidates_is_manual_only(const struct member *m);
 /* The server that a forced failover should promote. That is a replica, unless the primary itself
  * waits. NULL: none that answers may lead. */
 struct member *candidates_newest(const struct group *g);

@@ -7,19 +7,19 @@
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "sentinel/groups/candidates.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
 #include "sentinel/groups/lease_time.h"
-#include "sentinel/groups/memory.h"
-#include "sentinel/groups/orders.h"
+#include "sentinel/groups/stored_group.h"
+#include "sentinel/groups/server_state.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/peer.h"
 #include "lib/topology/election.h"
 #include "lib/topology/rule.h"
 
 #define REPEAT_MS 300 /* an order without an answer */
-#define HOLD_MS 1000  /* for servers that may be dead */
+#define PROMISE_WAIT_MS 1000  /* for servers that may be dead */
 #define EXPLAIN_MS 3000
 #define COMING_MS 10000   /* a server that is silent for so long is not waited for */
 #define PATIENCE_MS 10000 /* servers that may lack writes wait so long for the others */
@@ -28,8 +28,8 @@ static void
 held(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
-    if (orders_take(m, v))
-        m->orders.held = m->orders.token;
+    if (server_state_parse(m, v))
+        m->state.held = m->state.token;
     else if (v->type == RESP_ERROR)
         log_warning("%s refused to prepare for the failover: %s", m->name, v->text);
 }
@@ -39,11 +39,11 @@ held(void *arg, const struct resp_value *v)
 static bool
 has_stopped(const struct group *g)
 {
-    unsigned holds = 0, all = 0, named = memory_count(g);
-    if (g->beat.revision || !RULE(LAST_LEADER))
-        return g->leader->orders.held == g->change.epoch;
+    unsigned holds = 0, all = 0, named = stored_group_count(g);
+    if (g->renewal.revision || !RULE(LAST_LEADER))
+        return g->primary->state.held == g->failover.epoch;
     for (const struct member *m = NULL; (m = member_next(g, m)); all++)
-        holds += m->orders.held == g->change.epoch;
+        holds += m->state.held == g->failover.epoch;
     return holds >= all && holds >= named;
 }
 
@@ -52,12 +52,12 @@ static struct election_answer
 answer_of(const struct member *m, const struct eligibility *judged, bool first)
 {
     const struct group *g = m->group;
-    const struct orders *o = &m->orders;
+    const struct server_state *o = &m->state;
     int64_t now = clock_ms(), lasts = o->at_ms + o->lasts_ms - now;
     int64_t left = RULE(LAST_LEASE) && !first ? lease_time_left_elsewhere(g) : 0;
     bool stopped = has_stopped(g);
-    bool holds = m->commands && o->held == g->change.epoch;
-    return (struct election_answer){.holds = holds && !orders_say_loading(o),
+    bool holds = m->commands && o->held == g->failover.epoch;
+    return (struct election_answer){.holds = holds && !server_state_is_loading(o),
         .memory = judged->memory,
         .data = o->data,
         .offset = o->offset,
@@ -68,9 +68,9 @@ answer_of(const struct member *m, const struct eligibility *judged, bool first)
 }
 
 static bool
-is_leader_without_files(const struct member *m)
+is_primary_without_files(const struct member *m)
 {
-    return m == m->group->leader && !m->group->sentinel->node && !m->orders.from_files;
+    return m == m->group->primary && !m->group->sentinel->node && !m->state.from_files;
 }
 
 /* Has any sentinel stopped it on its new disk? On its own disk it has the token that it led with,
@@ -78,8 +78,8 @@ is_leader_without_files(const struct member *m)
 static bool
 is_fenced(const struct member *m)
 {
-    const struct orders *o = &m->orders;
-    return is_leader_without_files(m) && o->token > m->group->epoch && o->token != o->held;
+    const struct server_state *o = &m->state;
+    return is_primary_without_files(m) && o->token > m->group->epoch && o->token != o->held;
 }
 
 /* Has it said that it has none of the group's data, and has never heard of a leader? One that came
@@ -88,8 +88,8 @@ is_fenced(const struct member *m)
 static bool
 is_emptied(const struct member *m)
 {
-    const struct orders *o = &m->orders;
-    return o->at_ms && (!o->token || is_fenced(m)) && orders_are_blank(o);
+    const struct server_state *o = &m->state;
+    return o->at_ms && (!o->token || is_fenced(m)) && server_state_is_blank(o);
 }
 
 /* May another one have them? Of one that has not answered this sentinel the engine's record tells. */
@@ -97,7 +97,7 @@ static bool
 has_rival_with_data(const struct group *g, const struct member *than)
 {
     for (const struct member *m = NULL; (m = member_next(g, m));)
-        if (m != than && !is_emptied(m) && (m->orders.at_ms || member_is_in(g->record.members, m)))
+        if (m != than && !is_emptied(m) && (m->state.at_ms || member_is_in(g->record.members, m)))
             return true;
     return false;
 }
@@ -106,7 +106,7 @@ static bool
 has_loading(const struct group *g)
 {
     for (const struct member *m = NULL; (m = member_next(g, m));)
-        if (orders_say_loading(&m->orders))
+        if (server_state_is_loading(&m->state))
             return true;
     return false;
 }
@@ -116,7 +116,7 @@ static bool
 is_forced(const struct member *m)
 {
     const struct group *g = m->group;
-    return m == g->change.wanted && g->change.may_lose && g->leader->down;
+    return m == g->failover.wanted && g->failover.may_lose && g->primary->down;
 }
 
 /* A server that has lost the data of a group is not asked while another one may have them. It could not win by
@@ -130,7 +130,7 @@ is_left_out(const struct member *m)
     const struct group *g = m->group;
     return lease_has_begun(g) && is_emptied(m) && RULE(LEFT_OUT) && !is_forced(m) &&
         has_rival_with_data(g, m) &&
-        (g->sentinel->node || !(has_loading(g) || m->orders.is_forgotten));
+        (g->sentinel->node || !(has_loading(g) || m->state.is_forgotten));
 }
 
 /* Who is asked to hold: the group's servers that obey this engine, or may. Returns how many. */
@@ -139,7 +139,7 @@ electors(const struct group *g, struct member *all[ELECTION_MEMBERS])
 {
     unsigned n = 0;
     for (struct member *m = NULL; (m = member_next(g, m)) && n < ELECTION_MEMBERS;)
-        if (m->speaks && (!m->orders.engine[0] || owner_has(m)) && !is_left_out(m))
+        if (m->is_kvstash && (!m->state.etcd[0] || owner_has(m)) && !is_left_out(m))
             all[n++] = m;
     return n;
 }
@@ -151,13 +151,13 @@ electors(const struct group *g, struct member *all[ELECTION_MEMBERS])
 static bool
 had_no_lease(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n)
 {
-    bool followed = false;
+    bool replicated = false;
     for (unsigned i = 0; i < n; i++) {
-        if (!orders_are_blank(&all[i]->orders))
+        if (!server_state_is_blank(&all[i]->state))
             return false;
-        followed = followed || (all[i] != g->leader && candidates_is_first_replica(all[i]));
+        replicated = replicated || (all[i] != g->primary && candidates_is_first_replica(all[i]));
     }
-    return followed && memory_count(g) == 0;
+    return replicated && stored_group_count(g) == 0;
 }
 
 /* An engine that never gave the group a lease may not be the only one, and does not know which servers had
@@ -170,12 +170,12 @@ elect(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigne
     struct election e;
     election_by_order(&e, (1u << n) - 1, 0);
     e.now_ms = clock_ms();
-    bool first = !g->beat.revision && had_no_lease(g, all, n) && RULE(NEW_GROUP);
-    if (!g->beat.revision && !first) {
-        unsigned named = memory_count(g);
-        e.holds_needed = (named > n ? named : n) / 2 + 1;
+    bool first = !g->renewal.revision && had_no_lease(g, all, n) && RULE(NEW_GROUP);
+    if (!g->renewal.revision && !first) {
+        unsigned named = stored_group_count(g);
+        e.votes_needed = (named > n ? named : n) / 2 + 1;
     }
-    bool overdue = g->leader->down && e.now_ms - g->leader->down_ms >= PATIENCE_MS;
+    bool overdue = g->primary->down && e.now_ms - g->primary->down_ms >= PATIENCE_MS;
     for (unsigned i = 0; i < n; i++) {
         const struct eligibility judged = candidates_judge(all[i]);
         e.answer[i] = answer_of(all[i], &judged, first);
@@ -191,14 +191,14 @@ elect(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigne
 static void
 explain(struct group *g, unsigned n)
 {
-    struct change *c = &g->change;
-    if (g->beat.revision || c->explained == c->epoch || clock_ms() - c->since_ms < EXPLAIN_MS)
+    struct failover *c = &g->failover;
+    if (g->renewal.revision || c->explained == c->epoch || clock_ms() - c->since_ms < EXPLAIN_MS)
         return;
     c->explained = c->epoch;
     log_warning("%s: only %u of %u servers answer, and the sentinels have lost their state: "
                 "without a majority a failover may lose the last writes. Start the others, or run "
                 "on each server: KVSTASH ROLE %" PRIu64 " free",
-        g->name, n, memory_count(g), c->epoch);
+        g->name, n, stored_group_count(g), c->epoch);
 }
 
 /* Could it lead if no other server had newer data? */
@@ -211,25 +211,25 @@ is_candidate(const struct member *m)
 /* Will it soon hold, and tell what it has? It still loads its files, or its answer is on the way, as
  * after such a load or on a new connection. */
 static bool
-is_coming(const struct member *m)
+will_answer_soon(const struct member *m)
 {
-    const struct orders *o = &m->orders;
+    const struct server_state *o = &m->state;
     int64_t heard_ms = o->at_ms > m->info_ms ? o->at_ms : m->info_ms;
-    bool is_asked = m->commands && o->held != m->group->change.epoch && peer_waits(m->commands) > 0;
-    return (orders_say_loading(o) || is_asked) && clock_ms() - heard_ms < COMING_MS;
+    bool is_asked = m->commands && o->held != m->group->failover.epoch && peer_pending(m->commands) > 0;
+    return (server_state_is_loading(o) || is_asked) && clock_ms() - heard_ms < COMING_MS;
 }
 
 /* Is one of them coming? The log names one that loads, once for each attempt. */
 static bool
 awaits_others(struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n)
 {
-    struct change *c = &g->change;
+    struct failover *c = &g->failover;
     bool awaits = false;
     for (unsigned i = 0; i < n; i++) {
-        if (!is_coming(all[i]))
+        if (!will_answer_soon(all[i]))
             continue;
         awaits = true;
-        if (orders_say_loading(&all[i]->orders) && c->explained != c->epoch) {
+        if (server_state_is_loading(&all[i]->state) && c->explained != c->epoch) {
             c->explained = c->epoch;
             log_warning("the failover is waiting for %s to load its files, which may have the last "
                         "writes of %s",
@@ -242,7 +242,7 @@ awaits_others(struct group *g, struct member *const all[ELECTION_MEMBERS], unsig
 /* A sentinel that has just started, as that of a restarted node, does not know its servers yet. One
  * that may lead, and has not been silent for long, may have all data. */
 static bool
-has_unheard_heir(const struct group *g)
+has_unheard_successor(const struct group *g)
 {
     for (const struct member *m = NULL; (m = member_next(g, m));)
         if (member_is_unheard(m) && !m->down && candidates_is_listed(m))
@@ -254,23 +254,23 @@ has_unheard_heir(const struct group *g)
  * the election, because the former process may still serve at another address. If no successor
  * answers, the group may have lost all data, and must then go on with this server. */
 static void
-fence_emptied_leader(struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n)
+fence_emptied_primary(struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n)
 {
-    struct member *m = g->leader;
+    struct member *m = g->primary;
     bool has_successor = false;
-    if (!is_leader_without_files(m) || !m->commands || !m->orders.is_leader || !is_left_out(m) ||
-        clock_ms() - m->orders.ordered_ms <= REPEAT_MS)
+    if (!is_primary_without_files(m) || !m->commands || !m->state.is_primary || !is_left_out(m) ||
+        clock_ms() - m->state.role_sent_ms <= REPEAT_MS)
         return;
     for (unsigned i = 0; i < n; i++)
-        has_successor |= all[i]->commands && all[i]->orders.held == g->change.epoch &&
-            all[i]->orders.data != 0 && is_candidate(all[i]);
+        has_successor |= all[i]->commands && all[i]->state.held == g->failover.epoch &&
+            all[i]->state.data != 0 && is_candidate(all[i]);
     if (!has_successor)
         return;
     log_warning("the primary of %s has lost its data: it stops serving, and a replica takes over "
                 "when its last lease has expired. If all replicas are lost for good, run on it: "
                 "KVSTASH ROLE %" PRIu64 " free, then REPLICAOF NO ONE",
-        g->name, g->change.epoch);
-    orders_give(m, "HOLD", NULL, orders_told);
+        g->name, g->failover.epoch);
+    server_state_set_role(m, "HOLD", NULL, server_state_on_reply_logged);
 }
 
 /* A restarted primary counts as down, but it answers, and may have the newest data. */
@@ -278,35 +278,35 @@ static bool
 is_silent(const struct member *m)
 {
     return m->down &&
-        (!candidates_answers(m) || clock_ms() - m->orders.at_ms > m->group->down_after_ms);
+        (!candidates_answers(m) || clock_ms() - m->state.at_ms > m->group->down_after_ms);
 }
 
 /* Its list would be empty, which ends write-quorum in-sync. Only a server of 0.9.0 never has an ID. */
 static bool
 awaits_node_id(const struct member *m)
 {
-    return m->group->record.in_sync.count > 0 && !m->orders.node[0] &&
-        m->orders.durability.persistence != PERSISTENCE_UNKNOWN;
+    return m->group->record.in_sync.count > 0 && !m->state.node[0] &&
+        m->state.durability.persistence != PERSISTENCE_UNKNOWN;
 }
 
 struct member *
 elect_choose(struct group *g)
 {
-    const struct change *c = &g->change;
+    const struct failover *c = &g->failover;
     struct member *all[ELECTION_MEMBERS], *m = c->chosen;
     unsigned n = electors(g, all);
     bool living = true;
     int64_t now = clock_ms();
     struct elected r;
     for (unsigned i = 0; i < n; i++) {
-        bool holds = all[i]->commands && all[i]->orders.held == c->epoch;
-        bool known = all[i]->orders.at_ms || !RULE(LEFT_OUT); /* it may be another process now */
-        if (!holds && known && all[i]->commands && now - all[i]->orders.ordered_ms > REPEAT_MS)
-            orders_give(all[i], "HOLD", NULL, held);
+        bool holds = all[i]->commands && all[i]->state.held == c->epoch;
+        bool known = all[i]->state.at_ms || !RULE(LEFT_OUT); /* it may be another process now */
+        if (!holds && known && all[i]->commands && now - all[i]->state.role_sent_ms > REPEAT_MS)
+            server_state_set_role(all[i], "HOLD", NULL, held);
         living = living && (holds || is_silent(all[i]));
     }
-    fence_emptied_leader(g, all, n);
-    if (n == 0 || (!living && now - c->since_ms < HOLD_MS))
+    fence_emptied_primary(g, all, n);
+    if (n == 0 || (!living && now - c->since_ms < PROMISE_WAIT_MS))
         return NULL;
     enum election_result result = elect(g, all, n, &r);
     if (!(r.winner >= 0 && candidates_judge(all[r.winner]).is_current) && awaits_others(g, all, n))
@@ -315,17 +315,17 @@ elect_choose(struct group *g)
         explain(g, n);
     if (result != ELECTION_WON)
         return NULL;
-    if (lease_has_begun(g) && !all[r.winner]->orders.data && has_unheard_heir(g))
+    if (lease_has_begun(g) && !all[r.winner]->state.data && has_unheard_successor(g))
         return NULL;
-    if (awaits_node_id(all[r.winner]) || (m && c->catches && awaits_node_id(m)))
+    if (awaits_node_id(all[r.winner]) || (m && c->target_offset && awaits_node_id(m)))
         return NULL;
-    xassert(!orders_say_loading(&all[r.winner]->orders));
+    xassert(!server_state_is_loading(&all[r.winner]->state));
     if (r.may_lack || candidates_is_out_of_sync(all[r.winner]))
         log_warning("promoting %s to primary of %s, although it may lack the last writes",
             all[r.winner]->name, g->name);
     /* by order: the leader's writers were stopped for this one */
-    if (c->catches && m && m->commands && m->orders.held == c->epoch && is_candidate(m) &&
-        m->orders.offset >= c->catches)
+    if (c->target_offset && m && m->commands && m->state.held == c->epoch && is_candidate(m) &&
+        m->state.offset >= c->target_offset)
         return m;
     return all[r.winner];
 }

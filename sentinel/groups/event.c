@@ -11,7 +11,7 @@
 #define TEXT_MAX 1024
 
 static void
-tell(struct sentinel *s, enum log_level level, const char *type, const struct group *g,
+event_emit(struct sentinel *s, enum log_level level, const char *type, const struct group *g,
     const char *text)
 {
     log_line(level, "%s %s", type, text);
@@ -30,14 +30,14 @@ event_plain(struct sentinel *s, enum log_level level, const char *type, const st
     va_start(ap, format);
     vsnprintf(text, sizeof text, format, ap);
     va_end(ap);
-    tell(s, level, type, g, text);
+    event_emit(s, level, type, g, text);
 }
 
 /* " @ NAME 10.0.0.1 6379" */
 static int
 put_group(char *to, size_t room, const struct group *g)
 {
-    const struct endpoint *at = &g->leader->at;
+    const struct endpoint *at = &g->primary->at;
     return snprintf(to, room, " @ %s %s %d", g->name,
         endpoint_shown(at, g->sentinel->settings.announce_names), at->port);
 }
@@ -47,7 +47,7 @@ static int
 put_member(char text[TEXT_MAX], const struct member *m)
 {
     const struct group *g = m->group;
-    bool leads = m == g->leader;
+    bool leads = m == g->primary;
     const char *host = endpoint_shown(&m->at, g->sentinel->settings.announce_names);
     int n = snprintf(text, TEXT_MAX, "%s %s %s %d", leads ? "master" : "slave",
         leads ? g->name : m->name, host, m->at.port);
@@ -59,7 +59,7 @@ event_member(enum log_level level, const char *type, const struct member *m)
 {
     char text[TEXT_MAX];
     put_member(text, m);
-    tell(m->group->sentinel, level, type, m->group, text);
+    event_emit(m->group->sentinel, level, type, m->group, text);
 }
 
 void
@@ -72,17 +72,17 @@ event_member_text(
     va_start(ap, format);
     vsnprintf(text + n, sizeof text - (size_t)n, format, ap);
     va_end(ap);
-    tell(m->group->sentinel, level, type, m->group, text);
+    event_emit(m->group->sentinel, level, type, m->group, text);
 }
 
 void
-event_other(enum log_level level, const char *type, const struct other *o, const struct group *g)
+event_other(enum log_level level, const char *type, const struct other_sentinel *o, const struct group *g)
 {
     char text[TEXT_MAX];
     int n = snprintf(text, sizeof text, "sentinel %s %s %d", o->id,
         endpoint_shown(&o->at, g->sentinel->settings.announce_names), o->at.port);
     put_group(text + n, sizeof text - (size_t)n, g);
-    tell(g->sentinel, level, type, g, text);
+    event_emit(g->sentinel, level, type, g, text);
 }
 
 void

@@ -23,7 +23,7 @@ void event_member_text(enum log_level level, const char *type, const struct memb
     const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* About another sentinel of the group. */
 void event_other(
-    enum log_level level, const char *type, const struct other *o, const struct group *g);
+    enum log_level level, const char *type, const struct other_sentinel *o, const struct group *g);
 /* Runs the script that tells clients. leads: this sentinel made the change. */
 void event_reconfig(
     const struct group *g, bool leads, const struct endpoint *from, const struct endpoint *to);

@@ -32,7 +32,7 @@ member_refresh(struct member *m)
     m->reported = m->role;
     m->down = m->script_killed = m->promoted = false;
     m->reboot_ms = 0;
-    m->move = MOVE_NONE;
+    m->move = RECONF_NONE;
 }
 
 static struct member *
@@ -44,7 +44,7 @@ make_member(struct group *g, const struct endpoint *at, enum role role)
     m->at = *at;
     m->priority = PRIORITY;
     m->announced = true;
-    m->follows_ms = clock_ms();
+    m->upstream_ms = clock_ms();
     endpoint_text(at, g->sentinel->settings.announce_names, m->name);
     member_refresh(m);
     return m;
@@ -68,23 +68,23 @@ member_disconnect(struct member *m)
 
 /* What is wrong with the server's address; NULL: nothing, or its name may be known later. */
 static const char *
-wrong_text(const struct endpoint *at, enum endpoint_wrong w, bool names)
+wrong_text(const struct endpoint *at, enum endpoint_status w, bool names)
 {
     if (w == ENDPOINT_BAD_PORT)
         return "Invalid port number.";
-    return w == ENDPOINT_RIGHT || (names && at->host[0]) ? NULL
+    return w == ENDPOINT_OK || (names && at->host[0]) ? NULL
                                                          : "Can't resolve instance hostname.";
 }
 
 /* Behind the others, so that lists keep their order. */
 static void
-append_follower(struct group *g, struct member *m)
+append_replica(struct group *g, struct member *m)
 {
-    struct member **end = &g->followers;
+    struct member **end = &g->replicas;
     while (*end)
         end = &(*end)->next;
     m->next = NULL;
-    m->role = ROLE_FOLLOWER;
+    m->role = ROLE_REPLICA;
     *end = m;
 }
 
@@ -121,8 +121,8 @@ member_add(struct group *g, const char *host, int64_t port, const char **wrong)
     for (const struct member *x = NULL; (x = member_next(g, x));)
         if (x->commands && !x->down && x->alias.port && endpoint_is_same(&x->alias, &at))
             return NULL;
-    struct member *m = make_member(g, &at, ROLE_FOLLOWER);
-    append_follower(g, m);
+    struct member *m = make_member(g, &at, ROLE_REPLICA);
+    append_replica(g, m);
     return m;
 }
 
@@ -149,7 +149,7 @@ member_is_in(char *const *list, const struct member *m)
 struct member *
 member_find(const struct group *g, const struct endpoint *at)
 {
-    for (struct member *m = g->followers; m; m = m->next)
+    for (struct member *m = g->replicas; m; m = m->next)
         if (endpoint_is_same(&m->at, at))
             return m;
     return NULL;
@@ -159,7 +159,7 @@ member_find(const struct group *g, const struct endpoint *at)
 static void
 take_out(struct member *m)
 {
-    struct member **place = &m->group->followers;
+    struct member **place = &m->group->replicas;
     while (*place && *place != m)
         place = &(*place)->next;
     if (*place)
@@ -171,15 +171,15 @@ void
 member_remove(struct member *m)
 {
     take_out(m);
-    if (m->group->change.chosen == m)
-        m->group->change.chosen = NULL;
-    if (m->group->change.wanted == m)
-        m->group->change.wanted = NULL;
+    if (m->group->failover.chosen == m)
+        m->group->failover.chosen = NULL;
+    if (m->group->failover.wanted == m)
+        m->group->failover.wanted = NULL;
     free_member(m);
 }
 
 static bool
-has_told_run_id(const struct member *m)
+has_reported_run_id(const struct member *m)
 {
     return m->commands && !m->down && m->info_ms >= m->commands_ms && m->run_id[0];
 }
@@ -189,13 +189,13 @@ has_told_run_id(const struct member *m)
 static bool
 merge_by_run_id(struct group *g)
 {
-    for (struct member *m = g->followers; m && RULE(ONE_RUN_ID); m = m->next) {
-        if (has_name(&m->at) || !m->votes || !has_told_run_id(m))
+    for (struct member *m = g->replicas; m && RULE(ONE_RUN_ID); m = m->next) {
+        if (has_name(&m->at) || !m->votes || !has_reported_run_id(m))
             continue;
         for (struct member *kept = NULL; (kept = member_next(g, kept));) {
-            if (kept == m || !has_told_run_id(kept) || !member_is_same(kept, m))
+            if (kept == m || !has_reported_run_id(kept) || !member_is_same(kept, m))
                 continue;
-            xassert(m != g->leader && g->change.state == CHANGE_NONE);
+            xassert(m != g->primary && g->failover.state == FAILOVER_IDLE);
             kept->alias = m->at;
             member_remove(m);
             return true;
@@ -214,7 +214,7 @@ merge_by_address(struct group *g)
             /* two names have one address only while a name server is late */
             if (has_name(&first->at) == has_name(&m->at) || !endpoint_is_same(&first->at, &m->at))
                 continue;
-            xassert(m != g->leader);
+            xassert(m != g->primary);
             take_name(first, &m->at);
             member_remove(m);
             return true;
@@ -226,14 +226,14 @@ merge_by_address(struct group *g)
 bool
 group_merge(struct group *g)
 {
-    return g->change.state == CHANGE_NONE && (merge_by_address(g) || merge_by_run_id(g));
+    return g->failover.state == FAILOVER_IDLE && (merge_by_address(g) || merge_by_run_id(g));
 }
 
 unsigned
 member_count(const struct group *g)
 {
     unsigned n = 0;
-    for (const struct member *m = g->followers; m; m = m->next)
+    for (const struct member *m = g->replicas; m; m = m->next)
         n++;
     return n;
 }
@@ -246,10 +246,10 @@ bool
 group_is_new(const struct group *g)
 {
     const struct node_hooks *hooks = g->sentinel->hooks;
-    if (g->beat.revision && !g->beat.begins)
+    if (g->renewal.revision && !g->renewal.begins)
         return false;
-    for (const struct member *m = g->followers; m; m = m->next)
-        if (m->orders.complete && !(hooks && hooks->is_strange(m)))
+    for (const struct member *m = g->replicas; m; m = m->next)
+        if (m->state.complete && !(hooks && hooks->is_strange(m)))
             return false;
     return true;
 }
@@ -257,7 +257,7 @@ group_is_new(const struct group *g)
 bool
 member_was_linked(const struct member *m)
 {
-    return member_is_in(m->group->beat.linked, m);
+    return member_is_in(m->group->renewal.linked, m);
 }
 
 struct group *
@@ -270,12 +270,12 @@ group_find(const struct sentinel *s, const char *name)
 }
 
 struct group *
-group_find_leader(const struct sentinel *s, const char *host, int64_t port)
+group_find_primary(const struct sentinel *s, const char *host, int64_t port)
 {
     struct endpoint at;
     endpoint_set(&at, host, port, s->settings.resolve);
     for (struct group *g = s->groups; g; g = g->next)
-        if (endpoint_is_same(&g->leader->at, &at))
+        if (endpoint_is_same(&g->primary->at, &at))
             return g;
     return NULL;
 }
@@ -326,14 +326,14 @@ group_add(struct sentinel *s, const char *name, const char *host, int64_t port, 
     g->parallel_syncs = 1;
     g->down_after_ms = s->periods.down_after;
     g->failover_timeout_ms = s->periods.failover_timeout;
-    g->leader = make_member(g, &at, ROLE_LEADER);
+    g->primary = make_member(g, &at, ROLE_PRIMARY);
     return g;
 }
 
 static void
-forget_followers(struct group *g)
+forget_replicas(struct group *g)
 {
-    for (struct member *m = g->followers, *next; m; m = next) {
+    for (struct member *m = g->replicas, *next; m; m = next) {
         next = m->next;
         member_remove(m);
     }
@@ -354,12 +354,12 @@ group_remove(struct group *g)
     while (*place != g)
         place = &(*place)->next;
     *place = g->next;
-    forget_followers(g);
-    free_member(g->leader);
+    forget_replicas(g);
+    free_member(g->primary);
     while (g->renames)
         group_rename(g, g->renames->from, g->renames->from);
     record_clear(&g->record);
-    names_clear(&g->beat.linked);
+    names_clear(&g->renewal.linked);
     free(g->name);
     free(g->auth_user);
     free(g->auth_pass);
@@ -371,13 +371,13 @@ group_remove(struct group *g)
 void
 group_reset(struct group *g)
 {
-    forget_followers(g);
-    member_disconnect(g->leader);
-    member_refresh(g->leader);
-    g->leader->run_id[0] = '\0';
-    g->leader->info_ms = 0;                  /* who follows is asked at once, */
-    g->beat.tried_ms = clock_ms() + FIND_MS; /* and who is not found has left the group */
-    g->change = (struct change){0};
+    forget_replicas(g);
+    member_disconnect(g->primary);
+    member_refresh(g->primary);
+    g->primary->run_id[0] = '\0';
+    g->primary->info_ms = 0;                  /* who follows is asked at once, */
+    g->renewal.tried_ms = clock_ms() + FIND_MS; /* and who is not found has left the group */
+    g->failover = (struct failover){0};
     g->odown = false;
     g->is_reset = true;
     g->id = 0;
@@ -385,37 +385,37 @@ group_reset(struct group *g)
 }
 
 void
-group_switch(struct group *g, const struct endpoint *leader)
+group_switch(struct group *g, const struct endpoint *primary)
 {
-    struct member *old = g->leader, *next = member_find(g, leader);
-    if (endpoint_is_same(&old->at, leader))
+    struct member *old = g->primary, *next = member_find(g, primary);
+    if (endpoint_is_same(&old->at, primary))
         return;
     if (next)
         take_out(next);
     else
-        next = make_member(g, leader, ROLE_LEADER);
-    append_follower(g, old);
-    next->role = ROLE_LEADER;
-    g->leader = next;
-    for (struct member *m = g->followers; m; m = m->next)
+        next = make_member(g, primary, ROLE_PRIMARY);
+    append_replica(g, old);
+    next->role = ROLE_PRIMARY;
+    g->primary = next;
+    for (struct member *m = g->replicas; m; m = m->next)
         member_refresh(m);
     member_refresh(next);
     g->odown = false;
     g->odown_ms = g->idle_ms = 0;
-    g->change = (struct change){0};
+    g->failover = (struct failover){0};
 }
 
 const struct endpoint *
-group_leader(const struct group *g)
+group_primary_address(const struct group *g)
 {
-    const struct change *c = &g->change;
-    return c->state >= CHANGE_FOLLOWS && c->chosen ? &c->chosen->at : &g->leader->at;
+    const struct failover *c = &g->failover;
+    return c->state >= FAILOVER_RECONFIGURING && c->chosen ? &c->chosen->at : &g->primary->at;
 }
 
 struct member *
-group_leading(const struct group *g)
+group_current_primary(const struct group *g)
 {
-    return g->change.state >= CHANGE_FOLLOWS && g->change.chosen ? g->change.chosen : g->leader;
+    return g->failover.state >= FAILOVER_RECONFIGURING && g->failover.chosen ? g->failover.chosen : g->primary;
 }
 
 bool
@@ -489,32 +489,32 @@ sentinel_make_id(char id[SENTINEL_ID + 1])
         sprintf(id + 2 * i, "%02x", bytes[i]);
 }
 
-struct other *
+struct other_sentinel *
 other_find(const struct sentinel *s, const char *id)
 {
-    for (struct other *o = s->others; o; o = o->next)
+    for (struct other_sentinel *o = s->others; o; o = o->next)
         if (strcmp(o->id, id) == 0)
             return o;
     return NULL;
 }
 
-struct other *
+struct other_sentinel *
 other_add(struct sentinel *s, const char *id)
 {
-    struct other **end = &s->others;
+    struct other_sentinel **end = &s->others;
     for (; *end; end = &(*end)->next)
         if (strcmp((*end)->id, id) == 0)
             return *end;
-    struct other *o = *end = need(sizeof *o);
+    struct other_sentinel *o = *end = need(sizeof *o);
     snprintf(o->id, sizeof o->id, "%s", id);
     o->seen_ms = clock_ms();
     return o;
 }
 
 void
-other_remove(struct sentinel *s, struct other *o)
+other_remove(struct sentinel *s, struct other_sentinel *o)
 {
-    struct other **place = &s->others;
+    struct other_sentinel **place = &s->others;
     while (*place != o)
         place = &(*place)->next;
     *place = o->next;
@@ -525,13 +525,13 @@ other_remove(struct sentinel *s, struct other *o)
 }
 
 bool
-other_watches(const struct other *o, const char *group)
+other_watches(const struct other_sentinel *o, const char *group)
 {
     return names_have(o->watches, group);
 }
 
 bool
-other_holds(const struct other *o, const char *group)
+other_considers_down(const struct other_sentinel *o, const char *group)
 {
     return names_have(o->holds, group);
 }
@@ -540,7 +540,7 @@ unsigned
 other_count(const struct group *g)
 {
     unsigned n = 0;
-    for (const struct other *o = g->sentinel->others; o; o = o->next)
+    for (const struct other_sentinel *o = g->sentinel->others; o; o = o->next)
         n += other_watches(o, g->name);
     return n;
 }

@@ -13,20 +13,20 @@
 struct group *group_add(struct sentinel *s, const char *name, const char *host, int64_t port,
     int64_t quorum, const char **wrong);
 struct group *group_find(const struct sentinel *s, const char *name);
-struct group *group_find_leader(const struct sentinel *s, const char *host, int64_t port);
+struct group *group_find_primary(const struct sentinel *s, const char *host, int64_t port);
 void group_remove(struct group *g);
 unsigned group_count(const struct sentinel *s);
 /* Forgets followers and a change of leaders; connections begin anew. */
 void group_reset(struct group *g);
 /* The leader is another one now, a follower or somebody new. The old one becomes a follower. */
-void group_switch(struct group *g, const struct endpoint *leader);
+void group_switch(struct group *g, const struct endpoint *primary);
 /* Makes one entry of two that name the same server: by its name and by its address, as when a name
  * server tells a new address late, or by two addresses with one run id. True: it has. */
 bool group_merge(struct group *g);
 /* Whom clients are told: the promoted follower as soon as it leads. */
-const struct endpoint *group_leader(const struct group *g);
+const struct endpoint *group_primary_address(const struct group *g);
 /* Who leads, as the engine has it. */
-struct member *group_leading(const struct group *g);
+struct member *group_current_primary(const struct group *g);
 /* Do its servers elect their leader (quorum-members)? */
 bool group_votes(const struct group *g);
 #define GROUP_ELECTION                                                                             \
@@ -57,7 +57,7 @@ bool member_is_same(const struct member *a, const struct member *b);
 static inline struct member *
 member_next(const struct group *g, const struct member *m)
 {
-    return !m ? g->leader : m == g->leader ? g->followers : m->next;
+    return !m ? g->primary : m == g->primary ? g->replicas : m->next;
 }
 void member_remove(struct member *m);
 /* Is the group so new that no follower has heard its leader's first token? From then on one can tell that it
@@ -77,7 +77,7 @@ member_hears_hello(const struct member *m)
 }
 /* Is it connected, and not suspected of being in another group (identity.h)? */
 static inline bool
-member_takes_orders(const struct member *m)
+member_is_verified(const struct member *m)
 {
     return m->commands && !m->unverified;
 }
@@ -91,19 +91,19 @@ member_is_connected(const struct member *m)
 
 /* 40 random digits. */
 void sentinel_make_id(char id[SENTINEL_ID + 1]);
-struct other *other_find(const struct sentinel *s, const char *id);
+struct other_sentinel *other_find(const struct sentinel *s, const char *id);
 /* Finds or makes it. */
-struct other *other_add(struct sentinel *s, const char *id);
-void other_remove(struct sentinel *s, struct other *o);
-bool other_watches(const struct other *o, const char *group);
-bool other_holds(const struct other *o, const char *group);
+struct other_sentinel *other_add(struct sentinel *s, const char *id);
+void other_remove(struct sentinel *s, struct other_sentinel *o);
+bool other_watches(const struct other_sentinel *o, const char *group);
+bool other_considers_down(const struct other_sentinel *o, const char *group);
 unsigned other_count(const struct group *g);
 
 /* May the server have a state that this sentinel has not heard yet? */
 static inline bool
 member_is_unheard(const struct member *m)
 {
-    return !m->orders.at_ms && !m->is_mute && (m->speaks || !m->info_ms);
+    return !m->state.at_ms && !m->refuses_kvstash && (m->is_kvstash || !m->info_ms);
 }
 
 #endif

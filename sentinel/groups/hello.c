@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/engine/others.h"
-#include "sentinel/engine/part.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/etcd/etcd_discovery.h"
+#include "sentinel/etcd/etcd_advert.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
 #include "sentinel/peer.h"
@@ -44,7 +44,7 @@ hello_send(struct member *m)
     char text[HELLO_MAX], own[INET6_ADDRSTRLEN], at[ENDPOINT_TEXT];
     const struct group *g = m->group;
     struct sentinel *s = g->sentinel;
-    const struct endpoint *leader = group_leader(g);
+    const struct endpoint *primary = group_primary_address(g);
     const char *ip = s->settings.announce_ip;
     if (!ip && !peer_own_address(m->commands, own))
         return;
@@ -52,7 +52,7 @@ hello_send(struct member *m)
     if (!names_have(s->told, at))
         names_add(&s->told, at);
     snprintf(text, sizeof text, "%s,%s,%" PRIu64 ",%s,%s,%d,%" PRIu64, at, s->id, s->epoch, g->name,
-        endpoint_shown(leader, s->settings.announce_names), leader->port, g->epoch);
+        endpoint_shown(primary, s->settings.announce_names), primary->port, g->epoch);
     m->published_ms = clock_ms();
     peer_ask(m->commands, NULL, NULL, group_command(g, "PUBLISH"), HELLO_CHANNEL, text, NULL);
 }
@@ -62,24 +62,24 @@ hello_take(struct sentinel *s, const char *text)
 {
     char ip[ENDPOINT_HOST], id[SENTINEL_ID + 1], name[GROUP_NAME_MAX + 1], at[ENDPOINT_TEXT];
     int port;
-    uint64_t epoch, leader_epoch;
+    uint64_t epoch, primary_epoch;
     if (sscanf(text, "%253[^,],%d,%40[^,],%" SCNu64 ",%255[^,],%*[^,],%*d,%" SCNu64, ip, &port, id,
-            &epoch, name, &leader_epoch) != 6 ||
+            &epoch, name, &primary_epoch) != 6 ||
         strlen(id) != SENTINEL_ID)
         return;
     if (strcmp(id, s->id) == 0) {
         snprintf(at, sizeof at, "%s,%d", ip, port);
         if (!names_have(s->told, at))
-            part_hear_twin(s, ip, port);
+            advert_duplicate_id(s, ip, port);
         return;
     }
     const struct group *g = group_find(s, name);
     if (!g)
         return;
     if (!s->node) /* which meets others by order only */
-        others_meet(s, id, ip, port);
-    if (leader_epoch > g->epoch) { /* its clients ask already where the new leader is */
-        agree_hurry(s);
+        etcd_discovery_add(s, id, ip, port);
+    if (primary_epoch > g->epoch) { /* its clients ask already where the new leader is */
+        consensus_sync_now(s);
         s->hurries = true;
     }
 }

@@ -20,7 +20,7 @@ bool
 identity_is_known(const struct group *g)
 {
     const struct sentinel *s = g->sentinel;
-    bool prefers = s->settings.announce_names && g->followers &&
+    bool prefers = s->settings.announce_names && g->replicas &&
         clock_ms() - s->started_ms < PREFER_NAMES_MS;
     return !s->node && (g->voters[0] || s->settings.is_member || prefers);
 }
@@ -47,7 +47,7 @@ known_addresses(const struct group *g, char text[MEMBER_LIST_TEXT])
 static bool
 confirms_id(const struct member *m)
 {
-    return member_takes_orders(m) && !m->down && m->group_id == m->group->id;
+    return member_is_verified(m) && !m->down && m->group_id == m->group->id;
 }
 
 /* The ID binds while a server that has it answers. After that the group may have a new one. */
@@ -136,7 +136,7 @@ identity_adopt(struct group *g, const char *description)
 {
     char room[GROUP_ID_TEXT], known[MEMBER_LIST_TEXT];
     struct group_id told;
-    if (g->voters[0] || g->is_reset || g->insists == INSIST_ORDER ||
+    if (g->voters[0] || g->is_reset || g->overrides == OVERRIDE_COMMAND ||
         !read_description(&told, description, room) || told.id == 0)
         return;
     if (!member_list_common(known_addresses(g, known), told.wish))
@@ -186,7 +186,7 @@ identity_is_unrecorded(const struct group *g)
 {
     char room[GROUP_ID_TEXT];
     struct group_id recorded;
-    return g->id != 0 && confirms_id(g->leader) &&
+    return g->id != 0 && confirms_id(g->primary) &&
         (!read_description(&recorded, g->record.group, room) || recorded.id != g->id);
 }
 
@@ -194,7 +194,7 @@ const char *
 identity_for_record(const struct group *g, char room[GROUP_ID_TEXT])
 {
     bool is_first = !g->record.group[0] && (g->voters[0] || g->sentinel->settings.is_member);
-    bool is_confirmed = g->id != 0 && confirms_id(group_leading(g));
+    bool is_confirmed = g->id != 0 && confirms_id(group_current_primary(g));
     return is_first || is_confirmed ? describe_group(g, room) : g->record.group;
 }
 
@@ -203,7 +203,7 @@ identity_admits_record(const struct group *g, const char *description)
 {
     char room[GROUP_ID_TEXT];
     struct group_id recorded;
-    if (g->insists == INSIST_ORDER || !read_description(&recorded, description, room))
+    if (g->overrides == OVERRIDE_COMMAND || !read_description(&recorded, description, room))
         return true;
     if (recorded.id != g->id)
         recorded.id = 0; /* the addresses decide */

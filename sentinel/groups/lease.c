@@ -7,14 +7,14 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/engine/engine.h"
-#include "sentinel/engine/store.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/store.h"
 #include "lib/topology/rule.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/heirs.h"
+#include "sentinel/groups/successors.h"
 #include "sentinel/groups/lease_time.h"
-#include "sentinel/groups/orders.h"
+#include "sentinel/groups/server_state.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/watch.h"
 #include "sentinel/names.h"
@@ -34,17 +34,17 @@ static void
 extended(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
-    orders_told(m, v);
-    if (v->type != RESP_BULK || m->orders.leads != m->group->record.epoch ||
-        m->orders.extended == m->orders.leads)
+    server_state_on_reply_logged(m, v);
+    if (v->type != RESP_BULK || m->state.leads != m->group->record.epoch ||
+        m->state.extended == m->state.leads)
         return;
     /* the leader does not go on without a new follower any more, which may lead when the record says so */
-    m->orders.extended = m->orders.leads;
-    m->group->beat.tried_ms = 0;
+    m->state.extended = m->state.leads;
+    m->group->renewal.tried_ms = 0;
     m->group->sentinel->hurries = true;
-    for (struct member *f = m->group->followers; f; f = f->next)
-        if (f->speaks && !f->orders.managed)
-            watch_ask(f); /* it waits until the leader has the token (follow.c) */
+    for (struct member *f = m->group->replicas; f; f = f->next)
+        if (f->is_kvstash && !f->state.managed)
+            watch_request_info(f); /* it waits until the leader has the token (follow.c) */
 }
 
 /* A renewal under way. The group may be gone when the engine answers. */
@@ -58,30 +58,30 @@ struct renewal {
 
 /* Has the leader the record's token, or may get it with its lease? */
 static bool
-leads_by_record(const struct group *g)
+may_have_token(const struct group *g)
 {
-    const struct member *m = group_leading(g);
-    return m->orders.leads == g->record.epoch ||
-        (m->orders.leads < g->record.epoch && heirs_may_lead_on(m));
+    const struct member *m = group_current_primary(g);
+    return m->state.leads == g->record.epoch ||
+        (m->state.leads < g->record.epoch && successors_primary_may_stay(m));
 }
 
 static void
 extend(struct group *g, const struct renewal *r)
 {
-    struct member *m = group_leading(g);
+    struct member *m = group_current_primary(g);
     char token[DIGITS], clock[DIGITS], length[DIGITS], others[4096] = "";
     size_t n = 0;
-    if (!m->commands || g->record.epoch != r->epoch || !leads_by_record(g))
+    if (!m->commands || g->record.epoch != r->epoch || !may_have_token(g))
         return;
     for (char **x = g->record.others; x && *x && n < sizeof others; x++)
         n += (size_t)snprintf(others + n, sizeof others - n, "%s%s", n ? " " : "", *x);
     snprintf(token, sizeof token, "%" PRIu64, r->epoch);
     snprintf(clock, sizeof clock, "%" PRId64, r->clock_ns);
     snprintf(length, sizeof length, "%" PRId64, r->ms);
-    if (m->orders.leads < r->epoch) /* under a new token it answers nobody until it has a lease */
-        orders_give(m, "ADOPT", NULL, orders_told);
+    if (m->state.leads < r->epoch) /* under a new token it answers nobody until it has a lease */
+        server_state_set_role(m, "ADOPT", NULL, server_state_on_reply_logged);
     if (RULE(LIST_FIRST))
-        orders_give_list(m, &g->record);
+        server_state_set_in_sync(m, &g->record);
     if (n < sizeof others)
         peer_ask(m->commands, extended, m, "KVSTASH", "LEASE", token, clock, length, others, NULL);
     else /* too many to be told: the lease ends when it ends */
@@ -89,18 +89,18 @@ extend(struct group *g, const struct renewal *r)
 }
 
 void
-lease_beat(struct group *g, const struct store_answer *a, const struct store_item *item)
+lease_take_renewal(struct group *g, const struct store_answer *a, const struct store_item *item)
 {
     const json_t *value = item->value;
-    if (!store_is_news(a, item, g->beat.revision))
+    if (!store_is_news(a, item, g->renewal.revision))
         return;
-    g->beat.revision = item->revision;
-    g->beat.seen_ms = clock_ms();
-    g->beat.lasts_ms = json_integer_value(json_object_get(value, "ms"));
-    g->beat.token = (uint64_t)json_integer_value(json_object_get(value, "token"));
-    g->beat.begins = json_is_true(json_object_get(value, "begins"));
-    names_read(&g->beat.linked, json_object_get(value, "linked"));
-    g->beat.durability = (struct durability){
+    g->renewal.revision = item->revision;
+    g->renewal.seen_ms = clock_ms();
+    g->renewal.lasts_ms = json_integer_value(json_object_get(value, "ms"));
+    g->renewal.token = (uint64_t)json_integer_value(json_object_get(value, "token"));
+    g->renewal.begins = json_is_true(json_object_get(value, "begins"));
+    names_read(&g->renewal.linked, json_object_get(value, "linked"));
+    g->renewal.durability = (struct durability){
         .persistence = (enum persistence)json_integer_value(json_object_get(value, "persistence")),
         .write_quorum = (unsigned)json_integer_value(json_object_get(value, "write_quorum"))};
 }
@@ -108,7 +108,7 @@ lease_beat(struct group *g, const struct store_answer *a, const struct store_ite
 bool
 lease_has_begun(const struct group *g)
 {
-    return g->record.leases && g->beat.revision && !g->beat.begins;
+    return g->record.leases && g->renewal.revision && !g->renewal.begins;
 }
 
 /* A dead replica counts as down only after cluster-node-timeout. Only a cache may give up the
@@ -117,7 +117,7 @@ static bool
 is_silent(const struct member *m)
 {
     return clock_ms() - m->good_ms > LINKED_MS &&
-        m->group->leader->orders.durability.persistence > PERSISTENCE_NONE;
+        m->group->primary->state.durability.persistence > PERSISTENCE_NONE;
 }
 
 /* A leader that ends in order has no power cut, and may outlive a follower whose death nobody has
@@ -125,9 +125,9 @@ is_silent(const struct member *m)
 static bool
 is_linked(const struct member *m)
 {
-    const struct member *leader = m->group->leader;
-    return m->link_up && !m->down && !is_silent(m) && group_leading(m->group) == leader &&
-        !(leader->orders.ends && RULE(LAST_LINKS));
+    const struct member *primary = m->group->primary;
+    return m->link_up && !m->down && !is_silent(m) && group_current_primary(m->group) == primary &&
+        !(primary->state.ends && RULE(LAST_LINKS));
 }
 
 /* The agent that renews leases may have failed with its replica, so any agent corrects this. The
@@ -135,9 +135,9 @@ is_linked(const struct member *m)
 static bool
 names_lost_replica(const struct group *g)
 {
-    const bool has_paused = clock_ms() - g->beat.seen_ms > POLL_MS;
-    for (const struct member *m = g->followers; m && g->sentinel->node; m = m->next)
-        if ((g->leader->orders.ends || (has_paused && is_silent(m))) && member_was_linked(m))
+    const bool has_paused = clock_ms() - g->renewal.seen_ms > POLL_MS;
+    for (const struct member *m = g->replicas; m && g->sentinel->node; m = m->next)
+        if ((g->primary->state.ends || (has_paused && is_silent(m))) && member_was_linked(m))
             return true;
     return false;
 }
@@ -146,7 +146,7 @@ names_lost_replica(const struct group *g)
 static bool
 links_changed(const struct group *g)
 {
-    for (const struct member *m = g->followers; m && g->sentinel->node; m = m->next)
+    for (const struct member *m = g->replicas; m && g->sentinel->node; m = m->next)
         if (is_linked(m) != member_was_linked(m))
             return true;
     return false;
@@ -157,7 +157,7 @@ linked_names(const struct group *g)
 {
     json_t *list = needed(json_array());
     char name[ENDPOINT_TEXT];
-    for (const struct member *m = g->followers; m && g->sentinel->node; m = m->next) {
+    for (const struct member *m = g->replicas; m && g->sentinel->node; m = m->next) {
         member_address(m, name);
         if (is_linked(m))
             json_array_append_new(list, needed(json_string(name)));
@@ -166,60 +166,60 @@ linked_names(const struct group *g)
 }
 
 static void
-beat_key(const struct group *g, char key[GROUP_NAME_MAX + 16])
+renewal_key(const struct group *g, char key[GROUP_NAME_MAX + 16])
 {
-    snprintf(key, GROUP_NAME_MAX + 16, BEAT_KEY "%s", g->name);
+    snprintf(key, GROUP_NAME_MAX + 16, RENEWAL_KEY "%s", g->name);
 }
 
 static void
-take_beat(struct group *g, const struct store_answer *a)
+take_renewal(struct group *g, const struct store_answer *a)
 {
     char key[GROUP_NAME_MAX + 16];
-    beat_key(g, key);
-    g->beat.asks = false;
+    renewal_key(g, key);
+    g->renewal.asks = false;
     for (unsigned i = 0; i < a->count; i++) {
         if (strcmp(a->items[i].key, key) != 0)
             continue;
-        lease_beat(g, a, &a->items[i]);
+        lease_take_renewal(g, a, &a->items[i]);
         return;
     }
     if (a->result != STORE_UNKNOWN)
-        g->beat.revision = 0; /* it is not there */
+        g->renewal.revision = 0; /* it is not there */
 }
 
 static void
-beaten(void *arg, const struct store_answer *a)
+on_renewal_reply(void *arg, const struct store_answer *a)
 {
     struct renewal *r = arg;
     struct group *g = group_find(r->sentinel, r->group);
     if (g)
-        take_beat(g, a);
+        take_renewal(g, a);
     if (g && a->result == STORE_DONE)
         extend(g, r);
     else if (a->result == STORE_REFUSED)
-        agree_hurry(r->sentinel); /* the record has changed, or another sentinel was faster */
+        consensus_sync_now(r->sentinel); /* the record has changed, or another sentinel was faster */
     free(r);
 }
 
 void
 lease_renew(struct group *g)
 {
-    const struct orders *o = &group_leading(g)->orders;
+    const struct server_state *o = &group_current_primary(g)->state;
     struct sentinel *s = g->sentinel;
     int64_t left = lease_time_left(o);
     char key[GROUP_NAME_MAX + 16];
     /* one sentinel does it, the others if that one is late; and at once where the leader is to hear of a
      * follower, which may not lead before */
-    bool keeps = agree_is_keeper(g), new = group_is_new(g);
-    bool tells = keeps &&
-        (o->extended != g->record.epoch || (g->beat.revision && g->beat.begins != new) ||
+    bool coordinates = consensus_is_coordinator(g), new = group_is_new(g);
+    bool has_update = coordinates &&
+        (o->extended != g->record.epoch || (g->renewal.revision && g->renewal.begins != new) ||
             links_changed(g));
-    tells |= names_lost_replica(g);
+    has_update |= names_lost_replica(g);
     /* who is to lead next waits for the end of a lease, also of one that the leader does not get */
-    bool answers = group_leading(g)->commands && (!o->asked_ms || o->leads == g->record.epoch);
-    if (!answers || g->beat.asks || o->clock_ns == g->beat.clock_ns || g->record.changing ||
-        !leads_by_record(g) || (!tells && left > lease_time_given(g) * (keeps ? 3 : 2) / 4) ||
-        (group_leading(g) == g->leader && agree_count_down(g) >= g->quorum) || !engine_store(s))
+    bool answers = group_current_primary(g)->commands && (!o->asked_ms || o->leads == g->record.epoch);
+    if (!answers || g->renewal.asks || o->clock_ns == g->renewal.clock_ns || g->record.changing ||
+        !may_have_token(g) || (!has_update && left > lease_time_given(g) * (coordinates ? 3 : 2) / 4) ||
+        (group_current_primary(g) == g->primary && consensus_count_down(g) >= g->quorum) || !etcd_store(s))
         return;
     struct renewal *r = need(sizeof *r);
     *r = (struct renewal){.sentinel = s,
@@ -227,38 +227,38 @@ lease_renew(struct group *g)
         .clock_ns = o->clock_ns,
         .ms = lease_time_given(g)};
     snprintf(r->group, sizeof r->group, "%s", g->name);
-    struct store_txn *t = store_begin(engine_store(s));
+    struct store_txn *t = store_begin(etcd_store(s));
     snprintf(key, sizeof key, GROUP_KEY "%s", g->name);
     store_if(t, key, g->record.revision);
-    beat_key(g, key);
-    store_if(t, key, g->beat.revision); /* else it may know less of other leases */
+    renewal_key(g, key);
+    store_if(t, key, g->renewal.revision); /* else it may know less of other leases */
     store_put(t, key,
         needed(json_pack("{s:s, s:I, s:I, s:b, s:o, s:i, s:i}", "by", s->id, "ms",
             lease_time_longest(g), "token", (json_int_t)r->epoch, "begins", new, "linked",
             linked_names(g), "persistence", (int)o->durability.persistence, "write_quorum",
             (int)o->durability.write_quorum)));
     store_read(t, key, 0);
-    g->beat.asks = true;
-    g->beat.clock_ns = o->clock_ns;
-    store_send(t, TIMEOUT_MS, beaten, r);
+    g->renewal.asks = true;
+    g->renewal.clock_ns = o->clock_ns;
+    store_send(t, TIMEOUT_MS, on_renewal_reply, r);
 }
 
 /* ---- turns ------------------------------------------------------------------------------------ */
 
 static void
-turn(struct group *g)
+lease_group_turn(struct group *g)
 {
     int64_t often = lease_time_given(g) / 8;
-    const struct member *leader = group_leading(g);
-    bool elects = group_votes(g) && (!leader->commands || !leader->orders.is_leader);
+    const struct member *primary = group_current_primary(g);
+    bool elects = group_votes(g) && (!primary->commands || !primary->state.is_primary);
     for (struct member *m = NULL; (m = member_next(g, m));) {
-        bool renews = (m == leader || g->beat.begins) && g->record.leases && often < POLL_MS;
-        orders_ask(m, elects ? ELECTION_POLL_MS : renews ? often : POLL_MS);
+        bool renews = (m == primary || g->renewal.begins) && g->record.leases && often < POLL_MS;
+        server_state_poll(m, elects ? ELECTION_POLL_MS : renews ? often : POLL_MS);
     }
-    if (!group_leading(g)->speaks || !agree_is_fresh(g->sentinel) || !owner_allows(g))
+    if (!group_current_primary(g)->is_kvstash || !consensus_is_fresh(g->sentinel) || !owner_allows(g))
         return;
-    heirs_turn(g);
-    if (g->record.leases && !group_leading(g)->votes)
+    successors_turn(g);
+    if (g->record.leases && !group_current_primary(g)->votes)
         lease_renew(g);
 }
 
@@ -266,5 +266,5 @@ void
 lease_turn(struct sentinel *s)
 {
     for (struct group *g = s->groups; g; g = g->next)
-        turn(g);
+        lease_group_turn(g);
 }

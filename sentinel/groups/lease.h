@@ -29,7 +29,7 @@
 #ifndef KVSTASH_SENTINEL_LEASE_H
 #define KVSTASH_SENTINEL_LEASE_H
 
-#include "sentinel/engine/store.h"
+#include "sentinel/etcd/store.h"
 #include "sentinel/sentinel.h"
 
 /* Each turn: takes groups over, and renews leases. */
@@ -37,7 +37,7 @@ void lease_turn(struct sentinel *s);
 /* Renews the leader's lease, if that is due: a new leader's as soon as it leads. */
 void lease_renew(struct group *g);
 /* An answer has this item for the key beat/NAME. */
-void lease_beat(struct group *g, const struct store_answer *a, const struct store_item *item);
+void lease_take_renewal(struct group *g, const struct store_answer *a, const struct store_item *item);
 
 /* Has this engine given the group a lease, and a follower heard the leader's token since? */
 bool lease_has_begun(const struct group *g);

@@ -7,7 +7,7 @@
 
 /* A server that was told nothing, as one of an earlier version, stands for leases of the usual
  * down-after-milliseconds. */
-#define UNTOLD_MS 24000
+#define ASSUMED_MS 24000
 #define MOST_MS 86400000 /* servers take no longer leases */
 
 static int64_t
@@ -33,11 +33,11 @@ wanted(const struct group *g)
 static int64_t
 known_to(const struct member *m)
 {
-    return m->leases_ms ? m->leases_ms : UNTOLD_MS;
+    return m->leases_ms ? m->leases_ms : ASSUMED_MS;
 }
 
 int64_t
-lease_time_left(const struct orders *o)
+lease_time_left(const struct server_state *o)
 {
     int64_t left = o->lease_ms - (clock_ms() - o->at_ms);
     return left > 0 ? left : 0;
@@ -47,10 +47,10 @@ int64_t
 lease_time_given(const struct group *g)
 {
     int64_t length = wanted(g);
-    for (const struct member *m = g->followers; m && RULE(LENGTH); m = m->next) {
+    for (const struct member *m = g->replicas; m && RULE(LENGTH); m = m->next) {
         if (!member_is_in(g->record.members, m))
             continue;
-        int64_t most = m->stated ? known_to(m) : g->beat.revision ? g->beat.lasts_ms : length;
+        int64_t most = m->stated ? known_to(m) : g->renewal.revision ? g->renewal.lasts_ms : length;
         length = most > 0 && most < length ? most : length;
     }
     return length;
@@ -69,8 +69,8 @@ inherited(const struct group *g)
 int64_t
 lease_time_longest(const struct group *g)
 {
-    int64_t most = longer(lease_time_given(g), left_of(g->beat.lasts_ms, g->beat.seen_ms));
-    return longer(longer(most, inherited(g)), lease_time_left(&group_leading(g)->orders));
+    int64_t most = longer(lease_time_given(g), left_of(g->renewal.lasts_ms, g->renewal.seen_ms));
+    return longer(longer(most, inherited(g)), lease_time_left(&group_current_primary(g)->state));
 }
 
 int64_t
@@ -83,12 +83,12 @@ lease_time_to_keep(const struct member *m)
 int64_t
 lease_time_left_elsewhere(const struct group *g)
 {
-    int64_t lasts = g->beat.lasts_ms, since = g->beat.seen_ms;
-    if (!g->beat.revision) {
+    int64_t lasts = g->renewal.lasts_ms, since = g->renewal.seen_ms;
+    if (!g->renewal.revision) {
         lasts = 0;
         since = g->owned_ms ? g->owned_ms : clock_ms();
         for (const struct member *m = NULL; (m = member_next(g, m)) && RULE(LENGTH);)
-            if (m->stated && m->orders.managed)
+            if (m->stated && m->state.managed)
                 lasts = longer(lasts, known_to(m));
     }
     int64_t left = since + longer(lasts * 5 / 4, g->down_after_ms) - clock_ms();

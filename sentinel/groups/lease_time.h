@@ -13,7 +13,7 @@
 #include "sentinel/sentinel.h"
 
 /* How long the server's lease lasts from now on, by what it told last; 0: it has none. */
-int64_t lease_time_left(const struct orders *o);
+int64_t lease_time_left(const struct server_state *o);
 /* How long a lease lasts that this sentinel gives. */
 int64_t lease_time_given(const struct group *g);
 /* How long leases may last from now on, this one and those that others gave. */

@@ -8,15 +8,15 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
-#include "sentinel/groups/agree.h"
-#include "sentinel/engine/engine.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
-#include "sentinel/groups/orders.h"
-#include "sentinel/groups/memory.h"
+#include "sentinel/groups/server_state.h"
+#include "sentinel/groups/stored_group.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
-#include "sentinel/engine/store.h"
+#include "sentinel/etcd/store.h"
 #include "lib/topology/rule.h"
 
 #define KEY "identity"
@@ -27,16 +27,16 @@
 
 struct question {
     struct sentinel *sentinel;
-    unsigned engines; /* how many this sentinel had had */
+    unsigned generation; /* how many this sentinel had had */
 };
 
 static void
 identified(void *arg, const struct store_answer *a)
 {
     struct question q = *(struct question *)arg;
-    struct engine *e = engine_of(q.sentinel);
+    struct etcd_cluster *e = etcd_of(q.sentinel);
     free(arg);
-    if (q.engines != e->engines)
+    if (q.generation != e->generation)
         return; /* it was another one's */
     e->identifies = false;
     for (unsigned i = 0; i < a->count; i++) {
@@ -44,8 +44,8 @@ identified(void *arg, const struct store_answer *a)
         if (strcmp(a->items[i].key, KEY) == 0 && text)
             snprintf(e->identity, sizeof e->identity, "%s", text);
     }
-    if (e->identity[0] && !e->given)
-        engine_remember(e); /* it may be dead when this sentinel begins anew */
+    if (e->identity[0] && !e->is_external)
+        etcd_cluster_save(e); /* it may be dead when this sentinel begins anew */
 }
 
 /* Random, and with the address of who made it, for people. */
@@ -65,9 +65,9 @@ make_identity(const struct sentinel *s, char text[IDENTITY_MAX + 1])
 static void
 identify(struct sentinel *s)
 {
-    struct engine *e = engine_of(s);
+    struct etcd_cluster *e = etcd_of(s);
     char text[IDENTITY_MAX + 1];
-    if (e->identity[0] || e->identifies || !engine_store(s) || !agree_is_fresh(s) ||
+    if (e->identity[0] || e->identifies || !etcd_store(s) || !consensus_is_fresh(s) ||
         clock_ms() - e->identified_ms < REPEAT_MS)
         return;
     if (e->lost[0])
@@ -75,8 +75,8 @@ identify(struct sentinel *s)
     else
         make_identity(s, text);
     struct question *q = need(sizeof *q);
-    *q = (struct question){.sentinel = s, .engines = e->engines};
-    struct store_txn *t = store_begin(engine_store(s));
+    *q = (struct question){.sentinel = s, .generation = e->generation};
+    struct store_txn *t = store_begin(etcd_store(s));
     store_if(t, KEY, 0);
     store_put(t, KEY, needed(json_pack("{s:s}", "text", text)));
     store_read(t, KEY, 0);
@@ -88,20 +88,20 @@ identify(struct sentinel *s)
 void
 owner_restart(struct sentinel *s, bool same)
 {
-    struct engine *e = engine_of(s);
+    struct etcd_cluster *e = etcd_of(s);
     if (!same)
         e->lost[0] = '\0';
     else if (e->identity[0])
         memcpy(e->lost, e->identity, sizeof e->lost);
     e->identity[0] = '\0';
     e->identifies = e->owns = false;
-    e->engines++;
+    e->generation++;
 }
 
 void
 owner_leave(struct sentinel *s, bool ends)
 {
-    struct engine *e = engine_of(s);
+    struct etcd_cluster *e = etcd_of(s);
     const char *identity = e->identity[0] ? e->identity : e->lost;
     if (ends && identity[0])
         memcpy(e->left, identity, sizeof e->left);
@@ -115,42 +115,42 @@ static bool
 counts(const struct member *m)
 {
     const struct node_hooks *hooks = m->group->sentinel->hooks;
-    return m->speaks && !m->down && !(hooks && hooks->is_strange(m));
+    return m->is_kvstash && !m->down && !(hooks && hooks->is_strange(m));
 }
 
 bool
 owner_has(const struct member *m)
 {
-    const struct engine *e = engine_of(m->group->sentinel);
-    return e->identity[0] && strcmp(m->orders.engine, e->identity) == 0;
+    const struct etcd_cluster *e = etcd_of(m->group->sentinel);
+    return e->identity[0] && strcmp(m->state.etcd, e->identity) == 0;
 }
 
 /* Does it belong to nobody who lives? */
 static bool
 is_free(const struct member *m)
 {
-    const struct engine *e = engine_of(m->group->sentinel);
-    return !m->orders.engine[0] || strcmp(m->orders.engine, e->left) == 0 ||
-        memory_engine_is_lost(m);
+    const struct etcd_cluster *e = etcd_of(m->group->sentinel);
+    return !m->state.etcd[0] || strcmp(m->state.etcd, e->left) == 0 ||
+        stored_group_etcd_is_lost(m);
 }
 
 /* Are its data those of a leader that this engine has? A server that was away while its group came to
  * another engine follows there with the old text. */
 static bool
-copies(const struct member *m, const struct member *leader)
+replicates(const struct member *m, const struct member *primary)
 {
-    return m != leader && m->link_up && m->orders.data && m->orders.data == leader->orders.leads;
+    return m != primary && m->link_up && m->state.data && m->state.data == primary->state.leads;
 }
 
 bool
 owner_allows(const struct group *g)
 {
-    const struct member *leader = group_leading(g);
+    const struct member *primary = group_current_primary(g);
     unsigned own = 0, others = 0;
     if (!RULE(OWNER))
         return true;
-    if (counts(leader))
-        return owner_has(leader);
+    if (counts(primary))
+        return owner_has(primary);
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         own += counts(m) && owner_has(m);
         others += counts(m) && !owner_has(m);
@@ -162,11 +162,11 @@ owner_allows(const struct group *g)
 const struct member *
 owner_rival(const struct group *g)
 {
-    const struct member *leader = group_leading(g);
-    if (owner_allows(g) || !engine_of(g->sentinel)->identity[0])
+    const struct member *primary = group_current_primary(g);
+    if (owner_allows(g) || !etcd_of(g->sentinel)->identity[0])
         return NULL;
-    if (counts(leader))
-        return is_free(leader) ? NULL : leader;
+    if (counts(primary))
+        return is_free(primary) ? NULL : primary;
     for (const struct member *m = NULL; (m = member_next(g, m));)
         if (counts(m) && !owner_has(m) && !is_free(m))
             return m;
@@ -176,43 +176,43 @@ owner_rival(const struct group *g)
 /* ---- claims ---------------------------------------------------------------------------------- */
 
 static void
-change(struct member *m, const char *engine)
+set_owner(struct member *m, const char *etcd)
 {
-    const struct engine *e = engine_of(m->group->sentinel);
-    char at[MEMORY_TEXT] = "";
+    const struct etcd_cluster *e = etcd_of(m->group->sentinel);
+    char at[STORED_GROUP_TEXT] = "";
     /* a server that is told where the engine's members are can tell it when they have lost their disks */
-    if (engine[0] && !e->given && m->orders.names)
-        memory_engine_at(m->group->sentinel, at);
-    if (engine[0] && !e->given && m->orders.names && !at[0] && !m->group->sentinel->node &&
+    if (etcd[0] && !e->is_external && m->state.names)
+        stored_group_etcd_at(m->group->sentinel, at);
+    if (etcd[0] && !e->is_external && m->state.names && !at[0] && !m->group->sentinel->node &&
         clock_ms() - e->identified_ms < TIMEOUT_MS)
         return;
-    if (m->orders.engine[0] && engine[0])
+    if (m->state.etcd[0] && etcd[0])
         log_notice(
-            "moving %s from the etcd cluster '%s' to '%s'", m->name, m->orders.engine, engine);
-    m->orders.claimed_ms = clock_ms();
-    peer_ask(m->commands, orders_heard, m, "KVSTASH", "ENGINE", m->orders.engine, engine,
-        m->orders.names ? at : NULL, NULL);
+            "moving %s from the etcd cluster '%s' to '%s'", m->name, m->state.etcd, etcd);
+    m->state.claimed_ms = clock_ms();
+    peer_ask(m->commands, server_state_on_reply, m, "KVSTASH", "ENGINE", m->state.etcd, etcd,
+        m->state.names ? at : NULL, NULL);
 }
 
 /* A leader that was started anew answers, though it is held for down, because it waits to be told to lead;
  * and it could not lead without an engine. */
 static bool
-waits_for_order(const struct member *m)
+waits_for_role(const struct member *m)
 {
-    return member_is_connected(m) && m->orders.at_ms && !m->orders.is_leader &&
-        clock_ms() - m->orders.at_ms < TIMEOUT_MS;
+    return member_is_connected(m) && m->state.at_ms && !m->state.is_primary &&
+        clock_ms() - m->state.at_ms < TIMEOUT_MS;
 }
 
 /* Is a to be told before b? The leader is told first: of two engines the one that gets it gets all. But if
  * the old engine may live (memory_is_silent), the leader is told last: no follower can lead under that one
  * any more when this engine begins to give leases. */
 static bool
-comes_first(const struct member *a, const struct member *b, const struct member *leader, bool last)
+comes_first(const struct member *a, const struct member *b, const struct member *primary, bool last)
 {
     if (!b)
         return true;
-    if (a == leader || b == leader)
-        return (a == leader) != last;
+    if (a == primary || b == primary)
+        return (a == primary) != last;
     return strcmp(a->name, b->name) < 0;
 }
 
@@ -220,45 +220,45 @@ comes_first(const struct member *a, const struct member *b, const struct member 
 static struct member *
 next_to_claim(const struct group *g)
 {
-    struct member *leader = group_leading(g), *next = NULL;
+    struct member *primary = group_current_primary(g), *next = NULL;
     const struct node_hooks *hooks = g->sentinel->hooks;
-    bool led = counts(leader) && owner_has(leader), silent = memory_is_silent(g);
+    bool led = counts(primary) && owner_has(primary), silent = stored_group_is_silent(g);
     for (struct member *m = NULL; (m = member_next(g, m));) {
-        if ((m->down && !waits_for_order(m)) || m->is_mute || (m->info_ms && !m->speaks) ||
+        if ((m->down && !waits_for_role(m)) || m->refuses_kvstash || (m->info_ms && !m->is_kvstash) ||
             owner_has(m) || (hooks && hooks->is_strange(m)))
             continue;
-        bool known = m->speaks && m->orders.at_ms;
-        bool free = is_free(m) || silent || (led && copies(m, leader));
+        bool known = m->is_kvstash && m->state.at_ms;
+        bool free = is_free(m) || silent || (led && replicates(m, primary));
         if (!led && (!known || !free))
             return NULL;
-        if (known && free && comes_first(m, next, leader, silent && !is_free(leader)))
+        if (known && free && comes_first(m, next, primary, silent && !is_free(primary)))
             next = m;
     }
     return next;
 }
 
 static void
-complain(struct group *g, const struct member *m)
+log_ownership(struct group *g, const struct member *m)
 {
-    if (m && !g->is_rivals)
+    if (m && !g->has_other_owner)
         log_warning(
             "%s belongs to another etcd cluster, '%s', so this sentinel does not manage %s. %s",
-            m->name, m->orders.engine, g->name,
-            engine_of(g->sentinel)->given
+            m->name, m->state.etcd, g->name,
+            etcd_of(g->sentinel)->is_external
                 ? "Point the directive `engine` to that etcd cluster"
                 : "It will switch to that etcd cluster when another sentinel reports its address");
-    else if (!m && g->is_rivals && owner_allows(g))
+    else if (!m && g->has_other_owner && owner_allows(g))
         log_notice("%s belongs to this sentinel's etcd cluster now", g->name);
-    g->is_rivals = m || (g->is_rivals && !owner_allows(g));
+    g->has_other_owner = m || (g->has_other_owner && !owner_allows(g));
 }
 
 void
 owner_turn(struct sentinel *s)
 {
-    struct engine *e = engine_of(s);
+    struct etcd_cluster *e = etcd_of(s);
     identify(s);
     e->is_refused = false;
-    if (!e->identity[0] || !agree_is_fresh(s))
+    if (!e->identity[0] || !consensus_is_fresh(s))
         return;
     for (struct group *g = s->groups; g; g = g->next) {
         struct member *m = next_to_claim(g);
@@ -266,10 +266,10 @@ owner_turn(struct sentinel *s)
             g->owned_ms = 0;
         else if (!g->owned_ms)
             g->owned_ms = clock_ms();
-        if (m && m->commands && clock_ms() - m->orders.claimed_ms > REPEAT_MS)
-            change(m, e->identity);
-        complain(g, owner_rival(g));
-        e->is_refused |= g->is_rivals;
+        if (m && m->commands && clock_ms() - m->state.claimed_ms > REPEAT_MS)
+            set_owner(m, e->identity);
+        log_ownership(g, owner_rival(g));
+        e->is_refused |= g->has_other_owner;
         for (m = NULL; (m = member_next(g, m));)
             e->owns |= counts(m) && owner_has(m);
     }
@@ -279,5 +279,5 @@ void
 owner_free(struct member *m)
 {
     if (owner_has(m))
-        change(m, "");
+        set_owner(m, "");
 }

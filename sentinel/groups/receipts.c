@@ -40,7 +40,7 @@ has_receipt(const char *list, uint64_t argument)
 static bool
 has_own_data(const struct member *m)
 {
-    return m->orders.managed && m->orders.data != 0 && m->orders.backup == 0;
+    return m->state.managed && m->state.data != 0 && m->state.backup == 0;
 }
 
 /* A silent server counts only if it may lead. A sentinel also knows servers that have left long
@@ -53,7 +53,7 @@ keeps_receipt(const struct member *m, uint64_t argument)
     if (!member_is_unheard(m))
         return has_stated && has_own_data(m);
     return (has_stated || has_receipt(r->receipts, argument)) &&
-        (endpoint_is_same(&m->at, &r->leader) || member_is_in(r->members, m));
+        (endpoint_is_same(&m->at, &r->primary) || member_is_in(r->members, m));
 }
 
 /* A server that has the receipt for this backup, and has or may have data; NULL: there is none. */
@@ -61,7 +61,7 @@ static const struct member *
 find_keeper(const struct member *restored)
 {
     for (const struct member *m = NULL; (m = member_next(restored->group, m));)
-        if (keeps_receipt(m, restored->orders.backup))
+        if (keeps_receipt(m, restored->state.backup))
             return m;
     return NULL;
 }
@@ -71,7 +71,7 @@ backup_counts(const struct member *restored, bool had_lease)
 {
     const struct group *g = restored->group;
     const bool has_waited = g->record.revision && clock_ms() - restored->commands_ms > ABSENT_MS;
-    xassert(restored->orders.backup != 0);
+    xassert(restored->state.backup != 0);
     struct backup_peers p = {.is_shard = g->sentinel->node != NULL,
         .had_lease = had_lease,
         .is_alone = true,
@@ -88,8 +88,8 @@ static void
 note_forgotten(struct member *restored)
 {
     const struct member *keeper = restored->group->sentinel->node ? NULL : find_keeper(restored);
-    const bool is_reported = restored->orders.is_forgotten;
-    restored->orders.is_forgotten = keeper != NULL;
+    const bool is_reported = restored->state.is_forgotten;
+    restored->state.is_forgotten = keeper != NULL;
     if (!keeper || is_reported)
         return;
     log_warning("%s counts as empty, because the group has run with its --restore-from before, and "
@@ -109,7 +109,7 @@ read_checksum(const char *state, const char *name)
 void
 receipts_take(struct member *m, const char *state, bool had_lease)
 {
-    struct orders *o = &m->orders;
+    struct server_state *o = &m->state;
     o->lists = strstr(state, "\nreceipts:") != NULL;
     o->argument = read_checksum(state, "argument");
     o->backup = m->votes ? 0 : read_checksum(state, "backup");
@@ -118,10 +118,10 @@ receipts_take(struct member *m, const char *state, bool had_lease)
     lines_copy(state, "receipts", m->receipts, sizeof m->receipts);
     m->receipts[strspn(m->receipts, "0123456789abcdef ")] = '\0'; /* JSON takes only UTF-8 */
     for (struct member *x = NULL; (x = member_next(m->group, x));) {
-        if (x->orders.backup_token == 0)
+        if (x->state.backup_token == 0)
             continue;
-        x->orders.complete = backup_counts(x, had_lease);
-        x->orders.data = x->orders.complete ? x->orders.backup_token : 0;
+        x->state.complete = backup_counts(x, had_lease);
+        x->state.data = x->state.complete ? x->state.backup_token : 0;
         note_forgotten(x);
     }
 }
@@ -132,7 +132,7 @@ static bool
 may_be_in_use(const struct group *g, uint64_t argument)
 {
     for (const struct member *m = NULL; (m = member_next(g, m));)
-        if (m->orders.argument == argument || member_is_unheard(m))
+        if (m->state.argument == argument || member_is_unheard(m))
             return true;
     return false;
 }
@@ -144,7 +144,7 @@ next_to_keep(const struct group *g, uint64_t last)
     uint64_t next = 0;
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         const char *list = m->receipts;
-        const uint64_t own = m->orders.backup ? 0 : m->orders.argument;
+        const uint64_t own = m->state.backup ? 0 : m->state.argument;
         for (uint64_t x = own ? own : next_receipt(&list); x != 0; x = next_receipt(&list))
             if (x > last && (next == 0 || x < next) && may_be_in_use(g, x))
                 next = x;
@@ -164,7 +164,7 @@ receipts_list(const struct group *g, char text[RECEIPTS_TEXT])
 bool
 receipts_are_unrecorded(const struct group *g)
 {
-    return g->record.leases && has_own_data(g->leader) &&
-        g->leader->orders.leads == g->record.epoch &&
-        strcmp(g->leader->receipts, g->record.receipts) != 0;
+    return g->record.leases && has_own_data(g->primary) &&
+        g->primary->state.leads == g->record.epoch &&
+        strcmp(g->primary->receipts, g->record.receipts) != 0;
 }

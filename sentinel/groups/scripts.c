@@ -74,7 +74,7 @@ pause_of(const struct script *x)
 }
 
 static void
-ended(struct ev_loop *loop, ev_child *child, int events)
+on_script_exit(struct ev_loop *loop, ev_child *child, int events)
 {
     struct script *x = child->data;
     struct sentinel *s = x->sentinel;
@@ -96,7 +96,7 @@ ended(struct ev_loop *loop, ev_child *child, int events)
 }
 
 static _Noreturn void
-become(char **argv)
+exec_script(char **argv)
 {
     sigset_t none;
     sigemptyset(&none);
@@ -114,7 +114,7 @@ start(struct sentinel *s, struct script *x)
     x->from_ms = clock_ms();
     pid_t pid = fork();
     if (pid == 0)
-        become(x->argv);
+        exec_script(x->argv);
     if (pid < 0) {
         event_plain(
             s, LOG_LEVEL_WARNING, "-script-error", NULL, "%s %d %d", x->argv[0], FORK_FAILED, 0);
@@ -123,7 +123,7 @@ start(struct sentinel *s, struct script *x)
     }
     x->pid = pid;
     s->scripts->running++;
-    ev_child_init(&x->child, ended, pid, 0);
+    ev_child_init(&x->child, on_script_exit, pid, 0);
     x->child.data = x;
     ev_child_start(s->loop, &x->child);
     event_plain(s, LOG_LEVEL_DEBUG, "+script-child", NULL, "%d", pid);

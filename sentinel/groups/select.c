@@ -6,7 +6,7 @@
 #include "lib/base/clock.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/told.h"
+#include "sentinel/groups/server_stats.h"
 
 #define PINGS_MISSED 5
 #define INFOS_MISSED 3
@@ -19,12 +19,12 @@ is_recent(const struct member *m)
 }
 
 bool
-select_may_lead(const struct member *m)
+select_is_eligible(const struct member *m)
 {
     const struct group *g = m->group;
     const struct periods *p = &g->sentinel->periods;
     int64_t now = clock_ms();
-    int64_t info = g->leader->down ? p->ping * PINGS_MISSED : p->info * INFOS_MISSED;
+    int64_t info = g->primary->down ? p->ping * PINGS_MISSED : p->info * INFOS_MISSED;
     return !m->down && member_is_connected(m) && now - m->good_ms <= p->ping * PINGS_MISSED &&
         m->priority != 0 && m->info_ms && now - m->info_ms <= info;
 }
@@ -35,11 +35,11 @@ compare(const struct member *a, const struct member *b)
 {
     /* a sentinel that died may have promoted it already */
     if (a->reported != b->reported)
-        return a->reported == ROLE_LEADER ? -1 : 1;
-    if (candidates_needs_order(a) != candidates_needs_order(b)) /* its data may be too old */
-        return candidates_needs_order(b) ? -1 : 1;
-    if (told_lacks_login(a) != told_lacks_login(b))
-        return told_lacks_login(b) ? -1 : 1;
+        return a->reported == ROLE_PRIMARY ? -1 : 1;
+    if (candidates_is_manual_only(a) != candidates_is_manual_only(b)) /* its data may be too old */
+        return candidates_is_manual_only(b) ? -1 : 1;
+    if (server_stats_lacks_login(a) != server_stats_lacks_login(b))
+        return server_stats_lacks_login(b) ? -1 : 1;
     if (a->priority != b->priority)
         return a->priority < b->priority ? -1 : 1;
     if (a->offset != b->offset)
@@ -51,8 +51,8 @@ struct member *
 select_best(const struct group *g)
 {
     struct member *best = NULL;
-    for (struct member *m = g->followers; m; m = m->next)
-        if (select_may_lead(m) && is_recent(m) && (!best || compare(m, best) < 0))
+    for (struct member *m = g->replicas; m; m = m->next)
+        if (select_is_eligible(m) && is_recent(m) && (!best || compare(m, best) < 0))
             best = m;
     return best;
 }

@@ -12,6 +12,6 @@
 /* NULL: none may lead. */
 struct member *select_best(const struct group *g);
 /* Does it answer, and may it lead? */
-bool select_may_lead(const struct member *m);
+bool select_is_eligible(const struct member *m);
 
 #endif

@@ -4,12 +4,12 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/groups/agree.h"
-#include "sentinel/engine/engine.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/orders.h"
+#include "sentinel/groups/server_state.h"
 #include "sentinel/groups/owner.h"
-#include "sentinel/engine/store.h"
+#include "sentinel/etcd/store.h"
 
 #define WAIT_MS 4000 /* sentinels write once a second what they watch, and read it as often */
 #define TIMEOUT_MS 3000
@@ -32,11 +32,11 @@ static void
 free_servers(struct group *g)
 {
     for (struct member *m = NULL; (m = member_next(g, m));) {
-        if (!m->speaks || !m->commands)
+        if (!m->is_kvstash || !m->commands)
             continue;
         owner_free(m);
         if (g->record.leases)
-            orders_give(m, "FREE", NULL, NULL);
+            server_state_set_role(m, "FREE", NULL, NULL);
     }
 }
 
@@ -44,7 +44,7 @@ static void
 forget_record(const struct group *g)
 {
     char key[sizeof GROUP_KEY + GROUP_NAME_MAX];
-    struct store *store = engine_store(g->sentinel);
+    struct store *store = etcd_store(g->sentinel);
     if (!store || !g->record.revision)
         return;
     struct store_txn *t = store_begin(store);
@@ -52,17 +52,17 @@ forget_record(const struct group *g)
     store_if(t, key, g->record.revision);
     store_drop(t, key);
     snprintf(
-        key, sizeof key, BEAT_KEY "%s", g->name); /* else the next one's leader seems to lack it */
+        key, sizeof key, RENEWAL_KEY "%s", g->name); /* else the next one's leader seems to lack it */
     store_drop(t, key);
     store_send(
         t, TIMEOUT_MS, NULL, NULL); /* if it is refused, another sentinel watches the group again */
 }
 
 static void
-end(struct group *g)
+unwatch_finish(struct group *g)
 {
     struct sentinel *s = g->sentinel;
-    bool last = agree_is_alone(g) && !group_find(s, g->name);
+    bool last = consensus_is_alone(g) && !group_find(s, g->name);
     if (last) {
         free_servers(g);
         forget_record(g);
@@ -81,6 +81,6 @@ unwatch_turn(struct sentinel *s)
             continue;
         }
         *place = g->next;
-        end(g);
+        unwatch_finish(g);
     }
 }

@@ -8,17 +8,17 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/groups/begin.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/failover_start.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
-#include "sentinel/groups/heirs.h"
+#include "sentinel/groups/successors.h"
 #include "sentinel/groups/identity.h"
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
-#include "sentinel/front/save.h"
+#include "sentinel/front/config_save.h"
 #include "sentinel/tls.h"
 #include "lib/topology/rule.h"
 
@@ -47,7 +47,7 @@ lose_hello(void *arg, const char *why)
     peer_close(m->hello);
     m->hello = NULL;
     if (m->votes) { /* a leader that steps down closes its clients: it is asked again at once */
-        m->orders.is_leader = false;
+        m->state.is_primary = false;
         m->group->sentinel->hurries = true;
     }
 }
@@ -111,7 +111,7 @@ take_hello(void *arg, const struct resp_value *v)
 }
 
 static void
-take_right(void *arg, const struct resp_value *v)
+take_permission(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
     m->lacks_pause = v->type == RESP_ERROR && strncmp(v->text, "NOPERM", strlen("NOPERM")) == 0;
@@ -120,9 +120,9 @@ take_right(void *arg, const struct resp_value *v)
 /* Redis's documentation does not name this right, without which a change of leaders by order could lose
  * writes. A negative time stops nobody. */
 static void
-ask_right(struct member *m)
+probe_permission(struct member *m)
 {
-    peer_ask(m->commands, take_right, m, group_command(m->group, "CLIENT"), "PAUSE", "-1", "WRITE",
+    peer_ask(m->commands, take_permission, m, group_command(m->group, "CLIENT"), "PAUSE", "-1", "WRITE",
         NULL);
 }
 
@@ -162,15 +162,15 @@ reconnect(struct member *m)
         m->commands = connect_to(
             m, &(struct peer_callbacks){.lost = lose_commands, .arg = m}, "cmd");
         m->commands_ms = now;
-        m->is_mute = m->logged_in = m->locked_out = false;
+        m->refuses_kvstash = m->logged_in = m->locked_out = false;
         m->refusal[0] = '\0';
-        m->orders = (struct orders){0};
+        m->state = (struct server_state){0};
         m->asked_ms = 0;
         m->unverified = identity_is_known(m->group);
         if (m->unverified) /* first, so that no other reply of a stranger is read */
-            watch_ask(m);
+            watch_request_info(m);
         if (m->group->auth_user)
-            ask_right(m);
+            probe_permission(m);
         ping(m);
     }
     subscribe_hello(m);
@@ -219,7 +219,7 @@ take_pong(void *arg, const struct resp_value *v)
     bool pong = begins(v, "PONG");
     m->answered_ms = clock_ms();
     m->lost[0] = '\0';
-    if (pong || (m->role == ROLE_FOLLOWER && (begins(v, "LOADING") || begins(v, "MASTERDOWN")))) {
+    if (pong || (m->role == ROLE_REPLICA && (begins(v, "LOADING") || begins(v, "MASTERDOWN")))) {
         m->good_ms = m->answered_ms;
         m->waits_ms = 0;
         m->reboot_ms = 0;
@@ -234,7 +234,7 @@ take_pong(void *arg, const struct resp_value *v)
 }
 
 static void
-judge(struct member *m)
+update_sdown(struct member *m)
 {
     const struct group *g = m->group;
     const struct node_hooks *hooks = g->sentinel->hooks;
@@ -244,11 +244,11 @@ judge(struct member *m)
     else if (!member_is_connected(m))
         silent = now - m->good_ms;
     /* a leader that says for long that it follows somebody */
-    bool deposed = m->role == ROLE_LEADER && m->reported == ROLE_FOLLOWER &&
+    bool deposed = m->role == ROLE_PRIMARY && m->reported == ROLE_REPLICA &&
         now - m->reported_ms > g->down_after_ms + 2 * FAST_INFO_MS;
     bool reboots = m->reboot_ms && now - m->reboot_ms > g->reboot_after_ms;
-    bool down = silent > g->down_after_ms || deposed || reboots || heirs_leader_is_blank(m) ||
-        m->orders.is_foreign || (hooks ? hooks->is_idle(m) : begin_is_idle(m) && RULE(IDLE));
+    bool down = silent > g->down_after_ms || deposed || reboots || successors_primary_is_blank(m) ||
+        m->state.is_foreign || (hooks ? hooks->is_idle(m) : failover_start_awaits_role(m) && RULE(IDLE));
     if (down == m->down)
         return;
     m->down = down;
@@ -269,7 +269,7 @@ take_run_id(struct member *m, const char *id, size_t n)
     if (m->run_id[0] && memcmp(m->run_id, id, n) != 0) {
         event_member(LOG_LEVEL_NOTICE, "+reboot", m);
         m->alias = (struct endpoint){0};
-        if (m->role == ROLE_LEADER && m->group->reboot_after_ms)
+        if (m->role == ROLE_PRIMARY && m->group->reboot_after_ms)
             m->reboot_ms = clock_ms();
     }
     memcpy(m->run_id, id, n);
@@ -278,7 +278,7 @@ take_run_id(struct member *m, const char *id, size_t n)
 
 /* "slave0:ip=10.0.0.2,port=6379,state=online,..." of a leader. Returns whether the follower is new. */
 static bool
-take_follower(struct group *g, const char *line)
+take_replica(struct group *g, const char *line)
 {
     char copy[512], host[ENDPOINT_HOST];
     const char *wrong;
@@ -304,30 +304,30 @@ take_elected(struct member *m)
 {
     struct group *g = m->group;
     const char *wrong;
-    if (m->role != ROLE_LEADER || !m->votes || g->followers || !m->link_up || !m->follows_port)
+    if (m->role != ROLE_PRIMARY || !m->votes || g->replicas || !m->link_up || !m->upstream_port)
         return false;
-    struct member *leader = member_add(g, m->follows_host, m->follows_port, &wrong);
-    if (leader)
-        event_member(LOG_LEVEL_NOTICE, "+slave", leader);
-    return leader != NULL;
+    struct member *primary = member_add(g, m->upstream_host, m->upstream_port, &wrong);
+    if (primary)
+        event_member(LOG_LEVEL_NOTICE, "+slave", primary);
+    return primary != NULL;
 }
 
 /* What a follower tells of its leader. */
 static void
-take_follows(struct member *m, const char *line)
+take_replication_line(struct member *m, const char *line)
 {
     const char *v;
     size_t len;
-    if ((v = line_value(line, "master_host", &len)) && len < sizeof m->follows_host) {
-        if (strlen(m->follows_host) != len || strncasecmp(v, m->follows_host, len) != 0)
-            m->follows_ms = clock_ms();
-        memcpy(m->follows_host, v, len);
-        m->follows_host[len] = '\0';
+    if ((v = line_value(line, "master_host", &len)) && len < sizeof m->upstream_host) {
+        if (strlen(m->upstream_host) != len || strncasecmp(v, m->upstream_host, len) != 0)
+            m->upstream_ms = clock_ms();
+        memcpy(m->upstream_host, v, len);
+        m->upstream_host[len] = '\0';
     } else if ((v = line_value(line, "master_port", &len))) {
         int port = atoi(v);
-        if (port != m->follows_port)
-            m->follows_ms = clock_ms();
-        m->follows_port = port;
+        if (port != m->upstream_port)
+            m->upstream_ms = clock_ms();
+        m->upstream_port = port;
     } else if ((v = line_value(line, "master_link_status", &len))) {
         m->link_up = len == 2 && memcmp(v, "up", 2) == 0;
     } else if ((v = line_value(line, "slave_priority", &len))) {
@@ -352,16 +352,16 @@ take_lines(struct member *m, const char *text, enum role *role)
         if ((v = line_value(line, "run_id", &len)))
             take_run_id(m, v, len);
         else if ((v = line_value(line, "role", &len)))
-            *role = len == 6 && memcmp(v, "master", 6) == 0 ? ROLE_LEADER : ROLE_FOLLOWER;
+            *role = len == 6 && memcmp(v, "master", 6) == 0 ? ROLE_PRIMARY : ROLE_REPLICA;
         else if ((v = line_value(line, "master_link_down_since_seconds", &len)))
             m->link_down_ms = strtoll(v, NULL, 10) * 1000;
-        else if (m->role == ROLE_LEADER && strncmp(line, "slave", 5) == 0 && line[5] >= '0' &&
+        else if (m->role == ROLE_PRIMARY && strncmp(line, "slave", 5) == 0 && line[5] >= '0' &&
             line[5] <= '9')
-            changed |= take_follower(m->group, line);
+            changed |= take_replica(m->group, line);
         else if (line_value(line, "kvstash_version", &len))
-            m->speaks = !m->is_mute;
-        else if (*role == ROLE_FOLLOWER)
-            take_follows(m, line);
+            m->is_kvstash = !m->refuses_kvstash;
+        else if (*role == ROLE_REPLICA)
+            take_replication_line(m, line);
     }
     return changed;
 }
@@ -383,7 +383,7 @@ verify_group(struct member *m, const char *info)
         log_warning(
             "%s counts as down for %s: %s; if that group replaces this one, run SENTINEL RESET",
             m->name, m->group->name, m->lost);
-    m->orders = (struct orders){0};
+    m->state = (struct server_state){0};
     member_disconnect(m);
     return false;
 }
@@ -392,7 +392,7 @@ static void
 take_info(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
-    enum role role = ROLE_LEADER;
+    enum role role = ROLE_PRIMARY;
     m->asked_ms = 0;
     if ((v->type != RESP_BULK && v->type != RESP_VERBATIM) || !verify_group(m, v->text))
         return;
@@ -402,26 +402,26 @@ take_info(void *arg, const struct resp_value *v)
     if (role != m->reported) {
         m->reported = role;
         m->reported_ms = m->info_ms;
-        if (role == ROLE_FOLLOWER)
-            m->follows_ms = m->info_ms;
+        if (role == ROLE_REPLICA)
+            m->upstream_ms = m->info_ms;
         event_member_text(LOG_LEVEL_VERBOSE, role == m->role ? "+role-change" : "-role-change", m,
-            " new reported role is %s", role == ROLE_LEADER ? "master" : "slave");
+            " new reported role is %s", role == ROLE_PRIMARY ? "master" : "slave");
     }
-    if (role == ROLE_FOLLOWER)
+    if (role == ROLE_REPLICA)
         changed |= take_elected(m);
     if (changed)
-        save_file(m->group->sentinel);
-    change_heard(m);
+        config_save_file(m->group->sentinel);
+    failover_on_info(m);
 }
 
 void
-watch_ask(struct member *m)
+watch_request_info(struct member *m)
 {
     if (!m->commands || m->asked_ms)
         return;
     m->asked_ms = clock_ms();
     if (m->lacks_pause) /* somebody may have given it since */
-        ask_right(m);
+        probe_permission(m);
     if (m->logged_in)
         log_in(m, m->commands, take_next_login);
     peer_ask(m->commands, take_info, m, group_command(m->group, "INFO"), NULL);
@@ -431,11 +431,11 @@ static int64_t
 info_period(const struct member *m)
 {
     const struct group *g = m->group;
-    if ((m->promoted && g->change.state == CHANGE_PROMOTES) || g->change.state == CHANGE_CATCHES)
+    if ((m->promoted && g->failover.state == FAILOVER_PROMOTING) || g->failover.state == FAILOVER_CATCHING_UP)
         return PROMOTION_INFO_MS;
-    bool close = g->odown || g->leader->down || g->change.state != CHANGE_NONE || m->link_down_ms ||
-        m->reported != m->role || (m->role == ROLE_FOLLOWER && !m->link_up) ||
-        !g->followers ||                     /* they may come at any moment, */
+    bool close = g->odown || g->primary->down || g->failover.state != FAILOVER_IDLE || m->link_down_ms ||
+        m->reported != m->role || (m->role == ROLE_REPLICA && !m->link_up) ||
+        !g->replicas ||                     /* they may come at any moment, */
         clock_ms() - g->found_ms < FOUND_MS; /* and soon after each other */
     int64_t usual = g->sentinel->periods.info;
     return close && usual > FAST_INFO_MS ? FAST_INFO_MS : usual;
@@ -445,20 +445,20 @@ info_period(const struct member *m)
 static bool
 is_paused(const struct member *m)
 {
-    const struct change *c = &m->group->change;
-    return m == m->group->leader && c->paused_ms && !c->deposed;
+    const struct failover *c = &m->group->failover;
+    return m == m->group->primary && c->paused_ms && !c->deposed;
 }
 
 static void
-ask(struct member *m)
+send_periodic(struct member *m)
 {
     const struct periods *p = &m->group->sentinel->periods;
     int64_t now = clock_ms();
     int64_t period = m->group->down_after_ms < p->ping ? m->group->down_after_ms : p->ping;
-    if (!m->commands || peer_waits(m->commands) >= PENDING_MAX)
+    if (!m->commands || peer_pending(m->commands) >= PENDING_MAX)
         return;
     if (!m->info_ms || m->unverified || now - m->info_ms > info_period(m))
-        watch_ask(m);
+        watch_request_info(m);
     if (now - m->answered_ms > period && now - m->pinged_ms > period / 2)
         ping(m);
     if (member_hears_hello(m) && !m->unverified && !is_paused(m) &&
@@ -469,17 +469,17 @@ ask(struct member *m)
 /* ---- orders ---------------------------------------------------------------------------------- */
 
 void
-watch_order(struct member *m, const struct endpoint *leader)
+watch_send_replicaof(struct member *m, const struct endpoint *primary)
 {
     const struct group *g = m->group;
     const char *client = group_command(g, "CLIENT");
     char port[16] = "ONE";
     const char *host = "NO";
-    if (!member_takes_orders(m))
+    if (!member_is_verified(m))
         return;
-    if (leader) {
-        host = endpoint_shown(leader, g->sentinel->settings.announce_names);
-        snprintf(port, sizeof port, "%d", leader->port);
+    if (primary) {
+        host = endpoint_shown(primary, g->sentinel->settings.announce_names);
+        snprintf(port, sizeof port, "%d", primary->port);
     }
     peer_ask(m->commands, NULL, NULL, group_command(g, "MULTI"), NULL);
     peer_ask(m->commands, NULL, NULL, group_command(g, "SLAVEOF"), host, port, NULL);
@@ -500,17 +500,17 @@ watch_hello(struct group *g)
 /* ---- turns ----------------------------------------------------------------------------------- */
 
 static void
-look_after(struct member *m)
+watch_server(struct member *m)
 {
     reconnect(m);
-    ask(m);
+    send_periodic(m);
     drop_silent(m);
-    judge(m);
+    update_sdown(m);
 }
 
 /* This process was stopped, or its machine was: nobody had the chance to answer. */
 static void
-forgive(struct sentinel *s, int64_t gap)
+reset_timeouts(struct sentinel *s, int64_t gap)
 {
     log_warning("this process did not run for %" PRId64 ".%" PRId64
                 " s; resetting the timeouts of all servers",
@@ -529,12 +529,12 @@ watch_turn(struct sentinel *s)
 {
     int64_t now = clock_ms(), gap = now - s->turned_ms;
     if (s->turned_ms && gap > s->periods.tilt_trigger)
-        forgive(s, gap);
+        reset_timeouts(s, gap);
     s->turned_ms = now;
     for (struct group *g = s->groups; g; g = g->next) {
         for (struct member *m = NULL; (m = member_next(g, m));)
-            look_after(m);
+            watch_server(m);
         if (group_merge(g))
-            save_file(s);
+            config_save_file(s);
     }
 }

@@ -15,10 +15,10 @@
 /* Each turn, for all groups. */
 void watch_turn(struct sentinel *s);
 /* Asks for INFO now, unless an answer is still to come. */
-void watch_ask(struct member *m);
+void watch_request_info(struct member *m);
 /* "REPLICAOF ..." as redis-sentinel orders it: the configuration is rewritten, and clients are
  * closed, so that they ask whom to talk to. leader: NULL: the server is to lead. */
-void watch_order(struct member *m, const struct endpoint *leader);
+void watch_send_replicaof(struct member *m, const struct endpoint *primary);
 /* The hello message goes out again in the next turn. */
 void watch_hello(struct group *g);
 

@@ -9,14 +9,14 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/resp/definitions.h"
-#include "sentinel/engine/engine.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/need.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/membership/listed.h"
-#include "sentinel/node/mesh.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/membership/listed_nodes.h"
+#include "sentinel/node/peer_links.h"
+#include "sentinel/node/node_primaries.h"
 
 #define RESTORED_FILE "kvstash.restored" /* master/start/restored.h */
 #define TIMEOUT_MS 3000
@@ -78,7 +78,7 @@ catalog_written(void *arg, const struct store_answer *a)
     if (!c || a->result != STORE_DONE)
         return;
     c->written = c->sent;
-    mesh_tell(s, 0); /* the others read etcd at once */
+    peer_links_notify(s, 0); /* the others read etcd at once */
 }
 
 /* NULL: not now. */
@@ -86,11 +86,11 @@ static struct store_txn *
 begin_transaction(struct sentinel *s)
 {
     struct catalog *c = s->node->catalog;
-    if (c->is_busy || !engine_store(s) || clock_ms() - c->failed_ms < AGAIN_MS)
+    if (c->is_busy || !etcd_store(s) || clock_ms() - c->failed_ms < AGAIN_MS)
         return NULL;
     c->is_busy = true;
     c->sent++;
-    return store_begin(engine_store(s));
+    return store_begin(etcd_store(s));
 }
 
 bool
@@ -110,8 +110,8 @@ catalog_is_read(struct sentinel *s, uint64_t number)
 static bool
 has_older_node(const struct sentinel *s)
 {
-    for (const struct other *o = s->others; o; o = o->next)
-        if (o->report.read_ms && !o->report.time_ms && roster_find(&s->node->roster, o->id))
+    for (const struct other_sentinel *o = s->others; o; o = o->next)
+        if (o->report.read_ms && !o->report.time_ms && stored_map_find(&s->node->map, o->id))
             return true;
     return false;
 }
@@ -210,7 +210,7 @@ take_defined(void *arg, const struct resp_value *v)
             log_warning(
                 "the server refuses a search index of the cluster: %s; trying again", c->refusal);
     }
-    if (peer_waits(c->server) == 0)
+    if (peer_pending(c->server) == 0)
         c->step = CATALOG_IDLE;
     s->hurries = true;
 }
@@ -253,7 +253,7 @@ take_definitions(void *arg, const struct resp_value *v)
     struct catalog *c = s->node->catalog;
     const struct buf own = {.data = v->text, .len = v->len};
     c->step = CATALOG_IDLE;
-    if (v->type != RESP_BULK || s->node->state != NODE_MEMBER || !node_leads(s) ||
+    if (v->type != RESP_BULK || s->node->state != NODE_MEMBER || !node_is_primary(s) ||
         (may_offer(s) && offer_names(s, &own)))
         return;
     c->has_offered = true;
@@ -271,7 +271,7 @@ take_digest(void *arg, const struct resp_value *v)
         return;
     const bool matches = (uint64_t)v->child[0].integer == c->log.digest;
     c->has_matched |= matches;
-    if (!node_leads(s))
+    if (!node_is_primary(s))
         return;
     if (!matches) {
         c->step = CATALOG_ASKS_ETCD;
@@ -292,31 +292,31 @@ server_lacks_catalog(const struct sentinel *s)
 {
     const struct node *n = s->node;
     if (n->state == NODE_ALONE) /* is it about to join? */
-        return n->listed->list.count > 1 && !roster_has_slots(&n->roster);
+        return n->listed->list.count > 1 && !stored_map_has_slots(&n->map);
     return !n->catalog->has_matched;
 }
 
 static void
-tell_lack(struct sentinel *s)
+update_lacks_catalog(struct sentinel *s)
 {
     struct node *n = s->node;
-    n->catalog->has_matched |= agree_is_fresh(s) && n->catalog->log.text.len == 0;
+    n->catalog->has_matched |= consensus_is_fresh(s) && n->catalog->log.text.len == 0;
     if (n->lacks_catalog == server_lacks_catalog(s))
         return;
     n->lacks_catalog = !n->lacks_catalog;
-    home_touch(s);
+    own_server_update_map(s);
 }
 
 void
 catalog_turn(struct sentinel *s)
 {
     struct catalog *c = s->node->catalog;
-    const bool is_member = s->node->state == NODE_MEMBER, follows = is_member && !node_leads(s);
-    tell_lack(s);
+    const bool is_member = s->node->state == NODE_MEMBER, is_replica = is_member && !node_is_primary(s);
+    update_lacks_catalog(s);
     convert_for_older_node(s);
     /* A replica's definitions are its primary's, and may be behind when it takes over. */
-    c->has_offered |= follows && s->node->is_new && strcmp(node_own_group(s), s->id) != 0;
-    if (!is_member || (follows && c->has_matched)) {
+    c->has_offered |= is_replica && s->node->is_new && strcmp(node_own_group(s), s->id) != 0;
+    if (!is_member || (is_replica && c->has_matched)) {
         c->due_ms = 0;
         disconnect_server(s, NULL);
     } else if (c->step == CATALOG_ASKS_ETCD && catalog_is_read(s, c->awaited)) {
@@ -324,7 +324,7 @@ catalog_turn(struct sentinel *s)
         peer_ask(c->server, take_definitions, s, "KVSTASH", "CATALOG", "TEXT", NULL);
     } else if (c->step == CATALOG_IDLE && clock_ms() >= c->due_ms) {
         if (!c->server)
-            c->server = home_connect(s, &s->node->server, s->settings.tls_server,
+            c->server = node_connect(s, &s->node->server, s->settings.tls_server,
                 &(struct peer_callbacks){.lost = disconnect_server, .arg = s});
         c->step = CATALOG_ASKS_SERVER;
         c->due_ms = clock_ms() + (c->has_matched || c->refusal[0] ? COMPARE_MS : AGAIN_MS);

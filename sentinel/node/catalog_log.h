@@ -17,7 +17,7 @@
 #define KVSTASH_SENTINEL_CATALOG_LOG_H
 
 #include "lib/base/buf.h"
-#include "sentinel/engine/store.h"
+#include "sentinel/etcd/store.h"
 
 #define CATALOG_BYTES_MAX (1u << 20) /* in base64 it fits etcd's default limit of 1.5 MiB */
 #define CATALOG_TASK_BYTES 128u

@@ -7,12 +7,12 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/topology/rule.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/orders.h"
+#include "sentinel/groups/server_state.h"
 #include "sentinel/lines.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/node_primaries.h"
 
 #define POLL_MS 150    /* between two reports of the primary */
 #define REPEAT_MS 300  /* between two writes to etcd, or two sends of the same list */
@@ -20,16 +20,16 @@
 
 /* NULL: this agent watches no server at the node's address. */
 static struct member *
-member_of(const struct group *g, const struct roster_node *n)
+member_of(const struct group *g, const struct stored_node *n)
 {
-    struct member *m = g->leader;
+    struct member *m = g->primary;
     while (m && !node_is_at(g->sentinel, n, &m->at))
         m = member_next(g, m);
     return m;
 }
 
 static bool
-is_peer(const struct group *g, const struct roster_node *n)
+is_peer(const struct group *g, const struct stored_node *n)
 {
     return strcmp(n->group, g->name) == 0 && strcmp(n->id, g->sentinel->id) != 0;
 }
@@ -44,8 +44,8 @@ version_of(const struct record *r)
 static bool
 has_list(const struct member *m)
 {
-    return m->orders.in_sync.received &&
-        !in_sync_is_newer(version_of(&m->group->record), m->orders.in_sync.version);
+    return m->state.in_sync.received &&
+        !in_sync_is_newer(version_of(&m->group->record), m->state.in_sync.version);
 }
 
 /* ---- the primary's report ---- */
@@ -59,7 +59,7 @@ link_number(const char *state, const char *field, const char *id)
 }
 
 static struct in_sync_replica
-describe_link(const struct group *g, const struct roster_node *n, const char *state)
+describe_link(const struct group *g, const struct stored_node *n, const char *state)
 {
     const struct in_sync_keeper *k = &g->sentinel->node->in_sync;
     const struct member *m = member_of(g, n);
@@ -71,7 +71,7 @@ describe_link(const struct group *g, const struct roster_node *n, const char *st
     r.promotable = m && candidates_is_listed(m);
     r.acked = link_number(state, "acked", n->id);
     r.leaves = link_number(state, "leaves", n->id) != 0 ||
-        (m && candidates_answers(m) && m->orders.priority == 0);
+        (m && candidates_answers(m) && m->state.priority == 0);
     return r;
 }
 
@@ -79,20 +79,20 @@ static void
 observe_replicas(const struct member *primary, const char *state)
 {
     const struct group *g = primary->group;
-    const struct roster *roster = &g->sentinel->node->roster;
+    const struct stored_map *map = &g->sentinel->node->map;
     struct in_sync_keeper *k = &g->sentinel->node->in_sync, next = *k;
-    if (k->token != primary->orders.leads) { /* offsets of another term do not compare */
+    if (k->token != primary->state.leads) { /* offsets of another term do not compare */
         k->count = 0;
-        k->reported_ms = primary->orders.at_ms;
+        k->reported_ms = primary->state.at_ms;
     }
     next.count = 0;
-    next.token = primary->orders.leads;
-    next.reported_ms = primary->orders.at_ms;
-    for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++) {
+    next.token = primary->state.leads;
+    next.reported_ms = primary->state.at_ms;
+    for (const struct stored_node *n = map->nodes; n < map->nodes + map->count; n++) {
         if (!is_peer(g, n) || next.count == sizeof next.replicas / sizeof *next.replicas)
             continue;
         struct in_sync_replica r = describe_link(g, n, state);
-        in_sync_observe(&r, primary->orders.offset, next.reported_ms - k->reported_ms);
+        in_sync_observe(&r, primary->state.offset, next.reported_ms - k->reported_ms);
         if (r.promotable || in_sync_state_of(&g->record.in_sync, r.id) != IN_SYNC_UNLISTED)
             next.replicas[next.count++] = r;
     }
@@ -105,9 +105,9 @@ observe_replicas(const struct member *primary, const char *state)
 static bool
 all_agents_know_option(const struct group *g)
 {
-    const struct roster *r = &g->sentinel->node->roster;
-    for (const struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
-        const struct other *agent = is_peer(g, n) ? other_find(g->sentinel, n->id) : NULL;
+    const struct stored_map *r = &g->sentinel->node->map;
+    for (const struct stored_node *n = r->nodes; n < r->nodes + r->count; n++) {
+        const struct other_sentinel *agent = is_peer(g, n) ? other_find(g->sentinel, n->id) : NULL;
         if (agent && agent->report.read_ms && !agent->report.knows_in_sync)
             return false;
     }
@@ -119,7 +119,7 @@ next_record(const struct member *primary, const char *state)
 {
     const struct group *g = primary->group;
     const struct sentinel *s = g->sentinel;
-    const struct in_sync_version has = primary->orders.in_sync.version;
+    const struct in_sync_version has = primary->state.in_sync.version;
     struct record next = g->record;
     /* Mostly this agent is late, and its write fails. Otherwise etcd has lost data: its list is
      * outdated, and the server takes the next one only with a higher token. */
@@ -132,7 +132,7 @@ next_record(const struct member *primary, const char *state)
         .barrier = lines_number(state, "in_sync_barrier"),
         .replicas = s->node->in_sync.replicas,
         .count = s->node->in_sync.count};
-    if (primary->orders.in_sync.wanted && all_agents_know_option(g))
+    if (primary->state.in_sync.wanted && all_agents_know_option(g))
         next.in_sync = in_sync_next(&next.in_sync, &facts);
     else
         next.in_sync.count = 0;
@@ -144,9 +144,9 @@ static bool
 keeps_list(const struct member *m)
 {
     const struct group *g = m->group;
-    const struct orders *o = &m->orders;
-    return m == group_leading(g) && g->record.revision && !g->record.changing && !g->contest_ms &&
-        (g->change.state == CHANGE_NONE || g->change.state == CHANGE_FOLLOWS) &&
+    const struct server_state *o = &m->state;
+    return m == group_current_primary(g) && g->record.revision && !g->record.changing && !g->contest_ms &&
+        (g->failover.state == FAILOVER_IDLE || g->failover.state == FAILOVER_RECONFIGURING) &&
         o->leads == g->record.epoch && strcmp(o->node, g->sentinel->id) == 0 &&
         in_sync_is_id(o->node);
 }
@@ -158,18 +158,18 @@ take_report(void *arg, const struct resp_value *v)
     struct group *g = m->group;
     struct in_sync_keeper *k = &g->sentinel->node->in_sync;
     k->asked_ms = 0;
-    if (!orders_take(m, v) || !keeps_list(m))
+    if (!server_state_parse(m, v) || !keeps_list(m))
         return;
     observe_replicas(m, v->text);
     struct record next = next_record(m, v->text);
     if ((next.epoch == g->record.epoch && in_sync_is_same(&next.in_sync, &g->record.in_sync)) ||
-        clock_ms() - k->written_ms < (agree_is_fresh(g->sentinel) ? REPEAT_MS : ANSWER_MS))
+        clock_ms() - k->written_ms < (consensus_is_fresh(g->sentinel) ? REPEAT_MS : ANSWER_MS))
         return;
     k->written_ms = clock_ms();
-    agree_record(g, &next);
+    consensus_write_record(g, &next);
     if (!RULE(RECORD_FIRST)) {
         next.revision++;
-        orders_give_list(m, &next);
+        server_state_set_in_sync(m, &next);
     }
 }
 
@@ -178,7 +178,7 @@ take_report(void *arg, const struct resp_value *v)
 static void
 log_changes(const struct group *g)
 {
-    const struct roster *r = &g->sentinel->node->roster;
+    const struct stored_map *r = &g->sentinel->node->map;
     const struct in_sync_list *now = &g->record.in_sync;
     struct in_sync_list *before = &g->sentinel->node->in_sync.logged;
     if (in_sync_is_same(now, before))
@@ -187,7 +187,7 @@ log_changes(const struct group *g)
         log_warning("write-quorum in-sync is no longer in force in this shard");
     else if (before->count == 0)
         log_notice("write-quorum in-sync is in force in this shard");
-    for (const struct roster_node *n = r->nodes; now->count && n < r->nodes + r->count; n++) {
+    for (const struct stored_node *n = r->nodes; now->count && n < r->nodes + r->count; n++) {
         const bool is = in_sync_state_of(now, n->id) == IN_SYNC_SYNCED;
         if (is != (in_sync_state_of(before, n->id) == IN_SYNC_SYNCED))
             log_notice("%s:%d is %s; copies of each new write: %u", n->ip, n->port ?: n->tls_port,
@@ -201,12 +201,12 @@ pass_list_on(struct member *own)
 {
     const struct record *r = &own->group->record;
     struct in_sync_keeper *k = &own->group->sentinel->node->in_sync;
-    if (!own->orders.managed || has_list(own) ||
+    if (!own->state.managed || has_list(own) ||
         (k->given_revision == r->revision && clock_ms() - k->given_ms < REPEAT_MS))
         return;
     k->given_revision = r->revision;
     k->given_ms = clock_ms();
-    orders_give_list(own, r);
+    server_state_set_in_sync(own, r);
 }
 
 void
@@ -219,8 +219,8 @@ in_sync_keeper_turn(struct group *g)
         return;
     log_changes(g);
     pass_list_on(own);
-    const bool is_used = g->record.in_sync.count > 0 || own->orders.in_sync.wanted ||
-        own->orders.in_sync.has_nodes;
+    const bool is_used = g->record.in_sync.count > 0 || own->state.in_sync.wanted ||
+        own->state.in_sync.has_nodes;
     if (is_used && keeps_list(own) && now - k->reported_ms >= POLL_MS &&
         (!k->asked_ms || now - k->asked_ms >= ANSWER_MS)) {
         k->asked_ms = now;
@@ -233,14 +233,14 @@ bool
 in_sync_keeper_is_awaited(struct group *g)
 {
     struct sentinel *s = g->sentinel;
-    struct member *primary = group_leading(g);
-    if (g->record.in_sync.count == 0 || node_leads(s) || !candidates_answers(primary) ||
-        !agree_is_fresh(s))
+    struct member *primary = group_current_primary(g);
+    if (g->record.in_sync.count == 0 || node_is_primary(s) || !candidates_answers(primary) ||
+        !consensus_is_fresh(s))
         return false;
     if (in_sync_state_of(&g->record.in_sync, s->id) == IN_SYNC_UNLISTED && has_list(primary))
         return false;
-    if (clock_ms() - agree_read_ms(s) >= POLL_MS)
-        agree_hurry(s);
-    orders_ask(primary, POLL_MS);
+    if (clock_ms() - consensus_read_ms(s) >= POLL_MS)
+        consensus_sync_now(s);
+    server_state_poll(primary, POLL_MS);
     return true;
 }

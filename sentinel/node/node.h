@@ -17,16 +17,16 @@
 
 #include "sentinel/node/in_sync_keeper.h"
 #include "sentinel/node/slots/release.h"
-#include "sentinel/node/roster.h"
+#include "sentinel/node/stored_map.h"
 #include "sentinel/sentinel.h"
 
-struct away;
+struct planned_stop;
 struct discovery;
-struct home;
+struct own_server;
 struct import;
-struct leading;
-struct link;
-struct listed;
+struct shard_primary;
+struct peer_link;
+struct listed_nodes;
 struct task;
 struct meeting;
 struct moves;
@@ -45,17 +45,17 @@ struct offer {
 struct node {
     enum node_state state;
     struct endpoint server; /* its own, as this process reaches it */
-    struct roster_node self;
+    struct stored_node self;
     char *user, *password; /* for servers; NULL: none */
     char *map_file;        /* cluster-config-file */
     bool announces_ip;
-    bool tells;         /* a change is under way that has the roster say the facts (facts.h) */
+    bool writes_settings;         /* a change is under way that has the roster say the facts (facts.h) */
     int64_t timeout_ms; /* cluster-node-timeout */
     int64_t validity;   /* cluster-replica-validity-factor; 0: data are never too old */
-    struct roster roster;
+    struct stored_map map;
     unsigned
         unread_nodes; /* others in cluster-config-file, until the engine has given the roster */
-    struct leading *leading;
+    struct shard_primary *primaries;
     uint64_t epoch;        /* while it is alone, as CLUSTER SET-CONFIG-EPOCH said */
     int64_t member_ms;     /* since when it is one */
     int64_t changed_ms;    /* since when cluster-config-file lacks something; 0: it does not */
@@ -66,21 +66,21 @@ struct node {
     bool enters;           /* a change that enters it is under way */
     int64_t refused_ms;    /* when the last such change failed */
     int64_t leaves_ms;     /* since when it is about to start anew, alone; 0: it is not */
-    bool has_heirs;        /* the engine that it leaves has other nodes */
-    struct edit *waits;    /* changes that wait for the one under way, or for the engine; */
+    bool others_remain;        /* the engine that it leaves has other nodes */
+    struct pending_edit *waits;    /* changes that wait for the one under way, or for the engine; */
     int64_t again_ms;      /* when they were last tried */
     bool writes;           /* one is under way: another would be refused beside it */
     char **guests;         /* nodes that were told of this one's engine, and may have joined it */
-    struct home *home;
+    struct own_server *own_server;
 
     /* Chooses the shard of a node that the roster lacks (succession.h); NULL: its own. */
-    const char *(*place)(struct sentinel *s, struct roster *r, struct roster_node *own);
+    const char *(*place)(struct sentinel *s, struct stored_map *r, struct stored_node *own);
 
     /* ---- mesh.c ---- */
-    struct link *links;
-    int64_t told_revision, heard_ms; /* of the roster, as others say; the last look for it */
+    struct peer_link *links;
+    int64_t notified_revision, heard_ms; /* of the roster, as others say; the last look for it */
     int64_t asked_ms;                /* when all nodes were last asked whether they live (mesh.h) */
-    bool looks;                      /* one is under way */
+    bool reads_map;                      /* one is under way */
 
     /* ---- health/ ---- */
     struct server_probe *probes;
@@ -96,7 +96,7 @@ struct node {
     unsigned barrier;             /* cluster-migration-barrier */
     char orphan[SENTINEL_ID + 1]; /* a group whose replicas are down; "": there is none, */
     int64_t orphan_ms;            /* and since when; or the last attempt to join it */
-    int64_t orphans_ms;           /* the last look */
+    int64_t orphan_check_ms;           /* the last look */
 
     /* ---- emptied.c ---- */
     char served[SENTINEL_ID + 1]; /* the own group, when it last had slots; "": not known, */
@@ -105,13 +105,13 @@ struct node {
     int64_t emptied_ms;           /* the last look whether it may go, or new roster */
 
     /* ---- seats.c ---- */
-    int64_t seats_ms;  /* the last look, */
-    int64_t seated_ms; /* and the last one that did not ask this node to join the engine */
+    int64_t placement_ms;  /* the last look, */
+    int64_t no_join_ms; /* and the last one that did not ask this node to join the engine */
 
     char replaces[SENTINEL_ID + 1]; /* succession.c: as in struct report */
     struct in_sync_keeper in_sync;
 
-    struct listed *listed;  /* listed.c */
+    struct listed_nodes *listed;  /* listed.c */
     struct import *imports; /* imports.c */
 
     /* ---- release.c ---- */
@@ -120,19 +120,19 @@ struct node {
     bool keeps;            /* the transaction that keeps slots is under way: */
     struct slot_set stuck; /* own ones whose clients wait in vain */
 
-    struct away *away;
+    struct planned_stop *planned_stop;
     struct task *task;
     struct meeting *meeting;
     struct discovery *discovery;
-    struct ask ask;
+    struct agent_request ask;
     struct offer offer;
     struct drain *drain;
-    struct closing *closing;
+    struct migration_abort *migration_abort;
     struct moves *moves;
     struct libraries *libraries;
-    struct strays *strays;
+    struct stray_keys *strays;
     struct catalog *catalog;
-    struct acl_spread *acl_spread;
+    struct acl_sync *acl_sync;
     bool replicates_users; /* acl-replicate */
     struct restore *restore;
 };

@@ -11,13 +11,13 @@
 #include "sentinel/node/node.h"
 
 /* Learns the own address from the way to another node, unless one is announced. */
-void node_learn(struct sentinel *s, const char *other_ip);
+void node_address_learn(struct sentinel *s, const char *other_ip);
 /* The same only if this machine has lost the address that the node had. A node that was reached
  * by a name may lie in another network of this machine, and must not draw the cluster there. */
-void node_relearn(struct sentinel *s, const char *other_ip);
+void node_address_relearn(struct sentinel *s, const char *other_ip);
 /* Learns it from the way to the first other node of this map. The only node of a cluster uses the
  * way to its former address. */
-void node_address_look(struct sentinel *s, const struct roster *r);
+void node_address_check(struct sentinel *s, const struct stored_map *r);
 /* Each turn. */
 void node_address_turn(struct sentinel *s);
 

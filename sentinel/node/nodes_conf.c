@@ -11,9 +11,9 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/conf/conf.h"
-#include "sentinel/front/save.h"
+#include "sentinel/front/config_save.h"
 #include "sentinel/node/health/down.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/node_primaries.h"
 #include "sentinel/need.h"
 
 #define WORDS 8      /* before the slots */
@@ -22,11 +22,11 @@
 /* ---- writing --------------------------------------------------------------------------------- */
 
 static void
-write_marks(const struct sentinel *s, const struct roster *r, const char *group, struct buf *to)
+write_marks(const struct sentinel *s, const struct stored_map *r, const char *group, struct buf *to)
 {
     for (unsigned i = 0; i < r->marked; i++) {
-        const struct roster_mark *m = &r->marks[i];
-        const struct roster_node *other = node_leader(s, m->other);
+        const struct stored_map_mark *m = &r->marks[i];
+        const struct stored_node *other = node_primary(s, m->other);
         if (strcmp(m->group, group) == 0 && other)
             buf_printf(to, m->imports ? " [%d-<-%s]" : " [%d->-%s]", m->slot, other->id);
     }
@@ -34,31 +34,31 @@ write_marks(const struct sentinel *s, const struct roster *r, const char *group,
 
 static void
 write_node(
-    const struct sentinel *s, const struct roster *r, const struct roster_node *n, struct buf *to)
+    const struct sentinel *s, const struct stored_map *r, const struct stored_node *n, struct buf *to)
 {
-    const struct roster_node *leader = node_leader(s, n->group);
-    bool own = strcmp(n->id, s->id) == 0, leads = !leader || strcmp(leader->id, n->id) == 0;
-    bool heir = down_has_successor(s, n);
+    const struct stored_node *primary = node_primary(s, n->group);
+    bool own = strcmp(n->id, s->id) == 0, is_primary = !primary || strcmp(primary->id, n->id) == 0;
+    bool has_successor = down_has_successor(s, n);
     buf_printf(to, "%s %s:%d@%d,%s", n->id, n->ip, n->port, n->bus, n->host);
     if (n->tls_port)
         buf_printf(to, ",tls-port=%d", n->tls_port);
     if (own && s->node->lacks_catalog)
         buf_append_str(to, ",catalog=no");
     buf_printf(to, ",shard-id=%s%s%s %s%s%s%s%s %s 0 0 %" PRIu64 " %s", n->group,
-        n->copies ? ",copies=yes" : "", heir ? ",heir=yes" : "", own ? "myself," : "",
-        leads ? "master" : "slave", heir || node_is_down(s, n, false) ? ",fail" : "",
+        n->copies ? ",copies=yes" : "", has_successor ? ",heir=yes" : "", own ? "myself," : "",
+        is_primary ? "master" : "slave", has_successor || node_is_down(s, n, false) ? ",fail" : "",
         !own && !n->ip[0] ? ",noaddr" : "", n->no_failover ? ",nofailover" : "",
-        leads ? "-" : leader->id, node_epoch_of(s, n->group),
+        is_primary ? "-" : primary->id, node_epoch_of(s, n->group),
         node_is_down(s, n, true) ? "disconnected" : "connected");
-    if (leads)
-        roster_write_slots(r, n->group, to);
-    if (leads && own)
+    if (is_primary)
+        stored_map_write_slots(r, n->group, to);
+    if (is_primary && own)
         write_marks(s, r, n->group, to);
     buf_append_str(to, "\n");
 }
 
 void
-nodes_conf_write(const struct sentinel *s, const struct roster *r, struct buf *to)
+nodes_conf_write(const struct sentinel *s, const struct stored_map *r, struct buf *to)
 {
     uint64_t last = s->epoch;
     for (unsigned i = 0; i < r->count; i++) {
@@ -83,7 +83,7 @@ split(char **line, char *words[WORDS])
 
 /* "10.0.0.1:7000@17000,name": the address alone. */
 static void
-take_address(struct roster_node *n, const char *word)
+take_address(struct stored_node *n, const char *word)
 {
     size_t len = strcspn(word, "@,");
     while (len > 0 && word[len - 1] != ':')
@@ -108,10 +108,10 @@ take_line(struct sentinel *s, char **words, char *slots)
         int first, last;
         if (!word[0] || word[0] == '[') /* a move that was not finished */
             continue;
-        if (!roster_read_range(word, &first, &last))
+        if (!stored_map_read_range(word, &first, &last))
             return false;
         for (int slot = first; slot <= last; slot++)
-            roster_give(&x->roster, slot, s->id);
+            stored_map_assign(&x->map, slot, s->id);
     }
     return true;
 }
@@ -175,14 +175,14 @@ nodes_conf_read(struct sentinel *s, const char *path, char *why, size_t size)
 }
 
 void
-nodes_conf_tell_others(
+nodes_conf_each_other(
     struct sentinel *s, void (*take)(struct sentinel *s, const char *host, int port))
 {
     char error[CONF_ERROR_MAX], *words[WORDS];
     size_t n;
     char *text = conf_load(s->node->map_file, &n, error), *rest = text, *line;
     while ((line = strsep(&rest, "\r\n"))) {
-        struct roster_node other = {0};
+        struct stored_node other = {0};
         if (split(&line, words) < WORDS || strstr(words[2], "myself"))
             continue;
         take_address(&other, words[1]);
@@ -201,16 +201,16 @@ nodes_conf_save(struct sentinel *s)
     struct buf b;
     s->node->changed_ms = 0;
     buf_init(&b);
-    nodes_conf_write(s, &s->node->roster, &b);
+    nodes_conf_write(s, &s->node->map, &b);
     if (s->node->meets.port)
         buf_printf(&b, "vars meetIp %s meetPort %d\n", s->node->meets.host, s->node->meets.port);
-    bool good = save_text(s->node->map_file, &b);
+    bool good = config_save_text(s->node->map_file, &b);
     buf_destroy(&b);
     return good;
 }
 
 void
-nodes_conf_keep(struct sentinel *s)
+nodes_conf_save_soon(struct sentinel *s)
 {
     struct node *n = s->node;
     if (n->state == NODE_ALONE)

@@ -106,10 +106,10 @@ tell_link(json_t *all, const struct engine *e)
 {
     const struct replica_sh *r = replica_shared(e->control);
     const struct replica_role role = replica_role(r);
-    int64_t down_ms = atomic_load(&r->leader.down_ms);
+    int64_t down_ms = atomic_load(&r->upstream.down_ms);
     double down_s = (double)(clock_ms() - down_ms) / 1e3;
     if (role.host[0] && down_ms != 0 && down_s >= LATE_S &&
-        atomic_load(&r->leader.state) != LEADER_SYNC)
+        atomic_load(&r->upstream.state) != UPSTREAM_SYNC)
         json_array_append_new(all,
             json_sprintf(
                 "the link to the primary has been down for %.0f s: see the server log", down_s));
@@ -119,8 +119,8 @@ tell_link(json_t *all, const struct engine *e)
 static void
 tell_divergence(json_t *all, const struct engine *e)
 {
-    int64_t then_ms = atomic_load(&replica_shared(e->control)->leader.diverged_ms);
-    if (then_ms != 0 && clock_ms() - then_ms <= LEADER_DIVERGED_MS)
+    int64_t then_ms = atomic_load(&replica_shared(e->control)->upstream.diverged_ms);
+    if (then_ms != 0 && clock_ms() - then_ms <= UPSTREAM_DIVERGED_MS)
         json_array_append_new(all,
             json_sprintf("%.0f s ago this replica could not run a command from its primary and "
                          "needed a full sync: see the server log",

@@ -6,7 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
-#include "replication/cluster/cluster_wait.h"
+#include "replication/cluster/shard_wait.h"
 #include "replication/cluster/write_status.h"
 #include "replication/replica/remedy.h"
 #include "replication/replica/votes.h"
@@ -99,7 +99,7 @@ why_group_waits(const struct engine *e)
 {
     const struct votes_sh *v = votes_shared(e->control);
     const struct replica_sh *r = replica_shared(e->control);
-    const bool is_linked = atomic_load(&r->leader.state) == LEADER_CONNECTED;
+    const bool is_linked = atomic_load(&r->upstream.state) == UPSTREAM_CONNECTED;
     if (e->cluster && !is_in_cluster(e))
         return "this node has not joined a cluster yet, or its cluster has no slots assigned";
     /* A new replica gets its map before its role. A shard without replicas never gets a lease. */
@@ -159,7 +159,7 @@ health_is_ready(const struct engine *e, struct buf *why)
         buf_printf(why, "none of %u workers is running\n", c->workers);
     if (waits) {
         buf_printf(why, "%s\n", waits);
-        cluster_wait_describe(e, why);
+        shard_wait_describe(e, why);
     }
     char fault[VOTES_WHY];
     votes_read_why(e, fault);

@@ -215,12 +215,12 @@ tell_budget(const struct engine *e)
 static json_t *
 tell_links(const struct engine *e)
 {
-    static const char *const states[] = {[LEADER_NONE] = "none",
-        [LEADER_CONNECT] = "not connected",
-        [LEADER_CONNECTING] = "connecting",
-        [LEADER_HANDSHAKE] = "connecting",
-        [LEADER_SYNC] = "sending a full sync",
-        [LEADER_CONNECTED] = "connected"};
+    static const char *const states[] = {[UPSTREAM_NONE] = "none",
+        [UPSTREAM_CONNECT] = "not connected",
+        [UPSTREAM_CONNECTING] = "connecting",
+        [UPSTREAM_HANDSHAKE] = "connecting",
+        [UPSTREAM_SYNC] = "sending a full sync",
+        [UPSTREAM_CONNECTED] = "connected"};
     const struct replica_sh *r = replica_shared(e->control);
     const struct replica_role role = replica_role(r);
     json_t *all = json_array();
@@ -228,17 +228,17 @@ tell_links(const struct engine *e)
         json_array_append_new(all,
             json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "master", "host",
                 shown(role.host, strlen(role.host), 0), "port", (json_int_t)role.port, "state",
-                states[replica_info_link(&r->leader)], "behind", (json_int_t)0));
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &r->follower[i];
+                states[replica_info_link(&r->upstream)], "behind", (json_int_t)0));
+    for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
+        const struct downstream_sh *f = &r->downstream[i];
         uint32_t state = atomic_load(&f->state);
         uint64_t end = replica_offset(r), has = atomic_load(&f->acked);
-        if (state != FOLLOWER_NONE)
+        if (state != DOWNSTREAM_NONE)
             json_array_append_new(all,
                 json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "replica", "host",
                     shown(f->ip, strnlen(f->ip, sizeof f->ip), 0), "port", (json_int_t)f->port,
-                    "state", state == FOLLOWER_ONLINE ? "connected" : "receiving a full sync",
-                    "behind", state == FOLLOWER_ONLINE && end > has ? (json_int_t)(end - has) : 0));
+                    "state", state == DOWNSTREAM_ONLINE ? "connected" : "receiving a full sync",
+                    "behind", state == DOWNSTREAM_ONLINE && end > has ? (json_int_t)(end - has) : 0));
     }
     return all;
 }

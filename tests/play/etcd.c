@@ -157,7 +157,7 @@ run_ops(struct etcd *e, struct store_txn *t)
 }
 
 static void
-tell(struct store_txn *t)
+deliver_reply(struct store_txn *t)
 {
     if (t->given_up || !store_is_used(&t->from))
         return;
@@ -173,13 +173,13 @@ static void
 finish(void *arg)
 {
     struct store_txn *t = arg;
-    if (play_waits(t->from.from, finish, t))
+    if (play_defers(t->from.from, finish, t))
         return;
     if (t->late) { /* its sender has hung, and gives it up first */
         play_at(play_now + MS, finish, t);
         return;
     }
-    tell(t);
+    deliver_reply(t);
     for (unsigned i = 0; i < ITEMS && t->found[i].key; i++) {
         free(t->found[i].key);
         json_decref(t->found[i].value);
@@ -193,10 +193,10 @@ static void
 give_up(void *arg)
 {
     struct store_txn *t = arg;
-    if (play_waits(t->from.from, give_up, t))
+    if (play_defers(t->from.from, give_up, t))
         return;
     t->answer = (struct store_answer){.result = STORE_UNKNOWN, .why = "no answer"};
-    tell(t);
+    deliver_reply(t);
     t->late = false;
     t->given_up = true;
 }

@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "sentinel/engine/store.h"
+#include "sentinel/etcd/store.h"
 
 struct etcd; /* keys, with a revision each */
 struct etcd *etcd_create(void);

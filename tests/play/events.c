@@ -15,7 +15,7 @@
 
 int64_t play_now;
 int play_actor;
-bool play_tells;
+bool play_traces;
 
 static uint64_t state;
 static int speed[PLAY_NODES]; /* of its clock, in percent */
@@ -31,7 +31,7 @@ static struct event heap[EVENTS_MAX];
 static unsigned count;
 
 uint64_t
-play_chance(void)
+play_random(void)
 {
     state ^= state << 13;
     state ^= state >> 7;
@@ -42,7 +42,7 @@ play_chance(void)
 int64_t
 play_between(int64_t from, int64_t to)
 {
-    return from + (int64_t)(play_chance() % (uint64_t)(to - from));
+    return from + (int64_t)(play_random() % (uint64_t)(to - from));
 }
 
 void
@@ -134,7 +134,7 @@ play_hangs(int node)
 }
 
 bool
-play_waits(int node, play_event *event, void *arg)
+play_defers(int node, play_event *event, void *arg)
 {
     if (play_hangs(node))
         play_at(hangs_until[node], event, arg);
@@ -178,7 +178,7 @@ void
 log_line(enum log_level level, const char *format, ...)
 {
     va_list ap;
-    if (!play_tells || level < LOG_LEVEL_NOTICE)
+    if (!play_traces || level < LOG_LEVEL_NOTICE)
         return;
     printf("%9.3f %d: ", play_seconds(), play_actor);
     va_start(ap, format);

@@ -14,10 +14,10 @@
 typedef void play_event(void *arg);
 extern int64_t play_now; /* true time in ns, which nobody in the play sees */
 extern int play_actor;   /* the node whose code runs: clock_ns() is that one's */
-extern bool play_tells;  /* show what the nodes log */
+extern bool play_traces;  /* show what the nodes log */
 void play_seed(uint64_t seed);
 double play_seconds(void); /* since the play began */
-uint64_t play_chance(void);
+uint64_t play_random(void);
 int64_t play_between(int64_t from, int64_t to); /* below `to` */
 int64_t play_clock(int node);                   /* what its clock shows, in ns */
 void play_at(int64_t when, play_event *event, void *arg);
@@ -26,6 +26,6 @@ void play_run_ms(int64_t ms);
 void play_hang(int node, int64_t until);
 bool play_hangs(int node);
 /* Does it? Then the event comes again when it goes on. */
-bool play_waits(int node, play_event *event, void *arg);
+bool play_defers(int node, play_event *event, void *arg);
 
 #endif

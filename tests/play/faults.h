@@ -5,8 +5,8 @@
 /* One fault, by chance. */
 void faults_play(void);
 /* The primary of a healthy group gets SIGTERM, while some replicas' names lead nowhere. */
-void faults_hand_over(int leader);
+void faults_hand_over(int primary);
 /* The nodes from group.n on form a second group, and one gets the address of a member that ends. */
-void faults_reuse_address(int leader);
+void faults_reuse_address(int primary);
 
 #endif

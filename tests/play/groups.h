@@ -27,7 +27,7 @@
 #include "tests/play/events.h"
 
 #define SENTINELS 6 /* three from the beginning; the others come where a play wants them */
-#define USUAL 3
+#define FIRST_SENTINELS 3
 #define SERVERS 3
 #define NODES (SENTINELS + SERVERS) /* sentinels come first */
 #define SERVER(i) (SENTINELS + (i)) /* a data server's number among all nodes */
@@ -53,7 +53,7 @@ void play_publish(int server, const char *text); /* to the sentinels that listen
 
 /* ---- data servers (groups_server.c) ---- */
 
-#define LEADS (-1)
+#define PRIMARY (-1)
 #define ALONE (-2)
 #define DATA_NONE 0 /* of struct server's content */
 #define DATA_FIRST 1
@@ -62,14 +62,14 @@ void play_publish(int server, const char *text); /* to the sentinels that listen
 struct server {
     bool dead, stopped;
     bool full;        /* it is at maxclients, and closes new connections */
-    bool never_leads; /* replica-priority 0 */
+    bool zero_priority; /* replica-priority 0 */
     bool unlisted;    /* quorum-members does not name it, which it finds out when it is to lead */
     bool old;         /* 6b70a199, which keeps no members for sentinels that have lost everything */
     bool redis;       /* a redis-server: it knows no leases, and never leads where others can */
-    bool deaf;    /* its replicator stands still: it believes to be linked, and copies nothing */
+    bool stalled;    /* its replicator stands still: it believes to be linked, and copies nothing */
     int moves;    /* how often it has got another address */
     int networks; /* how often it has got another IP address, with the same port, as a pod does */
-    bool has_two; /* addresses: it names another one than its group does */
+    bool has_two_addresses; /* addresses: it names another one than its group does */
     unsigned process; /* which one: no connection outlives it */
     char run_id[SENTINEL_ID + 1];
     struct token_file disk;
@@ -79,7 +79,7 @@ struct server {
         acked;   /* PINGs that it has sent; those of its primary that it has acknowledged */
     int role;    /* LEADS, ALONE, or whom it follows, */
     int follows; /* and the port that it was told, */
-    char follows_ip[INET6_ADDRSTRLEN]; /* and the address */
+    char primary_host[INET6_ADDRSTRLEN]; /* and the address */
     bool ends;                         /* it has got SIGTERM */
     uint64_t held;                     /* by this token's order it may lead */
     uint64_t offset;                   /* of its data in the stream */
@@ -97,7 +97,7 @@ struct server {
     /* ---- its settings and files ---- */
     unsigned priority;              /* replica-priority; 0: the default */
     struct token_position snapshot; /* token 0: it has none */
-    bool terse; /* 0.9.0, which reports no durability, and whose files state no position */
+    bool is_0_9_0; /* 0.9.0, which reports no durability, and whose files state no position */
     /* ---- write-quorum in-sync ---- */
     unsigned write;        /* the last one that it has (groups_writes.c); 0: none */
     unsigned saved_write;  /* the last one in its snapshot */
@@ -135,7 +135,7 @@ void server_set_role(int i, int role);
 struct votes_store server_disk(struct server *x);
 void server_promise(struct server *x, uint64_t token);
 /* It leads under the token that it has promised. */
-void server_lead(struct server *x);
+void server_promote(struct server *x);
 bool server_needs_lease(const struct server *x);
 /* promise_describe; the caller has set the list. */
 void server_describe(int i, struct votes_answer *a);
@@ -157,9 +157,9 @@ int server_at(int port);
 void server_restore(int i, bool new_disk);
 bool server_runs(int i);
 bool server_answers(int i); /* clients */
-void server_copy(void);     /* 10 ms pass: followers copy, leases end */
+void servers_tick(void);     /* 10 ms pass: followers copy, leases end */
 /* A command of a sentinel. Returns the reply's type (resp_read.h); the text has room for 4,096 bytes. */
-int server_obey(int i, int argc, char *const argv[], char *text);
+int server_run_command(int i, int argc, char *const argv[], char *text);
 
 /* ---- writes (groups_writes.c) ---- */
 
@@ -185,7 +185,7 @@ void writes_describe(int i, char *text, size_t size);
 /* Servers announce the names "p0", "p1" and "p2", and sentinels use them; set before a play begins. */
 extern bool servers_named;
 /* The name server learns the present addresses. */
-void names_renew(void);
+void dns_update(void);
 
 /* ---- nodes (groups_nodes.c) ---- */
 
@@ -196,14 +196,14 @@ void agent_open(struct sentinel *s, bool new);
 void agent_close(struct sentinel *s);
 void agent_turn(struct sentinel *s);
 /* Asks the agent whether its server may end now, as a server does after SIGTERM. */
-bool agent_lets_end(int i);
+bool agent_allows_stop(int i);
 
 /* ---- engines (groups_engine.c) ---- */
 
-extern bool engine_given; /* somebody else runs one, which never fails; set before a play begins */
-void engines_begin(void);
-bool engine_works(int sentinel); /* does the engine that it uses answer it? */
-void engine_lose(int sentinel);  /* its part of the engine is gone with its disk */
+extern bool etcd_is_external; /* somebody else runs one, which never fails; set before a play begins */
+void etcd_clusters_begin(void);
+bool etcd_works(int sentinel); /* does the engine that it uses answer it? */
+void etcd_lose_member(int sentinel);  /* its part of the engine is gone with its disk */
 
 /* ---- the whole (groups_world.c) ---- */
 
@@ -215,9 +215,9 @@ void sentinel_end(int i);
 /* new: with an empty disk, a new id, and a file that names server 0. */
 void sentinel_start(int i, bool new);
 /* Who answers clients; -1: nobody. */
-int world_leader(void);
+int world_primary(void);
 /* Milliseconds until somebody answers; -1: nobody does within that time. */
-int64_t world_wait_leader(int64_t ms);
-extern unsigned world_two; /* moments in which two servers answered */
+int64_t world_wait_primary(int64_t ms);
+extern unsigned world_split_brain; /* moments in which two servers answered */
 
 #endif

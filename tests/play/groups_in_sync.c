@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sentinel/engine/engine.h"
+#include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/candidates.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/failover.h"
 #include "tests/play/etcd.h"
 #include "tests/play/groups.h"
 
@@ -50,7 +50,7 @@ expect_writes(void)
     RUN_UNTIL(writes.replied > since, BACK_MS);
     EXPECT(!writes.are_lost, "acknowledged writes are lost");
     EXPECT(writes.replied > since, "the shard takes no writes");
-    EXPECT(world_two == 0, "two servers answered");
+    EXPECT(world_split_brain == 0, "two servers answered");
 }
 
 static void
@@ -65,9 +65,9 @@ expect_recovery(void)
 static void
 expect_wait(int agent, const char *command)
 {
-    char text[OUTCOME_TEXT];
-    RUN_UNTIL(world_leader() >= 0, WAIT_MS);
-    EXPECT(world_leader() < 0, "a node leads that may lack acknowledged writes");
+    char text[FAILOVER_RESULT_TEXT];
+    RUN_UNTIL(world_primary() >= 0, WAIT_MS);
+    EXPECT(world_primary() < 0, "a node leads that may lack acknowledged writes");
     play_actor = agent;
     EXPECT(candidates_explain_wait(sentinels[agent].groups, text, sizeof text) &&
             strstr(text, command),
@@ -84,7 +84,7 @@ next_seed(int nodes, enum persistence persistence)
     }
     if (seed >= last_seed)
         return false;
-    play_tells = getenv("PLAY_TELLS") != NULL;
+    play_traces = getenv("PLAY_TELLS") != NULL;
     shard_nodes = nodes;
     servers_late = nodes == 2 ? 1u << 2 : 0;
     servers_durability = (struct durability){persistence, IN_SYNC};
@@ -92,7 +92,7 @@ next_seed(int nodes, enum persistence persistence)
     writes.are_played = true;
     play_run_ms(BEGIN_MS + play_between(0, 1000));
     EXPECT(server_answers(0) && all_are_synced(), "the new shard is not in sync");
-    writes.pause = world_two = 0;
+    writes.pause = world_split_brain = 0;
     return true;
 }
 
@@ -116,7 +116,7 @@ static void
 shut_down(int i)
 {
     servers[i].ends = true;
-    for (int ms = 0; ms < 8000 && !agent_lets_end(i); ms += 100)
+    for (int ms = 0; ms < 8000 && !agent_allows_stop(i); ms += 100)
         play_run_ms(100);
     stop(i);
 }
@@ -136,7 +136,7 @@ lose_primary_for_a_while(int i)
     stop(i);
     play_heal();
     for (struct server *x = servers; x < servers + SERVERS; x++)
-        x->deaf = x->refuses_lists = false;
+        x->stalled = x->refuses_lists = false;
     play_run_ms(WAIT_MS);
     start(i, KEPT_REGION);
     expect_recovery();
@@ -162,7 +162,7 @@ Test(in_sync, a_dead_replica_pauses_writes_for_less_than_three_seconds)
 Test(in_sync, a_primary_without_etcd_drops_nobody)
 {
     while (next_seed(2, PERSISTENCE_LOG)) {
-        servers[1].deaf = true;
+        servers[1].stalled = true;
         play_cut(0, 1, true), play_cut(0, 2, true);
         play_run_ms(3500);
         lose_primary_for_a_while(0);
@@ -187,7 +187,7 @@ Test(in_sync, a_returning_replica_must_be_awaited_and_catch_up)
         servers[1].lag = LAG;
         play_heal();
         RUN_UNTIL(state_of(1, 0) == IN_SYNC_AWAITED, BACK_MS);
-        servers[1].deaf = !servers[0].refuses_lists;
+        servers[1].stalled = !servers[0].refuses_lists;
         play_run_ms(1200);
         lose_primary_for_a_while(0);
     }
@@ -248,9 +248,9 @@ Test(in_sync, the_option_ends_only_when_etcd_has_recorded_that)
 
 Test(in_sync, a_restored_etcd_gets_a_new_list)
 {
-    engine_given = true;
+    etcd_is_external = true;
     while (next_seed(2, PERSISTENCE_LOG)) {
-        struct etcd *backup = etcd_create(), *live = engine_store(&sentinels[0])->etcd;
+        struct etcd *backup = etcd_create(), *live = etcd_store(&sentinels[0])->etcd;
         etcd_copy(backup, live, 0);
         play_run_ms(BACK_MS);
         drop_replica(1);
@@ -261,7 +261,7 @@ Test(in_sync, a_restored_etcd_gets_a_new_list)
         play_run_ms(WAIT_MS);
         expect_recovery();
         writes.pause = 0;
-        stop(1 - world_leader());
+        stop(1 - world_primary());
         expect_writes();
         EXPECT(writes.pause < 3000 * MS, "the primary takes no new list");
     }
@@ -279,7 +279,7 @@ Test(in_sync, a_dropped_replica_leads_only_by_force)
         expect_wait(1, "CLUSTER FAILOVER FORCE");
         if (seed % 2) {
             writes.owed = 0;
-            EXPECT(!change_order(g, candidates_newest(g), true), "FORCE is refused");
+            EXPECT(!failover_request(g, candidates_newest(g), true), "FORCE is refused");
             expect_writes();
         }
         start(0, seed & 2 ? KEPT_FILES : KEPT_REGION);
@@ -330,7 +330,7 @@ Test(in_sync, a_new_primary_waits_although_its_own_agent_has_sent_no_list)
         play_cut(SERVER(2), SERVER(1), true);
         play_run_ms(100);
         server_end(0);
-        RUN_UNTIL(world_leader() >= 0, BACK_MS);
+        RUN_UNTIL(world_primary() >= 0, BACK_MS);
         play_run_ms(200);
         server_end(1);
         expect_writes();
@@ -342,7 +342,7 @@ Test(in_sync, the_list_stays_if_the_winner_dies_before_etcd_records_it)
     while (next_seed(3, PERSISTENCE_LOG)) {
         drop_replica(2);
         server_end(0);
-        RUN_UNTIL(servers[1].role == LEADS, BACK_MS);
+        RUN_UNTIL(servers[1].role == PRIMARY, BACK_MS);
         play_cut(0, 1, true), play_cut(0, 2, true), play_cut(1, 2, true);
         play_run_ms(10);
         server_end(1);
@@ -360,8 +360,8 @@ Test(in_sync, an_abandoned_promotion_does_not_outrank_newer_data)
         play_run_ms(500);
         server_save(0);
         stop(0);
-        RUN_UNTIL(servers[1].role == LEADS, BACK_MS);
-        const bool is_recorded = sentinels[1].groups->change.state > CHANGE_PROMOTES;
+        RUN_UNTIL(servers[1].role == PRIMARY, BACK_MS);
+        const bool is_recorded = sentinels[1].groups->failover.state > FAILOVER_PROMOTING;
         stop(1);
         if (is_recorded)
             continue;
@@ -380,7 +380,7 @@ static void
 restart_somehow(int i)
 {
     static const enum kept kept[] = {KEPT_REGION, KEPT_FILES, KEPT_ALL_FILES};
-    start(i, kept[play_chance() % 3]);
+    start(i, kept[play_random() % 3]);
 }
 
 static void
@@ -392,7 +392,7 @@ draw_fault(void)
         return;
     }
     play_actor = i;
-    switch (play_chance() % 9) {
+    switch (play_random() % 9) {
     case 0:
         stop(i);
         return;
@@ -414,7 +414,7 @@ draw_fault(void)
         return;
     case 6:
         if (sentinels[i].groups)
-            change_order(sentinels[i].groups, NULL, false);
+            failover_request(sentinels[i].groups, NULL, false);
         return;
     case 7:
         server_save(i);
@@ -432,7 +432,7 @@ play_drawn_faults(int nodes, enum persistence persistence)
     while (next_seed(nodes, persistence)) {
         for (int n = 0; n < 30; n++) {
             draw_fault();
-            play_run_ms(play_between(0, pauses_ms[play_chance() % 4]));
+            play_run_ms(play_between(0, pauses_ms[play_random() % 4]));
             EXPECT(!writes.are_lost, "acknowledged writes are lost");
         }
         play_heal();

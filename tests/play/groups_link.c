@@ -26,7 +26,7 @@ accepts_primary(int i, int k)
         .leads = primary->v.leads != 0,
         .serves = lease_state_lasts(&primary->v, now),
         .votes = servers_vote};
-    if (promise_judge(&x->v, &offer) != PROMISE_FOLLOW)
+    if (promise_judge(&x->v, &offer) != PROMISE_REPLICATE)
         return false;
     if (data_token_backup(&disk))
         data_token_drop_backup(&disk);
@@ -40,8 +40,8 @@ reaches_primary(int i)
     const struct server *x = &servers[i];
     bool waits = x->held && play_now - x->held_at < AWAITS_ORDER;
     return !waits && server_at(x->follows) == x->role && server_runs(x->role) &&
-        strcmp(x->follows_ip, server_host(x->role)) == 0 &&
-        play_reaches(SERVER(i), SERVER(x->role)) && servers[x->role].role == LEADS;
+        strcmp(x->primary_host, server_host(x->role)) == 0 &&
+        play_reaches(SERVER(i), SERVER(x->role)) && servers[x->role].role == PRIMARY;
 }
 
 static void
@@ -56,7 +56,7 @@ replicate(int i)
     if (x->linked && !linked)
         x->down = play_now;
     x->linked = linked;
-    if (!linked || x->deaf)
+    if (!linked || x->stalled)
         return;
     writes_copy(i, is_new);
     x->content = primary->content;
@@ -93,7 +93,7 @@ renew_lease(int i)
 }
 
 void
-server_copy(void)
+servers_tick(void)
 {
     for (int i = 0; i < SERVERS; i++) {
         struct server *x = &servers[i];

@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "tests/play/groups.h"
 
@@ -30,32 +30,32 @@ next_group(bool redis, int64_t begin_ms)
     }
     if (seed >= last)
         return false;
-    play_tells = getenv("PLAY_TELLS") != NULL;
+    play_traces = getenv("PLAY_TELLS") != NULL;
     world_begin(seed);
     servers[2].redis = redis;
     play_run_ms(begin_ms);
-    world_two = 0;
+    world_split_brain = 0;
     return true;
 }
 
 static void
-expect_leader(int64_t ms)
+expect_primary(int64_t ms)
 {
-    cr_assert(world_wait_leader(ms) >= 0, "seed %lu: nobody leads after %ld ms",
+    cr_assert(world_wait_primary(ms) >= 0, "seed %lu: nobody leads after %ld ms",
         (unsigned long)seed, (long)ms);
-    cr_assert(world_two == 0, "seed %lu: two servers answered", (unsigned long)seed);
-    cr_assert(servers[world_leader()].content == DATA_FIRST, "seed %lu: the data are lost",
+    cr_assert(world_split_brain == 0, "seed %lu: two servers answered", (unsigned long)seed);
+    cr_assert(servers[world_primary()].content == DATA_FIRST, "seed %lu: the data are lost",
         (unsigned long)seed);
 }
 
 static void
-expect_followers(void)
+expect_replicas(void)
 {
     play_run_ms(COPY_MS);
-    expect_leader(0);
-    for (int i = 0, leader = world_leader(); i < SERVERS; i++)
-        cr_assert(i == leader || !server_runs(i) ||
-                (servers[i].role == leader && servers[i].content == DATA_FIRST),
+    expect_primary(0);
+    for (int i = 0, primary = world_primary(); i < SERVERS; i++)
+        cr_assert(i == primary || !server_runs(i) ||
+                (servers[i].role == primary && servers[i].content == DATA_FIRST),
             "seed %lu: server %d does not follow, or has other data", (unsigned long)seed, i);
 }
 
@@ -70,10 +70,10 @@ Test(groups_mixed, redis_servers_lose_no_write_when_their_leader_is_changed_by_o
         servers[0].process++;
         play_run_ms(play_between(0, 1500));
         play_actor = 0;
-        cr_assert(change_order(sentinels[0].groups, NULL, false) == NULL);
+        cr_assert(failover_request(sentinels[0].groups, NULL, false) == NULL);
         play_run_ms(5000);
-        cr_assert(world_leader() > 0, "seed %lu: the leader stays", (unsigned long)seed);
-        cr_assert(servers[world_leader()].content == DATA_FIRST,
+        cr_assert(world_primary() > 0, "seed %lu: the leader stays", (unsigned long)seed);
+        cr_assert(servers[world_primary()].content == DATA_FIRST,
             "seed %lu: writes of the last leader are lost", (unsigned long)seed);
         cr_assert(!servers[0].stuck, "seed %lu: orders wait behind PUBLISH", (unsigned long)seed);
     }
@@ -85,22 +85,22 @@ Test(groups_mixed, redis_servers_lose_no_write_when_the_next_leader_stands_still
     while (next_group(true, 0)) {
         struct group *g = sentinels[0].groups;
         servers[0].redis = servers[1].redis = true;
-        for (int i = 0; i < USUAL; i++)
+        for (int i = 0; i < FIRST_SENTINELS; i++)
             sentinels[i].groups->down_after_ms = 30000;
         play_run_ms(BEGIN_MS);
         play_actor = 0;
-        cr_assert(change_order(g, NULL, false) == NULL);
-        while (g->change.state != CHANGE_PROMOTES && g->change.state != CHANGE_NONE)
+        cr_assert(failover_request(g, NULL, false) == NULL);
+        while (g->failover.state != FAILOVER_PROMOTING && g->failover.state != FAILOVER_IDLE)
             play_run_ms(1);
-        cr_assert(g->change.chosen != NULL, "seed %lu: nobody is chosen", (unsigned long)seed);
-        int next = server_at(g->change.chosen->at.port);
+        cr_assert(g->failover.chosen != NULL, "seed %lu: nobody is chosen", (unsigned long)seed);
+        int next = server_at(g->failover.chosen->at.port);
         servers[next].stopped = true;
         play_run_ms(play_between(3500, 8000));
         servers[next].stopped = false;
         play_run_ms(5000);
         cr_assert(servers[next].content == DATA_FIRST,
             "seed %lu: writes of the last leader are lost", (unsigned long)seed);
-        cr_assert(world_leader() == next, "seed %lu: it does not lead", (unsigned long)seed);
+        cr_assert(world_primary() == next, "seed %lu: it does not lead", (unsigned long)seed);
     }
 }
 
@@ -109,18 +109,18 @@ Test(groups_mixed, a_redis_server_follows_whoever_leads)
     while (next_group(true, BEGIN_MS)) {
         server_end(0);
         play_run_ms(100);
-        expect_leader(SOON_MS);
+        expect_primary(SOON_MS);
         cr_assert(
-            world_leader() == 1, "seed %lu: a server without leases leads", (unsigned long)seed);
-        expect_followers();
-        server_start(0, play_chance() % 2 ? KEPT_REGION : KEPT_FILES);
-        expect_followers();
+            world_primary() == 1, "seed %lu: a server without leases leads", (unsigned long)seed);
+        expect_replicas();
+        server_start(0, play_random() % 2 ? KEPT_REGION : KEPT_FILES);
+        expect_replicas();
         play_actor = 0;
-        cr_assert(change_order(sentinels[0].groups, NULL, false) == NULL);
+        cr_assert(failover_request(sentinels[0].groups, NULL, false) == NULL);
         play_run_ms(5000);
-        expect_leader(SOON_MS);
-        cr_assert(world_leader() == 0, "seed %lu: the order was in vain", (unsigned long)seed);
-        expect_followers();
+        expect_primary(SOON_MS);
+        cr_assert(world_primary() == 0, "seed %lu: the order was in vain", (unsigned long)seed);
+        expect_replicas();
     }
 }
 
@@ -129,54 +129,54 @@ Test(groups_mixed, a_redis_server_follows_whoever_leads)
 Test(groups_mixed, sentinels_are_upgraded_one_by_one_while_leaders_die)
 {
     while (next_group(false, 0)) {
-        for (int i = 0; i < USUAL; i++)
+        for (int i = 0; i < FIRST_SENTINELS; i++)
             sentinel_old[i] = true;
         play_run_ms(BEGIN_MS);
-        expect_leader(0);
-        for (int i = 0; i < USUAL; i++) {
+        expect_primary(0);
+        for (int i = 0; i < FIRST_SENTINELS; i++) {
             play_run_ms(play_between(0, 10000));
             sentinel_end(i);
             play_run_ms(play_between(0, 3000));
             sentinel_old[i] = false;
             sentinel_start(i, false);
             play_run_ms(play_between(0, 5000));
-            int leader = world_leader();
-            if (leader >= 0)
-                server_end(leader);
+            int primary = world_primary();
+            if (primary >= 0)
+                server_end(primary);
             play_run_ms(100);
-            expect_leader(START_MS);
-            if (leader >= 0)
-                server_start(leader, KEPT_FILES);
-            expect_followers();
+            expect_primary(START_MS);
+            if (primary >= 0)
+                server_start(primary, KEPT_FILES);
+            expect_replicas();
         }
     }
 }
 
 /* One of the last version does not ask the others who follows. */
 static void
-lose_leader_with_new_sentinel(void)
+lose_primary_with_new_sentinel(void)
 {
     while (next_group(false, BEGIN_MS)) {
-        int new = (int)(play_chance() % USUAL);
+        int new = (int)(play_random() % FIRST_SENTINELS);
         sentinel_end(new);
-        sentinel_old[new] = play_chance() % 2;
+        sentinel_old[new] = play_random() % 2;
         sentinel_start(new, true);
         play_run_ms(play_between(0, 20));
-        server_end(world_leader());
+        server_end(world_primary());
         play_run_ms(100);
-        expect_leader(START_MS);
+        expect_primary(START_MS);
     }
 }
 
 Test(groups_mixed, a_sentinel_has_just_come_when_the_leader_dies)
 {
-    lose_leader_with_new_sentinel();
+    lose_primary_with_new_sentinel();
 }
 
 Test(groups_mixed, a_sentinel_of_a_given_engine_has_just_come_when_the_leader_dies)
 {
-    engine_given = true;
-    lose_leader_with_new_sentinel();
+    etcd_is_external = true;
+    lose_primary_with_new_sentinel();
 }
 
 /* ---- servers that come back with less, or elsewhere -------------------------------------------------- */
@@ -188,10 +188,10 @@ Test(groups_mixed, servers_are_emptied_one_after_the_other)
         for (int n = 0; n < SERVERS; n++) {
             int i = (int)(seed + (uint64_t)n) % SERVERS;
             server_end(i);
-            play_run_ms(play_between(0, play_chance() % 2 ? 300 : 20000));
+            play_run_ms(play_between(0, play_random() % 2 ? 300 : 20000));
             server_start(i, KEPT_NOTHING);
             play_run_ms(START_MS);
-            expect_followers();
+            expect_replicas();
         }
 }
 
@@ -203,12 +203,12 @@ Test(groups_mixed, followers_get_new_addresses)
             server_move(i);
             play_run_ms(play_between(12000, 20000)); /* the leader is asked every ten seconds */
         }
-        expect_followers();
+        expect_replicas();
         server_end(0);
         play_run_ms(100);
-        expect_leader(SOON_MS);
+        expect_primary(SOON_MS);
         server_start(0, KEPT_REGION);
-        expect_followers();
+        expect_replicas();
     }
 }
 
@@ -218,11 +218,11 @@ Test(groups_mixed, leaders_get_new_addresses)
 {
     while (next_group(false, BEGIN_MS))
         for (int n = 0; n < SERVERS; n++) {
-            server_move(world_leader());
+            server_move(world_primary());
             play_run_ms(100);
             play_run_ms(SOON_MS);
-            expect_leader(SOON_MS);
-            expect_followers();
+            expect_primary(SOON_MS);
+            expect_replicas();
         }
 }
 
@@ -231,17 +231,17 @@ Test(groups_mixed, leaders_get_new_addresses)
 Test(groups_mixed, a_leader_gets_a_new_address_during_an_upgrade)
 {
     while (next_group(false, 0)) {
-        for (int i = 0; i < USUAL; i++) {
-            sentinel_old[i] = play_chance() % 2;
-            servers[i].old = play_chance() % 2;
+        for (int i = 0; i < FIRST_SENTINELS; i++) {
+            sentinel_old[i] = play_random() % 2;
+            servers[i].old = play_random() % 2;
         }
         play_run_ms(BEGIN_MS);
-        int moved = world_leader();
+        int moved = world_primary();
         bool lost = servers[moved].old || (sentinel_old[0] && sentinel_old[1] && sentinel_old[2]);
         server_move(moved);
         play_run_ms(100);
-        expect_leader(SOON_MS);
-        for (int i = 0; i < USUAL; i++) {
+        expect_primary(SOON_MS);
+        for (int i = 0; i < FIRST_SENTINELS; i++) {
             play_run_ms(play_between(0, 10000));
             sentinel_end(i);
             sentinel_old[i] = servers[i].old = false;
@@ -250,7 +250,7 @@ Test(groups_mixed, a_leader_gets_a_new_address_during_an_upgrade)
         play_run_ms(SOON_MS);
         if (lost)
             server_end(moved);
-        expect_followers();
+        expect_replicas();
     }
 }
 
@@ -259,35 +259,35 @@ Test(groups_mixed, servers_name_another_address_than_their_group)
 {
     while (next_group(false, BEGIN_MS)) {
         for (int i = 0; i < SERVERS; i++)
-            servers[i].has_two = true;
-        for (int i = 0; i < USUAL; i++)
+            servers[i].has_two_addresses = true;
+        for (int i = 0; i < FIRST_SENTINELS; i++)
             sentinel_end(i);
         play_run_ms(play_between(0, 20000));
-        for (int i = 0; i < USUAL; i++)
-            sentinel_start(i, play_chance() % 2);
+        for (int i = 0; i < FIRST_SENTINELS; i++)
+            sentinel_start(i, play_random() % 2);
         play_run_ms(START_MS);
-        expect_followers();
-        server_end(world_leader());
+        expect_replicas();
+        server_end(world_primary());
         play_run_ms(100);
-        expect_leader(SOON_MS);
+        expect_primary(SOON_MS);
         for (int i = 0; i < SERVERS; i++)
             if (servers[i].dead)
                 server_start(i, KEPT_FILES);
-        expect_followers();
+        expect_replicas();
     }
 }
 
 /* SENTINEL REMOVE and SENTINEL MONITOR, at each sentinel. */
 static void
-name_leader(int leader)
+monitor_again(int primary)
 {
     const char *wrong;
-    for (int i = 0; i < USUAL; i++) {
+    for (int i = 0; i < FIRST_SENTINELS; i++) {
         play_actor = i;
         group_remove(sentinels[i].groups);
         struct group *g = group_add(
-            &sentinels[i], "mymaster", "10.0.0.1", server_port(leader), 2, &wrong);
-        g->insists = INSIST_ORDER;
+            &sentinels[i], "mymaster", "10.0.0.1", server_port(primary), 2, &wrong);
+        g->overrides = OVERRIDE_COMMAND;
         play_run_ms(play_between(1, 2000));
     }
 }
@@ -298,13 +298,13 @@ Test(groups_mixed, all_servers_get_new_addresses)
     while (next_group(false, BEGIN_MS)) {
         for (int i = 0; i < SERVERS; i++)
             server_move(i);
-        if (play_chance() % 2) {
+        if (play_random() % 2) {
             play_run_ms(play_between(1000, 30000));
-            name_leader(0);
+            monitor_again(0);
         }
         play_run_ms(SOON_MS);
-        expect_leader(START_MS);
-        expect_followers();
+        expect_primary(START_MS);
+        expect_replicas();
     }
 }
 
@@ -318,20 +318,20 @@ Test(groups_mixed, all_servers_get_new_addresses_and_all_sentinels_are_lost)
             server_start(i, KEPT_FILES);
         }
         play_run_ms(play_between(0, 10000));
-        for (int i = 0; i < USUAL; i++)
+        for (int i = 0; i < FIRST_SENTINELS; i++)
             sentinel_end(i);
         play_run_ms(play_between(0, 10000));
-        for (int i = 0; i < USUAL; i++)
+        for (int i = 0; i < FIRST_SENTINELS; i++)
             sentinel_start(i, true);
         play_run_ms(SOON_MS);
-        expect_leader(2 * START_MS);
-        expect_followers();
+        expect_primary(2 * START_MS);
+        expect_replicas();
     }
 }
 
 /* The engine has the group's first record, and nobody has had a lease. There is no majority without the leader. */
 static void
-lose_first_leader(bool redis)
+lose_first_primary(bool redis)
 {
     while (next_group(redis, 0)) {
         const struct group *g = sentinels[0].groups;
@@ -340,21 +340,21 @@ lose_first_leader(bool redis)
         cr_assert(g->record.leases, "seed %lu: the group is not taken over", (unsigned long)seed);
         server_end(0);
         play_run_ms(100);
-        world_two = 0;
-        expect_leader(SOON_MS);
+        world_split_brain = 0;
+        expect_primary(SOON_MS);
     }
 }
 
 /* The third server has no vote, or there is none. */
 Test(groups_mixed, the_leader_dies_before_its_first_lease)
 {
-    lose_first_leader(true);
+    lose_first_primary(true);
 }
 
 Test(groups_mixed, one_of_two_servers_dies_before_its_first_lease)
 {
     servers_late = 1u << 2;
-    lose_first_leader(false);
+    lose_first_primary(false);
 }
 
 /* No follower has heard of the leader's first token when that one dies with its first lease. */
@@ -362,15 +362,15 @@ Test(groups_mixed, the_leader_dies_with_its_first_lease)
 {
     while (next_group(false, 0)) {
         play_run_ms(500);
-        servers[1].deaf = servers[2].deaf = true;
+        servers[1].stalled = servers[2].stalled = true;
         for (int64_t ms = 0; ms < BEGIN_MS && servers[0].v.lease_ns <= 0; ms += 10)
             play_run_ms(10);
         cr_assert(servers[0].v.lease_ns > 0, "seed %lu: the first leader gets no lease",
             (unsigned long)seed);
         server_end(0);
-        servers[1].deaf = servers[2].deaf = false;
+        servers[1].stalled = servers[2].stalled = false;
         play_run_ms(100);
-        world_two = 0;
-        expect_leader(SOON_MS);
+        world_split_brain = 0;
+        expect_primary(SOON_MS);
     }
 }

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
 #include "tests/play/etcd.h"
@@ -112,7 +112,7 @@ later(int64_t *last)
 /* ---- answers --------------------------------------------------------------------------------- */
 
 static void
-hand_over(const struct message *m)
+run_callback(const struct message *m)
 {
     struct resp_value text = {
         .type = (enum resp_type)m->type, .text = (char *)m->text, .len = strlen(m->text)};
@@ -138,7 +138,7 @@ answer(void *arg)
     if (!p->closed) {
         p->waits -= !m->is_pushed;
         if (m->answer)
-            hand_over(m);
+            run_callback(m);
         play_settle(p->from);
     }
     drop(m);
@@ -176,14 +176,14 @@ leave_out(char *text, const char *from, size_t n)
 }
 
 static int
-obey(int i, struct message *m)
+run_command(int i, struct message *m)
 {
     static const char version[] = "kvstash_version:1\r\n";
     if (servers[i].redis && strcmp(m->argv[0], "KVSTASH") == 0) {
         snprintf(m->text, TEXT, "ERR unknown command 'KVSTASH'");
         return RESP_ERROR;
     }
-    int type = server_obey(i, m->argc, m->argv, m->text);
+    int type = server_run_command(i, m->argc, m->argv, m->text);
     if (servers[i].redis)
         leave_out(m->text, version, sizeof version - 1);
     if (sentinel_old[m->peer->from])
@@ -224,7 +224,7 @@ arrive(void *arg)
         if (strcmp(m->argv[0], "SUBSCRIBE") == 0)
             p->listens = true;
         play_actor = p->from;
-        m->type = obey(i, m);
+        m->type = run_command(i, m);
         play_at(later(&p->answered), answer, m);
     }
 }
@@ -282,7 +282,7 @@ peer_ask(struct peer *p, peer_answer *answers, void *arg, ...)
 }
 
 unsigned
-peer_waits(const struct peer *p)
+peer_pending(const struct peer *p)
 {
     return p ? p->waits : 0;
 }

@@ -10,7 +10,7 @@
 
 #include "sentinel/groups/groups.h"
 #include "sentinel/node/node.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/node_primaries.h"
 #include "tests/play/groups.h"
 
 #define SEEDS 20
@@ -34,12 +34,12 @@ next_seed(void)
     }
     if (seed >= last_seed)
         return false;
-    play_tells = getenv("PLAY_TELLS") != NULL;
+    play_traces = getenv("PLAY_TELLS") != NULL;
     servers_late = shard_nodes == 2 ? 1u << 2 : 0;
     world_begin(seed);
     play_run_ms(BEGIN_MS);
     EXPECT(server_answers(0), "the new group has no leader");
-    acknowledged = world_two = 0;
+    acknowledged = world_split_brain = 0;
     return true;
 }
 
@@ -48,22 +48,22 @@ run(int64_t ms)
 {
     for (; ms > 0; ms -= STEP_MS) {
         play_run_ms(STEP_MS);
-        int leader = world_leader();
-        if (leader < 0)
+        int primary = world_primary();
+        if (primary < 0)
             continue;
-        if (servers[leader].offset < acknowledged)
+        if (servers[primary].offset < acknowledged)
             EXPECT(false, "acknowledged writes are lost");
-        acknowledged = servers[leader].offset;
+        acknowledged = servers[primary].offset;
     }
 }
 
 static void
-expect_leader(void)
+expect_primary(void)
 {
-    for (int ms = 0; ms < BACK_MS && world_leader() < 0; ms += STEP_MS)
+    for (int ms = 0; ms < BACK_MS && world_primary() < 0; ms += STEP_MS)
         run(STEP_MS);
-    EXPECT(world_leader() >= 0, "nobody leads");
-    EXPECT(world_two == 0, "two servers answered");
+    EXPECT(world_primary() >= 0, "nobody leads");
+    EXPECT(world_split_brain == 0, "two servers answered");
 }
 
 /* ---- a cluster's nodes ----------------------------------------------------------------------- */
@@ -80,7 +80,7 @@ static void
 end_node(int i, int64_t patience_ms)
 {
     servers[i].ends = true;
-    for (; patience_ms > 0 && !agent_lets_end(i); patience_ms -= 10 * STEP_MS)
+    for (; patience_ms > 0 && !agent_allows_stop(i); patience_ms -= 10 * STEP_MS)
         run(10 * STEP_MS);
     servers[i].paused = INT64_MAX;
     run(2 * STEP_MS);
@@ -109,12 +109,12 @@ Test(restarts, nodes_restart_in_turn_and_lose_no_write)
     for (shard_nodes = 2; next_seed(); shard_nodes = 2 + (int)(seed % 2)) {
         for (int turn = 2 * shard_nodes - 1; turn >= 0; turn--) {
             int i = turn % shard_nodes;
-            end_node(i, play_chance() % 2 ? PATIENCE_MS : 0);
+            end_node(i, play_random() % 2 ? PATIENCE_MS : 0);
             run(play_between(0, 8000));
-            start_node(i, KEPT_ALL_FILES, play_chance() % 4 != 0);
-            run(play_between(0, play_chance() % 2 ? 200 : 5000));
+            start_node(i, KEPT_ALL_FILES, play_random() % 4 != 0);
+            run(play_between(0, play_random() % 2 ? 200 : 5000));
         }
-        expect_leader();
+        expect_primary();
     }
 }
 
@@ -126,7 +126,7 @@ Test(restarts, a_master_hands_over_to_a_replica_that_has_just_moved)
         start_node(1, KEPT_ALL_FILES, true);
         run(1000);
         end_node(0, PATIENCE_MS);
-        EXPECT(node_leads(&sentinels[1]), "the master has ended, and the next one does not know");
+        EXPECT(node_is_primary(&sentinels[1]), "the master has ended, and the next one does not know");
         run(500);
         EXPECT(server_answers(1), "the master has ended, and its replica does not lead");
     }
@@ -139,7 +139,7 @@ Test(restarts, a_rolling_update_that_waits_for_each_node_comes_to_its_end)
             int i = turn % shard_nodes;
             end_node(i, PATIENCE_MS);
             run(play_between(500, 8000));
-            EXPECT(world_leader() >= 0, "a node has ended, and nobody leads");
+            EXPECT(world_primary() >= 0, "a node has ended, and nobody leads");
             start_node(i, KEPT_ALL_FILES, true);
             for (int ms = 0; ms < BACK_MS && !is_ready(i); ms += STEP_MS)
                 run(STEP_MS);
@@ -157,7 +157,7 @@ Test(restarts, a_replica_that_ended_first_waits_for_its_master)
         start_node(1, KEPT_ALL_FILES, seed % 2);
         run(BACK_MS);
         start_node(0, KEPT_ALL_FILES, seed % 4 < 2);
-        expect_leader();
+        expect_primary();
     }
 }
 
@@ -171,7 +171,7 @@ Test(restarts, a_replica_that_ended_first_yields_to_a_master_that_was_killed)
         start_node(0, KEPT_FILES, false);
         acknowledged = servers[0].offset;
         start_node(1, KEPT_ALL_FILES, false);
-        expect_leader();
+        expect_primary();
     }
 }
 
@@ -185,7 +185,7 @@ Test(restarts, a_replica_that_was_killed_waits_for_a_master_that_ended_in_order)
         start_node(1, KEPT_FILES, seed % 2);
         run(BACK_MS);
         start_node(0, KEPT_ALL_FILES, false);
-        expect_leader();
+        expect_primary();
     }
 }
 
@@ -195,7 +195,7 @@ Test(restarts, a_replica_leads_if_its_master_does_not_return_from_their_power_cu
         kill_node(0);
         kill_node(1);
         start_node(1, KEPT_FILES, seed % 2);
-        expect_leader();
+        expect_primary();
     }
 }
 
@@ -225,14 +225,14 @@ Test(restarts, the_name_server_tells_a_new_address_late)
         bool is_down = round % 4 >= 2; /* then no run id tells that the entries are one server */
         if (is_down)
             server_end(i);
-        names_renew();
+        dns_update();
         play_run_ms(10000);
-        for (int s = 0; s < USUAL; s++)
+        for (int s = 0; s < FIRST_SENTINELS; s++)
             EXPECT(!lists_a_server_twice(sentinels[s].groups), "a sentinel lists one server twice");
         if (is_down)
             server_start(i, KEPT_ALL_FILES);
         play_run_ms(3000);
-        for (int s = 0; s < USUAL; s++) {
+        for (int s = 0; s < FIRST_SENTINELS; s++) {
             const struct group *g = sentinels[s].groups;
             for (const struct member *m = NULL; (m = member_next(g, m));)
                 EXPECT(m->at.host[0] == 'p' && !m->down, "a sentinel has lost a server's name");
@@ -250,9 +250,9 @@ Test(restarts, a_sentinel_does_not_wait_at_a_silent_old_address)
         servers[1].networks++;
         play_run_ms(play_between(1000, 8000));
         server_start(1, KEPT_ALL_FILES);
-        names_renew();
+        dns_update();
         play_run_ms(2500);
-        for (int s = 0; s < USUAL; s++)
+        for (int s = 0; s < FIRST_SENTINELS; s++)
             for (const struct member *m = NULL; (m = member_next(sentinels[s].groups, m));)
                 EXPECT(m->commands && m->answered_ms >= m->commands_ms,
                     "a sentinel does not reach a server at its new address");
@@ -264,17 +264,17 @@ Test(restarts, sentinels_tell_each_other_names)
 {
     servers_named = servers_vote = true;
     next_seed();
-    servers[1].never_leads = servers[2].never_leads = true; /* so the leader stays down */
+    servers[1].zero_priority = servers[2].zero_priority = true; /* so the leader stays down */
     play_run_ms(11000);
     servers[1].old = servers[2].old = true; /* they name no members themselves */
     server_end(0);
     play_run_ms(2000);
     struct group *g = sentinels[0].groups;
-    while (g->followers)
-        member_remove(g->followers);
+    while (g->replicas)
+        member_remove(g->replicas);
     play_run_ms(10000);
     EXPECT(member_count(g) == SERVERS - 1, "a sentinel has not heard of the followers");
-    for (const struct member *m = g->followers; m; m = m->next)
+    for (const struct member *m = g->replicas; m; m = m->next)
         EXPECT(m->at.host[0] == 'p', "a sentinel knows a server only by its address");
 }
 
@@ -285,14 +285,14 @@ Test(restarts, sentinels_leave_a_server_of_another_group_alone)
     next_seed();
     server_end(1);
     server_start(1, KEPT_NOTHING);
-    server_set_role(1, LEADS);
+    server_set_role(1, PRIMARY);
     servers[1].foreign = true;
     sentinel_end(0);
     sentinel_start(0, false);
     play_run_ms(30000);
     EXPECT(servers[1].meddled == 0, "a sentinel treats another group's server as its own");
-    for (int s = 0; s < USUAL; s++)
-        EXPECT(sentinels[s].groups->leader->at.port == server_port(0), "the primary has changed");
+    for (int s = 0; s < FIRST_SENTINELS; s++)
+        EXPECT(sentinels[s].groups->primary->at.port == server_port(0), "the primary has changed");
     server_end(1);
     servers[1].foreign = false;
     server_start(1, KEPT_NOTHING);

@@ -30,7 +30,7 @@ bool
 server_answers(int i)
 {
     const struct server *x = &servers[i];
-    return server_runs(i) && x->role == LEADS &&
+    return server_runs(i) && x->role == PRIMARY &&
         (!server_needs_lease(x) || lease_state_lasts(&x->v, play_clock(SERVER(i))));
 }
 
@@ -67,14 +67,14 @@ server_host(int i)
 int
 server_own_port(int i)
 {
-    return server_port(i) + (servers[i].has_two ? SERVERS : 0);
+    return server_port(i) + (servers[i].has_two_addresses ? SERVERS : 0);
 }
 
 int
 server_at(int port)
 {
     int i = (port - SERVER_PORT) % SERVERS;
-    return port == server_port(i) || (servers[i].has_two && port == server_own_port(i)) ? i : -1;
+    return port == server_port(i) || (servers[i].has_two_addresses && port == server_own_port(i)) ? i : -1;
 }
 
 void
@@ -107,11 +107,11 @@ server_promise(struct server *x, uint64_t token)
 }
 
 static void
-leave(struct server *x, int role)
+reset_role(struct server *x, int role)
 {
     x->role = role;
     x->follows = role >= 0 ? server_port(role) : 0;
-    snprintf(x->follows_ip, sizeof x->follows_ip, "%s", role >= 0 ? server_host(role) : "?");
+    snprintf(x->primary_host, sizeof x->primary_host, "%s", role >= 0 ? server_host(role) : "?");
     x->v.leads = x->acked = 0;
     x->v.lease_ns = 0;
     x->linked = false;
@@ -123,15 +123,15 @@ leave(struct server *x, int role)
 void
 server_set_role(int i, int role)
 {
-    leave(&servers[i], role);
+    reset_role(&servers[i], role);
 }
 
 void
-server_lead(struct server *x)
+server_promote(struct server *x)
 {
     const struct votes_store disk = server_disk(x);
-    const bool is_unrecorded = x->list.nodes.count > 0 && x->role != LEADS;
-    leave(x, LEADS);
+    const bool is_unrecorded = x->list.nodes.count > 0 && x->role != PRIMARY;
+    reset_role(x, PRIMARY);
     (is_unrecorded ? lease_state_begin_unrecorded : lease_state_begin)(&disk);
     x->held = 0;
 }
@@ -140,11 +140,11 @@ void
 server_hand_over(int from, int to)
 {
     servers[to].order++;
-    while (servers[to].role != LEADS)
+    while (servers[to].role != PRIMARY)
         play_run_ms(10);
     for (int i = 0; i < SERVERS; i++)
         if (i != to)
-            leave(&servers[i], to);
+            reset_role(&servers[i], to);
     servers[from].process++; /* it closes its clients */
 }
 
@@ -182,7 +182,7 @@ lose_region(struct server *x, enum kept kept)
     if (kept == KEPT_FILES && !has_log())
         files = x->snapshot;
     else if (kept != KEPT_ALL_FILES && files.offset > NOT_FLUSHED)
-        files.offset -= play_chance() % NOT_FLUSHED;
+        files.offset -= play_random() % NOT_FLUSHED;
     x->offset = files.offset;
     if (!has_log() && files.token == 0)
         x->content = DATA_NONE;
@@ -200,7 +200,7 @@ load_files(struct server *x, struct token_position position, bool whole, int64_t
         .promised = x->disk.promised, .known = 1, .acked_ns = now, .end.next = whole};
     if ((x->disk.promised == 0 || !has_log()) && x->content == DATA_NONE)
         return;
-    if (!x->terse)
+    if (!x->is_0_9_0)
         x->v.loaded = position;
     uint64_t token = data_token_load(&x->v, &x->disk, &files, &whole);
     data_token_set(&disk, token, whole || data_token_is_restored(&x->disk, token));
@@ -210,11 +210,11 @@ void
 server_start(int i, enum kept kept)
 {
     struct server *x = &servers[i];
-    int role = i == 0 ? LEADS : 0; /* as its configuration says, which sentinels rewrite: */
+    int role = i == 0 ? PRIMARY : 0; /* as its configuration says, which sentinels rewrite: */
     role = x->redis && x->began ? x->role : role;
     int64_t now = play_clock(SERVER(i));
     for (int k = 0; k < SENTINEL_ID; k++)
-        x->run_id[k] = "0123456789abcdef"[play_chance() % 16];
+        x->run_id[k] = "0123456789abcdef"[play_random() % 16];
     const bool shut_down = x->ends && x->v.complete;
     x->dead = x->stopped = x->ends = false;
     x->began = x->looked = play_now;
@@ -228,9 +228,9 @@ server_start(int i, enum kept kept)
     if (kept != KEPT_REGION) {
         load_files(x, lose_region(x, kept), kept == KEPT_ALL_FILES && x->v.complete, now);
         x->held = 0;
-        leave(x, x->disk.managed || (servers_vote && role == LEADS) ? ALONE : role);
+        reset_role(x, x->disk.managed || (servers_vote && role == PRIMARY) ? ALONE : role);
     } else if (x->disk.managed && lease_state_expire(&x->v, now)) {
-        leave(x, ALONE);
+        reset_role(x, ALONE);
     } else if (x->linked) { /* a real server counts its link as down only from its start */
         x->linked = false;
         x->down = play_now;
@@ -270,7 +270,7 @@ server_describe(int i, struct votes_answer *a)
 static int
 priority_of(const struct server *x)
 {
-    return x->never_leads ? 0 : (int)x->priority ?: 100;
+    return x->zero_priority ? 0 : (int)x->priority ?: 100;
 }
 
 static int
@@ -284,7 +284,7 @@ put_state(int i, char *text)
         ? a.offset
         : 0;
     a.offset -= log_offset;
-    const char *role = x->role == LEADS ? "leader" : x->role == ALONE ? "alone" : "follower";
+    const char *role = x->role == PRIMARY ? "leader" : x->role == ALONE ? "alone" : "follower";
     snprintf(text, TEXT,
         "server:%s\r\nmanaged:%d\r\ngroup:mymaster\r\ntoken:%" PRIu64 "\r\nleads:%" PRIu64
         "\r\nled:%" PRIu64 "\r\nrole:%s\r\ndata:%" PRIu64 "\r\noffset:%" PRIu64
@@ -292,17 +292,17 @@ put_state(int i, char *text)
         "\r\npriority:%d\r\nvotes:%d\r\nengine:%s\r\n",
         x->run_id, x->disk.managed, a.promised, a.leads, a.led, role, a.data, a.offset, a.complete,
         lease_state_lasts(&x->v, now) ? (x->v.lease_ns - now) / MS : 0, (int64_t)a.lasts_ms, now,
-        priority_of(x), servers_vote, x->disk.memory.engine);
+        priority_of(x), servers_vote, x->disk.memory.etcd);
     size_t n = strlen(text);
     if (!x->old)
         snprintf(text + n, TEXT - n,
             "members:%s\r\nfrom_files:%d\r\nends:%d\r\nengine_at:%s\r\nsilent_ms:%" PRId64
             "\r\nknown_as:%s\r\nleases_ms:%" PRIu32 "\r\nsentinels:%s\r\n",
-            x->disk.memory.members, x->v.from_files != 0, x->ends, x->disk.memory.engine_at,
+            x->disk.memory.members, x->v.from_files != 0, x->ends, x->disk.memory.etcd_at,
             now > x->spoken ? (now - x->spoken) / MS : 0, x->disk.memory.known_as,
             x->disk.memory.leases_ms, x->disk.memory.sentinels);
     n = strlen(text);
-    if (!x->old && !x->terse)
+    if (!x->old && !x->is_0_9_0)
         snprintf(text + n, TEXT - n,
             "persistence:%d\r\nwrite_quorum:%u\r\nrestarted:%d\r\nshut_down:%d\r\nstated:%d\r\n"
             "log_offset:%" PRIu64 "\r\n",
@@ -319,24 +319,24 @@ put_info(int i, char *text)
     const struct server *x = &servers[i];
     int n = snprintf(text, TEXT,
         "kvstash_version:1\r\nrun_id:%s\r\nuptime_in_seconds:%" PRId64 "\r\nrole:%s\r\n", x->run_id,
-        (play_now - x->began) / 1000 / MS, x->role == LEADS ? "master" : "slave");
+        (play_now - x->began) / 1000 / MS, x->role == PRIMARY ? "master" : "slave");
     n += snprintf(text + n, (size_t)(TEXT - n), "aof_enabled:%d\r\n", has_log());
     if (servers_vote)
         n += snprintf(text + n, (size_t)(TEXT - n), "quorum_group_id:%d\r\nquorum_list:%s\r\n",
             1 + x->foreign, x->foreign ? "q0:7000 q1:7001 q2:7002" : "p0:7000 p1:7001 p2:7002");
-    for (int f = 0; f < SERVERS && x->role == LEADS; f++)
+    for (int f = 0; f < SERVERS && x->role == PRIMARY; f++)
         if (servers[f].role == i && servers[f].linked && !servers[f].dead)
             n += snprintf(text + n, (size_t)(TEXT - n),
                 "slave%d:ip=%s,port=%d,state=online,offset=%" PRIu64 ",lag=0\r\n", f,
                 server_host(f), server_port(f), servers[f].offset);
-    if (x->role == LEADS) {
+    if (x->role == PRIMARY) {
         snprintf(text + n, (size_t)(TEXT - n), "master_repl_offset:%" PRIu64 "\r\n", x->offset);
         return RESP_BULK;
     }
     n += snprintf(text + n, (size_t)(TEXT - n),
         "master_host:%s\r\nmaster_port:%d\r\nmaster_link_status:%s\r\nslave_repl_offset:%" PRIu64
         "\r\nslave_priority:%d\r\nreplica_announced:1\r\n",
-        x->follows_ip, x->role == ALONE ? 0 : x->follows, x->linked ? "up" : "down", x->offset,
+        x->primary_host, x->role == ALONE ? 0 : x->follows, x->linked ? "up" : "down", x->offset,
         priority_of(x));
     if (!x->linked)
         snprintf(text + n, (size_t)(TEXT - n), "master_link_down_since_seconds:%" PRId64 "\r\n",
@@ -362,8 +362,8 @@ hold(struct server *x, uint64_t token)
         x->down = x->linked ? play_now : x->down;
         x->linked = false;
     }
-    if (x->role == LEADS && x->v.leads != token)
-        leave(x, ALONE);
+    if (x->role == PRIMARY && x->v.leads != token)
+        reset_role(x, ALONE);
 }
 
 /* KVSTASH ROLE TOKEN hold|lead|adopt|follow HOST PORT|free */
@@ -377,18 +377,18 @@ take_role(int i, char *const argv[], char *text)
         .promotes = strcmp(what, "LEAD") == 0 && x->v.leads != token,
         .adopts = strcmp(what, "ADOPT") == 0 && x->v.leads != token,
         .held = x->held,
-        .is_primary = x->role == LEADS};
+        .is_primary = x->role == PRIMARY};
     if (promise_check_order(&x->v, &order) != PROMISE_OBEY)
         return put_error(text, "STALE This server refuses the order");
     if (order.promotes || order.adopts) {
         server_promise(x, token);
-        server_lead(x);
+        server_promote(x);
     } else if (strcmp(what, "FOLLOW") == 0) {
-        int port = atoi(argv[5]), leader = (port - SERVER_PORT) % SERVERS;
-        if (x->role != leader || x->follows != port)
-            leave(x, leader);
+        int port = atoi(argv[5]), primary = (port - SERVER_PORT) % SERVERS;
+        if (x->role != primary || x->follows != port)
+            reset_role(x, primary);
         x->follows = port; /* nobody may be there any more */
-        snprintf(x->follows_ip, sizeof x->follows_ip, "%s", argv[4]);
+        snprintf(x->primary_host, sizeof x->primary_host, "%s", argv[4]);
         x->held = 0;
     } else if (strcmp(what, "HOLD") == 0) {
         hold(x, token);
@@ -426,14 +426,14 @@ take_lease(int i, int argc, char *const argv[], char *text)
 
 /* KVSTASH ENGINE OLD NEW [ENGINE_AT] */
 static int
-take_engine(int i, int argc, char *const argv[], char *text)
+take_etcd(int i, int argc, char *const argv[], char *text)
 {
     struct server *x = &servers[i];
-    if (strcmp(x->disk.memory.engine, argv[2]) != 0)
+    if (strcmp(x->disk.memory.etcd, argv[2]) != 0)
         return put_error(text, "STALE The engine is another one");
-    snprintf(x->disk.memory.engine, sizeof x->disk.memory.engine, "%s", argv[3]);
+    snprintf(x->disk.memory.etcd, sizeof x->disk.memory.etcd, "%s", argv[3]);
     snprintf(
-        x->disk.memory.engine_at, sizeof x->disk.memory.engine_at, "%s", argc > 4 ? argv[4] : "");
+        x->disk.memory.etcd_at, sizeof x->disk.memory.etcd_at, "%s", argc > 4 ? argv[4] : "");
     if (!argv[3][0]) {
         x->disk.memory.members[0] = x->disk.memory.known_as[0] = x->disk.memory.sentinels[0] = '\0';
         x->disk.memory.leases_ms = 0;
@@ -449,10 +449,10 @@ take_group(int i, char *const argv[], char *text)
     struct server *x = &servers[i];
     if (is_too_long(argv[6]))
         return put_error(text, "ERR Leases are too long");
-    if (strcmp(x->disk.memory.engine, argv[2]) != 0)
+    if (strcmp(x->disk.memory.etcd, argv[2]) != 0)
         return put_error(text, "STALE The engine is another one");
     snprintf(x->disk.memory.members, sizeof x->disk.memory.members, "%s", argv[3]);
-    snprintf(x->disk.memory.engine_at, sizeof x->disk.memory.engine_at, "%s", argv[4]);
+    snprintf(x->disk.memory.etcd_at, sizeof x->disk.memory.etcd_at, "%s", argv[4]);
     snprintf(x->disk.memory.sentinels, sizeof x->disk.memory.sentinels, "%s", argv[7]);
     snprintf(x->disk.memory.known_as, sizeof x->disk.memory.known_as, "%s", argv[5]);
     x->disk.memory.leases_ms = (uint32_t)strtoll(argv[6], NULL, 10);
@@ -460,7 +460,7 @@ take_group(int i, char *const argv[], char *text)
 }
 
 static int
-obey_sentinel(int i, int argc, char *const argv[], char *text)
+run_kvstash(int i, int argc, char *const argv[], char *text)
 {
     if (strcmp(argv[1], "STATE") == 0) {
         servers[i].looked = play_now;
@@ -473,7 +473,7 @@ obey_sentinel(int i, int argc, char *const argv[], char *text)
     if (strcmp(argv[1], "IN-SYNC") == 0)
         return writes_take_list(i, argv) ? put_state(i, text) : put_error(text, "ERR Refused");
     if (strcmp(argv[1], "ENGINE") == 0)
-        return take_engine(i, argc, argv, text);
+        return take_etcd(i, argc, argv, text);
     if (strcmp(argv[1], "GROUP") == 0 && !servers[i].old)
         return take_group(i, argv, text);
     return put_error(text, "ERR unknown subcommand");
@@ -481,28 +481,28 @@ obey_sentinel(int i, int argc, char *const argv[], char *text)
 
 /* A redis-server leads at once, and lacks what the last leader takes then. */
 static void
-lead_as_told(struct server *x)
+promote_unmanaged(struct server *x)
 {
     const struct server *l = x->role >= 0 ? &servers[x->role] : NULL;
-    bool takes_writes = l && server_runs(x->role) && l->role == LEADS && play_now >= l->paused;
+    bool takes_writes = l && server_runs(x->role) && l->role == PRIMARY && play_now >= l->paused;
     if (x->redis && l && (takes_writes || l->offset > x->offset))
         x->content = DATA_NONE;
-    leave(x, LEADS);
+    reset_role(x, PRIMARY);
 }
 
 int
-server_obey(int i, int argc, char *const argv[], char *text)
+server_run_command(int i, int argc, char *const argv[], char *text)
 {
     struct server *x = &servers[i];
     const char *command = argv[0];
-    if (play_tells && argc > 3 && strcmp(argv[1], "ROLE") == 0)
+    if (play_traces && argc > 3 && strcmp(argv[1], "ROLE") == 0)
         printf("%9.3f sentinel %d orders server %d: %s %s\n", play_seconds(), play_actor, i,
             argv[2], argv[3]);
     x->meddled += x->foreign && strstr("SLAVEOF PUBLISH SUBSCRIBE", command);
     if (strcmp(command, "INFO") == 0)
         return put_info(i, text);
     if (strcmp(command, "KVSTASH") == 0)
-        return obey_sentinel(i, argc, argv, text);
+        return run_kvstash(i, argc, argv, text);
     if (strcmp(command, "PING") == 0 && x->role == ALONE)
         return put_error(text, "MASTERDOWN No server leads this group now");
     x->stuck |= strcmp(command, "PUBLISH") == 0 && play_now < x->paused && x->pauser == play_actor;
@@ -514,13 +514,13 @@ server_obey(int i, int argc, char *const argv[], char *text)
         x->paused = 0;
     bool leads = strcmp(command, "SLAVEOF") == 0 && strcmp(argv[1], "NO") == 0;
     if (x->unlisted && leads)
-        x->never_leads = true;
+        x->zero_priority = true;
     else if (leads && servers_vote)
-        x->order += x->role != LEADS;
+        x->order += x->role != PRIMARY;
     else if (leads && !x->disk.managed)
-        lead_as_told(x);
+        promote_unmanaged(x);
     else if (strcmp(command, "SLAVEOF") == 0 && !x->disk.managed)
-        leave(x, server_at(atoi(argv[2])));
+        reset_role(x, server_at(atoi(argv[2])));
     snprintf(text, TEXT, "%s", strcmp(command, "PING") == 0 ? "PONG" : "OK");
     return RESP_SIMPLE;
 }

@@ -10,7 +10,7 @@
 
 #include "sentinel/node/health/probes.h"
 #include "sentinel/node/health/report.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/node_primaries.h"
 #include "tests/play/groups.h"
 
 #define SEEDS 12
@@ -44,21 +44,21 @@ next_seed(int nodes)
     }
     if (seed >= last_seed)
         return false;
-    play_tells = getenv("PLAY_TELLS") != NULL;
+    play_traces = getenv("PLAY_TELLS") != NULL;
     shard_nodes = nodes ?: 2 + (int)(seed % 2);
     servers_late = shard_nodes == 2 ? 1u << 2 : 0;
     world_begin(seed);
     play_run_ms(BEGIN_MS + play_between(0, 1000));
     EXPECT(server_answers(0), "the new shard has no primary");
     seen = (struct history){0};
-    world_two = 0;
+    world_split_brain = 0;
     return true;
 }
 
 /* ---- the judge ---- */
 
 static bool
-all_follow(int primary)
+all_replicate(int primary)
 {
     for (int i = 0; i < shard_nodes; i++)
         if (i != primary && !(server_runs(i) && servers[i].linked && servers[i].role == primary))
@@ -71,14 +71,14 @@ run(int64_t ms)
 {
     for (; ms > 0; ms -= STEP_MS) {
         play_run_ms(STEP_MS);
-        const int primary = world_leader();
-        EXPECT(world_two == 0, "two primaries answered");
+        const int primary = world_primary();
+        EXPECT(world_split_brain == 0, "two primaries answered");
         if (primary < 0) {
             seen.unserved_ms += STEP_MS;
             continue;
         }
         EXPECT(servers[primary].offset >= seen.confirmed, "confirmed writes are lost");
-        if (all_follow(primary))
+        if (all_replicate(primary))
             seen.confirmed = servers[primary == 0].offset;
         seen.losses += servers[primary].offset < seen.acknowledged;
         seen.acknowledged = servers[primary].offset;
@@ -90,18 +90,18 @@ run(int64_t ms)
 static void
 await_primary(void)
 {
-    for (int ms = 0; ms < BACK_MS && world_leader() < 0; ms += STEP_MS)
+    for (int ms = 0; ms < BACK_MS && world_primary() < 0; ms += STEP_MS)
         run(STEP_MS);
-    EXPECT(world_leader() >= 0, "the shard has no primary");
+    EXPECT(world_primary() >= 0, "the shard has no primary");
 }
 
 static void
 heal(void)
 {
     play_heal();
-    for (int ms = 0; ms < BACK_MS && !all_follow(world_leader()); ms += STEP_MS)
+    for (int ms = 0; ms < BACK_MS && !all_replicate(world_primary()); ms += STEP_MS)
         run(STEP_MS);
-    EXPECT(all_follow(world_leader()), "the shard does not recover");
+    EXPECT(all_replicate(world_primary()), "the shard does not recover");
 }
 
 /* Does the map of that node flag the first primary as failed? */
@@ -110,7 +110,7 @@ is_flagged_by(int i)
 {
     const struct sentinel *s = &sentinels[i];
     play_actor = i;
-    return node_is_down(s, roster_find(&s->node->roster, sentinels[0].id), false);
+    return node_is_down(s, stored_map_find(&s->node->map, sentinels[0].id), false);
 }
 
 /* ---- faults ---- */
@@ -133,7 +133,7 @@ cut_nodes(int a, int b)
 static void
 break_any_link(void)
 {
-    const int from = (int)play_between(0, USUAL), to = (from + (int)play_between(1, USUAL)) % USUAL;
+    const int from = (int)play_between(0, FIRST_SENTINELS), to = (from + (int)play_between(1, FIRST_SENTINELS)) % FIRST_SENTINELS;
     const int64_t kind = play_between(0, 3);
     if (kind == 0)
         cut_nodes(from, to);
@@ -152,7 +152,7 @@ close_client_port(int i)
 static json_t *
 report_highest_token(struct sentinel *s)
 {
-    return report_write(s, &(struct member){.orders.data = INT64_MAX});
+    return report_write(s, &(struct member){.state.data = INT64_MAX});
 }
 
 /* The node of the other shard enters the map with the first primary's address. It has no server in
@@ -197,7 +197,7 @@ Test(shards, a_primary_keeps_its_writes_if_etcd_pauses_while_a_link_is_broken)
         play_cut(0, 2, false);
         play_cut(1, 2, false);
         run(15000);
-        EXPECT(world_leader() == 0 && seen.losses == 0, "acknowledged writes are lost");
+        EXPECT(world_primary() == 0 && seen.losses == 0, "acknowledged writes are lost");
     }
 }
 
@@ -219,7 +219,7 @@ Test(shards, a_primary_without_etcd_hands_over_to_its_replica)
         cut_nodes(0, 2);
         play_cut(0, 1, true); /* the agents, which run etcd */
         run(25000);
-        EXPECT(seen.failovers == 1 && world_leader() == 1, "the replica has not taken over");
+        EXPECT(seen.failovers == 1 && world_primary() == 1, "the replica has not taken over");
         EXPECT(seen.losses == 0, "acknowledged writes are lost");
         heal();
     }
@@ -230,7 +230,7 @@ Test(shards, a_primary_that_reaches_only_etcd_is_replaced_once)
     while (next_seed(0)) {
         close_client_port(0);
         run(25000);
-        EXPECT(seen.failovers == 1 && world_leader() > 0, "not exactly one failover");
+        EXPECT(seen.failovers == 1 && world_primary() > 0, "not exactly one failover");
         heal();
     }
 }
@@ -272,7 +272,7 @@ Test(shards, a_primary_at_maxclients_is_not_down)
 {
     while (next_seed(0)) {
         servers[0].full = true;
-        for (int i = 1; i < USUAL; i++) {
+        for (int i = 1; i < FIRST_SENTINELS; i++) {
             play_actor = i;
             probes_close(&sentinels[i]);
         }
@@ -318,7 +318,7 @@ Test(shards, the_newest_replica_wins_although_the_other_one_does_not_reach_it)
         server_end(0);
         sentinel_end(0);
         await_primary();
-        EXPECT(world_leader() == newest, "a write that a running replica had is lost");
+        EXPECT(world_primary() == newest, "a write that a running replica had is lost");
     }
 }
 
@@ -339,7 +339,7 @@ Test(shards, a_failover_takes_little_more_than_the_timeout)
         if (seed % 4 < 2)
             sentinel_end(0);
         await_primary();
-        if (play_tells)
+        if (play_traces)
             printf("no primary for %ld ms\n", (long)seen.unserved_ms);
         EXPECT(seen.unserved_ms < DOWN_AFTER_MS + 2000, "the failover is late");
     }
@@ -351,7 +351,7 @@ Test(shards, random_faults_lose_no_confirmed_write)
         for (int faults = 0; faults < 5; faults++) {
             const int i = (int)play_between(0, shard_nodes);
             const int64_t kind = play_between(0, 8);
-            if (play_chance() % 3 == 0)
+            if (play_random() % 3 == 0)
                 play_heal();
             if (kind >= 4)
                 break_any_link();

@@ -24,7 +24,7 @@ facts_of(int i)
 {
     const struct server *x = &servers[i];
     return (struct elector_facts){.now_ms = own_ms(i),
-        .random = play_chance(),
+        .random = play_random(),
         .run_id = x->run_id,
         .list = &voters,
         .wish = voters.text,
@@ -35,7 +35,7 @@ facts_of(int i)
         .applied = x->offset,
         .down_ms = x->linked ? 0 : own_ms(i) - (play_now - x->down) / MS,
         .heard_ms = own_ms(i),
-        .down_after_ms = x->never_leads || x->unlisted ? 0 : x->disk.memory.leases_ms * 5 / 4,
+        .down_after_ms = x->zero_priority || x->unlisted ? 0 : x->disk.memory.leases_ms * 5 / 4,
         .followed = x->role >= 0 ? 1u << x->role : 0};
 }
 
@@ -47,7 +47,7 @@ answer_of(int i, const struct server *candidate)
     uint64_t token = candidate->elector.vote.token;
     bool grants = token != 0 && promise_ask(&x->v, token, candidate->order != 0);
     if (grants) {
-        server_set_role(i, x->role == LEADS ? ALONE : x->role);
+        server_set_role(i, x->role == PRIMARY ? ALONE : x->role);
         elector_vote(&x->elector, promise_yields(&x->v), own_ms(i));
         server_promise(x, token);
     }
@@ -73,7 +73,7 @@ server_vote(int i)
 {
     struct server *x = &servers[i];
     struct elector *e = &x->elector;
-    if (x->role == LEADS || (x->linked && !x->order))
+    if (x->role == PRIMARY || (x->linked && !x->order))
         return;
     struct elector_facts f = facts_of(i);
     f.looks = !x->order && elector_looks(e, &f);
@@ -92,12 +92,12 @@ server_vote(int i)
         x->offset = servers[e->vote.elected.winner].offset;
         x->content = servers[e->vote.elected.winner].content;
         break;
-    case ELECTOR_LEAD:
+    case ELECTOR_PROMOTE:
         x->v.lacks = e->vote.elected.may_lack;
-        server_lead(x);
+        server_promote(x);
         break;
-    case ELECTOR_FOLLOW:
-        server_set_role(i, e->vote.leader);
+    case ELECTOR_REPLICATE:
+        server_set_role(i, e->vote.primary);
         break;
     case ELECTOR_LEAVE:
         server_set_role(i, ALONE);

@@ -6,12 +6,12 @@
 
 #include "lib/base/clock.h"
 #include "sentinel/front/channels.h"
-#include "sentinel/front/save.h"
-#include "sentinel/groups/agree.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/front/config_save.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
-#include "sentinel/groups/memory.h"
+#include "sentinel/groups/stored_group.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/scripts.h"
 #include "sentinel/groups/unwatch.h"
@@ -31,7 +31,7 @@
 
 struct sentinel sentinels[SENTINELS];
 bool sentinel_runs[SENTINELS], sentinel_old[SENTINELS];
-unsigned world_two;
+unsigned world_split_brain;
 enum rule rule_left_out;
 static unsigned process[SENTINELS];
 
@@ -43,13 +43,13 @@ turn(struct sentinel *s)
 {
     s->hurries = false;
     watch_turn(s);
-    agree_turn(s);
+    consensus_turn(s);
     if (!sentinel_old[s - sentinels])
-        memory_turn(s);
+        stored_group_turn(s);
     owner_turn(s);
     lease_turn(s);
     unwatch_turn(s);
-    change_turn(s);
+    failover_turn(s);
     if (shard_nodes)
         agent_turn(s);
 }
@@ -58,7 +58,7 @@ void
 play_settle(int i)
 {
     struct sentinel *s = &sentinels[i];
-    for (int k = 0; k < TURNS_AT_ONCE && (s->hurries || change_is_urgent(s)); k++)
+    for (int k = 0; k < TURNS_AT_ONCE && (s->hurries || failover_is_urgent(s)); k++)
         turn(s);
 }
 
@@ -79,14 +79,14 @@ on_time(void *arg)
     }
     play_actor = t->sentinel;
     turn(s);
-    play_at(play_now + (change_is_urgent(s) ? URGENT : TURN), on_time, t);
+    play_at(play_now + (failover_is_urgent(s) ? URGENT : TURN), on_time, t);
 }
 
 /* What sentinel.conf keeps of a group. */
 struct kept_group {
     char id[SENTINEL_ID + 1];
-    struct endpoint leader, follower[SERVERS];
-    unsigned followers;
+    struct endpoint primary, replica[SERVERS];
+    unsigned replicas;
     uint64_t epoch, group_epoch;
 };
 static struct kept_group file[SENTINELS];
@@ -97,10 +97,10 @@ write_file(int i)
     const struct group *g = sentinels[i].groups;
     struct kept_group *f = &file[i];
     *f = (struct kept_group){
-        .leader = g->leader->at, .epoch = sentinels[i].epoch, .group_epoch = g->epoch};
+        .primary = g->primary->at, .epoch = sentinels[i].epoch, .group_epoch = g->epoch};
     memcpy(f->id, sentinels[i].id, sizeof f->id);
-    for (const struct member *m = g->followers; m && f->followers < SERVERS; m = m->next)
-        f->follower[f->followers++] = m->at;
+    for (const struct member *m = g->replicas; m && f->replicas < SERVERS; m = m->next)
+        f->replica[f->replicas++] = m->at;
 }
 
 void
@@ -118,7 +118,7 @@ sentinel_end(int i)
         group_remove(s->groups);
     while (s->others)
         other_remove(s, s->others);
-    agree_close(s);
+    consensus_close(s);
 }
 
 static void
@@ -127,11 +127,11 @@ read_file(struct sentinel *s, const struct kept_group *f)
     const char *wrong;
     memcpy(s->id, f->id, sizeof s->id);
     s->epoch = f->epoch;
-    struct group *g = group_add(s, GROUP, f->leader.host, f->leader.port, 2, &wrong);
+    struct group *g = group_add(s, GROUP, f->primary.host, f->primary.port, 2, &wrong);
     g->epoch = f->group_epoch;
-    g->insists = INSIST_FILE;
-    for (unsigned i = 0; i < f->followers; i++)
-        member_add(g, f->follower[i].host, f->follower[i].port, &wrong);
+    g->overrides = OVERRIDE_FILE;
+    for (unsigned i = 0; i < f->replicas; i++)
+        member_add(g, f->replica[i].host, f->replica[i].port, &wrong);
 }
 
 void
@@ -152,13 +152,13 @@ sentinel_start(int i, bool new)
         .failover_timeout = 20000,
         .tilt_trigger = 2000,
         .tilt = 30000,
-        .follow_timeout = 10000,
+        .reconf_timeout = 10000,
         .reconnect = 15000};
     s->started_ms = clock_ms();
     sentinel_make_id(s->run_id);
     s->settings.resolve = s->settings.announce_names = servers_named;
     if (new)
-        engine_lose(i);
+        etcd_lose_member(i);
     if (shard_nodes) {
         agent_open(s, new);
     } else if (new) {
@@ -169,7 +169,7 @@ sentinel_start(int i, bool new)
         read_file(s, &file[i]);
     }
     s->running = sentinel_runs[i] = true;
-    agree_open(s);
+    consensus_open(s);
     *t = (struct timer){i, process[i]};
     play_at(play_now + play_between(0, TURN), on_time, t);
 }
@@ -179,27 +179,27 @@ sentinel_start(int i, bool new)
 /* One that has lost its disk knows of no group, and answers as its configuration says until a sentinel sees
  * it. */
 static bool
-leads_group(int i)
+is_group_primary(int i)
 {
     return server_answers(i) && (servers[i].disk.managed || servers[i].content != DATA_NONE);
 }
 
 int
-world_leader(void)
+world_primary(void)
 {
     for (int i = 0; i < SERVERS; i++)
-        if (leads_group(i))
+        if (is_group_primary(i))
             return i;
     return -1;
 }
 
 int64_t
-world_wait_leader(int64_t ms)
+world_wait_primary(int64_t ms)
 {
     int64_t began = play_now;
-    while (world_leader() < 0 && play_now - began < ms * MS)
+    while (world_primary() < 0 && play_now - began < ms * MS)
         play_run_ms(TICK / MS);
-    return world_leader() < 0 ? -1 : (play_now - began) / MS;
+    return world_primary() < 0 ? -1 : (play_now - began) / MS;
 }
 
 /* A server without a leader, or that no sentinel asks, names its group to those that it knows
@@ -208,9 +208,9 @@ static void
 greet(int i)
 {
     const struct server *x = &servers[i];
-    char text[MEMORY_TEXT], name[IDENTITY_MAX + 1], own[96], *words[MEMORY_GREETS], *rest = NULL;
+    char text[STORED_GROUP_TEXT], name[IDENTITY_MAX + 1], own[96], *words[STORED_GROUP_GREET_WORDS], *rest = NULL;
     int n = 0;
-    bool alone = x->role != LEADS && !x->linked;
+    bool alone = x->role != PRIMARY && !x->linked;
     if (!server_runs(i) || (!alone && play_now - x->looked < UNSEEN))
         return;
     snprintf(text, sizeof text, "%s", x->disk.memory.members);
@@ -219,7 +219,7 @@ greet(int i)
     words[n++] = own;
     if (name[0])
         words[n++] = name;
-    for (char *w = strtok_r(text, " ", &rest); w && n < MEMORY_GREETS;
+    for (char *w = strtok_r(text, " ", &rest); w && n < STORED_GROUP_GREET_WORDS;
          w = strtok_r(NULL, " ", &rest))
         words[n++] = w;
     for (int s = 0; s < SENTINELS; s++) {
@@ -229,7 +229,7 @@ greet(int i)
             !strstr(x->disk.memory.sentinels, address))
             continue;
         play_actor = s;
-        memory_greeted(&sentinels[s], words, n);
+        stored_group_on_greeting(&sentinels[s], words, n);
     }
 }
 
@@ -245,10 +245,10 @@ static void
 tick(void *arg)
 {
     unsigned n = 0;
-    server_copy();
+    servers_tick();
     for (int i = 0; i < SERVERS; i++)
-        n += leads_group(i);
-    world_two += n > 1;
+        n += is_group_primary(i);
+    world_split_brain += n > 1;
     play_at(play_now + TICK, tick, arg);
 }
 
@@ -279,8 +279,8 @@ world_begin(uint64_t seed)
     writes = (struct writes){0};
     play_seed(seed);
     network_begin();
-    engines_begin();
-    names_renew();
+    etcd_clusters_begin();
+    dns_update();
     for (int i = 0; i < SERVERS; i++) {
         if (servers_late & 1u << i) {
             servers[i].dead = true;
@@ -289,7 +289,7 @@ world_begin(uint64_t seed)
         server_start(i, KEPT_NOTHING);
         servers[i].content = i == 0 ? DATA_FIRST : DATA_NONE;
     }
-    for (int i = 0; i < USUAL; i++)
+    for (int i = 0; i < FIRST_SENTINELS; i++)
         sentinel_start(i, true);
     play_at(play_now, tick, NULL);
     play_at(play_now, greet_all, NULL);
@@ -298,7 +298,7 @@ world_begin(uint64_t seed)
 /* ---- what else the sentinel's modules call ---------------------------------------------------- */
 
 bool
-save_file(struct sentinel *s)
+config_save_file(struct sentinel *s)
 {
     (void)s; /* it is written when the sentinel ends */
     return true;
@@ -330,6 +330,6 @@ int
 RAND_bytes(unsigned char *bytes, int n)
 {
     for (int i = 0; i < n; i++)
-        bytes[i] = (unsigned char)(play_chance() >> 20);
+        bytes[i] = (unsigned char)(play_random() >> 20);
     return 1;
 }

@@ -116,7 +116,7 @@ writes_restart(int i, enum kept kept)
         left = has > left ? has : left;
     }
     writes.owed = left;
-    if (play_tells)
+    if (play_traces)
         printf("%9.3f server %d has loaded write %u: token %" PRIu64 ", offset %" PRIu64
                "; %u is owed\n",
             play_seconds(), i, x->write, x->v.data, x->offset, writes.owed);

@@ -9,7 +9,7 @@ static struct {
     int parent;
     uint64_t token;
     int64_t base; /* it begins behind so many writes */
-    int64_t told; /* its primary has confirmed its own writes up to here */
+    int64_t confirmed; /* its primary has confirmed its own writes up to here */
 } terms[TERMS];
 static int count = 1;
 
@@ -17,32 +17,32 @@ void
 history_begin(void)
 {
     count = 1;
-    terms[0].told = 0;
+    terms[0].confirmed = 0;
 }
 
 struct history
-history_lead(struct history h, uint64_t token)
+history_begin_term(struct history h, uint64_t token)
 {
     xassert(count < TERMS);
     terms[count].parent = h.term;
     terms[count].token = token;
-    terms[count].base = terms[count].told = h.end;
+    terms[count].base = terms[count].confirmed = h.end;
     return (struct history){.term = count++, .end = h.end};
 }
 
 void
 history_confirm(struct history h)
 {
-    if (h.end > terms[h.term].told)
-        terms[h.term].told = h.end;
+    if (h.end > terms[h.term].confirmed)
+        terms[h.term].confirmed = h.end;
 }
 
 int64_t
 history_confirmed(struct history h)
 {
-    while (h.term && terms[h.term].told == terms[h.term].base)
-        h = history_cut(h, terms[h.term].base);
-    return h.end < terms[h.term].told ? h.end : terms[h.term].told;
+    while (h.term && terms[h.term].confirmed == terms[h.term].base)
+        h = history_truncate(h, terms[h.term].base);
+    return h.end < terms[h.term].confirmed ? h.end : terms[h.term].confirmed;
 }
 
 uint64_t
@@ -64,7 +64,7 @@ history_shared(struct history a, struct history b)
 }
 
 struct history
-history_cut(struct history h, int64_t end)
+history_truncate(struct history h, int64_t end)
 {
     while (h.term && terms[h.term].base >= end)
         h.term = terms[h.term].parent;

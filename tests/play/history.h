@@ -16,12 +16,12 @@ struct history {
 /* Forgets all terms. */
 void history_begin(void);
 /* A new leader goes on behind these data. */
-struct history history_lead(struct history h, uint64_t token);
+struct history history_begin_term(struct history h, uint64_t token);
 /* The token of the leader that wrote the end of these data; 0: none did. */
 uint64_t history_token(struct history h);
 /* So many writes from the front are the same. */
 int64_t history_shared(struct history a, struct history b);
-struct history history_cut(struct history h, int64_t end);
+struct history history_truncate(struct history h, int64_t end);
 /* The primary of this term has confirmed its writes up to h.end. */
 void history_confirm(struct history h);
 /* The end of the last write that got a reply. A later primary may have kept writes without one. */

@@ -9,7 +9,7 @@
 #include "tests/play/voter.h"
 
 struct tally tally;
-bool judge_is_bad;
+bool judge_has_failed;
 char judge_verdict[200];
 static struct history confirmed;
 static unsigned members; /* the list of the last primary that confirmed a write */
@@ -19,11 +19,11 @@ judge_begin(void)
 {
     confirmed = (struct history){0};
     members = 0;
-    judge_is_bad = false;
+    judge_has_failed = false;
 }
 
 void
-judge_wrong(uint64_t *count, const char *format, ...)
+judge_fail(uint64_t *count, const char *format, ...)
 {
     char text[sizeof judge_verdict];
     va_list ap;
@@ -31,11 +31,11 @@ judge_wrong(uint64_t *count, const char *format, ...)
     vsnprintf(text, sizeof text, format, ap);
     va_end(ap);
     ++*count;
-    if (!judge_is_bad)
+    if (!judge_has_failed)
         memcpy(judge_verdict, text, sizeof text);
-    judge_is_bad = true;
-    voter_tell_all();
-    tell("WRONG: %s", text);
+    judge_has_failed = true;
+    voter_trace_all();
+    trace("WRONG: %s", text);
 }
 
 void
@@ -45,7 +45,7 @@ judge_confirms(int i, int64_t end)
     members = voter_members(i);
     history_confirm((struct history){.term = log.term, .end = end});
     if (end > confirmed.end || log.term != confirmed.term)
-        confirmed = history_cut(log, end);
+        confirmed = history_truncate(log, end);
 }
 
 void
@@ -80,7 +80,7 @@ who_has_more(int64_t than, unsigned among)
     for (int k = 0; k < group.n; k++) {
         const struct voter *x = &group.server[k];
         if ((among >> k & 1) && !(x->dead && x->comes == WITH_NOTHING) &&
-            history_confirmed(history_cut(confirmed, history_shared(x->log, confirmed))) > than)
+            history_confirmed(history_truncate(confirmed, history_shared(x->log, confirmed))) > than)
             return k;
     }
     return -1;
@@ -117,25 +117,25 @@ judge_elected(int i, bool may_lack)
     int other = who_has_more(has, x->asked | members);
     if (other >= 0 && (!x->elector.forced || who_has_more(has, voters) >= 0)) {
         if (!is_overtaken(x, voters)) /* else judge_answers tells */
-            judge_wrong(&tally.lost, "%d leads without confirmed writes that %d has", i, other);
+            judge_fail(&tally.lost, "%d leads without confirmed writes that %d has", i, other);
         return;
     }
     ++*(other < 0 ? &tally.on_no_disk : &tally.forced);
-    tell("%" PRId64 " writes are %s", lacks, other < 0 ? "on no member's disk" : "given up");
-    confirmed = history_cut(confirmed, has);
+    trace("%" PRId64 " writes are %s", lacks, other < 0 ? "on no member's disk" : "given up");
+    confirmed = history_truncate(confirmed, has);
 }
 
 void
 judge_answers(int i)
 {
     struct history log = group.server[i].log;
-    tally.leaders++;
-    tell("%d answers clients under %" PRIu64, i, group.server[i].v.leads);
+    tally.primaries++;
+    trace("%d answers clients under %" PRIu64, i, group.server[i].v.leads);
     if (!judge_has(log)) {
-        judge_wrong(&tally.lost, "%" PRId64 " confirmed writes are gone%s",
+        judge_fail(&tally.lost, "%" PRId64 " confirmed writes are gone%s",
             confirmed.end - history_shared(log, confirmed),
             who_has_more(history_shared(log, confirmed), members) < 0 ? "" : ", which a disk has");
-        confirmed = history_cut(confirmed, history_shared(log, confirmed));
+        confirmed = history_truncate(confirmed, history_shared(log, confirmed));
     }
 }
 
@@ -144,5 +144,5 @@ judge_renews(int i)
 {
     for (int k = 0; k < group.n; k++)
         if (k != i && voter_answers(k))
-            judge_wrong(&tally.two_answer, "%d and %d both answer", i, k);
+            judge_fail(&tally.two_answer, "%d and %d both answer", i, k);
 }

@@ -8,7 +8,7 @@
 #include "tests/play/history.h"
 
 struct tally {
-    uint64_t faults, leaders;
+    uint64_t faults, primaries;
     uint64_t on_no_disk, forced; /* elections without confirmed writes, as the manual allows */
     uint64_t restores, resumed, refused; /* ended; begun at a mark; arguments without effect */
     uint64_t on_broken_network, without_member;  /* restores that began so */
@@ -17,7 +17,7 @@ struct tally {
 };
 extern struct tally tally;
 /* Something went wrong in this group. */
-extern bool judge_is_bad;
+extern bool judge_has_failed;
 extern char judge_verdict[200]; /* the first such thing */
 
 void judge_begin(void);
@@ -39,6 +39,6 @@ bool judge_is_confirmed(struct history write);
 int judge_best(unsigned among);
 /* Are these data in what clients were told? */
 bool judge_has(struct history log);
-__attribute__((format(printf, 2, 3))) void judge_wrong(uint64_t *count, const char *format, ...);
+__attribute__((format(printf, 2, 3))) void judge_fail(uint64_t *count, const char *format, ...);
 
 #endif

@@ -13,7 +13,7 @@
 #include "tests/play/faults.h"
 #include "tests/play/judge.h"
 #include "tests/play/restores.h"
-#include "tests/play/voter_parts.h"
+#include "tests/play/voter_internal.h"
 
 #define LIMIT (DOWN_AFTER + 2 * SECOND)
 #define FAILOVER_TIMEOUT (180 * SECOND)
@@ -28,7 +28,7 @@
 
 /* ---- time passes ----------------------------------------------------------------------------- */
 
-static int64_t led_at;     /* somebody led */
+static int64_t primary_seen_at;     /* somebody led */
 static int64_t ordered_at; /* somebody was told to lead: */
 static int chosen;         /* who; -1: nobody yet */
 static unsigned chosen_life;
@@ -44,7 +44,7 @@ is_here(int i)
 }
 
 int
-play_leader(void)
+play_primary(void)
 {
     for (int i = 0; i < group.n; i++)
         if (is_here(i) && voter_answers(i)) /* one that was cut off may have a lease yet */
@@ -74,18 +74,18 @@ are_foreign(int a, int b)
 
 /* It was removed without hearing of that, and has missed a takeover since. */
 static bool
-is_left_behind(int i, int leader)
+is_left_behind(int i, int primary)
 {
     const struct votes_sh *v = &group.server[i].v;
-    return v->list.named && !(voter_members(leader) >> i & 1) &&
-        ancestry_misses(v->ancestry, group.server[leader].v.ancestry);
+    return v->list.named && !(voter_members(primary) >> i & 1) &&
+        ancestry_misses(v->ancestry, group.server[primary].v.ancestry);
 }
 
 /* Do most members hear it, and it them? */
 static bool
 is_seen(int i)
 {
-    unsigned members = group.server[i].role == LEADS ? voter_members(i) : group.members;
+    unsigned members = group.server[i].role == PRIMARY ? voter_members(i) : group.members;
     int others = 0;
     for (int k = 0; k < group.n; k++)
         others += k != i && (members >> k & 1) && voter_runs(k) && world_hears(i, k) &&
@@ -133,7 +133,7 @@ can_choose(void)
         const struct voter *x = &group.server[i];
         if (!is_member(i) || !is_here(i) || !voter_runs(i))
             continue;
-        if (x->role == LEADS)
+        if (x->role == PRIMARY)
             return false;
         looks |= x->role == ALONE;
     }
@@ -143,19 +143,19 @@ can_choose(void)
 /* As sentinels do it: when no leader was seen for a while, they tell a server that runs to lead. A leader
  * that waits for a follower's copy is left alone. */
 static void
-look_for_leader(void)
+look_for_primary(void)
 {
     int64_t now = world_now();
     int i = (int)between(0, group.n);
     for (int k = 0; k < group.n; k++)
-        if (group.server[k].role == LEADS && is_seen(k))
-            led_at = now;
-    if (chosen >= 0 && group.server[chosen].role == LEADS)
+        if (group.server[k].role == PRIMARY && is_seen(k))
+            primary_seen_at = now;
+    if (chosen >= 0 && group.server[chosen].role == PRIMARY)
         chosen = -1; /* this change has ended, whatever others tell that server later */
     /* a series of unlucky draws must not use up the time that the servers have */
-    for (int k = 0; k < group.n && now - led_at > DOWN_AFTER + SECOND / 5 && !may_get_order(i); k++)
+    for (int k = 0; k < group.n && now - primary_seen_at > DOWN_AFTER + SECOND / 5 && !may_get_order(i); k++)
         i = (i + 1) % group.n;
-    if (now - led_at < DOWN_AFTER || now - ordered_at < DOWN_AFTER || !may_get_order(i) ||
+    if (now - primary_seen_at < DOWN_AFTER || now - ordered_at < DOWN_AFTER || !may_get_order(i) ||
         is_awaited() || (no_orders && can_choose()))
         return;
     ordered_at = now;
@@ -166,11 +166,11 @@ look_for_leader(void)
 
 /* The leader with the highest token that sentinels see; -1: none. */
 static int
-newest_leader(void)
+newest_primary(void)
 {
     int newest = -1;
     for (int i = 0; i < group.n; i++)
-        if (group.server[i].role == LEADS && is_seen(i) &&
+        if (group.server[i].role == PRIMARY && is_seen(i) &&
             (newest < 0 || group.server[i].v.leads > group.server[newest].v.leads))
             newest = i;
     return newest;
@@ -178,19 +178,19 @@ newest_leader(void)
 
 /* As sentinels do it: who follows or is a leader of the past is told to follow the new one. */
 static void
-guide_followers(void)
+repoint_replicas(void)
 {
-    int leader = world_now() - guided_at < GUIDED ? -1 : newest_leader();
-    if (leader < 0)
+    int primary = world_now() - guided_at < GUIDED ? -1 : newest_primary();
+    if (primary < 0)
         return;
     guided_at = world_now();
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
-        bool strays = x->role == ALONE ? !group.unguided : x->role == LEADS || x->leader != leader;
+        bool strays = x->role == ALONE ? !group.unguided : x->role == PRIMARY || x->primary != primary;
         bool stands = voter_insists(i) && x->elector.vote.why != CANDIDACY_UNKNOWN &&
             !asks_for_operator(i);
-        if (i != leader && strays && !stands && is_seen(i) && !are_foreign(i, leader))
-            voter_follow(i, leader);
+        if (i != primary && strays && !stands && is_seen(i) && !are_foreign(i, primary))
+            voter_replicate(i, primary);
     }
 }
 
@@ -203,11 +203,11 @@ choose_ancestry(void)
         const struct candidacy *v = &x->elector.vote;
         if (!v->election.diverged || !v->election.candidates ||
             v->elected.here != v->election.members || !voter_runs(i) ||
-            world_own(i) - v->since_ms * MS > SECOND / 2)
+            world_clock(i) - v->since_ms * MS > SECOND / 2)
             continue;
         int best = judge_best(voter_nodes(x->asked, v->election.diverged));
-        if (voter_runs(best) && newest_leader() < 0 &&
-            group.server[best].v.forced_ns / 1000 < world_own(best))
+        if (voter_runs(best) && newest_primary() < 0 &&
+            group.server[best].v.forced_ns / 1000 < world_clock(best))
             voter_force(best);
     }
 }
@@ -229,17 +229,17 @@ note_removed_primary(int i)
 static void
 tick(int i)
 {
-    if (i < group.n && group.server[i].role == LEADS && !is_member(i))
+    if (i < group.n && group.server[i].role == PRIMARY && !is_member(i))
         note_removed_primary(i);
     if (i == SENTINELS) {
         if (!group.unwatched) {
-            look_for_leader();
-            guide_followers();
+            look_for_primary();
+            repoint_replicas();
         }
         choose_ancestry();
         restores_tick();
-        bool idle = led_at == world_now() && guided_at == world_now();
-        led_at += idle ? GUIDED - 100 * MS : 0; /* the skipped looks must not hasten an order */
+        bool idle = primary_seen_at == world_now() && guided_at == world_now();
+        primary_seen_at += idle ? GUIDED - 100 * MS : 0; /* the skipped looks must not hasten an order */
         world_set_timer(i, idle ? GUIDED : between(80 * MS, 120 * MS));
     } else if (voter_runs(i)) {
         voter_tick(i);
@@ -262,12 +262,12 @@ deliver(const struct message *m)
     if (m->kind == MESSAGE_BACK && x->dead)
         start(m->to);
     if (m->kind == MESSAGE_LIST && m->wish == group.members)
-        voter_wish(m->to, m->wish);
+        voter_set_members(m->to, m->wish);
     if (m->kind <= MESSAGE_BACK || m->life != x->life || x->dead)
         return true;
     if (x->stopped || !world_hears(m->from, m->to))
         return false;
-    voter_hear(m);
+    voter_receive(m);
     return true;
 }
 
@@ -278,7 +278,7 @@ play_run(int64_t us)
 }
 
 void
-play_back_in(int server, int64_t us)
+play_restart_in(int server, int64_t us)
 {
     world_send_later(MESSAGE_BACK, server, us);
 }
@@ -315,8 +315,8 @@ begin_group(uint64_t seed)
         judge_begins_with(*keys);
         world_calm(true);
     }
-    led_at = ordered_at = guided_at = back_at = world_now();
-    tell("seed %" PRIu64 ": %d servers, write-quorum %u, appendfsync %s%s", seed, group.n,
+    primary_seen_at = ordered_at = guided_at = back_at = world_now();
+    trace("seed %" PRIu64 ": %d servers, write-quorum %u, appendfsync %s%s", seed, group.n,
         voter_quorum(0), group.always ? "always" : "everysec",
         group.mixed ? ", old and new programs" : "");
 }
@@ -340,14 +340,14 @@ split(void)
          k++, i = (i + 1) % group.n)
         if (is_member(i) && __builtin_popcount(side) > (int)list_quorum() && others-- > 0)
             side &= ~(1u << i);
-    tell("the network splits: %x can go on", side);
+    trace("the network splits: %x can go on", side);
 }
 
 /* The faults are over, or only a split is left. On this side a majority runs, or more. */
 static void
-mend(void)
+end_faults(void)
 {
-    world_join_all();
+    world_heal();
     for (int a = 0; a < group.n; a++)
         for (int b = 0; b < group.n; b++)
             world_cut(a, b, is_here(a) != is_here(b));
@@ -361,7 +361,7 @@ mend(void)
             play_run(odds(50) ? 0 : between(0, 3 * SECOND));
             start(i);
         }
-    tell("the faults are over; %d of %d run", count_alive(), count_members());
+    trace("the faults are over; %d of %d run", count_alive(), count_members());
 }
 
 /* Has a running member a token that does not order its data and another one's? */
@@ -418,10 +418,10 @@ limit(void)
 }
 
 bool
-play_copies(void)
+play_has_full_sync(void)
 {
     for (int i = 0; i < group.n; i++)
-        if (voter_runs(i) && group.server[i].copies_until > world_now())
+        if (voter_runs(i) && group.server[i].syncs_until > world_now())
             return true;
     return false;
 }
@@ -449,85 +449,85 @@ static void
 take_over(void)
 {
     group.late_s = odds(50) ? between(0, 3600) : 0;
-    for (int tries = 0; play_leader() < 0 && !group.mixed; tries += !play_copies()) {
+    for (int tries = 0; play_primary() < 0 && !group.mixed; tries += !play_has_full_sync()) {
         int i = (int)between(0, group.n);
         while (!is_member(i) || !voter_runs(i))
             i = (i + 1) % group.n;
         if (have_diverged())
             i = judge_best(running_members());
         if (tries == TAKEOVERS) {
-            judge_wrong(&tally.nobody, "nobody leads after KVSTASH TAKEOVER");
+            judge_fail(&tally.nobody, "nobody leads after KVSTASH TAKEOVER");
             return;
         }
-        int leader = newest_leader(); /* candidates do not find one that was removed */
-        if ((leader < 0 || (!is_member(leader) && tries > 0)) && group.server[i].role != LEADS)
+        int primary = newest_primary(); /* candidates do not find one that was removed */
+        if ((primary < 0 || (!is_member(primary) && tries > 0)) && group.server[i].role != PRIMARY)
             send_takeover(i);
         play_run(FOUND);
     }
 }
 
 static void
-expect_leader(void)
+expect_primary(void)
 {
     int64_t since = world_now(), most = limit();
-    for (; play_leader() < 0 && world_now() - since <= most && most != NEVER; play_run(20 * MS)) {
-        if (play_copies()) /* nothing is confirmed before that has ended */
+    for (; play_primary() < 0 && world_now() - since <= most && most != NEVER; play_run(20 * MS)) {
+        if (play_has_full_sync()) /* nothing is confirmed before that has ended */
             since = world_now();
         since = back_at > since ? back_at : since;
         most = limit() > most ? limit() : most;
     }
-    if (play_leader() < 0 && most == NEVER && side != ALL)
+    if (play_primary() < 0 && most == NEVER && side != ALL)
         return;
-    if (play_leader() < 0 && most == NEVER) {
+    if (play_primary() < 0 && most == NEVER) {
         if (odds(30)) /* nobody must lead meanwhile who lacks what the others have */
             play_run(20 * SECOND);
         if (odds(30))
             take_over();
         for (int i = 0; i < group.n; i++)
             start(i);
-        expect_leader();
+        expect_primary();
         return;
     }
-    if (play_leader() < 0)
-        judge_wrong(&tally.nobody, "nobody leads after %.1f s", (double)most / SECOND);
+    if (play_primary() < 0)
+        judge_fail(&tally.nobody, "nobody leads after %.1f s", (double)most / SECOND);
     else if (most == LIMIT && world_now() - since > tally.longest_us)
         tally.longest_us = world_now() - since;
 }
 
 /* The leader lives, and another server is told to lead: nobody need wait for the end of a lease. */
 static void
-change_places(void)
+planned_failover(void)
 {
-    int leader = play_leader(), next = (leader + 1) % group.n;
-    if (leader < 0 || !voter_runs(next) || !is_member(next) || !is_member(leader) ||
-        play_copies() || group.server[next].old || group.server[leader].old)
+    int primary = play_primary(), next = (primary + 1) % group.n;
+    if (primary < 0 || !voter_runs(next) || !is_member(next) || !is_member(primary) ||
+        play_has_full_sync() || group.server[next].old || group.server[primary].old)
         return;
     voter_order(next);
     int64_t until = world_now() + PLANNED;
-    while (group.server[next].role != LEADS && world_now() < until)
+    while (group.server[next].role != PRIMARY && world_now() < until)
         play_run(10 * MS);
     for (int i = 0; i < group.n; i++)
         if (i != next && voter_runs(i))
-            voter_follow(i, next);
+            voter_replicate(i, next);
     play_run(until - world_now());
     /* a server that has returned meanwhile may bring a higher token */
-    if (play_leader() < 0 && !play_copies() && back_at < until - PLANNED)
-        judge_wrong(
+    if (play_primary() < 0 && !play_has_full_sync() && back_at < until - PLANNED)
+        judge_fail(
             &tally.nobody, "nobody leads %d ms after a planned change", (int)(PLANNED / MS));
 }
 
 /* Do all members follow the leader, which has the last list, and have its data? */
 static bool
-is_healthy(int leader)
+is_healthy(int primary)
 {
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         if (is_member(i) &&
             (!voter_runs(i) || x->link.state == LINK_SYNCS ||
-                (i != leader && (x->role != FOLLOWS || x->leader != leader))))
+                (i != primary && (x->role != REPLICA || x->primary != primary))))
             return false;
     }
-    return leader >= 0 && voter_members(leader) == group.members && !play_copies();
+    return primary >= 0 && voter_members(primary) == group.members && !play_has_full_sync();
 }
 
 /* Have all members stored the newest wish as their list in force, which is not to grow? */
@@ -539,7 +539,7 @@ is_settled(void)
             (group.server[i].v.list.version.token == 0 || voter_members(i) != group.members ||
                 (group.server[i].v.list.version.step & MEMBERSHIP_GROWS)))
             return false;
-    return play_leader() >= 0 && is_healthy(play_leader());
+    return play_primary() >= 0 && is_healthy(play_primary());
 }
 
 /* The ID of an earlier group, if the current change adds a server that still has it; else 0. */
@@ -551,16 +551,16 @@ static uint64_t returning_id;
 static void
 empty_former_members(int64_t waited)
 {
-    int leader = play_leader();
-    bool blocked = leader < 0 && waited > SETTLES / 2; /* by its old list, whose members are gone */
+    int primary = play_primary();
+    bool blocked = primary < 0 && waited > SETTLES / 2; /* by its old list, whose members are gone */
     for (int i = 0; i < group.n; i++)
         blocked &= !(group.former >> i & 1) || group.server[i].v.list.version.token == 0;
-    for (int i = 0; i < group.n && (leader >= 0 || blocked); i++) {
+    for (int i = 0; i < group.n && (primary >= 0 || blocked); i++) {
         uint64_t id = group.server[i].v.list.id;
-        bool kept = leader >= 0 && (voter_members(leader) >> i & 1) &&
-            group.server[leader].v.list.id != returning_id;
-        bool foreign = id != 0 && (blocked || (are_foreign(i, leader) && !kept));
-        if (!foreign && !(leader >= 0 && is_member(i) && is_left_behind(i, leader)))
+        bool kept = primary >= 0 && (voter_members(primary) >> i & 1) &&
+            group.server[primary].v.list.id != returning_id;
+        bool foreign = id != 0 && (blocked || (are_foreign(i, primary) && !kept));
+        if (!foreign && !(primary >= 0 && is_member(i) && is_left_behind(i, primary)))
             continue;
         voter_end(i, WITH_NOTHING);
         start(i);
@@ -572,14 +572,14 @@ empty_former_members(int64_t waited)
 static void
 empty_split_members(void)
 {
-    int leader = play_leader();
+    int primary = play_primary();
     bool is_split = false;
     for (int i = 0; i < group.n; i++)
         for (int k = 0; k < group.n && is_member(i); k++)
             is_split |= is_member(k) && are_foreign(i, k) &&
                 group.server[i].v.list.id == outlived_id;
     for (int i = 0; i < group.n && is_split; i++) {
-        if (leader >= 0 ? !are_foreign(i, leader) : group.server[i].v.list.id != outlived_id)
+        if (primary >= 0 ? !are_foreign(i, primary) : group.server[i].v.list.id != outlived_id)
             continue;
         voter_end(i, WITH_NOTHING);
         start(i);
@@ -595,7 +595,7 @@ has_survivor(void)
     int newest = __builtin_ctz(group.former);
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
-        if (x->role == LEADS)
+        if (x->role == PRIMARY)
             return true;
         bool of_earlier_group = false;
         for (int k = 0; k < group.n && !(group.former >> i & 1); k++)
@@ -624,8 +624,8 @@ take_over_at_survivor(unsigned compared)
             x->elector.vote.result == ELECTION_NEEDS_LIST && x->elector.vote.self >= 0 &&
             strcmp(x->elector.asked, x->elector.list.text) == 0;
         for (int k = 0; k < group.n && current; k++)
-            current = group.server[k].role != LEADS &&
-                group.server[k].v.forced_ns / 1000 < world_own(k) &&
+            current = group.server[k].role != PRIMARY &&
+                group.server[k].v.forced_ns / 1000 < world_clock(k) &&
                 (!(compared >> k & 1) || are_foreign(i, k) || voter_members(k) == x->asked ||
                     !membership_is_newer(group.server[k].v.list.version, x->elector.list.version));
         if (current)
@@ -640,16 +640,16 @@ static void
 expect_list(unsigned written)
 {
     int64_t since = world_now();
-    world_join_all();
+    world_heal();
     world_calm(true);
     for (int i = 0; i < group.n; i++) {
         group.server[i].stopped = false;
         if (written >> i & 1)
-            voter_wish(i, group.members);
+            voter_set_members(i, group.members);
         start(i);
     }
     for (; !is_settled() && world_now() - since < SETTLES; play_run(100 * MS)) {
-        since = play_copies() ? world_now() : since;
+        since = play_has_full_sync() ? world_now() : since;
         if (group.joins && !has_survivor()) {
             group.joins = false;
             judge_lists(group.members); /* with that, the operator gives the other servers up */
@@ -661,10 +661,10 @@ expect_list(unsigned written)
             empty_split_members();
     }
     if (!is_settled())
-        judge_wrong(&tally.nobody, "the list in force does not become %x", group.members);
+        judge_fail(&tally.nobody, "the list in force does not become %x", group.members);
     for (int i = 0; i < group.n; i++)
         if (is_member(i)) /* nobody tells those that were taken out */
-            voter_wish(i, group.members);
+            voter_set_members(i, group.members);
     group.former = 0;
     group.joins = false;
     returning_id = 0;
@@ -674,7 +674,7 @@ expect_list(unsigned written)
 static void
 cut_off(unsigned some, int64_t us)
 {
-    tell("%x are cut off", some);
+    trace("%x are cut off", some);
     for (int a = 0; a < group.n; a++)
         for (int b = 0; b < group.n; b++)
             world_cut(a, b, (some >> a & 1) != (some >> b & 1));
@@ -682,33 +682,33 @@ cut_off(unsigned some, int64_t us)
         if (some >> i & 1)
             voter_order(i);
     play_run(us);
-    world_join_all();
+    world_heal();
 }
 
 /* Only the leader gets the new line, and at about that moment it loses the other old members. */
 static void
-change_at_leader(int leader)
+change_at_primary(int primary)
 {
-    voter_wish(leader, group.members);
+    voter_set_members(primary, group.members);
     play_run(between(0, 300 * MS));
-    cut_off(group.former & ~(1u << leader), 5 * SECOND);
+    cut_off(group.former & ~(1u << primary), 5 * SECOND);
     expect_list(group.members | group.former);
 }
 
 /* One member ends at about the moment at which the list grows. Later it returns, and meets only the
  * other old members, which have new disks and the old line. */
 static void
-grow_past_a_member(int leader)
+grow_past_a_member(int primary)
 {
-    int stale = __builtin_ctz(group.former & ~(1u << leader));
-    voter_wish(leader, group.members);
+    int stale = __builtin_ctz(group.former & ~(1u << primary));
+    voter_set_members(primary, group.members);
     play_run(between(0, 400 * MS));
-    voter_end(stale, IN_ORDER);
+    voter_end(stale, AFTER_SHUTDOWN);
     play_run(2 * SECOND);
     for (int i = 0; i < group.n; i++)
         if (i != stale)
-            voter_end(i, group.former >> i & 1 ? WITH_NOTHING : IN_ORDER);
-    voter_wish(leader, group.former);
+            voter_end(i, group.former >> i & 1 ? WITH_NOTHING : AFTER_SHUTDOWN);
+    voter_set_members(primary, group.former);
     for (int i = 0; i < group.n; i++)
         if (group.former >> i & 1)
             start(i);
@@ -719,15 +719,15 @@ grow_past_a_member(int leader)
 /* Servers are removed while they are down. They return with their old list, and reach only a member
  * that has lost its disk. */
 static void
-remove_dead_servers(int leader)
+remove_dead_servers(int primary)
 {
     unsigned removed = group.former & ~group.members;
-    int empty = __builtin_ctz(group.members & ~(1u << leader));
+    int empty = __builtin_ctz(group.members & ~(1u << primary));
     for (int i = 0; i < group.n; i++) {
         if (removed >> i & 1)
-            voter_end(i, IN_ORDER);
+            voter_end(i, AFTER_SHUTDOWN);
         else
-            voter_wish(i, group.members);
+            voter_set_members(i, group.members);
     }
     play_run(3 * SECOND);
     voter_end(empty, WITH_NOTHING);
@@ -745,7 +745,7 @@ shrink_with_new_disks(void)
         if (!is_member(i))
             continue;
         voter_end(i, WITH_NOTHING);
-        voter_wish(i, group.members);
+        voter_set_members(i, group.members);
         start(i);
     }
     cut_off(group.members, 10 * SECOND);
@@ -755,14 +755,14 @@ shrink_with_new_disks(void)
 /* New members that have neither the group's ID nor a related quorum-members. The group is right to
  * refuse them until they get the new line. */
 static unsigned
-strangers(int leader)
+strangers(int primary)
 {
     unsigned set = 0;
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         bool has_lost_disk = x->dead && x->comes == WITH_NOTHING; /* v is cleared at its start */
-        bool lacks_id = has_lost_disk || x->v.list.id == 0 || are_foreign(i, leader) ||
-            is_left_behind(i, leader);
+        bool lacks_id = has_lost_disk || x->v.list.id == 0 || are_foreign(i, primary) ||
+            is_left_behind(i, primary);
         set |= lacks_id && __builtin_popcount(x->wish & group.former) < 2 ? 1u << i : 0;
     }
     return set & group.members & ~group.former;
@@ -774,37 +774,37 @@ strangers(int leader)
 static void
 change_list(void)
 {
-    int leader = play_leader(), who = odds(50) && leader >= 0 ? leader : (int)between(0, group.n);
+    int primary = play_primary(), who = odds(50) && primary >= 0 ? primary : (int)between(0, group.n);
     unsigned next = odds(40) ? group.members ^ 1u << who : (unsigned)between(0, 1 << group.n);
     if (group.quorum || group.mixed || group.unguided || next == group.members ||
-        __builtin_popcount(next & group.members) < 2 || !is_healthy(leader))
+        __builtin_popcount(next & group.members) < 2 || !is_healthy(primary))
         return;
-    tell("the members are to be %x", next);
+    trace("the members are to be %x", next);
     group.former = group.members;
     group.members = next;
     group.joins = (group.former & ~next) != 0; /* as docs/group.md says */
     for (int i = 0; i < group.n; i++)
-        if (((next & ~group.former) >> i & 1) && are_foreign(i, leader))
+        if (((next & ~group.former) >> i & 1) && are_foreign(i, primary))
             returning_id = group.server[i].v.list.id;
     if (group.joins && odds(10)) {
         shrink_with_new_disks();
         return;
     }
     if (((next & group.former) >> who & 1) && group.server[who].wish != next && odds(20)) {
-        expect_list(1u << who | strangers(leader));
+        expect_list(1u << who | strangers(primary));
         return;
     }
-    if ((next & group.former) >> leader & 1 && odds(60)) {
+    if ((next & group.former) >> primary & 1 && odds(60)) {
         if (!group.joins && odds(20))
-            grow_past_a_member(leader);
+            grow_past_a_member(primary);
         else if (next & ~group.former)
-            change_at_leader(leader);
+            change_at_primary(primary);
         else
-            remove_dead_servers(leader);
+            remove_dead_servers(primary);
         return;
     }
     for (int i = 0; i < group.n; i++)
-        if (is_member(i) || i == leader)
+        if (is_member(i) || i == primary)
             world_send_later(MESSAGE_LIST, i, between(0, odds(50) ? SECOND : 10 * SECOND))->wish =
                 next;
 }
@@ -813,30 +813,30 @@ change_list(void)
 static void
 lose_sentinels(void)
 {
-    int leader = play_leader();
-    if (group.mixed || !is_healthy(leader) || !is_member(leader) ||
+    int primary = play_primary();
+    if (group.mixed || !is_healthy(primary) || !is_member(primary) ||
         (int)list_quorum() >= count_members())
         return;
-    tell("the sentinels fail");
+    trace("the sentinels fail");
     tally.faults++;
     group.unwatched = true;
-    voter_end(leader, IN_ORDER);
+    voter_end(primary, AFTER_SHUTDOWN);
     int64_t until = world_now() + 2 * DOWN_AFTER + 3 * FOUND;
-    for (; play_leader() < 0 && world_now() < until; play_run(100 * MS))
-        until += play_copies() ? 100 * MS : 0;
-    if (play_leader() < 0)
-        judge_wrong(&tally.nobody, "nobody leads without sentinels");
+    for (; play_primary() < 0 && world_now() < until; play_run(100 * MS))
+        until += play_has_full_sync() ? 100 * MS : 0;
+    if (play_primary() < 0)
+        judge_fail(&tally.nobody, "nobody leads without sentinels");
     group.unwatched = false;
-    led_at = world_now();
+    primary_seen_at = world_now();
 }
 
 /* One part of the network has to do without the other one, and without sentinels if it can. */
 static void
 play_split(void)
 {
-    mend();
+    end_faults();
     no_orders = group.unguided;
-    expect_leader();
+    expect_primary();
     no_orders = false;
     side = ALL;
 }
@@ -844,25 +844,25 @@ play_split(void)
 /* Two members have returned: one gets a copy from the leader, and the other one looks for its leader. Then the
  * leader is cut off. */
 static void
-split_during_copy(void)
+split_during_sync(void)
 {
-    int leader = play_leader(), copies = (leader + 1) % group.n, looks = (leader + 2) % group.n;
-    if (!group.unguided || group.n != 3 || leader < 0 || !is_healthy(leader) ||
+    int primary = play_primary(), copies = (primary + 1) % group.n, looks = (primary + 2) % group.n;
+    if (!group.unguided || group.n != 3 || primary < 0 || !is_healthy(primary) ||
         (int)list_quorum() == group.n)
         return;
     tally.faults += 3;
-    voter_end(copies, odds(30) ? WITH_NOTHING : IN_ORDER);
+    voter_end(copies, odds(30) ? WITH_NOTHING : AFTER_SHUTDOWN);
     group.server[copies].behind = true;
     play_run(between(0, SECOND));
     start(copies);
-    voter_follow(copies, leader);
+    voter_replicate(copies, primary);
     play_run(between(0, SECOND));
-    voter_end(looks, IN_ORDER);
+    voter_end(looks, AFTER_SHUTDOWN);
     start(looks);
-    side = ALL & ~(1u << leader);
+    side = ALL & ~(1u << primary);
     play_split();
-    mend();
-    expect_leader();
+    end_faults();
+    expect_primary();
 }
 
 /* The primary is given up twice, and each time the third member has a new disk. So the second
@@ -870,12 +870,12 @@ split_during_copy(void)
 static void
 take_over_twice(void)
 {
-    int first = play_leader(), second = (first + 1) % group.n, third = (first + 2) % group.n;
+    int first = play_primary(), second = (first + 1) % group.n, third = (first + 2) % group.n;
     if (group.mixed || group.quorum || group.n != 3 || count_members() != 3 || !is_healthy(first))
         return;
     for (int k = 0; k < 2; k++) {
         tally.faults += 2;
-        voter_end(k ? second : first, odds(50) ? IN_ORDER : WITH_REGION);
+        voter_end(k ? second : first, odds(50) ? AFTER_SHUTDOWN : WITH_REGION);
         voter_end(third, WITH_NOTHING);
         start(k ? first : second);
         start(third);
@@ -889,20 +889,20 @@ restart_with_list(int i, enum comes_back comes)
 {
     tally.faults++;
     voter_end(i, comes);
-    voter_wish(i, group.members);
+    voter_set_members(i, group.members);
     start(i);
 }
 
 /* Nobody tells a restarted server whom to follow, and the next one ends only when it does. */
 static void
-expect_follower(int i, int leader)
+expect_replica(int i, int primary)
 {
     const struct voter *x = &group.server[i];
     group.unguided = true;
     play_run(FOUND);
     group.unguided = false;
-    if (play_leader() == leader && (x->role != FOLLOWS || x->leader != leader))
-        judge_wrong(&tally.nobody, "%d does not follow a leader with another list", i);
+    if (play_primary() == primary && (x->role != REPLICA || x->primary != primary))
+        judge_fail(&tally.nobody, "%d does not follow a leader with another list", i);
 }
 
 /* For a while the servers with the new list, and the sentinels, do not reach the others. */
@@ -916,7 +916,7 @@ split_by_list(void)
         if (is_member(i) && odds(30))
             voter_order(i);
     play_run(between(0, 30 * SECOND));
-    world_join_all();
+    world_heal();
 }
 
 /* A StatefulSet of three becomes one of five: the new servers start with the long list, and then the
@@ -925,14 +925,14 @@ static void
 grow_by_two(void)
 {
     unsigned old = group.members;
-    int leader = play_leader();
+    int primary = play_primary();
     bool calm = odds(50);
     if (!group.changes || group.mixed || group.n != 5 || count_members() != 3 ||
-        !is_healthy(leader) || !is_member(leader))
+        !is_healthy(primary) || !is_member(primary))
         return;
     group.former = old;
     group.members = (1u << group.n) - 1;
-    tell("the members are to be %x, by restarts", group.members);
+    trace("the members are to be %x, by restarts", group.members);
     world_calm(calm);
     for (int i = 0; i < group.n; i++)
         if (!(old >> i & 1))
@@ -940,12 +940,12 @@ grow_by_two(void)
     for (int k = 0, i = (int)between(0, group.n); k < group.n; k++, i = (i + 1) % group.n) {
         if (!(old >> i & 1))
             continue;
-        leader = play_leader();
-        restart_with_list(i, IN_ORDER);
+        primary = play_primary();
+        restart_with_list(i, AFTER_SHUTDOWN);
         if (!calm)
             split_by_list();
-        else if (leader >= 0 && leader != i)
-            expect_follower(i, leader);
+        else if (primary >= 0 && primary != i)
+            expect_replica(i, primary);
         play_run(between(0, 3 * SECOND));
     }
     expect_list(group.members);
@@ -956,7 +956,7 @@ grow_by_two(void)
 static bool
 is_unsettled(void)
 {
-    bool some = play_copies();
+    bool some = play_has_full_sync();
     for (int i = 0; i < group.n; i++)
         some |= voter_runs(i) && voter_insists(i);
     return some;
@@ -964,45 +964,45 @@ is_unsettled(void)
 
 /* The primary hears of the successor's token from a replica, before it is asked for its vote. */
 static void
-depose_through_replica(int leader)
+depose_through_replica(int primary)
 {
-    int next = (leader + 1) % group.n;
-    const struct voter *old = &group.server[leader], *x = &group.server[next];
+    int next = (primary + 1) % group.n;
+    const struct voter *old = &group.server[primary], *x = &group.server[next];
     int64_t until = world_now() + SECOND;
     tally.faults++;
-    world_cut(next, leader, true);
+    world_cut(next, primary, true);
     voter_order(next);
-    while (old->role == LEADS && world_now() < until)
+    while (old->role == PRIMARY && world_now() < until)
         play_run(MS);
     play_run(150 * MS);
     if (old->v.promised > x->elector.vote.token && x->elector.vote.token != 0)
-        judge_wrong(&tally.restless, "%d stands against its successor at once", leader);
-    world_join_all();
+        judge_fail(&tally.restless, "%d stands against its successor at once", primary);
+    world_heal();
 }
 
 static void
 replace_pod(void)
 {
-    int leader = play_leader();
-    if (group.mixed || group.quorum || count_members() < 3 || !is_healthy(leader) ||
-        !is_member(leader))
+    int primary = play_primary();
+    if (group.mixed || group.quorum || count_members() < 3 || !is_healthy(primary) ||
+        !is_member(primary))
         return;
     if (group.n == 3 && odds(50))
-        faults_reuse_address(leader);
+        faults_reuse_address(primary);
     else if (group.n == 3 && odds(20) && !is_unsettled())
-        depose_through_replica(leader);
+        depose_through_replica(primary);
     else
-        faults_hand_over(leader);
+        faults_hand_over(primary);
 }
 
 /* A disk from another group may have a higher token. Its server deposes the leader when it begins
  * to follow, which may be seconds after its start. */
 static bool
-is_outranked_from_outside(int leader)
+is_outranked_from_outside(int primary)
 {
     for (int i = 0; i < group.n; i++)
         if (voter_runs(i) && group.server[i].v.list.version.token == 0 &&
-            group.server[i].v.promised > group.server[leader].v.leads)
+            group.server[i].v.promised > group.server[primary].v.leads)
             return true;
     return false;
 }
@@ -1013,14 +1013,14 @@ rest(void)
 {
     empty_split_members();
     play_run(3 * SECOND + (group.unguided ? FOUND : 0));
-    int leader = play_leader();
+    int primary = play_primary();
     int64_t since = world_now();
-    bool unsettled = is_unsettled() || (leader >= 0 && is_outranked_from_outside(leader));
+    bool unsettled = is_unsettled() || (primary >= 0 && is_outranked_from_outside(primary));
     play_run(between(SECOND / 2, 5 * SECOND));
-    if (leader >= 0 && !unsettled && !play_copies() && back_at < since && play_leader() != leader)
-        judge_wrong(&tally.restless, "the leader changes, and nothing has happened");
+    if (primary >= 0 && !unsettled && !play_has_full_sync() && back_at < since && play_primary() != primary)
+        judge_fail(&tally.restless, "the leader changes, and nothing has happened");
     if (odds(10) && back_at < since)
-        change_places();
+        planned_failover();
     else if (odds(5) && back_at < since && !is_unsettled())
         lose_sentinels();
     else if (odds(20) && back_at < since && !unsettled)
@@ -1029,7 +1029,7 @@ rest(void)
         take_over_twice();
     world_calm(false);
     if (odds(5))
-        split_during_copy();
+        split_during_sync();
     if (odds(30))
         grow_by_two();
     if (odds(group.changes ? 60 : 5))
@@ -1045,7 +1045,7 @@ play_group(uint64_t seed, uint64_t faults)
     begin_group(seed);
     play_run(5 * SECOND);
     world_calm(false);
-    for (int round = 0; round < ROUNDS && !judge_is_bad && tally.faults < faults; round++) {
+    for (int round = 0; round < ROUNDS && !judge_has_failed && tally.faults < faults; round++) {
         if (odds(3) && !group.former)
             restores_start_from_backup();
         for (int64_t k = between(1, 4); k > 0; k--) {
@@ -1065,8 +1065,8 @@ play_group(uint64_t seed, uint64_t faults)
             split();
             play_split();
         }
-        mend();
-        expect_leader();
+        end_faults();
+        expect_primary();
         rest();
     }
 }

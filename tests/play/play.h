@@ -10,10 +10,10 @@ void play_group(uint64_t seed, uint64_t faults);
 /* Everything that happens in so many microseconds. */
 void play_run(int64_t us);
 /* Who answers clients; -1: nobody. */
-int play_leader(void);
+int play_primary(void);
 /* Does a server get a full copy now? With held replies nothing may be confirmed before that has ended. */
-bool play_copies(void);
+bool play_has_full_sync(void);
 /* A server that has ended starts again after so many microseconds. */
-void play_back_in(int server, int64_t us);
+void play_restart_in(int server, int64_t us);
 
 #endif

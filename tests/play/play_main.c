@@ -71,7 +71,7 @@ static void
 on_assertion(const char *text)
 {
     uint64_t count = 0;
-    judge_wrong(&count, "%.*s", (int)strcspn(text, "\n"), text);
+    judge_fail(&count, "%.*s", (int)strcspn(text, "\n"), text);
     longjmp(next_seed, 1);
 }
 
@@ -80,10 +80,10 @@ play_seed(uint64_t seed, uint64_t faults)
 {
     if (setjmp(next_seed) == 0)
         play_group(seed, faults);
-    if (judge_is_bad)
+    if (judge_has_failed)
         printf("%s: scripts/play show %" PRIu64 " %s\n", judge_verdict, seed,
             rule_left_out ? rules[rule_left_out].name : "");
-    return !judge_is_bad;
+    return !judge_has_failed;
 }
 
 static void
@@ -92,7 +92,7 @@ print_tally(void)
     printf("%" PRIu64 " faults, %" PRIu64 " leaders. Two that answer: %" PRIu64
            ", confirmed writes lost: %" PRIu64 ", nobody leads: %" PRIu64
            ", changes without a fault: %" PRIu64 "\n",
-        tally.faults, tally.leaders, tally.two_answer, tally.lost, tally.nobody, tally.restless);
+        tally.faults, tally.primaries, tally.two_answer, tally.lost, tally.nobody, tally.restless);
     printf("losses of writes that no member's disk had: %" PRIu64
            ", that an operator forced: %" PRIu64
            "; longest time without a leader after a fault: %.1f s\n",
@@ -139,13 +139,13 @@ main(int argc, char **argv)
     bool seeds = argc > 1 && strcmp(argv[1], "seeds") == 0;
     argc -= seeds;
     argv += seeds;
-    world_tells = argc > 1 && strcmp(argv[1], "show") == 0;
-    uint64_t count = world_tells ? 1 : argc > 1 ? read_number(argv[1]) : 2000;
+    world_traces = argc > 1 && strcmp(argv[1], "show") == 0;
+    uint64_t count = world_traces ? 1 : argc > 1 ? read_number(argv[1]) : 2000;
     uint64_t first = argc > 2 ? read_number(argv[2]) : 1;
     rule_left_out = argc > 3 ? (enum rule)find_rule(argv[3]) : RULE_NONE;
     setvbuf(stdout, NULL, _IOLBF, 0);
     xassert_set_hook(on_assertion);
-    bool passed = seeds || world_tells ? play_seeds(count, first) : play_faults(count, first);
+    bool passed = seeds || world_traces ? play_seeds(count, first) : play_faults(count, first);
     print_tally();
     return !passed;
 }

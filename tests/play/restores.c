@@ -151,7 +151,7 @@ reaches(int tool, int i)
 static int64_t
 served_s(int i)
 {
-    return tools[i].served_at ? (world_own(i) - tools[i].served_at) / SECOND : -1;
+    return tools[i].served_at ? (world_clock(i) - tools[i].served_at) / SECOND : -1;
 }
 
 static bool
@@ -193,7 +193,7 @@ decide(int i)
     t->receipt = d.receipt;
     const bool is_own = now->marked && now->marker == t->disk && now->order == t->number;
     if (is_own && !g.runs && t->undecided && t->order.file != 0 && verdict != BACKUP_COUNTS)
-        judge_wrong(&tally.nobody, "%d does not finish its own restore", i);
+        judge_fail(&tally.nobody, "%d does not finish its own restore", i);
     return verdict;
 }
 
@@ -203,10 +203,10 @@ judge_restore(int i)
     const struct tool *t = &tools[i];
     const struct content *now = content_of(group.server[t->primary].log);
     if (now->closed >> t->number & 1)
-        judge_wrong(&tally.lost, "the forgotten argument of %d replaces newer data", i);
+        judge_fail(&tally.lost, "the forgotten argument of %d replaces newer data", i);
     if (!now->marked && tools[t->primary].served_at != 0 &&
         world_now() - tools[t->primary].served_world > WINDOW_MOST)
-        judge_wrong(&tally.lost, "the argument of %d replaces the data of a running group", i);
+        judge_fail(&tally.lost, "the argument of %d replaces the data of a running group", i);
     tally.resumed += now->marked;
 }
 
@@ -252,7 +252,7 @@ look_for_primary(int i)
         write_receipt(t);
     if (verdict != BACKUP_COUNTS)
         return;
-    tell("%d begins a restore on %d", i, primary);
+    trace("%d begins a restore on %d", i, primary);
     count_faults();
     for (struct tool *other = tools; i == OPERATOR && other < t; other++)
         if (other->primary == primary && other->step > LOOKS)
@@ -274,7 +274,7 @@ write_step(int i)
     t->step = next->marked ? IMPORTS : AWAITS;
     t->until = world_now() + between(0, (group.large ? 90 : 3) * SECOND);
     t->awaited = next->at;
-    tell("%d %s on %d", i, next->marked ? "sets the mark" : "ends its restore", t->primary);
+    trace("%d %s on %d", i, next->marked ? "sets the mark" : "ends its restore", t->primary);
     tally.restores += !next->marked;
     if (next->marked || i == OPERATOR)
         return;
@@ -309,7 +309,7 @@ restores_tick(void)
         struct tool *t = &tools[i];
         if (t->served_at == 0 && voter_runs(i) &&
             (voter_answers(i) || group.server[i].link.state == LINK_STREAMS)) {
-            t->served_at = world_own(i);
+            t->served_at = world_clock(i);
             t->served_world = world_now();
         }
     }
@@ -333,11 +333,11 @@ restores_tick(void)
 static unsigned
 give_order(unsigned text, unsigned some)
 {
-    tell("%x get the argument %u, for order %u", some, text, orders + 1);
+    trace("%x get the argument %u, for order %u", some, text, orders + 1);
     for (int i = 0; i < group.n; i++) {
         if (!(some >> i & 1) && tools[i].text != text)
             continue;
-        voter_end(i, IN_ORDER);
+        voter_end(i, AFTER_SHUTDOWN);
         tools[i].text = text;
         tools[i].lacks_file = i != __builtin_ctz(some) && odds(30);
     }
@@ -349,19 +349,19 @@ static void
 start_in_any_order(int64_t within)
 {
     for (int i = 0; i < group.n; i++)
-        play_back_in(i, between(MS, within));
+        play_restart_in(i, between(MS, within));
 }
 
 /* The nightly backup overwrites the files of all arguments that the group has used. */
 static void
 back_up(void)
 {
-    const int leader = play_leader();
-    const struct content *now = content_of(group.server[leader < 0 ? 0 : leader].log);
-    for (unsigned text = 1; text <= texts && leader >= 0 && !now->marked; text++) {
+    const int primary = play_primary();
+    const struct content *now = content_of(group.server[primary < 0 ? 0 : primary].log);
+    for (unsigned text = 1; text <= texts && primary >= 0 && !now->marked; text++) {
         if (!(now->closed >> paths[text].order & 1))
             continue;
-        tell("a backup of %d overwrites the file of argument %u", leader, text);
+        trace("a backup of %d overwrites the file of argument %u", primary, text);
         paths[text].file = ++numbers;
         paths[text].stated = now->receipts;
     }
@@ -390,7 +390,7 @@ restores_play(void)
         const bool is_new = texts == 0 || (texts < TEXTS && odds(40));
         give_order(is_new ? ++texts : (unsigned)between(1, texts + 1), some_members());
         for (int i = 0, all = odds(60); i < group.n && all; i++)
-            voter_end(i, odds(80) ? IN_ORDER : AFTER_POWER_CUT);
+            voter_end(i, odds(80) ? AFTER_SHUTDOWN : AFTER_POWER_CUT);
         start_in_any_order(8 * SECOND);
     }
 }
@@ -398,8 +398,8 @@ restores_play(void)
 static bool
 has_restored(unsigned order)
 {
-    const int leader = play_leader();
-    return leader >= 0 && (content_of(group.server[leader].log)->restored >> order & 1);
+    const int primary = play_primary();
+    return primary >= 0 && (content_of(group.server[primary].log)->restored >> order & 1);
 }
 
 void
@@ -408,21 +408,21 @@ restores_start_from_backup(void)
     if (group.mixed || group.large || group.changes || texts == TEXTS || orders == ORDERS - 1)
         return;
     tally.faults++;
-    world_join_all();
+    world_heal();
     world_calm(true);
     tools[OPERATOR].step = ENDED;
     for (int i = 0; i < group.n; i++) {
         voter_start(i);
-        voter_end(i, IN_ORDER);
+        voter_end(i, AFTER_SHUTDOWN);
         tools[i].text = 0;
     }
     const unsigned order = give_order(++texts, some_members());
     const int64_t until = world_now() + RESTORE_WINDOW_S * SECOND;
     start_in_any_order(odds(50) ? SECOND : 30 * SECOND);
-    while (!has_restored(order) && world_now() < until && !judge_is_bad)
+    while (!has_restored(order) && world_now() < until && !judge_has_failed)
         play_run(SECOND / 2);
     if (!has_restored(order))
-        judge_wrong(&tally.nobody, "nobody leads with the backup");
+        judge_fail(&tally.nobody, "nobody leads with the backup");
     for (int i = 0; i < group.n; i++)
         voter_start(i);
     world_calm(false);

@@ -73,13 +73,13 @@ void agent_end(int i);
 void agent_hang(int i, int64_t ms);
 bool agent_runs(int i);
 unsigned agent_life(int i);
-void agent_obey(int i, struct question *q);
+void agent_run_command(int i, struct question *q);
 /* Asks as SENTINEL NODE YIELD does, or as the agent does before it offers an empty slot. True: the
  * agent consents that the slot goes to that group. */
 bool agent_releases(int i, int slot, int group, bool offers);
-int64_t agents_strikes(void); /* of the etcd's roster */
+int64_t agents_fencing_counter(void); /* of the etcd's roster */
 /* Writes who leads the group. Returns its token. */
-uint64_t agents_told(int group, int leads);
+uint64_t agents_set_primary(int group, int leads);
 
 /* ---- slots_servers.c ---- */
 
@@ -97,14 +97,14 @@ struct server {
     unsigned handed_by; /* the agent that said so */
 };
 extern struct server servers[SERVERS];
-extern int leader[GROUPS]; /* whose server takes writes */
+extern int primary[GROUPS]; /* whose server takes writes */
 
 void servers_begin(void);
 void server_start(int i);
 void server_end(int i);
-bool server_leads(int i);
+bool server_is_primary(int i);
 bool server_reaches(int from, int to);
-void server_obey(int i, struct question *q);
+void server_run_command(int i, struct question *q);
 
 /* ---- slots_keys.c ---- */
 
@@ -118,30 +118,30 @@ const char *keys_use(int slot, int key, bool may_delete);
 /* Who answers a client that begins anywhere; NOBODY: it is to come later. */
 int keys_find(int slot, int key);
 /* The other group's master has the key, and nobody knows. */
-void keys_leave(int slot, int key, int owner, int other);
+void keys_misplace(int slot, int key, int owner, int other);
 /* A move has broken off when the key, which was just written, had arrived at the other group's master. */
 void keys_copy(int slot, int key, int owner, int other);
 /* Do two nodes take writes of one key? */
-bool keys_have_two(void);
+bool keys_have_two_writers(void);
 /* Is there a copy of the key, or was there one when a move broke off? */
-bool keys_are_doubtful(int slot, int key);
+bool keys_are_duplicated(int slot, int key);
 
 /* ---- slots_tools.c ---- */
 
-void tools_begin(void);
+void redis_cli_begin(void);
 /* They begin and go on; mends: fix alone. */
-void tools_turn(bool mends);
+void redis_cli_turn(bool only_fix);
 /* CLUSTER SETSLOT IMPORTING, and MIGRATE of all keys, until they have an answer. */
-void tools_import(int slot, int at, int from);
-void tools_move(int slot, int from, int to);
+void redis_cli_import(int slot, int at, int from);
+void redis_cli_move(int slot, int from, int to);
 /* Both send all keys to the other at the same time. */
-void tools_cross(int slot, int one, int other);
+void redis_cli_cross(int slot, int one, int other);
 /* CLUSTER SETSLOT with this word; other: a node, or NOBODY. It does not wait for the answer. */
-void tools_say(const char *word, int slot, int at, int other);
-bool tools_wait(void);       /* does that order still wait for its answer? */
-void tools_stop(int one_in); /* each of them is killed with that chance */
-bool tools_see_open_slots(void);
-bool tools_fix(void); /* does fix run? */
+void redis_cli_setslot(const char *word, int slot, int at, int other);
+bool redis_cli_waits(void);       /* does that order still wait for its answer? */
+void redis_cli_stop(int one_in); /* each of them is killed with that chance */
+bool redis_cli_see_open_slots(void);
+bool redis_cli_is_fixing(void); /* does fix run? */
 
 /* Below `percent` of a hundred? */
 bool odds(int percent);

@@ -4,19 +4,19 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/engine/engine.h"
+#include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/need.h"
-#include "sentinel/node/slots/closing.h"
+#include "sentinel/node/slots/migration_abort.h"
 #include "sentinel/node/slots/drain.h"
 #include "sentinel/node/health/down.h"
-#include "sentinel/node/home.h"
+#include "sentinel/node/own_server.h"
 #include "sentinel/node/slots/imports.h"
-#include "sentinel/node/mesh.h"
-#include "sentinel/node/node_change.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/peer_links.h"
+#include "sentinel/node/map_edit.h"
+#include "sentinel/node/node_primaries.h"
 #include "sentinel/node/tasks/tasks.h"
 #include "sentinel/node/slots/release.h"
 #include "tests/play/etcd.h"
@@ -90,13 +90,13 @@ play_settle(int node)
 }
 
 struct store *
-engine_store(const struct sentinel *s)
+etcd_store(const struct sentinel *s)
 {
     return &agent_of(s)->store;
 }
 
 static void
-look(struct agent *a)
+poll_etcd(struct agent *a)
 {
     struct sentinel *s = &a->sentinel;
     struct node *n = s->node;
@@ -107,19 +107,19 @@ look(struct agent *a)
     for (int g = 0; g < GROUPS; g++) {
         snprintf(key, sizeof key, GROUP_KEY "%s", node_id(g));
         item.value = etcd_get(etcd, key, &item.revision);
-        node_leaders_take(s, node_id(g), &item);
+        node_primaries_take(s, node_id(g), &item);
     }
     json_t *map = etcd_get(etcd, NODE_MAP_KEY, &item.revision);
-    node_take_roster(s, map, item.revision);
-    if (n->state == NODE_MEMBER || !roster_take(&n->roster, map, item.revision))
+    map_edit_adopt(s, map, item.revision);
+    if (n->state == NODE_MEMBER || !stored_map_parse(&n->map, map, item.revision))
         return;
     n->state = NODE_MEMBER;
     n->member_ms = clock_ms();
-    home_touch(s);
+    own_server_update_map(s);
 }
 
 uint64_t
-agents_told(int group, int leads)
+agents_set_primary(int group, int leads)
 {
     static uint64_t epoch;
     char key[sizeof GROUP_KEY + SENTINEL_ID], ip[INET6_ADDRSTRLEN];
@@ -132,30 +132,30 @@ agents_told(int group, int leads)
 }
 
 static void
-enter(struct roster *r, int i)
+enter(struct stored_map *r, int i)
 {
-    struct roster_node n = {.port = SERVER_PORT + i, .bus = AGENT_PORT + i};
+    struct stored_node n = {.port = SERVER_PORT + i, .bus = AGENT_PORT + i};
     snprintf(n.id, sizeof n.id, "%s", node_id(i));
     snprintf(n.group, sizeof n.group, "%s", node_id(group_of(i)));
     snprintf(n.ip, sizeof n.ip, "10.0.0.%d", i + 1);
-    roster_put(r, &n);
+    stored_map_put(r, &n);
 }
 
 void
 agents_begin(void)
 {
-    struct roster r = {0};
+    struct stored_map r = {0};
     etcd_destroy(etcd);
     etcd = etcd_create();
     etcd_silent = false;
     for (int i = 0; i < SERVERS; i++)
         enter(&r, i);
     for (int slot = 0; slot < SLOTS; slot++)
-        roster_give(&r, slot, node_id(slot % GROUPS));
-    etcd_put(etcd, NODE_MAP_KEY, roster_json(&r));
-    roster_clear(&r);
+        stored_map_assign(&r, slot, node_id(slot % GROUPS));
+    etcd_put(etcd, NODE_MAP_KEY, stored_map_json(&r));
+    stored_map_clear(&r);
     for (int g = 0; g < GROUPS; g++)
-        agents_told(g, g);
+        agents_set_primary(g, g);
 }
 
 /* ---- turns ----------------------------------------------------------------------------------- */
@@ -185,17 +185,17 @@ take_turn(void *arg)
         free(t);
         return;
     }
-    if (play_waits(a->number, take_turn, t))
+    if (play_defers(a->number, take_turn, t))
         return;
     play_actor = a->number;
     bool looks = store_works(&a->store) && (a->hurries || play_now - a->looked > LOOK_MS * MS);
     if (looks)
-        look(a);
-    node_change_turn(s);
-    home_turn(s);
-    closing_turn(s);
+        poll_etcd(a);
+    map_edit_turn(s);
+    own_server_turn(s);
+    migration_abort_turn(s);
     release_turn(s);
-    mesh_turn(s);
+    peer_links_turn(s);
     if (looks && odds(HANGS)) /* its server may have got one of two maps */
         agent_hang(a->number, play_between(100, HANGS_MS));
     play_at(play_now + TURN, take_turn, t);
@@ -206,7 +206,7 @@ fire(void *arg)
 {
     struct turn *t = arg;
     struct agent *a = t->agent;
-    if (play_waits(a->number, fire, t))
+    if (play_defers(a->number, fire, t))
         return;
     play_actor = a->number;
     if (a->runs && a->life == t->life && a->timed == t->timed)
@@ -245,8 +245,8 @@ agent_start(int i)
     n->state = NODE_JOINS;
     n->timeout_ms = 15000;
     n->server.port = SERVER_PORT + i;
-    home_open(s);
-    closing_open(s);
+    own_server_open(s);
+    migration_abort_open(s);
     drain_open(s);
     tasks_open(s);
     play_at(play_now + play_between(0, TURN), take_turn, turn_of(a, 0));
@@ -264,12 +264,12 @@ agent_end(int i)
     play_hang(i, 0);
     play_actor = i;
     tasks_close(s);
-    mesh_close(s);
+    peer_links_close(s);
     imports_close(s);
     drain_close(s);
-    closing_close(s);
-    home_close(s);
-    roster_clear(&a->node.roster);
+    migration_abort_close(s);
+    own_server_close(s);
+    stored_map_clear(&a->node.map);
 }
 
 void
@@ -280,7 +280,7 @@ agent_hang(int i, int64_t ms)
 }
 
 void
-agent_obey(int i, struct question *q)
+agent_run_command(int i, struct question *q)
 {
     struct client c = {.sentinel = &agents[i].sentinel, .out = q->out};
     play_actor = i;
@@ -300,11 +300,11 @@ agent_releases(int i, int slot, int group, bool offers)
         return false;
     struct sentinel *s = &agents[i].sentinel;
     const char *to = node_id(group);
-    return (offers ? release_empty(s, slot, to) : release_slot(s, slot, to, &why)) == ASKED_DONE;
+    return (offers ? release_empty(s, slot, to) : release_slot(s, slot, to, &why)) == REQUEST_DONE;
 }
 
 int64_t
-agents_strikes(void)
+agents_fencing_counter(void)
 {
     int64_t revision;
     return json_integer_value(json_object_get(etcd_get(etcd, NODE_MAP_KEY, &revision), "strikes"));
@@ -313,7 +313,7 @@ agents_strikes(void)
 /* ---- who lives (sentinel/groups/agree.h) ------------------------------------------------------ */
 
 int64_t
-agree_away_ms(const struct sentinel *s, const char *id)
+consensus_away_ms(const struct sentinel *s, const char *id)
 {
     const struct agent *other = &agents[node_of(id)];
     (void)s;
@@ -321,9 +321,9 @@ agree_away_ms(const struct sentinel *s, const char *id)
 }
 
 enum verdict
-down_verdict(const struct sentinel *s, const struct roster_node *n)
+down_verdict(const struct sentinel *s, const struct stored_node *n)
 {
-    int64_t away_ms = agree_away_ms(s, n->id), member_ms = clock_ms() - s->node->member_ms;
+    int64_t away_ms = consensus_away_ms(s, n->id), member_ms = clock_ms() - s->node->member_ms;
     if (s->node->state != NODE_MEMBER)
         return VERDICT_UP;
     return verdict_decide(&(struct verdict_facts){.timeout_ms = s->node->timeout_ms,
@@ -333,26 +333,26 @@ down_verdict(const struct sentinel *s, const struct roster_node *n)
 }
 
 int64_t
-agree_period_ms(const struct sentinel *s)
+consensus_period_ms(const struct sentinel *s)
 {
     (void)s;
     return LOOK_MS;
 }
 
 uint64_t
-agree_engine(const struct sentinel *s)
+consensus_etcd_id(const struct sentinel *s)
 {
     return s->id[0] != '\0';
 }
 
 bool
-agree_is_fresh(const struct sentinel *s)
+consensus_is_fresh(const struct sentinel *s)
 {
     return store_works(&agent_of(s)->store);
 }
 
 void
-agree_hurry(struct sentinel *s)
+consensus_sync_now(struct sentinel *s)
 {
     agent_of(s)->hurries = true;
 }

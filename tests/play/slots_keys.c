@@ -70,7 +70,7 @@ keys_list(int group, int slot, int most, struct resp_out *out)
 }
 
 bool
-keys_are_doubtful(int slot, int key)
+keys_are_duplicated(int slot, int key)
 {
     int n = 0;
     for (int g = 0; g < GROUPS; g++)
@@ -89,7 +89,7 @@ place_of(int i, int slot, int key, bool asking)
     bool own = s->owner[slot] == i;
     if (s->dead || !s->mapped || s->owner[slot] == NOBODY)
         return KEY_LATER;
-    if (!server_leads(i))
+    if (!server_is_primary(i))
         return own ? KEY_LATER : KEY_OWNED;
     if (s->owner[slot] == s->master || (own && s->hands[slot]) ||
         !slot_map_counts(s->token, s->began))
@@ -97,7 +97,7 @@ place_of(int i, int slot, int key, bool asking)
     if (s->other[slot] == NOBODY)
         return own ? KEY_HERE : asking ? KEY_LATER : KEY_OWNED;
     bool here = is_here(group, slot, key);
-    return key_place(&(struct key_sight){.own = own,
+    return key_place(&(struct key_request_facts){.own = own,
         .asking = asking,
         .departs = departs[group][slot][key] > 0,
         .returned = !here && play_now - returned[group][slot][key] < BACK_MS * MS,
@@ -132,7 +132,7 @@ keys_find(int slot, int key)
 }
 
 void
-keys_leave(int slot, int key, int owner, int other)
+keys_misplace(int slot, int key, int owner, int other)
 {
     value[other][slot][key] = value[owner][slot][key];
     value[owner][slot][key] = 0;
@@ -145,7 +145,7 @@ keys_copy(int slot, int key, int owner, int other)
 }
 
 bool
-keys_have_two(void)
+keys_have_two_writers(void)
 {
     for (int slot = 0; slot < SLOTS; slot++)
         for (int key = 0; key < KEYS; key++) {
@@ -182,7 +182,7 @@ keys_use(int slot, int key, bool may_delete)
         return wrong;
     }
     *here = written[slot][key] = may_delete ? 0 : ++last;
-    if (play_tells)
+    if (play_traces)
         printf("%9.3f key %d:%d is %d at %d\n", play_seconds(), slot, key, *here, i);
     return NULL;
 }
@@ -241,7 +241,7 @@ arrive(struct migration *m)
     const struct server *s = &servers[m->to];
     int group = group_of(m->to), *there = &value[group][m->slot][m->key];
     bool own = s->owner[m->slot] == m->to, moves = s->other[m->slot] != NOBODY;
-    if (s->dead || !server_reaches(m->from, m->to) || !server_leads(m->to) || !s->mapped)
+    if (s->dead || !server_reaches(m->from, m->to) || !server_is_primary(m->to) || !s->mapped)
         return "IOERR error or timeout";
     if (own && s->hands[m->slot])
         return "TRYAGAIN The slot is on its way";
@@ -256,7 +256,7 @@ arrive(struct migration *m)
     if (*there && !may && *there != m->before)
         return "BUSYKEY";
     *there = m->sent;
-    if (play_tells)
+    if (play_traces)
         printf(
             "%9.3f key %d:%d arrives at %d: %d\n", play_seconds(), m->slot, m->key, m->to, *there);
     return NULL;
@@ -268,7 +268,7 @@ delete_there(const struct migration *m)
 {
     const struct server *s = &servers[m->to];
     int group = group_of(m->to);
-    bool takes = server_leads(m->to) && (s->owner[m->slot] == m->to || s->other[m->slot] != NOBODY);
+    bool takes = server_is_primary(m->to) && (s->owner[m->slot] == m->to || s->other[m->slot] != NOBODY);
     bool done = takes && departs[group][m->slot][m->key] == 0;
     if (done)
         value[group][m->slot][m->key] = 0;
@@ -277,7 +277,7 @@ delete_there(const struct migration *m)
 
 /* It has arrived. Returns why it cannot go. */
 static const char *
-let_go(struct migration *m)
+finish_key(struct migration *m)
 {
     const struct server *s = &servers[m->from];
     int *here = &value[group_of(m->from)][m->slot][m->key];
@@ -287,7 +287,7 @@ let_go(struct migration *m)
             m->step = DELETED;
         return NULL;
     }
-    if (*here && !key_may_go(settled)) {
+    if (*here && !key_may_delete(settled)) {
         delete_there(m);
         return "ERR The slot stays at this node";
     }
@@ -307,7 +307,7 @@ let_go(struct migration *m)
 
 /* The next key, if it is here and nobody else sends it. True: there was none. */
 static bool
-set_out(struct migration *m)
+send_next_key(struct migration *m)
 {
     int group = group_of(m->from);
     if (m->next == m->client->argc)
@@ -317,7 +317,7 @@ set_out(struct migration *m)
     m->sent = value[group][m->slot][m->key];
     if (!m->sent) {
         m->next++;
-    } else if (key_may_depart(departs[group][m->slot][m->key] > 0)) {
+    } else if (key_may_migrate(departs[group][m->slot][m->key] > 0)) {
         departs[group][m->slot][m->key]++;
         m->step = ARRIVES;
     }
@@ -328,20 +328,20 @@ static void
 go_on(void *arg)
 {
     struct migration *m = arg;
-    if (!server_leads(m->from) || !question_waits(m->client)) {
+    if (!server_is_primary(m->from) || !question_waits(m->client)) {
         end_copy(m, true);
         question_fail(m->client);
         free(m);
         return;
     }
     if (m->step == SETS_OUT) {
-        if (set_out(m)) {
+        if (send_next_key(m)) {
             end(m, NULL);
             return;
         }
     } else {
         bool arrives = m->step == ARRIVES;
-        const char *error = (arrives ? arrive : let_go)(m);
+        const char *error = (arrives ? arrive : finish_key)(m);
         if (error) {
             end(m, error);
             return;

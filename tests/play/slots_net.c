@@ -62,7 +62,7 @@ deliver(void *arg)
     struct question *q = arg;
     struct peer *p = q->peer;
     struct resp_value *value;
-    if (play_waits(p->from, deliver, q))
+    if (play_defers(p->from, deliver, q))
         return;
     if (is_open(p) && !server_reaches(p->to, p->from)) {
         play_at(play_now + RETRY, deliver, q);
@@ -93,7 +93,7 @@ refuse(void *arg)
 {
     struct question *q = arg;
     struct peer *p = q->peer;
-    if (play_waits(p->from, refuse, q))
+    if (play_defers(p->from, refuse, q))
         return;
     play_actor = p->from;
     if (is_open(p))
@@ -128,7 +128,7 @@ arrive(void *arg)
     struct peer *p = q->peer;
     unsigned life = p->agent ? agent_life(p->to) : servers[p->to].life;
     bool runs = p->agent ? agent_runs(p->to) : !servers[p->to].dead;
-    if (p->agent && play_waits(p->to, arrive, q))
+    if (p->agent && play_defers(p->to, arrive, q))
         return;
     if (!is_open(p))
         drop(q);
@@ -137,9 +137,9 @@ arrive(void *arg)
     else if (!server_reaches(p->from, p->to) || !runs || life != p->to_life)
         question_fail(q);
     else if (p->agent)
-        agent_obey(p->to, q);
+        agent_run_command(p->to, q);
     else
-        server_obey(p->to, q);
+        server_run_command(p->to, q);
 }
 
 static struct peer *
@@ -214,7 +214,7 @@ peer_ask(struct peer *p, peer_answer *answer, void *arg, ...)
 }
 
 unsigned
-peer_waits(const struct peer *p)
+peer_pending(const struct peer *p)
 {
     return p ? p->waits : 0;
 }

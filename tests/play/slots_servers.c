@@ -9,10 +9,10 @@
 #define TASKS 8              /* that a server has at a time */
 #define TASK_MS 10000        /* CLUSTER_TASK_MS */
 #define HANDS_MS 5000        /* CLUSTER_HANDS_MS */
-#define WORDS_BEHIND_STATE 8 /* of a node's line: its slots */
+#define FIRST_SLOT_FIELD 8 /* of a node's line: its slots */
 
 struct server servers[SERVERS];
-int leader[GROUPS];
+int primary[GROUPS];
 
 /* What a client has ordered, and the agent does. */
 struct task {
@@ -29,13 +29,13 @@ servers_begin(void)
     memset(servers, 0, sizeof servers);
     memset(tasks, 0, sizeof tasks);
     for (int g = 0; g < GROUPS; g++)
-        leader[g] = g;
+        primary[g] = g;
 }
 
 bool
-server_leads(int i)
+server_is_primary(int i)
 {
-    return !servers[i].dead && leader[group_of(i)] == i;
+    return !servers[i].dead && primary[group_of(i)] == i;
 }
 
 bool
@@ -92,7 +92,7 @@ take_line(struct server *s, char *line)
             s->master = word[0] == '-' ? NOBODY : node_of(word);
         if (i == 6 && node == s - servers)
             s->token = strtoull(word, NULL, 10);
-        if (i >= WORDS_BEHIND_STATE)
+        if (i >= FIRST_SLOT_FIELD)
             take_slots(s, node, word);
     }
 }
@@ -115,7 +115,7 @@ take_map(int i, struct question *q)
     s->mapped = true;
     for (int slot = 0; slot < SLOTS; slot++)
         s->hands[slot] &= s->owner[slot] == i;
-    for (int slot = 0; slot < SLOTS && play_tells; slot++)
+    for (int slot = 0; slot < SLOTS && play_traces; slot++)
         printf("%9.3f server %d: slot %d is %d's, and moves: %d\n", play_seconds(), i, slot,
             s->owner[slot], s->other[slot]);
     resp_out_ok(&q->out);
@@ -133,7 +133,7 @@ any_hands(const struct server *s)
 }
 
 static void
-hand(int i, struct question *q)
+begin_handover(int i, struct question *q)
 {
     struct server *s = &servers[i];
     int slot = atoi(q->argv[2]);
@@ -149,7 +149,7 @@ hand(int i, struct question *q)
 }
 
 static void
-keep(int i, struct question *q)
+cancel_handover(int i, struct question *q)
 {
     int first, last;
     if (sscanf(q->argv[2], "%d-%d", &first, &last) < 2)
@@ -160,7 +160,7 @@ keep(int i, struct question *q)
 }
 
 static void
-tell_stuck(int i, struct question *q)
+report_stuck(int i, struct question *q)
 {
     const struct server *s = &servers[i];
     char text[SLOTS * 8] = "";
@@ -269,7 +269,7 @@ end_task(int i, struct question *q)
 /* ---- all commands ---------------------------------------------------------------------------- */
 
 static void
-obey_agent(int i, struct question *q)
+run_kvstash(int i, struct question *q)
 {
     const char *what = q->argv[1];
     if (strcmp(what, "MAP") == 0)
@@ -277,21 +277,21 @@ obey_agent(int i, struct question *q)
     else if (strcmp(what, "TASK") == 0)
         (q->argc > 2 ? end_task : give_task)(i, q);
     else if (strcmp(what, "HAND") == 0)
-        tell_stuck(i, q);
+        report_stuck(i, q);
     else if (strcmp(what, "RELEASE") == 0)
-        hand(i, q);
+        begin_handover(i, q);
     else if (strcmp(what, "KEEP") == 0)
-        keep(i, q);
+        cancel_handover(i, q);
     else /* STATE */
         resp_out_bulkf(&q->out, "managed:1\r\ngroup:%s\r\n", node_id(group_of(i)));
 }
 
 void
-server_obey(int i, struct question *q)
+server_run_command(int i, struct question *q)
 {
     const char *what = q->argc > 1 ? q->argv[1] : "";
     if (strcmp(q->argv[0], "KVSTASH") == 0) {
-        obey_agent(i, q);
+        run_kvstash(i, q);
     } else if (strcmp(q->argv[0], "MIGRATE") == 0) {
         keys_migrate(i, q);
         return;

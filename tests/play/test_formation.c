@@ -121,13 +121,13 @@ Test(formation, nodes_found_one_cluster)
 /* ---- the deal -------------------------------------------------------------------------------- */
 
 static void
-play_deal(void)
+play_assignment(void)
 {
     const char *domains[NODES_MAX];
     unsigned count = 1 + below(NODES_MAX), replicas = below(4), master_of[NODES_MAX], masters = 0;
     for (unsigned i = 0; i < count; i++)
         domains[i] = machines[below(4)];
-    unsigned shards = formation_deal(domains, count, replicas, master_of);
+    unsigned shards = formation_assign(domains, count, replicas, master_of);
     for (unsigned i = 0; i < count; i++) {
         unsigned in_shard = 0, in_domain = 0, in_both = 0;
         for (unsigned k = 0; k < count; k++) {
@@ -145,7 +145,7 @@ play_deal(void)
 
 Test(formation, the_deal_spreads_each_shard)
 {
-    play_seeds(play_deal);
+    play_seeds(play_assignment);
 }
 
 /* Nodes join as masters, and get their first lease, and with it a token, some time later. Sentinels
@@ -154,12 +154,12 @@ Test(formation, the_deal_spreads_each_shard)
 static void
 play_first_leases(void)
 {
-    struct joiner_sight nodes[NODES_MAX] = {0};
+    struct joiner_facts nodes[NODES_MAX] = {0};
     const char *domains[NODES_MAX];
     unsigned count = 2 + below(NODES_MAX - 1), joined = 0, master_of[NODES_MAX];
     for (int tick = 0; joined < count; tick++) {
         EXPECT(tick < 10 * HEAL_TICKS, "the slots are never dealt out");
-        struct joiner_sight *node = &nodes[below(count)];
+        struct joiner_facts *node = &nodes[below(count)];
         node->has_lease = node->lives;
         node->lives = node->is_alone = true;
         joined = 0;
@@ -168,7 +168,7 @@ play_first_leases(void)
     }
     for (unsigned i = 0; i < count; i++)
         domains[i] = machines[below(4)];
-    formation_deal(domains, count, 1 + below(2), master_of);
+    formation_assign(domains, count, 1 + below(2), master_of);
     for (unsigned i = 0; i < count; i++)
         EXPECT(nodes[master_of[i]].has_lease || !nodes[i].has_lease, "nobody can lead a shard");
 }
@@ -180,7 +180,7 @@ Test(formation, the_deal_waits_for_the_first_leases)
 
 Test(formation, a_new_node_goes_to_the_shard_that_needs_it_most)
 {
-    const struct shard_sight shards[] = {{2, false}, {1, true}, {1, false}, {3, false}};
+    const struct formation_shard shards[] = {{2, false}, {1, true}, {1, false}, {3, false}};
     cr_assert_eq(formation_shard_for(shards, 4, 2), 2);
     cr_assert_eq(formation_shard_for(shards, 2, 1), 1);
     cr_assert_eq(formation_shard_for(shards, 1, 1), -1);
@@ -232,7 +232,7 @@ count_members(void)
 }
 
 static bool
-engine_answers(void)
+etcd_answers(void)
 {
     unsigned running = 0, lost = 0;
     EACH_POD(p)
@@ -245,13 +245,13 @@ engine_answers(void)
 }
 
 static void
-succeed(struct pod *p)
+try_replacement(struct pod *p)
 {
     struct pod *master = master_of(p);
     bool keys_are_left = false;
-    struct predecessor_sight old = {.is_silent = is_silent(p),
-        .engine_is_weak = p->member == OWN_MEMBER,
-        .other_leads = master != p && !is_silent(master),
+    struct predecessor_facts old = {.is_silent = is_silent(p),
+        .etcd_is_weak = p->member == OWN_MEMBER,
+        .has_other_primary = master != p && !is_silent(master),
         .all_replaced = true,
         .may_have_lease = now < lease_until[p->shard]};
     EACH_POD(q)
@@ -259,10 +259,10 @@ succeed(struct pod *p)
         old.all_replaced &= q->shard != p->shard || q->has_successor || (runs(q) && !q->has_keys);
         keys_are_left |= q->shard == p->shard && q->has_keys && !q->has_successor;
     }
-    enum succession step = formation_succeed(&old);
-    if (step == SUCCESSION_WAIT_FOR_ENGINE)
+    enum succession step = formation_replace(&old);
+    if (step == SUCCESSION_WAIT_FOR_ETCD)
         p->member = SUCCESSORS_MEMBER;
-    if (step != SUCCESSION_FOLLOW && step != SUCCESSION_TAKE_SLOTS)
+    if (step != SUCCESSION_REPLICATE && step != SUCCESSION_TAKE_SLOTS)
         return;
     EXPECT(!runs(p), "a node that lives is forgotten");
     EXPECT(p->member != OWN_MEMBER, "a node is ready while the engine misses its member");
@@ -311,12 +311,12 @@ static void
 tick(void)
 {
     now++;
-    for (unsigned turn = 0; turn < pod_count / 2 && engine_answers(); turn++) {
+    for (unsigned turn = 0; turn < pod_count / 2 && etcd_answers(); turn++) {
         struct pod *p = &pods[below(pod_count)];
         if (runs(p))
             act(p);
         if (p->has_successor)
-            succeed(p);
+            try_replacement(p);
     }
 }
 
@@ -342,7 +342,7 @@ replace(struct pod *p)
 /* One node is replaced. Without members of the engine, the others of its shard may be down or
  * replaced at the same time. */
 static void
-strike(void)
+inject_fault(void)
 {
     struct pod *first = &pods[below(pod_count)];
     unsigned kind = below(3);
@@ -395,7 +395,7 @@ play_replacements(void)
     now = 0;
     for (unsigned i = 0; i < pod_count; i++)
         domains[i] = machines[below(machine_count)];
-    formation_deal(domains, pod_count, replicas, masters);
+    formation_assign(domains, pod_count, replicas, masters);
     for (unsigned i = 0; i < pod_count; i++) {
         pods[i] = (struct pod){.domain = domains[i],
             .shard = masters[i],
@@ -405,7 +405,7 @@ play_replacements(void)
         lease_until[i] = LEASE_TICKS;
     }
     for (int round = 0; round < 12; round++) {
-        strike();
+        inject_fault();
         await_ready();
     }
     for (int rest = 0; rest < HEAL_TICKS; rest++)

@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "lib/topology/eligibility.h"
-#include "sentinel/groups/change.h"
-#include "sentinel/groups/follow.h"
+#include "sentinel/groups/failover.h"
+#include "sentinel/groups/reconf.h"
 #include "sentinel/groups/groups.h"
 #include "tests/play/groups.h"
 
@@ -46,35 +46,35 @@ last_seed(void)
 static void
 begin(void)
 {
-    play_tells = getenv("PLAY_TELLS") != NULL;
+    play_traces = getenv("PLAY_TELLS") != NULL;
     world_begin(seed);
     play_run_ms(BEGIN_MS);
     cr_assert(server_answers(0) && servers[0].v.leads,
         "seed %lu: the new group has no leader with a "
         "lease",
         (unsigned long)seed);
-    world_two = 0;
+    world_split_brain = 0;
 }
 
 /* Somebody leads within that time and has the data, and there were never two. */
 static void
-expect_leader(int64_t ms)
+expect_primary(int64_t ms)
 {
-    int64_t waited = world_wait_leader(ms);
+    int64_t waited = world_wait_primary(ms);
     cr_assert(waited >= 0, "seed %lu: nobody leads after %ld ms", (unsigned long)seed, (long)ms);
-    cr_assert(world_two == 0, "seed %lu: two servers answered", (unsigned long)seed);
-    cr_assert(servers[world_leader()].content == DATA_FIRST, "seed %lu: the data are lost",
+    cr_assert(world_split_brain == 0, "seed %lu: two servers answered", (unsigned long)seed);
+    cr_assert(servers[world_primary()].content == DATA_FIRST, "seed %lu: the data are lost",
         (unsigned long)seed);
 }
 
 /* All that run follow the leader, and have its data. */
 static void
-expect_followers(int content)
+expect_replicas(int content)
 {
-    int leader = world_leader();
+    int primary = world_primary();
     for (int i = 0; i < SERVERS; i++)
-        cr_assert(i == leader || !server_runs(i) ||
-                (servers[i].role == leader && servers[i].content == content),
+        cr_assert(i == primary || !server_runs(i) ||
+                (servers[i].role == primary && servers[i].content == content),
             "seed %lu: server %d does not follow, or has other data", (unsigned long)seed, i);
 }
 
@@ -121,7 +121,7 @@ PLAY(the_leader_dies)
 {
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 /* The leader says for a moment that it leads no more, so another one leads. That one stays. */
@@ -131,20 +131,20 @@ PLAY(a_leader_restarts_and_is_replaced_once)
     play_run_ms(play_between(100, 2500));
     server_start(0, KEPT_FILES);
     play_run_ms(100);
-    expect_leader(SOON_MS);
-    int leader = world_leader();
-    uint64_t token = servers[leader].v.leads;
+    expect_primary(SOON_MS);
+    int primary = world_primary();
+    uint64_t token = servers[primary].v.leads;
     play_run_ms(20000);
-    cr_assert(world_leader() == leader && servers[leader].v.leads == token,
-        "seed %lu: server %d led, and then %d", (unsigned long)seed, leader, world_leader());
+    cr_assert(world_primary() == primary && servers[primary].v.leads == token,
+        "seed %lu: server %d led, and then %d", (unsigned long)seed, primary, world_primary());
 }
 
 /* The sentinel that tells followers of the next leader; -1: none does. */
 static int
-who_tells_followers(void)
+repointing_sentinel(void)
 {
-    for (int i = 0; i < USUAL; i++)
-        if (sentinels[i].groups->change.state == CHANGE_FOLLOWS)
+    for (int i = 0; i < FIRST_SENTINELS; i++)
+        if (sentinels[i].groups->failover.state == FAILOVER_RECONFIGURING)
             return i;
     return -1;
 }
@@ -153,21 +153,21 @@ who_tells_followers(void)
  * higher token than its own. */
 PLAY(the_record_gets_a_new_token_before_a_follower_is_told)
 {
-    for (int i = 0; i < USUAL; i++)
+    for (int i = 0; i < FIRST_SENTINELS; i++)
         sentinels[i].groups->parallel_syncs = 0; /* none is told yet */
     server_end(0);
-    while (who_tells_followers() < 0)
+    while (repointing_sentinel() < 0)
         play_run_ms(1);
-    play_actor = who_tells_followers();
+    play_actor = repointing_sentinel();
     struct group *g = sentinels[play_actor].groups;
-    int leader = server_at(g->change.chosen->at.port), other = leader == 1 ? 2 : 1;
+    int primary = server_at(g->failover.chosen->at.port), other = primary == 1 ? 2 : 1;
     g->record.epoch++;
     g->parallel_syncs = 1;
-    follow_new(g);
-    for (int ms = 0; ms < SOON_MS && servers[other].role != leader; ms++)
+    reconf_replicas(g);
+    for (int ms = 0; ms < SOON_MS && servers[other].role != primary; ms++)
         play_run_ms(1);
     cr_assert(
-        servers[other].role == leader && servers[other].disk.promised <= servers[leader].v.leads,
+        servers[other].role == primary && servers[other].disk.promised <= servers[primary].v.leads,
         "seed %lu: the follower was not told, or with a token that its leader lacks",
         (unsigned long)seed);
 }
@@ -176,143 +176,143 @@ PLAY(the_last_server_goes_on)
 {
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
     play_run_ms(5000);
-    server_end(world_leader());
+    server_end(world_primary());
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 PLAY(all_restart_and_the_sentinels_keep_their_disks)
 {
-    end_sentinels(0, USUAL);
+    end_sentinels(0, FIRST_SENTINELS);
     restart_servers(7, KEPT_FILES);
-    start_sentinels(0, USUAL, false);
-    expect_leader(START_MS);
+    start_sentinels(0, FIRST_SENTINELS, false);
+    expect_primary(START_MS);
 }
 
 PLAY(all_restart_and_the_sentinels_have_new_disks)
 {
-    end_sentinels(0, USUAL);
+    end_sentinels(0, FIRST_SENTINELS);
     restart_servers(7, KEPT_FILES);
-    start_sentinels(0, USUAL, true);
-    expect_leader(START_MS);
+    start_sentinels(0, FIRST_SENTINELS, true);
+    expect_primary(START_MS);
     play_run_ms(20000);
-    expect_followers(DATA_FIRST);
+    expect_replicas(DATA_FIRST);
 }
 
 PLAY(all_restart_and_a_follower_stays_away)
 {
-    end_sentinels(0, USUAL);
+    end_sentinels(0, FIRST_SENTINELS);
     restart_servers(3, KEPT_FILES);
-    start_sentinels(0, USUAL, true);
-    expect_leader(START_MS + 10000);
+    start_sentinels(0, FIRST_SENTINELS, true);
+    expect_primary(START_MS + 10000);
 }
 
 PLAY(all_restart_and_the_leader_stays_away)
 {
-    end_sentinels(0, USUAL);
+    end_sentinels(0, FIRST_SENTINELS);
     restart_servers(6, KEPT_FILES);
-    start_sentinels(0, USUAL, false);
-    expect_leader(START_MS + 10000);
+    start_sentinels(0, FIRST_SENTINELS, false);
+    expect_primary(START_MS + 10000);
 }
 
 PLAY(new_sentinels_know_only_a_server_that_never_returns)
 {
-    end_sentinels(0, USUAL);
+    end_sentinels(0, FIRST_SENTINELS);
     restart_servers(6, KEPT_FILES);
-    start_sentinels(0, USUAL, true);
-    expect_leader(START_MS + 10000);
+    start_sentinels(0, FIRST_SENTINELS, true);
+    expect_primary(START_MS + 10000);
     play_run_ms(20000);
-    expect_followers(DATA_FIRST);
+    expect_replicas(DATA_FIRST);
 }
 
 PLAY(all_sentinels_are_replaced_and_later_the_leader_dies)
 {
-    end_sentinels(0, USUAL);
-    start_sentinels(0, USUAL, true);
+    end_sentinels(0, FIRST_SENTINELS);
+    start_sentinels(0, FIRST_SENTINELS, true);
     play_run_ms(20000);
-    expect_leader(0);
+    expect_primary(0);
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 PLAY(all_sentinels_are_replaced_and_the_leader_dies_at_any_time)
 {
-    end_sentinels(0, USUAL);
-    start_sentinels(0, USUAL, true);
+    end_sentinels(0, FIRST_SENTINELS);
+    start_sentinels(0, FIRST_SENTINELS, true);
     play_run_ms(play_between(0, 12000));
     server_end(0);
     play_run_ms(100);
-    expect_leader(START_MS + 10000);
+    expect_primary(START_MS + 10000);
 }
 
 /* It knows nothing of its own then of who may lead next. */
 PLAY(a_new_engine_has_just_got_the_leader_which_dies)
 {
-    char last[sizeof servers[0].disk.memory.engine];
-    memcpy(last, servers[0].disk.memory.engine, sizeof last);
-    end_sentinels(0, USUAL);
-    start_sentinels(0, USUAL, true);
-    while (strcmp(servers[0].disk.memory.engine, last) == 0)
+    char last[sizeof servers[0].disk.memory.etcd];
+    memcpy(last, servers[0].disk.memory.etcd, sizeof last);
+    end_sentinels(0, FIRST_SENTINELS);
+    start_sentinels(0, FIRST_SENTINELS, true);
+    while (strcmp(servers[0].disk.memory.etcd, last) == 0)
         play_run_ms(10);
     play_run_ms(play_between(0, 1000));
     server_end(0);
     play_run_ms(100);
-    expect_leader(START_MS + 10000);
+    expect_primary(START_MS + 10000);
 }
 
 PLAY(sentinels_come_back_elsewhere_and_later_the_leader_dies)
 {
-    end_sentinels(0, USUAL);
-    start_sentinels(USUAL, SENTINELS, true);
+    end_sentinels(0, FIRST_SENTINELS);
+    start_sentinels(FIRST_SENTINELS, SENTINELS, true);
     play_run_ms(40000);
-    expect_leader(0);
+    expect_primary(0);
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 PLAY(the_leader_dies_long_before_the_sentinels_return)
 {
-    end_sentinels(0, USUAL);
+    end_sentinels(0, FIRST_SENTINELS);
     server_end(0);
     play_run_ms(20 * DOWN_AFTER_MS);
-    start_sentinels(0, USUAL, false);
-    expect_leader(START_MS);
+    start_sentinels(0, FIRST_SENTINELS, false);
+    expect_primary(START_MS);
 }
 
 PLAY(voting_servers_lose_their_leader_long_before_the_sentinels_return)
 {
-    end_sentinels(0, USUAL);
+    end_sentinels(0, FIRST_SENTINELS);
     server_end(0);
     play_run_ms(20 * DOWN_AFTER_MS);
-    start_sentinels(0, USUAL, false);
-    expect_leader(START_MS);
+    start_sentinels(0, FIRST_SENTINELS, false);
+    expect_primary(START_MS);
 }
 
 PLAY(voting_servers_get_new_sentinels_and_lose_their_leader)
 {
-    end_sentinels(0, USUAL);
-    start_sentinels(0, USUAL, true);
+    end_sentinels(0, FIRST_SENTINELS);
+    start_sentinels(0, FIRST_SENTINELS, true);
     play_run_ms(20000);
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 PLAY(sentinels_are_replaced_one_by_one)
 {
-    for (int i = 0; i < USUAL; i++) {
+    for (int i = 0; i < FIRST_SENTINELS; i++) {
         sentinel_end(i);
-        sentinel_start(USUAL + i, true);
+        sentinel_start(FIRST_SENTINELS + i, true);
         play_run_ms(20000);
     }
-    expect_leader(0);
+    expect_primary(0);
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 /* The old engine with the leader on one side, new sentinels with the followers on the other. */
@@ -320,30 +320,30 @@ PLAY(a_new_engine_beside_the_old_one)
 {
     for (int a = 0; a < NODES; a++)
         for (int b = 0; b < NODES; b++)
-            if ((a < USUAL || a == SERVER(0)) != (b < USUAL || b == SERVER(0)))
+            if ((a < FIRST_SENTINELS || a == SERVER(0)) != (b < FIRST_SENTINELS || b == SERVER(0)))
                 play_cut(a, b, true);
-    start_sentinels(USUAL, SENTINELS, true);
+    start_sentinels(FIRST_SENTINELS, SENTINELS, true);
     play_run_ms(120000);
-    expect_leader(0);
+    expect_primary(0);
     for (int a = 0; a < NODES; a++)
         for (int b = 0; b < NODES; b++)
             play_cut(a, b, false);
     play_run_ms(30000);
-    expect_leader(0);
-    expect_followers(DATA_FIRST);
+    expect_primary(0);
+    expect_replicas(DATA_FIRST);
 }
 
 PLAY(the_leader_is_emptied_while_sentinels_are_new)
 {
-    end_sentinels(0, USUAL);
-    start_sentinels(0, USUAL, true);
+    end_sentinels(0, FIRST_SENTINELS);
+    start_sentinels(0, FIRST_SENTINELS, true);
     play_run_ms(play_between(200, 6000));
     server_end(0);
     play_run_ms(play_between(0, 1000));
     server_start(0, KEPT_NOTHING);
     play_run_ms(START_MS + 10000);
-    expect_leader(0);
-    expect_followers(DATA_FIRST);
+    expect_primary(0);
+    expect_replicas(DATA_FIRST);
 }
 
 /* ---- groups of a cluster: their sentinels are agents of nodes (sentinel/node) ---- */
@@ -420,7 +420,7 @@ make_agents(void)
     static const struct node_hooks hooks = {take_nothing, begin_nothing, report_nothing,
         read_nothing, confirm_down, admit, never, describe_shard, describe_replica, never, NULL};
     static int node; /* sentinel/groups only asks whether there is one */
-    for (int i = 0; i < USUAL; i++) {
+    for (int i = 0; i < FIRST_SENTINELS; i++) {
         sentinels[i].hooks = &hooks;
         sentinels[i].node = (struct node *)&node;
         sentinels[i].groups->quorum = 1;
@@ -431,12 +431,12 @@ make_agents(void)
 /* The emptied server has an agent of its own, which knows no cluster yet: it has a server lead that some other
  * node's agent manages, under a token of its own, and gives it free (home.c). */
 static void
-lead_alone(struct server *x)
+promote_alone(struct server *x)
 {
-    if (!server_runs((int)(x - servers)) || !x->disk.managed || x->role == LEADS)
+    if (!server_runs((int)(x - servers)) || !x->disk.managed || x->role == PRIMARY)
         return;
     server_promise(x, x->v.promised + 1);
-    server_lead(x);
+    server_promote(x);
     x->v.leads = 0;
     x->disk.managed = false;
 }
@@ -452,7 +452,7 @@ PLAY(a_master_with_its_files_leads_when_its_replicas_are_dead)
     play_run_ms(play_between(0, 1000));
     server_start(0, KEPT_FILES);
     servers[0].v.data = servers[0].v.led = 0;
-    expect_leader(START_MS + 10000);
+    expect_primary(START_MS + 10000);
 }
 
 PLAY(an_emptied_master_never_leads_while_its_replicas_stand_still)
@@ -464,14 +464,14 @@ PLAY(an_emptied_master_never_leads_while_its_replicas_stand_still)
     servers[1].stopped = servers[2].stopped = true;
     for (int64_t ms = play_between(0, 15000); ms > 0; ms -= 100) {
         play_run_ms(100);
-        if (play_chance() % 8 == 0)
-            lead_alone(&servers[0]);
+        if (play_random() % 8 == 0)
+            promote_alone(&servers[0]);
     }
     servers[1].stopped = servers[2].stopped = false;
     play_run_ms(START_MS);
     cr_assert(servers[1].content == DATA_FIRST && servers[2].content == DATA_FIRST,
         "seed %lu: the replicas have copied the emptiness", (unsigned long)seed);
-    cr_assert(servers[1].role == LEADS || servers[2].role == LEADS, "seed %lu: no replica leads",
+    cr_assert(servers[1].role == PRIMARY || servers[2].role == PRIMARY, "seed %lu: no replica leads",
         (unsigned long)seed);
 }
 
@@ -489,28 +489,28 @@ PLAY(a_leader_that_is_cut_off_is_changed_by_order)
 {
     play_isolate(SERVER(0), true);
     play_actor = 0;
-    cr_assert(change_order(sentinels[0].groups, NULL, false) == NULL);
+    cr_assert(failover_request(sentinels[0].groups, NULL, false) == NULL);
     play_run_ms(10000);
-    expect_leader(0);
+    expect_primary(0);
     play_isolate(SERVER(0), false);
     play_run_ms(20000);
-    expect_leader(0);
-    expect_followers(DATA_FIRST);
+    expect_primary(0);
+    expect_replicas(DATA_FIRST);
 }
 
 PLAY(a_follower_with_priority_0_never_leads)
 {
-    servers[1].never_leads = true;
+    servers[1].zero_priority = true;
     play_run_ms(3000); /* sentinels hear of it */
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
     server_end(2);
     play_run_ms(30000);
     cr_assert(
-        world_leader() < 0, "seed %lu: it leads though its priority is 0", (unsigned long)seed);
+        world_primary() < 0, "seed %lu: it leads though its priority is 0", (unsigned long)seed);
     server_start(2, KEPT_FILES);
-    expect_leader(START_MS + 10000); /* its files may lack what the other one has */
+    expect_primary(START_MS + 10000); /* its files may lack what the other one has */
 }
 
 /* The old leader has its first follower, and does not hear that the new one leads. */
@@ -520,11 +520,11 @@ PLAY(joining_server_is_cut_off_with_the_sentinels)
     play_run_ms(play_between(0, 5000));
     split_network(1u << SERVER(0) | 1u << SERVER(1));
     play_run_ms(30000);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
     split_network(0);
     play_run_ms(30000);
-    expect_leader(0);
-    expect_followers(DATA_FIRST);
+    expect_primary(0);
+    expect_replicas(DATA_FIRST);
 }
 
 /* A leader that has a new token answers nobody until it has a lease under it, too. */
@@ -537,7 +537,7 @@ PLAY(joining_server_is_cut_off_when_the_leader_has_just_heard_of_it)
     play_run_ms(play_between(20, 60));
     split_network(1u << SERVER(0) | 1u << SERVER(1));
     play_run_ms(30000);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 PLAY(joining_server_leads_when_the_others_are_gone)
@@ -547,20 +547,20 @@ PLAY(joining_server_leads_when_the_others_are_gone)
         play_between(15000, 20000)); /* sentinels look for new followers every ten seconds */
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
     play_run_ms(5000);
     server_end(1);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 /* Somebody says SENTINEL RESET to each sentinel. */
 static void
 reset_sentinels(void)
 {
-    for (int i = 0; i < USUAL; i++) {
+    for (int i = 0; i < FIRST_SENTINELS; i++) {
         play_actor = i;
-        change_reset(sentinels[i].groups);
+        failover_reset(sentinels[i].groups);
         play_run_ms(play_between(1, 2000));
     }
 }
@@ -571,15 +571,15 @@ forget_dead_server(void)
 {
     server_end(1);
     play_run_ms(play_between(0, 30000));
-    if (play_chance() % 2) {
-        end_sentinels(0, USUAL);
-        start_sentinels(0, USUAL, false);
+    if (play_random() % 2) {
+        end_sentinels(0, FIRST_SENTINELS);
+        start_sentinels(0, FIRST_SENTINELS, false);
     }
     play_run_ms(play_between(5000, 35000));
     reset_sentinels();
     play_run_ms(40000);
-    expect_leader(0);
-    for (int i = 0; i < USUAL; i++)
+    expect_primary(0);
+    for (int i = 0; i < FIRST_SENTINELS; i++)
         cr_assert(member_count(sentinels[i].groups) == 1,
             "seed %lu: sentinel %d has %u followers, and one lives", (unsigned long)seed, i,
             member_count(sentinels[i].groups));
@@ -601,14 +601,14 @@ PLAY(voting_servers_lose_their_leader_and_one_has_no_vote)
     servers[1 + seed % 2].unlisted = true;
     server_end(0);
     play_run_ms(100);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
 }
 
 static void
-expect_all_name(int leader)
+expect_all_name(int primary)
 {
-    for (int i = 0; i < USUAL; i++)
-        cr_assert(!sentinel_runs[i] || sentinels[i].groups->leader->at.port == server_port(leader),
+    for (int i = 0; i < FIRST_SENTINELS; i++)
+        cr_assert(!sentinel_runs[i] || sentinels[i].groups->primary->at.port == server_port(primary),
             "seed %lu: sentinel %d names another leader", (unsigned long)seed, i);
 }
 
@@ -616,21 +616,21 @@ expect_all_name(int leader)
 static void
 reset_during_failover(void)
 {
-    enum change_state step = (enum change_state)play_between(CHANGE_CLAIMS, CHANGE_FOLLOWS + 1);
+    enum failover_step step = (enum failover_step)play_between(FAILOVER_CLAIMING, FAILOVER_RECONFIGURING + 1);
     int acting = -1;
     server_end(0);
     for (int ms = 0; acting < 0 && ms < SOON_MS; ms++) {
         play_run_ms(1);
-        for (int i = 0; i < USUAL; i++)
-            acting = sentinels[i].groups->change.state >= step ? i : acting;
+        for (int i = 0; i < FIRST_SENTINELS; i++)
+            acting = sentinels[i].groups->failover.state >= step ? i : acting;
     }
     if (acting >= 0) { /* else the servers have elected one before any sentinel acted */
         play_actor = acting;
-        change_reset(sentinels[acting].groups);
+        failover_reset(sentinels[acting].groups);
     }
     play_run_ms(sentinels[0].groups->failover_timeout_ms + SOON_MS);
-    expect_leader(SOON_MS);
-    expect_all_name(world_leader());
+    expect_primary(SOON_MS);
+    expect_all_name(world_primary());
 }
 
 PLAY(a_sentinel_is_reset_during_its_failover)
@@ -649,7 +649,7 @@ PLAY(voting_servers_hand_over_before_their_leader_ends)
 {
     int next = 1 + (int)(seed % 2);
     if (seed % 3 == 0)
-        end_sentinels(1, USUAL);
+        end_sentinels(1, FIRST_SENTINELS);
     play_run_ms(play_between(0, 10000));
     server_hand_over(0, next);
     play_run_ms(play_between(0, 300));
@@ -658,7 +658,7 @@ PLAY(voting_servers_hand_over_before_their_leader_ends)
     expect_all_name(next);
     play_run_ms(15000);
     expect_all_name(next);
-    cr_assert(world_leader() == next, "seed %lu: the leader was changed", (unsigned long)seed);
+    cr_assert(world_primary() == next, "seed %lu: the leader was changed", (unsigned long)seed);
 }
 
 /* The leader names one of its addresses, and an administrator has named the other one. */
@@ -666,7 +666,7 @@ PLAY(voting_servers_with_two_addresses_are_listed_once)
 {
     const char *wrong;
     struct group *g = sentinels[0].groups;
-    servers[1].has_two = true;
+    servers[1].has_two_addresses = true;
     member_add(g, server_ip(1), server_own_port(1), &wrong);
     play_run_ms(3000);
     for (int second = 0; second < 25; second++, play_run_ms(1000))
@@ -685,31 +685,31 @@ PLAY(a_server_returns_when_the_group_gives_it_up)
     play_run_ms(play_between(0, 2000));
     split_network(1u << SERVER(0) | 1u << SERVER(1));
     play_run_ms(30000);
-    expect_leader(SOON_MS);
+    expect_primary(SOON_MS);
     split_network(0);
     play_run_ms(30000);
-    expect_leader(0);
-    expect_followers(DATA_FIRST);
+    expect_primary(0);
+    expect_replicas(DATA_FIRST);
 }
 
 /* During an upgrade some servers are of the last version. */
 PLAY(old_and_new_servers_lose_their_leader)
 {
     for (int i = 0; i < SERVERS; i++)
-        servers[i].old = play_chance() % 2;
-    if (play_chance() % 2) {
-        end_sentinels(0, USUAL);
-        start_sentinels(0, USUAL, false);
+        servers[i].old = play_random() % 2;
+    if (play_random() % 2) {
+        end_sentinels(0, FIRST_SENTINELS);
+        start_sentinels(0, FIRST_SENTINELS, false);
     }
     play_run_ms(play_between(5000, 10000));
     server_end(0);
     play_run_ms(100);
-    expect_leader(START_MS);
+    expect_primary(START_MS);
     servers[0].old = false;
     server_start(0, KEPT_FILES);
     play_run_ms(20000);
-    expect_leader(0);
-    expect_followers(DATA_FIRST);
+    expect_primary(0);
+    expect_replicas(DATA_FIRST);
 }
 
 /* ---- any faults ---------------------------------------------------------------------------------- */
@@ -755,13 +755,13 @@ forget_old_address(void)
 static void
 make_fault(enum fault what, unsigned *lost)
 {
-    int server = (int)(play_chance() % SERVERS), sentinel = (int)(play_chance() % USUAL);
-    if (play_tells)
+    int server = (int)(play_random() % SERVERS), sentinel = (int)(play_random() % FIRST_SENTINELS);
+    if (play_traces)
         printf("%9.3f ---- fault %d, server %d, sentinel %d\n", play_seconds(), (int)what, server,
             sentinel);
     if (what == SERVER_DIES && !servers[server].dead) {
         server_end(server);
-        *lost |= play_chance() % 8 == 0 ? 1u << server : 0;
+        *lost |= play_random() % 8 == 0 ? 1u << server : 0;
     } else if (what == SERVER_STOPS) {
         servers[server].stopped = true;
     } else if (what == SERVER_CUT) {
@@ -773,7 +773,7 @@ make_fault(enum fault what, unsigned *lost)
     } else if (what == SENTINEL_CUT) {
         play_isolate(sentinel, true);
     } else if (what == SPLIT) {
-        split_network((unsigned)play_chance());
+        split_network((unsigned)play_random());
     }
 }
 
@@ -782,13 +782,13 @@ static void
 repair(unsigned lost, bool new)
 {
     for (int i = 0; i < SERVERS; i++) {
-        bool files = play_chance() % 2;
+        bool files = play_random() % 2;
         servers[i].stopped = false;
         if (servers[i].dead)
             server_start(i, lost == 1u << i ? KEPT_NOTHING : files ? KEPT_FILES : KEPT_REGION);
     }
     split_network(0);
-    for (int i = 0; i < USUAL; i++)
+    for (int i = 0; i < FIRST_SENTINELS; i++)
         if (!sentinel_runs[i])
             sentinel_start(i, new);
 }
@@ -797,18 +797,18 @@ Test(groups, any_faults)
 {
     for (seed = first_seed(); seed <= last_seed(); seed++) {
         begin();
-        bool mixed = play_chance() % 4 == 0;
+        bool mixed = play_random() % 4 == 0;
         has_moved = false;
         for (int i = 0; i < SERVERS; i++)
-            servers[i].old = mixed && play_chance() % 2;
+            servers[i].old = mixed && play_random() % 2;
         for (int round = 0; round < ROUNDS; round++) {
             unsigned lost = 0;
             for (int64_t n = play_between(1, 5); n > 0; n--) {
-                make_fault((enum fault)(play_chance() % FAULTS), &lost);
+                make_fault((enum fault)(play_random() % FAULTS), &lost);
                 play_run_ms(play_between(1, 8000));
             }
-            repair(lost, !mixed && play_chance() % 2);
-            expect_leader(45000); /* the engine may be lost, and that takes long to see */
+            repair(lost, !mixed && play_random() % 2);
+            expect_primary(45000); /* the engine may be lost, and that takes long to see */
             play_run_ms(play_between(5000, 30000));
             forget_old_address();
         }

@@ -73,17 +73,17 @@ is_here(int i)
 }
 
 static void
-lead(int group, int i)
+promote(int group, int i)
 {
-    leader[group] = i;
-    servers[i].began = agents_told(group, i);
-    if (play_tells)
+    primary[group] = i;
+    servers[i].began = agents_set_primary(group, i);
+    if (play_traces)
         printf("%9.3f node %d leads\n", play_seconds(), i);
 }
 
 /* It leads by the order of an agent of its group. */
 static bool
-may_lead(int i)
+may_promote(int i)
 {
     return is_here(i) && (agent_runs(i) || agent_runs(partner_of(i))) && !etcd_silent;
 }
@@ -93,14 +93,14 @@ static void
 elect(void)
 {
     for (int g = 0; g < GROUPS; g++) {
-        int other = partner_of(leader[g]);
-        if (is_here(leader[g])) {
+        int other = partner_of(primary[g]);
+        if (is_here(primary[g])) {
             missed[g] = 0;
             continue;
         }
         missed[g] = missed[g] ? missed[g] : play_now;
-        if (play_now - missed[g] > DOWN_AFTER_MS * MS && may_lead(other))
-            lead(g, other);
+        if (play_now - missed[g] > DOWN_AFTER_MS * MS && may_promote(other))
+            promote(g, other);
     }
 }
 
@@ -110,15 +110,15 @@ static void
 use(void)
 {
     int slot = (int)play_between(0, SLOTS), key = (int)play_between(0, KEYS);
-    bool may_delete = odds(slot ? 60 : 20) && !keys_are_doubtful(slot, key) &&
-        !tools_fix(); /* one is often empty */
+    bool may_delete = odds(slot ? 60 : 20) && !keys_are_duplicated(slot, key) &&
+        !redis_cli_is_fixing(); /* one is often empty */
     const char *wrong = keys_use(slot, key, may_delete);
     cr_assert(!wrong, "seed %lu, %.3f s: %s", (unsigned long)seed, play_seconds(), wrong);
-    cr_assert(!keys_have_two(), "seed %lu, %.3f s: two nodes take writes of a key",
+    cr_assert(!keys_have_two_writers(), "seed %lu, %.3f s: two nodes take writes of a key",
         (unsigned long)seed, play_seconds());
 }
 
-enum tools { REST, RUN, MEND };
+enum tools { REST, RUN, FIX };
 
 static void
 run(int64_t ms, enum tools how)
@@ -127,7 +127,7 @@ run(int64_t ms, enum tools how)
         play_run_ms(TICK);
         elect();
         if (how != REST)
-            tools_turn(how == MEND);
+            redis_cli_turn(how == FIX);
         use();
     }
 }
@@ -146,13 +146,13 @@ static void
 expect_fixed(void)
 {
     int64_t since = play_now;
-    tools_stop(1);
-    while (tools_see_open_slots()) {
-        run(100, MEND);
+    redis_cli_stop(1);
+    while (redis_cli_see_open_slots()) {
+        run(100, FIX);
         cr_assert(play_now - since < FIXED_MS * MS, "seed %lu, %.3f s: fix does not mend the slots",
             (unsigned long)seed, play_seconds());
     }
-    tools_stop(1);
+    redis_cli_stop(1);
     expect_served();
 }
 
@@ -167,17 +167,17 @@ begin_node(int i)
 
 /* It leads, perhaps not for the first time, and its agent has not seen what became of the slots. */
 static void
-lead_behind_time(int i)
+promote_with_stale_map(int i)
 {
     int g = group_of(i), other = partner_of(i);
     if (!is_here(i) || !agent_runs(i) || !is_here(other) || !agent_runs(other))
         return;
     agent_hang(i, play_between(1000, 12000));
-    if (leader[g] != other && may_lead(other))
-        lead(g, other);
+    if (primary[g] != other && may_promote(other))
+        promote(g, other);
     run(play_between(TICK, 8000), RUN);
-    if (leader[g] == other && may_lead(i))
-        lead(g, i);
+    if (primary[g] == other && may_promote(i))
+        promote(g, i);
 }
 
 static void
@@ -186,9 +186,9 @@ make_fault(void)
     int i = (int)play_between(0, SERVERS), g = group_of(i);
     int percent = (int)play_between(0, 100);
     if (percent < 10) {
-        lead_behind_time(i);
-    } else if (percent < 40 && is_here(leader[g]) && may_lead(partner_of(leader[g]))) {
-        lead(g, partner_of(leader[g])); /* CLUSTER FAILOVER */
+        promote_with_stale_map(i);
+    } else if (percent < 40 && is_here(primary[g]) && may_promote(partner_of(primary[g]))) {
+        promote(g, partner_of(primary[g])); /* CLUSTER FAILOVER */
     } else if (percent < 65) {
         agent_end(i);
     } else if (percent < 75) {
@@ -199,7 +199,7 @@ make_fault(void)
         agent_end(i);
         server_end(i);
     }
-    if (play_tells)
+    if (play_traces)
         printf("%9.3f fault %d of node %d\n", play_seconds(), percent, i);
 }
 
@@ -229,7 +229,7 @@ begin(void)
     memset(missed, 0, sizeof missed);
     servers_begin();
     keys_begin();
-    tools_begin();
+    redis_cli_begin();
     agents_begin();
     for (int i = 0; i < SERVERS; i++)
         begin_node(i);
@@ -262,7 +262,7 @@ static uint64_t
 first_seed(void)
 {
     rule_left_out = rule_of(getenv("PLAY_RULE"));
-    play_tells = getenv("PLAY_TELLS") != NULL;
+    play_traces = getenv("PLAY_TELLS") != NULL;
     setvbuf(stdout, NULL, _IOLBF, 0); /* a failed assertion ends the process */
     return number_of("PLAY_SEED", 1);
 }
@@ -276,7 +276,7 @@ Test(slots, move_while_nodes_die_and_tools_disagree)
             for (int64_t n = play_between(1, 4); n > 0; n--) {
                 make_fault();
                 run(play_between(TICK, odds(30) ? 200 : 6000), RUN);
-                tools_stop(4);
+                redis_cli_stop(4);
                 repair(30);
             }
             repair(100);
@@ -290,7 +290,7 @@ static void
 await_open_slot(void)
 {
     for (int64_t until = play_now + SERVED_MS * MS;
-         servers[leader[0]].other[0] == NOBODY && play_now < until;)
+         servers[primary[0]].other[0] == NOBODY && play_now < until;)
         play_run_ms(1);
 }
 
@@ -301,8 +301,8 @@ Test(slots, keys_that_another_master_has_are_found)
     for (seed = first; seed < last; seed++) {
         begin();
         run(1000, REST);
-        keys_leave(0, 0, 0, 1);
-        tools_import(0, leader[1], leader[0]);
+        keys_misplace(0, 0, 0, 1);
+        redis_cli_import(0, primary[1], primary[0]);
         await_open_slot();
         run(1000, REST);
         expect_fixed();
@@ -318,9 +318,9 @@ Test(slots, old_copies_go_when_they_are_sent_back)
         run(1000, REST);
         keys_copy(0, 0, 0, 1);
         run(1000, REST);
-        tools_import(0, leader[1], leader[0]);
+        redis_cli_import(0, primary[1], primary[0]);
         await_open_slot();
-        tools_move(0, leader[1], leader[0]);
+        redis_cli_move(0, primary[1], primary[0]);
         cr_assert(keys_count(1, 0) == 0, "seed %lu: the old copy stays", (unsigned long)seed);
         expect_fixed();
     }
@@ -334,9 +334,9 @@ Test(slots, copies_that_cross_leave_one)
         begin();
         run(1000, REST);
         keys_copy(0, 0, 0, 1);
-        tools_import(0, leader[1], leader[0]);
+        redis_cli_import(0, primary[1], primary[0]);
         await_open_slot();
-        tools_cross(0, leader[0], leader[1]);
+        redis_cli_cross(0, primary[0], primary[1]);
         cr_assert(keys_count(0, 0) + keys_count(1, 0) > 0, "seed %lu: no key is left",
             (unsigned long)seed);
         run(1000, REST);
@@ -351,8 +351,8 @@ Test(slots, keys_stay_when_the_slot_is_marked_at_the_other_master_alone)
     for (seed = first; seed < last; seed++) {
         begin();
         run(1000, REST);
-        tools_import(0, leader[1], leader[0]);
-        tools_move(0, leader[0], leader[1]);
+        redis_cli_import(0, primary[1], primary[0]);
+        redis_cli_move(0, primary[0], primary[1]);
         run(1000, REST);
         expect_fixed();
     }
@@ -360,9 +360,9 @@ Test(slots, keys_stay_when_the_slot_is_marked_at_the_other_master_alone)
 
 /* CLUSTER SETSLOT for slot 0, until it has an answer. */
 static void
-say(const char *word, int at, int other)
+setslot(const char *word, int at, int other)
 {
-    for (tools_say(word, 0, at, other); tools_wait();)
+    for (redis_cli_setslot(word, 0, at, other); redis_cli_waits();)
         play_run_ms(1);
 }
 
@@ -373,9 +373,9 @@ Test(slots, a_slot_that_is_to_leave_for_its_owner_stays)
     for (seed = first; seed < last; seed++) {
         begin();
         run(1000, REST);
-        say("MIGRATING", leader[0], leader[0]);
+        setslot("MIGRATING", primary[0], primary[0]);
         run(1000, REST);
-        cr_assert(!tools_see_open_slots(), "seed %lu: the slot is open", (unsigned long)seed);
+        cr_assert(!redis_cli_see_open_slots(), "seed %lu: the slot is open", (unsigned long)seed);
     }
 }
 
@@ -387,12 +387,12 @@ Test(slots, a_master_that_has_keys_goes_on_importing)
     for (seed = first; seed < last; seed++) {
         begin();
         run(1000, REST);
-        while (!tools_see_open_slots())
-            say("IMPORTING", leader[1], leader[0]);
+        while (!redis_cli_see_open_slots())
+            setslot("IMPORTING", primary[1], primary[0]);
         keys_copy(0, 0, 0, 1);
-        say("STABLE", leader[1], NOBODY);
+        setslot("STABLE", primary[1], NOBODY);
         play_run_ms(SERVED_MS);
-        cr_assert(tools_see_open_slots(), "seed %lu: the key is hidden", (unsigned long)seed);
+        cr_assert(redis_cli_see_open_slots(), "seed %lu: the key is hidden", (unsigned long)seed);
     }
 }
 
@@ -403,15 +403,15 @@ Test(slots, a_master_that_was_down_shows_that_it_imports)
     for (seed = first; seed < last; seed++) {
         begin();
         run(1000, REST);
-        while (servers[leader[0]].other[0] == NOBODY)
-            say("MIGRATING", leader[0], leader[1]);
-        keys_leave(0, 0, 0, 1);
-        agent_end(leader[1]);
-        while (servers[leader[0]].other[0] != NOBODY)
-            say("STABLE", leader[0], NOBODY);
-        agent_start(leader[1]);
+        while (servers[primary[0]].other[0] == NOBODY)
+            setslot("MIGRATING", primary[0], primary[1]);
+        keys_misplace(0, 0, 0, 1);
+        agent_end(primary[1]);
+        while (servers[primary[0]].other[0] != NOBODY)
+            setslot("STABLE", primary[0], NOBODY);
+        agent_start(primary[1]);
         play_run_ms(SERVED_MS);
-        cr_assert(tools_see_open_slots(), "seed %lu: the key is hidden", (unsigned long)seed);
+        cr_assert(redis_cli_see_open_slots(), "seed %lu: the key is hidden", (unsigned long)seed);
     }
 }
 
@@ -422,16 +422,16 @@ Test(slots, a_slot_is_given_away_after_an_attempt_that_broke_off)
     for (seed = first; seed < last; seed++) {
         begin();
         run(1000, REST);
-        tools_say("NODE", 0, leader[1], leader[1]);
+        redis_cli_setslot("NODE", 0, primary[1], primary[1]);
         await_open_slot();
-        agent_end(leader[1]);
-        while (tools_wait())
+        agent_end(primary[1]);
+        while (redis_cli_waits())
             play_run_ms(1);
-        agent_start(leader[1]);
-        say("STABLE", leader[0], NOBODY);
-        for (int tries = 0; servers[leader[1]].owner[0] != leader[1]; tries++) {
+        agent_start(primary[1]);
+        setslot("STABLE", primary[0], NOBODY);
+        for (int tries = 0; servers[primary[1]].owner[0] != primary[1]; tries++) {
             cr_assert(tries < ROUNDS, "seed %lu: the slot does not move", (unsigned long)seed);
-            say("NODE", leader[1], leader[1]);
+            setslot("NODE", primary[1], primary[1]);
         }
     }
 }
@@ -442,9 +442,9 @@ static void
 expect_consents_kept(int64_t ms)
 {
     for (int64_t until = play_now + ms * MS, consent = -1; play_now < until; play_run_ms(1)) {
-        if (agent_releases(leader[0], 0, 2, seed % 2))
-            consent = agents_strikes();
-        cr_assert(servers[leader[0]].hands[0] || consent != agents_strikes(),
+        if (agent_releases(primary[0], 0, 2, seed % 2))
+            consent = agents_fencing_counter();
+        cr_assert(servers[primary[0]].hands[0] || consent != agents_fencing_counter(),
             "seed %lu, %.3f s: the owner serves a slot that another master may take",
             (unsigned long)seed, play_seconds());
     }
@@ -466,7 +466,7 @@ Test(slots, an_offer_that_fails_ends_no_other_consent_without_a_strike)
     uint64_t first = first_seed(), last = first + SEEDS;
     for (seed = first; seed < last; seed++) {
         begin();
-        tools_say("MIGRATING", 0, leader[0], leader[1]);
+        redis_cli_setslot("MIGRATING", 0, primary[0], primary[1]);
         play_run_ms(3);
         expect_consents_kept(2000);
     }

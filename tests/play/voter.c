@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "tests/play/judge.h"
-#include "tests/play/voter_parts.h"
+#include "tests/play/voter_internal.h"
 
 struct group group;
 
@@ -81,19 +81,19 @@ set_role(int i, enum role role)
 void
 voter_step_down(int i, const char *why)
 {
-    tell("%d leads no more: %s", i, why);
+    trace("%d leads no more: %s", i, why);
     group.server[i].v.lease_ns = 0;
     group.server[i].v.leads = 0;
     set_role(i, ALONE);
 }
 
 static void
-begin_to_lead(int i)
+become_primary(int i)
 {
     struct voter *x = &group.server[i];
     const struct votes_store disk = disk_of(i);
     x->v.lacks = x->elector.vote.elected.may_lack && !x->old;
-    tell("%d leads under %" PRIu64 " with ancestry %" PRIx64 "%s", i, x->file.promised,
+    trace("%d leads under %" PRIu64 " with ancestry %" PRIx64 "%s", i, x->file.promised,
         x->elector.ancestry, x->v.lacks ? ", and may lack writes" : "");
     if (i < group.n)
         judge_elected(i, x->elector.vote.elected.may_lack);
@@ -101,44 +101,44 @@ begin_to_lead(int i)
     disk_adopt(i, &x->elector.won);
     x->v.next_ancestry = x->old ? 0 : x->elector.ancestry;
     lease_state_begin(&disk);
-    x->log = history_lead(x->log, x->v.leads);
+    x->log = history_begin_term(x->log, x->v.leads);
     x->wrote = world_now();
     x->ordered = x->served = false;
-    set_role(i, LEADS);
+    set_role(i, PRIMARY);
 }
 
 void
 voter_order(int i)
 {
     struct voter *x = &group.server[i];
-    if (x->role == LEADS)
+    if (x->role == PRIMARY)
         return;
-    tell("%d is told to lead", i);
+    trace("%d is told to lead", i);
     x->ordered = true;
-    x->ordered_at = world_own(i);
+    x->ordered_at = world_clock(i);
     world_wake(i, between(MS, 100 * MS));
 }
 
 void
 voter_force(int i)
 {
-    tell("%d gets KVSTASH TAKEOVER", i);
+    trace("%d gets KVSTASH TAKEOVER", i);
     group.server[i].v.forced_ns = own_ns(i) + 4 * SECOND * 1000;
     voter_order(i);
 }
 
 void
-voter_follow(int i, int leader)
+voter_replicate(int i, int primary)
 {
     struct voter *x = &group.server[i];
-    if (x->role == LEADS)
+    if (x->role == PRIMARY)
         voter_step_down(i, "it is to follow another one");
-    tell("%d follows %d", i, leader);
-    x->leader = leader;
+    trace("%d follows %d", i, primary);
+    x->primary = primary;
     x->v.forced_ns = 0;
     x->ordered = false;
     x->link.dialed = 0;
-    set_role(i, FOLLOWS);
+    set_role(i, REPLICA);
 }
 
 /* ---- a member that is asked ------------------------------------------------------------------ */
@@ -149,7 +149,7 @@ vote(int i, const struct message *m)
     struct voter *x = &group.server[i];
     if (m->token == 0 || m->from == i || !promise_ask(&x->v, m->token, m->ordered))
         return false;
-    if (x->role == LEADS)
+    if (x->role == PRIMARY)
         voter_step_down(i, "it holds for a candidate");
     link_drop(i);
     elector_vote(&x->elector, promise_yields(&x->v), own_ms(i));
@@ -174,10 +174,10 @@ answer(int i, const struct message *m)
     const struct promise_facts f = {.now_ns = own_ns(i),
         .has_data = true,
         .offset = x->v.data ? (uint64_t)x->log.end : 0,
-        .follows = x->role == FOLLOWS,
+        .follows = x->role == REPLICA,
         .streams = x->link.state == LINK_STREAMS,
         .syncs = x->link.state == LINK_SYNCS,
-        .silent_ms = (world_own(i) - x->link.heard) / MS,
+        .silent_ms = (world_clock(i) - x->link.heard) / MS,
         .outside_keys = x->v.data == 0 && x->log.end > 0};
     promise_describe(&x->v, &f, a);
     promise_answer(&x->v, stored ? m->token : 0, a);
@@ -192,7 +192,7 @@ answer(int i, const struct message *m)
 
 /* A candidate copies, unless this server holds for another one or has lost something since. */
 static void
-give(int i, const struct message *m)
+send_data(int i, const struct message *m)
 {
     const struct voter *x = &group.server[i];
     if (x->v.promised != m->token || x->log.end < m->log.end)
@@ -215,7 +215,7 @@ facts_of(int i)
         .list = &x->v.list,
         .wish = text_of(x->wish),
         .write_quorum = group.quorum,
-        .role = x->role == LEADS ? ELECTOR_PRIMARY
+        .role = x->role == PRIMARY ? ELECTOR_PRIMARY
             : x->role == ALONE   ? ELECTOR_ALONE
                                  : ELECTOR_REPLICA,
         .promised = x->v.promised,
@@ -228,7 +228,7 @@ facts_of(int i)
         .joins = group.joins,
         .looks = x->looks,
         .lacks_majority = lease_state_lacks_majority(&x->lease, &x->v, own_ns(i)),
-        .fails_over = world_own(i) < x->resign.paused_until,
+        .fails_over = world_clock(i) < x->resign.paused_until,
         .resigns = x->resign.on,
         .syncs = x->link.state == LINK_SYNCS,
         .streams = x->copied,
@@ -236,7 +236,7 @@ facts_of(int i)
         .down_ms = x->down_at / MS,
         .heard_ms = x->link.heard / MS,
         .down_after_ms = group.unwatched ? DOWN_AFTER / MS : 0,
-        .followed = x->role == FOLLOWS ? 1u << place_of(x->leader, x->asked) >> 1 : 0,
+        .followed = x->role == REPLICA ? 1u << place_of(x->primary, x->asked) >> 1 : 0,
         .configured = 0};
 }
 
@@ -267,11 +267,11 @@ ask_all(int i)
 }
 
 void
-voter_tell_all(void)
+voter_trace_all(void)
 {
-    for (int i = 0; i < group.n && world_tells; i++) {
+    for (int i = 0; i < group.n && world_traces; i++) {
         const struct voter *x = &group.server[i];
-        tell("    %d has data %" PRIu64 " up to %" PRId64 ", ancestry %" PRIx64
+        trace("    %d has data %" PRIu64 " up to %" PRId64 ", ancestry %" PRIx64
              ", list %x of %" PRIu64 "%s, wish %x, ID %" PRIx64,
             i, x->v.data, x->log.end, x->v.ancestry, x->members, x->v.list.version.token,
             x->v.list.named ? "" : " without it", x->wish, x->v.list.id);
@@ -290,8 +290,8 @@ carry_out(int i, const struct elector_facts *f, enum elector_action action)
     case ELECTOR_STAND:
         link_drop(i);
         disk_promise(i, promise_claim(&x->v, e->next_token - 1));
-        tell("%d stands under %" PRIu64, i, x->file.promised);
-        voter_tell_all();
+        trace("%d stands under %" PRIu64, i, x->file.promised);
+        voter_trace_all();
         elector_stand(e, f, x->v.promised);
         ask_all(i);
         break;
@@ -299,19 +299,19 @@ carry_out(int i, const struct elector_facts *f, enum elector_action action)
         link_drop(i);
         ask(i, e->vote.elected.winner, MESSAGE_FETCH);
         break;
-    case ELECTOR_LEAD:
-        begin_to_lead(i);
+    case ELECTOR_PROMOTE:
+        become_primary(i);
         break;
-    case ELECTOR_FOLLOW:
-        voter_follow(i, node_at(x->asked, e->vote.leader));
+    case ELECTOR_REPLICATE:
+        voter_replicate(i, node_at(x->asked, e->vote.primary));
         break;
     case ELECTOR_LEAVE:
-        tell("%d gives its silent leader up", i);
+        trace("%d gives its silent leader up", i);
         set_role(i, ALONE);
         break;
     case ELECTOR_END:
         if (!x->looks)
-            tell("%d rests: candidacy_why %d, election_result %d, places %x hold", i, e->vote.why,
+            trace("%d rests: candidacy_why %d, election_result %d, places %x hold", i, e->vote.why,
                 e->vote.result, e->vote.elected.here);
         if (e->forced && e->vote.why == CANDIDACY_NO_KEYS)
             x->advised = voter_nodes(x->asked, 1u << e->vote.elected.winner);
@@ -353,7 +353,7 @@ hear_member(int i, const struct message *m)
 {
     struct voter *x = &group.server[i];
     enum candidacy_step step = x->elector.vote.step;
-    if (m->kind == MESSAGE_ANSWER && (step == CANDIDACY_ASKS || step == CANDIDACY_HOLDS)) {
+    if (m->kind == MESSAGE_ANSWER && (step == CANDIDACY_ASKS || step == CANDIDACY_VOTES)) {
         const struct elector_facts f = facts_of(i);
         elector_hear(&x->elector, &f, m->place, &m->answer);
         world_wake(i, between(MS, 20 * MS));
@@ -370,14 +370,14 @@ hear_member(int i, const struct message *m)
 }
 
 void
-voter_hear(const struct message *m)
+voter_receive(const struct message *m)
 {
     if (m->kind <= MESSAGE_ACK)
         link_hear(m);
     else if (m->kind == MESSAGE_ASK && link_is_own_group(m))
         answer(m->to, m);
     else if (m->kind == MESSAGE_FETCH && link_is_own_group(m))
-        give(m->to, m);
+        send_data(m->to, m);
     else if (m->link == group.server[m->to].question)
         hear_member(m->to, m);
 }
@@ -400,7 +400,7 @@ run_list_change(int i)
         .links = &links};
     if (list_change_step(&x->v, &f, &change) != LIST_CHANGE_ADOPT)
         return;
-    tell("%d puts the list %x in force", i, nodes_of(change.list.text));
+    trace("%d puts the list %x in force", i, nodes_of(change.list.text));
     if (i < group.n)
         judge_lists(nodes_of(change.list.text));
     x->v.own = change.own;
@@ -410,7 +410,7 @@ run_list_change(int i)
 void
 voter_resign(int i)
 {
-    tell("%d gets SIGTERM", i);
+    trace("%d gets SIGTERM", i);
     group.server[i].resign.on = true;
 }
 
@@ -421,33 +421,33 @@ run_resignation(int i)
     struct replica_links links;
     link_list_replicas(i, &links);
     const struct resignation_facts f = {.now_ms = own_ms(i),
-        .leads = x->role == LEADS,
-        .paused = world_own(i) < x->resign.paused_until,
+        .leads = x->role == PRIMARY,
+        .paused = world_clock(i) < x->resign.paused_until,
         .awaits_primary = x->role == ALONE,
         .quorum = voter_quorum(i),
         .links = &links};
     enum resignation_action action = resignation_step(&x->resign.state, &f);
     if (action == RESIGNATION_TRY) {
         x->resign.successor = links.link[x->resign.state.chosen].host[0] - 'a';
-        x->resign.paused_until = world_own(i) + RESIGNATION_TRY_MS * MS;
+        x->resign.paused_until = world_clock(i) + RESIGNATION_TRY_MS * MS;
         x->resign.end = x->log.end;
-        tell("%d asks %d to take over", i, x->resign.successor);
+        trace("%d asks %d to take over", i, x->resign.successor);
     }
     if (action == RESIGNATION_GIVE_UP || action == RESIGNATION_DONE)
-        voter_end(i, IN_ORDER);
+        voter_end(i, AFTER_SHUTDOWN);
 }
 
 void
 voter_tick(int i)
 {
     struct voter *x = &group.server[i];
-    if (x->role == LEADS && world_now() >= x->writes_at) {
+    if (x->role == PRIMARY && world_now() >= x->writes_at) {
         if (!x->old)
             run_list_change(i);
         link_write(i);
     }
-    world_set_timer(i, x->role == LEADS ? x->writes_at - world_now() : between(80 * MS, 120 * MS));
-    if (x->role == FOLLOWS)
+    world_set_timer(i, x->role == PRIMARY ? x->writes_at - world_now() : between(80 * MS, 120 * MS));
+    if (x->role == REPLICA)
         link_watch(i);
     run_elector(i);
     if (x->resign.on)

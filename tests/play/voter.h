@@ -20,8 +20,8 @@
 #define NOWHERE (-1)
 #define NEVER INT64_MAX
 
-enum role { ALONE, FOLLOWS, LEADS };
-enum comes_back { WITH_REGION, IN_ORDER, AFTER_POWER_CUT, WITH_NOTHING };
+enum role { ALONE, REPLICA, PRIMARY };
+enum comes_back { WITH_REGION, AFTER_SHUTDOWN, AFTER_POWER_CUT, WITH_NOTHING };
 enum link_state { LINK_DOWN, LINK_DIALS, LINK_SYNCS, LINK_STREAMS };
 
 /* Times are of the server's own clock, unless a field says otherwise. Sets of nodes are bits. */
@@ -44,7 +44,7 @@ struct voter {
     struct votes_sh v; /* v.list is the wish while no list is in force */
     unsigned members;  /* v.list */
     enum role role;
-    int leader;      /* the name that it follows */
+    int primary;      /* the name that it follows */
     int64_t down_at; /* since when it has had no stream; 0: it has one */
     /* ---- in its process, from `ordered` to the end ---- */
     bool ordered; /* to lead */
@@ -60,7 +60,7 @@ struct voter {
         int64_t whole, sent; /* the stream's end when the link began, and in the last message */
         unsigned report;     /* the places that this server reaches, for its primary */
     } link;
-    int64_t copies_until; /* the world's time: it gets a full copy; 0: it does not */
+    int64_t syncs_until; /* the world's time: it gets a full copy; 0: it does not */
     struct {
         uint64_t number; /* of the link; 0: closed */
         struct replica_link link;
@@ -113,18 +113,18 @@ void voter_begin(int i, unsigned wish, uint64_t promised);
 bool voter_answers(int i);
 bool voter_runs(int i);
 /* Adds the state of each server to `play show`. */
-void voter_tell_all(void);
+void voter_trace_all(void);
 /* It was told to lead, and does so even if another one leads. */
 bool voter_insists(int i);
 /* Its timer has fired. Sets it again. */
 void voter_tick(int i);
-void voter_hear(const struct message *m);
+void voter_receive(const struct message *m);
 /* Somebody says REPLICAOF NO ONE. */
 void voter_order(int i);
 /* An operator sends KVSTASH TAKEOVER. */
 void voter_force(int i);
 /* Somebody says REPLICAOF LEADER, or it has found that one itself. */
-void voter_follow(int i, int leader);
+void voter_replicate(int i, int primary);
 /* SIGTERM: it hands over, and then ends in order. */
 void voter_resign(int i);
 /* Converts places in a list of members to nodes; both are bits. */
@@ -132,7 +132,7 @@ unsigned voter_nodes(unsigned members, unsigned places);
 void voter_end(int i, enum comes_back comes);
 void voter_start(int i);
 /* It has other quorum-members from now on. */
-void voter_wish(int i, unsigned members);
+void voter_set_members(int i, unsigned members);
 /* The members that it goes by: its list in force, or else its wish. */
 unsigned voter_members(int i);
 /* So many servers of its list have what a client is told. */

@@ -4,7 +4,7 @@
 
 #include "tests/play/judge.h"
 #include "tests/play/restores.h"
-#include "tests/play/voter_parts.h"
+#include "tests/play/voter_internal.h"
 
 /* ---- addresses ------------------------------------------------------------------------------- */
 
@@ -101,19 +101,19 @@ read_wish(int i)
 }
 
 void
-voter_wish(int i, unsigned members)
+voter_set_members(int i, unsigned members)
 {
     struct voter *x = &group.server[i];
     if (x->wish == members)
         return;
-    tell("%d has other quorum-members: %x", i, members);
+    trace("%d has other quorum-members: %x", i, members);
     x->wish = members;
     if (x->dead)
         return;
     read_wish(i);
     if (x->v.list.version.token == 0)
         apply_list(i);
-    if (x->role != LEADS)
+    if (x->role != PRIMARY)
         link_drop(i); /* the next link carries the wish */
 }
 
@@ -135,7 +135,7 @@ load_files(int i)
         .next_ancestry = x->file.ancestry};
     x->file.end.next = 0;
     x->role = ALONE;
-    x->down_at = world_own(i);
+    x->down_at = world_clock(i);
     const struct votes_store disk = disk_of(i);
     uint64_t token = data_token_load(
         &x->v, &x->file, &(struct data_token_files){.next = 1, .known = true}, &whole);
@@ -151,7 +151,7 @@ start_process(int i)
     x->dead = false;
     x->life++;
     x->wrote = world_now();
-    if (x->role != LEADS) {
+    if (x->role != PRIMARY) {
         x->v.own = (struct replica_role){0};
         link_drop(i);
     }
@@ -179,7 +179,7 @@ voter_end(int i, enum comes_back comes)
         return;
     if (comes == WITH_NOTHING && group.mixed)
         comes = AFTER_POWER_CUT;
-    tell("%d %s", i, how[comes]);
+    trace("%d %s", i, how[comes]);
     restores_note_end(i);
     x->dead = true;
     x->stopped = false;
@@ -192,7 +192,7 @@ voter_end(int i, enum comes_back comes)
     int64_t lost = synced ? 0 : between(0, unsynced_ms) - (world_now() - x->wrote) / MS;
     x->position = (struct token_position){x->v.list.id, x->v.list.version.token ? x->v.data : 0, 0};
     if (lost > 0 && x->log.end > 0 && x->position.token != 0) {
-        x->log = history_cut(x->log, x->log.end > lost ? x->log.end - lost : 0);
+        x->log = history_truncate(x->log, x->log.end > lost ? x->log.end - lost : 0);
         x->file.copied = true;
         if (history_token(x->log) < x->position.token)
             x->position.token = history_token(x->log);
@@ -205,9 +205,9 @@ insert_foreign_disk(int i)
 {
     struct voter *x = &group.server[i];
     uint64_t token = x->v.promised + (uint64_t)between(1, 50);
-    tell("the disk of %d has left another group", i);
+    trace("the disk of %d has left another group", i);
     x->file = (struct token_file){.promised = token, .data = token, .led = token, .end.next = 1};
-    x->log = history_lead(x->log, 0);
+    x->log = history_begin_term(x->log, 0);
     x->log.end = 1000;
     x->foreign_disk = false;
 }
@@ -220,7 +220,7 @@ voter_start(int i)
     struct voter *x = &group.server[i];
     if (!x->dead)
         return;
-    tell("%d is back %s", i, how[x->comes]);
+    trace("%d is back %s", i, how[x->comes]);
     if (x->comes == WITH_NOTHING) {
         x->file = (struct token_file){0};
         x->log = (struct history){0};

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "tests/play/judge.h"
-#include "tests/play/voter_parts.h"
+#include "tests/play/voter_internal.h"
 #include "lib/topology/group_id.h"
 #include "lib/topology/lease_rules.h"
 
@@ -62,7 +62,7 @@ link_write(int i)
 {
     struct voter *x = &group.server[i];
     const struct replica_link *successor = &x->replica[x->resign.successor].link;
-    bool paused = world_own(i) < x->resign.paused_until;
+    bool paused = world_clock(i) < x->resign.paused_until;
     uint64_t request = x->resign.on ? MEMBERSHIP_PROBE : 0;
     if (paused && successor->acked >= (uint64_t)x->resign.end)
         request += successor->member;
@@ -91,7 +91,7 @@ hear_hello(struct voter *x, const struct message *m)
     reply->version = x->v.list.version;
     reply->offer = (struct promise_offer){.token = promise_token(&x->v),
         .ancestry = x->old || group.server[m->from].old ? 0 : promise_ancestry(&x->v),
-        .leads = x->role == LEADS,
+        .leads = x->role == PRIMARY,
         .serves = x->old || voter_answers(m->to)};
     if (promise_is_deposed(&x->v))
         voter_step_down(m->to, "a replica holds for a higher token, or has lost its promises");
@@ -158,11 +158,11 @@ void
 link_drop(int i)
 {
     struct voter *x = &group.server[i];
-    x->down_at = x->down_at ? x->down_at : world_own(i);
+    x->down_at = x->down_at ? x->down_at : world_clock(i);
     x->link.state = LINK_DOWN;
     x->link.number = 0;
     x->link.report = 0;
-    x->copies_until = 0;
+    x->syncs_until = 0;
 }
 
 /* A link that is down dials its name again. An open one outlives changes of names. */
@@ -170,7 +170,7 @@ void
 link_watch(int i)
 {
     struct voter *x = &group.server[i];
-    int to = group.address[x->leader];
+    int to = group.address[x->primary];
     int64_t waited = world_now() - x->link.dialed;
     bool closed = group.server[x->link.peer].replica[i].number != x->link.number &&
         world_hears(x->link.peer, i) && (x->link.state != LINK_DIALS || waited >= REDIAL);
@@ -178,7 +178,7 @@ link_watch(int i)
         link_drop(i);
     if (x->link.state != LINK_DOWN || x->full || to == NOWHERE || !voter_runs(to) ||
         !world_hears(i, to) || !world_hears(to, i) || x->elector.vote.step == CANDIDACY_COPIES ||
-        waited < (group.server[to].role == LEADS ? REDIAL : SECOND))
+        waited < (group.server[to].role == PRIMARY ? REDIAL : SECOND))
         return;
     x->link.state = LINK_DIALS;
     x->link.number = ++group.connections;
@@ -202,7 +202,7 @@ accepts_offer(struct voter *x, const struct message *m)
     enum promise_verdict verdict = promise_judge(&x->v, &offer);
     if (verdict == PROMISE_DEPOSE)
         disk_promise(m->to, offer.token + 1);
-    return verdict == PROMISE_FOLLOW;
+    return verdict == PROMISE_REPLICATE;
 }
 
 static void
@@ -227,14 +227,14 @@ hear_offer(struct voter *x, const struct message *m)
 
 /* A full copy replaces what the leader lacks. Until it has come the old data stay. */
 static void
-begin_copy(int i)
+begin_full_sync(int i)
 {
     int64_t takes = group.large ? between(20 * SECOND, 40 * SECOND)
         : odds(80)              ? between(MS, 100 * MS)
                                 : between(MS, 3 * SECOND);
     group.server[i].link.state = LINK_SYNCS;
-    group.server[i].copies_until = world_now() + takes;
-    tell("%d gets a full copy", i);
+    group.server[i].syncs_until = world_now() + takes;
+    trace("%d gets a full copy", i);
 }
 
 static void
@@ -244,17 +244,17 @@ hear_stream(struct voter *x, const struct message *m)
     if (x->full || m->log.end < x->link.sent)
         return; /* a connection keeps the order */
     x->link.sent = m->log.end;
-    x->link.heard = world_own(i);
+    x->link.heard = world_clock(i);
     if (x->link.state == LINK_DIALS &&
         (x->log.end == 0 || x->behind || history_shared(x->log, m->log) < x->log.end))
-        begin_copy(i);
+        begin_full_sync(i);
     if (!x->looks && !x->ordered && !x->resign.on && !m->handover)
         world_set_timer(i, PING + 50 * MS); /* nothing is due while the stream flows */
-    if (x->copies_until > world_now())
+    if (x->syncs_until > world_now())
         return;
     x->link.state = LINK_STREAMS;
     x->behind = false;
-    x->copies_until = x->down_at = 0;
+    x->syncs_until = x->down_at = 0;
     x->log = m->log;
     x->wrote = world_now();
     const struct votes_store disk = disk_of(i);

@@ -16,7 +16,7 @@ static int64_t now;
 static uint64_t random_bits;
 static int speed[NODES]; /* percent */
 static bool cut[NODES][NODES], calm;
-bool world_tells;
+bool world_traces;
 
 #define QUEUE 4096
 
@@ -84,7 +84,7 @@ world_now(void)
 }
 
 int64_t
-world_own(int node)
+world_clock(int node)
 {
     return now / 100 * speed[node];
 }
@@ -184,7 +184,7 @@ world_hears(int from, int to)
 }
 
 void
-world_join_all(void)
+world_heal(void)
 {
     memset(cut, 0, sizeof cut);
     retry_blocked();
@@ -205,10 +205,10 @@ world_calm(bool is_calm)
 /* ---- the log --------------------------------------------------------------------------------- */
 
 void
-tell(const char *format, ...)
+trace(const char *format, ...)
 {
     va_list ap;
-    if (!world_tells)
+    if (!world_traces)
         return;
     printf("%10.3f  ", (double)(now - BEGIN) / SECOND);
     va_start(ap, format);

@@ -21,7 +21,7 @@
 void world_begin(uint64_t seed);
 int64_t world_now(void);
 /* What this node's clock says. */
-int64_t world_own(int node);
+int64_t world_clock(int node);
 
 /* ---- chance ---- */
 
@@ -49,13 +49,13 @@ struct message *world_send_later(enum message_kind kind, int to, int64_t us);
  * as TCP does. */
 void world_cut(int from, int to, bool cut);
 bool world_hears(int from, int to);
-void world_join_all(void);
+void world_heal(void);
 /* Nothing is late any more: what is under way comes now. */
 void world_calm(bool calm);
 
 /* ---- the log ---- */
 
-extern bool world_tells;
-__attribute__((format(printf, 1, 2))) void tell(const char *format, ...);
+extern bool world_traces;
+__attribute__((format(printf, 1, 2))) void trace(const char *format, ...);
 
 #endif

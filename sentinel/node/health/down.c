@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/node/mesh.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/peer_links.h"
+#include "sentinel/node/node_primaries.h"
 
 #define LATE_MS 15000 /* and twice cluster-node-timeout: then no replica comes without an order */
 
@@ -18,15 +18,15 @@ shorter(int64_t a_ms, int64_t b_ms)
 }
 
 static bool
-is_self(const struct sentinel *s, const struct roster_node *n)
+is_self(const struct sentinel *s, const struct stored_node *n)
 {
     return strcmp(n->id, s->id) == 0;
 }
 
 static bool
-is_primary(const struct sentinel *s, const struct roster_node *n)
+is_primary(const struct sentinel *s, const struct stored_node *n)
 {
-    const struct roster_node *primary = node_leader(s, n->group);
+    const struct stored_node *primary = node_primary(s, n->group);
     return primary && strcmp(primary->id, n->id) == 0;
 }
 
@@ -40,88 +40,88 @@ count_report(struct verdict_reports *sum, const json_t *missed, const char *id)
 }
 
 static struct verdict_reports
-count_reports(const struct sentinel *s, const struct roster_node *n)
+count_reports(const struct sentinel *s, const struct stored_node *n)
 {
     struct verdict_reports sum = {0};
     if (!is_self(s, n))
         count_report(&sum, s->node->missed, n->id);
-    for (const struct other *o = s->others; o; o = o->next)
-        if (strcmp(o->id, n->id) != 0 && agree_lives(s, o))
+    for (const struct other_sentinel *o = s->others; o; o = o->next)
+        if (strcmp(o->id, n->id) != 0 && consensus_is_alive(s, o))
             count_report(&sum, o->report.missed, n->id);
     return sum;
 }
 
 static int64_t
-heartbeat_age_ms(const struct sentinel *s, const struct roster_node *n)
+heartbeat_age_ms(const struct sentinel *s, const struct stored_node *n)
 {
-    const struct other *agent = other_find(s, n->id);
+    const struct other_sentinel *agent = other_find(s, n->id);
     const int64_t last_ms = agent ? agent->report.written_ms : 0, joined_ms = s->node->member_ms;
-    return is_self(s, n) ? 0 : agree_read_ms(s) - (last_ms > joined_ms ? last_ms : joined_ms);
+    return is_self(s, n) ? 0 : consensus_read_ms(s) - (last_ms > joined_ms ? last_ms : joined_ms);
 }
 
 /* Is it this node's own primary, and does it fail this agent's checks? */
 static bool
-fails_here(const struct sentinel *s, const struct roster_node *primary)
+fails_here(const struct sentinel *s, const struct stored_node *primary)
 {
     const struct group *g = s->groups;
-    return g && strcmp(g->name, primary->group) == 0 && g->leader->down &&
-        g->change.state < CHANGE_FOLLOWS;
+    return g && strcmp(g->name, primary->group) == 0 && g->primary->down &&
+        g->failover.state < FAILOVER_RECONFIGURING;
 }
 
 static bool
-reports_itself(const struct sentinel *s, const struct roster_node *primary)
+reports_itself(const struct sentinel *s, const struct stored_node *primary)
 {
     if (is_self(s, primary))
         return fails_here(s, primary);
-    const struct other *agent = other_find(s, primary->id);
-    return agent && agent->seen_ms && other_holds(agent, primary->group);
+    const struct other_sentinel *agent = other_find(s, primary->id);
+    return agent && agent->seen_ms && other_considers_down(agent, primary->group);
 }
 
 enum verdict
-down_verdict(const struct sentinel *s, const struct roster_node *n)
+down_verdict(const struct sentinel *s, const struct stored_node *n)
 {
     const struct node *x = s->node;
-    struct verdict_facts f = {.timeout_ms = x->timeout_ms, .period_ms = agree_period_ms(s)};
+    struct verdict_facts f = {.timeout_ms = x->timeout_ms, .period_ms = consensus_period_ms(s)};
     if (x->state != NODE_MEMBER)
         return VERDICT_UP;
-    const bool leads = is_primary(s, n);
-    if (agree_is_fresh(s)) {
+    const bool has_primary_role = is_primary(s, n);
+    if (consensus_is_fresh(s)) {
         f.silent_ms = heartbeat_age_ms(s, n);
-        f.listened_ms = agree_listened_ms(s);
-        f.reports_itself = leads && reports_itself(s, n);
-        if (leads && roster_members(&x->roster, n->group) > 1)
+        f.listened_ms = consensus_listened_ms(s);
+        f.reports_itself = has_primary_role && reports_itself(s, n);
+        if (has_primary_role && stored_map_shard_size(&x->map, n->group) > 1)
             f.reports = count_reports(s, n);
     } else {
         f.listened_ms = clock_ms() - x->member_ms;
         f.silent_ms = shorter(
-            f.listened_ms, shorter(agree_away_ms(s, n->id), mesh_silent_ms(s, n->id)));
-        f.reports_itself = leads && fails_here(s, n);
+            f.listened_ms, shorter(consensus_away_ms(s, n->id), peer_links_silent_ms(s, n->id)));
+        f.reports_itself = has_primary_role && fails_here(s, n);
     }
     return verdict_decide(&f);
 }
 
 bool
-down_is_suspect(const struct sentinel *s, const struct roster_node *primary)
+down_is_suspect(const struct sentinel *s, const struct stored_node *primary)
 {
-    return heartbeat_age_ms(s, primary) > 2 * agree_period_ms(s) ||
+    return heartbeat_age_ms(s, primary) > 2 * consensus_period_ms(s) ||
         count_reports(s, primary).missing > 0;
 }
 
 bool
-down_is_missed(const struct sentinel *s, const struct roster_node *n)
+down_is_missed(const struct sentinel *s, const struct stored_node *n)
 {
     const struct verdict_reports reports = count_reports(s, n);
     return verdict_is_missed(&reports);
 }
 
 bool
-down_has_successor(const struct sentinel *s, const struct roster_node *n)
+down_has_successor(const struct sentinel *s, const struct stored_node *n)
 {
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     if (is_self(s, n) || !is_primary(s, n) || !verdict_is_failure(down_verdict(s, n)) ||
-        agree_away_ms(s, n->id) > LATE_MS + 2 * s->node->timeout_ms)
+        consensus_away_ms(s, n->id) > LATE_MS + 2 * s->node->timeout_ms)
         return false;
-    for (const struct roster_node *x = r->nodes; x < r->nodes + r->count; x++)
+    for (const struct stored_node *x = r->nodes; x < r->nodes + r->count; x++)
         if (strcmp(x->group, n->group) == 0 && strcmp(x->id, n->id) != 0 && !x->no_failover &&
             !x->copies && down_verdict(s, x) == VERDICT_UP && !down_is_missed(s, x))
             return true;

@@ -12,12 +12,12 @@
 #include "sentinel/node/node.h"
 
 /* Also for this node itself. A replica is only ever up or silent. */
-enum verdict down_verdict(const struct sentinel *s, const struct roster_node *n);
+enum verdict down_verdict(const struct sentinel *s, const struct stored_node *n);
 /* Is this primary's heartbeat late, or does any node miss its server? */
-bool down_is_suspect(const struct sentinel *s, const struct roster_node *primary);
+bool down_is_suspect(const struct sentinel *s, const struct stored_node *primary);
 /* Do most nodes miss its server at this moment? */
-bool down_is_missed(const struct sentinel *s, const struct roster_node *n);
+bool down_is_missed(const struct sentinel *s, const struct stored_node *n);
 /* Is it another node, and a primary that has failed, which a replica is about to replace? */
-bool down_has_successor(const struct sentinel *s, const struct roster_node *n);
+bool down_has_successor(const struct sentinel *s, const struct stored_node *n);
 
 #endif

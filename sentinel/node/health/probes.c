@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/need.h"
 #include "sentinel/node/health/down.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/node_primaries.h"
 
 #define CHOICES_A_PERIOD 4
 #define PING_MS 1000
@@ -68,7 +68,7 @@ probe_ping(struct sentinel *s, struct server_probe *p)
     if (p->waiting_ms)
         probe_disconnect(p);
     if (!p->peer) {
-        p->peer = home_connect(s, &p->at, s->settings.tls_links,
+        p->peer = node_connect(s, &p->at, s->settings.tls_links,
             &(struct peer_callbacks){.lost = probe_lost, .arg = p});
         peer_ask(p->peer, NULL, NULL, "CLIENT", "SETNAME", "sentinel-probe", NULL);
     }
@@ -85,14 +85,14 @@ probe_judge(struct sentinel *s, struct server_probe *p)
     if (silent_ms > MISSED_MS)
         result = silent_ms > s->node->timeout_ms ? PROBE_TIMED_OUT : PROBE_MISSED;
     if (result != p->result)
-        agree_hurry(s);
+        consensus_sync_now(s);
     p->result = result;
 }
 
 /* ---- which servers ---- */
 
 static void
-choose_server(struct sentinel *s, const struct roster_node *n)
+choose_server(struct sentinel *s, const struct stored_node *n)
 {
     struct server_probe *p = s->node->probes;
     struct endpoint at;
@@ -121,12 +121,12 @@ comes_sooner(const char *own, const char *a, const char *b)
 static void
 choose_servers(struct sentinel *s)
 {
-    const struct roster *r = &s->node->roster;
-    const struct roster_node *next = NULL;
+    const struct stored_map *r = &s->node->map;
+    const struct stored_node *next = NULL;
     const char *own = node_own_group(s);
     s->node->probed_ms = clock_ms();
-    for (const struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
-        const struct roster_node *primary = node_leader(s, n->group);
+    for (const struct stored_node *n = r->nodes; n < r->nodes + r->count; n++) {
+        const struct stored_node *primary = node_primary(s, n->group);
         if (n == primary)
             continue;
         const bool is_own = strcmp(n->group, own) == 0, is_suspect = down_is_suspect(s, primary);
@@ -154,11 +154,11 @@ void
 probes_turn(struct sentinel *s)
 {
     struct node *n = s->node;
-    if (n->state != NODE_MEMBER || !agree_is_fresh(s)) {
+    if (n->state != NODE_MEMBER || !consensus_is_fresh(s)) {
         probes_close(s);
         return;
     }
-    if (clock_ms() - n->probed_ms >= agree_period_ms(s) / CHOICES_A_PERIOD)
+    if (clock_ms() - n->probed_ms >= consensus_period_ms(s) / CHOICES_A_PERIOD)
         choose_servers(s);
     for (struct server_probe **place = &n->probes; *place;) {
         if ((*place)->chosen_ms != n->probed_ms) {

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/lease_time.h"
 #include "sentinel/need.h"
 #include "sentinel/node/health/probes.h"
@@ -12,14 +12,14 @@
 json_t *
 report_write(struct sentinel *s, const struct member *own)
 {
-    static const struct orders none;
-    const struct orders *o = own ? &own->orders : &none;
+    static const struct server_state none;
+    const struct server_state *o = own ? &own->state : &none;
     const char *replaces = s->node->state == NODE_JOINS ? s->node->replaces : NULL;
     json_decref(s->node->missed);
     s->node->missed = probes_missed(s);
     return needed(json_pack("{s:I, s:O, s:b, s:I, s:I, s:b, s:s*}", "time",
         (json_int_t)clock_wall_ms(), "missed", s->node->missed, "serves",
-        o->is_leader && lease_time_left(o) > 0, "data", (json_int_t)o->data, "offset",
+        o->is_primary && lease_time_left(o) > 0, "data", (json_int_t)o->data, "offset",
         (json_int_t)o->offset, "in_sync", true, "replaces", replaces));
 }
 
@@ -28,7 +28,7 @@ report_write(struct sentinel *s, const struct member *own)
 static int64_t
 estimate_written_ms(const struct sentinel *s, const struct report *previous, int64_t time_ms)
 {
-    const int64_t now = clock_ms(), earliest = agree_read_ms(s);
+    const int64_t now = clock_ms(), earliest = consensus_read_ms(s);
     if (previous->time_ms <= 0 || time_ms < previous->time_ms ||
         time_ms - previous->time_ms > now - previous->read_ms)
         return now;

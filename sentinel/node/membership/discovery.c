@@ -7,17 +7,17 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
-#include "sentinel/engine/engine.h"
-#include "sentinel/engine/grow.h"
-#include "sentinel/engine/way.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/etcd/etcd_transport.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
-#include "sentinel/node/membership/founding.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/membership/listed.h"
+#include "sentinel/node/membership/bootstrap.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/membership/listed_nodes.h"
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/nodes_conf.h"
 
@@ -26,9 +26,9 @@
 #define ASK_MS 1000      /* from one question at an address to the next */
 #define PATIENCE_MS 5000 /* for an answer, the connection included */
 #define LOOKUP_MS 2000   /* from one lookup of a name to the next */
-#define TOLD_MAX 16u     /* addresses of members in one answer */
+#define ADDRESSES_MAX 16u     /* addresses of members in one answer */
 /* The old address, the name and the new address of each node. */
-#define CANDIDATES_MAX (3 * ROSTER_NODES_MAX)
+#define CANDIDATES_MAX (3 * STORED_MAP_NODES_MAX)
 
 /* A place where another node may be. */
 struct candidate {
@@ -55,7 +55,7 @@ discovery_add(struct sentinel *s, const char *host, int port)
 {
     struct discovery *d = s->node->discovery;
     struct endpoint at;
-    bool is_name = endpoint_set(&at, host, port, false) != ENDPOINT_RIGHT;
+    bool is_name = endpoint_set(&at, host, port, false) != ENDPOINT_OK;
     d->added_ms = clock_ms();
     if (!at.host[0] || port == 0 || d->count == CANDIDATES_MAX)
         return;
@@ -97,18 +97,18 @@ lose_candidate(void *arg, const char *why)
 
 /* Reads "ip port" and moves *text behind it. */
 static bool
-read_place(const char **text, struct endpoint *at)
+read_address(const char **text, struct endpoint *at)
 {
     char ip[INET6_ADDRSTRLEN];
     int port, n;
     if (sscanf(*text, "%45s %5d%n", ip, &port, &n) != 2)
         return false;
     *text += n;
-    return endpoint_set(at, ip, port, false) == ENDPOINT_RIGHT;
+    return endpoint_set(at, ip, port, false) == ENDPOINT_OK;
 }
 
 static void
-take_places(void *arg, const struct resp_value *v)
+take_addresses(void *arg, const struct resp_value *v)
 {
     const struct candidate *c = arg;
     struct sentinel *s = c->sentinel;
@@ -118,11 +118,11 @@ take_places(void *arg, const struct resp_value *v)
     if (v->type != RESP_BULK || sscanf(v->text, "%40s%n", id, &n) != 1 || strcmp(id, s->id) == 0)
         return;
     const char *rest = v->text + n;
-    node_relearn(s, c->at.ip);
-    if (!read_place(&rest, &at))
+    node_address_relearn(s, c->at.ip);
+    if (!read_address(&rest, &at))
         return;
-    way_heard(s, id, at.host, at.port);
-    for (unsigned i = 0; i < TOLD_MAX && read_place(&rest, &at); i++)
+    transport_set_address(s, id, at.host, at.port);
+    for (unsigned i = 0; i < ADDRESSES_MAX && read_address(&rest, &at); i++)
         discovery_add(s, at.host, at.port);
 }
 
@@ -130,23 +130,23 @@ static void
 take_members(void *arg, const struct resp_value *v)
 {
     struct sentinel *s = ((struct candidate *)arg)->sentinel;
-    json_t *told = v->type == RESP_BULK ? json_loads(v->text, 0, NULL) : NULL, *record;
+    json_t *reply = v->type == RESP_BULK ? json_loads(v->text, 0, NULL) : NULL, *record;
     json_int_t revision;
     const char *ways;
-    if (json_unpack(told, "{s:I, s:o, s:s}", "revision", &revision, "record", &record, "ways",
+    if (json_unpack(reply, "{s:I, s:o, s:s}", "revision", &revision, "record", &record, "ways",
             &ways) == 0 &&
-        s->node->state != NODE_ALONE && !agree_is_fresh(s) && revision > engine_of(s)->revision) {
-        grow_take(s, record, revision);
-        way_read(s, ways);
+        s->node->state != NODE_ALONE && !consensus_is_fresh(s) && revision > etcd_of(s)->revision) {
+        etcd_members_set_record(s, record, revision);
+        transport_decode(s, ways);
     }
-    json_decref(told);
+    json_decref(reply);
 }
 
 static void
 take_who(void *arg, const struct resp_value *v)
 {
     const struct candidate *c = arg;
-    listed_hear(c->sentinel, &c->at, v);
+    listed_nodes_take_answer(c->sentinel, &c->at, v);
 }
 
 static void
@@ -154,22 +154,22 @@ ask_candidate(struct candidate *c)
 {
     struct sentinel *s = c->sentinel;
     int64_t since_ms = clock_ms() - c->asked_ms;
-    bool waits = c->peer && peer_waits(c->peer) > 0;
+    bool waits = c->peer && peer_pending(c->peer) > 0;
     char port[16];
     if (!c->at.ip[0] || since_ms < (waits ? PATIENCE_MS : ASK_MS))
         return;
     if (waits)
         hang_up(c);
     if (!c->peer)
-        c->peer = home_connect(s, &c->at, s->settings.tls_port != 0,
+        c->peer = node_connect(s, &c->at, s->settings.tls_port != 0,
             &(struct peer_callbacks){.lost = lose_candidate, .arg = c});
     c->asked_ms = clock_ms();
-    if (founding_needs_answers(s))
+    if (bootstrap_needs_answers(s))
         peer_ask(c->peer, take_who, c, "SENTINEL", "NODE", "WHO", NULL);
     if (!s->node->discovery->is_on)
         return;
     snprintf(port, sizeof port, "%d", s->node->self.bus);
-    peer_ask(c->peer, take_places, c, "SENTINEL", "NODE", "WHERE", s->node->self.ip, port, NULL);
+    peer_ask(c->peer, take_addresses, c, "SENTINEL", "NODE", "WHERE", s->node->self.ip, port, NULL);
     peer_ask(c->peer, take_members, c, "SENTINEL", "NODE", "MEMBERS", s->id, NULL);
 }
 
@@ -205,7 +205,7 @@ static bool
 misses_members(const struct sentinel *s)
 {
     unsigned others;
-    return agree_silent_ms(s) > BEGIN_MS && way_lost(s, INT64_MAX, INT64_MAX, &others) > 0;
+    return consensus_silent_ms(s) > BEGIN_MS && transport_count_unreachable(s, INT64_MAX, INT64_MAX, &others) > 0;
 }
 
 /* Begins to look for the members when the engine has been silent for a while. */
@@ -213,7 +213,7 @@ static void
 note_silence(struct sentinel *s)
 {
     struct discovery *d = s->node->discovery;
-    if (!d->has_warned && agree_silent_ms(s) >= WARN_MS) {
+    if (!d->has_warned && consensus_silent_ms(s) >= WARN_MS) {
         log_warning(
             "this node cannot reach enough nodes of its cluster: start them. If all addresses have "
             "changed, run CLUSTER MEET on one node with the address of each other node");
@@ -221,7 +221,7 @@ note_silence(struct sentinel *s)
     }
     if (d->is_on || !(d->has_warned || misses_members(s)))
         return;
-    nodes_conf_tell_others(s, discovery_add);
+    nodes_conf_each_other(s, discovery_add);
     d->is_on = true;
 }
 
@@ -235,24 +235,24 @@ add_listed(struct sentinel *s)
         return;
     d->listed_ms = clock_ms();
     for (unsigned i = 0; i < list->count; i++)
-        discovery_add(s, list->nodes[i].host, listed_bus(s, i));
+        discovery_add(s, list->nodes[i].host, listed_nodes_bus(s, i));
 }
 
 void
 discovery_turn(struct sentinel *s)
 {
     struct discovery *d = s->node->discovery;
-    bool is_cut_off = s->node->state != NODE_ALONE && !agree_is_fresh(s);
+    bool is_cut_off = s->node->state != NODE_ALONE && !consensus_is_fresh(s);
     if (is_cut_off)
         note_silence(s);
     else
         d->is_on = d->has_warned = false;
-    if (d->is_on || founding_needs_answers(s)) {
+    if (d->is_on || bootstrap_needs_answers(s)) {
         add_listed(s);
         look_up_names(d);
         for (struct candidate *c = d->first; c; c = c->next)
             ask_candidate(c);
-    } else if (!is_cut_off && agree_silent_ms(s) < clock_ms() - d->added_ms) {
+    } else if (!is_cut_off && consensus_silent_ms(s) < clock_ms() - d->added_ms) {
         forget_all(d); /* not at once: the engine counts as fresh for seconds after a move */
     }
 }
@@ -276,17 +276,17 @@ void
 discovery_answer(struct client *c, const struct request *q)
 {
     struct sentinel *s = c->sentinel;
-    const struct roster_node *self = &s->node->self;
-    struct endpoint places[TOLD_MAX];
+    const struct stored_node *self = &s->node->self;
+    struct endpoint addresses[ADDRESSES_MAX];
     char ip[INET6_ADDRSTRLEN];
     struct buf text;
     endpoint_host_of(c->peer, ip);
-    node_relearn(s, ip);
+    node_address_relearn(s, ip);
     discovery_add(s, q->argv[3], atoi(q->argv[4]));
     buf_init(&text);
     buf_printf(&text, "%s %s %d", s->id, self->ip, self->bus);
-    for (unsigned i = 0, n = way_places(s, places, TOLD_MAX); i < n; i++)
-        buf_printf(&text, " %s %d", places[i].ip, places[i].port);
+    for (unsigned i = 0, n = transport_addresses(s, addresses, ADDRESSES_MAX); i < n; i++)
+        buf_printf(&text, " %s %d", addresses[i].ip, addresses[i].port);
     buf_append(&text, "", 1);
     resp_out_bulk_str(&c->out, text.data);
     buf_destroy(&text);
@@ -296,21 +296,21 @@ void
 discovery_answer_members(struct client *c, const struct request *q)
 {
     struct sentinel *s = c->sentinel;
-    const struct roster *r = &s->node->roster;
-    const struct engine *e = engine_of(s);
+    const struct stored_map *r = &s->node->map;
+    const struct etcd_cluster *e = etcd_of(s);
     struct buf ways;
-    bool is_known = roster_find(r, q->argv[3]) || names_have(r->forgotten, q->argv[3]);
-    if (!is_known || !e->record || !agree_is_fresh(s)) {
+    bool is_known = stored_map_find(r, q->argv[3]) || names_have(r->forgotten, q->argv[3]);
+    if (!is_known || !e->record || !consensus_is_fresh(s)) {
         resp_out_null(&c->out);
         return;
     }
     buf_init(&ways);
-    way_write(s, &ways);
-    json_t *told = needed(json_pack("{s:I, s:O, s:s}", "revision", (json_int_t)e->revision,
+    transport_encode(s, &ways);
+    json_t *reply = needed(json_pack("{s:I, s:O, s:s}", "revision", (json_int_t)e->revision,
         "record", e->record, "ways", ways.data));
-    char *text = needed(json_dumps(told, JSON_COMPACT));
+    char *text = needed(json_dumps(reply, JSON_COMPACT));
     resp_out_bulk_str(&c->out, text);
     free(text);
-    json_decref(told);
+    json_decref(reply);
     buf_destroy(&ways);
 }

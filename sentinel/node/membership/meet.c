@@ -11,14 +11,14 @@
 #include "lib/base/log/log.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
-#include "sentinel/engine/engine.h"
-#include "sentinel/engine/others.h"
-#include "sentinel/engine/way.h"
-#include "sentinel/node/slots/closing.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/etcd_discovery.h"
+#include "sentinel/etcd/etcd_transport.h"
+#include "sentinel/node/slots/migration_abort.h"
 #include "sentinel/node/membership/discovery.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/membership/listed.h"
-#include "sentinel/node/mesh.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/membership/listed_nodes.h"
+#include "sentinel/node/peer_links.h"
 #include "sentinel/node/slots/moves.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
@@ -49,7 +49,7 @@ static unsigned
 count_for(const struct sentinel *s, const char *id)
 {
     const struct node *n = s->node;
-    unsigned guests = 1, known = n->unread_nodes ? n->unread_nodes + 1 : n->roster.count;
+    unsigned guests = 1, known = n->unread_nodes ? n->unread_nodes + 1 : n->map.count;
     if (n->state == NODE_ALONE)
         return 0;
     for (char **g = n->guests; g && *g; g++)
@@ -68,7 +68,7 @@ hang_up(struct meeting *m)
 
 /* A client was promised that this node is met, so the next process knows of it, too. port 0: nobody is. */
 static void
-promise(struct sentinel *s, const struct endpoint *at)
+save_pending_meet(struct sentinel *s, const struct endpoint *at)
 {
     s->node->meets = *at;
     /* Until the engine has given the roster, saving would drop the other nodes from the file. */
@@ -77,13 +77,13 @@ promise(struct sentinel *s, const struct endpoint *at)
 }
 
 static void
-finish(struct sentinel *s, const char *wrong)
+meet_finish(struct sentinel *s, const char *wrong)
 {
     struct meeting *m = s->node->meeting;
     hang_up(m);
     m->is_on = false;
     if (endpoint_is_same(&m->at, &s->node->meets))
-        promise(s, &(struct endpoint){0});
+        save_pending_meet(s, &(struct endpoint){0});
     if (m->done)
         m->done(s, wrong);
     else if (wrong)
@@ -91,16 +91,16 @@ finish(struct sentinel *s, const char *wrong)
 }
 
 static void
-refuse(struct sentinel *s, const char *why)
+meet_fail(struct sentinel *s, const char *why)
 {
     struct meeting *m = s->node->meeting;
     snprintf(m->why, sizeof m->why, "ERR Cannot meet the node with cluster port %d at %s: %.200s",
         m->at.port, m->at.host, why);
-    finish(s, m->why);
+    meet_finish(s, m->why);
 }
 
 static void
-lose(void *arg, const char *why)
+meet_lost(void *arg, const char *why)
 {
     struct sentinel *s = arg;
     struct meeting *m = s->node->meeting;
@@ -117,15 +117,15 @@ take_decision(void *arg, const struct resp_value *v)
 {
     struct sentinel *s = arg;
     if (v->type == RESP_SIMPLE && strcmp(v->text, "GO") == 0)
-        node_part(s, true); /* the order to meet is handed to the next process again */
+        node_begin_leave(s, true); /* the order to meet is handed to the next process again */
     else if (v->type == RESP_ERROR)
-        refuse(s, v->text);
+        meet_fail(s, v->text);
     else
         hang_up(s->node->meeting);
 }
 
 static void
-compare(struct sentinel *s)
+send_come(struct sentinel *s)
 {
     char count[16];
     snprintf(count, sizeof count, "%u", count_for(s, ""));
@@ -144,34 +144,34 @@ take_answer(void *arg, const struct resp_value *v)
         m->there_ms = clock_ms();
         hang_up(m);
     } else if (simple) {
-        finish(s, NULL);
+        meet_finish(s, NULL);
     } else if (v->type == RESP_ERROR) {
-        refuse(s, v->text);
+        meet_fail(s, v->text);
     } else if (n->state == NODE_ALONE) {
         hang_up(m);
-        m->joins = engine_enter(s, v);
+        m->joins = etcd_cluster_join(s, v);
         if (m->joins)
             node_join(s);
         else
-            refuse(s, "it did not report its etcd address");
-    } else if (engine_is_same(s, v)) {
-        way_read(s, others_text(v, "ways")); /* to the engine's members */
+            meet_fail(s, "it did not report its etcd address");
+    } else if (etcd_cluster_is_same(s, v)) {
+        transport_decode(s, etcd_discovery_field(v, "ways")); /* to the engine's members */
         discovery_add(s, m->at.host, m->at.port);
-        finish(s, NULL);
+        meet_finish(s, NULL);
     } else {
-        compare(s);
+        send_come(s);
     }
 }
 
 static void
-ask(struct sentinel *s)
+send_meet(struct sentinel *s)
 {
     struct meeting *m = s->node->meeting;
     char port[16], count[16];
     m->asked_ms = clock_ms();
-    node_learn(s, m->at.ip);
-    m->peer = home_connect(
-        s, &m->at, s->settings.tls_port != 0, &(struct peer_callbacks){.lost = lose, .arg = s});
+    node_address_learn(s, m->at.ip);
+    m->peer = node_connect(
+        s, &m->at, s->settings.tls_port != 0, &(struct peer_callbacks){.lost = meet_lost, .arg = s});
     snprintf(port, sizeof port, "%d", s->node->self.bus);
     snprintf(count, sizeof count, "%u", count_for(s, ""));
     peer_ask(m->peer, take_answer, s, "SENTINEL", "NODE", "MEET", s->id, s->node->self.ip, port,
@@ -186,17 +186,17 @@ meet_begin(struct sentinel *s, const struct endpoint *at, meet_done *done)
         return false;
     *m = (struct meeting){.is_on = true, .at = *at, .done = done};
     m->since_ms = m->there_ms = clock_ms();
-    ask(s);
+    send_meet(s);
     return true;
 }
 
 /* As in Redis the client is told OK, and the nodes come together later. */
 static void
-go_on_alone(struct sentinel *s)
+continue_in_background(struct sentinel *s)
 {
     struct meeting *m = s->node->meeting;
     meet_done *done = m->done;
-    promise(s, &m->at);
+    save_pending_meet(s, &m->at);
     m->done = NULL;
     done(s, NULL);
 }
@@ -216,14 +216,14 @@ meet_turn(struct sentinel *s)
         m->there_ms = now;
     int64_t took_ms = now - m->since_ms, away_ms = now - m->there_ms;
     if (m->joins && (s->node->state == NODE_MEMBER || took_ms > PATIENCE_MS)) {
-        finish(s, NULL); /* an engine that needs longer is waited for all the same */
+        meet_finish(s, NULL); /* an engine that needs longer is waited for all the same */
     } else if (!m->joins && (away_ms > PATIENCE_MS || took_ms > SLOW_MS)) {
-        finish(s, m->why[0] ? m->why : "ERR The other node did not answer in time");
+        meet_finish(s, m->why[0] ? m->why : "ERR The other node did not answer in time");
     } else if (!m->joins) {
         if (m->done && took_ms > PATIENCE_MS && away_ms <= 2 * AGAIN_MS)
-            go_on_alone(s);
+            continue_in_background(s);
         if (!m->peer && now - m->asked_ms > AGAIN_MS)
-            ask(s);
+            send_meet(s);
     }
 }
 
@@ -243,12 +243,12 @@ meet_close(struct sentinel *s)
 /* ---- SENTINEL NODE --------------------------------------------------------------------------- */
 
 static void
-tell_engine(struct client *c, const struct request *q, const char *id)
+reply_with_etcd(struct client *c, const struct request *q, const char *id)
 {
     struct node *n = c->sentinel->node;
     if (!names_have(n->guests, id))
         names_add(&n->guests, id);
-    cmd_engine(c, q);
+    cmd_etcd(c, q);
 }
 
 /* The other one has an engine, and this one has none. */
@@ -272,19 +272,19 @@ answer_meet(struct client *c, const struct request *q)
     char ip[INET6_ADDRSTRLEN];
     const char *asker = q->argv[4][0] ? q->argv[4] : ip;
     endpoint_host_of(c->peer, ip);
-    node_learn(s, ip);
+    node_address_learn(s, ip);
     if (strcmp(id, s->id) == 0) {
         resp_out_ok(&c->out); /* it was told its own address */
     } else if (n->state != NODE_ALONE) {
         discovery_add(s, asker, atoi(q->argv[5]));
-        tell_engine(c, q, id);
+        reply_with_etcd(c, q, id);
     } else if (atoi(q->argv[6]) > 0) {
         join_asker(c, asker, atoi(q->argv[5]));
     } else if (n->meeting->is_on && strcmp(id, s->id) < 0) {
         resp_out_simple(&c->out, "WAIT");
-    } else if (engine_begin(s)) {
+    } else if (etcd_cluster_create(s)) {
         node_join(s);
-        tell_engine(c, q, id);
+        reply_with_etcd(c, q, id);
     } else {
         resp_out_error(&c->out, "ERR The node cannot create an etcd cluster: see its log");
     }
@@ -297,7 +297,7 @@ answer_come(struct client *c, const struct request *q)
     const char *id = q->argv[3];
     unsigned own = count_for(s, id), other = (unsigned)atoi(q->argv[4]);
     if (own <= 1 && (other > 1 || strcmp(id, s->id) < 0)) {
-        node_part(s, true);
+        node_begin_leave(s, true);
         resp_out_simple(&c->out, "WAIT");
     } else if (other <= 1) {
         resp_out_simple(&c->out, "GO");
@@ -313,7 +313,7 @@ static bool
 read_slot(struct client *c, const struct request *q, int *slot)
 {
     int last;
-    bool good = roster_read_range(q->argv[3], slot, &last) && *slot == last;
+    bool good = stored_map_read_range(q->argv[3], slot, &last) && *slot == last;
     if (!good)
         resp_out_error(&c->out, "ERR Invalid or out of range slot");
     return good;
@@ -326,17 +326,17 @@ answer_yield(struct client *c, const struct request *q)
     int slot;
     if (!read_slot(c, q, &slot))
         return;
-    enum asked result = release_slot(c->sentinel, slot, q->argv[4], &why);
-    if (result == ASKED_REFUSED)
+    enum request_result result = release_slot(c->sentinel, slot, q->argv[4], &why);
+    if (result == REQUEST_REFUSED)
         resp_out_errorf(&c->out, "ERR %s", why);
     else
-        resp_out_simple(&c->out, result == ASKED_DONE ? "OK" : "WAIT");
+        resp_out_simple(&c->out, result == REQUEST_DONE ? "OK" : "WAIT");
 }
 
 static void
 answer_offer(struct client *c, const struct request *q)
 {
-    struct consent offered = {.strikes = atoll(q->argv[5]), .record = atoll(q->argv[6])};
+    struct consent offered = {.fence = atoll(q->argv[5]), .record = atoll(q->argv[6])};
     snprintf(offered.from, sizeof offered.from, "%s", q->argv[4]);
     if (!read_slot(c, q, &offered.slot))
         return;
@@ -354,7 +354,7 @@ answer_close(struct client *c, const struct request *q)
     char text[40];
     if (!read_slot(c, q, &slot))
         return;
-    snprintf(text, sizeof text, "%d %" PRId64, slot, closing_here(c->sentinel, slot));
+    snprintf(text, sizeof text, "%d %" PRId64, slot, migration_abort_here(c->sentinel, slot));
     resp_out_simple(&c->out, text);
 }
 
@@ -364,20 +364,20 @@ answer_knows(struct client *c, const struct request *q)
 {
     struct sentinel *s = c->sentinel;
     (void)q;
-    resp_out_int(&c->out, home_knows(s, home_newest(s)) ? s->node->roster.revision : 0);
+    resp_out_int(&c->out, own_server_has_map(s, own_server_map_version(s)) ? s->node->map.revision : 0);
 }
 
 static void
 answer_changed(struct client *c, const struct request *q)
 {
-    mesh_hear(c->sentinel, atoll(q->argv[3]));
+    peer_links_take_notice(c->sentinel, atoll(q->argv[3]));
     resp_out_ok(&c->out);
 }
 
 static void
-answer_roster(struct client *c, const struct request *q)
+answer_map(struct client *c, const struct request *q)
 {
-    if (mesh_take(c->sentinel, strtoull(q->argv[3], NULL, 10), atoll(q->argv[4]), q->argv[5]))
+    if (peer_links_take_map(c->sentinel, strtoull(q->argv[3], NULL, 10), atoll(q->argv[4]), q->argv[5]))
         resp_out_ok(&c->out);
     else
         resp_out_error(&c->out, "ERR Invalid cluster map");
@@ -390,20 +390,20 @@ cmd_node(struct client *c, const struct request *q)
         const char *name;
         int words;
         cmd_function *answer;
-    } says[] = {{"meet", 7, answer_meet}, {"come", 5, answer_come}, {"yield", 5, answer_yield},
+    } subcommands[] = {{"meet", 7, answer_meet}, {"come", 5, answer_come}, {"yield", 5, answer_yield},
         {"close", 4, answer_close}, {"knows", 3, answer_knows}, {"offer", 7, answer_offer},
-        {"changed", 4, answer_changed}, {"roster", 6, answer_roster},
+        {"changed", 4, answer_changed}, {"roster", 6, answer_map},
         {"take", 6, moves_answer_take}, {"leaves", 4, moves_answer_leaves},
         {"where", 5, discovery_answer}, {"members", 4, discovery_answer_members},
-        {"who", 3, listed_answer_who}};
+        {"who", 3, listed_nodes_answer_who}};
     if (!c->sentinel->node) {
         resp_out_error(&c->out, "ERR This sentinel is not the agent of a cluster node");
         return;
     }
-    for (size_t i = 0; i < sizeof says / sizeof says[0]; i++) {
-        if (strcasecmp(q->argv[2], says[i].name) != 0 || q->argc != says[i].words)
+    for (size_t i = 0; i < sizeof subcommands / sizeof subcommands[0]; i++) {
+        if (strcasecmp(q->argv[2], subcommands[i].name) != 0 || q->argc != subcommands[i].words)
             continue;
-        says[i].answer(c, q);
+        subcommands[i].answer(c, q);
         return;
     }
     resp_out_error(&c->out,

@@ -8,14 +8,14 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/topology/rule.h"
-#include "sentinel/engine/engine.h"
-#include "sentinel/engine/grow.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
-#include "sentinel/node/home.h"
+#include "sentinel/node/own_server.h"
 #include "sentinel/node/node_address.h"
-#include "sentinel/node/node_change.h"
+#include "sentinel/node/map_edit.h"
 #include "sentinel/node/nodes_conf.h"
 #include "sentinel/node/tasks/tasks.h"
 
@@ -25,10 +25,10 @@
 
 /* A node whose address another one has now is not there any more. */
 static void
-clear_address(struct roster *r, const struct roster_node *own)
+clear_address(struct stored_map *r, const struct stored_node *own)
 {
     for (unsigned i = 0; i < r->count && own->ip[0]; i++) {
-        struct roster_node *n = &r->nodes[i];
+        struct stored_node *n = &r->nodes[i];
         if (strcmp(n->id, own->id) != 0 && strcmp(n->ip, own->ip) == 0 && n->bus == own->bus) {
             memcpy(n->former_ip, n->ip, sizeof n->ip);
             n->ip[0] = '\0';
@@ -39,17 +39,17 @@ clear_address(struct roster *r, const struct roster_node *own)
 
 /* The own slots come along, as far as nobody has them. */
 static void
-bring_slots(const struct sentinel *s, struct roster *r)
+bring_slots(const struct sentinel *s, struct stored_map *r)
 {
-    const struct roster *own = &s->node->roster;
+    const struct stored_map *own = &s->node->map;
     unsigned lost = 0;
-    for (int slot = 0; slot < ROSTER_SLOTS; slot++) {
-        if (!roster_owner(own, slot) || strcmp(roster_owner(own, slot), s->id) != 0)
+    for (int slot = 0; slot < STORED_MAP_SLOTS; slot++) {
+        if (!stored_map_owner(own, slot) || strcmp(stored_map_owner(own, slot), s->id) != 0)
             continue;
-        if (!roster_owner(r, slot))
-            roster_give(r, slot, s->id);
+        if (!stored_map_owner(r, slot))
+            stored_map_assign(r, slot, s->id);
         else
-            lost += strcmp(roster_owner(r, slot), s->id) != 0;
+            lost += strcmp(stored_map_owner(r, slot), s->id) != 0;
     }
     if (lost > 0)
         log_warning(
@@ -59,24 +59,24 @@ bring_slots(const struct sentinel *s, struct roster *r)
 
 /* Each start does this, since the address may be another one. */
 const char *
-node_enter(struct sentinel *s, struct roster *r, void *arg)
+node_enter(struct sentinel *s, struct stored_map *r, void *arg)
 {
     struct node *n = s->node;
     (void)arg;
-    if (roster_find(r, s->id) && RULE(OWN_ADDRESS)) /* a new node has just learned it (meet.h) */
-        node_address_look(s, r);
-    struct roster_node own = n->self;
+    if (stored_map_find(r, s->id) && RULE(OWN_ADDRESS)) /* a new node has just learned it (meet.h) */
+        node_address_check(s, r);
+    struct stored_node own = n->self;
     if (names_have(r->forgotten, s->id) && !n->invited) {
-        n->has_heirs = r->count > 0;
+        n->others_remain = r->count > 0;
         return FORGOTTEN;
     }
     names_drop(&r->forgotten, s->id);
-    if (r->count == 0 && n->roster.count > 1) { /* the engine has lost what it had */
+    if (r->count == 0 && n->map.count > 1) { /* the engine has lost what it had */
         int64_t revision = r->revision;
-        roster_copy(r, &n->roster);
+        stored_map_copy(r, &n->map);
         r->revision = revision;
     }
-    const struct roster_node *known = roster_find(r, s->id);
+    const struct stored_node *known = stored_map_find(r, s->id);
     memcpy(own.group, known ? known->group : s->id, sizeof own.group);
     if (known) {
         bool moved = known->ip[0] && strcmp(known->ip, own.ip) != 0;
@@ -87,12 +87,12 @@ node_enter(struct sentinel *s, struct roster *r, void *arg)
     if (waits)
         return waits;
     clear_address(r, &own);
-    if (!roster_find(r, s->id) && r->count == ROSTER_NODES_MAX)
+    if (!stored_map_find(r, s->id) && r->count == STORED_MAP_NODES_MAX)
         return "the cluster has reached its limit of 1000 nodes";
-    r->strikes++; /* else that would be a change of its own, of which all nodes hear, too */
-    home_strikes(s);
-    roster_put(r, &own);
-    roster_claim_address(r, &own);
+    r->fence++; /* else that would be a change of its own, of which all nodes hear, too */
+    own_server_note_fence(s);
+    stored_map_put(r, &own);
+    stored_map_claim_address(r, &own);
     if (comes)
         bring_slots(s, r);
     return NULL;
@@ -105,18 +105,18 @@ entered(struct sentinel *s, void *arg, const char *wrong)
     (void)arg;
     n->enters = false;
     if (wrong && strcmp(wrong, FORGOTTEN) == 0) {
-        node_part(s, false);
+        node_begin_leave(s, false);
     } else if (wrong) {
         n->refused_ms = clock_ms();
         log_verbose("cannot join the cluster yet: %s", wrong);
     } else {
         if (n->state != NODE_MEMBER)
-            log_notice("this node is a member of a cluster of %u node(s)", n->roster.count);
+            log_notice("this node is a member of a cluster of %u node(s)", n->map.count);
         n->state = NODE_MEMBER;
         n->member_ms = clock_ms();
         n->invited = false;
         n->unread_nodes = 0;
-        home_touch(s);
+        own_server_update_map(s);
     }
 }
 
@@ -124,12 +124,12 @@ void
 node_join_turn(struct sentinel *s)
 {
     struct node *n = s->node;
-    if (n->state != NODE_JOINS || n->enters || !engine_store(s) || !agree_is_fresh(s))
+    if (n->state != NODE_JOINS || n->enters || !etcd_store(s) || !consensus_is_fresh(s))
         return;
     if (n->refused_ms && clock_ms() - n->refused_ms < AGAIN_MS)
         return;
     n->enters = true;
-    node_change(s, node_enter, entered, NULL);
+    map_edit(s, node_enter, entered, NULL);
 }
 
 void
@@ -137,39 +137,39 @@ node_join(struct sentinel *s)
 {
     s->node->state = NODE_JOINS;
     s->node->invited = true;
-    agree_hurry(s);
+    consensus_sync_now(s);
 }
 
 void
-node_part(struct sentinel *s, bool with_slots)
+node_begin_leave(struct sentinel *s, bool with_slots)
 {
     struct node *n = s->node;
-    struct roster lone = {0};
-    struct roster_node own = n->self;
-    const struct roster_node *known = roster_find(&n->roster, s->id);
+    struct stored_map lone = {0};
+    struct stored_node own = n->self;
+    const struct stored_node *known = stored_map_find(&n->map, s->id);
     const char *group = known ? known->group : s->id; /* another node may have founded it */
-    n->has_heirs |= n->roster.count > (known ? 1 : 0);
+    n->others_remain |= n->map.count > (known ? 1 : 0);
     memcpy(own.group, s->id, sizeof own.group);
-    roster_put(&lone, &own);
-    for (int slot = 0; slot < ROSTER_SLOTS && with_slots; slot++)
-        if (roster_owner(&n->roster, slot) && strcmp(roster_owner(&n->roster, slot), group) == 0)
-            roster_give(&lone, slot, s->id);
-    roster_clear(&n->roster);
-    n->roster = lone;
+    stored_map_put(&lone, &own);
+    for (int slot = 0; slot < STORED_MAP_SLOTS && with_slots; slot++)
+        if (stored_map_owner(&n->map, slot) && strcmp(stored_map_owner(&n->map, slot), group) == 0)
+            stored_map_assign(&lone, slot, s->id);
+    stored_map_clear(&n->map);
+    n->map = lone;
     n->state = NODE_ALONE;
     n->leaves_ms = clock_ms();
-    if (n->has_heirs && engine_of(s)->member)
+    if (n->others_remain && etcd_of(s)->member)
         log_notice("this node has left the cluster, and is waiting until etcd no longer needs it");
     nodes_conf_save(s);
 }
 
 /* What this process knows of engine, group and servers is void; a new one begins with the files. */
 static _Noreturn void
-start_anew(struct sentinel *s)
+restart_alone(struct sentinel *s)
 {
     log_notice("this node is no longer in a cluster, and restarts as a new node");
-    engine_drop(s);
-    tasks_close_others(s);
+    etcd_cluster_drop(s);
+    tasks_close_fds(s);
     execl("/proc/self/exe", "kvstash-sentinel", "--node", s->settings.file, (char *)NULL);
     log_warning("cannot restart as a new node: %s", strerror(errno));
     _exit(1); /* the server's agent starts another one */
@@ -178,22 +178,22 @@ start_anew(struct sentinel *s)
 /* Its member leaves the engine first, however long that takes. If no other node is left, the
  * engine ends with it, so those that were told to leave are to have read that before. */
 void
-node_leave(struct sentinel *s)
+node_leave_turn(struct sentinel *s)
 {
     int64_t since_ms = clock_ms() - s->node->leaves_ms;
     while (s->groups)
         group_remove(s->groups);
-    bool ends = !engine_of(s)->member || since_ms > LEAVE_LAST_MS;
-    if (s->node->has_heirs ? grow_leave(s) : ends)
-        start_anew(s);
+    bool ends = !etcd_of(s)->member || since_ms > LEAVE_LAST_MS;
+    if (s->node->others_remain ? etcd_members_leave(s) : ends)
+        restart_alone(s);
 }
 
 /* While this node leaves, the others may do so, too. */
 void
-node_look_for_heirs(struct node *n, const struct store_item *map)
+node_check_others_remain(struct node *n, const struct store_item *map)
 {
-    struct roster r = {0};
-    if (roster_take(&r, map->value, map->revision))
-        n->has_heirs = r.count > 0;
-    roster_clear(&r);
+    struct stored_map r = {0};
+    if (stored_map_parse(&r, map->value, map->revision))
+        n->others_remain = r.count > 0;
+    stored_map_clear(&r);
 }

@@ -8,9 +8,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "sentinel/need.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/node_change.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/map_edit.h"
+#include "sentinel/node/node_primaries.h"
 
 #define KEYS 100          /* in one MIGRATE */
 #define WORDS (11 + KEYS) /* of it */
@@ -18,7 +18,7 @@
 #define LEFT_MS 1000      /* nobody asks for it any more */
 #define DIGITS 16
 
-enum step { IDLE, MARKS, LEARNS, MOVES, DONE, FAILED };
+enum step { IDLE, MARKS, AWAITS_MAP, MOVES, DONE, FAILED };
 
 struct drain {
     struct sentinel *sentinel;
@@ -49,7 +49,7 @@ drain_close(struct sentinel *s)
 }
 
 static void
-end(struct drain *d, enum step step, const char *why)
+drain_end(struct drain *d, enum step step, const char *why)
 {
     snprintf(d->why, sizeof d->why, "cannot migrate the slot's keys: %s",
         why); /* it may be the peer's */
@@ -66,9 +66,9 @@ end(struct drain *d, enum step step, const char *why)
 static void ask_keys(struct drain *d);
 
 static void
-lose(void *arg, const char *why)
+drain_lost(void *arg, const char *why)
 {
-    end(arg, FAILED, why);
+    drain_end(arg, FAILED, why);
 }
 
 static void
@@ -80,12 +80,12 @@ moved(void *arg, const struct resp_value *v)
         ask_keys(d);
     } else {
         /* its agent may not know the mark yet: then again in the next turn */
-        end(d, strstr(v->text, "MOVED ") ? LEARNS : FAILED, v->text);
+        drain_end(d, strstr(v->text, "MOVED ") ? AWAITS_MAP : FAILED, v->text);
     }
 }
 
 static void
-migrate(struct drain *d, const struct roster_node *to, const struct resp_value *keys)
+migrate(struct drain *d, const struct stored_node *to, const struct resp_value *keys)
 {
     const struct node *n = d->sentinel->node;
     const char *words[WORDS] = {"MIGRATE", to->ip, NULL, "", "0", MIGRATE_MS, "REPLACE"};
@@ -115,11 +115,11 @@ static void
 listed(void *arg, const struct resp_value *v)
 {
     struct drain *d = arg;
-    const struct roster_node *to = node_leader(d->sentinel, d->to);
+    const struct stored_node *to = node_primary(d->sentinel, d->to);
     if (v->type != RESP_ARRAY || !to)
-        end(d, FAILED, v->type == RESP_ERROR ? v->text : "the target primary is gone");
+        drain_end(d, FAILED, v->type == RESP_ERROR ? v->text : "the target primary is gone");
     else if (v->count == 0)
-        end(d, DONE, "");
+        drain_end(d, DONE, "");
     else
         migrate(d, to, v);
 }
@@ -136,16 +136,16 @@ ask_keys(struct drain *d)
 /* ---- 1. the mark ----------------------------------------------------------------------------- */
 
 static const char *
-mark(struct sentinel *s, struct roster *r, void *arg)
+mark(struct sentinel *s, struct stored_map *r, void *arg)
 {
     struct drain *d = arg;
-    const char *to = roster_leaves(r, d->slot);
-    if (!roster_is_owner(r, d->slot, node_group_in(s, r)) || !node_leads(s))
+    const char *to = stored_map_migrates_to(r, d->slot);
+    if (!stored_map_is_owner(r, d->slot, node_group_in(s, r)) || !node_is_primary(s))
         return "the slot has another owner now";
     if (to && strcmp(to, d->to) != 0) /* which may have keys */
         return "the slot is migrating to another node: run CLUSTER SETSLOT STABLE first";
     if (!to)
-        roster_open(r, d->slot, d->to);
+        stored_map_open_slot(r, d->slot, d->to);
     return NULL;
 }
 
@@ -153,47 +153,47 @@ static void
 marked(struct sentinel *s, void *arg, const char *wrong)
 {
     struct drain *d = arg;
-    d->step = LEARNS;
-    d->version = home_newest(s);
+    d->step = AWAITS_MAP;
+    d->version = own_server_map_version(s);
     if (wrong)
-        end(d, FAILED, wrong);
+        drain_end(d, FAILED, wrong);
 }
 
 static void
-begin(struct sentinel *s, struct drain *d, int slot, const char *to)
+drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to)
 {
     d->slot = slot;
     snprintf(d->to, sizeof d->to, "%s", to);
     d->moved = 0;
     d->step = MARKS;
-    node_change_led(s, node_own_group(s), mark, marked, d);
+    map_edit_guarded(s, node_own_group(s), mark, marked, d);
 }
 
 /* ---- who asks -------------------------------------------------------------------------------- */
 
-enum asked
+enum request_result
 drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
 {
     struct drain *d = s->node->drain;
     bool other = d->step != IDLE && (d->slot != slot || strcmp(d->to, to) != 0);
     if (other && (d->step == MARKS || clock_ms() - d->asked_ms <= LEFT_MS))
-        return ASKED_WAITS;
+        return REQUEST_WAITS;
     if (other)
-        end(d, IDLE, "");
+        drain_end(d, IDLE, "");
     d->asked_ms = clock_ms();
     d->knows_tls = knows_tls;
     /* STABLE may have taken the mark away since, and the new master takes no key without it */
-    if (d->step == IDLE || (d->step == LEARNS && !roster_leaves(&s->node->roster, slot)))
-        begin(s, d, slot, to);
-    if (d->step == LEARNS && home_knows(s, d->version)) {
+    if (d->step == IDLE || (d->step == AWAITS_MAP && !stored_map_migrates_to(&s->node->map, slot)))
+        drain_begin(s, d, slot, to);
+    if (d->step == AWAITS_MAP && own_server_has_map(s, d->version)) {
         d->step = MOVES;
-        d->peer = home_connect(s, &s->node->server, s->settings.tls_server,
-            &(struct peer_callbacks){.lost = lose, .arg = d});
+        d->peer = node_connect(s, &s->node->server, s->settings.tls_server,
+            &(struct peer_callbacks){.lost = drain_lost, .arg = d});
         ask_keys(d);
     }
     if (d->step != DONE && d->step != FAILED)
-        return ASKED_WAITS;
-    enum asked result = d->step == DONE ? ASKED_DONE : ASKED_REFUSED;
+        return REQUEST_WAITS;
+    enum request_result result = d->step == DONE ? REQUEST_DONE : REQUEST_REFUSED;
     *why = d->why;
     d->step = IDLE;
     return result;

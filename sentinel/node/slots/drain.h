@@ -18,13 +18,13 @@
 #ifndef KVSTASH_SENTINEL_DRAIN_H
 #define KVSTASH_SENTINEL_DRAIN_H
 
-#include "sentinel/node/tasks/ask.h"
+#include "sentinel/node/tasks/agent_request.h"
 
 void drain_open(struct sentinel *s);
 void drain_close(struct sentinel *s);
 /* To be called until it is done, or refused: *why. One slot at a time: others wait. knows_tls:
  * the own server's MIGRATE does; that of 6b70a199 does not. */
-enum asked drain_slot(
+enum request_result drain_slot(
     struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why);
 
 #endif

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "sentinel/need.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/node_primaries.h"
 
 struct import {
     struct import *next;
@@ -19,7 +19,7 @@ struct import {
 static const char *
 owner_of(const struct sentinel *s, int slot)
 {
-    const char *owner = roster_owner(&s->node->roster, slot);
+    const char *owner = stored_map_owner(&s->node->map, slot);
     return owner ? owner : "";
 }
 
@@ -27,7 +27,7 @@ void
 imports_note(struct sentinel *s, int slot, const char *from)
 {
     imports_drop(s, slot);
-    if (roster_is_owner(&s->node->roster, slot, node_own_group(s)))
+    if (stored_map_is_owner(&s->node->map, slot, node_own_group(s)))
         return; /* it has come meanwhile */
     struct import *i = need(sizeof *i);
     *i = (struct import){.next = s->node->imports, .slot = slot};
@@ -51,7 +51,7 @@ imports_drop(struct sentinel *s, int slot)
 const char *
 imports_from(const struct sentinel *s, int slot)
 {
-    const struct roster_mark *m = roster_marked(&s->node->roster, slot, node_own_group(s));
+    const struct stored_map_mark *m = stored_map_find_mark(&s->node->map, slot, node_own_group(s));
     for (const struct import *i = s->node->imports; i; i = i->next)
         if (i->slot == slot)
             return i->from;
@@ -59,27 +59,27 @@ imports_from(const struct sentinel *s, int slot)
 }
 
 static void
-show(struct roster *shown, int slot, const char *own, const char *from)
+show(struct stored_map *shown, int slot, const char *own, const char *from)
 {
-    if (!roster_marked(shown, slot, own) && !roster_has_leftover(shown, own, slot))
-        roster_mark(shown, slot, own, from, true);
+    if (!stored_map_find_mark(shown, slot, own) && !stored_map_has_leftover(shown, own, slot))
+        stored_map_mark(shown, slot, own, from, true);
 }
 
 void
-imports_show(const struct sentinel *s, struct roster *shown)
+imports_add_marks(const struct sentinel *s, struct stored_map *shown)
 {
     const char *own = node_own_group(s);
     for (const struct import *i = s->node->imports; i; i = i->next)
         show(shown, i->slot, own, i->from);
     for (unsigned i = 0, n = shown->marked; i < n; i++) {
-        const struct roster_mark m = shown->marks[i]; /* they may move */
+        const struct stored_map_mark m = shown->marks[i]; /* they may move */
         if (!m.imports && strcmp(m.other, own) == 0)
             show(shown, m.slot, own, m.group);
     }
 }
 
 void
-imports_look(struct sentinel *s)
+imports_prune(struct sentinel *s)
 {
     for (const struct import *i = s->node->imports, *next; i; i = next) {
         next = i->next;

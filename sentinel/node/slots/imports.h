@@ -24,9 +24,9 @@ void imports_drop(struct sentinel *s, int slot);
 const char *imports_from(const struct sentinel *s, int slot);
 /* Adds marks to the roster that the own server is shown: also of slots that other groups mark as leaving for
  * this one. Not if copies of an earlier move lie here, which are deleted first. */
-void imports_show(const struct sentinel *s, struct roster *shown);
+void imports_add_marks(const struct sentinel *s, struct stored_map *shown);
 /* The node's roster has changed: a slot that goes straight back would seem to come here again. */
-void imports_look(struct sentinel *s);
+void imports_prune(struct sentinel *s);
 void imports_close(struct sentinel *s);
 
 #endif

@@ -9,8 +9,8 @@
 #include "lib/base/crc.h"
 #include "lib/base/log/log.h"
 #include "sentinel/need.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/node_primaries.h"
 
 #define COPY_MS 4000 /* CLUSTER SETSLOT waits twice as long */
 #define IDLE_MS 2000 /* connections stay for the next slot of a reshard */
@@ -137,7 +137,7 @@ take_loaded(void *arg, const struct resp_value *v)
             json_object_get(l->known, v->text) ? ", replacing different code" : "");
     else
         warn_of_failure(l, v->text ? v->text : "FUNCTION LOAD returned no name");
-    if (peer_waits(l->target) == 0)
+    if (peer_pending(l->target) == 0)
         end_copy(s);
 }
 
@@ -145,13 +145,13 @@ static void
 load_library(struct sentinel *s, const char *name, const struct resp_value *code)
 {
     struct libraries *l = s->node->libraries;
-    const struct roster_node *target = roster_find(&s->node->roster, l->copy.target_id);
+    const struct stored_node *target = stored_map_find(&s->node->map, l->copy.target_id);
     const json_t *known = json_object_get(l->known, name);
     const char *const words[] = {"FUNCTION", "LOAD", "REPLACE", code->text};
     const size_t len[] = {strlen(words[0]), strlen(words[1]), strlen(words[2]), code->len};
     if (known && json_integer_value(known) == checksum_of(code))
         return;
-    if (!known || (target && roster_count_slots(&s->node->roster, target->group) == 0))
+    if (!known || (target && stored_map_count_slots(&s->node->map, target->group) == 0))
         peer_ask_words(l->target, take_loaded, s, 4, words, len);
     else if (is_news(l, name))
         log_warning("the function library '%.100s' has different code on %.8s, whose keys move "
@@ -163,7 +163,7 @@ static void
 take_source_list(void *arg, const struct resp_value *v)
 {
     struct sentinel *s = arg;
-    if (each_library(s, v, load_library) && peer_waits(s->node->libraries->target) == 0)
+    if (each_library(s, v, load_library) && peer_pending(s->node->libraries->target) == 0)
         end_copy(s);
 }
 
@@ -186,24 +186,24 @@ take_target_list(void *arg, const struct resp_value *v)
 /* ---- the module ------------------------------------------------------------------------------ */
 
 static bool
-is_between(const struct copy *c, const struct roster_node *source, const struct roster_node *target)
+is_between(const struct copy *c, const struct stored_node *source, const struct stored_node *target)
 {
     return strcmp(c->source_id, source->id) == 0 && strcmp(c->target_id, target->id) == 0;
 }
 
 static struct peer *
-connect_to(struct sentinel *s, const struct roster_node *node)
+connect_to(struct sentinel *s, const struct stored_node *node)
 {
     const struct peer_callbacks callbacks = {.lost = abandon_copy, .arg = s};
     struct endpoint at;
     if (strcmp(node->id, s->id) == 0)
-        return home_connect(s, &s->node->server, s->settings.tls_server, &callbacks);
+        return node_connect(s, &s->node->server, s->settings.tls_server, &callbacks);
     node_endpoint(s, node, &at);
-    return home_connect(s, &at, s->settings.tls_links, &callbacks);
+    return node_connect(s, &at, s->settings.tls_links, &callbacks);
 }
 
 static void
-begin_copy(struct sentinel *s, const struct roster_node *source, const struct roster_node *target)
+begin_copy(struct sentinel *s, const struct stored_node *source, const struct stored_node *target)
 {
     struct libraries *l = s->node->libraries;
     if (!l->source || !is_between(&l->copy, source, target)) {
@@ -221,7 +221,7 @@ begin_copy(struct sentinel *s, const struct roster_node *source, const struct ro
 }
 
 static const char *
-await_copy(struct sentinel *s, const struct roster_node *source, const struct roster_node *target,
+await_copy(struct sentinel *s, const struct stored_node *source, const struct stored_node *target,
     int64_t since_ms)
 {
     const struct libraries *l = s->node->libraries;
@@ -237,13 +237,13 @@ await_copy(struct sentinel *s, const struct roster_node *source, const struct ro
 const char *
 libraries_copy_from(struct sentinel *s, const char *group, int64_t since_ms)
 {
-    return await_copy(s, node_leader(s, group), roster_find(&s->node->roster, s->id), since_ms);
+    return await_copy(s, node_primary(s, group), stored_map_find(&s->node->map, s->id), since_ms);
 }
 
 const char *
 libraries_copy_to(struct sentinel *s, const char *group, int64_t since_ms)
 {
-    return await_copy(s, roster_find(&s->node->roster, s->id), node_leader(s, group), since_ms);
+    return await_copy(s, stored_map_find(&s->node->map, s->id), node_primary(s, group), since_ms);
 }
 
 void

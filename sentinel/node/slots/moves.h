@@ -28,7 +28,7 @@ void moves_turn(struct sentinel *s);
 
 /* The own group is to get these slots ("0-100", ended by NULL). Returns the move's name, which is valid
  * until the next call; NULL: *why, as clients are told. */
-const char *moves_take(struct sentinel *s, char *const *ranges, const char **why);
+const char *moves_begin_import(struct sentinel *s, char *const *ranges, const char **why);
 /* Is the slot on its way here? */
 bool moves_has(const struct sentinel *s, unsigned slot);
 /* May keys of it still arrive? The program of a cancelled move waits for its last writes. */
@@ -36,7 +36,7 @@ bool moves_may_write(const struct sentinel *s, unsigned slot);
 
 /* Other nodes are to get own slots: their names, each followed by ranges, ended by NULL. To be called
  * until it returns true: they have answered. why: "": they take them; or as clients are told. */
-bool moves_give(struct sentinel *s, char *const *words, char *why, size_t size);
+bool moves_begin_export(struct sentinel *s, char *const *words, char *why, size_t size);
 
 /* Ends all moves, or the one with this name, as far as they are not nearly done; leave: only those by
  * which slots leave this node. To be called until it returns true: *n are to end. */

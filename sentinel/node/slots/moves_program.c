@@ -20,22 +20,22 @@ static void
 hang_up(struct moves_program *p)
 {
     struct ev_loop *loop = p->loop;
-    ev_io_stop(loop, &p->said);
-    ev_io_stop(loop, &p->complained);
+    ev_io_stop(loop, &p->out_io);
+    ev_io_stop(loop, &p->err_io);
     if (p->in >= 0)
         close(p->in);
-    if (p->said.fd >= 0)
-        close(p->said.fd);
-    if (p->complained.fd >= 0)
-        close(p->complained.fd);
-    p->in = p->said.fd = p->complained.fd = -1;
+    if (p->out_io.fd >= 0)
+        close(p->out_io.fd);
+    if (p->err_io.fd >= 0)
+        close(p->err_io.fd);
+    p->in = p->out_io.fd = p->err_io.fd = -1;
     buf_clear(&p->line, SIZE_MAX);
 }
 
 void
 moves_program_open(struct moves_program *p)
 {
-    p->in = p->said.fd = p->complained.fd = -1;
+    p->in = p->out_io.fd = p->err_io.fd = -1;
     buf_init(&p->line);
     buf_init(&p->error);
 }
@@ -53,16 +53,16 @@ moves_program_close(struct moves_program *p)
 /* ---- what is said ---------------------------------------------------------------------------- */
 
 void
-moves_program_say(struct moves_program *p, const char *word)
+moves_program_send(struct moves_program *p, const char *word)
 {
     ssize_t n = p->in >= 0 ? write(p->in, word, strlen(word)) : 0;
     (void)n; /* a program that has ended is heard of */
 }
 
 void
-moves_program_answer(struct moves_program *p, const char *how)
+moves_program_send_last(struct moves_program *p, const char *how)
 {
-    moves_program_say(p, how);
+    moves_program_send(p, how);
     if (p->in >= 0)
         close(p->in);
     p->in = -1;
@@ -76,7 +76,7 @@ moves_program_stop(struct moves_program *p)
 }
 
 static void
-hear(struct ev_loop *loop, ev_io *io, int events)
+read_output(struct ev_loop *loop, ev_io *io, int events)
 {
     struct moves_program *p = io->data;
     char text[512];
@@ -92,13 +92,13 @@ hear(struct ev_loop *loop, ev_io *io, int events)
         if (!end)
             return;
         *end = '\0';
-        p->heard(p->arg, line);
+        p->on_output(p->arg, line);
         buf_consume(&p->line, (size_t)(end - line) + 1);
     }
 }
 
 static void
-hear_error(struct ev_loop *loop, ev_io *io, int events)
+read_error(struct ev_loop *loop, ev_io *io, int events)
 {
     struct moves_program *p = io->data;
     char text[ERROR_MAX];
@@ -114,7 +114,7 @@ hear_error(struct ev_loop *loop, ev_io *io, int events)
 static const char *
 last_error(struct moves_program *p, int status, char text[2 * ERROR_MAX])
 {
-    hear_error(p->loop, &p->complained, EV_READ); /* what came with the end */
+    read_error(p->loop, &p->err_io, EV_READ); /* what came with the end */
     size_t n = buf_pending(&p->error);
     if (status == NOT_FOUND)
         return "cannot find the program " MOVES_PROGRAM;
@@ -143,7 +143,7 @@ ended(struct ev_loop *loop, ev_child *child, int events)
 
 /* The program stands beside this one, or where the user's programs are. */
 static _Noreturn void
-become(char **argv, const char *password, const int fd[3], pid_t parent)
+exec_program(char **argv, const char *password, const int fd[3], pid_t parent)
 {
     char own[PATH_MAX] = "", path[PATH_MAX + 16];
     sigset_t none;
@@ -169,10 +169,10 @@ become(char **argv, const char *password, const int fd[3], pid_t parent)
 }
 
 static void
-listen_to(struct moves_program *p, ev_io *io, int fd, void (*heard)(struct ev_loop *, ev_io *, int))
+listen_to(struct moves_program *p, ev_io *io, int fd, void (*on_output)(struct ev_loop *, ev_io *, int))
 {
     fcntl(fd, F_SETFL, O_NONBLOCK);
-    ev_io_init(io, heard, fd, EV_READ);
+    ev_io_init(io, on_output, fd, EV_READ);
     io->data = p;
     ev_io_start(p->loop, io);
 }
@@ -204,15 +204,15 @@ moves_program_start(struct moves_program *p, char **argv, const char *password)
         return false;
     pid_t pid = fork();
     if (pid == 0)
-        become(argv, password, (const int[]){pipes[0][0], pipes[1][1], pipes[2][1]}, parent);
+        exec_program(argv, password, (const int[]){pipes[0][0], pipes[1][1], pipes[2][1]}, parent);
     int why = errno;
     close(pipes[0][0]);
     close(pipes[1][1]);
     close(pipes[2][1]);
     p->in = pipes[0][1];
     buf_clear(&p->error, SIZE_MAX);
-    listen_to(p, &p->said, pipes[1][0], hear);
-    listen_to(p, &p->complained, pipes[2][0], hear_error);
+    listen_to(p, &p->out_io, pipes[1][0], read_output);
+    listen_to(p, &p->err_io, pipes[2][0], read_error);
     if (pid < 0) {
         hang_up(p);
         errno = why;

@@ -18,13 +18,13 @@
 struct moves_program {
     pid_t pid; /* 0: it does not run */
     struct ev_loop *loop;
-    void (*heard)(void *arg, const char *line);
+    void (*on_output)(void *arg, const char *line);
     /* why: what it said last of its errors; NULL: it had none */
     void (*ended)(void *arg, const char *why);
     void *arg;
     /* ---- moves_program.c ---- */
     ev_child child;
-    ev_io said, complained;
+    ev_io out_io, err_io;
     int in;
     struct buf line, error;
 };
@@ -35,9 +35,9 @@ void moves_program_open(struct moves_program *p);
 void moves_program_close(struct moves_program *p);
 /* argv: its words, ended by NULL. password: for both servers; NULL: none. False: errno. */
 bool moves_program_start(struct moves_program *p, char **argv, const char *password);
-void moves_program_say(struct moves_program *p, const char *word);
+void moves_program_send(struct moves_program *p, const char *word);
 /* The last word: "done", or "stop"; "": nobody here knows, so the other node's agent finds out. */
-void moves_program_answer(struct moves_program *p, const char *how);
+void moves_program_send_last(struct moves_program *p, const char *how);
 /* If it runs, it is to end soon. */
 void moves_program_stop(struct moves_program *p);
 

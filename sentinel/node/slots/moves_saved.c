@@ -7,15 +7,15 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "sentinel/need.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/node_change.h"
-#include "sentinel/node/node_leaders.h"
-#include "sentinel/node/slots/strays.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/map_edit.h"
+#include "sentinel/node/node_primaries.h"
+#include "sentinel/node/slots/stray_keys.h"
 
 #define LOOK_MS 100
 
 struct checked_move {
-    struct roster_unsaved move;
+    struct stored_map_unsaved move;
     bool is_lost;
 };
 
@@ -45,22 +45,22 @@ moves_saved_close(struct moves_saved *w)
 }
 
 static bool
-still_leads(const struct moves_saved *w)
+is_still_primary(const struct moves_saved *w)
 {
     const struct sentinel *s = w->sentinel;
-    return node_leads(s) && node_epoch_of(s, node_own_group(s)) == w->epoch;
+    return node_is_primary(s) && node_epoch_of(s, node_own_group(s)) == w->epoch;
 }
 
 static void
 begin_round(struct moves_saved *w)
 {
     const struct sentinel *s = w->sentinel;
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     w->epoch = node_epoch_of(s, node_own_group(s));
     w->count = w->checked = 0;
     w->number = 0;
     for (unsigned i = 0; i < r->unsaved_count; i++) {
-        if (!roster_is_owner(r, slot_set_next(&r->unsaved[i].slots, -1), node_own_group(s)))
+        if (!stored_map_is_owner(r, slot_set_next(&r->unsaved[i].slots, -1), node_own_group(s)))
             continue;
         w->all = need_more(w->all, (w->count + 1) * sizeof *w->all);
         w->all[w->count++] = (struct checked_move){.move = r->unsaved[i]};
@@ -68,14 +68,14 @@ begin_round(struct moves_saved *w)
 }
 
 static const char *
-release_sources(struct sentinel *s, struct roster *r, void *arg)
+release_sources(struct sentinel *s, struct stored_map *r, void *arg)
 {
     const struct moves_saved *w = arg;
     (void)s;
-    if (!still_leads(w))
+    if (!is_still_primary(w))
         return "ERR this node is no longer the primary";
     for (unsigned i = 0; i < w->count; i++)
-        roster_end_unsaved(r, w->all[i].move.id, w->all[i].is_lost);
+        stored_map_end_unsaved(r, w->all[i].move.id, w->all[i].is_lost);
     return NULL;
 }
 
@@ -90,7 +90,7 @@ released_sources(struct sentinel *s, void *arg, const char *wrong)
     for (unsigned i = 0; i < w->count; i++)
         if (w->all[i].is_lost)
             log_warning("this shard has lost keys of %u imported slots before it could save them. "
-                        "Their former owner keeps its copy: run " STRAYS_REMEDY,
+                        "Their former owner keeps its copy: run " STRAY_KEYS_REMEDY,
                 slot_set_count(&w->all[i].move.slots));
     w->count = 0;
 }
@@ -98,7 +98,7 @@ released_sources(struct sentinel *s, void *arg, const char *wrong)
 static void moves_saved_ask(struct moves_saved *w);
 
 static void
-moves_saved_hear(void *arg, const struct resp_value *v)
+moves_saved_answered(void *arg, const struct resp_value *v)
 {
     struct moves_saved *w = arg;
     w->asks = false;
@@ -110,7 +110,7 @@ moves_saved_hear(void *arg, const struct resp_value *v)
         moves_saved_ask(w);
     } else if (v->integer >= w->number) {
         w->changes = true;
-        node_change_led(
+        map_edit_guarded(
             w->sentinel, node_own_group(w->sentinel), release_sources, released_sources, w);
     }
 }
@@ -118,14 +118,14 @@ moves_saved_hear(void *arg, const struct resp_value *v)
 static void
 moves_saved_ask(struct moves_saved *w)
 {
-    struct peer *home = home_peer(w->sentinel);
+    struct peer *own_server = own_server_peer(w->sentinel);
     w->asks = true;
     w->asked_ms = clock_ms();
     if (w->checked < w->count) {
-        const struct roster_unsaved *move = &w->all[w->checked].move;
-        home_order(w->sentinel, moves_saved_hear, w, "RECEIVED", &move->slots, move->receipt);
-    } else if (home) {
-        peer_ask(home, moves_saved_hear, w, "KVSTASH", "RECEIVED", NULL);
+        const struct stored_map_unsaved *move = &w->all[w->checked].move;
+        own_server_send_slots(w->sentinel, moves_saved_answered, w, "RECEIVED", &move->slots, move->receipt);
+    } else if (own_server) {
+        peer_ask(own_server, moves_saved_answered, w, "KVSTASH", "RECEIVED", NULL);
     }
 }
 
@@ -133,17 +133,17 @@ void
 moves_saved_turn(struct moves_saved *w)
 {
     const struct sentinel *s = w->sentinel;
-    const struct peer *home = home_peer(s);
-    if (s->node->roster.unsaved_count == 0 || s->node->state != NODE_MEMBER || !node_leads(s))
+    const struct peer *own_server = own_server_peer(s);
+    if (s->node->map.unsaved_count == 0 || s->node->state != NODE_MEMBER || !node_is_primary(s))
         return;
     /* After a reconnection no answer is due, whatever `asks` says. */
-    if (!home || w->changes || (w->asks && peer_waits(home) > 0) ||
+    if (!own_server || w->changes || (w->asks && peer_pending(own_server) > 0) ||
         clock_ms() - w->asked_ms < LOOK_MS)
         return;
     /* The server asks for its save when it gets the map. */
-    if (!home_knows(s, home_newest(s)))
+    if (!own_server_has_map(s, own_server_map_version(s)))
         return;
-    if (w->count == 0 || !still_leads(w))
+    if (w->count == 0 || !is_still_primary(w))
         begin_round(w);
     if (w->count > 0)
         moves_saved_ask(w);

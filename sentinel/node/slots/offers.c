@@ -7,23 +7,23 @@
 #include "lib/base/log/log.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/slots/moves.h"
-#include "sentinel/node/node_change.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/map_edit.h"
+#include "sentinel/node/node_primaries.h"
 
 static const char *
-enter(struct sentinel *s, struct roster *r, void *arg)
+enter(struct sentinel *s, struct stored_map *r, void *arg)
 {
     const struct consent *c = arg;
     const char *own = node_group_in(s, r);
-    if (!node_leads(s))
+    if (!node_is_primary(s))
         return "this node is not a primary";
-    if (roster_is_owner(r, c->slot, own))
+    if (stored_map_is_owner(r, c->slot, own))
         return NULL;
-    if (!roster_owner(r, c->slot) || !consent_counts(s, r, c))
+    if (!stored_map_owner(r, c->slot) || !consent_is_valid(s, r, c))
         return "the slot's owner may have resumed serving it";
-    if (roster_leaves(r, c->slot))
+    if (stored_map_migrates_to(r, c->slot))
         return "another primary may have keys of the slot";
-    roster_give(r, c->slot, own);
+    stored_map_assign(r, c->slot, own);
     return NULL;
 }
 
@@ -42,10 +42,10 @@ const char *
 offers_take(struct sentinel *s, const struct consent *offered)
 {
     struct offer *o = &s->node->offer;
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     const char *own = node_own_group(s), *from = imports_from(s, offered->slot);
-    bool same = offered->slot == o->consent.slot && offered->strikes == o->consent.strikes;
-    if (roster_is_owner(r, offered->slot, own))
+    bool same = offered->slot == o->consent.slot && offered->fence == o->consent.fence;
+    if (stored_map_is_owner(r, offered->slot, own))
         return "OK";
     if (o->writes)
         return same ? "WAIT" : "ERR The target node is busy taking over another slot";
@@ -53,11 +53,11 @@ offers_take(struct sentinel *s, const struct consent *offered)
         o->failed = false;
         return "ERR The slot's owner may have resumed serving it";
     }
-    if (!node_leads(s) || !from || strcmp(from, offered->from) != 0 ||
-        !roster_is_owner(r, offered->slot, from) || moves_has(s, (unsigned)offered->slot))
+    if (!node_is_primary(s) || !from || strcmp(from, offered->from) != 0 ||
+        !stored_map_is_owner(r, offered->slot, from) || moves_has(s, (unsigned)offered->slot))
         return "ERR The target node is not importing the slot";
     *o = (struct offer){.consent = *offered, .writes = true};
     o->consent.at_ms = clock_ms();
-    node_change_led(s, o->consent.from, enter, entered, &o->consent);
+    map_edit_guarded(s, o->consent.from, enter, entered, &o->consent);
     return "WAIT";
 }

@@ -9,9 +9,9 @@
 #include "lib/base/log/log.h"
 #include "sentinel/need.h"
 #include "sentinel/node/slots/drain.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/node_change.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/map_edit.h"
+#include "sentinel/node/node_primaries.h"
 #include "sentinel/node/tasks/tasks.h"
 #include "lib/topology/slot_rules.h"
 
@@ -26,7 +26,7 @@ struct release {
     char to[SENTINEL_ID + 1]; /* the group that gets it; the own one: nobody */
     enum {
         SERVED, /* the server is to have the slots' clients wait, and to count the keys, */
-        HOLDS,  /* and has been told so */
+        PAUSES,  /* and has been told so */
         DRAINS, /* it has some, serves them, and they go first (drain.h) */
         READY,
     } step;
@@ -46,7 +46,7 @@ release_forget(struct sentinel *s)
     for (struct release **place = &s->node->releases, *r; (r = *place);) {
         bool left = r->step != READY && clock_ms() - r->asked_ms > LEFT_MS;
         bool owned = r->epoch == node_epoch_of(s, own) &&
-            roster_is_owner(&s->node->roster, slot_set_next(&r->slots, -1), own);
+            stored_map_is_owner(&s->node->map, slot_set_next(&r->slots, -1), own);
         if (r->unread > 0 || (!left && owned)) {
             place = &r->next;
             continue;
@@ -72,7 +72,7 @@ release_keep(struct sentinel *s, const struct slot_set *slots)
     for (struct release *r = s->node->releases; r; r = r->next)
         if (slot_set_meets(&r->slots, slots))
             r->step = SERVED;
-    home_order(s, NULL, NULL, "KEEP", slots, NULL);
+    own_server_send_slots(s, NULL, NULL, "KEEP", slots, NULL);
 }
 
 /* ---- clients wait ---------------------------------------------------------------------------- */
@@ -80,12 +80,12 @@ release_keep(struct sentinel *s, const struct slot_set *slots)
 /* How many keys the server has there. A server of an earlier version does not know the order. It ceases to serve
  * slots that are to be nobody's when it gets the map. */
 static void
-held(void *arg, const struct resp_value *v)
+release_answered(void *arg, const struct resp_value *v)
 {
     struct release *r = arg;
     struct sentinel *s = r->sentinel;
     bool drops = strcmp(r->to, node_own_group(s)) == 0;
-    if (--r->unread > 0 || r->step != HOLDS)
+    if (--r->unread > 0 || r->step != PAUSES)
         return;
     r->marked = v->type == RESP_ERROR && strstr(v->text, "unknown subcommand");
     if (v->type != RESP_INT && !r->marked) {
@@ -94,7 +94,7 @@ held(void *arg, const struct resp_value *v)
         r->step = READY;
     } else {
         r->step = DRAINS;
-        home_order(s, NULL, NULL, "KEEP", &r->slots, NULL);
+        own_server_send_slots(s, NULL, NULL, "KEEP", &r->slots, NULL);
     }
     tasks_turn(s); /* it may wait for that */
 }
@@ -103,7 +103,7 @@ held(void *arg, const struct resp_value *v)
 static struct release *
 release(struct sentinel *s, const struct slot_set *slots, const char *to)
 {
-    const struct roster_node *leader = node_leader(s, to);
+    const struct stored_node *primary = node_primary(s, to);
     struct release *r;
     release_forget(s);
     for (r = s->node->releases; r && memcmp(&r->slots, slots, sizeof *slots) != 0;)
@@ -118,8 +118,8 @@ release(struct sentinel *s, const struct slot_set *slots, const char *to)
     if (strcmp(r->to, to) != 0)
         return NULL;
     r->asked_ms = clock_ms();
-    if (r->step == SERVED && leader && home_order(s, held, r, "RELEASE", slots, leader->id)) {
-        r->step = HOLDS;
+    if (r->step == SERVED && primary && own_server_send_slots(s, release_answered, r, "RELEASE", slots, primary->id)) {
+        r->step = PAUSES;
         r->unread++;
     }
     return r;
@@ -128,11 +128,11 @@ release(struct sentinel *s, const struct slot_set *slots, const char *to)
 static struct release *
 release_one(struct sentinel *s, int slot, const char *to)
 {
-    const struct roster *r = &s->node->roster;
-    const char *goes = roster_leaves(r, slot); /* that node may have keys */
+    const struct stored_map *r = &s->node->map;
+    const char *goes = stored_map_migrates_to(r, slot); /* that node may have keys */
     struct slot_set slots = {{0}};
     slot_set_add(&slots, (unsigned)slot);
-    if (!roster_is_owner(r, slot, node_own_group(s)) || !node_leads(s) ||
+    if (!stored_map_is_owner(r, slot, node_own_group(s)) || !node_is_primary(s) ||
         (goes && strcmp(goes, to) != 0))
         return NULL;
     return release(s, &slots, to);
@@ -146,37 +146,37 @@ is_ready(const struct release *r)
     return r->step == READY && !r->sentinel->node->writes;
 }
 
-enum asked
+enum request_result
 release_slot(struct sentinel *s, int slot, const char *to, const char **why)
 {
     struct release *r = release_one(s, slot, to);
     *why = "the node does not own the slot, or is migrating it to another node";
     if (r && r->step == DRAINS) {
-        enum asked result = drain_slot(s, slot, to, !r->marked, why);
-        if (result != ASKED_DONE)
+        enum request_result result = drain_slot(s, slot, to, !r->marked, why);
+        if (result != REQUEST_DONE)
             return result;
         r->step = r->marked ? READY : SERVED; /* once more, without keys */
     }
-    return !r ? ASKED_REFUSED : is_ready(r) ? ASKED_DONE : ASKED_WAITS;
+    return !r ? REQUEST_REFUSED : is_ready(r) ? REQUEST_DONE : REQUEST_WAITS;
 }
 
-enum asked
+enum request_result
 release_empty(struct sentinel *s, int slot, const char *to)
 {
     struct release *r = release_one(s, slot, to);
     bool has_keys = r && r->step == DRAINS;
     if (has_keys)
         r->step = SERVED;
-    return !r || has_keys ? ASKED_REFUSED : is_ready(r) ? ASKED_DONE : ASKED_WAITS;
+    return !r || has_keys ? REQUEST_REFUSED : is_ready(r) ? REQUEST_DONE : REQUEST_WAITS;
 }
 
 bool
-release_dropped(struct sentinel *s, const struct roster *next)
+release_dropped(struct sentinel *s, const struct stored_map *next)
 {
     struct slot_set slots;
-    roster_slots(&s->node->roster, node_own_group(s), &slots);
+    stored_map_slots(&s->node->map, node_own_group(s), &slots);
     for (int slot = -1; (slot = slot_set_next(&slots, slot)) >= 0;)
-        if (roster_owner(next, slot))
+        if (stored_map_owner(next, slot))
             slot_set_remove(&slots, (unsigned)slot);
     if (slot_set_count(&slots) == 0)
         return false;
@@ -188,13 +188,13 @@ release_dropped(struct sentinel *s, const struct roster *next)
 
 /* Nobody can take them any more by what the server has promised. */
 static void
-struck(struct sentinel *s, void *arg, const char *wrong)
+fenced(struct sentinel *s, void *arg, const char *wrong)
 {
     struct node *n = s->node;
     struct slot_set own;
     (void)arg;
     n->keeps = false;
-    roster_slots(&n->roster, node_own_group(s), &own);
+    stored_map_slots(&n->map, node_own_group(s), &own);
     slot_set_keep(&n->stuck, &own);
     if (wrong || slot_set_count(&n->stuck) == 0)
         return; /* again in a later turn */
@@ -212,18 +212,18 @@ take_stuck(void *arg, const struct resp_value *v)
     if (v->type != RESP_BULK || n->keeps || !slot_set_read(&n->stuck, v->text, v->len))
         return;
     n->keeps = true;
-    node_strike(s, struck, NULL);
+    map_edit_fence(s, fenced, NULL);
 }
 
 void
 release_turn(struct sentinel *s)
 {
     struct node *n = s->node;
-    if (!home_peer(s) || peer_waits(home_peer(s)) > UNREAD_MAX ||
+    if (!own_server_peer(s) || peer_pending(own_server_peer(s)) > UNREAD_MAX ||
         clock_ms() - n->watched_ms < WATCH_MS)
         return;
     n->watched_ms = clock_ms();
-    peer_ask(home_peer(s), take_stuck, s, "KVSTASH", "HAND", NULL);
+    peer_ask(own_server_peer(s), take_stuck, s, "KVSTASH", "HAND", NULL);
 }
 
 /* ---- consent --------------------------------------------------------------------------------- */
@@ -233,20 +233,20 @@ release_turn(struct sentinel *s)
 void
 consent_begin(const struct sentinel *s, int slot, struct consent *c)
 {
-    const char *owner = roster_owner(&s->node->roster, slot);
+    const char *owner = stored_map_owner(&s->node->map, slot);
     *c = (struct consent){.slot = slot,
-        .strikes = s->node->roster.strikes,
-        .record = owner ? node_record_of(s, owner) : 0};
+        .fence = s->node->map.fence,
+        .record = owner ? node_record_revision(s, owner) : 0};
     snprintf(c->from, sizeof c->from, "%s", owner ? owner : "");
 }
 
 bool
-consent_counts(const struct sentinel *s, const struct roster *r, const struct consent *c)
+consent_is_valid(const struct sentinel *s, const struct stored_map *r, const struct consent *c)
 {
-    return !roster_owner(r, c->slot) ||
+    return !stored_map_owner(r, c->slot) ||
         slot_consent_counts(
-            &(struct slot_consent){.same_owner = roster_is_owner(r, c->slot, c->from),
-                .same_leader = node_record_of(s, c->from) == c->record,
-                .struck = r->strikes != c->strikes,
+            &(struct slot_consent){.same_owner = stored_map_is_owner(r, c->slot, c->from),
+                .same_primary = node_record_revision(s, c->from) == c->record,
+                .struck = r->fence != c->fence,
                 .age_ms = clock_ms() - c->at_ms});
 }

@@ -15,14 +15,14 @@
 #ifndef KVSTASH_SENTINEL_RELEASE_H
 #define KVSTASH_SENTINEL_RELEASE_H
 
-#include "sentinel/node/tasks/ask.h"
+#include "sentinel/node/tasks/agent_request.h"
 
 /* The own group releases the slot to that group. To be called until it does not wait. REFUSED: *why. */
-enum asked release_slot(struct sentinel *s, int slot, const char *to, const char **why);
+enum request_result release_slot(struct sentinel *s, int slot, const char *to, const char **why);
 /* The same; REFUSED also if it has keys, which stay. */
-enum asked release_empty(struct sentinel *s, int slot, const char *to);
+enum request_result release_empty(struct sentinel *s, int slot, const char *to);
 /* The own group releases all slots that are nobody's in the roster `next`. True: not yet; to be called again. */
-bool release_dropped(struct sentinel *s, const struct roster *next);
+bool release_dropped(struct sentinel *s, const struct stored_map *next);
 
 /* The roster has changed. Slots that have left the group are done: it may get them back in the next moment. */
 void release_forget(struct sentinel *s);
@@ -37,12 +37,12 @@ void release_turn(struct sentinel *s);
 struct consent {
     int slot;
     char from[SENTINEL_ID + 1]; /* its group; "": nobody had the slot */
-    int64_t strikes, record;    /* of the roster; of who led that group (node_record_of) */
+    int64_t fence, record;    /* of the roster; of who led that group (node_record_of) */
     int64_t at_ms;              /* when it came */
 };
 /* To be made before the master is asked. */
 void consent_begin(const struct sentinel *s, int slot, struct consent *c);
 /* May the slot get another owner in this roster, which is about to be written? */
-bool consent_counts(const struct sentinel *s, const struct roster *r, const struct consent *c);
+bool consent_is_valid(const struct sentinel *s, const struct stored_map *r, const struct consent *c);
 
 #endif

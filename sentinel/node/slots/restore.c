@@ -11,10 +11,10 @@
 #include "lib/base/log/log.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
-#include "sentinel/node/home.h"
+#include "sentinel/node/own_server.h"
 #include "sentinel/node/slots/libraries.h"
-#include "sentinel/node/node_leaders.h"
-#include "sentinel/node/slots/strays.h"
+#include "sentinel/node/node_primaries.h"
+#include "sentinel/node/slots/stray_keys.h"
 
 #define PAUSE_MS 1000 /* between passes */
 #define WARN_MS 60000
@@ -53,9 +53,9 @@ end_pass(struct restore *r)
 static void
 next_slot(struct restore *r)
 {
-    const struct slot_set *slots = strays_slots(r->sentinel);
+    const struct slot_set *slots = stray_keys_slots(r->sentinel);
     while (slots && (r->slot = slot_set_next(slots, r->slot)) >= 0) {
-        const char *owner = roster_owner(&r->sentinel->node->roster, r->slot);
+        const char *owner = stored_map_owner(&r->sentinel->node->map, r->slot);
         if (!owner || strcmp(owner, r->failed) == 0)
             continue;
         snprintf(r->owner, sizeof r->owner, "%s", owner);
@@ -97,7 +97,7 @@ take_migrated(void *arg, const struct resp_value *v)
 }
 
 static void
-migrate_keys(struct restore *r, const struct roster_node *to, const struct resp_value *keys)
+migrate_keys(struct restore *r, const struct stored_node *to, const struct resp_value *keys)
 {
     const struct node *node = r->sentinel->node;
     const char **words = need((MIGRATE_WORDS + keys->count) * sizeof *words);
@@ -148,8 +148,8 @@ take_keys(void *arg, const struct resp_value *v)
 {
     struct restore *r = arg;
     const struct sentinel *s = r->sentinel;
-    const struct roster_node *to = node_leader(s, r->owner);
-    const struct slot_set *slots = strays_slots(s);
+    const struct stored_node *to = node_primary(s, r->owner);
+    const struct slot_set *slots = stray_keys_slots(s);
     if (v->type != RESP_ARRAY) {
         skip_owner(r, v->type == RESP_ERROR ? v->text : "the server does not list them");
     } else if (v->count == 0 || !slots || !slot_set_has(slots, (unsigned)r->slot)) {
@@ -186,7 +186,7 @@ restore_turn(struct restore *r)
     struct sentinel *s = r->sentinel;
     if (r->awaits_libraries)
         send_libraries(r);
-    if (r->server || clock_ms() < r->next_ms || s->node->state != NODE_MEMBER || !node_leads(s))
+    if (r->server || clock_ms() < r->next_ms || s->node->state != NODE_MEMBER || !node_is_primary(s))
         return;
     if (access(KEPT_RESTORED_KEYS, F_OK) != 0) {
         end_pass(r);
@@ -194,11 +194,11 @@ restore_turn(struct restore *r)
     }
     if (!r->found_ms)
         r->found_ms = clock_ms();
-    if (!strays_are_counted(s, r->found_ms)) /* an earlier count may have seen half of the load */
+    if (!stray_keys_are_counted(s, r->found_ms)) /* an earlier count may have seen half of the load */
         return;
     r->slot = -1;
     r->failed[0] = '\0';
-    r->server = home_connect(s, &s->node->server, s->settings.tls_server,
+    r->server = node_connect(s, &s->node->server, s->settings.tls_server,
         &(struct peer_callbacks){.lost = lose_server, .arg = r});
     next_slot(r);
 }

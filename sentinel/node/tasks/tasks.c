@@ -13,9 +13,9 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
-#include "sentinel/groups/agree.h"
-#include "sentinel/engine/grow.h"
-#include "sentinel/node/home.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/node/own_server.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 
@@ -29,8 +29,8 @@
 #define LEAVE_MS 30000 /* also for nodes that leave: another one may have to take the engine over */
 #define REFUSED_MS 2000
 
-static void run(struct sentinel *s);
-static void ask(struct sentinel *s);
+static void run_task(struct sentinel *s);
+static void fetch_task(struct sentinel *s);
 static void set_pace(struct sentinel *s);
 
 /* ---- answers --------------------------------------------------------------------------------- */
@@ -52,7 +52,7 @@ take_task(void *arg, const struct resp_value *v)
     t->refused_ms = 0;
     if (v->type != RESP_ARRAY || v->count < 2) {
         if (t->woken)
-            ask(s);
+            fetch_task(s);
         return;
     }
     if (v->child[0].type == RESP_INT)
@@ -65,41 +65,41 @@ take_task(void *arg, const struct resp_value *v)
     t->since_ms = clock_ms();
     t->now = (struct progress){0};
     t->text[0] = '\0';
-    ask_anew(s);
-    run(s);
+    agent_request_reset(s);
+    run_task(s);
     set_pace(s);
 }
 
 static void
-ask(struct sentinel *s)
+fetch_task(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    struct peer *home = home_peer(s);
-    if (!home || t->step != STEP_NONE || (t->refused_ms && clock_ms() - t->refused_ms < REFUSED_MS))
+    struct peer *own_server = own_server_peer(s);
+    if (!own_server || t->step != STEP_NONE || (t->refused_ms && clock_ms() - t->refused_ms < REFUSED_MS))
         return;
-    if (t->asks && peer_waits(home) > 0)
+    if (t->asks && peer_pending(own_server) > 0)
         return; /* behind a new connection no answer comes */
     t->asks = true;
     t->woken = false;
-    peer_ask(home, take_task, s, "KVSTASH", "TASK", NULL);
+    peer_ask(own_server, take_task, s, "KVSTASH", "TASK", NULL);
 }
 
 /* Tells the server how it went, and asks for the next one. */
 static void
-answer(struct sentinel *s, const char *how)
+answer_task(struct sentinel *s, const char *how)
 {
     struct task *t = s->node->task;
-    struct peer *home = home_peer(s);
+    struct peer *own_server = own_server_peer(s);
     tasks_catalog_end(s);
     tasks_users_end(s);
     t->step = STEP_ANSWERS;
     t->how = how;
-    if (!home || s->node->leaves_ms)
+    if (!own_server || s->node->leaves_ms)
         return; /* in a later turn, or process */
-    peer_ask(home, NULL, NULL, "KVSTASH", "TASK", t->id, how, t->text[0] ? t->text : NULL, NULL);
+    peer_ask(own_server, NULL, NULL, "KVSTASH", "TASK", t->id, how, t->text[0] ? t->text : NULL, NULL);
     t->step = STEP_NONE;
     t->since_ms = clock_ms();
-    ask(s);
+    fetch_task(s);
 }
 
 void
@@ -113,8 +113,8 @@ tasks_fail(struct sentinel *s, const char *format, ...)
     va_end(ap);
     memcpy(t->text, text, sizeof text);
     log_notice("CLUSTER %s: %s", t->words[0], t->text);
-    grow_stay(s);
-    answer(s, "failed");
+    etcd_members_stay(s);
+    answer_task(s, "failed");
 }
 
 /* It is through; the answer waits for the server's new map. */
@@ -122,15 +122,15 @@ void
 tasks_succeed(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    t->step = STEP_TELLS;
-    t->version = home_touch(s);
+    t->step = STEP_AWAITS_MAP;
+    t->version = own_server_update_map(s);
     tasks_turn(s);
 }
 
 void
 tasks_succeed_now(struct sentinel *s)
 {
-    answer(s, "done");
+    answer_task(s, "done");
 }
 
 void
@@ -146,20 +146,20 @@ tasks_edited(struct sentinel *s, void *arg, const char *wrong)
 }
 
 void
-tasks_change(struct sentinel *s, node_edit *edit)
+tasks_edit_map(struct sentinel *s, map_edit_fn *edit)
 {
     s->node->task->step = STEP_RUNS;
-    node_change(s, edit, tasks_edited, s->node->task->words);
+    map_edit(s, edit, tasks_edited, s->node->task->words);
 }
 
 /* ---- turns ----------------------------------------------------------------------------------- */
 
 static const struct verb {
     const char *name;
-    void (*run)(struct sentinel *s);
+    void (*run_task)(struct sentinel *s);
 } verbs[] = {
     {"ADDSLOTS", tasks_add_slots},
-    {"AWAY", tasks_away},
+    {"AWAY", tasks_planned_stop},
     {"BUMPEPOCH", tasks_bump_epoch},
     {"CATALOG", tasks_catalog},
     {"DELSLOTS", tasks_drop_slots},
@@ -181,7 +181,7 @@ caught_up(struct sentinel *s, void *arg, const char *wrong)
 {
     (void)arg;
     (void)wrong; /* then it begins with what this node has, and each step looks anew */
-    run(s);
+    run_task(s);
 }
 
 /* redis-cli orders one step after the other from all nodes. This one has heard then that the map
@@ -191,17 +191,17 @@ is_behind(struct sentinel *s)
 {
     struct task *t = s->node->task;
     const struct node *n = s->node;
-    bool behind = !t->now.begun && n->state == NODE_MEMBER && n->told_revision > n->roster.revision;
+    bool behind = !t->now.begun && n->state == NODE_MEMBER && n->notified_revision > n->map.revision;
     t->now.begun = true;
     if (behind) {
         t->step = STEP_RUNS;
-        node_look(s, caught_up, NULL);
+        map_edit_refresh(s, caught_up, NULL);
     }
     return behind;
 }
 
 static void
-run(struct sentinel *s)
+run_task(struct sentinel *s)
 {
     struct task *t = s->node->task;
     if (is_behind(s))
@@ -209,7 +209,7 @@ run(struct sentinel *s)
     for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
         if (strcmp(verbs[i].name, t->words[0]) != 0)
             continue;
-        verbs[i].run(s);
+        verbs[i].run_task(s);
         return;
     }
     tasks_fail(s, "ERR The cluster's agent does not support CLUSTER %.64s", t->words[0]);
@@ -219,14 +219,14 @@ static void
 give_up(struct sentinel *s)
 {
     const struct task *t = s->node->task;
-    const char *why = grow_trouble(s);
+    const char *why = etcd_members_wait_reason(s);
     if (!why && !t->now.looked && t->now.awaits_save && strcmp(t->words[0], "FORGET") == 0)
         why = "the node keeps its former slots' keys until their owners have saved them: repeat "
               "this command later, and keep the node, which may have the only saved copy";
     if (!why && t->now.looked && strcmp(t->words[0], "FORGET") == 0)
         why = "the node is forgotten, but etcd still needs it: keep it running, and repeat this "
               "command";
-    if (!why && s->node->state != NODE_ALONE && !agree_is_fresh(s))
+    if (!why && s->node->state != NODE_ALONE && !consensus_is_fresh(s))
         why = "etcd does not answer";
     if (!why && t->now.awaits_save)
         why = MOVES_SAVED_AWAITED;
@@ -248,15 +248,15 @@ tasks_turn(struct sentinel *s)
     if (s->node->leaves_ms)
         return;
     if (t->step == STEP_NONE) {
-        ask(s);
-    } else if (t->step == STEP_TELLS && home_is_told(s, t->version)) {
-        answer(s, "done");
+        fetch_task(s);
+    } else if (t->step == STEP_AWAITS_MAP && own_server_map_is_sent(s, t->version)) {
+        answer_task(s, "done");
     } else if (t->step == STEP_ANSWERS) {
-        answer(s, t->how);
+        answer_task(s, t->how);
     } else if (t->step != STEP_RUNS && clock_ms() - t->since_ms > patience(t)) {
         give_up(s);
-    } else if (t->step == STEP_ASKS) {
-        run(s);
+    } else if (t->step == STEP_POLLS) {
+        run_task(s);
     }
 }
 
@@ -295,7 +295,7 @@ on_wake(struct ev_loop *loop, ev_io *io, int events)
         return;
     }
     s->node->task->woken = true;
-    ask(s);
+    fetch_task(s);
 }
 
 static void
@@ -312,7 +312,7 @@ listen_to_server(struct sentinel *s)
 }
 
 void
-tasks_close_others(struct sentinel *s)
+tasks_close_fds(struct sentinel *s)
 {
     const ev_io *wake = &s->node->task->wake;
     unsigned first = STDERR_FILENO + 1;

@@ -25,6 +25,6 @@ void tasks_close(struct sentinel *s);
 void tasks_turn(struct sentinel *s);
 /* Before this process becomes the next one: closes all descriptors but the standard ones and the
  * server's eventfd, which the environment names to that one, too. */
-void tasks_close_others(struct sentinel *s);
+void tasks_close_fds(struct sentinel *s);
 
 #endif

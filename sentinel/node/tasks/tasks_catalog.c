@@ -18,8 +18,8 @@
 #include "lib/resp/definitions.h"
 #include "sentinel/need.h"
 #include "sentinel/node/catalog.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/node_primaries.h"
 #include "sentinel/node/tasks/tasks_own.h"
 
 /* From the task's beginning; a silent server does not hold it up for longer. */
@@ -73,19 +73,19 @@ take_probe(void *probe, const struct resp_value *v)
 }
 
 static void
-open_probe(struct sentinel *s, const struct roster_node *node, struct probe *p)
+open_probe(struct sentinel *s, const struct stored_node *node, struct probe *p)
 {
-    const struct roster_node *leader = node_leader(s, node->group);
+    const struct stored_node *primary = node_primary(s, node->group);
     p->is_own = strcmp(node->id, s->id) == 0;
-    p->has_slots = (!leader || leader == node) &&
-        roster_count_slots(&s->node->roster, node->group) > 0;
+    p->has_slots = (!primary || primary == node) &&
+        stored_map_count_slots(&s->node->map, node->group) > 0;
     p->flushed_ms = -1;
     p->at = s->node->server;
     if (!p->is_own && (!node->ip[0] || node_is_down(s, node, false)))
         return;
     if (!p->is_own)
         node_endpoint(s, node, &p->at);
-    p->peer = home_connect(s, &p->at, p->is_own ? s->settings.tls_server : s->settings.tls_links,
+    p->peer = node_connect(s, &p->at, p->is_own ? s->settings.tls_server : s->settings.tls_links,
         &(struct peer_callbacks){.lost = lose_probe, .arg = p});
 }
 
@@ -111,7 +111,7 @@ take_lone_reply(void *arg, const struct resp_value *v)
     struct sentinel *s = arg;
     if (v->type == RESP_ERROR)
         tasks_fail(s, "%s", v->text);
-    else if (peer_waits(s->node->catalog->change->probes[0].peer) == 0)
+    else if (peer_pending(s->node->catalog->change->probes[0].peer) == 0)
         succeed_change(s);
 }
 
@@ -138,7 +138,7 @@ static void
 begin_change(struct sentinel *s)
 {
     const struct task *t = s->node->task;
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     const bool is_alone = s->node->state == NODE_ALONE;
     struct catalog_change *change = need(sizeof *change + (r->count + 1) * sizeof *change->probes);
     s->node->catalog->change = change;
@@ -236,7 +236,7 @@ await_servers(struct sentinel *s, struct catalog_change *change)
             continue;
         own_lags |= p->is_own;
         others_lag |= p->peer && !change->is_outdated;
-        if (p->peer && peer_waits(p->peer) == 0)
+        if (p->peer && peer_pending(p->peer) == 0)
             ask_probe(p);
     }
     if ((own_lags || others_lag) && clock_ms() - s->node->task->since_ms < SPREAD_MS)
@@ -254,7 +254,7 @@ void
 tasks_catalog(struct sentinel *s)
 {
     struct catalog_change *change = s->node->catalog->change;
-    s->node->task->step = STEP_ASKS;
+    s->node->task->step = STEP_POLLS;
     if (s->node->state == NODE_JOINS)
         return;
     if (!change)

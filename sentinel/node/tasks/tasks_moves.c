@@ -12,8 +12,8 @@ give_slots(struct sentinel *s)
 {
     struct task *t = s->node->task;
     char why[512];
-    t->step = STEP_ASKS;
-    if (!moves_give(s, t->words + 2, why, sizeof why))
+    t->step = STEP_POLLS;
+    if (!moves_begin_export(s, t->words + 2, why, sizeof why))
         return;
     if (why[0])
         tasks_fail(s, "%s", why);
@@ -27,7 +27,7 @@ cancel_moves(struct sentinel *s, const char *id, bool leave)
 {
     struct task *t = s->node->task;
     unsigned n;
-    t->step = STEP_ASKS;
+    t->step = STEP_POLLS;
     if (!moves_cancel(s, id, leave, &n))
         return;
     snprintf(t->text, sizeof t->text, "%u", n);
@@ -50,7 +50,7 @@ tasks_migrate(struct sentinel *s)
         return;
     }
     if (strcmp(what, "IMPORT") == 0) {
-        id = moves_take(s, t->words + 2, &why);
+        id = moves_begin_import(s, t->words + 2, &why);
         if (!id) {
             tasks_fail(s, "%s", why);
             return;

@@ -5,14 +5,14 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/engine/grow.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/candidates.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
 #include "sentinel/node/membership/meet.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/node_primaries.h"
 
 #define FORCE_MS 8000 /* a master that has just died is not known to be down yet */
 #define LINK_MS 7000  /* a replica that has just started is told its master, and syncs */
@@ -22,7 +22,7 @@ static void
 met(struct sentinel *s, const char *wrong)
 {
     const struct node *n = s->node;
-    if (!wrong && n->state != NODE_ALONE && !n->invited && !agree_is_fresh(s))
+    if (!wrong && n->state != NODE_ALONE && !n->invited && !consensus_is_fresh(s))
         tasks_succeed_now(s);
     else
         tasks_edited(s, NULL, wrong);
@@ -35,35 +35,35 @@ tasks_meet(struct sentinel *s)
     struct endpoint at;
     t->step = STEP_RUNS;
     if (names_count(t->words) < 4 ||
-        endpoint_set(&at, t->words[1], atoi(t->words[3]), false) != ENDPOINT_RIGHT)
+        endpoint_set(&at, t->words[1], atoi(t->words[3]), false) != ENDPOINT_OK)
         tasks_fail(s, "ERR Invalid node address specified: %s:%s", t->words[1] ? t->words[1] : "",
             t->words[1] && t->words[2] ? t->words[2] : "");
     else if (!meet_begin(s, &at, met))
-        t->step = STEP_ASKS; /* another node meets this one just now */
+        t->step = STEP_POLLS; /* another node meets this one just now */
 }
 
 /* Orders of FORGET go to all nodes, one after the other: the first one has done it for all. */
 static const char *
-forget(struct sentinel *s, struct roster *r, void *arg)
+forget(struct sentinel *s, struct stored_map *r, void *arg)
 {
     const char *id = ((char **)arg)[1];
-    const struct roster_node *n = id ? roster_find(r, id) : NULL;
+    const struct stored_node *n = id ? stored_map_find(r, id) : NULL;
     if (!n && id && names_have(r->forgotten, id))
         return NULL;
     if (!n)
         return tasks_refuse(s, "ERR Unknown node %.64s", id ? id : "");
     if (strcmp(id, s->id) == 0)
         return "ERR I tried hard but I can't forget myself...";
-    const struct roster_node *leader = node_leader(s, n->group);
-    if (leader == NULL || strcmp(leader->id, id) == 0) {
-        if (roster_members(r, n->group) > 1)
+    const struct stored_node *primary = node_primary(s, n->group);
+    if (primary == NULL || strcmp(primary->id, id) == 0) {
+        if (stored_map_shard_size(r, n->group) > 1)
             return "ERR Other nodes replicate this one: promote one of them first (CLUSTER "
                    "FAILOVER)";
-        if (roster_count_slots(r, n->group) > 0 && !tasks_is_gone(s, n))
+        if (stored_map_count_slots(r, n->group) > 0 && !tasks_is_gone(s, n))
             return "ERR The node is up and owns slots: move them first, or run CLUSTER RESET on it";
     }
-    roster_remove(r, id);
-    roster_forget(r, id);
+    stored_map_remove(r, id);
+    stored_map_forget(r, id);
     return NULL;
 }
 
@@ -77,19 +77,19 @@ forgot(struct sentinel *s, void *arg, const char *wrong)
     }
     t->text[0] = '\0';
     t->now.looked = true;
-    t->step = STEP_ASKS;
+    t->step = STEP_POLLS;
 }
 
 /* Nobody deletes the copy of a slot whose owner is gone, so FORGET would wait in vain. */
 static bool
 has_copy_to_delete(const struct sentinel *s, const char *group)
 {
-    const struct roster *r = &s->node->roster;
-    const struct slot_set *left = roster_leftovers(r, group);
+    const struct stored_map *r = &s->node->map;
+    const struct slot_set *left = stored_map_leftovers(r, group);
     for (int slot = -1; left && (slot = slot_set_next(left, slot)) >= 0;) {
-        const char *owner = roster_owner(r, slot);
-        const struct roster_node *primary = owner ? node_leader(s, owner) : NULL;
-        if (roster_is_unsaved(r, (unsigned)slot) || (primary && !node_is_down(s, primary, false)))
+        const char *owner = stored_map_owner(r, slot);
+        const struct stored_node *primary = owner ? node_primary(s, owner) : NULL;
+        if (stored_map_is_unsaved(r, (unsigned)slot) || (primary && !node_is_down(s, primary, false)))
             return true;
     }
     return false;
@@ -100,14 +100,14 @@ has_copy_to_delete(const struct sentinel *s, const char *group)
 static bool
 awaits_deletion(struct sentinel *s, const char *id)
 {
-    const struct roster *r = &s->node->roster;
-    const struct roster_node *n = id ? roster_find(r, id) : NULL;
+    const struct stored_map *r = &s->node->map;
+    const struct stored_node *n = id ? stored_map_find(r, id) : NULL;
     if (!n || strcmp(id, s->id) == 0 || !tasks_named_group(s, r, id) ||
-        roster_count_slots(r, n->group) > 0 || node_is_down(s, n, true))
+        stored_map_count_slots(r, n->group) > 0 || node_is_down(s, n, true))
         return false;
     struct progress *now = &s->node->task->now;
     /* After the deletion it joins another shard, and takes its replicas along (slots/emptied.h). */
-    const bool joins = now->awaits_save && s->node->migrates && roster_members(r, n->group) > 1;
+    const bool joins = now->awaits_save && s->node->migrates && stored_map_shard_size(r, n->group) > 1;
     now->awaits_save = joins || has_copy_to_delete(s, n->group);
     return now->awaits_save;
 }
@@ -118,37 +118,37 @@ tasks_forget(struct sentinel *s)
 {
     struct task *t = s->node->task;
     if (!t->now.looked) {
-        t->step = STEP_ASKS;
+        t->step = STEP_POLLS;
         if (awaits_deletion(s, t->words[1]))
             return;
         t->step = STEP_RUNS;
-        node_change(s, forget, forgot, t->words);
-    } else if (s->node->state == NODE_ALONE || grow_expel(s, t->words[1])) {
+        map_edit(s, forget, forgot, t->words);
+    } else if (s->node->state == NODE_ALONE || etcd_members_expel(s, t->words[1])) {
         tasks_succeed(s);
     }
 }
 
 static const char *
-replicate(struct sentinel *s, struct roster *r, void *arg)
+replicate(struct sentinel *s, struct stored_map *r, void *arg)
 {
     const char *id = ((char **)arg)[1];
-    const struct roster_node *leader = id ? roster_find(r, id) : NULL;
-    const struct roster_node *own = roster_find(r, s->id);
-    if (!leader || !own)
+    const struct stored_node *primary = id ? stored_map_find(r, id) : NULL;
+    const struct stored_node *own = stored_map_find(r, s->id);
+    if (!primary || !own)
         return tasks_refuse(s, "ERR Unknown node %.64s", id ? id : "");
     if (strcmp(id, s->id) == 0)
         return "ERR Can't replicate myself";
     if (!tasks_named_group(s, r, id))
         return "ERR I can only replicate a master, not a replica.";
-    if (strcmp(own->group, leader->group) == 0)
+    if (strcmp(own->group, primary->group) == 0)
         return NULL;
-    if (node_leads(s) && roster_count_slots(r, own->group) > 0)
+    if (node_is_primary(s) && stored_map_count_slots(r, own->group) > 0)
         return "ERR To set a master the node must be empty and without assigned slots.";
-    if (node_leads(s) && roster_members(r, own->group) > 1)
+    if (node_is_primary(s) && stored_map_shard_size(r, own->group) > 1)
         return "ERR Other nodes replicate this one: have them replicate another one first";
     char group[SENTINEL_ID + 1];
-    memcpy(group, leader->group, sizeof group); /* its place may be another one then */
-    roster_move(r, s->id, group);
+    memcpy(group, primary->group, sizeof group); /* its place may be another one then */
+    stored_map_move(r, s->id, group);
     return NULL;
 }
 
@@ -159,11 +159,11 @@ tasks_replicate(struct sentinel *s)
         tasks_fail(
             s, "ERR Unknown node %s", s->node->task->words[1] ? s->node->task->words[1] : "");
     else
-        tasks_change(s, replicate);
+        tasks_edit_map(s, replicate);
 }
 
 bool
-tasks_leader_knows(const struct member *m)
+tasks_primary_knows(const struct member *m)
 {
     return member_is_in(m->group->record.members, m);
 }
@@ -174,7 +174,7 @@ tasks_leader_knows(const struct member *m)
 static bool
 was_refused(const struct group *g)
 {
-    return g->change.state == CHANGE_NONE && !g->record.changing;
+    return g->failover.state == FAILOVER_IDLE && !g->record.changing;
 }
 
 /* FORCE and TAKEOVER need the engine's consent as well: it is what keeps an old master from
@@ -183,12 +183,12 @@ void
 tasks_failover(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    t->step = STEP_ASKS;
+    t->step = STEP_POLLS;
     if (s->node->state == NODE_JOINS)
         return; /* an agent that has just started knows only itself, and would seem to lead */
     struct group *g = s->groups;
     struct endpoint at;
-    const struct roster_node *own = roster_find(&s->node->roster, s->id);
+    const struct stored_node *own = stored_map_find(&s->node->map, s->id);
     struct member *m = NULL;
     if (!g && own && own->ip[0])
         return; /* the next turn makes the group */
@@ -197,31 +197,31 @@ tasks_failover(struct sentinel *s)
     if (g && own)
         m = member_find(g, &at);
     if (m && t->now.claims && !was_refused(g)) {
-        if (g->change.state != CHANGE_CLAIMS)
+        if (g->failover.state != FAILOVER_CLAIMING)
             tasks_succeed(s);
         return;
     }
-    if (m && m != g->leader && !tasks_leader_knows(m))
+    if (m && m != g->primary && !tasks_primary_knows(m))
         return;
     bool force = t->words[1] != NULL; /* or TAKEOVER */
     /* It cannot catch up without a link, and nobody tells it its master while a change is open. */
-    if (m && m != g->leader && !m->link_up && !force) {
+    if (m && m != g->primary && !m->link_up && !force) {
         if (clock_ms() - t->since_ms > LINK_MS)
             tasks_fail(s,
                 "NOGOODSLAVE This replica is not in sync with its master: try again when INFO "
                 "shows master_link_status:up. If the master is lost, use CLUSTER FAILOVER FORCE");
         return;
     }
-    if (m && m != g->leader && candidates_is_out_of_sync(m) && !force) {
+    if (m && m != g->primary && candidates_is_out_of_sync(m) && !force) {
         if (clock_ms() - t->since_ms > LINK_MS)
             tasks_fail(s,
                 "NOGOODSLAVE This replica may lack acknowledged writes: try again when INFO shows "
                 "write_quorum_synced:1. To give those writes up, use CLUSTER FAILOVER FORCE");
         return;
     }
-    const char *wrong = m ? change_order(g, m, force)
+    const char *wrong = m ? failover_request(g, m, force)
                           : "ERR You should send CLUSTER FAILOVER to a replica";
-    if (node_leads(s))
+    if (node_is_primary(s))
         tasks_succeed(s); /* by itself, meanwhile: the server takes the order only for a replica */
     else if (wrong && force && m && clock_ms() - t->since_ms < FORCE_MS)
         return;

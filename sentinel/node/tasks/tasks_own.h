@@ -19,7 +19,7 @@
 
 #include <ev.h>
 
-#include "sentinel/node/node_change.h"
+#include "sentinel/node/map_edit.h"
 #include "sentinel/node/slots/release.h"
 #include "sentinel/node/tasks/tasks.h"
 
@@ -27,9 +27,9 @@
 
 enum step {
     STEP_NONE, /* there is no task */
-    STEP_ASKS, /* something is to happen first: its function runs again in each turn */
+    STEP_POLLS, /* something is to happen first: its function runs again in each turn */
     STEP_RUNS,
-    STEP_TELLS,   /* done, as soon as the own server knows */
+    STEP_AWAITS_MAP,   /* done, as soon as the own server knows */
     STEP_ANSWERS, /* as soon as there is a connection */
 };
 
@@ -47,7 +47,7 @@ struct task {
 
     /* ---- the one under way: nothing of it is set when it comes ---- */
     struct progress {
-        int64_t hands_ms;       /* since when a replica is to lead; 0: it is not */
+        int64_t handover_ms;       /* since when a replica is to lead; 0: it is not */
         int64_t counts_ms;      /* since when stray keys are counted for it; 0: they are not */
         bool awaits_save;       /* of the slot's owner (moves_saved.h) */
         struct consent consent; /* of the master that is to release the slot; */
@@ -71,8 +71,8 @@ void tasks_succeed(struct sentinel *s);
 void tasks_succeed_now(struct sentinel *s);
 void tasks_fail(struct sentinel *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Has the edit change the roster, with the order's words; then the order is done. */
-void tasks_change(struct sentinel *s, node_edit *edit);
-node_edited tasks_edited;
+void tasks_edit_map(struct sentinel *s, map_edit_fn *edit);
+map_edit_done tasks_edited;
 
 /* ---- tasks_slots.c ---- */
 
@@ -80,9 +80,9 @@ node_edited tasks_edited;
 const char *tasks_refuse(struct sentinel *s, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* The group that this node leads; NULL: there is no such node, or it does not lead. */
-const char *tasks_named_group(const struct sentinel *s, const struct roster *r, const char *id);
+const char *tasks_named_group(const struct sentinel *s, const struct stored_map *r, const char *id);
 /* Does its server serve nobody any more? Its agent alone may have died. */
-bool tasks_is_gone(const struct sentinel *s, const struct roster_node *leader);
+bool tasks_is_gone(const struct sentinel *s, const struct stored_node *primary);
 void tasks_add_slots(struct sentinel *s);
 void tasks_set_slot(struct sentinel *s);
 void tasks_drop_slots(struct sentinel *s);
@@ -95,13 +95,13 @@ void tasks_replicate(struct sentinel *s);
 void tasks_failover(struct sentinel *s);
 /* A new replica leads only when the master has been told of it (lease.h), which takes a moment.
  * Without that an order would stop the master in vain. */
-bool tasks_leader_knows(const struct member *m);
+bool tasks_primary_knows(const struct member *m);
 void tasks_reset(struct sentinel *s);
 void tasks_save(struct sentinel *s);
 void tasks_set_epoch(struct sentinel *s);
 void tasks_bump_epoch(struct sentinel *s);
 void tasks_migrate(struct sentinel *s);
-void tasks_away(struct sentinel *s);
+void tasks_planned_stop(struct sentinel *s);
 
 /* ---- tasks_catalog.c ---- */
 

@@ -8,37 +8,37 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
-#include "sentinel/engine/grow.h"
-#include "sentinel/groups/agree.h"
-#include "sentinel/groups/change.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/mesh.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/peer_links.h"
 #include "sentinel/node/membership/node_join.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/node_primaries.h"
 #include "sentinel/node/nodes_conf.h"
 
-#define AWAY 3       /* looks at all nodes, in which each that lives has given a sign */
-#define HAND_MS 5000 /* mostly the group has just got another leader, or node */
+#define SILENT_PERIODS 3       /* looks at all nodes, in which each that lives has given a sign */
+#define HANDOVER_MS 5000 /* mostly the group has just got another leader, or node */
 
 /* While the engine is silent, and in the first moments behind that, nobody is known to be down. */
 static bool
-lives(const struct sentinel *s, const struct roster_node *n)
+lives(const struct sentinel *s, const struct stored_node *n)
 {
-    return !agree_is_fresh(s) || !node_is_down(s, n, true) ||
-        agree_away_ms(s, n->id) <= AWAY * agree_period_ms(s);
+    return !consensus_is_fresh(s) || !node_is_down(s, n, true) ||
+        consensus_away_ms(s, n->id) <= SILENT_PERIODS * consensus_period_ms(s);
 }
 
 /* The engine's other nodes need another member than this one's. True: not yet, or it has failed. */
 static bool
-keeps_engine(struct sentinel *s)
+etcd_needs_member(struct sentinel *s)
 {
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     bool some = false;
-    if (r->count < 2 || grow_leave(s))
+    if (r->count < 2 || etcd_members_leave(s))
         return false;
-    s->node->task->step = STEP_ASKS;
+    s->node->task->step = STEP_POLLS;
     for (unsigned i = 0; i < r->count; i++)
         some |= strcmp(r->nodes[i].id, s->id) != 0 && lives(s, &r->nodes[i]);
     if (!some)
@@ -51,12 +51,12 @@ keeps_engine(struct sentinel *s)
 /* Has the own group a replica that is not known to be down? One whose agent lives may only be out
  * of this node's reach. */
 static bool
-has_replicas(const struct sentinel *s, const struct roster *r)
+has_replicas(const struct sentinel *s, const struct stored_map *r)
 {
     const struct group *g = s->groups;
     struct endpoint at;
     for (unsigned i = 0; i < r->count; i++) {
-        const struct roster_node *n = &r->nodes[i];
+        const struct stored_node *n = &r->nodes[i];
         if (strcmp(n->group, node_group_in(s, r)) != 0 || strcmp(n->id, s->id) == 0)
             continue;
         node_endpoint(s, n, &at);
@@ -75,40 +75,40 @@ hands_over(struct sentinel *s)
     struct task *t = s->node->task;
     struct group *g = s->groups;
     bool known = false;
-    if (!node_leads(s) || roster_members(&s->node->roster, node_own_group(s)) < 2 ||
-        (g && g->change.state == CHANGE_NONE && !has_replicas(s, &s->node->roster)))
+    if (!node_is_primary(s) || stored_map_shard_size(&s->node->map, node_own_group(s)) < 2 ||
+        (g && g->failover.state == FAILOVER_IDLE && !has_replicas(s, &s->node->map)))
         return false;
-    t->step = STEP_ASKS;
-    t->now.hands_ms = t->now.hands_ms ? t->now.hands_ms : clock_ms();
-    for (const struct member *m = g ? g->followers : NULL; m; m = m->next)
-        known |= !m->down && tasks_leader_knows(m);
-    if (!known || g->change.state != CHANGE_NONE || !agree_is_fresh(s))
+    t->step = STEP_POLLS;
+    t->now.handover_ms = t->now.handover_ms ? t->now.handover_ms : clock_ms();
+    for (const struct member *m = g ? g->replicas : NULL; m; m = m->next)
+        known |= !m->down && tasks_primary_knows(m);
+    if (!known || g->failover.state != FAILOVER_IDLE || !consensus_is_fresh(s))
         return true;
-    const char *wrong = change_order(g, NULL, false);
-    if (wrong && clock_ms() - t->now.hands_ms > HAND_MS)
+    const char *wrong = failover_request(g, NULL, false);
+    if (wrong && clock_ms() - t->now.handover_ms > HANDOVER_MS)
         tasks_fail(s,
             "ERR Other nodes replicate this one, and none of them can be promoted now: %s", wrong);
     return true;
 }
 
 static void
-take_out(struct roster *r, const char *id)
+take_out(struct stored_map *r, const char *id)
 {
-    roster_forget(r, id);
-    roster_remove(r, id);
+    stored_map_forget(r, id);
+    stored_map_remove(r, id);
 }
 
 /* Replicas of a master that leaves without handing over are down: nobody would ever lead them. The
  * engine may have been silent since that was decided, so it is looked at again. */
 static const char *
-leave(struct sentinel *s, struct roster *r, void *arg)
+leave(struct sentinel *s, struct stored_map *r, void *arg)
 {
     char group[SENTINEL_ID + 1], id[SENTINEL_ID + 1];
     (void)arg;
-    if (node_leads(s) && has_replicas(s, r))
+    if (node_is_primary(s) && has_replicas(s, r))
         return "ERR Other nodes replicate this one";
     snprintf(group, sizeof group, "%s", node_group_in(s, r));
-    for (unsigned i = r->count; node_leads(s) && i-- > 0;) {
+    for (unsigned i = r->count; node_is_primary(s) && i-- > 0;) {
         memcpy(id, r->nodes[i].id, sizeof id); /* its place is another one's then */
         if (strcmp(r->nodes[i].group, group) == 0)
             take_out(r, id);
@@ -123,8 +123,8 @@ static void
 left(struct sentinel *s, void *arg, const char *wrong)
 {
     (void)arg;
-    if (wrong && node_leads(s) && has_replicas(s, &s->node->roster)) {
-        s->node->task->step = STEP_ASKS;
+    if (wrong && node_is_primary(s) && has_replicas(s, &s->node->map)) {
+        s->node->task->step = STEP_POLLS;
         return;
     }
     if (wrong)
@@ -132,20 +132,20 @@ left(struct sentinel *s, void *arg, const char *wrong)
                     "FORGET %s on another node: %s",
             s->id, wrong);
     else
-        mesh_tell(s, s->node->roster.revision);
-    node_part(s, false);
+        peer_links_notify(s, s->node->map.revision);
+    node_begin_leave(s, false);
 }
 
 static const char *
-flush(struct sentinel *s, struct roster *r, void *arg)
+reset_map(struct sentinel *s, struct stored_map *r, void *arg)
 {
     bool hard = strcmp(((char **)arg)[1] ? ((char **)arg)[1] : "", "HARD") == 0;
-    roster_clear(r);
+    stored_map_clear(r);
     if (hard)
         sentinel_make_id(s->id);
     memcpy(s->node->self.id, s->id, sizeof s->id);
     memcpy(s->node->self.group, s->id, sizeof s->id);
-    roster_put(r, &s->node->self);
+    stored_map_put(r, &s->node->self);
     if (hard)
         s->epoch = s->node->epoch = 0;
     return NULL;
@@ -156,14 +156,14 @@ tasks_reset(struct sentinel *s)
 {
     struct task *t = s->node->task;
     if (s->node->state == NODE_ALONE) {
-        home_empty(s);
-        tasks_change(s, flush);
+        own_server_flush(s);
+        tasks_edit_map(s, reset_map);
         return;
     }
-    if (keeps_engine(s) || hands_over(s))
+    if (etcd_needs_member(s) || hands_over(s))
         return;
     t->step = STEP_RUNS;
-    node_change_led(s, node_own_group(s), leave, left, t->words);
+    map_edit_guarded(s, node_own_group(s), leave, left, t->words);
 }
 
 void

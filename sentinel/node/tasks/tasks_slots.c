@@ -10,15 +10,15 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "sentinel/names.h"
-#include "sentinel/node/slots/closing.h"
-#include "sentinel/node/slots/emptied.h"
+#include "sentinel/node/slots/migration_abort.h"
+#include "sentinel/node/slots/empty_primary.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/slots/moves.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/node_primaries.h"
 #include "lib/topology/key_rules.h"
 #include "sentinel/node/slots/libraries.h"
-#include "sentinel/node/slots/strays.h"
+#include "sentinel/node/slots/stray_keys.h"
 
 #define MASTERS_ONLY "ERR Please use SETSLOT only with masters."
 #define OFFER_MS 1000 /* then the slot is marked; clients wait meanwhile */
@@ -36,22 +36,22 @@ tasks_refuse(struct sentinel *s, const char *format, ...)
 }
 
 static const char *
-add_slots(struct sentinel *s, struct roster *r, void *arg)
+add_slots(struct sentinel *s, struct stored_map *r, void *arg)
 {
     const char *own = node_group_in(s, r);
     int slot, last;
-    if (!node_leads(s))
+    if (!node_is_primary(s))
         return "ERR A replica owns no slots: send this command to its primary";
     for (char **word = (char **)arg + 1; *word; word++) {
-        if (!roster_read_range(*word, &slot, &last))
+        if (!stored_map_read_range(*word, &slot, &last))
             return "ERR Invalid or out of range slot";
         for (; slot <= last; slot++) {
-            if (roster_owner(r, slot) && !roster_is_owner(r, slot, own))
+            if (stored_map_owner(r, slot) && !stored_map_is_owner(r, slot, own))
                 return tasks_refuse(s, "ERR Slot %d is already busy", slot);
-            if (!roster_owner(r, slot) && moves_has(s, (unsigned)slot))
+            if (!stored_map_owner(r, slot) && moves_has(s, (unsigned)slot))
                 return tasks_refuse(s, "ERR Slot %d is being imported by CLUSTER MIGRATION", slot);
-            if (!roster_owner(r, slot))
-                roster_give(r, slot, own);
+            if (!stored_map_owner(r, slot))
+                stored_map_assign(r, slot, own);
         }
     }
     return NULL;
@@ -60,37 +60,37 @@ add_slots(struct sentinel *s, struct roster *r, void *arg)
 void
 tasks_add_slots(struct sentinel *s)
 {
-    tasks_change(s, add_slots);
+    tasks_edit_map(s, add_slots);
 }
 
 /* Does its server serve nobody any more? Its agent alone may have died. */
 bool
-tasks_is_gone(const struct sentinel *s, const struct roster_node *leader)
+tasks_is_gone(const struct sentinel *s, const struct stored_node *primary)
 {
-    return node_is_down(s, leader, true) && !node_has_lease(s, leader->group);
+    return node_is_down(s, primary, true) && !node_has_lease(s, primary->group);
 }
 
 /* What DELSLOTS names, and all own ones for FLUSHSLOTS. Slots of a master that does not live may
  * be taken from it, too. Those of one that lives stay: a node of Redis would forget whose they
  * are, and hear it again in the next moment. */
 static const char *
-drop_slots(struct sentinel *s, struct roster *r, void *arg)
+drop_slots(struct sentinel *s, struct stored_map *r, void *arg)
 {
     static char *const all[] = {"FLUSHSLOTS", "0-16383", NULL};
     char *const *words = arg;
     const char *own = node_group_in(s, r);
-    bool some = strcmp(words[0], "DELSLOTS") == 0, leads = node_leads(s);
+    bool some = strcmp(words[0], "DELSLOTS") == 0, is_primary = node_is_primary(s);
     int slot, last;
     for (char *const *word = (some ? words : all) + 1; *word; word++) {
-        if (!roster_read_range(*word, &slot, &last))
+        if (!stored_map_read_range(*word, &slot, &last))
             return "ERR Invalid or out of range slot";
         for (; slot <= last; slot++) {
-            const char *owner = roster_owner(r, slot);
-            const struct roster_node *leader = owner ? node_leader(s, owner) : NULL;
-            bool has = leads &&
-                roster_is_owner(r, slot, own); /* else they are another master's now */
-            if (has || (some && (!leader || tasks_is_gone(s, leader))))
-                roster_give(r, slot, NULL);
+            const char *owner = stored_map_owner(r, slot);
+            const struct stored_node *primary = owner ? node_primary(s, owner) : NULL;
+            bool has = is_primary &&
+                stored_map_is_owner(r, slot, own); /* else they are another master's now */
+            if (has || (some && (!primary || tasks_is_gone(s, primary))))
+                stored_map_assign(r, slot, NULL);
         }
     }
     return NULL;
@@ -99,15 +99,15 @@ drop_slots(struct sentinel *s, struct roster *r, void *arg)
 /* Is the master of a slot that DELSLOTS names down, but may still have a lease? That is over
  * soon. */
 static bool
-is_going(const struct sentinel *s, char *const *words)
+awaits_lease_end(const struct sentinel *s, char *const *words)
 {
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     int slot, last;
-    for (; *words && roster_read_range(*words, &slot, &last); words++) {
+    for (; *words && stored_map_read_range(*words, &slot, &last); words++) {
         for (; slot <= last; slot++) {
-            const char *owner = roster_owner(r, slot);
-            const struct roster_node *leader = owner ? node_leader(s, owner) : NULL;
-            if (leader && node_is_down(s, leader, false) && !tasks_is_gone(s, leader))
+            const char *owner = stored_map_owner(r, slot);
+            const struct stored_node *primary = owner ? node_primary(s, owner) : NULL;
+            if (primary && node_is_down(s, primary, false) && !tasks_is_gone(s, primary))
                 return true;
         }
     }
@@ -118,7 +118,7 @@ static void
 dropped(struct sentinel *s, void *arg, const char *wrong)
 {
     if (!wrong)
-        emptied_by_order(s);
+        empty_primary_note_delslots(s);
     tasks_edited(s, arg, wrong);
 }
 
@@ -127,38 +127,38 @@ void
 tasks_drop_slots(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    t->step = STEP_ASKS;
-    if (strcmp(t->words[0], "DELSLOTS") == 0 && is_going(s, t->words + 1))
+    t->step = STEP_POLLS;
+    if (strcmp(t->words[0], "DELSLOTS") == 0 && awaits_lease_end(s, t->words + 1))
         return;
-    struct roster next = {0};
-    roster_copy(&next, &s->node->roster);
+    struct stored_map next = {0};
+    stored_map_copy(&next, &s->node->map);
     const char *wrong = drop_slots(s, &next, t->words);
     bool waits = !wrong && s->node->state == NODE_MEMBER && release_dropped(s, &next);
-    roster_clear(&next);
+    stored_map_clear(&next);
     if (wrong) {
         tasks_fail(s, "%s", wrong);
     } else if (!waits) {
         t->step = STEP_RUNS;
-        node_change_led(s, node_own_group(s), drop_slots, dropped, t->words);
+        map_edit_guarded(s, node_own_group(s), drop_slots, dropped, t->words);
     }
 }
 
 /* The group that SETSLOT names; NULL: there is no such node, or it does not lead. */
 const char *
-tasks_named_group(const struct sentinel *s, const struct roster *r, const char *id)
+tasks_named_group(const struct sentinel *s, const struct stored_map *r, const char *id)
 {
-    const struct roster_node *n = roster_find(r, id);
-    const struct roster_node *leader = n ? node_leader(s, n->group) : NULL;
-    return leader && strcmp(leader->id, id) == 0 ? n->group : NULL;
+    const struct stored_node *n = stored_map_find(r, id);
+    const struct stored_node *primary = n ? node_primary(s, n->group) : NULL;
+    return primary && strcmp(primary->id, id) == 0 ? n->group : NULL;
 }
 
 /* NULL, if the slot can be marked so. */
 static const char *
-refuse_mark(struct sentinel *s, const struct roster *r, char *const *words)
+refuse_mark(struct sentinel *s, const struct stored_map *r, char *const *words)
 {
     const char *how = words[2];
     int slot = atoi(words[1]);
-    bool owns = roster_is_owner(r, slot, node_group_in(s, r));
+    bool owns = stored_map_is_owner(r, slot, node_group_in(s, r));
     if (strcmp(how, "STABLE") == 0)
         return NULL;
     if (!words[3] || !tasks_named_group(s, r, words[3]))
@@ -172,16 +172,16 @@ refuse_mark(struct sentinel *s, const struct roster *r, char *const *words)
 
 /* The order would end that a slot goes key by key to the group that is returned. NULL: to none. */
 static const char *
-ended_for(const struct sentinel *s, const struct roster *r, char *const *words)
+cancelled_target(const struct sentinel *s, const struct stored_map *r, char *const *words)
 {
     int slot = atoi(words[1]);
-    const char *to = roster_leaves(r, slot), *own = node_group_in(s, r);
+    const char *to = stored_map_migrates_to(r, slot), *own = node_group_in(s, r);
     const char *named = words[3] ? tasks_named_group(s, r, words[3]) : NULL;
-    bool owns = roster_is_owner(r, slot, own);
+    bool owns = stored_map_is_owner(r, slot, own);
     if (strcmp(words[2], "STABLE") == 0) /* the owner may have marked it just now */
-        return owns || !roster_owner(r, slot) ? to : own;
+        return owns || !stored_map_owner(r, slot) ? to : own;
     if (strcmp(words[2], "NODE") == 0)
-        return named && roster_is_owner(r, slot, named) ? to : NULL;
+        return named && stored_map_is_owner(r, slot, named) ? to : NULL;
     bool other = to && named && strcmp(to, named) != 0;
     return other && owns && strcmp(words[2], "MIGRATING") == 0 ? to : NULL;
 }
@@ -189,15 +189,15 @@ ended_for(const struct sentinel *s, const struct roster *r, char *const *words)
 /* As long as that group has some of the keys, the slot goes on leaving (closing.h). True: it does, or that is not
  * known yet. */
 static bool
-goes_on(struct sentinel *s)
+keeps_migrating(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    const char *to = ended_for(s, &s->node->roster, t->words);
+    const char *to = cancelled_target(s, &s->node->map, t->words);
     int slot = atoi(t->words[1]);
-    int64_t keys = to ? closing_keys(s, slot, to) : 0;
-    t->now.silent = keys == CLOSING_SILENT;
+    int64_t keys = to ? migration_abort_at(s, slot, to) : 0;
+    t->now.silent = keys == MIGRATION_ABORT_SILENT;
     if (keys <= 0)
-        return keys == CLOSING_WAITS;
+        return keys == MIGRATION_ABORT_WAITS;
     log_notice("slot %d stays open: the target primary has %" PRId64 " of its keys", slot, keys);
     if (strcmp(t->words[2], "MIGRATING") == 0)
         tasks_fail(s,
@@ -212,13 +212,13 @@ goes_on(struct sentinel *s)
 /* The slot is to go to `to` alone; NULL: to nobody. Another group for which it is marked may have keys, and has to be
  * asked first. */
 static const char *
-refuse_end(struct sentinel *s, const struct roster *r, int slot, const char *to)
+refuse_end(struct sentinel *s, const struct stored_map *r, int slot, const char *to)
 {
     struct task *t = s->node->task;
-    const char *goes = roster_leaves(r, slot);
+    const char *goes = stored_map_migrates_to(r, slot);
     if (!goes || (to && strcmp(goes, to) == 0) || t->now.silent)
         return NULL;
-    t->now.outdated = ended_for(s, r, t->words) != NULL;
+    t->now.outdated = cancelled_target(s, r, t->words) != NULL;
     return tasks_refuse(s, "TRYAGAIN Slot %d is migrating to another node", slot);
 }
 
@@ -234,7 +234,7 @@ edited(struct sentinel *s, void *arg, const char *wrong)
     }
     t->text[0] = '\0';
     t->now.consents = false;
-    t->step = STEP_ASKS;
+    t->step = STEP_POLLS;
 }
 
 /* ---- STABLE, IMPORTING, MIGRATING ------------------------------------------------------------ */
@@ -247,32 +247,32 @@ holds_keys(char *const *words)
 }
 
 static const char *
-set_mark(struct sentinel *s, struct roster *r, void *arg)
+set_mark(struct sentinel *s, struct stored_map *r, void *arg)
 {
     char *const *words = arg;
     struct progress *now = &s->node->task->now;
     const char *other = words[3] ? tasks_named_group(s, r, words[3]) : NULL;
     const char *wrong = refuse_mark(s, r, words), *own = node_group_in(s, r);
     int slot = atoi(words[1]);
-    const char *goes = roster_leaves(r, slot);
+    const char *goes = stored_map_migrates_to(r, slot);
     bool comes = strcmp(words[2], "IMPORTING") == 0;
     now->outdated = false;
-    if (!node_leads(s))
+    if (!node_is_primary(s))
         return MASTERS_ONLY;
-    if (!wrong && goes && (roster_is_owner(r, slot, own) || (!other && strcmp(goes, own) == 0)))
+    if (!wrong && goes && (stored_map_is_owner(r, slot, own) || (!other && strcmp(goes, own) == 0)))
         wrong = refuse_end(s, r, slot, other);
     if (wrong)
         return wrong;
-    now->outdated = comes && roster_has_leftover(r, own, slot);
+    now->outdated = comes && stored_map_has_leftover(r, own, slot);
     if (now->outdated)
         return tasks_refuse(s, "TRYAGAIN Old keys of slot %d are still being deleted", slot);
-    r->strikes += now->offer != OFFER_NONE; /* the server will serve it again: see marked */
+    r->fence += now->offer != OFFER_NONE; /* the server will serve it again: see marked */
     if (!other)
-        roster_unmark(r, slot, own);
+        stored_map_unmark(r, slot, own);
     else if (!comes)
-        roster_open(r, slot, other);
-    else if (holds_keys(words) && !goes && roster_is_owner(r, slot, other))
-        roster_open(r, slot, own);
+        stored_map_open_slot(r, slot, other);
+    else if (holds_keys(words) && !goes && stored_map_is_owner(r, slot, other))
+        stored_map_open_slot(r, slot, own);
     return NULL;
 }
 
@@ -281,7 +281,7 @@ marked(struct sentinel *s, void *arg, const char *wrong)
 {
     char *const *words = arg;
     const struct progress *now = &s->node->task->now;
-    const char *other = words[3] ? tasks_named_group(s, &s->node->roster, words[3]) : NULL;
+    const char *other = words[3] ? tasks_named_group(s, &s->node->map, words[3]) : NULL;
     struct slot_set slots = {{0}};
     int slot = atoi(words[1]);
     slot_set_add(&slots, (unsigned)slot);
@@ -292,7 +292,7 @@ marked(struct sentinel *s, void *arg, const char *wrong)
     if (!wrong && now->offer != OFFER_NONE) /* it is void now */
         release_keep(s, &slots);
     bool taken = other && now->offer != OFFER_NONE &&
-        roster_is_owner(&s->node->roster, slot, other); /* faster than the mark */
+        stored_map_is_owner(&s->node->map, slot, other); /* faster than the mark */
     edited(s, arg, taken ? NULL : wrong);
 }
 
@@ -301,10 +301,10 @@ static bool
 may_offer(struct sentinel *s)
 {
     char *const *words = s->node->task->words;
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     return strcmp(words[2], "MIGRATING") == 0 && names_count(words) > 4 &&
         strcmp(words[4], "EMPTY") == 0 && s->node->state == NODE_MEMBER &&
-        !refuse_mark(s, r, words) && !roster_marked(r, atoi(words[1]), node_own_group(s));
+        !refuse_mark(s, r, words) && !stored_map_find_mark(r, atoi(words[1]), node_own_group(s));
 }
 
 /* The slot is offered to its new master (offers.h). False: it is to be marked. */
@@ -313,28 +313,28 @@ offer(struct sentinel *s)
 {
     struct task *t = s->node->task;
     struct progress *now = &t->now;
-    const char *to = t->words[3] ? tasks_named_group(s, &s->node->roster, t->words[3]) : NULL;
+    const char *to = t->words[3] ? tasks_named_group(s, &s->node->map, t->words[3]) : NULL;
     const char *answer;
     int slot = atoi(t->words[1]);
-    char strikes[DIGITS], record[DIGITS];
+    char fence[DIGITS], record[DIGITS];
     if (now->offer == OFFER_ENDED || (now->offer == OFFER_NONE && !may_offer(s)))
         return false;
     if (now->offer == OFFER_NONE)
         consent_begin(s, slot, &now->consent);
     now->offer = OFFER_GOES;
-    if (to && roster_is_owner(&s->node->roster, slot, to)) {
+    if (to && stored_map_is_owner(&s->node->map, slot, to)) {
         tasks_succeed(s);
         return true;
     }
     bool late = clock_ms() - t->since_ms > OFFER_MS;
-    enum asked result = to && !late ? release_empty(s, slot, to) : ASKED_REFUSED;
-    if (result == ASKED_DONE) {
-        snprintf(strikes, sizeof strikes, "%" PRId64, now->consent.strikes);
+    enum request_result result = to && !late ? release_empty(s, slot, to) : REQUEST_REFUSED;
+    if (result == REQUEST_DONE) {
+        snprintf(fence, sizeof fence, "%" PRId64, now->consent.fence);
         snprintf(record, sizeof record, "%" PRId64, now->consent.record);
-        result = ask_agent(s, node_leader(s, to), "OFFER", slot,
-            (const char *const[3]){now->consent.from, strikes, record}, &answer);
+        result = agent_request_send(s, node_primary(s, to), "OFFER", slot,
+            (const char *const[3]){now->consent.from, fence, record}, &answer);
     }
-    if (result >= ASKED_REFUSED)
+    if (result >= REQUEST_REFUSED)
         now->offer = OFFER_ENDED;
     return now->offer == OFFER_GOES; /* if it is taken, the roster tells */
 }
@@ -343,7 +343,7 @@ static bool
 awaits_libraries(struct sentinel *s)
 {
     const struct task *t = s->node->task;
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     return strcmp(t->words[2], "IMPORTING") == 0 && !refuse_mark(s, r, t->words) &&
         libraries_copy_from(s, tasks_named_group(s, r, t->words[3]), t->since_ms) == NULL;
 }
@@ -357,19 +357,19 @@ meets_old_keys(struct sentinel *s)
     struct slot_set slots = {{0}};
     if (strcmp(t->words[2], "IMPORTING") != 0)
         return false;
-    if (roster_has_leftover(&s->node->roster, node_own_group(s), slot))
+    if (stored_map_has_leftover(&s->node->map, node_own_group(s), slot))
         return true;
     if (names_count(t->words) < 6 || strcmp(t->words[5], "FOREIGN") != 0)
         return false;
     t->now.counts_ms = t->now.counts_ms ?: clock_ms();
-    if (!strays_are_counted(s, t->now.counts_ms))
+    if (!stray_keys_are_counted(s, t->now.counts_ms))
         return true;
     slot_set_add(&slots, (unsigned)slot);
-    if (!strays_are_in(s, &slots))
+    if (!stray_keys_are_in(s, &slots))
         return false;
     tasks_fail(s,
         "ERR This node has stray keys in slot %d, which may have been deleted since. Delete them "
-        "with KVSTASH CLEAR (docs/cluster.md), or keep them with " STRAYS_REMEDY,
+        "with KVSTASH CLEAR (docs/cluster.md), or keep them with " STRAY_KEYS_REMEDY,
         slot);
     return true;
 }
@@ -379,18 +379,18 @@ static void
 mark(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    t->step = STEP_ASKS;
-    if (meets_old_keys(s) || awaits_libraries(s) || goes_on(s) || offer(s))
+    t->step = STEP_POLLS;
+    if (meets_old_keys(s) || awaits_libraries(s) || keeps_migrating(s) || offer(s))
         return;
     t->step = STEP_RUNS;
-    node_change_led(s, node_own_group(s), set_mark, marked, t->words);
+    map_edit_guarded(s, node_own_group(s), set_mark, marked, t->words);
 }
 
 /* ---- NODE ------------------------------------------------------------------------------------ */
 
 /* The slot gets another owner, with the consent of the one that has it. */
 static const char *
-set_owner(struct sentinel *s, struct roster *r, void *arg)
+set_owner(struct sentinel *s, struct stored_map *r, void *arg)
 {
     char *const *words = arg;
     struct progress *now = &s->node->task->now;
@@ -399,19 +399,19 @@ set_owner(struct sentinel *s, struct roster *r, void *arg)
     now->outdated = false;
     if (!next)
         return "ERR Target node is not a master";
-    const char *wrong = refuse_end(s, r, slot, roster_is_owner(r, slot, next) ? NULL : next);
+    const char *wrong = refuse_end(s, r, slot, stored_map_is_owner(r, slot, next) ? NULL : next);
     if (wrong)
         return wrong;
-    if (roster_is_owner(r, slot, next)) {
-        roster_unmark(r, slot, next);
+    if (stored_map_is_owner(r, slot, next)) {
+        stored_map_unmark(r, slot, next);
         return NULL;
     }
     if (moves_has(s, (unsigned)slot))
         return tasks_refuse(s, "ERR Slot %d is being imported by CLUSTER MIGRATION", slot);
-    now->outdated = !consent_counts(s, r, &now->consent);
+    now->outdated = !consent_is_valid(s, r, &now->consent);
     if (now->outdated)
         return tasks_refuse(s, "TRYAGAIN Slot %d has just changed owner", slot);
-    roster_give(r, slot, next);
+    stored_map_assign(r, slot, next);
     return NULL;
 }
 
@@ -422,41 +422,41 @@ looked(struct sentinel *s, void *arg, const char *wrong)
     (void)arg;
     (void)wrong;
     s->node->task->now.consents = false;
-    s->node->task->step = STEP_ASKS;
+    s->node->task->step = STEP_POLLS;
 }
 
 static void
-give(struct sentinel *s)
+set_slot_node(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     int slot = atoi(t->words[1]);
     if (!t->now.consents)
         consent_begin(s, slot, &t->now.consent);
     t->now.consents = true;
-    t->step = STEP_ASKS;
-    if (goes_on(s))
+    t->step = STEP_POLLS;
+    if (keeps_migrating(s))
         return;
-    const char *owner = roster_owner(r, slot), *next = tasks_named_group(s, r, t->words[3]);
-    const struct roster_node *leader = owner ? node_leader(s, owner) : NULL;
+    const char *owner = stored_map_owner(r, slot), *next = tasks_named_group(s, r, t->words[3]);
+    const struct stored_node *primary = owner ? node_primary(s, owner) : NULL;
     const char *why = "";
-    enum asked result = ASKED_DONE;
-    if (leader && next && strcmp(owner, next) != 0 && s->node->state == NODE_MEMBER)
+    enum request_result result = REQUEST_DONE;
+    if (primary && next && strcmp(owner, next) != 0 && s->node->state == NODE_MEMBER)
         result = strcmp(owner, node_own_group(s)) == 0
             ? release_slot(s, slot, next, &why)
-            : ask_agent(s, leader, "YIELD", slot, (const char *const[3]){next}, &why);
-    if (result == ASKED_WAITS)
+            : agent_request_send(s, primary, "YIELD", slot, (const char *const[3]){next}, &why);
+    if (result == REQUEST_WAITS)
         return;
     t->step = STEP_RUNS;
-    if (result == ASKED_DONE) {
+    if (result == REQUEST_DONE) {
         t->now.consent.at_ms = clock_ms();
-        node_change_led(s, t->now.consent.from, set_owner, edited, t->words);
+        map_edit_guarded(s, t->now.consent.from, set_owner, edited, t->words);
     } else if (!t->now.looked) {
         t->now.looked = true;
-        node_look(s, looked, NULL);
+        map_edit_refresh(s, looked, NULL);
     } else {
-        tasks_fail(s, "ERR Slot %d was not released by its owner, %s:%d: %s", slot, leader->ip,
-            leader->port, why);
+        tasks_fail(s, "ERR Slot %d was not released by its owner, %s:%d: %s", slot, primary->ip,
+            primary->port, why);
     }
 }
 
@@ -465,13 +465,13 @@ static bool
 awaits_save(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     const int slot = atoi(t->words[1]);
     const char *next = strcmp(t->words[2], "NODE") == 0 ? tasks_named_group(s, r, t->words[3])
                                                         : NULL;
     const bool stays = strcmp(t->words[2], "STABLE") == 0 ||
-        (next && roster_is_owner(r, slot, next));
-    t->now.awaits_save = !stays && roster_is_unsaved(r, (unsigned)slot);
+        (next && stored_map_is_owner(r, slot, next));
+    t->now.awaits_save = !stays && stored_map_is_unsaved(r, (unsigned)slot);
     return t->now.awaits_save;
 }
 
@@ -483,10 +483,10 @@ tasks_set_slot(struct sentinel *s)
     if (!moves || (strcmp(words[2], "STABLE") != 0 && !words[3]))
         tasks_fail(s, "ERR Invalid CLUSTER SETSLOT action or number of arguments");
     else if (awaits_save(s))
-        s->node->task->step = STEP_ASKS;
+        s->node->task->step = STEP_POLLS;
     else if (strcmp(words[2], "NODE") == 0)
-        give(s);
-    else if (!node_leads(s))
+        set_slot_node(s);
+    else if (!node_is_primary(s))
         tasks_fail(s, MASTERS_ONLY);
     else
         mark(s);

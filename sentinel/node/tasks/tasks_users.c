@@ -18,9 +18,9 @@
 #include "lib/base/clock.h"
 #include "lib/resp/user_list.h"
 #include "sentinel/need.h"
-#include "sentinel/node/acl_spread.h"
-#include "sentinel/node/home.h"
-#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/acl_sync.h"
+#include "sentinel/node/own_server.h"
+#include "sentinel/node/node_primaries.h"
 #include "sentinel/node/tasks/tasks_own.h"
 
 #define SPREAD_MS 7000 /* from the task's beginning; a silent server delays it for no longer */
@@ -66,15 +66,15 @@ static void
 users_open_probe(struct sentinel *s, struct users_probe *p, const struct endpoint *at, bool tls)
 {
     const struct peer_callbacks callbacks = {.lost = users_lose_probe, .arg = p};
-    p->peer = home_connect(s, at, tls, &callbacks);
+    p->peer = node_connect(s, at, tls, &callbacks);
 }
 
 static void
 users_open_probes(struct sentinel *s, struct users_change *change)
 {
-    const struct roster *r = &s->node->roster;
+    const struct stored_map *r = &s->node->map;
     users_open_probe(s, &change->probes[change->count++], &s->node->server, s->settings.tls_server);
-    for (const struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
+    for (const struct stored_node *n = r->nodes; n < r->nodes + r->count; n++) {
         struct endpoint at;
         if (strcmp(n->id, s->id) == 0 || !n->ip[0] || node_is_down(s, n, false))
             continue;
@@ -91,7 +91,7 @@ users_await_servers(struct sentinel *s, struct users_change *change)
         if (!p->peer || p->filed >= change->version)
             continue;
         some_lag = true;
-        if (peer_waits(p->peer) == 0)
+        if (peer_pending(p->peer) == 0)
             peer_ask(p->peer, users_take_probe, p, "KVSTASH", "USERS", NULL);
     }
     if (some_lag && clock_ms() - s->node->task->since_ms < SPREAD_MS)
@@ -115,7 +115,7 @@ users_answer_outdated(struct sentinel *s)
 static bool
 users_make_next(struct sentinel *s, struct user_text list, struct buf *next)
 {
-    struct users_change *change = s->node->acl_spread->change;
+    struct users_change *change = s->node->acl_sync->change;
     user_list_apply(
         list, user_text_of(&change->change), user_list_next_version(change->base), next);
     if (!buf_failed(next) && user_list_check(user_text_of(next), &change->version))
@@ -128,7 +128,7 @@ static void
 users_change_alone(void *arg, const struct resp_value *v)
 {
     struct sentinel *s = arg;
-    struct users_change *change = s->node->acl_spread->change;
+    struct users_change *change = s->node->acl_sync->change;
     const struct user_text list = {v->text, v->len};
     struct buf next = {0};
     uint64_t version;
@@ -148,7 +148,7 @@ users_change_alone(void *arg, const struct resp_value *v)
 static void
 users_write_change(struct sentinel *s, struct users_change *change)
 {
-    struct acl_spread *a = s->node->acl_spread;
+    struct acl_sync *a = s->node->acl_sync;
     struct buf next = {0};
     change->is_written = change->sent != 0 && a->done == change->sent;
     if (change->is_written || a->is_busy || a->version == 0)
@@ -158,9 +158,9 @@ users_write_change(struct sentinel *s, struct users_change *change)
             users_answer_outdated(s);
     } else if (change->change.len == 0) { /* etcd still has to confirm that the list is current */
         change->version = a->version;
-        change->sent = acl_spread_write(s, NULL) ? a->sent : 0;
+        change->sent = acl_sync_write(s, NULL) ? a->sent : 0;
     } else if (users_make_next(s, user_text_of(&a->list), &next)) {
-        change->sent = acl_spread_write(s, &next) ? a->sent : 0;
+        change->sent = acl_sync_write(s, &next) ? a->sent : 0;
     }
     buf_destroy(&next);
 }
@@ -170,8 +170,8 @@ users_begin_change(struct sentinel *s)
 {
     char *const *words = s->node->task->words;
     struct users_change *change = need(
-        sizeof *change + (s->node->roster.count + 1) * sizeof *change->probes);
-    s->node->acl_spread->change = change;
+        sizeof *change + (s->node->map.count + 1) * sizeof *change->probes);
+    s->node->acl_sync->change = change;
     if (!words[1] || (words[2] && !base64_decode(words[2], strlen(words[2]), &change->change))) {
         tasks_fail(s, "ERR The cluster's agent cannot read the change of the users");
         return;
@@ -185,11 +185,11 @@ users_begin_change(struct sentinel *s)
 void
 tasks_users(struct sentinel *s)
 {
-    struct users_change *change = s->node->acl_spread->change;
-    s->node->task->step = STEP_ASKS;
+    struct users_change *change = s->node->acl_sync->change;
+    s->node->task->step = STEP_POLLS;
     if (s->node->state == NODE_JOINS)
         return;
-    acl_spread_turn(s);
+    acl_sync_turn(s);
     if (!change)
         users_begin_change(s);
     else if (change->is_written)
@@ -201,12 +201,12 @@ tasks_users(struct sentinel *s)
 void
 tasks_users_end(struct sentinel *s)
 {
-    struct users_change *change = s->node->acl_spread->change;
+    struct users_change *change = s->node->acl_sync->change;
     if (!change)
         return;
     for (unsigned i = 0; i < change->count; i++)
         peer_close(change->probes[i].peer);
     buf_destroy(&change->change);
     free(change);
-    s->node->acl_spread->change = NULL;
+    s->node->acl_sync->change = NULL;
 }

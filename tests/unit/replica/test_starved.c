@@ -1,23 +1,23 @@
 /* test_starved.c - when a replica that lacks memory may give up its data for a full sync. */
 #include <criterion/criterion.h>
 
-#include "replication/replicator/starved.h"
+#include "replication/replicator/oom_resync.h"
 
 #define CAPACITY 1000u
 
 static bool
-fits(struct starved_room room, const char *const *lines)
+fits(struct oom_resync_room room, const char *const *lines)
 {
-    struct starved s = {0};
+    struct oom_resync s = {0};
     while (*lines)
-        starved_take_info(&s, *lines++);
+        oom_resync_take_info(&s, *lines++);
     room.capacity = CAPACITY;
-    return starved_data_fit(&s, &room);
+    return oom_resync_data_fit(&s, &room);
 }
 
 #define FITS(room, ...) fits(room, (const char *const[]){__VA_ARGS__, NULL})
 
-static const struct starved_room plain = {0}, of_redis = {.follows_redis = true},
+static const struct oom_resync_room plain = {0}, of_redis = {.primary_is_redis = true},
                                  compressing = {.compresses = true};
 
 Test(starved, an_unknown_size_does_not_fit)

@@ -8,7 +8,7 @@
 
 #include "replication/replica/token_file.h"
 #include "replication/replica/votes.h"
-#include "replication/replicator/synced.h"
+#include "replication/replicator/fsync_offset.h"
 #include "lib/topology/lease_rules.h"
 #include "lib/topology/data_token.h"
 
@@ -122,7 +122,7 @@ Test(votes, texts_of_released_programs_are_read)
     cr_expect(f.promised == 18 && f.managed && f.data == 17 && f.from == 4000 && f.led == 16);
     cr_expect_eq(f.end.next, 0, "nobody has said that it is whole");
     f.end = (struct token_end){.next = 7, .offset = 4242, .region = 0x1234};
-    f.memory = (struct token_memory){.engine = "e", .known_as = "mymaster", .leases_ms = 24000};
+    f.memory = (struct token_memory){.etcd = "e", .known_as = "mymaster", .leases_ms = 24000};
     memset(f.end.id, 'a', sizeof f.end.id - 1);
     cr_assert(token_file_write(&f, dir) && token_file_read(&f, dir));
     cr_expect(f.end.next == 7 && f.end.offset == 4242 && strlen(f.end.id) == 40);
@@ -139,14 +139,14 @@ Test(votes, texts_of_released_programs_are_read)
 /* A start after a power cut goes on at this offset: it may not have run more. */
 Test(votes, records_on_the_disk_have_exactly_the_stream_up_to_the_offset)
 {
-    struct synced s;
-    synced_begin(&s);
-    synced_note(&s, 9, 100);
-    synced_note(&s, 12, 200);
-    cr_assert(synced_look(&s, 11));
+    struct fsync_offset s;
+    fsync_offset_begin(&s);
+    fsync_offset_note(&s, 9, 100);
+    fsync_offset_note(&s, 12, 200);
+    cr_assert(fsync_offset_advance(&s, 11));
     cr_expect(s.offset == 100 && s.next == 10, "record 10 has some of what follows");
-    synced_note(&s, 12, 214);
-    cr_assert(synced_look(&s, 13));
+    fsync_offset_note(&s, 12, 214);
+    cr_assert(fsync_offset_advance(&s, 13));
     cr_expect(s.offset == 214 && s.next == 13);
 }
 
@@ -181,8 +181,8 @@ Test(votes, a_promise_outlives_its_server)
         .from = UINT64_MAX,
         .led = UINT64_MAX};
     memset(full.group, 'g', sizeof full.group - 1);
-    memset(full.memory.engine, 'e', sizeof full.memory.engine - 1);
-    memset(full.memory.engine_at, 's', sizeof full.memory.engine_at - 1);
+    memset(full.memory.etcd, 'e', sizeof full.memory.etcd - 1);
+    memset(full.memory.etcd_at, 's', sizeof full.memory.etcd_at - 1);
     memset(full.memory.members, 'm', sizeof full.memory.members - 1);
     memset(full.memory.known_as, 'k', sizeof full.memory.known_as - 1);
     memset(full.memory.sentinels, 's', sizeof full.memory.sentinels - 1);
@@ -200,7 +200,7 @@ Test(votes, a_promise_outlives_its_server)
     cr_expect(f.restored && f.promised == 100 && f.from == 7 && f.led == 0);
     cr_expect(f.data > (uint64_t)time(NULL), "others may have taken the time of day as token");
     cr_expect_leq(time(NULL) - (int64_t)(f.data - ELECTION_FORCED_STEP), 60);
-    cr_expect_str_eq(f.memory.engine, full.memory.engine);
+    cr_expect_str_eq(f.memory.etcd, full.memory.etcd);
     int fd = open(path, O_WRONLY | O_TRUNC);
     cr_assert(fd >= 0 && write(fd, "garbage", 7) == 7);
     close(fd);

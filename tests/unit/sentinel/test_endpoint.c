@@ -42,7 +42,7 @@ Test(endpoint, an_answer_counts_for_a_while)
 {
     struct endpoint e;
     for (unsigned i = 0; i < 100; i++) {
-        cr_assert_eq(endpoint_set(&e, "kv1", 7000, true), ENDPOINT_RIGHT);
+        cr_assert_eq(endpoint_set(&e, "kv1", 7000, true), ENDPOINT_OK);
         cr_assert_str_eq(e.ip, "10.0.0.1");
         cr_assert_eq(endpoint_set(&e, "gone", 7000, true), ENDPOINT_UNKNOWN);
     }

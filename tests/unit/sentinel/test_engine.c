@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "sentinel/engine/engine.h"
-#include "sentinel/engine/part.h"
-#include "sentinel/groups/agree.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/etcd_advert.h"
+#include "sentinel/groups/consensus.h"
 
 #define PORT 26379 /* nobody listens there: it names the engine's folder */
 #define LONG_MS 11000
@@ -27,7 +27,7 @@ static const char record[] =
 
 static char dir[] = "/tmp/kvstash-test-XXXXXX";
 static struct sentinel s = {.settings = {.port = PORT}};
-static struct engine *e;
+static struct etcd_cluster *e;
 static int listener, asker = -1;
 
 /* Returns the port. */
@@ -56,20 +56,20 @@ begin(void)
     fprintf(f, "{\"urls\":\"http://127.0.0.1:%d\"}", listen_somewhere());
     fclose(f);
     s.loop = ev_loop_new(0);
-    agree_open(&s);
-    e = engine_of(&s);
+    consensus_open(&s);
+    e = etcd_of(&s);
     e->is_good = true; /* so nobody asks for its version */
 }
 
 static void
 end(void)
 {
-    agree_close(&s);
+    consensus_close(&s);
     ev_loop_destroy(s.loop);
     close(listener);
     if (asker >= 0)
         close(asker);
-    etcd_delete(dir);
+    etcd_process_delete_dir(dir);
 }
 
 TestSuite(engine, .init = begin, .fini = end);
@@ -100,13 +100,13 @@ let_engine_answer(void)
 
 Test(engine, an_answer_of_an_engine_that_was_given_up_does_not_count)
 {
-    agree_turn(&s); /* it asks */
-    e->has_twin = true;
-    agree_turn(&s);
+    consensus_turn(&s); /* it asks */
+    e->needs_new_id = true;
+    consensus_turn(&s);
     cr_assert_null(e->store);
     let_engine_answer();
     cr_expect_null(e->record);
-    cr_expect_not(agree_is_fresh(&s));
+    cr_expect_not(consensus_is_fresh(&s));
 }
 
 /* A copy of this sentinel speaks, from a lower address. */
@@ -114,25 +114,25 @@ static void
 hear_twin(void)
 {
     s.settings.announce_ip = (char[]){"127.0.0.2"};
-    part_hear_twin(&s, "127.0.0.1", PORT);
+    advert_duplicate_id(&s, "127.0.0.1", PORT);
     s.settings.announce_ip = NULL;
 }
 
 Test(engine, of_two_twins_that_both_stay_the_one_with_the_higher_address_yields)
 {
     hear_twin();
-    cr_expect_not(e->has_twin);
-    e->twin_ms -= LONG_MS;
+    cr_expect_not(e->needs_new_id);
+    e->duplicate_since_ms -= LONG_MS;
     hear_twin();
-    cr_expect(e->has_twin);
+    cr_expect(e->needs_new_id);
 }
 
 /* The first copy has taken a new ID long ago, and the next one is about to. */
 Test(engine, each_copy_gets_its_time_to_yield)
 {
     hear_twin();
-    e->twin_ms -= LONG_MS;
-    e->twin_heard_ms -= LONG_MS;
+    e->duplicate_since_ms -= LONG_MS;
+    e->duplicate_seen_ms -= LONG_MS;
     hear_twin();
-    cr_expect_not(e->has_twin);
+    cr_expect_not(e->needs_new_id);
 }

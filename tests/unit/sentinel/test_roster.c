@@ -5,47 +5,47 @@
 #include <unistd.h>
 
 #include "sentinel/node/nodes_conf.h"
-#include "sentinel/node/roster.h"
+#include "sentinel/node/stored_map.h"
 
 #define A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define B "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 
 static void
-add(struct roster *r, const char *id, const char *group)
+add(struct stored_map *r, const char *id, const char *group)
 {
-    struct roster_node n = {.ip = "10.0.0.1", .port = 7000, .bus = 17000};
+    struct stored_node n = {.ip = "10.0.0.1", .port = 7000, .bus = 17000};
     memcpy(n.id, id, sizeof n.id);
     memcpy(n.group, group, sizeof n.group);
-    roster_put(r, &n);
+    stored_map_put(r, &n);
 }
 
 /* A has the slots 0 to 9, and 7 is on its way to B. */
-static struct roster
+static struct stored_map
 example(void)
 {
-    struct roster r = {0};
+    struct stored_map r = {0};
     add(&r, A, A);
     add(&r, B, B);
     for (int slot = 0; slot < 10; slot++)
-        roster_give(&r, slot, A);
-    roster_mark(&r, 7, A, B, false);
-    roster_mark(&r, 7, B, A, true);
+        stored_map_assign(&r, slot, A);
+    stored_map_mark(&r, 7, A, B, false);
+    stored_map_mark(&r, 7, B, A, true);
     return r;
 }
 
 Test(roster, json_keeps_all)
 {
-    struct roster r = example(), copy = {0};
-    roster_forget(&r, B);
-    json_t *value = roster_json(&r);
-    cr_assert(roster_take(&copy, value, 5));
-    cr_assert(copy.revision == 5 && roster_is_same(&r, &copy));
-    cr_assert_str_eq(roster_owner(&copy, 9), A);
-    cr_assert_null(roster_owner(&copy, 10));
-    cr_assert_str_eq(roster_marked(&copy, 7, B)->other, A);
+    struct stored_map r = example(), copy = {0};
+    stored_map_forget(&r, B);
+    json_t *value = stored_map_json(&r);
+    cr_assert(stored_map_parse(&copy, value, 5));
+    cr_assert(copy.revision == 5 && stored_map_is_same(&r, &copy));
+    cr_assert_str_eq(stored_map_owner(&copy, 9), A);
+    cr_assert_null(stored_map_owner(&copy, 10));
+    cr_assert_str_eq(stored_map_find_mark(&copy, 7, B)->other, A);
     json_decref(value);
-    roster_clear(&r);
-    roster_clear(&copy);
+    stored_map_clear(&r);
+    stored_map_clear(&copy);
 }
 
 Test(roster, a_bad_one_changes_nothing)
@@ -55,60 +55,60 @@ Test(roster, a_bad_one_changes_nothing)
         "{\"nodes\": {}, \"slots\": {\"" A "\": \"5-1\"}}",
         "{\"nodes\": {}, \"marks\": {\"-1 " A "\": {\"other\": \"" B "\"}}}",
         "{\"nodes\": {}, \"leftovers\": {\"" A "\": \"16384\"}}"};
-    struct roster r = example(), before = example();
+    struct stored_map r = example(), before = example();
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         json_t *value = json_loads(bad[i], 0, NULL);
         cr_assert_not_null(value);
-        cr_assert_not(roster_take(&r, value, 1), "%s", bad[i]);
+        cr_assert_not(stored_map_parse(&r, value, 1), "%s", bad[i]);
         json_decref(value);
     }
-    cr_assert(roster_is_same(&r, &before));
-    roster_clear(&r);
-    roster_clear(&before);
+    cr_assert(stored_map_is_same(&r, &before));
+    stored_map_clear(&r);
+    stored_map_clear(&before);
 }
 
 Test(roster, slots_stay_until_the_last_node_of_a_group_goes)
 {
-    struct roster r = example();
+    struct stored_map r = example();
     add(&r, B, A);
-    roster_remove(&r, A);
-    cr_assert(roster_count_slots(&r, A) == 10 && roster_members(&r, A) == 1);
-    roster_remove(&r, B);
-    cr_assert(roster_count_slots(&r, A) == 0 && r.marked == 0);
-    roster_clear(&r);
+    stored_map_remove(&r, A);
+    cr_assert(stored_map_count_slots(&r, A) == 10 && stored_map_shard_size(&r, A) == 1);
+    stored_map_remove(&r, B);
+    cr_assert(stored_map_count_slots(&r, A) == 0 && r.marked == 0);
+    stored_map_clear(&r);
 }
 
 Test(roster, an_owner_ends_the_move)
 {
-    struct roster r = example();
+    struct stored_map r = example();
     struct buf b;
     buf_init(&b);
-    roster_give(&r, 7, B);
+    stored_map_assign(&r, 7, B);
     cr_assert(r.marked == 0);
-    roster_write_slots(&r, A, &b);
+    stored_map_write_slots(&r, A, &b);
     cr_assert(b.len == strlen(" 0-6 8-9") && memcmp(b.data, " 0-6 8-9", b.len) == 0);
     buf_destroy(&b);
-    roster_clear(&r);
+    stored_map_clear(&r);
 }
 
 Test(roster, leftovers_last_until_the_group_has_the_slot)
 {
-    struct roster r = example(), copy = {0};
-    cr_assert_null(roster_leftovers(&r, B));
+    struct stored_map r = example(), copy = {0};
+    cr_assert_null(stored_map_leftovers(&r, B));
     for (unsigned slot = 3; slot < 6; slot++)
-        roster_add_leftover(&r, B, slot);
-    json_t *value = roster_json(&r);
-    cr_assert(roster_take(&copy, value, 1) && roster_is_same(&r, &copy));
-    roster_give(&copy, 3, B);
-    roster_give(&copy, 4, A);
-    roster_drop_leftover(&copy, B, 5);
-    const struct slot_set *left = roster_leftovers(&copy, B);
+        stored_map_add_leftover(&r, B, slot);
+    json_t *value = stored_map_json(&r);
+    cr_assert(stored_map_parse(&copy, value, 1) && stored_map_is_same(&r, &copy));
+    stored_map_assign(&copy, 3, B);
+    stored_map_assign(&copy, 4, A);
+    stored_map_drop_leftover(&copy, B, 5);
+    const struct slot_set *left = stored_map_leftovers(&copy, B);
     cr_assert(slot_set_count(left) == 1 && slot_set_has(left, 4));
-    roster_remove(&copy, B);
-    cr_assert_null(roster_leftovers(&copy, B));
+    stored_map_remove(&copy, B);
+    cr_assert_null(stored_map_leftovers(&copy, B));
     json_decref(value);
-    roster_clear(&r);
-    roster_clear(&copy);
+    stored_map_clear(&r);
+    stored_map_clear(&copy);
 }
 
 /* What a redis-server of a cluster has left. */
@@ -128,9 +128,9 @@ Test(nodes_conf, a_redis_servers_file_gives_id_and_slots)
     cr_assert(nodes_conf_read(&s, path, why, sizeof why), "%s", why);
     cr_assert_str_eq(s.id, A);
     cr_assert_str_eq(n.self.ip, "10.0.0.1");
-    cr_assert(n.epoch == 3 && roster_count_slots(&n.roster, A) == 5461);
+    cr_assert(n.epoch == 3 && stored_map_count_slots(&n.map, A) == 5461);
     unlink(path);
-    roster_clear(&n.roster);
+    stored_map_clear(&n.map);
 }
 
 static char places[256];
@@ -158,9 +158,9 @@ Test(nodes_conf, the_file_tells_where_other_nodes_were)
     dprintf(fd, "vars currentEpoch 3 lastVoteEpoch 0\n" B " 10.0.0.9:70");
     close(fd);
     n.map_file = path;
-    nodes_conf_tell_others(&s, note_place);
+    nodes_conf_each_other(&s, note_place);
     unlink(path);
-    nodes_conf_tell_others(&s, note_place); /* a missing file names nobody */
+    nodes_conf_each_other(&s, note_place); /* a missing file names nobody */
     cr_assert_str_eq(places,
         "<10.0.0.2 17001>< 17001><10.0.0.3 17002><db3 17002><::2 17003>< 17003>"
         "<10.0.0.4 17004><db4 17004>< 0>< 0>");
@@ -169,19 +169,19 @@ Test(nodes_conf, the_file_tells_where_other_nodes_were)
 /* Else it would pass for the other one in the list of replicas that may lead. */
 Test(roster, a_node_loses_its_previous_address_to_another_one_of_its_group)
 {
-    static struct roster r, copy;
-    struct roster_node moved = {.id = A, .group = A, .ip = "::2", .former_ip = "::1", .port = 7};
-    struct roster_node next = {.id = B, .group = B, .ip = "::1", .former_ip = "::3", .port = 7};
-    roster_put(&r, &moved);
-    roster_put(&r, &next);
-    roster_claim_address(&r, &next);
-    json_t *value = roster_json(&r);
-    cr_assert(roster_take(&copy, value, 1));
-    cr_assert_str_eq(roster_find(&copy, A)->former_ip, "::1", "another group's node has it");
-    roster_move(&copy, B, A);
-    cr_assert_str_eq(roster_find(&copy, A)->former_ip, "");
-    cr_assert_str_eq(roster_find(&copy, B)->former_ip, "");
+    static struct stored_map r, copy;
+    struct stored_node moved = {.id = A, .group = A, .ip = "::2", .former_ip = "::1", .port = 7};
+    struct stored_node next = {.id = B, .group = B, .ip = "::1", .former_ip = "::3", .port = 7};
+    stored_map_put(&r, &moved);
+    stored_map_put(&r, &next);
+    stored_map_claim_address(&r, &next);
+    json_t *value = stored_map_json(&r);
+    cr_assert(stored_map_parse(&copy, value, 1));
+    cr_assert_str_eq(stored_map_find(&copy, A)->former_ip, "::1", "another group's node has it");
+    stored_map_move(&copy, B, A);
+    cr_assert_str_eq(stored_map_find(&copy, A)->former_ip, "");
+    cr_assert_str_eq(stored_map_find(&copy, B)->former_ip, "");
     json_decref(value);
-    roster_clear(&r);
-    roster_clear(&copy);
+    stored_map_clear(&r);
+    stored_map_clear(&copy);
 }

@@ -4,12 +4,12 @@
 #include "lib/base/clock.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/orders.h"
+#include "sentinel/groups/server_state.h"
 #include "sentinel/groups/select.h"
 
 static struct sentinel s = {.periods = {.info = 10000, .ping = 1000}};
 static struct group g = {.sentinel = &s, .down_after_ms = 5000};
-static struct member leader = {.group = &g, .role = ROLE_LEADER}, newest, other;
+static struct member leader = {.group = &g, .role = ROLE_PRIMARY}, newest, other;
 static const struct member *old; /* the data of this one are */
 
 static void
@@ -34,23 +34,23 @@ add(struct member *m, uint64_t offset)
 {
     int64_t now = clock_ms();
     *m = (struct member){.group = &g,
-        .next = g.followers,
-        .role = ROLE_FOLLOWER,
-        .reported = ROLE_FOLLOWER,
+        .next = g.replicas,
+        .role = ROLE_REPLICA,
+        .reported = ROLE_REPLICA,
         .commands = (struct peer *)&s,
         .hello = (struct peer *)&s,
         .good_ms = now,
         .info_ms = now,
         .priority = 100,
         .offset = offset};
-    g.followers = m;
+    g.replicas = m;
 }
 
 static void
 begin(void)
 {
-    g.leader = &leader;
-    g.followers = NULL;
+    g.primary = &leader;
+    g.replicas = NULL;
     s.hooks = NULL;
     add(&newest, 2);
     add(&other, 1);
@@ -84,13 +84,13 @@ Test(select, a_fault_makes_nobody_lead_who_declines, .init = begin)
 Test(select, the_last_leader_is_known_at_another_address)
 {
     begin();
-    newest.orders.led = 18;
-    other.orders.led = 16;
-    g.beat.token = 18;
+    newest.state.led = 18;
+    other.state.led = 16;
+    g.renewal.token = 18;
     cr_assert(candidates_was_primary(&newest) && !candidates_was_primary(&other));
     g.epoch = 21;
     cr_assert(candidates_was_primary(&newest) && !candidates_was_primary(&other));
-    g.beat.token = 17;
+    g.renewal.token = 17;
     g.epoch = 18; /* it has had no lease under this token yet */
     cr_assert(candidates_was_primary(&newest) && !candidates_was_primary(&other));
 }
@@ -113,8 +113,8 @@ Test(select, another_groups_leader_at_the_old_address_does_not_count)
     s.hooks = &cluster;
     g.name = "own";
     leader.at.port = 1;
-    cr_assert(orders_take(&leader, &answer) && leader.orders.leads == 16);
+    cr_assert(server_state_parse(&leader, &answer) && leader.state.leads == 16);
     leader.at.port = 2;
-    cr_assert(!orders_take(&leader, &answer) && leader.orders.is_foreign);
-    cr_assert(leader.orders.leads == 0 && !leader.orders.is_leader);
+    cr_assert(!server_state_parse(&leader, &answer) && leader.state.is_foreign);
+    cr_assert(leader.state.leads == 0 && !leader.state.is_primary);
 }

@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "sentinel/engine/store.h"
+#include "sentinel/etcd/store.h"
 
 #define START_S 60
 #define ASK_MS 30000

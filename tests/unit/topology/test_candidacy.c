@@ -14,10 +14,10 @@
 static int64_t
 follows_after_ms(struct candidacy_now now)
 {
-    struct candidacy c = {.alive = 2, .leader = 1, .leads = TOKEN};
+    struct candidacy c = {.alive = 2, .primary = 1, .leads = TOKEN};
     election_by_vote(&c.election, 7, 2, false);
     for (now.ms = BEGIN_MS; now.ms < BEGIN_MS + 10 * WAIT_MS; now.ms += ROUND_MS)
-        if (candidacy_turn(&c, &now) == CANDIDACY_FOLLOW)
+        if (candidacy_turn(&c, &now) == CANDIDACY_REPLICATE)
             return now.ms - BEGIN_MS;
     return INT64_MAX;
 }

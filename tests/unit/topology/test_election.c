@@ -188,8 +188,8 @@ Test(election, a_reason_names_who_is_missing)
 
 Test(election, tokens_rise)
 {
-    cr_expect(election_may_hold(5, 6));
-    cr_expect_not(election_may_hold(5, 5));
+    cr_expect(election_may_vote(5, 6));
+    cr_expect_not(election_may_vote(5, 5));
     cr_expect_eq(election_forced_token(5, 1700000000), 1700000000 + ELECTION_FORCED_STEP);
     cr_expect_eq(election_forced_token(1800000000, 1700000000), 1800000001);
     cr_expect_eq(election_forced_token(UINT64_MAX, 1700000000), 0, "a member says anything");
@@ -217,7 +217,7 @@ Test(lease_rules, a_lease_counts_from_when_members_followed)
 
 Test(lease_rules, nobody_follows_an_older_leader)
 {
-    cr_expect(lease_rules_follows(5, 5));
-    cr_expect_not(lease_rules_follows(6, 5));
-    cr_expect_not(lease_rules_follows(0, 0));
+    cr_expect(lease_rules_may_replicate(5, 5));
+    cr_expect_not(lease_rules_may_replicate(6, 5));
+    cr_expect_not(lease_rules_may_replicate(0, 0));
 }

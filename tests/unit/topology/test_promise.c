@@ -26,13 +26,13 @@ judge(uint64_t data, uint64_t promised, bool serves)
 Test(promise, a_primary_that_the_member_has_not_elected_needs_a_lease)
 {
     cr_assert_eq(judge(OWN_TOKEN, OWN_TOKEN, false), PROMISE_DEPOSE);
-    cr_assert_eq(judge(OWN_TOKEN, OWN_TOKEN, true), PROMISE_FOLLOW);
+    cr_assert_eq(judge(OWN_TOKEN, OWN_TOKEN, true), PROMISE_REPLICATE);
 }
 
 /* With more sides than an ancestry has tags, it would depose the winner of every takeover. */
 Test(promise, a_member_follows_the_primary_that_it_has_elected)
 {
-    cr_assert_eq(judge(OWN_TOKEN, OFFERED_TOKEN, false), PROMISE_FOLLOW);
+    cr_assert_eq(judge(OWN_TOKEN, OFFERED_TOKEN, false), PROMISE_REPLICATE);
 }
 
 Test(promise, a_vote_for_a_takeover_with_the_same_token_does_not_count)

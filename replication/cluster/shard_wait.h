@@ -1,0 +1,17 @@
+/* cluster_wait.h - tells an operator whom this node's shard waits for, in /ready and on the page.
+ *
+ * The agent decides that (lib/topology/eligibility.h), and logs its reason. The server sees the
+ * result in its cluster map.
+ *
+ * Process: any. Locks: none; while the map is rewritten, the text may name a wrong address.
+ */
+#ifndef KVSTASH_CLUSTER_SHARD_WAIT_H
+#define KVSTASH_CLUSTER_SHARD_WAIT_H
+
+#include "lib/base/buf.h"
+#include "runtime/server/engine.h"
+
+/* Appends one line with the awaited node and the command that goes on without it, or nothing. */
+void shard_wait_describe(const struct engine *e, struct buf *text);
+
+#endif

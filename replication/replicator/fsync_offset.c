@@ -1,0 +1,37 @@
+/* synced.c - see synced.h. */
+#include "replication/replicator/fsync_offset.h"
+
+#include <string.h>
+
+void
+fsync_offset_begin(struct fsync_offset *s)
+{
+    *s = (struct fsync_offset){0};
+}
+
+/* When there is no room the newest mark moves on: the older ones are on the disk sooner. */
+void
+fsync_offset_note(struct fsync_offset *s, uint64_t ticket, uint64_t offset)
+{
+    uint64_t last = s->marks ? s->mark[s->marks - 1].offset : s->offset;
+    if (offset <= last)
+        return;
+    if (s->marks < FSYNC_OFFSET_MARKS)
+        s->marks++;
+    s->mark[s->marks - 1] = (struct fsync_offset_mark){.ticket = ticket, .offset = offset};
+}
+
+bool
+fsync_offset_advance(struct fsync_offset *s, uint64_t ticket)
+{
+    unsigned n = 0;
+    while (n < s->marks && s->mark[n].ticket < ticket)
+        n++;
+    if (n == 0)
+        return false;
+    s->offset = s->mark[n - 1].offset;
+    s->next = s->mark[n - 1].ticket + 1;
+    s->marks -= n;
+    memmove(s->mark, s->mark + n, s->marks * sizeof s->mark[0]);
+    return true;
+}

@@ -1,0 +1,114 @@
+/* grow.c - see grow.h. Chooses the next step for this sentinel's member, and updates its URLs.
+ *
+ * Each step starts from what etcd and the record contain. So a sentinel that dies in the middle
+ * continues where it was, or another one takes its place.
+ */
+#include "sentinel/etcd/etcd_members.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/etcd_members_internal.h"
+#include "sentinel/etcd/legacy_ports.h"
+#include "sentinel/etcd/etcd_transport.h"
+#include "sentinel/groups/consensus.h"
+
+#define PAUSE_MS 1000 /* from one look to the next, */
+#define STEP_MS 250   /* and from one step of an entry to the next */
+
+/* ---- new names, and engines of earlier versions ---------------------------------------------- */
+
+static void
+moved(void *arg, long status, const json_t *answer, const char *why)
+{
+    struct sentinel *s = arg;
+    (void)answer;
+    if (!etcd_members_answered(s, status, why, "update this member's URL"))
+        return;
+    etcd_cluster_name_member(s, false);
+    etcd_cluster_save(etcd_of(s));
+    log_notice("the other etcd members now reach this one through the sentinel port; it needs no "
+               "ports of its own");
+}
+
+/* etcd has listened on its sockets, too, since this version started it: it goes on as it is. Its
+ * ports end with its next start. */
+static void
+give_ports_up(struct sentinel *s, const json_t *list)
+{
+    const json_t *own = etcd_members_find_local(etcd_of(s), list);
+    char url[sizeof(struct etcd_process){0}.peer];
+    snprintf(url, sizeof url, TRANSPORT_PEER_URL, s->id);
+    if (own)
+        etcd_members_request(s, "update",
+            json_pack("{s:s, s:[s]}", "ID", etcd_members_text(own, "ID"), "peerURLs", url), moved);
+}
+
+/* This machine has another address now. Nothing depends on a member's name, but users read it. */
+static void
+rename_own(struct sentinel *s)
+{
+    struct etcd_cluster *e = etcd_of(s);
+    char old[sizeof e->process.client];
+    memcpy(old, e->process.client, sizeof old);
+    if (!e->member || etcd_process_has_ports(&e->process) || !etcd_cluster_name_member(s, false) ||
+        strcmp(old, e->process.client) == 0)
+        return;
+    memcpy(e->before, old, sizeof old);
+    transport_add(s, s->id, e->process.client);
+    etcd_members_update_urls(s); /* nothing leads to the old one any more */
+    etcd_cluster_save(e);
+}
+
+/* ---- turns ----------------------------------------------------------------------------------- */
+
+static bool
+has_surplus(const struct etcd_cluster *e)
+{
+    return json_array_size(etcd_members_recorded(e)) > PLACEMENT_MEMBERS;
+}
+
+void
+etcd_members_turn(struct sentinel *s)
+{
+    struct etcd_cluster *e = etcd_of(s);
+    etcd_members_leave_if_removed(s);
+    bool lets_go = e->expels[0] || (e->leaves && !etcd_members_has_left(s));
+    bool is_leaver = e->record && strcmp(etcd_members_leaver(e), s->id) == 0;
+    bool hurries = strcmp(etcd_members_joiner(e), s->id) == 0 || lets_go || is_leaver || e->move;
+    bool is_newcomer = !s->node && !s->was_ready;
+    int64_t pause = hurries || is_newcomer ? STEP_MS : PAUSE_MS;
+    if (e->busy || !consensus_is_fresh(s) || clock_ms() - e->tried_ms < pause)
+        return;
+    e->tried_ms = clock_ms();
+    rename_own(s);
+    if (e->member)
+        legacy_ports_try_without(s);
+    if (lets_go) {
+        etcd_members_leave_step(s);
+    } else if (e->leaves) {
+        return; /* for good */
+    } else if (is_leaver && (has_surplus(e) || (!e->member && etcd_members_get(e, s->id)))) {
+        memcpy(e->removing, s->id, sizeof s->id);
+        etcd_members_list(s, etcd_members_remove);
+    } else if (is_leaver) {
+        etcd_members_write(s, etcd_members_without(e, ""), etcd_members_joiner(e), ""); /* it stays */
+    } else if (e->member && e->learner[0]) {
+        etcd_members_promote_step(s);
+    } else if (e->member && (!etcd_members_get(e, s->id) || !e->process.pid)) {
+        etcd_members_list(s, etcd_members_check_local);
+    } else if (e->member && !etcd_members_has_local(s)) {
+        etcd_members_write(s, etcd_members_with_local(s), etcd_members_joiner(e), etcd_members_leaver(e));
+    } else if (e->member && e->move == PLACEMENT_LEAVE && has_surplus(e) &&
+        !etcd_members_get(e, etcd_members_leaver(e))) {
+        etcd_members_write(
+            s, etcd_members_without(e, ""), etcd_members_joiner(e), s->id); /* so no second one leaves meanwhile */
+    } else if (e->member && etcd_process_has_ports(&e->process) && legacy_ports_may_close(s)) {
+        etcd_members_list(s, give_ports_up);
+    } else if (!e->member && e->record && etcd_cluster_name_member(s, legacy_ports_are_needed(s))) {
+        etcd_members_join_step(s);
+    }
+}

@@ -1,0 +1,84 @@
+/* ports.c - see ports.h. */
+#include "sentinel/etcd/legacy_ports.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "sentinel/etcd/etcd_cluster.h"
+#include "sentinel/etcd/etcd_members.h"
+#include "sentinel/etcd/etcd_health.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/groups/groups.h"
+
+#define TRIED_MS 5000 /* in this time each member has been asked anew */
+
+/* Do all members reach each other over relays? One that has been away for long does not count. */
+static bool
+members_relay(const struct sentinel *s)
+{
+    size_t i;
+    const json_t *m;
+    json_array_foreach(
+        etcd_members_recorded(etcd_of(s)), i, m) if (!json_is_true(json_object_get(m, "relays")) &&
+        consensus_away_ms(s, etcd_members_text(m, "id")) < s->settings.etcd_member_ms) return false;
+    return true;
+}
+
+/* Sentinels of earlier versions ask members at their ports. */
+static bool
+asks_ports(const struct sentinel *s, const struct other_sentinel *o)
+{
+    return !o->relays && consensus_away_ms(s, o->id) < s->settings.etcd_member_ms;
+}
+
+/* Do all sentinels relay? */
+static bool
+all_relay(const struct sentinel *s)
+{
+    for (const struct other_sentinel *o = s->others; o; o = o->next)
+        if (asks_ports(s, o))
+            return false;
+    return members_relay(s);
+}
+
+void
+legacy_ports_try_without(struct sentinel *s)
+{
+    struct etcd_cluster *e = etcd_of(s);
+    if (e->reaches || !all_relay(s)) {
+        e->relays_ms = 0;
+        return;
+    }
+    const struct etcd_health *all = etcd_health_get(s);
+    e->relays_ms = e->relays_ms ? e->relays_ms : clock_ms();
+    e->reaches = clock_ms() - e->relays_ms > TRIED_MS; /* older answers came over ports */
+    for (unsigned i = 0; i < all->n; i++)
+        e->reaches = e->reaches && all->member[i].up;
+}
+
+bool
+legacy_ports_may_close(const struct sentinel *s)
+{
+    const struct etcd_cluster *e = etcd_of(s);
+    size_t i;
+    const json_t *m;
+    if (!all_relay(s))
+        return false;
+    json_array_foreach(etcd_members_recorded(etcd_of(s)), i, m)
+    {
+        const struct other_sentinel *o = other_find(s, etcd_members_text(m, "id"));
+        if (strcmp(etcd_members_text(m, "id"), s->id) == 0 ? !e->reaches : !o || !o->reaches)
+            return false;
+    }
+    return true;
+}
+
+bool
+legacy_ports_are_needed(const struct sentinel *s)
+{
+    for (const struct other_sentinel *o = s->others; o; o = o->next)
+        if (o->seen_ms && asks_ports(s, o))
+            return true;
+    return !members_relay(s);
+}

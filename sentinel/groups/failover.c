@@ -1,0 +1,678 @@
+/* change.c - see change.h. */
+#include "sentinel/groups/failover.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "lib/base/xassert.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/groups/failover_start.h"
+#include "sentinel/groups/candidates.h"
+#include "sentinel/groups/event.h"
+#include "sentinel/groups/reconf.h"
+#include "sentinel/groups/groups.h"
+#include "sentinel/groups/server_state.h"
+#include "sentinel/groups/successors.h"
+#include "sentinel/groups/elect.h"
+#include "sentinel/groups/lease.h"
+#include "sentinel/groups/lease_time.h"
+#include "sentinel/lines.h"
+#include "sentinel/names.h"
+#include "sentinel/groups/failover_result.h"
+#include "sentinel/groups/owner.h"
+#include "sentinel/groups/failover_history.h"
+#include "sentinel/groups/select.h"
+#include "sentinel/peer.h"
+#include "sentinel/front/config_save.h"
+#include "sentinel/groups/watch.h"
+#include "lib/topology/rule.h"
+
+#define ASK_AGAIN_MS 500 /* the engine, if it has not answered */
+#define CLAIM_MS 2000    /* others wait longer before they replace a sentinel */
+#define CATCH_MS 1000    /* a follower gets so long to catch up, */
+#define SYNC_MS 2000     /* or so long, if writes that it lacks would be lost, */
+#define MANUAL_MS 2000    /* an order to change the leader costs no more, if no follower holds */
+#define PAUSE_MS "3000"  /* and the leader's writers wait so long behind each pause */
+#define REPEAT_MS 300    /* an order without an answer */
+#define SIMULATED 99
+
+const char *
+failover_step_name(enum failover_step state)
+{
+    static const char *const names[] = {"none", "wait_start", "select_slave", "select_slave",
+        "select_slave", "wait_promotion", "wait_promotion", "reconf_slaves"};
+    return names[state];
+}
+
+static void abort_failover(struct group *g, const char *event);
+
+/* Is the engine's record this sentinel's, for the change that it makes? */
+static bool
+is_mine(const struct group *g)
+{
+    return strcmp(g->record.by, g->sentinel->id) == 0 && g->record.epoch == g->failover.epoch;
+}
+
+static void
+enter_step(struct group *g, enum failover_step state)
+{
+    g->failover.state = state;
+    g->failover.since_ms = clock_ms();
+}
+
+/* Where the leader's stream ended after its writers were stopped. */
+static void
+take_final_offset(void *arg, const struct resp_value *v)
+{
+    struct group *g = arg;
+    if (v->type != RESP_BULK || g->failover.state != FAILOVER_CATCHING_UP)
+        return;
+    g->failover.target_offset = lines_number(v->text, "master_repl_offset");
+    lines_copy(v->text, "master_replid", g->failover.stream, sizeof g->failover.stream);
+    watch_request_info(g->failover.chosen);
+}
+
+/* The writers go on, and what they write now the follower might never get. */
+static void
+take_pause(void *arg, const struct resp_value *v)
+{
+    struct group *g = arg;
+    if (v->type != RESP_ERROR || strncmp(v->text, "NOPERM", strlen("NOPERM")) != 0 ||
+        g->failover.state != FAILOVER_CATCHING_UP)
+        return;
+    log_warning("cannot fail over %s: %s refuses CLIENT PAUSE, and acknowledged writes could be "
+                "lost. Give this sentinel's user there +client|pause and +client|unpause",
+        g->name, g->primary->name);
+    g->primary->lacks_pause = true;
+    abort_failover(g, "-failover-abort-not-permitted");
+}
+
+/* Does nobody but this sentinel see to it that what the next leader lacks is not confirmed? */
+static bool
+is_unguarded(const struct group *g)
+{
+    return !g->record.leases && !g->primary->votes;
+}
+
+/* A server that begins to lead or to follow closes the connections that it had. */
+static void
+reach_primary(struct group *g)
+{
+    if (!g->primary->commands)
+        g->primary->tried_ms = 0; /* the next turn connects */
+}
+
+static void
+pause_writers(struct group *g, peer_answer *answer)
+{
+    if (g->failover.forced && g->primary->commands)
+        peer_ask(g->primary->commands, answer, g, group_command(g, "CLIENT"), "PAUSE", PAUSE_MS,
+            "WRITE", NULL);
+}
+
+/* Once over each connection, which may have been closed before the server read the last order. */
+static void
+stop_writers(struct group *g)
+{
+    struct member *m = g->primary;
+    if (!m->commands || m->commands_ms <= g->failover.paused_ms)
+        return;
+    g->failover.paused_ms = clock_ms();
+    pause_writers(g, take_pause);
+    peer_ask(m->commands, take_final_offset, g, group_command(g, "INFO"), "replication", NULL);
+}
+
+/* The chosen one is silent, and may read its order to lead at any moment: it would lack what the
+ * leader took until then. If it answers and does not lead, the pause ends by itself. */
+static void
+prolong_pause(struct group *g)
+{
+    struct failover *c = &g->failover;
+    int64_t now = clock_ms();
+    if (!c->paused_ms || !is_unguarded(g) || now - c->paused_ms <= ASK_AGAIN_MS ||
+        now - c->chosen->info_ms <= ASK_AGAIN_MS)
+        return;
+    c->paused_ms = now;
+    pause_writers(g, NULL);
+}
+
+/* A late leader may answer an earlier attempt during the next one. Its writers may have gone on
+ * since it told that end. */
+static void
+forget_final_offset(void *arg, const struct resp_value *v)
+{
+    struct failover *c = &((struct group *)arg)->failover;
+    (void)v;
+    if (c->state != FAILOVER_CATCHING_UP)
+        return;
+    c->target_offset = 0;
+    c->stream[0] = '\0';
+}
+
+static void
+resume_writes(struct group *g)
+{
+    if (g->failover.forced && g->primary->commands)
+        peer_ask(g->primary->commands, forget_final_offset, g, group_command(g, "CLIENT"), "UNPAUSE", NULL);
+}
+
+/* Tells the engine who leads, or who is about to change that. */
+static void
+record(struct group *g, const struct endpoint *primary, bool changing)
+{
+    struct record next = g->record;
+    char **others = NULL;
+    g->failover.asked_ms = clock_ms();
+    next.epoch = g->failover.epoch;
+    next.primary = *primary;
+    next.changing = changing;
+    next.leases = !group_current_primary(g)->votes && (g->record.leases || successors_are_managed(g));
+    if (next.leases && (!g->record.leases || (!changing && g->failover.chosen)))
+        next.members = next.others = others = successors_of(
+            g, changing || !g->failover.chosen ? g->primary : g->failover.chosen);
+    if (next.in_sync.count > 0 && !changing)
+        next.in_sync = g->failover.in_sync;
+    consensus_write_record(g, &next);
+    names_clear(&others);
+}
+
+static void
+abort_failover(struct group *g, const char *event)
+{
+    struct failover *c = &g->failover;
+    event_member(LOG_LEVEL_WARNING, event, g->primary);
+    failover_result_aborted(g);
+    if (is_mine(g))
+        failover_history_fail(g);
+    if (c->state == FAILOVER_CATCHING_UP && g->sentinel->node && g->primary->state.ends)
+        pause_writers(g, forget_final_offset); /* or they would outrun the follower in each attempt */
+    else if (c->state >= FAILOVER_CATCHING_UP)
+        resume_writes(g);
+    if (c->chosen)
+        c->chosen->promoted = false;
+    *c = (struct failover){.started_ms = c->started_ms, .failed = c->failed + 1};
+}
+
+static bool
+took_too_long(const struct group *g)
+{
+    return clock_ms() - g->failover.since_ms > g->failover_timeout_ms;
+}
+
+/* ---- steps ----------------------------------------------------------------------------------- */
+
+static void
+claim(struct group *g, bool forced)
+{
+    struct sentinel *s = g->sentinel;
+    struct failover *c = &g->failover;
+    uint64_t last = g->record.epoch > g->epoch ? g->record.epoch : g->epoch;
+    *c = (struct failover){
+        .forced = forced, .failed = c->failed, .epoch = (last > s->epoch ? last : s->epoch) + 1};
+    s->epoch = c->epoch;
+    c->started_ms = c->claimed_ms = clock_ms();
+    event_plain(s, LOG_LEVEL_WARNING, "+new-epoch", g, "%" PRIu64, s->epoch);
+    event_member(LOG_LEVEL_WARNING, "+try-failover", g->primary);
+    enter_step(g, FAILOVER_CLAIMING);
+    failover_history_begin(g);
+    record(g, &g->primary->at, true);
+}
+
+static void
+simulate(const struct sentinel *s, unsigned when)
+{
+    if (!(s->fails & when))
+        return;
+    log_warning("Sentinel CRASH because of SENTINEL simulate-failure");
+    _exit(SIMULATED);
+}
+
+/* The chosen one leads. */
+static void
+record_promotion(struct group *g)
+{
+    enter_step(g, FAILOVER_RECORDING);
+    record(g, &g->failover.chosen->at, false);
+}
+
+/* With leases. A second answer may come when it leads already. */
+static void
+take_role(void *arg, const struct resp_value *v)
+{
+    struct member *m = arg;
+    struct group *g = m->group;
+    bool has_state = server_state_parse(m, v);
+    if (g->failover.state != FAILOVER_PROMOTING || m != g->failover.chosen)
+        return;
+    if (has_state && m->state.leads == g->failover.epoch) {
+        record_promotion(g);
+        return;
+    }
+    log_warning("cannot promote %s: %s", m->name,
+        v->type == RESP_ERROR ? v->text : "it does not report itself as primary");
+    abort_failover(g, "-failover-abort-slave-timeout");
+}
+
+/* The chosen one is to lead, and is told again if its answer is late. Without leases it is told once
+ * over each connection: a server that was restarted since has forgotten the order. */
+static void
+send_promotion(struct group *g)
+{
+    struct failover *c = &g->failover;
+    struct member *m = c->chosen;
+    if (!member_is_verified(m))
+        return;
+    if (g->record.leases) {
+        if (clock_ms() - m->state.role_sent_ms > REPEAT_MS)
+            server_state_set_role(m, "LEAD", NULL, take_role);
+    } else if (m->commands_ms > c->told_ms) {
+        c->told_ms = clock_ms();
+        watch_send_replicaof(m, NULL);
+        watch_request_info(m);
+    }
+}
+
+/* The chosen follower is to lead now, or as soon as it is safe. */
+static void
+promote(struct group *g)
+{
+    if (g->record.leases) {
+        enter_step(g, FAILOVER_PROMISING);
+        return;
+    }
+    event_member(LOG_LEVEL_NOTICE, "+failover-state-send-slaveof-noone", g->failover.chosen);
+    event_member(LOG_LEVEL_NOTICE, "+failover-state-wait-promotion", g->failover.chosen);
+    enter_step(g, FAILOVER_PROMOTING);
+    send_promotion(g);
+}
+
+static void
+collect_promises(struct group *g)
+{
+    struct failover *c = &g->failover;
+    struct member *m = elect_choose(g);
+    if (!m && c->forced && clock_ms() - c->since_ms > MANUAL_MS) {
+        resume_writes(g);
+        failover_result_may_reelect(g);
+        c->forced = false; /* the old leader may lead on: better than nobody */
+    }
+    if (!m) {
+        if (took_too_long(g))
+            abort_failover(g, "-failover-abort-no-good-slave");
+        return;
+    }
+    if (m != c->chosen) {
+        if (c->chosen)
+            c->chosen->promoted = false;
+        c->chosen = m;
+        event_member(LOG_LEVEL_WARNING, "+selected-slave", m);
+    }
+    c->in_sync = candidates_still_in_sync(g);
+    m->promoted = true;
+    event_member(LOG_LEVEL_NOTICE, "+failover-state-wait-promotion", m);
+    enter_step(g, FAILOVER_PROMOTING);
+    if (RULE(LIST_FIRST)) /* only a server with a list delays its token (lease_state.h) */
+        server_state_set_in_sync(m, &g->record);
+    server_state_set_role(m, "LEAD", NULL, take_role);
+}
+
+static void
+choose(struct group *g)
+{
+    struct failover *c = &g->failover;
+    struct member *m = c->wanted ? c->wanted : select_best(g);
+    if (!m) {
+        abort_failover(g, "-failover-abort-no-good-slave");
+        return;
+    }
+    event_member(LOG_LEVEL_WARNING, "+selected-slave", m);
+    m->promoted = true;
+    c->chosen = m;
+    if (c->forced && !g->primary->down) {
+        reach_primary(g);
+        enter_step(g, FAILOVER_CATCHING_UP);
+        stop_writers(g);
+        failover_history_pause(g);
+        return;
+    }
+    promote(g);
+}
+
+/* Another leader's stream may be as long. */
+static bool
+has_caught_up(const struct group *g)
+{
+    const struct failover *c = &g->failover;
+    char stream[sizeof c->stream];
+    lines_copy(c->chosen->info, "master_replid", stream, sizeof stream);
+    return c->target_offset && c->chosen->offset >= c->target_offset && strcmp(stream, c->stream) == 0;
+}
+
+/* A follower that does not catch up leads all the same if the servers vote, because it then copies
+ * what it lacks; if the order accepts the loss; or if the leader does not answer. With leases it
+ * must be down for that: the next leader would have to wait about as long anyway. */
+static void
+catch_up(struct group *g)
+{
+    const struct failover *c = &g->failover;
+    stop_writers(g);
+    if (has_caught_up(g)) {
+        promote(g);
+        return;
+    }
+    const bool must_catch_up = !c->may_lose && !g->primary->votes;
+    if (clock_ms() - c->since_ms < (must_catch_up ? SYNC_MS : CATCH_MS))
+        return;
+    const bool is_late = g->record.leases && !c->stream[0] && !g->primary->down;
+    bool stays = must_catch_up && (c->target_offset || is_late) && g->primary->commands;
+    log_warning("%s has not caught up with the primary of %s in time: %s", c->chosen->name, g->name,
+        stays ? "keeping the current primary" : "promoting it anyway");
+    if (stays)
+        abort_failover(g, "-failover-abort-slave-timeout");
+    else
+        promote(g);
+}
+
+/* Clients are not to write at the old leader any more. It may have closed this sentinel's connection
+ * when it ceased to lead: it is told over the next one. */
+static void
+demote_old_primary(struct group *g)
+{
+    struct failover *c = &g->failover;
+    if (c->deposed || g->primary->down || !member_is_verified(g->primary))
+        return;
+    c->deposed = true;
+    reconf_send(g->primary, &c->chosen->at);
+    resume_writes(g);
+}
+
+/* The group has another leader now, and everybody hears of it. */
+static void
+switch_to(struct group *g, const struct endpoint *primary)
+{
+    struct endpoint to = *primary, from = g->primary->at;
+    bool names = g->sentinel->settings.announce_names;
+    event_plain(g->sentinel, LOG_LEVEL_WARNING, "+switch-master", g, "%s %s %d %s %d", g->name,
+        endpoint_shown(&from, names), from.port, endpoint_shown(&to, names), to.port);
+    group_switch(g, &to);
+    for (struct member *m = g->replicas; m; m = m->next)
+        event_member(LOG_LEVEL_NOTICE, "+slave", m);
+    config_save_file(g->sentinel);
+    watch_hello(g);
+}
+
+static void
+reconfigure_servers(struct group *g)
+{
+    demote_old_primary(g);
+    bool writes = is_unguarded(g) && !g->failover.deposed && !g->primary->down && !took_too_long(g);
+    if (!reconf_replicas(g) || writes)
+        return;
+    event_member(LOG_LEVEL_WARNING, "+failover-end", g->primary);
+    switch_to(g, &g->failover.chosen->at);
+}
+
+/* The engine names the follower that was promoted. */
+static void
+complete_promotion(struct group *g)
+{
+    struct failover *c = &g->failover;
+    g->epoch = c->epoch;
+    failover_history_finish(g, &c->chosen->at);
+    if (c->chosen == g->primary) { /* it had lost its lease, and was the best one all the same */
+        member_refresh(g->primary);
+        failover_result_reelected(g);
+        *c = (struct failover){0};
+        config_save_file(g->sentinel);
+        return;
+    }
+    event_member(LOG_LEVEL_WARNING, "+promoted-slave", c->chosen);
+    simulate(g->sentinel, FAIL_AFTER_PROMOTION);
+    event_member(LOG_LEVEL_WARNING, "+failover-state-reconf-slaves", g->primary);
+    event_reconfig(g, true, &g->primary->at, &c->chosen->at);
+    enter_step(g, FAILOVER_RECONFIGURING);
+    reach_primary(g);
+    if (g->record.leases)
+        lease_renew(g); /* clients wait for it, so the file is written at the end */
+    watch_hello(g);
+    g->sentinel->hurries = true; /* the other sentinels are to hear it now */
+    reconfigure_servers(g);
+}
+
+/* ---- what the engine says -------------------------------------------------------------------- */
+
+/* Another sentinel has changed the leader, or this one before it was started anew. */
+static void
+adopt_recorded_primary(struct group *g)
+{
+    const struct endpoint *primary = &g->record.primary;
+    struct endpoint from = g->primary->at;
+    const struct other_sentinel *by = other_find(g->sentinel, g->record.by);
+    const bool is_new_term = g->record.leases && g->epoch < g->record.epoch;
+    g->epoch = g->record.epoch;
+    if (endpoint_is_same(primary, &from)) {
+        /* It refused PING until it was elected again. That must not start a second election. */
+        const bool is_suspected = g->primary->down || g->primary->refusal[0];
+        if (is_new_term && is_suspected && candidates_answers(g->primary) && RULE(REELECTED))
+            member_refresh(g->primary);
+        return;
+    }
+    if (by)
+        event_other(LOG_LEVEL_WARNING, "+config-update-from", by, g);
+    switch_to(g, primary);
+    event_reconfig(g, false, &from, &g->primary->at);
+}
+
+/* Has another sentinel begun the next change, or finished it, while this one still tells followers? */
+static bool
+is_overtaken(const struct group *g)
+{
+    const struct failover *c = &g->failover;
+    return c->state >= FAILOVER_RECONFIGURING && !is_mine(g) &&
+        (g->record.changing || !endpoint_is_same(&g->record.primary, &c->chosen->at));
+}
+
+/* This process was stopped before it got the answer: another sentinel may have acted since. */
+static bool
+reclaim_if_late(struct group *g)
+{
+    struct failover *c = &g->failover;
+    if (clock_ms() - c->claimed_ms <= CLAIM_MS)
+        return false;
+    c->claimed_ms = clock_ms();
+    record(g, &g->primary->at, true);
+    return true;
+}
+
+void
+failover_on_record(struct group *g)
+{
+    struct failover *c = &g->failover;
+    if (c->state == FAILOVER_CLAIMING && is_mine(g) && g->record.changing) {
+        if (reclaim_if_late(g))
+            return;
+        event_member(LOG_LEVEL_WARNING, "+elected-leader", g->primary);
+        simulate(g->sentinel, FAIL_AFTER_ELECTION);
+        event_member(LOG_LEVEL_WARNING, "+failover-state-select-slave", g->primary);
+        enter_step(g, FAILOVER_SELECTING);
+        if (g->record.leases && !c->forced)
+            promote(g);
+        else
+            choose(g);
+    } else if (c->state == FAILOVER_RECORDING && is_mine(g) && !g->record.changing) {
+        complete_promotion(g);
+    } else if (c->state >= FAILOVER_CLAIMING && c->state <= FAILOVER_RECORDING && !is_mine(g)) {
+        abort_failover(g, "-failover-abort-not-elected");
+    } else if (is_overtaken(g)) {
+        switch_to(g, &c->chosen->at);
+    }
+    if (c->state == FAILOVER_IDLE && !g->record.changing)
+        adopt_recorded_primary(g);
+}
+
+/* ---- turns ----------------------------------------------------------------------------------- */
+
+/* Will the chosen follower not lead? One that does not answer for long may copy what it lacks, or wait for votes: it
+ * answers over a new connection. One that quorum-members does not name finds out by the order, and says that its
+ * priority is 0. */
+static bool
+promotion_has_failed(const struct group *g)
+{
+    const struct member *m = g->failover.chosen;
+    bool dead = m->down && (g->record.leases || !m->commands || m->answered_ms < m->commands_ms);
+    return m != g->primary && (dead || (!g->record.leases && m->priority == 0 && RULE(NO_VOTE)));
+}
+
+/* The servers' vote is safe without the engine, so clients hear of it at once. */
+static void
+accept_election(struct group *g)
+{
+    const struct member *elected = failover_start_find_elected(g);
+    const struct endpoint from = g->primary->at;
+    bool is_stuck = g->failover.state == FAILOVER_CLAIMING && !consensus_is_fresh(g->sentinel);
+    if (!elected || (g->failover.state != FAILOVER_IDLE && !is_stuck))
+        return;
+    xassert(elected->votes && elected->state.leads != 0 && !g->record.leases);
+    if (!endpoint_is_same(&elected->at, &from)) {
+        switch_to(g, &elected->at);
+        event_reconfig(g, false, &from, &g->primary->at);
+    }
+    if (!endpoint_is_same(&g->record.primary, &g->primary->at))
+        failover_start_record_primary(g, g->primary);
+}
+
+static void
+failover_group_turn(struct group *g)
+{
+    accept_election(g);
+    struct failover *c = &g->failover;
+    bool again = clock_ms() - c->asked_ms > ASK_AGAIN_MS;
+    const struct member *actual = c->state == FAILOVER_IDLE ? failover_start_find_primary(g) : NULL;
+    failover_start_update_odown(g);
+    switch (c->state) {
+    case FAILOVER_IDLE:
+        if (actual)
+            failover_start_record_primary(g, actual);
+        else if (failover_start_is_due(g))
+            claim(g, false);
+        else
+            failover_start_clear_claim(g);
+        break;
+    case FAILOVER_CLAIMING:
+        if (took_too_long(g))
+            abort_failover(g, "-failover-abort-not-elected");
+        else if (again)
+            record(g, &g->primary->at, true);
+        break;
+    case FAILOVER_CATCHING_UP:
+        catch_up(g);
+        break;
+    case FAILOVER_PROMISING:
+        collect_promises(g);
+        break;
+    case FAILOVER_PROMOTING:
+        if (took_too_long(g) || promotion_has_failed(g)) {
+            abort_failover(g, "-failover-abort-slave-timeout");
+        } else {
+            prolong_pause(g);
+            send_promotion(g);
+        }
+        break;
+    case FAILOVER_RECORDING:
+        if (again) {
+            pause_writers(g, NULL); /* what the old leader took now would be lost */
+            record(g, &c->chosen->at, false);
+        }
+        break;
+    case FAILOVER_RECONFIGURING:
+        reconfigure_servers(g);
+        break;
+    case FAILOVER_SELECTING:
+        break;
+    }
+}
+
+bool
+failover_is_urgent(const struct sentinel *s)
+{
+    for (const struct group *g = s->groups; g; g = g->next)
+        if (g->failover.state >= FAILOVER_CATCHING_UP && g->failover.state <= FAILOVER_PROMOTING)
+            return true;
+    return false;
+}
+
+void
+failover_turn(struct sentinel *s)
+{
+    for (struct group *g = s->groups; g; g = g->next)
+        failover_group_turn(g);
+}
+
+/* ---- what servers say ------------------------------------------------------------------------ */
+
+void
+failover_on_info(struct member *m)
+{
+    struct group *g = m->group;
+    struct failover *c = &g->failover;
+    if (c->state == FAILOVER_PROMOTING && m == c->chosen && m->reported == ROLE_PRIMARY) {
+        if (!g->record.leases)
+            record_promotion(g);
+    } else if (c->state == FAILOVER_CATCHING_UP) {
+        catch_up(g);
+    } else if (m->role == ROLE_REPLICA) {
+        reconf_track_progress(m);
+        reconf_check(m);
+    }
+}
+
+/* Nobody renews a lease during a change. So failed attempts in a row would end it, and the leader
+ * would drop the follower for which they wait. */
+static bool
+awaits_renewal(const struct group *g)
+{
+    const int64_t left_ms = lease_time_left(&g->primary->state);
+    return g->record.leases && g->failover.failed > 0 && !g->primary->down && left_ms > 0 &&
+        left_ms < lease_time_given(g) / 2 + SYNC_MS &&
+        (g->record.changing || g->primary->state.leads != g->record.epoch);
+}
+
+const char *
+failover_request(struct group *g, struct member *wanted, bool may_lose)
+{
+    char wait[FAILOVER_RESULT_TEXT];
+    const bool ends_wait = may_lose && g->failover.state == FAILOVER_PROMISING && !g->failover.may_lose &&
+        candidates_explain_wait(g, wait, sizeof wait);
+    if ((g->failover.state != FAILOVER_IDLE && !ends_wait) || (!may_lose && awaits_renewal(g)))
+        return "INPROG Failover already in progress";
+    const bool replaces = !wanted || wanted != g->primary;
+    if (wanted ? replaces && !select_is_eligible(wanted) : !select_best(g))
+        return "NOGOODSLAVE No suitable replica to promote";
+    if (!consensus_is_fresh(g->sentinel) || !g->record.revision)
+        return "NOQUORUM No failover is possible because etcd does not answer; see this sentinel's "
+               "log";
+    if (!owner_allows(g))
+        return "NOQUORUM The servers do not belong to this sentinel's etcd cluster, or not yet; "
+               "see its log";
+    if (g->primary->lacks_pause && !g->primary->down)
+        return "NOPERM Cannot pause writes on the primary, and acknowledged writes could be lost: "
+               "give this sentinel's user (sentinel auth-user) +client|pause and +client|unpause "
+               "on all servers of the group";
+    log_warning("Executing user requested FAILOVER of '%s'", g->name);
+    claim(g, replaces);
+    g->failover.wanted = wanted; /* it is chosen when the engine has answered */
+    g->failover.may_lose = may_lose;
+    return NULL;
+}
+
+void
+failover_reset(struct group *g)
+{
+    if (g->failover.state == FAILOVER_RECONFIGURING)
+        switch_to(g, &g->failover.chosen->at);
+    group_reset(g);
+}

@@ -1,0 +1,197 @@
+/* outlook.c - see outlook.h. */
+#include "sentinel/groups/failover_check.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
+#include "lib/base/log/log.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/groups/candidates.h"
+#include "sentinel/groups/groups.h"
+#include "sentinel/groups/owner.h"
+#include "sentinel/groups/server_stats.h"
+#include "sentinel/lines.h"
+
+#define LASTS_MS 5000 /* a server that is restarted is no news */
+
+static void add(char text[FAILOVER_CHECK_TEXT], const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+static void
+add(char text[FAILOVER_CHECK_TEXT], const char *format, ...)
+{
+    size_t n = strlen(text);
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(text + n, FAILOVER_CHECK_TEXT - n, format, ap);
+    va_end(ap);
+}
+
+/* One that was never asked may answer. */
+static bool
+answers(const struct member *m)
+{
+    char fault[FAULT_TEXT];
+    return !m->down && (m->commands || !m->tried_ms) && !server_stats_fault(m, fault);
+}
+
+/* What is to be done, so that this server counts. */
+static void
+add_remedy(char text[FAILOVER_CHECK_TEXT], const struct member *m)
+{
+    char fault[FAULT_TEXT];
+    const char * or = text[0] ? " or " : "";
+    if (server_stats_fault(m, fault)) {
+        add(text, "%sfix %s, which %s", or, m->name, fault);
+    } else {
+        server_stats_silence(m, fault);
+        add(text, "%sstart %s%s", or, m->name, fault);
+    }
+}
+
+/* Does it follow in a group whose servers vote, without a vote of its own? A redis-server is never asked for
+ * its state; a kv-stash where this sentinel lacks the right +kvstash does not tell it, and may vote. */
+static bool
+has_no_vote(const struct member *m)
+{
+    size_t len;
+    bool is_redis = m->info && !lines_value(m->info, "kvstash_version", &len);
+    return is_redis || (m->stated && !m->votes);
+}
+
+/* Servers that vote elect the next leader by a majority, and the old one may be the one that is dead. They say how
+ * many they are: a server that has another address now is here twice. */
+static void
+check_voters(const struct group *g, char text[FAILOVER_CHECK_TEXT])
+{
+    unsigned all = 0, here = 0;
+    char away[FAILOVER_CHECK_TEXT] = "";
+    for (const struct member *m = NULL; (m = member_next(g, m));) {
+        unsigned said = m->down ? 0 : (unsigned)lines_number(m->info, "quorum_members");
+        if (said > all)
+            all = said;
+        if (m == group_current_primary(g) || has_no_vote(m))
+            continue;
+        here += answers(m);
+        if (!answers(m))
+            add_remedy(away, m);
+    }
+    unsigned needed = all / 2 + 1;
+    if (here >= needed)
+        return;
+    add(text,
+        "Without the primary %u of %u servers would be left, and a majority of %u is needed: %s",
+        here, all, needed,
+        away[0]       ? away
+            : all < 3 ? "add a third one to quorum-members"
+                      : "start the other servers in quorum-members"); /* not known here */
+}
+
+bool
+failover_check_servers_elect(const struct group *g)
+{
+    char lacks[FAILOVER_CHECK_TEXT] = "";
+    if (!g->replicas || !group_votes(g))
+        return false;
+    check_voters(g, lacks);
+    return !lacks[0];
+}
+
+static void
+check_replicas(const struct group *g, char text[FAILOVER_CHECK_TEXT])
+{
+    char away[FAILOVER_CHECK_TEXT] = "";
+    for (const struct member *m = NULL; (m = member_next(g, m));) {
+        if (m == group_current_primary(g))
+            continue;
+        if (answers(m) && m->priority != 0)
+            return;
+        if (!answers(m))
+            add_remedy(away, m);
+    }
+    if (away[0])
+        add(text, "No reachable server could replace the primary: %s", away);
+    else
+        add(text,
+            "No server may replace the primary: set replica-priority above 0 on one that is not "
+            "shutting down");
+}
+
+/* No server takes an order under a lower one than its own. */
+static uint64_t
+highest_token(const struct group *g)
+{
+    uint64_t token = 1;
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (m->state.token > token)
+            token = m->state.token;
+    return token;
+}
+
+bool
+failover_check_passes(const struct group *g, char text[FAILOVER_CHECK_TEXT])
+{
+    const struct member *rival = owner_rival(g);
+    char fault[FAULT_TEXT];
+    text[0] = '\0';
+    if (g->record.is_foreign)
+        add(text, "Another group uses the name %s in this etcd: see the log", g->name);
+    else if (rival)
+        add(text,
+            "%s belongs to another etcd cluster, which may have a primary elsewhere. If that etcd "
+            "cluster is lost, run on each server, the primary first: KVSTASH ROLE %lu free",
+            rival->name, (unsigned long)highest_token(g));
+    else if (!g->replicas && server_stats_fault(g->primary, fault))
+        add(text, "%s %s", g->primary->name, fault);
+    else if (g->primary->down && !consensus_is_fresh(g->sentinel) && !failover_check_servers_elect(g))
+        add(text,
+            "Cannot reach %s or enough of the other sentinels: start them. If all addresses have "
+            "changed, give one sentinel the servers' addresses: SENTINEL GREET %s HOST:PORT ...",
+            g->primary->name, g->name);
+    else if (!g->replicas && g->primary->down && !g->primary->info_ms)
+        add(text, "%s has never answered, and no other server of %s is known here: start it",
+            g->primary->name, g->name);
+    else if (!g->replicas && g->primary->down && g->primary->reported == ROLE_REPLICA)
+        add(text,
+            "%s is not a primary but a replica of %s:%d: run SENTINEL REMOVE %s, then SENTINEL "
+            "MONITOR with that primary",
+            g->primary->name, g->primary->upstream_host, g->primary->upstream_port, g->name);
+    else if (g->replicas && group_votes(g))
+        check_voters(g, text);
+    else if (g->replicas && !candidates_explain_wait(g, text, FAILOVER_CHECK_TEXT))
+        check_replicas(g, text);
+    return !text[0];
+}
+
+static void
+log_if_changed(struct group *g)
+{
+    char text[FAILOVER_CHECK_TEXT];
+    int64_t now = clock_ms();
+    bool bad = !failover_check_passes(g, text);
+    uint64_t crc = crc64(0, text, strlen(text));
+    if (crc == g->failover_check_crc) {
+        g->failover_check_ms = 0;
+        return;
+    }
+    if (!g->failover_check_ms)
+        g->failover_check_ms = now;
+    if (now - g->failover_check_ms < LASTS_MS)
+        return;
+    g->failover_check_crc = crc;
+    g->failover_check_ms = 0;
+    if (bad)
+        log_warning("%s: no failover is possible. %s", g->name, text);
+    else
+        log_notice("%s: failover is possible again", g->name);
+}
+
+void
+failover_check_turn(struct sentinel *s)
+{
+    for (struct group *g = s->groups; g && !s->node; g = g->next)
+        log_if_changed(g);
+}

@@ -1,0 +1,200 @@
+/* begin.c - see begin.h. */
+#include "sentinel/groups/failover_start.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/groups/candidates.h"
+#include "sentinel/groups/event.h"
+#include "sentinel/groups/groups.h"
+#include "sentinel/groups/lease_time.h"
+#include "sentinel/groups/owner.h"
+#include "sentinel/groups/select.h"
+#include "lib/topology/rule.h"
+
+#define RETRY_MS 250       /* before the next attempt: twice as long after each that failed, */
+#define RETRY_MOST_MS 5000 /* and at most so long */
+#define FIND_MS 5000       /* for a sentinel that knows no follower yet */
+#define ASK_AGAIN_MS 500   /* the engine, if it has not answered */
+#define REPORT_VALID_MS 3000       /* what a server has said tells how it is now */
+#define KNOWN_MS 3000      /* for all servers to answer */
+#define IDLE_MS 1500       /* if another sentinel had made another one lead, this one would know */
+
+/* ---- a leader that says itself that it leads no more ------------------------------------------- */
+
+/* By what it said last. One of the others may have newer data: they get time to answer a new sentinel. */
+static bool
+waits_for_role(const struct group *g)
+{
+    const struct server_state *o = &g->primary->state;
+    if (!g->record.leases || g->record.changing || !g->primary->is_kvstash || !o->managed ||
+        o->at_ms <= g->record.seen_ms || o->is_primary || o->leads)
+        return false;
+    bool new = clock_ms() - g->primary->commands_ms < KNOWN_MS;
+    for (const struct member *f = g->replicas; f && new; f = f->next)
+        if (!f->down && (f->is_kvstash || !f->info_ms) && !f->state.at_ms)
+            return false;
+    return true;
+}
+
+bool
+failover_start_awaits_role(const struct member *m)
+{
+    struct group *g = m->group;
+    if (m != g->primary || group_current_primary(g) != m)
+        return false;
+    if (g->failover.state != FAILOVER_IDLE) /* it is being changed, perhaps for this reason */
+        return m->down;
+    if (!waits_for_role(g))
+        g->idle_ms = 0;
+    else if (!g->idle_ms)
+        g->idle_ms = m->state.at_ms;
+    /* it has said so again since: one answer may be late */
+    return g->idle_ms && m->state.at_ms - g->idle_ms > IDLE_MS;
+}
+
+/* ---- others ----------------------------------------------------------------------------------- */
+
+/* Do only followers live that lead by order? A change of leaders that waits for the old one would refuse the
+ * order. */
+static bool
+needs_manual_failover(const struct group *g)
+{
+    const struct node_hooks *hooks = g->sentinel->hooks;
+    bool some = false;
+    for (const struct member *m = g->replicas; m; m = m->next) {
+        if (!m->down && !candidates_is_manual_only(m))
+            return false;
+        some |= !m->down;
+    }
+    return some && !(hooks ? hooks->is_idle(g->primary) : candidates_answers(g->primary));
+}
+
+void
+failover_start_update_odown(struct group *g)
+{
+    unsigned holds = consensus_count_down(g);
+    bool odown = g->primary->down && holds >= g->quorum;
+    if (odown == g->odown)
+        return;
+    g->odown = odown;
+    if (odown) {
+        g->odown_ms = clock_ms();
+        event_member_text(
+            LOG_LEVEL_WARNING, "+odown", g->primary, " #quorum %u/%" PRId64, holds, g->quorum);
+    } else {
+        g->failover.failed = 0;
+        event_member(LOG_LEVEL_WARNING, "-odown", g->primary);
+    }
+}
+
+/* Does another sentinel change this leader, and live? SENTINEL REMOVE there ends what it was doing. One of 6b70a199
+ * may know no follower, and does not learn of any (memory.h). */
+bool
+failover_start_is_claimed(const struct group *g)
+{
+    const struct other_sentinel *by = other_find(g->sentinel, g->record.by);
+    /* in a cluster, that agent may not reach the server that has to lead */
+    int64_t patience_ms = g->sentinel->node ? g->down_after_ms + FIND_MS : g->failover_timeout_ms;
+    return g->record.changing && by && consensus_is_alive(g->sentinel, by) && other_watches(by, g->name) &&
+        clock_ms() - g->record.seen_ms < (by->relays ? patience_ms : FIND_MS);
+}
+
+/* A sentinel that knows no follower yet leaves it to the others for a while. */
+static bool
+could_complete(const struct group *g)
+{
+    return g->record.leases || select_best(g) || clock_ms() - g->odown_ms > FIND_MS;
+}
+
+/* Mostly a server was late, and the next attempt succeeds. */
+static int64_t
+backoff_ms(const struct group *g)
+{
+    int64_t pause = RETRY_MS, most = 2 * g->failover_timeout_ms;
+    most = most < RETRY_MOST_MS ? most : RETRY_MOST_MS;
+    for (unsigned i = 0; i < g->failover.failed && pause < most; i++)
+        pause *= 2;
+    return pause < most ? pause : most;
+}
+
+bool
+failover_start_is_due(const struct group *g)
+{
+    return g->odown && g->record.revision && consensus_is_fresh(g->sentinel) &&
+        !failover_start_is_claimed(g) && owner_allows(g) && could_complete(g) && !needs_manual_failover(g) &&
+        (!g->failover.started_ms || clock_ms() - g->failover.started_ms > backoff_ms(g));
+}
+
+void
+failover_start_clear_claim(struct group *g)
+{
+    const struct member *primary = g->primary;
+    bool own = strcmp(g->record.by, g->sentinel->id) == 0; /* the keeper leaves it to this one */
+    if (!g->record.changing || primary->down || primary->reported != ROLE_PRIMARY ||
+        !primary->info_ms || failover_start_is_claimed(g) || !consensus_is_fresh(g->sentinel) ||
+        !(own || consensus_is_coordinator(g)) || clock_ms() - g->failover.since_ms < ASK_AGAIN_MS)
+        return;
+    g->failover.since_ms = clock_ms();
+    struct record next = g->record;
+    next.changing = false;
+    next.primary = primary->at;
+    consensus_write_record(g, &next);
+}
+
+/* Answers from before the engine's record may be older than the change that it tells of. */
+const struct member *
+failover_start_find_elected(const struct group *g)
+{
+    const struct member *best = NULL;
+    uint64_t newest = 0;
+    if (g->record.leases || failover_start_is_claimed(g) || !RULE(ELECTED))
+        return NULL;
+    for (const struct member *m = NULL; (m = member_next(g, m));) {
+        const struct server_state *o = &m->state;
+        if (!m->votes || !m->commands || clock_ms() - o->at_ms > REPORT_VALID_MS)
+            continue;
+        newest = o->leads > newest ? o->leads : newest;
+        if (o->leads && lease_time_left(o) > 0 && o->at_ms > g->record.seen_ms &&
+            (!best || o->leads > best->state.leads))
+            best = m;
+    }
+    if (!best || best->state.leads < newest)
+        return NULL;
+    return member_is_same(best, g->primary) ? g->primary : best;
+}
+
+/* A new engine knows the leader from a sentinel's file alone. That server may never return, or have a new disk,
+ * while another one leads (memory.h). NULL: nobody does. */
+const struct member *
+failover_start_find_primary(const struct group *g)
+{
+    const struct member *primary = g->primary;
+    bool never = primary->down && !primary->info_ms;
+    if (g->record.leases || failover_start_is_claimed(g) ||
+        !(never || (primary->state.at_ms && !primary->state.leads)))
+        return NULL;
+    for (const struct member *m = g->replicas; m; m = m->next)
+        if (m->info_ms && m->reported == ROLE_PRIMARY && !m->down && m->state.leads &&
+            m->state.lease_ms > 0 && clock_ms() - m->state.at_ms < REPORT_VALID_MS)
+            return m;
+    return NULL;
+}
+
+/* The engine gets to know the leader, and all sentinels from it (adopt). */
+void
+failover_start_record_primary(struct group *g, const struct member *m)
+{
+    const struct sentinel *s = g->sentinel;
+    struct record next = g->record;
+    if (clock_ms() - g->failover.asked_ms < ASK_AGAIN_MS || !g->record.revision || !consensus_is_fresh(s))
+        return;
+    g->failover.asked_ms = clock_ms();
+    next.epoch = (s->epoch > next.epoch ? s->epoch : next.epoch) + 1;
+    next.primary = m->at;
+    next.changing = false;
+    consensus_write_record(g, &next);
+}

@@ -1,0 +1,126 @@
+/* orphans.c - see orphans.h. */
+#include "sentinel/node/membership/replica_migration.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/need.h"
+#include "sentinel/node/map_edit.h"
+#include "sentinel/node/node_primaries.h"
+
+#define LOOK_MS 1000
+#define DELAY_MS 5000 /* a replica that was started anew is back by then */
+
+/* A group, and what lives of it. */
+struct shard {
+    const char *group;
+    const struct stored_node *primary;
+    unsigned members, living; /* replicas that live */
+    const char *spare;        /* the one with the lowest id; NULL: there is none */
+};
+
+/* Returns how many there are; `all` has room for one a node. */
+static unsigned
+collect_shards(const struct sentinel *s, struct shard *all)
+{
+    const struct stored_map *r = &s->node->map;
+    unsigned shards = 0;
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct stored_node *n = &r->nodes[i];
+        struct shard *x = all;
+        while (x < all + shards && strcmp(x->group, n->group) != 0)
+            x++;
+        if (x == all + shards) {
+            *x = (struct shard){.group = n->group, .primary = node_primary(s, n->group)};
+            shards++;
+        }
+        x->members++;
+        if (n == x->primary || node_is_down(s, n, true))
+            continue;
+        x->living++;
+        x->spare = x->spare && strcmp(x->spare, n->id) < 0 ? x->spare : n->id;
+    }
+    return shards;
+}
+
+static bool
+is_orphan(const struct sentinel *s, const struct shard *x)
+{
+    return x->members > 1 && x->living == 0 && !node_is_down(s, x->primary, false) &&
+        stored_map_count_slots(&s->node->map, x->group) > 0;
+}
+
+/* The replica that can be spared best. NULL: none can. */
+static const char *
+find_spare(const struct sentinel *s, const struct shard *all, unsigned shards)
+{
+    unsigned most = s->node->barrier > 1 ? s->node->barrier
+                                         : 1; /* nobody gives its only one away */
+    const char *spare = NULL;
+    for (const struct shard *x = all; x < all + shards; x++) {
+        if (x->living > most || (x->living == most && spare && strcmp(x->spare, spare) < 0))
+            spare = x->spare;
+        most = x->living > most ? x->living : most;
+    }
+    return spare;
+}
+
+static const char *
+move_to_orphan(struct sentinel *s, struct stored_map *r, void *arg)
+{
+    (void)arg;
+    if (!stored_map_find(r, s->id) || node_is_primary(s) || stored_map_shard_size(r, s->node->orphan) == 0)
+        return "the cluster has changed meanwhile";
+    stored_map_move(r, s->id, s->node->orphan);
+    return NULL;
+}
+
+static void
+moved_to_orphan(struct sentinel *s, void *arg, const char *wrong)
+{
+    const struct stored_node *master = node_primary(s, s->node->orphan);
+    (void)arg;
+    if (!wrong && master)
+        log_notice(
+            "this replica is moving to the primary %s, whose own replicas are down", master->id);
+}
+
+/* An orphan that is there for long gets this node, if that is the one to go. */
+static void
+migrate_if_chosen(struct sentinel *s, const struct shard *all, unsigned shards)
+{
+    struct node *n = s->node;
+    const struct shard *x = all;
+    while (x < all + shards && !is_orphan(s, x))
+        x++;
+    const char *group = x < all + shards ? x->group : "";
+    if (strcmp(group, n->orphan) != 0) {
+        snprintf(n->orphan, sizeof n->orphan, "%s", group);
+        n->orphan_ms = clock_ms();
+    }
+    const char *spare = group[0] ? find_spare(s, all, shards) : NULL;
+    if (!spare || strcmp(spare, s->id) != 0 || clock_ms() - n->orphan_ms < DELAY_MS)
+        return;
+    n->orphan_ms = clock_ms(); /* if it is still one, later again */
+    map_edit(s, move_to_orphan, moved_to_orphan, NULL);
+}
+
+void
+replica_migration_turn(struct sentinel *s)
+{
+    struct node *n = s->node;
+    if (!n->migrates || n->state != NODE_MEMBER || !consensus_is_fresh(s)) {
+        n->orphan[0] = '\0'; /* who lives is not known: the delay begins anew */
+        return;
+    }
+    if (clock_ms() - n->orphan_check_ms < LOOK_MS)
+        return;
+    n->orphan_check_ms = clock_ms();
+    struct shard *all = need((n->map.count + 1) * sizeof *all);
+    migrate_if_chosen(s, all, collect_shards(s, all));
+    free(all);
+}

@@ -1,0 +1,28 @@
+/* strays.h - finds keys of other nodes' slots that no migration has left on the own server.
+ *
+ * They come from a file that is older than a migration, such as a restored backup. Clients cannot
+ * reach them, and only an administrator knows whether they are the only copy or outdated. So they
+ * are reported and never deleted, and no migration may clear their slots. Those that --restore-from
+ * has loaded are wanted, and go to their owners (restore.h).
+ *
+ * Process: sentinel, as a cluster's node. Fails: it asks again.
+ */
+#ifndef KVSTASH_NODE_SLOTS_STRAY_KEYS_H
+#define KVSTASH_NODE_SLOTS_STRAY_KEYS_H
+
+#include "sentinel/node/node.h"
+
+#define STRAY_KEYS_REMEDY "redis-cli --cluster fix --cluster-search-multiple-owners"
+
+void stray_keys_open(struct sentinel *s);
+void stray_keys_close(struct sentinel *s);
+/* Each turn. */
+void stray_keys_turn(struct sentinel *s);
+/* Were they counted at this time (clock_ms) or later? If not, a count begins. */
+bool stray_keys_are_counted(struct sentinel *s, int64_t since_ms);
+/* The slots in which the last count found any; NULL: the server refused that count. */
+const struct slot_set *stray_keys_slots(const struct sentinel *s);
+/* Did the last count find any in these slots? */
+bool stray_keys_are_in(const struct sentinel *s, const struct slot_set *slots);
+
+#endif
