@@ -6,7 +6,7 @@
  *
  * Without acl-replicate this is a transaction of acl_store.h. With it, the change is a write: the
  * same transaction stores the new list of users for the replicas (users_library.h). In a cluster
- * the transaction is undone instead, and the agent gets the difference (sentinel/node/acl_spread.h).
+ * the transaction is undone instead, and the agent gets the difference (sentinel/node/acl_sync.h).
  *
  * Process: workers. Locks: CHANNELS; with the setting also all shards, except in a cluster.
  * Crash: the transaction's; a client without a reply may find either state.

@@ -493,8 +493,8 @@ let_go(struct cmd *c, struct migration *m, struct migrate_key *key)
     return queue_key(c, m, key, true, true);
 }
 
-/* Another client sends the key back just now, or the other node refuses keys until it has counted those that it
- * has (sentinel/node/slots/closing.h). */
+/* Another client sends the key back just now, or the other node refuses keys until it has counted
+ * those that it has (sentinel/node/slots/migration_abort.h). */
 static bool
 refuses_for_now(struct migration *m, const struct options *o)
 {

@@ -152,7 +152,7 @@ aof_wake_workers(struct aof *a, uint64_t durable)
 {
     const struct replica_sh *r = replica_shared(a->p->engine.control);
     unsigned replicator = heritage_first(a->p->heritage, SHM_PROC_REPLICATOR);
-    if (atomic_load(&a->p->shared->wanted[replicator]) != 0) /* it acknowledges what the disk has (replicator/leader_stream.c) */
+    if (atomic_load(&a->p->shared->wanted[replicator]) != 0) /* it acknowledges what the disk has (replicator/upstream_stream.c) */
         process_want(a->p->heritage, replicator, SHM_PROC_WANTED_DURABLE);
     for (unsigned i = 0; i < heritage_workers(a->p->heritage); i++) {
         uint64_t wanted = atomic_load(&a->p->shared->wanted[i]);

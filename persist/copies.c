@@ -123,7 +123,7 @@ copies_turn(struct persister *p)
         .arg = p};
     if (p->copies)
         tell_offset(p);
-    else if (atomic_load(&r->copy.ended) >> 1 != atomic_load(&r->copy.asked) && replica_has_backlog(r) &&
-        !snapshot_runs(p->snapshot))
+    else if (atomic_load(&r->copy.ended) >> 1 != atomic_load(&r->copy.asked) &&
+        replica_has_backlog(r) && !snapshot_runs(p->snapshot))
         snapshot_begin(p->snapshot, &order);
 }

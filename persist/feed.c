@@ -297,8 +297,8 @@ add_own(struct feed *f)
     bool pings = votes_needs_lease(&f->p->engine) || !exec_keeps_all(&f->p->engine);
     if (atomic_load(&f->sh->failover.state) != FAILOVER_NONE && !votes_on(&f->p->engine))
         return;
-    if (!is_stepping_down(&f->p->engine) && is_ping_due(f, now) && replica_count_connected(f->sh) > 0 &&
-        pings) {
+    if (!is_stepping_down(&f->p->engine) && is_ping_due(f, now) &&
+        replica_count_connected(f->sh) > 0 && pings) {
         f->pinged_ns = now;
         ping(f);
         if (managed_on(&f->p->engine) &&

@@ -30,7 +30,7 @@ bool feed_sleep(struct feed *f);
 /* A cut is tried next. Whether `applied` counts is looked at first: the replicator writes that
  * before it says so. */
 void feed_before_cut(struct feed *f);
-/* A snapshot was cut at this ticket; applied: what struct leader_sh had there. */
+/* A snapshot was cut at this ticket; applied: what struct upstream_sh had there. */
 void feed_cut(struct feed *f, uint64_t ticket, const uint64_t applied[2]);
 /* Which stream goes on behind that snapshot, and where; its id is "" if there is none. NULL: not
  * known yet, soon. */

@@ -10,10 +10,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/host_port.h"
 
-#define KEPT 64u       /* names */
-#define KEPT_MS 5000   /* for so long an answer counts, */
-#define RENEW_MS 500   /* and for so long if the address has failed, */
-#define KEPT_FACTOR 10 /* or for so many times as long as it took */
+#define KEPT 64u       /* cached names */
+#define KEPT_MS 5000   /* a result is valid for this long, */
+#define RENEW_MS 500   /* or this long if the address has failed, */
+#define KEPT_FACTOR 10 /* but at least this many times the lookup's duration */
 
 /* A name that was looked up. */
 static struct known {
@@ -38,7 +38,7 @@ resolve_host(const char *host, int flags, char ip[INET6_ADDRSTRLEN])
     return getaddrinfo(host, NULL, &hints, &found) == 0 && take_first(found, ip);
 }
 
-/* The place of the name, or the one whose answer is the oldest. */
+/* Returns the name's cache entry, or else the oldest entry. */
 static struct known *
 cache_entry_of(const char *host)
 {
@@ -52,7 +52,7 @@ cache_entry_of(const char *host)
     return oldest;
 }
 
-/* The first address of the host as text. An answer counts for at least kept_ms. */
+/* Writes the host's first address as text. A cached result is valid for at least kept_ms. */
 static bool
 look_up(const char *host, bool names, int64_t kept_ms, char ip[INET6_ADDRSTRLEN])
 {
@@ -78,7 +78,7 @@ look_up(const char *host, bool names, int64_t kept_ms, char ip[INET6_ADDRSTRLEN]
     return k->ip[0] != '\0';
 }
 
-/* Files, events and lists of addresses have it between blanks and commas. */
+/* Files, events and address lists separate hosts by spaces and commas. */
 static bool
 is_host(const char *host)
 {
@@ -112,7 +112,8 @@ endpoint_renew(struct endpoint *e)
 bool
 endpoint_renew_async(struct endpoint *e)
 {
-    /* A thread of the C library uses these until it has the answer, so they outlive the caller's. */
+    /* A thread of the C library uses these until it has the answer, so they outlive the
+     * caller's. */
     static const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     static char host[ENDPOINT_HOST]; /* "": no lookup is under way */
     static struct gaicb lookup;

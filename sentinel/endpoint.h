@@ -1,8 +1,9 @@
-/* endpoint.h - where a server listens: the host as somebody named it, its address, and the port.
+/* endpoint.h - a server's network address: the configured host, its IP address, and the port.
  *
- * Names are looked up only with `resolve-hostnames yes`, and the sentinel waits for the answer, as
- * redis-sentinel does. So addresses are better, or names that /etc/hosts has. An answer counts for some
- * seconds, and for longer if it took long: the sentinel spends a tenth of its time on that at most.
+ * The sentinel resolves names only with `resolve-hostnames yes`, and blocks meanwhile, as
+ * redis-sentinel does. So IP addresses, or names in /etc/hosts, are better. It caches a result for
+ * some seconds, and longer if the lookup was slow, so that it spends at most a tenth of its time on
+ * that.
  *
  * Process: sentinel. Fails: returned.
  */
@@ -18,19 +19,19 @@
 
 struct endpoint {
     char host[ENDPOINT_HOST];
-    char ip[INET6_ADDRSTRLEN]; /* "": nobody knows the name now */
+    char ip[INET6_ADDRSTRLEN]; /* "": the name does not resolve now */
     int port;
 };
 
 enum endpoint_status {
     ENDPOINT_OK,
     ENDPOINT_BAD_PORT,
-    ENDPOINT_UNKNOWN /* the name; host and port are set all the same, unless it can be no host */
+    ENDPOINT_UNKNOWN /* the host does not resolve; the port is set, and so is a well-formed host */
 };
 
 /* names: may the host be a name? */
 enum endpoint_status endpoint_set(struct endpoint *e, const char *host, int64_t port, bool names);
-/* Looks the name up again, unless it has just done so; keeps the old address if nobody knows it. */
+/* Resolves the name again, unless it has just done so. Keeps the old address if that fails. */
 void endpoint_renew(struct endpoint *e);
 /* The same without waiting: call it again with the same name until it returns true. A process
  * looks up one name at a time, and drops the answer for a name that the caller has given up. */
@@ -39,11 +40,12 @@ bool endpoint_renew_async(struct endpoint *e);
 bool endpoint_is_same(const struct endpoint *a, const struct endpoint *b);
 /* Is this the host, by address or by name? */
 bool endpoint_is_host(const struct endpoint *e, const char *host, bool names);
-/* What clients are told: its name or its address; its name, if nobody knows the address. */
+/* The host to show to clients: the name if `names` is set or it does not resolve, else the IP
+ * address. */
 const char *endpoint_shown(const struct endpoint *e, bool names);
 /* "10.0.0.1:6379", "[::1]:6379". */
 void endpoint_text(const struct endpoint *e, bool names, char text[ENDPOINT_TEXT]);
-/* The address alone of such a text. */
+/* Extracts the host from such a text. */
 void endpoint_host_of(const char *text, char ip[INET6_ADDRSTRLEN]);
 
 #endif

@@ -1,4 +1,4 @@
-/* names.h - a list of texts, ended by NULL; a list without any may be NULL.
+/* names.h - a growable, NULL-terminated array of strings. An empty list may be NULL.
  *
  * Process: sentinel.
  */
@@ -16,7 +16,7 @@ void names_add(char ***names, const char *name);
 bool names_drop(char ***names, const char *name);
 /* Frees all; the list is NULL then. */
 void names_clear(char ***names);
-/* As a list of JSON, and back: that takes the old one's place. */
+/* These convert to and from a JSON array. names_read replaces the old list. */
 json_t *names_json(char *const *names);
 void names_read(char ***names, const json_t *list);
 

@@ -1,22 +1,24 @@
-/* need.h - private memory that a sentinel cannot do without.
+/* need.h - allocation functions that exit the process when memory runs out.
  *
- * A sentinel keeps little, and nothing that its file and the engine do not have. So without memory
- * it ends, and who started it starts it again. Process: sentinel. Fails: ends the process.
+ * A sentinel has little state, and its file and etcd hold all of it. So it can exit, and its
+ * supervisor starts it again.
+ *
+ * Process: sentinel. Fails: exits the process.
  */
 #ifndef KVSTASH_SENTINEL_NEED_H
 #define KVSTASH_SENTINEL_NEED_H
 
 #include <stddef.h>
 
-/* What somebody else allocated; NULL ends the process. */
+/* Checks the result of another allocator: returns p, or exits if it is NULL. */
 void *needed(void *p);
-/* All bytes are 0. */
+/* Allocates n zeroed bytes. */
 void *need(size_t n);
 /* As realloc. */
 void *need_more(void *p, size_t n);
-/* A copy of the text; NULL of NULL. */
+/* As strdup; returns NULL for NULL. */
 char *need_copy(const char *text);
-/* Puts a copy in the place of another text, which is freed. An empty text, and NULL, give NULL. */
+/* Frees *place, and stores a copy of the text there. It stores NULL for NULL or an empty text. */
 void need_replace(char **place, const char *text);
 
 #endif

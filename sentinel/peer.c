@@ -10,7 +10,7 @@
 #include "lib/base/clock.h"
 #include "sentinel/need.h"
 
-#define LOGIN_MS 100 /* at least, from one attempt to the next */
+#define LOGIN_MS 100 /* the minimum interval between attempts */
 
 struct waiting {
     peer_answer *answer;
@@ -18,12 +18,12 @@ struct waiting {
 };
 
 struct peer {
-    struct wire wire; /* the first: a wire is its peer */
+    struct wire wire; /* must be first: callbacks cast it to the peer */
     struct resp_reader *reader;
     struct waiting *waiting; /* those from first to end still wait */
     unsigned first, end, room;
     struct peer_callbacks callbacks;
-    bool *closed; /* set while answers are given out */
+    bool *closed; /* set while reply callbacks run */
     peer_login *log_in;
     void *login_arg;
     int64_t login_ms; /* when that was last called */
@@ -82,7 +82,7 @@ static void
 peer_on_lost(struct wire *wire)
 {
     struct peer *p = (struct peer *)wire;
-    char why[sizeof p->wire.why]; /* who is told may close the peer, and go on reading */
+    char why[sizeof p->wire.why]; /* the callback may read it after closing the peer */
     memcpy(why, p->wire.why, sizeof why);
     p->callbacks.lost(p->callbacks.arg, why);
 }

@@ -1,6 +1,7 @@
-/* peer.h - a server that this sentinel asks: commands out, and each answer to who waits for it.
+/* peer.h - an asynchronous RESP client: it sends commands to one server, and passes each reply to a
+ * callback.
  *
- * Process: sentinel. Fails: `lost`; nobody who waits is told then.
+ * Process: sentinel. Fails: calls `lost`, and none of the pending callbacks.
  */
 #ifndef KVSTASH_SENTINEL_PEER_H
 #define KVSTASH_SENTINEL_PEER_H
@@ -10,12 +11,13 @@
 
 struct peer;
 
-/* The reply is the peer's, and valid until the function returns. It may close the peer. */
+/* The peer owns the reply, which is valid until the callback returns. The callback may close the
+ * peer. */
 typedef void peer_answer(void *arg, const struct resp_value *reply);
 
 struct peer_callbacks {
-    void (*lost)(void *arg, const char *why); /* is to close the peer */
-    peer_answer *told;                        /* what nobody asked for: messages of channels */
+    void (*lost)(void *arg, const char *why); /* must close the peer */
+    peer_answer *told;                        /* gets unsolicited pub/sub messages */
     void *arg;
 };
 
@@ -23,7 +25,7 @@ struct peer *peer_open(struct ev_loop *loop, const struct endpoint *to, const ch
     SSL_CTX *tls, const struct peer_callbacks *callbacks);
 /* NULL is allowed. */
 void peer_close(struct peer *p);
-/* Words of a command, ended by NULL. answer: NULL: nobody waits. */
+/* Sends a command, whose words end with NULL. answer NULL: it discards the reply. */
 void peer_ask(struct peer *p, peer_answer *answer, void *arg, ...) __attribute__((sentinel));
 /* The same for n words of any bytes. */
 void peer_ask_words(struct peer *p, peer_answer *answer, void *arg, unsigned n,

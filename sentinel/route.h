@@ -1,6 +1,6 @@
-/* route.h - the address from which this machine speaks to another one.
+/* route.h - finds the local IP address from which this machine reaches another one.
  *
- * A datagram socket asks the kernel for it, and sends nothing.
+ * It asks the kernel through a datagram socket, and sends nothing.
  *
  * Process: sentinel. Fails: returned.
  */
@@ -10,7 +10,7 @@
 #include <netinet/in.h>
 #include <stdbool.h>
 
-/* other: an address in digits. False: there is no route to it. */
+/* other: a numeric IP address. False: there is no route to it. */
 bool route_source(const char *other, char ip[INET6_ADDRSTRLEN]);
 
 #endif

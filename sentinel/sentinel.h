@@ -1,10 +1,11 @@
-/* sentinel.h - what a sentinel knows: groups with their data servers, other sentinels, settings.
+/* sentinel.h - the sentinel's data structures: groups, their data servers, other sentinels, and
+ * settings.
  *
- * A group is a leader with its followers; clients call them master and replicas. What is told to
- * clients, and how things are called in files and events, is redis-sentinel's (7.0.15).
+ * A group is a primary with its replicas. Replies to clients, and the names in files and events,
+ * are those of redis-sentinel 7.0.15, which calls the primary "master".
  *
- * Process: sentinel, which has one thread; every module gets `struct sentinel`. All times are of
- * clock_ms: neither a changed wall clock nor a machine that slept makes a server look dead.
+ * Process: sentinel, in its main thread; every module gets `struct sentinel`. Times come from
+ * clock_ms, so neither a changed wall clock nor a suspended machine makes a server look dead.
  */
 #ifndef KVSTASH_SENTINEL_SENTINEL_H
 #define KVSTASH_SENTINEL_SENTINEL_H
@@ -23,41 +24,41 @@
 
 #define SENTINEL_ID 40
 #define GROUP_NAME_MAX 255
-#define IDENTITY_MAX 200  /* of an engine (owner.h) */
-#define STORED_GROUP_TEXT 640   /* of what servers keep of their group: ten addresses */
-#define RECEIPTS_TEXT 171 /* likewise: ten checksums */
-#define REFUSAL_TEXT 200  /* of a server's error */
-#define FAILOVER_RESULT_TEXT 512  /* why a change of leaders did not come about (outcome.h) */
-#define FAILOVER_HISTORY_KEPT 10u     /* changes of a group */
+#define IDENTITY_MAX 200          /* of an etcd cluster (owner.h) */
+#define STORED_GROUP_TEXT 640     /* a list that servers store: ten addresses */
+#define RECEIPTS_TEXT 171         /* likewise: ten checksums */
+#define REFUSAL_TEXT 200          /* of a server's error */
+#define FAILOVER_RESULT_TEXT 512  /* why a failover failed (failover_result.h) */
+#define FAILOVER_HISTORY_KEPT 10u /* failovers per group */
 #define HELLO_CHANNEL "__sentinel__:hello"
 
 struct group;
 struct peer;
 
 enum role { ROLE_PRIMARY, ROLE_REPLICA };
-/* How far a follower has come that is to follow a new leader. */
+/* A replica's progress in switching to a new primary. */
 enum reconf_step { RECONF_NONE, RECONF_SENT, RECONF_BEGUN, RECONF_DONE };
 
 /* `data` of a server that still loads its files: they may be newer than those of any other. */
 #define SERVER_STATE_LOADING UINT64_MAX
 
-/* What a kv-stash server tells of the role that sentinels gave it (KVSTASH STATE). */
+/* A kv-stash server's state, as it reports it in KVSTASH STATE. */
 struct server_state {
-    int64_t at_ms, asked_ms; /* when it came; when it was last asked for, 0: an answer came since */
-    int64_t role_sent_ms;      /* the last order */
+    int64_t at_ms, asked_ms; /* when it arrived; when it was requested, 0: answered */
+    int64_t role_sent_ms;    /* the last role command */
     uint64_t token, leads, led, data, offset;
     int64_t priority, lease_ms, lasts_ms, clock_ns;
     bool complete, managed, is_primary;
-    bool from_files;       /* it started from files, and has not caught up with a leader since */
-    bool ends;             /* it is about to end in order */
-    bool restored;         /* `data` is the token of a backup, and no leader's */
+    bool from_files;       /* it started from files, and has not caught up with a primary since */
+    bool ends;             /* it is shutting down cleanly */
+    bool restored;         /* `data` is the token of a backup, not of a primary */
     bool is_foreign;       /* a server of another group of the cluster has its address now */
-    uint64_t held;         /* the token that it promised to hold for, by this sentinel's order */
+    uint64_t held;         /* the token that it has promised to this sentinel */
     uint64_t extended;     /* the token under which it last took a lease from this sentinel */
-    int64_t complained_ms; /* when the log was last told what it refuses */
-    char etcd[IDENTITY_MAX + 1]; /* to which it belongs */
-    bool is_owned;                 /* that was this sentinel's when it answered */
-    int64_t claimed_ms;            /* when it was last told another one */
+    int64_t complained_ms; /* when a rejected command was last logged */
+    char etcd[IDENTITY_MAX + 1]; /* the identity of the etcd that owns it */
+    bool is_owned;               /* that was this sentinel's when it answered */
+    int64_t claimed_ms;          /* the last KVSTASH ENGINE */
     /* ---- as in struct eligibility_server ---- */
     bool restarted, shut_down, stated;
     struct durability durability;
@@ -68,77 +69,77 @@ struct server_state {
         bool has_nodes, received;       /* its list is not empty; it came after the last start */
         struct in_sync_version version; /* of that list */
     } in_sync;
-    /* ---- what it keeps of the group (memory.h) ---- */
-    bool keeps;          /* it can */
-    int64_t silent_ms;   /* no sentinel of its engine had a say for so long */
-    int64_t reminded_ms; /* when it was last told */
+    /* ---- the membership that it stores (stored_group.h) ---- */
+    bool keeps;          /* its version stores it */
+    int64_t silent_ms;   /* the time since a sentinel of its etcd contacted it */
+    int64_t reminded_ms; /* the last KVSTASH GROUP */
     char members[STORED_GROUP_TEXT], etcd_at[STORED_GROUP_TEXT];
-    bool names; /* it also keeps these, and how long leases are */
+    bool names; /* it also stores the next two, and the lease length */
     char known_as[IDENTITY_MAX + 1], sentinels[STORED_GROUP_TEXT];
     /* ---- checksums of --restore-from (receipts.h); 0: none ---- */
-    bool lists;            /* it states these */
+    bool lists;            /* its version reports these */
     uint64_t argument;     /* with which it runs */
-    uint64_t backup;       /* by which it is `restored`, if that was on a new disk */
-    uint64_t backup_token; /* then: `data` as it has stated them, once it has loaded */
+    uint64_t backup;       /* from which it is `restored`, if on a new disk */
+    uint64_t backup_token; /* then: the `data` that it reported after loading */
     bool is_forgotten;     /* a server that may have newer data has the receipt for `backup` */
 };
 
 /* A data server. */
 struct member {
     struct group *group;
-    struct member *next; /* the group's next follower */
+    struct member *next; /* the group's next replica */
     enum role role;      /* the one that it should have */
     struct endpoint at;
     char name[ENDPOINT_TEXT];
     char former[ENDPOINT_TEXT]; /* its previous address, which only a cluster knows; "": none */
     struct endpoint alias; /* a second address of the same process (group_merge); port 0: none */
-    char receipts[RECEIPTS_TEXT]; /* as it stated them last, so also while it is down */
+    char receipts[RECEIPTS_TEXT]; /* as last reported; kept while it is down */
 
     /* ---- connections ---- */
-    struct peer *commands, *hello; /* for questions; for what sentinels tell each other */
+    struct peer *commands, *hello; /* for commands; for hello messages */
     int64_t tried_ms;              /* the last attempt to connect */
     int64_t commands_ms, hello_ms; /* when they were made */
     int64_t heard_ms;              /* the last message on `hello` */
 
-    /* ---- does it live? ---- */
+    /* ---- failure detection ---- */
     int64_t waits_ms;           /* since when a PING has no good answer; 0: the last one has */
     int64_t pinged_ms;          /* the last PING */
     int64_t good_ms;            /* the last good answer */
     int64_t answered_ms;        /* the last answer of any kind */
     char refusal[REFUSAL_TEXT]; /* the error that was its last answer to PING; "": it was good */
-    char lost[REFUSAL_TEXT];    /* why the last connection ended; "": it lasts, or was given up */
-    bool logged_in;             /* when the connection began, */
-    bool locked_out;            /* but the next connection could not: its password has changed */
+    char lost[REFUSAL_TEXT];    /* why the last connection failed; "": it has not */
+    bool logged_in;             /* AUTH succeeded when the connection opened, */
+    bool locked_out;            /* but fails now: the password has changed */
     int64_t down_ms;            /* when it was last found down; 0: never */
     bool down;
-    bool script_killed; /* a script that kept it busy was to end */
-    int64_t reboot_ms;  /* when it was found to be another process, as long as it does not answer */
+    bool script_killed; /* the sentinel has sent SCRIPT KILL */
+    int64_t reboot_ms;  /* when the sentinel saw a restart; 0 once it answers PING */
 
-    /* ---- what it says (INFO) ---- */
+    /* ---- from INFO ---- */
     char *info;                /* the last one; NULL: none */
     int64_t info_ms, asked_ms; /* when it came; when it was last asked for */
     int64_t published_ms;
     char run_id[SENTINEL_ID + 1]; /* "": not known */
     enum role reported;
-    int64_t reported_ms;              /* since when */
-    char upstream_host[ENDPOINT_HOST]; /* "": nobody that is known */
+    int64_t reported_ms;               /* since when */
+    char upstream_host[ENDPOINT_HOST]; /* the server that it replicates; "": unknown */
     int upstream_port;
-    int64_t upstream_ms; /* since when */
-    int64_t corrected_ms; /* when clients were last told that it strays */
+    int64_t upstream_ms;  /* since when */
+    int64_t corrected_ms; /* the last event about its misconfiguration */
     bool link_up;
-    int64_t link_down_ms; /* for so long */
+    int64_t link_down_ms; /* a duration */
     int priority;
     bool announced;
-    uint64_t offset;   /* a follower's in its leader's stream */
-    bool lacks_pause;  /* this sentinel's user may not say CLIENT PAUSE there */
-    bool is_kvstash;       /* KVSTASH, */
-    bool refuses_kvstash;      /* or it is too old for that */
-    bool stated;       /* it has told its state, */
-    bool votes;        /* and that it votes, */
-    int64_t leases_ms; /* and how long leases are at most, 0: it was not told: as it said last */
+    uint64_t offset;      /* a replica's replication offset */
+    bool lacks_pause;     /* this sentinel's user may not run CLIENT PAUSE there */
+    bool is_kvstash;      /* it accepts the KVSTASH command */
+    bool refuses_kvstash; /* it is too old for that, or denies it */
+    bool stated;          /* it has reported its state */
+    bool votes;           /* it is a voting member */
+    int64_t leases_ms;    /* the maximum lease length that it last reported; 0: none */
     struct server_state state;
 
-    /* ---- a change of leaders ---- */
+    /* ---- during a failover ---- */
     enum reconf_step move;
     int64_t moved_ms;
     bool promoted;
@@ -156,71 +157,71 @@ struct rename {
 
 enum failover_step {
     FAILOVER_IDLE,
-    FAILOVER_CLAIMING,   /* asks the engine whether this sentinel may act */
-    FAILOVER_SELECTING,  /* looks for the best follower */
-    FAILOVER_CATCHING_UP,  /* the leader lives: it takes no writes until the follower has all */
-    FAILOVER_PROMISING,    /* with leases: until all hold for the new token, and the old lease is over */
-    FAILOVER_PROMOTING, /* tells it to lead, and waits until it does */
-    FAILOVER_RECORDING,  /* tells the engine */
-    FAILOVER_RECONFIGURING,  /* the others are to follow */
+    FAILOVER_CLAIMING,      /* asks etcd whether this sentinel may act */
+    FAILOVER_SELECTING,     /* looks for the best replica */
+    FAILOVER_CATCHING_UP,   /* pauses writes on a live primary until the replica has all */
+    FAILOVER_PROMISING,     /* with leases: waits for promises, and for the old lease to expire */
+    FAILOVER_PROMOTING,     /* promotes the replica, and waits for its confirmation */
+    FAILOVER_RECORDING,     /* writes the new primary to etcd */
+    FAILOVER_RECONFIGURING, /* points the other replicas at it */
 };
 
 struct failover {
     enum failover_step state;
-    bool forced;   /* somebody ordered it, */
-    bool may_lose; /* and accepts the loss of writes that the chosen follower lacks */
+    bool forced;   /* an operator requested it, */
+    bool may_lose; /* and accepts the loss of writes that the chosen replica lacks */
     uint64_t epoch;
     int64_t since_ms;      /* in this state */
     int64_t started_ms;    /* this sentinel's last attempt; 0: none */
-    unsigned failed;       /* its attempts in a row */
-    int64_t asked_ms;      /* the last question to the engine */
-    int64_t claimed_ms;    /* its answer that this sentinel may act counts only soon behind this */
-    struct member *wanted; /* by whose order: no other one is chosen; NULL: any */
+    unsigned failed;       /* consecutive failed attempts */
+    int64_t asked_ms;      /* the last request to etcd */
+    int64_t claimed_ms;    /* etcd's reply to the claim is valid only shortly after this */
+    struct member *wanted; /* the only server that the request allows; NULL: any */
     struct member *chosen;
-    int64_t paused_ms;            /* when the leader was last told to let its writers wait */
-    uint64_t target_offset;             /* up to here; 0: not known yet, */
+    int64_t paused_ms;            /* the last CLIENT PAUSE on the primary */
+    uint64_t target_offset;       /* the replica must reach this (0: not known yet) */
     char stream[SENTINEL_ID + 1]; /* in this history (master_replid) */
-    uint64_t explained;           /* the epoch for which the log has told why nobody leads */
-    bool deposed;                 /* the old leader was told to follow */
-    bool may_stay;                /* no follower was ready: it may be chosen itself (group.stays) */
-    int64_t told_ms;              /* `chosen` was told to lead, without leases */
+    uint64_t explained;           /* the epoch whose reason for waiting was logged */
+    bool deposed;                 /* the sentinel has demoted the old primary */
+    bool may_stay;                /* no replica was ready: the old primary may win */
+    int64_t told_ms;              /* when the promotion was sent, without leases */
     struct in_sync_list in_sync;  /* with which `chosen` begins, by the answers that elected it */
 };
 
-/* What the engine has of a group. */
+/* A group's record in etcd. */
 struct record {
-    int64_t revision; /* 0: nothing */
+    int64_t revision; /* 0: there is none */
     uint64_t epoch;
     char by[SENTINEL_ID + 1]; /* the sentinel that wrote it */
-    bool changing;            /* it changes the leader */
+    bool changing;            /* that sentinel is running a failover */
     struct endpoint primary;
     bool leases;               /* see lease.h */
-    char **members;            /* followers that may lead next: addresses */
-    char **others;             /* those of which the leader knows, or is about to */
+    char **members;            /* addresses of the replicas that may be promoted */
+    char **others;             /* those that the primary knows, or is about to learn */
     int64_t seen_ms;           /* when this sentinel first saw it */
-    char group[GROUP_ID_TEXT]; /* whose record it is (identity.h); "": it does not say */
+    char group[GROUP_ID_TEXT]; /* the group's description (identity.h); "": none */
     bool is_foreign;           /* another group has the key; all other fields are empty */
 
-    char receipts[RECEIPTS_TEXT]; /* those that the leader keeps (receipts.h) */
+    char receipts[RECEIPTS_TEXT]; /* those that the primary stores (receipts.h) */
     struct in_sync_list in_sync;  /* an agent of 0.9.0 drops it when it writes the record */
 };
 
-/* Why a leader was changed. */
+/* The cause of a failover. */
 enum cause {
-    CAUSE_MANUAL,  /* SENTINEL FAILOVER */
-    CAUSE_SILENT, /* it did not answer */
-    CAUSE_REFUSES, /* it answered, and did not serve: it loaded its files, ran a script, or had no lease any more */
-    CAUSE_DEPOSED,   /* it said that it leads no more */
+    CAUSE_MANUAL,    /* SENTINEL FAILOVER */
+    CAUSE_SILENT,    /* the primary did not answer */
+    CAUSE_REFUSES,   /* it did not serve: it was loading, ran a script, or had no lease */
+    CAUSE_DEPOSED,   /* it reported that it had stepped down */
     CAUSE_RESTARTED, /* master-reboot-down-after-period */
     CAUSES
 };
 
 struct failover_entry {
     uint64_t epoch;
-    int64_t at_ms;    /* wall clock, when the new one led */
-    int64_t pause_ms; /* for so long nobody led before */
+    int64_t at_ms;    /* wall clock, at the promotion */
+    int64_t pause_ms; /* how long the group had no primary */
     enum cause cause;
-    char from[ENDPOINT_TEXT], to[ENDPOINT_TEXT]; /* the same if it went on to lead */
+    char from[ENDPOINT_TEXT], to[ENDPOINT_TEXT]; /* equal if the primary was re-elected */
     char by[ENDPOINT_TEXT];                      /* the sentinel */
 };
 
@@ -228,33 +229,33 @@ struct failover_history {
     unsigned n;
     struct failover_entry failover[FAILOVER_HISTORY_KEPT]; /* the newest first */
 
-    /* ---- what this sentinel did since it began ---- */
+    /* ---- this sentinel's failovers since its start ---- */
     uint64_t made[CAUSES], failed;
-    int64_t pause_ms[CAUSES]; /* of all these together */
+    int64_t pause_ms[CAUSES]; /* their total downtime */
 
-    /* ---- the change that it makes ---- */
-    int64_t since_ms; /* since when nobody leads */
+    /* ---- its current failover ---- */
+    int64_t since_ms; /* since when the group has no primary */
     struct failover_entry now;
 };
 
-/* The key that is written when a lease is renewed. */
+/* The last lease renewal, from the etcd key beat/NAME. */
 struct last_renewal {
-    int64_t revision, seen_ms; /* since when it has that */
-    int64_t lasts_ms;          /* from then on: no lease that was given up to there lasts longer */
-    uint64_t token;            /* of the leader that got it; 0: an earlier version wrote the key */
-    int64_t clock_ns; /* the leader's, for the last one: no lease comes of it a second time */
-    int64_t tried_ms; /* when the record of members was last written */
-    bool asks;        /* a renewal is under way */
-    bool begins;      /* no follower was known yet that lacks nothing */
-    char **linked;    /* followers that had a link to the leader then; of a cluster's group */
+    int64_t revision, seen_ms;    /* seen_ms: when this sentinel first saw that revision */
+    int64_t lasts_ms;             /* from then on, no lease granted so far lasts longer */
+    uint64_t token;               /* the primary's; 0: an earlier version wrote the key */
+    int64_t clock_ns;             /* the primary's clock at the last renewal; used only once */
+    int64_t tried_ms;             /* when the successors were last written */
+    bool asks;                    /* a renewal is under way */
+    bool begins;                  /* no replica was known yet to have all data */
+    char **linked;                /* in a cluster: the replicas that were connected then */
     struct durability durability; /* the primary's settings then */
 };
 
-/* Does a sentinel know better than the engine who leads? */
+/* Why this sentinel's configured primary may override the one in etcd. */
 enum override {
     OVERRIDE_NONE,
-    OVERRIDE_FILE, /* somebody may have changed the file, while no sentinel ran */
-    OVERRIDE_COMMAND /* somebody said SENTINEL MONITOR */
+    OVERRIDE_FILE,   /* an operator may have edited the file while no sentinel ran */
+    OVERRIDE_COMMAND /* an operator ran SENTINEL MONITOR */
 };
 
 struct group {
@@ -266,59 +267,59 @@ struct group {
     int64_t down_after_ms, failover_timeout_ms, reboot_after_ms;
     char *auth_user, *auth_pass, *notification_script, *reconfig_script; /* NULL: none */
     struct rename *renames;
-    uint64_t epoch; /* of the change that made the leader */
-    bool odown;     /* enough sentinels hold the leader for down */
+    uint64_t epoch; /* of the failover that promoted the primary */
+    bool odown;     /* enough sentinels consider the primary down */
     int64_t odown_ms;
     bool wait_logged; /* a node has logged whom its shard waits for */
     enum override overrides;
-    int64_t contest_ms; /* since when the engine names another leader, and that is not settled */
-    bool has_other_owner;     /* the log was told that it belongs to another engine */
+    int64_t contest_ms;   /* since when etcd and the configuration disagree on the primary */
+    bool has_other_owner; /* it was logged that another etcd owns the group */
     struct record record;
     struct last_renewal renewal;
     struct failover failover;
-    uint64_t failed_epoch;     /* the last change that failed, */
+    uint64_t failed_epoch;            /* the last failover that failed, */
     char stays[FAILOVER_RESULT_TEXT]; /* and why */
-    struct failover_history history;         /* changes of its leader (past.h) */
-    uint64_t failover_check_crc;     /* of the reason that the log has (outlook.h); 0: all is well, */
-    int64_t failover_check_ms;       /* and since when that is outdated; 0: it is not */
-    int64_t owned_ms;         /* since when its servers belong to this engine; 0: they do not */
-    int64_t found_ms;         /* when a follower was last found */
-    bool is_reset;            /* SENTINEL RESET has made it forget servers that are away */
-    int64_t idle_ms;          /* since when its leader says that it does not lead (begin.h) */
-    int64_t unwatched_ms;     /* when it was removed (unwatch.h) */
-    bool checks_record;              /* the engine is asked whether a server strays (follow.h) */
-    uint64_t id;              /* as its voting servers state it (identity.h); 0: not known */
+    struct failover_history history;  /* see failover_history.h */
+    uint64_t failover_check_crc;      /* of the logged reason (failover_check.h); 0: all is well */
+    int64_t failover_check_ms;        /* since when that is outdated; 0: it is not */
+    int64_t owned_ms;                 /* since when this etcd owns its servers; 0: it does not */
+    int64_t found_ms;                 /* when a replica was last discovered */
+    bool is_reset;                    /* SENTINEL RESET has dropped the servers that are down */
+    int64_t idle_ms;               /* since when its primary waits for a role (failover_start.h) */
+    int64_t unwatched_ms;          /* when it was removed (unwatch.h) */
+    bool checks_record;            /* a check of the record in etcd is pending (reconf.h) */
+    uint64_t id;                   /* as its voting servers state it (identity.h); 0: not known */
     char voters[MEMBER_LIST_TEXT]; /* their list in force; "": not known */
 };
 
-/* What the agent of a cluster's node said in its last heartbeat (node/health/report.h). */
+/* The report in the last heartbeat of a cluster node's agent (node/health/report.h). */
 struct report {
     int64_t time_ms;       /* by its own clock; 0: its version reports nothing */
     int64_t read_ms;       /* when this sentinel read it, */
     int64_t written_ms;    /* and about when it was written */
     int64_t served_ms;     /* written_ms of the last one in which its server had a lease; 0: none */
-    uint64_t data, offset; /* as in struct orders; 0: its server cannot lead */
+    uint64_t data, offset; /* as in struct server_state; 0: its server cannot be promoted */
     json_t *missed;        /* owned; NULL: none */
     bool knows_in_sync;    /* its version has write-quorum in-sync */
     char replaces[SENTINEL_ID + 1]; /* the node whose name it has got; "": none */
 };
 
-/* Another sentinel, as the engine or the file tells. */
+/* Another sentinel, known from etcd or the configuration file. */
 struct other_sentinel {
     struct other_sentinel *next;
     char id[SENTINEL_ID + 1];
     struct endpoint at;
-    int64_t seen_ms; /* when it last wrote into the engine */
+    int64_t seen_ms; /* when its last heartbeat arrived */
     bool down;
-    bool relays;       /* its version knows these (way.h), */
-    bool reaches;      /* and it has reached all members of the engine over them */
-    bool is_unfit;     /* no member of the engine can run there */
-    char machine[40];  /* its kernel's boot id; "": an earlier version does not tell it */
+    bool relays;       /* its version has relays (etcd_transport.h), */
+    bool reaches;      /* and it has reached all etcd members through them */
+    bool is_unfit;     /* it cannot run an etcd member */
+    char machine[40];  /* its kernel's boot id; "": its version does not report it */
     char domain[256];  /* its failure-domain; "": none */
-    bool moves_member; /* its version moves members of the engine (node/membership/seats.h) */
-    unsigned merit;    /* for a free place in the engine (grow_rate) */
+    bool moves_member; /* its version moves etcd members (node/membership/etcd_placement.h) */
+    unsigned merit;    /* its rating as a new etcd member (etcd_members_rate) */
     char **watches;    /* names of groups, ended by NULL */
-    char **holds;      /* those whose leader it holds for down */
+    char **holds;      /* those whose primary it considers down */
     struct report report;
 };
 
@@ -340,18 +341,18 @@ struct settings {
     char *announce_ip, *sentinel_user, *sentinel_pass, *requirepass;
     int64_t announce_port;
     bool resolve, announce_names, deny_scripts;
-    char *page;          /* where the page and metrics are served, as place_split takes it */
-    bool page_tls;       /* over TLS */
-    bool open;           /* protected-mode no: they are shown to all machines without a password */
-    char *etcd;        /* URLs of one that exists */
+    char *page;        /* where the page and metrics are served, as place_split takes it */
+    bool page_tls;     /* over TLS */
+    bool open;         /* protected-mode no: they are shown to all machines without a password */
+    char *etcd;        /* URLs of an external etcd */
     char *etcd_prefix; /* of its keys */
     char *etcd_user, *etcd_password; /* NULL: it has no users */
     int64_t etcd_port;
-    int64_t leader_port;      /* forwarded to the leader of the first group; 0: none */
-    int64_t io_threads;       /* that forward it */
-    bool is_member;           /* a server with `group` has started it, and writes its file */
-    bool is_removed;          /* that server is not in its group's list of members */
-    int64_t etcd_member_ms; /* who is away for so long gives its place in the engine to another */
+    int64_t leader_port;    /* forwarded to the primary of the first group; 0: none */
+    int64_t io_threads;     /* that forward it */
+    bool is_member;         /* a server with `group` has started it, and writes its file */
+    bool is_removed;        /* that server is not in its group's list of members */
+    int64_t etcd_member_ms; /* an etcd member that is down for this long is replaced */
 };
 
 struct scripts;
@@ -366,19 +367,19 @@ struct tls;
 struct node;
 struct store_item;
 
-/* What a cluster's node (node.h) wants to be asked or told by the rest. */
+/* Callbacks through which the rest of the sentinel queries and notifies a cluster node (node.h). */
 struct node_hooks {
-    /* An item was read or written in the engine; the engine has lost its data, or is another one. */
+    /* take: an item has arrived from etcd. restart: etcd has lost its data, or was replaced. */
     void (*take)(struct sentinel *s, const struct store_item *item);
     void (*restart)(struct sentinel *s);
     /* The node's part of its heartbeat, as a new object; and that of another node, or NULL. */
     json_t *(*write_report)(struct sentinel *s);
     void (*read_report)(const struct sentinel *s, struct report *to, const json_t *value);
-    /* Is the group's leader down by the cluster's verdict? */
+    /* Is the group's primary down by the cluster's verdict? */
     bool (*is_down)(const struct group *g);
     /* Is the server at this address a member of the group? */
     bool (*admits)(const struct group *g, const char *host, int port);
-    /* Does the leader wait to be told to lead? Then nobody need wait for its death. */
+    /* Does the primary wait for its role? Then the failover need not wait for a timeout. */
     bool (*is_idle)(const struct member *m);
     /* These add the facts that only a cluster has (groups/candidates.h). */
     void (*describe_shard)(const struct group *g, struct eligibility_group *facts);
@@ -386,7 +387,7 @@ struct node_hooks {
     /* Has the node at this address been silent since this server started? Then another one, whose
      * directory may be new, has the address. */
     bool (*is_strange)(const struct member *m);
-    /* Where the cluster's map has the port of that node's sentinel. */
+    /* Looks up the address of that node's sentinel in the cluster map. */
     bool (*find)(const struct sentinel *s, const char *id, struct endpoint *at);
 };
 
@@ -408,10 +409,10 @@ struct sentinel {
     struct pages *pages;
     struct leader_port *leader_port; /* NULL: there is none */
     struct tls *tls;
-    struct node *node; /* of a cluster; NULL: it is a sentinel as any other, without hooks */
+    struct node *node; /* of a cluster; NULL: an ordinary sentinel, without hooks */
     const struct node_hooks *hooks;
     int64_t started_ms, turned_ms;
-    char **told;    /* the addresses that this process has told others as its own */
+    char **told;    /* the addresses that this process has announced as its own */
     unsigned fails; /* SENTINEL SIMULATE-FAILURE */
     bool running;   /* the file has been read */
     bool was_ready; /* once since its start (ready.h) */

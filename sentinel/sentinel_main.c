@@ -1,13 +1,14 @@
-/* sentinel_main.c - kvstash-sentinel: watches groups of servers and changes their leaders.
+/* sentinel_main.c - startup and event loop of kvstash-sentinel, which monitors groups of servers
+ * and runs their failovers.
  *
  *     kvstash-sentinel FILE [--DIRECTIVE VALUE ...]
  *
- * One process with one loop: clients, servers and the engine speak when they are ready, and a turn
- * some ten times a second does what is due. While clients wait for a new leader, a turn follows each
- * word that comes, as it may be the one that was missing. A second process is the engine's member
- * (etcd.h).
+ * One event loop handles clients, servers and etcd. About ten times a second it runs a "turn", in
+ * which each module does its periodic work. While clients wait for a new primary, it runs a turn
+ * after every event, because any reply may complete the failover. The etcd member is a separate
+ * process (etcd_process.h).
  *
- * Crash: whoever starts it again gives it back all it needs: its file, and the engine.
+ * Crash: after a restart it recovers all its state from its file and from etcd.
  */
 #include <errno.h>
 #include <limits.h>
@@ -60,7 +61,7 @@
 #define LINGER_MS 12000       /* less than the service files wait for this process to exit, */
 #define MEMBER_LINGER_MS 4000 /* and than a server with `group` does */
 #define WHY CONFIG_READ_WHY
-#define OWN_FILES 200   /* files, the engine, other sentinels */
+#define OWN_FILES 200   /* files, etcd, other sentinels */
 #define THREAD_FILES 2  /* of each further thread of the forwarder */
 #define SERVER_FILES 20 /* of a group: two for each server */
 
@@ -124,8 +125,7 @@ configure(struct sentinel *s, const char *file, char *const *argv)
     if (!config_read_settings(s, s->settings.file, argv, why))
         refuse(why);
     if (s->settings.dir)
-        mkdir(
-            s->settings.dir, 0700); /* if it is missing; the next step tells what cannot be used */
+        mkdir(s->settings.dir, 0700); /* if missing; chdir reports errors */
     if (s->settings.dir && (chdir(s->settings.dir) != 0 || !realpath(".", path))) {
         snprintf(why, sizeof why, "dir '%s': %s", s->settings.dir, strerror(errno));
         refuse(why);
@@ -164,7 +164,8 @@ open_log(const struct settings *x)
     refuse(why);
 }
 
-/* Without a descriptor for a connection to a server that server would look dead. */
+/* Raises the limit of open files. A server would look dead if no descriptor were left to connect to
+ * it. */
 static void
 raise_file_limit(struct sentinel *s)
 {
@@ -177,7 +178,7 @@ raise_file_limit(struct sentinel *s)
         return;
     struct rlimit more = {
         .rlim_cur = wanted, .rlim_max = wanted > l.rlim_max ? wanted : l.rlim_max};
-    if (setrlimit(RLIMIT_NOFILE, &more) == 0) /* beyond the hard limit only root may */
+    if (setrlimit(RLIMIT_NOFILE, &more) == 0) /* only root may raise the hard limit */
         return;
     l.rlim_cur = l.rlim_max;
     setrlimit(RLIMIT_NOFILE, &l);
@@ -318,7 +319,7 @@ announce(struct sentinel *s)
     }
 }
 
-/* As the server's processes are shown: who it is, and where it listens. */
+/* Sets the process title as the server does: the program, and where it listens. */
 static void
 name_process(const struct settings *x)
 {
@@ -339,8 +340,8 @@ serve(struct sentinel *s)
     open_log(&s->settings);
     raise_file_limit(s);
     signal(SIGPIPE, SIG_IGN);
-    signal(SIGHUP, SIG_IGN);                                   /* until all is there */
-    s->loop = ev_default_loop(EVBACKEND_EPOLL | EVFLAG_NOENV); /* the one that knows of children */
+    signal(SIGHUP, SIG_IGN);                                   /* until the loop runs */
+    s->loop = ev_default_loop(EVBACKEND_EPOLL | EVFLAG_NOENV); /* only this one watches children */
     if (!s->loop || !leader_port_open(s, why, sizeof why) || !clients_open(s, why, sizeof why) ||
         !pages_open(s, why, sizeof why))
         refuse(s->loop ? why : "cannot create an epoll instance");

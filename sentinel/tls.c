@@ -46,7 +46,7 @@ struct tls {
     struct tls_expiry expiry;    /* of their certificates */
     struct tls_watch watch;
     int64_t reload_s; /* tls-auto-reload-interval */
-    int64_t told_ms;  /* when the log was last told that a certificate ends */
+    int64_t told_ms;  /* when the expiry was last logged */
 };
 
 static struct tls *
@@ -91,7 +91,7 @@ tls_set_reload_interval(struct sentinel *s, int64_t seconds)
     settings_of(s)->reload_s = seconds;
 }
 
-/* A whole file; its length, -1 with errno. */
+/* Reads a whole file. Returns its length, or -1 with errno. */
 static ssize_t
 read_whole(const char *path, char *to, size_t room)
 {
@@ -289,7 +289,7 @@ tls_client(const struct sentinel *s)
     return s->settings.tls_links ? s->tls->client : NULL;
 }
 
-/* Those of a cluster's nodes all speak as `tls-cluster` says, whatever their servers do. */
+/* The sentinels of a cluster use TLS according to `tls-cluster`, whatever their servers do. */
 SSL_CTX *
 tls_sentinels(const struct sentinel *s)
 {

@@ -19,8 +19,7 @@ struct unsaved {
     int64_t told_ms;
 };
 
-static struct unsaved
-    *first; /* as the log, of the process: who writes a file need know no sentinel */
+static struct unsaved *first; /* global like the log, so callers need no struct sentinel */
 
 /* Its place in the list, or the list's end. */
 static struct unsaved **

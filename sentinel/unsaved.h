@@ -1,16 +1,16 @@
-/* unsaved.h - files that cannot be written are told to the log once, not with each attempt.
+/* unsaved.h - logs failures to write a file, without repeating the message for each attempt.
  *
- * A sentinel whose disk is full or read-only goes on, and tries again and again. The log tells when
- * that begins, when the reason changes, every ten minutes, and when the file is written again.
+ * A sentinel whose disk is full or read-only keeps running, and retries. It logs the first failure,
+ * a change of the reason, a reminder every ten minutes, and the next success.
  *
  * Process: sentinel. Fails: never.
  */
 #ifndef KVSTASH_SENTINEL_UNSAVED_H
 #define KVSTASH_SENTINEL_UNSAVED_H
 
-/* The file cannot be written; error: of errno. */
+/* Reports a failed write. error: its errno. */
 void unsaved_report(const char *path, int error);
-/* It has been written. */
+/* Reports a successful write. */
 void unsaved_end(const char *path);
 
 #endif

@@ -1,7 +1,7 @@
 /* wire.c - see wire.h.
  *
- * OpenSSL works on the socket itself. It may want to write where the owner reads, and the other way
- * round; both happen in `turn`, which is called whenever the socket is ready for anything.
+ * OpenSSL uses the socket directly. It may need to write when the owner reads, and vice versa. So
+ * wire_on_socket tries both whenever the socket is ready for either.
  */
 #include "sentinel/wire.h"
 
@@ -29,7 +29,7 @@ fail(struct wire *w, const char *why)
     return false;
 }
 
-/* OpenSSL's words, or what an administrator can do about it. */
+/* Returns OpenSSL's message, or one that an administrator can act on. */
 static const char *
 explain(unsigned long error)
 {
@@ -43,7 +43,7 @@ explain(unsigned long error)
     }
 }
 
-/* What a call of OpenSSL came to. False: the connection is broken. */
+/* Checks the result of an OpenSSL call. False: the connection is broken. */
 static bool
 check_tls_result(struct wire *w, int result)
 {
@@ -94,7 +94,7 @@ push(struct wire *w)
     return w->state != WIRE_BROKEN;
 }
 
-/* Takes what has come. False: the connection has ended. */
+/* Reads the available bytes. False: the connection has ended. */
 static bool
 pull(struct wire *w)
 {
@@ -116,12 +116,12 @@ pull(struct wire *w)
                 return errno == EAGAIN || errno == EINTR || fail(w, strerror(errno));
         }
         w->in.len += (size_t)n;
-        /* the context reads ahead: whole records may wait behind the one that was just read */
+        /* OpenSSL reads ahead, and may have buffered further whole records */
     } while (w->tls && SSL_has_pending(w->tls));
     return true;
 }
 
-/* Goes on with the connection's beginning. False: it is not there yet, or broken. */
+/* Continues the connect and the TLS handshake. False: they are incomplete, or have failed. */
 static bool
 continue_connect(struct wire *w)
 {
@@ -157,7 +157,7 @@ wire_on_socket(struct ev_loop *loop, ev_io *io, int events)
     if (is_open && push(w) && !w->held)
         pull(w);
     if (opens || buf_pending(&w->in) > had) {
-        /* an end that came with them is seen again in the next turn */
+        /* if the connection ended after these bytes, the next call reports that */
         if (w->state == WIRE_BROKEN)
             ev_feed_event(w->loop, &w->io, EV_READ);
         else
@@ -208,7 +208,7 @@ begin_tls(struct wire *w, SSL_CTX *tls, bool connects)
     return true;
 }
 
-/* The host's address with its port; its length, 0: there is none. */
+/* Builds the socket address. Returns its length; 0: `ip` is not an IP address. */
 static socklen_t
 address_of(const char *ip, int port, struct sockaddr_storage *a)
 {
@@ -297,7 +297,7 @@ wire_pause_reads(struct wire *w, bool held)
         return;
     w->held = held;
     watch(w);
-    if (!held) /* OpenSSL may have read what the socket tells no more */
+    if (!held) /* OpenSSL may have buffered bytes, which cause no socket event */
         ev_feed_event(w->loop, &w->io, EV_READ);
 }
 

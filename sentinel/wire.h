@@ -1,8 +1,8 @@
-/* wire.h - a connection that nobody waits for: bytes in, bytes out, in the clear or over TLS.
+/* wire.h - a non-blocking, buffered TCP connection, with or without TLS.
  *
- * What came lies in `in`, and the owner consumes it. What is to be sent is written behind `out`; then
- * wire_flush sends what the socket takes, and the rest follows by itself. The owner may close the
- * wire in each of its two functions.
+ * The owner consumes received bytes from `in`. It appends bytes to `out` and calls wire_flush,
+ * which sends as much as the socket accepts; the event loop sends the rest. The owner may close the
+ * wire in its callbacks.
  *
  * Process: sentinel. Fails: `lost`, called once.
  */
@@ -26,30 +26,29 @@ struct wire {
     SSL *tls; /* owned; NULL: in the clear */
     struct buf in, out;
     enum wire_state state;
-    bool held;     /* nothing is read (wire_hold) */
+    bool held;     /* reading is paused (wire_pause_reads) */
     bool accepted; /* the other side has accepted the TCP connection of wire_connect */
     char why[WIRE_WHY];
-    void (*read)(struct wire *w); /* something came */
-    void (*sent)(struct wire *w); /* some of `out` has gone by itself; NULL: it does not matter */
+    void (*read)(struct wire *w); /* bytes have arrived */
+    void (*sent)(struct wire *w); /* the loop has sent part of `out`; may be NULL */
     void (*opened)(
-        struct wire *w); /* TLS has begun; what came with that is in `in`. NULL: likewise */
-    void (*lost)(struct wire *w); /* it has ended: `why` */
+        struct wire *w); /* the TLS handshake is done, and `in` may have bytes; may be NULL */
+    void (*lost)(struct wire *w); /* the connection has ended; see `why` */
 };
 
-/* Connects. source: the address to do it from; "": any. tls: NULL: in the clear. The wire is to be
- * closed, also if it fails, which `lost` tells later. */
+/* Starts to connect. source: the local address; "": any. tls NULL: no TLS. `lost` reports a failure
+ * later; the caller must close the wire even then. */
 void wire_connect(struct wire *w, struct ev_loop *loop, const struct endpoint *to,
     const char *source, SSL_CTX *tls);
-/* A client's socket. */
+/* Takes over an accepted socket. */
 void wire_accept(struct wire *w, struct ev_loop *loop, int fd, SSL_CTX *tls);
 void wire_flush(struct wire *w);
-/* TLS begins on a connection in the clear whose bytes have all been sent and consumed. connects: as
- * its client. */
+/* Starts TLS on a plain connection whose buffers are both empty. connects: as the TLS client. */
 void wire_secure(struct wire *w, SSL_CTX *tls, bool connects);
-/* Reads no more until it is said otherwise: its owner has no room for more. */
+/* Pauses or resumes reading, for an owner that has no room for more. */
 void wire_pause_reads(struct wire *w, bool held);
-/* The connection of `from` becomes that of `to`, which has its functions already, in another loop.
- * `from` is only to be closed then. */
+/* Moves the connection to `to`, whose callbacks are already set, in another loop. Afterwards the
+ * caller may only close `from`. */
 void wire_move(struct wire *to, struct wire *from, struct ev_loop *loop);
 void wire_close(struct wire *w);
 

@@ -1,5 +1,5 @@
-/* take_slots.h - kvstash-cli take-slots: brings the keys of some slots from another node of a cluster to
- * this one, while both serve.
+/* take_slots.h - kvstash-cli take-slots: brings the keys of some slots from another node of a
+ * cluster to this one, while both serve.
  *
  * The node's agent runs it for CLUSTER MIGRATION and CLUSTER MIGRATESLOTS. They talk by lines:
  *
@@ -14,11 +14,12 @@
  * Between `go` and the last answer nobody serves the slots. If none comes, the other node's agent
  * decides.
  *
- * Keys that are left in a slot which another node serves are deleted by the agent of the node that has them
- * (sentinel/node/slots/moves_sweep.h): here if the slots stay where they are, else there.
+ * Keys that are left in a slot which another node serves are deleted by the agent of the node that
+ * has them (sentinel/node/slots/moves_cleanup.h): here if the slots stay where they are, else
+ * there.
  *
- * Process: kvstash-cli. Ends with 0: the slots have moved; 1: they have not, with the reason on standard
- * error; 2: the command line is wrong.
+ * Process: kvstash-cli. Ends with 0: the slots have moved; 1: they have not, with the reason on
+ * standard error; 2: the command line is wrong.
  */
 #ifndef KVSTASH_CLI_TAKE_SLOTS_H
 #define KVSTASH_CLI_TAKE_SLOTS_H

@@ -1,4 +1,4 @@
-/* replica_rules.c - see replica_rules.h. */
+/* address_reuse.c - see address_reuse.h. */
 #include "lib/topology/address_reuse.h"
 
 bool

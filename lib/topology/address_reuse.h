@@ -1,4 +1,4 @@
-/* replica_rules.h - which servers a cluster's group must not take for its own.
+/* address_reuse.h - detects that a different server now answers at a cluster node's address.
  *
  * Process: any. Locks, clocks, sockets and files: none.
  */
@@ -10,15 +10,16 @@
 
 /* The server that answers at the address of a node. */
 struct address_reuse_facts {
-    bool knows_primary;     /* it still has a leader's token, */
-    bool is_known;         /* and has told since when it runs */
-    int64_t began_ms;      /* then */
-    int64_t agent_seen_ms; /* the last sign of the node's agent; 0: there was none */
-    int64_t late_ms;       /* signs are heard so much later */
+    bool knows_primary;    /* it still has a primary's token */
+    bool is_known;         /* it has reported its start time, */
+    int64_t began_ms;      /* which is this */
+    int64_t agent_seen_ms; /* the last sign of life from the node's agent; 0: none */
+    int64_t late_ms;       /* such signs may arrive this much later */
 };
 
-/* Is it another one than the node's? Each server starts its agent. If the node's agent has been
- * silent since this server began, another node has the address, whose directory may be new. */
+/* Does this server belong to another node? Each server starts its agent. If the node's agent has
+ * been silent since this server started, another node has the address, whose directory may be
+ * new. */
 bool address_reuse_detected(const struct address_reuse_facts *s);
 
 #endif

@@ -1,9 +1,10 @@
-/* ancestry.h - which forced elections a server's data descend from.
+/* ancestry.h - records the forced elections in the history of a server's data, to detect
+ * divergence.
  *
- * Tokens order data as long as each election hears of the one before it. Two events do not: KVSTASH
- * TAKEOVER, and an election in which half the disks are new. Each adds a random tag, which stays
- * with the data. A higher token is newer only if its data have the other data's last tag. Otherwise
- * the two have diverged, and neither tokens nor clocks can order them.
+ * Election tokens order data as long as each election knows of the previous one. Two events break
+ * that chain: KVSTASH TAKEOVER, and an election in which half the disks are new. Each adds a random
+ * tag, which stays with the data. A higher token is newer only if its data have the other data's
+ * last tag. Otherwise the two have diverged, and neither tokens nor clocks can order them.
  *
  * An ancestry has up to three tags, the last one in the lowest bits. Data that have missed more
  * events count as diverged. 0: not known, as with versions up to 0.6.0; tokens then decide. They

@@ -12,7 +12,7 @@ verdict(enum backup_verdict v)
     return (struct backup_decision){.verdict = v};
 }
 
-/* A note of version 0.7.0 does not tell its argument, so it counts for any. */
+/* A note of version 0.7.0 does not record its argument, so it matches any. */
 static bool
 has_run_with_argument(const struct backup_start *s)
 {
@@ -169,8 +169,8 @@ is_refresh(const struct backup_facts *f)
     return o->is_new_file && !is_own_backup(f->stated, r);
 }
 
-/* Version 0.7.0 writes no receipt, but takes a tag from the file's checksum. A member on a new disk
- * has nothing else that tells of that restore. */
+/* Version 0.7.0 writes no receipt, but derives a tag from the file's checksum. A member on a new
+ * disk has no other evidence of that restore. */
 static bool
 has_tag_of_file(const struct backup_order *o, const struct backup_group *g)
 {

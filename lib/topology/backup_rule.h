@@ -1,18 +1,20 @@
-/* backup_rule.h - does a --restore-from count, so that its backup replaces the data?
+/* backup_rule.h - decides whether --restore-from takes effect, so that its backup replaces the
+ * data.
  *
- * A pod has the same arguments at each start, so an argument counts once. Each process that must
- * know gathers the facts that it can see, and asks backup_decide:
+ * A pod has the same arguments at each start, so an argument takes effect ("counts") only once.
+ * Each process that needs the decision collects the facts that it can see, and calls backup_decide:
  *
  *     a server without quorum-members, at its start     `start`
  *     its sentinels, if it has loaded on a new disk     `peers`
- *     a member, at its start                            `start`; it gets an order for its tool
- *     that tool, when the group has a primary           `order` and `group`
+ *     a voting member, at its start                     `start`; it gets an order for its tool
+ *     that tool (kvstash-cli), once there is a primary  `order` and `group`
  *
- * A server goes by its directory's note (restore_note.h). It loads a backup again if the restored
- * data were lost before a file had them, or if the path has a new snapshot of another server.
+ * A server decides by the note in its directory (restore_note.h). It loads a backup again if the
+ * restored data were lost before a file had them, or if the path has a new snapshot of another
+ * server.
  *
- * In a group that votes, an argument counts once by its text, and only in the first minute of
- * service. The data have a receipt for each argument that has counted or has come too late
+ * In a group that votes, an argument is identified by its text, and counts only in the first minute
+ * of service. The data contain a receipt for each argument that has counted or has come too late
  * (restore_receipts.h). A member that has run without the argument since that receipt may use it
  * again, unless another one has kept it. So may a member whose file has been replaced by a snapshot
  * of other servers, as on a test system.
@@ -30,7 +32,7 @@
 
 /* ---- facts; arguments and files are checksums, as in a receipt ------------------------------- */
 
-/* What the argument names. */
+/* The kind of file that the argument names. */
 enum backup_kind {
     BACKUP_UNREADABLE,
     BACKUP_SNAPSHOT,
@@ -38,7 +40,7 @@ enum backup_kind {
     BACKUP_ABSENT, /* a member has no such file, and has made no snapshot of it earlier */
 };
 
-/* What a server sees at its start. */
+/* The facts that a server has at its start. */
 struct backup_start {
     uint64_t argument; /* with --restore-until, of both options; never 0 */
     bool has_until;
@@ -50,7 +52,8 @@ struct backup_start {
     bool is_member;
     /* ---- of a server that is no member ---- */
     bool
-        has_outlived; /* without the argument it would have the last restore's data, or later ones */
+        /* without the argument it would have the last restore's data, or later ones */
+        has_outlived;
     bool is_cluster_node;
     bool is_managed; /* by sentinels */
     /* ---- of a member ---- */
@@ -62,7 +65,7 @@ struct backup_start {
     bool has_tool;    /* kvstash-cli is installed */
 };
 
-/* What a member's start tells its tool. */
+/* A starting member passes this to its tool. */
 struct backup_order {
     uint64_t argument;
     uint64_t file;     /* 0: this member has none */
@@ -72,9 +75,9 @@ struct backup_order {
     bool is_new_file;  /* if so: another snapshot has replaced the file since */
 };
 
-/* What the primary tells a member's tool. */
+/* The primary reports this to a member's tool. */
 struct backup_group {
-    bool runs, marked; /* a restore goes on; the data are incomplete */
+    bool runs, marked; /* a restore is running; the data are incomplete */
     bool has_keys;
     struct restore_receipts receipts;
     uint64_t ancestry; /* ancestry.h */
@@ -83,9 +86,9 @@ struct backup_group {
     bool spent;       /* one has run with this argument before */
 };
 
-/* What a sentinel knows of the other servers, when one has loaded a backup on a new disk. */
+/* A sentinel's view of the other servers, when one has loaded a backup on a new disk. */
 struct backup_peers {
-    bool is_shard, had_lease; /* of a cluster; a leader of the group has had one */
+    bool is_shard, had_lease; /* of a cluster; a primary of the group has had one */
     bool is_alone;            /* it knows no other server */
     bool has_witness;         /* one has data of the group */
     bool has_keeper;          /* one has the argument's receipt, and has or may have data */
@@ -111,7 +114,7 @@ enum backup_verdict {
     BACKUP_SPENT,     /* the argument has counted before, and has no effect */
     BACKUP_LATE,      /* it has none either, because the group has served for too long */
     BACKUP_ASK_GROUP, /* the member starts from its own files, and its tool asks */
-    BACKUP_READ_FILE, /* that depends on the file's checksum, which costs a pass: ask with it */
+    BACKUP_READ_FILE, /* call again with the file's checksum, which costs a full read */
     /* The start is refused, because it lacks: */
     BACKUP_NO_NOTE,
     BACKUP_NO_FILE,

@@ -7,9 +7,9 @@
 #define ASK_MS 1000      /* a member that has not answered by then is not waited for */
 #define LATER_MS 50      /* for the others, once enough members have answered */
 #define AGAIN_MS 200     /* before the next attempt, and up to CANDIDACY_CHANCE_MS more */
-#define COPY_MS 1500     /* for a copy that does not begin, or stands still */
-#define PATIENCE_MS 3000 /* for the candidate that this server holds for */
-#define FOLLOW_MS 3000   /* for sentinels and administrators to say whom this server follows */
+#define COPY_MS 1500     /* for a sync that does not begin, or stalls */
+#define PATIENCE_MS 3000 /* for the candidate that this server has voted for */
+#define FOLLOW_MS 3000   /* for sentinels or administrators to send REPLICAOF */
 
 static void
 begin_step(struct candidacy *c, enum candidacy_step step, int64_t now_ms)
@@ -26,7 +26,7 @@ candidacy_rest(struct candidacy *c, const struct candidacy_now *now, enum candid
     bool hurries = now->insists && c->step == CANDIDACY_VOTES && why == CANDIDACY_LOSES;
     begin_step(c, CANDIDACY_RESTS, now->ms);
     c->why = why;
-    /* the candidate that it has just voted for may have no majority without this follower */
+    /* the candidate that it has just voted for may have no majority without this replica */
     bool expects = now->looks && now->ms - now->held_ms < PATIENCE_MS;
     c->again_ms = now->ms + (expects ? LATER_MS : (hurries ? 0 : AGAIN_MS) + now->chance_ms);
     return CANDIDACY_REST;
@@ -68,8 +68,9 @@ is_settled(struct candidacy *c, const struct candidacy_now *now)
         (enough && now->ms - c->enough_ms >= later);
 }
 
-/* Has the same one led for a while? Without this server it may have no majority, and answer nobody. There was time
- * already if this server holds for that one. */
+/* Has the same member been the primary for a while? Without this server it may have no majority,
+ * and serve no client. This server does not wait if it has voted for that primary, or is configured
+ * to replicate it. */
 static bool
 finds_primary(struct candidacy *c, const struct candidacy_now *now)
 {
@@ -80,7 +81,7 @@ finds_primary(struct candidacy *c, const struct candidacy_now *now)
     return c->leads != 0 && (known || now->ms - c->found_ms >= FOLLOW_MS) && RULE(FIND);
 }
 
-/* A follower that is cut off stays one, and goes on answering reads. */
+/* A replica that is cut off stays a replica, and keeps serving reads. */
 static bool
 is_last_resort(const struct candidacy *c, const struct candidacy_now *now)
 {
@@ -97,7 +98,7 @@ lacks_keys(const struct candidacy *c)
         c->election.answer[c->self].keys == ELECTION_NO_KEYS;
 }
 
-/* A candidate that lacks data would insist for ever, while a primary without a majority waits for
+/* A candidate that lacks data would retry forever, while a primary without a majority waits for
  * it. */
 static bool
 is_needed_as_replica(const struct candidacy *c)

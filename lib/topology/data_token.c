@@ -131,8 +131,8 @@ data_token_load(struct votes_sh *v, const struct token_file *f,
     if (token == 0)
         return 0;
     atomic_store(&v->data, token);
-    /* If this server had led under a backup's high token, the others' primary would count as
-     * stopped, and might serve beside the next one. */
+    /* If this server reported a term with a backup's high token, the others' primary would count as
+     * stopped, and might serve at the same time as the next one. */
     atomic_store(&v->led, f->restored ? 0 : f->led);
     if (f->restored)
         atomic_store(&v->complete, 1);
@@ -158,8 +158,8 @@ data_token_is_restored(const struct token_file *f, uint64_t token)
     return f->restored && f->data == token;
 }
 
-/* The tokens alone do not tell: a replica also hears a higher one than it has promised when
- * sentinels give its primary a new one. */
+/* The tokens alone do not show a backup: a replica also receives a higher token than it has
+ * promised when sentinels give its primary a new one. */
 uint64_t
 data_token_backup(const struct votes_store *s)
 {

@@ -1,10 +1,11 @@
-/* data_token.h - which primary wrote a server's data, and whether the data are complete.
+/* data_token.h - tracks which primary wrote a server's data, and whether the data are complete.
  *
- * Elections compare these tokens. Under sentinels a restored backup gets one above all that were
- * given. A member that votes restores by ordinary writes instead (cli/restore/restore_member.h).
+ * The data carry that primary's election token, and elections compare these tokens. Under sentinels
+ * a restored backup gets one above all that were issued. A voting member restores by ordinary
+ * writes instead (cli/restore/restore_member.h).
  *
  * Process: the replicator; the master and the loader at a start. Locks, clocks, sockets: none.
- * Fails: if the disk cannot be written, the files later count as nobody's or an older primary's.
+ * Fails: if the disk cannot be written, the files later have no token, or that of an older primary.
  */
 #ifndef KVSTASH_TOPOLOGY_DATA_TOKEN_H
 #define KVSTASH_TOPOLOGY_DATA_TOKEN_H
@@ -12,9 +13,10 @@
 #include "lib/topology/election.h"
 #include "lib/topology/votes_state.h"
 
-/* A copy or files have been loaded. complete: they have all that this server has acknowledged. */
+/* The server has loaded a full sync or its files. complete: they have all that it has
+ * acknowledged. */
 void data_token_set(const struct votes_store *s, uint64_t token, bool complete);
-/* The server leads under this token, and its data count as that term's from now on. */
+/* The server is the primary with this token, and its data belong to that term from now on. */
 void data_token_own(const struct votes_store *s, uint64_t token);
 /* The primary's stream has brought its token. caught_up: the data have reached the offset at which
  * that stream ended when the link began. */
@@ -43,7 +45,7 @@ uint64_t data_token_load(struct votes_sh *v, const struct token_file *f,
 /* Prepares the file for a start with a backup. now_s: seconds since 1970. */
 void data_token_restore(struct token_file *f, uint64_t now_s);
 bool data_token_is_restored(const struct token_file *f, uint64_t token);
-/* A backup's token, until the group adopts it or this server follows a primary; 0: none. */
+/* A backup's token, until the group adopts it or this server replicates a primary; 0: none. */
 uint64_t data_token_backup(const struct votes_store *s);
 /* The group has gone on without the backup, which does not count any more. */
 void data_token_drop_backup(const struct votes_store *s);

@@ -20,8 +20,8 @@ larger(unsigned a, unsigned b)
     return a > b ? a : b;
 }
 
-/* Each set of write_quorum servers that could have confirmed a write has a member in each set of so
- * many. */
+/* Any set of this many members overlaps each set of write_quorum servers that could have confirmed
+ * a write. */
 static unsigned
 whole_needed(unsigned members, unsigned write_quorum)
 {
@@ -49,7 +49,7 @@ election_by_order(struct election *e, unsigned members, unsigned write_quorum)
         .whole_needed = write_quorum > 1 ? whole_needed(count(members), write_quorum) : 1};
 }
 
-/* ---- who has the newest data ----------------------------------------------------------------- */
+/* ---- finding the newest data ----------------------------------------------------------------- */
 
 /* It wrote the stream itself, and has all of it: nobody else can have more. */
 static bool
@@ -69,7 +69,7 @@ is_newer(const struct election_answer *a, const struct election_answer *b)
         return has_whole_stream(a);
     if (a->offset != b->offset)
         return a->offset > b->offset;
-    return a->led > b->led; /* if files do not tell their offset, the last leader's have most */
+    return a->led > b->led; /* if files state no offset, the last primary's have the most */
 }
 
 static int
@@ -86,9 +86,9 @@ newest(const struct election *e, unsigned set)
     return best;
 }
 
-/* ---- the last leader ------------------------------------------------------------------------- */
+/* ---- the previous primary -------------------------------------------------------------------- */
 
-/* How long may a leader still answer clients to whom one of these members is bound? */
+/* How long may a primary still serve clients because of these members' acknowledgements? */
 static int64_t
 old_lease_left_ms(const struct election *e, unsigned here)
 {
@@ -127,7 +127,7 @@ those_that_voted(const struct election *e)
     return found & e->members;
 }
 
-/* Does `best`, the newest whole member, have every confirmed write that `a` has acknowledged? */
+/* Does `best`, the newest complete member, have every confirmed write that `a` has acknowledged? */
 static bool
 vouches_for(const struct election_answer *a, const struct election_answer *best)
 {
@@ -172,7 +172,7 @@ origins_differ(const struct election *e, unsigned set)
     return false;
 }
 
-/* No member has a leader's data. Returns those whose data the group may begin with; 0: an
+/* No member has data with a token. Returns those whose data the group may begin with; 0: an
  * administrator must choose. */
 static unsigned
 founders(const struct election *e, unsigned here)
@@ -207,7 +207,8 @@ decide(const struct election *e, struct elected *r)
     if (winner < 0)
         return ELECTION_NEEDS_MEMBERS;
     r->winner = winner;
-    r->may_lack = !has_all && e->answer[winner].data != 0; /* 0: no leader has confirmed anything */
+    /* 0: no primary has confirmed anything */
+    r->may_lack = !has_all && e->answer[winner].data != 0;
     r->wait_ms = old_lease_left_ms(e, r->here);
     return r->wait_ms > 0 ? ELECTION_NEEDS_TIME : ELECTION_WON;
 }
@@ -231,7 +232,7 @@ election_decide(const struct election *e, struct elected *r)
     return result;
 }
 
-/* ---- words ----------------------------------------------------------------------------------- */
+/* ---- messages -------------------------------------------------------------------------------- */
 
 struct words {
     char *text;
@@ -256,7 +257,8 @@ add_names(struct words *w, unsigned set, const char *const name[ELECTION_MEMBERS
             add(w, "%s%s", name[i], --left == 0 ? "" : left == 1 ? and : ", ");
 }
 
-/* Start those that are away, and wait for those that run and have no vote now, as while they load their data. */
+/* Advises the operator to start the absent members, and to wait for those that run but cannot vote
+ * yet, for example while they load their data. */
 static void
 add_help(struct words *w, unsigned away, unsigned busy, const char *const name[ELECTION_MEMBERS],
     const char *and)

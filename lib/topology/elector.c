@@ -11,7 +11,7 @@
 
 #define SILENT_MS 1000  /* a link that is down for longer will not be back at once */
 #define PROBE_MS 1000   /* a primary that hands over repeats its request sooner */
-#define ELECTED_MS 3000 /* a candidate that has its votes leads by then */
+#define ELECTED_MS 3000 /* a candidate that has its votes is the primary by then */
 #define TOKENS_AHEAD (1ull << 32)
 
 /* ---- lists and tokens ------------------------------------------------------------------------ */
@@ -153,7 +153,7 @@ note_primary(struct elector *e, unsigned i, uint64_t own_token)
     }
 }
 
-/* Do most members of the list in force hold at addresses that it does not have? */
+/* Have most members of the list in force voted at addresses that are not in it? */
 static bool
 members_have_moved(const struct elector *e)
 {
@@ -172,7 +172,8 @@ has_more(const struct election_answer *a, const struct election_answer *b)
     return a->data != b->data ? a->data > b->data : a->data != 0 && a->offset > b->offset;
 }
 
-/* Of the admitted voters in this set; all zeros if none has data. */
+/* The ballot with the newest data among the admitted voters in this set; all zeros if none has
+ * data. */
 static struct election_answer
 newest_ballot(const struct elector *e, unsigned set)
 {
@@ -194,9 +195,9 @@ ignore_data(struct election_answer *ballot)
     ballot->bound_to = UINT64_MAX;
 }
 
-/* Tokens from outside order the servers that become a group together. They say nothing beside a
- * voter that has the group's own data. After a takeover the group may have no ID yet, and then its
- * tag shows these data. */
+/* Tokens from outside only order servers that form a new group together. They are ignored if a
+ * voter has the group's own data. After a takeover the group may have no ID yet, and then its
+ * ancestry tag identifies these data. */
 static void
 ignore_outside_tokens(struct elector *e)
 {
@@ -213,7 +214,7 @@ ignore_outside_tokens(struct elector *e)
             ignore_data(&ballot[i]);
 }
 
-/* ---- data that have diverged (ancestry.h) ----------------------------------------------------- */
+/* ---- data that have diverged (ancestry.h) ---------------------------------------------------- */
 
 /* The token that goes with a voter's ancestry; 0: it has no data. */
 static uint64_t
@@ -255,7 +256,7 @@ side_of(const struct elector *e, unsigned voters, unsigned i)
     return side & voters;
 }
 
-/* Is this side a majority of its own newest list, with whole data on at least one member? */
+/* Is this side a majority of its own newest list, with complete data on at least one member? */
 static bool
 is_majority(const struct elector *e, unsigned side)
 {
@@ -271,8 +272,8 @@ is_majority(const struct elector *e, unsigned side)
         strcmp(newest->text, e->list.text) == 0;
 }
 
-/* A confirmed write leaves its tag on a majority, so the side that has one was the last to confirm
- * any. Without such a side the operator chooses. 0: nobody has. */
+/* A confirmed write leaves its tag on a majority, so the side with a majority was the last to
+ * confirm writes. Without such a side the operator chooses. 0: no side is chosen. */
 static unsigned
 choose_side(const struct elector *e, unsigned voters, unsigned diverged)
 {
@@ -321,7 +322,7 @@ is_split_off(const struct elector *e, const struct elector_facts *f,
         !(member_list_common(e->asked, reply->list.text) & self);
 }
 
-/* ---- the count ------------------------------------------------------------------------------- */
+/* ---- counting votes -------------------------------------------------------------------------- */
 
 static void
 note_list(struct elector *e, const struct elector_facts *f, const struct votes_answer *reply)
@@ -413,7 +414,7 @@ count_answers(struct elector *e, const struct elector_facts *f)
     e->unlisted = v->self < 0 && answered == e->members;
 }
 
-/* ---- when to look ---------------------------------------------------------------------------- */
+/* ---- when to look for a primary -------------------------------------------------------------- */
 
 /* Sentinels should have replaced a primary that has been silent for so long. */
 static bool
@@ -445,7 +446,7 @@ elector_looks(const struct elector *e, const struct elector_facts *f)
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-/* Does it depose a living primary? Two ordered candidates must not overtake each other for ever. */
+/* May it depose a live primary? Two candidates with orders must not outbid each other forever. */
 static bool
 insists(const struct elector *e)
 {
@@ -511,8 +512,8 @@ end_attempt(struct elector *e, const struct elector_facts *f)
     if (e->reports && e->vote.leads == f->promised)
         e->surveyed = e->newest;
     e->explains = !e->by_wish && !(f->looks && f->now_ms - e->held_ms < ELECTED_MS);
-    /* If nobody leads at these addresses, or can, the next attempt tries the other ones. Against a
-     * living primary an order can only be carried out with the list in force. */
+    /* If these addresses have no primary and cannot elect one, the next attempt tries the other
+     * list. Against a live primary an order can only be carried out with the list in force. */
     bool needs_list = e->by_wish && insists(e) && e->vote.self >= 0;
     bool failed = e->vote.why != CANDIDACY_NO_REASON && e->vote.why != CANDIDACY_NO_VOTE;
     e->by_wish ^= failed && (e->vote.leads == 0 || needs_list);
@@ -579,8 +580,9 @@ invitation_is_over(const struct elector *e, const struct elector_facts *f)
         (e->vote.step == CANDIDACY_RESTS && f->now_ms - e->invited_ms > ELECTED_MS);
 }
 
-/* Members hold for a token under which nobody has led: its candidate may be about to win. A primary
- * that was just deposed, or a server that has just started, lets it go first, but only once. */
+/* Members have promised a token that no primary has used, so its candidate may be about to win. A
+ * primary that was just deposed, or a server that has just started, lets it go first, but only
+ * once. */
 static bool
 defers_to_rival(const struct elector *e, const struct elector_facts *f)
 {
@@ -671,7 +673,7 @@ void
 elector_hear_handover(struct elector *e, uint64_t request, int64_t now_ms)
 {
     if (e->place != 0 && request == MEMBERSHIP_PROBE + e->place && !insists(e)) {
-        uint64_t order = e->order; /* one that it has yielded stays open */
+        uint64_t order = e->order; /* an order stays pending after it has yielded */
         elector_reset(e);
         e->order = order;
         e->invited_ms = now_ms;

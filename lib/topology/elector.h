@@ -1,12 +1,13 @@
 /* elector.h - the state machine by which a voting server finds or becomes its group's primary.
  *
  * The replicator and tests/play both run it. The caller reports events, calls elector_step with the
- * server's present facts, and carries out the action that it returns. The machine decides when to
- * look for a primary, whom to ask, whose answers count, and with which list and ID a winner leads.
- * candidacy.h has the steps of one attempt, and resignation.h the primary's side of a handover.
+ * server's current state, and carries out the returned action. The machine decides when to look for
+ * a primary, which addresses to ask, which answers count, and which member list and group ID a
+ * winner uses. candidacy.h has the steps of one attempt, and resignation.h the primary's side of a
+ * handover.
  *
- * Members are numbered by their place in `asked`; sets of them are bits. Times are milliseconds of
- * one monotonic clock. The initial state is all zeros.
+ * Members are numbered by their position in `asked`; sets of them are bits. Times are milliseconds
+ * of one monotonic clock. The initial state is all zeros.
  *
  * Process: any. Locks, clocks, sockets and files: none. Crash: the state may be lost at any moment,
  * because the caller stores promises and lists before it acts on them.
@@ -24,17 +25,17 @@ struct elector_facts {
     int64_t now_ms;
     uint64_t wall_s, random;
     const char *run_id;
-    const struct member_list *list; /* in force; before the first one, the wish with version 0 */
+    const struct member_list *list; /* in force; at first quorum-members, with version 0 */
     const char *wish;               /* quorum-members */
     unsigned write_quorum;          /* the parameter */
     enum elector_role role;
     uint64_t promised, data, leads; /* tokens, as in struct votes_answer */
     uint64_t ancestry;              /* of its data (ancestry.h) */
     uint64_t heard;                 /* the highest token that a replica has stated */
-    uint64_t order;                 /* the number of an open order to lead; 0: none */
+    uint64_t order;                 /* the number of a pending promotion order; 0: none */
     bool forced;              /* an operator gives up the writes that only absent members have */
     bool joins;               /* quorum-bootstrap is no */
-    bool looks;               /* elector_looks said so, and there is no order */
+    bool looks;               /* elector_looks returned true, and there is no order */
     bool lacks_majority;      /* it is a primary, and has had no lease for a while */
     bool fails_over, resigns; /* FAILOVER is running; it is shutting down */
     /* ---- its link to the primary, or to the member that it copies ---- */
@@ -43,7 +44,7 @@ struct elector_facts {
     int64_t down_ms;               /* since when the link is down; 0: it is up */
     int64_t heard_ms;              /* when the last byte came */
     int64_t down_after_ms;         /* of the sentinels; 0: unknown, or this server must not stand */
-    unsigned followed, configured; /* members that its role names, and its configuration */
+    unsigned followed, configured; /* its current primary and its configured one, as bits */
 };
 
 /* One member during an attempt. */
@@ -53,8 +54,8 @@ struct elector_peer {
     bool runs; /* it has sent something */
     /* ---- elector_hear sets these ---- */
     enum membership_vote vote;
-    bool foreign; /* it is in another group, and must not be asked to hold */
-    bool related; /* it can tell who leads this group, even without a vote */
+    bool foreign; /* it is in another group, and must not be asked to vote */
+    bool related; /* it counts as this group's primary if it is one, even without a vote */
     int64_t answered_ms;
     struct votes_answer answer;
 };
@@ -68,17 +69,17 @@ struct elector {
     uint64_t deposed_by;    /* a primary with a lower token must step down */
     bool counted, unlisted; /* answers were counted; all came, and none from this server */
     uint64_t next_token;    /* ELECTOR_STAND */
-    struct member_list won; /* ELECTOR_LEAD */
-    uint64_t ancestry;      /* ELECTOR_LEAD: of the new term */
-    unsigned overruled;     /* ELECTOR_LEAD: voters with diverged data */
-    bool explains, reports; /* ELECTOR_END: log vote.why; tell the primary vote.elected.here */
+    struct member_list won; /* ELECTOR_PROMOTE */
+    uint64_t ancestry;      /* ELECTOR_PROMOTE: of the new term */
+    unsigned overruled;     /* ELECTOR_PROMOTE: voters with diverged data */
+    bool explains, reports; /* ELECTOR_END: log vote.why; send vote.elected.here to the primary */
     /* ---- private ---- */
     struct member_list list, next; /* the newest when the attempt began, and since */
     uint64_t id;                   /* the group's, from this server or a voter; 0: none has one */
     uint64_t order, seen;          /* seen: the highest token in any answer */
     uint64_t newest;               /* likewise, in this attempt */
-    uint64_t surveyed;             /* likewise, in its last report to a primary that still led */
-    bool forced;                   /* this attempt is */
+    uint64_t surveyed;             /* likewise, in its last report to a still active primary */
+    bool forced;                   /* this attempt is a takeover */
     bool deferred;                 /* it has let a rival go first, and not stood since */
     uint64_t list_sum, wish_sum;   /* elector_checksum, when the attempt began */
     bool wish_answered;            /* all of quorum-members did, when it last asked there */
@@ -91,20 +92,20 @@ struct elector {
 };
 
 enum elector_action {
-    ELECTOR_REST,   /* nothing to do for now */
-    ELECTOR_WAIT,   /* step again soon */
-    ELECTOR_ASK,    /* ask all members with vote.token, which is 0 */
-    ELECTOR_STAND,  /* drop the link, store a promise of at least next_token; then elector_stand */
-    ELECTOR_COPY,   /* copy from vote.elected.winner */
-    ELECTOR_PROMOTE,   /* store `won`, and lead under vote.token */
-    ELECTOR_REPLICATE, /* follow vote.leader */
-    ELECTOR_LEAVE,  /* follow nobody, and so stand for election */
-    ELECTOR_END,    /* the attempt is over: close its connections */
+    ELECTOR_REST,    /* nothing to do for now */
+    ELECTOR_WAIT,    /* step again soon */
+    ELECTOR_ASK,     /* ask all members with vote.token, which is 0 */
+    ELECTOR_STAND,   /* drop the link, store a promise of at least next_token; then elector_stand */
+    ELECTOR_COPY,    /* copy from vote.elected.winner */
+    ELECTOR_PROMOTE, /* store `won`, and become the primary with vote.token */
+    ELECTOR_REPLICATE, /* replicate vote.primary */
+    ELECTOR_LEAVE,     /* stop replicating, and so stand for election */
+    ELECTOR_END,       /* the attempt is over: close its connections */
 };
 
-/* Should a server without an order ask the members who leads? */
+/* Should a server without a promotion order ask the members for the primary? */
 bool elector_looks(const struct elector *e, const struct elector_facts *f);
-/* Call it while the server looks, follows nobody, or has an order to lead. */
+/* Call it while the server looks for a primary, has none, or has a promotion order. */
 enum elector_action elector_step(struct elector *e, const struct elector_facts *f);
 
 /* ---- events ---- */
@@ -114,28 +115,28 @@ void elector_hear(struct elector *e, const struct elector_facts *f, unsigned i,
     const struct votes_answer *answer);
 /* Member i has replied that it cannot store its vote. */
 void elector_hear_disk_fault(struct elector *e, unsigned i);
-/* The promise is stored. The caller now asks all members that are not foreign to hold for it. */
+/* The promise is stored. The caller now requests the votes of all members that are not foreign. */
 void elector_stand(struct elector *e, const struct elector_facts *f, uint64_t token);
 /* The promise or the list could not be stored. */
 void elector_fail(struct elector *e, const struct elector_facts *f);
-/* The server has voted for another candidate. ordered: that one has an order to lead. */
+/* The server has voted for another candidate. ordered: that one has a promotion order. */
 void elector_vote(struct elector *e, bool ordered, int64_t now_ms);
 /* The primary's stream has brought this request (MEMBERSHIP_PROBE). */
 void elector_hear_handover(struct elector *e, uint64_t request, int64_t now_ms);
 /* The server has a new role, or has stopped looking. */
 void elector_reset(struct elector *e);
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
-/* Does an earlier address lead to the same server as number i? */
+/* Does an earlier address reach the same server as address i? */
 bool elector_is_twice(const struct elector *e, unsigned i);
 /* Turns the list that a primary with this token has sent into the one that its replica stores.
  * False: the replica keeps `had`, which is newer. */
 bool elector_take_list(
     struct member_list *sent, uint64_t token, const struct member_list *had, const char *wish);
-/* So many servers must have a write, including the primary. */
+/* The number of servers that must have a write, including the primary. */
 unsigned elector_quorum(unsigned write_quorum, unsigned members);
-/* Of a list and its quorum; 1 for an empty list. */
+/* The checksum of a list and its quorum; 1 for an empty list. */
 uint64_t elector_checksum(unsigned write_quorum, const char *text);
 /* A token far above the promised one is garbage, and would use up all numbers. */
 bool elector_is_token(uint64_t promised, uint64_t token);

@@ -1,8 +1,8 @@
 /* eligibility.c - see eligibility.h.
  *
- * The decision has two steps. judge_server asks whether a server could lead without those that are
- * silent; a new condition for candidates belongs there. The second step compares the candidates'
- * data, and always leaves at least one of them.
+ * The decision has two steps. judge_server checks whether a server could be promoted without those
+ * that are silent; a new condition for candidates belongs there. The second step compares the
+ * candidates' data, and always leaves at least one of them.
  */
 #include "lib/topology/eligibility.h"
 
@@ -45,7 +45,7 @@ forgot_confirmed_writes(const struct eligibility_server *s, unsigned write_quoru
         (s->durability.persistence != PERSISTENCE_SYNCED_LOG || s->token == 0);
 }
 
-/* Can the server and etcd tell anything about missing writes? Not while the group is new. */
+/* Do the server and etcd know enough to detect missing writes? Not while the group is new. */
 static bool
 has_history(const struct eligibility_group *g, const struct eligibility_server *s)
 {
@@ -199,7 +199,7 @@ judge_server(const struct eligibility_group *g, const struct eligibility_server 
 
 /* ---- step 2: the newest data win ---- */
 
-/* Is that certain? This is a strict order, so not all candidates can lose by it. */
+/* Are a's data certainly newer than b's? This is a strict order, so not all candidates can lose. */
 static bool
 is_newer(const struct eligibility_server *a, const struct eligibility_server *b)
 {
@@ -211,7 +211,8 @@ is_newer(const struct eligibility_server *a, const struct eligibility_server *b)
     return a_has_all != b_has_all ? a_has_all : a->offset > b->offset;
 }
 
-/* The comparisons change the results of two servers that hold; `b` is a candidate. */
+/* A comparison changes the results of two servers that have promised the token; `b` is a
+ * candidate. */
 typedef void comparison(
     const struct eligibility_group *g, struct eligibility r[], unsigned a, unsigned b);
 

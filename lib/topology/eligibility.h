@@ -1,4 +1,4 @@
-/* eligibility.h - which servers may become the primary, if the servers do not vote.
+/* eligibility.h - decides which servers a failover may promote, if the servers do not vote.
  *
  * That is the case in a cluster's shard, and under sentinels without quorum-members. The caller
  * describes all servers, and eligibility_decide lists each one's obstacles. Servers without an
@@ -50,12 +50,12 @@ struct eligibility_server {
     bool forced;              /* and an operator has accepted the loss of writes */
     bool synced;              /* etcd's list marks it so (in_sync.h) */
     bool manual;              /* cluster-replica-no-failover, or most nodes do not reach it */
-    bool has_unreached_rival; /* etcd knows of newer data on a server that the caller misses */
+    bool has_unreached_rival; /* etcd shows newer data on a server that the caller cannot reach */
 
     /* ---- its own report ---- */
     bool reported;      /* the fields below are known */
     bool answers;       /* they are from the last seconds */
-    bool holds;         /* it has loaded its files, and promised to follow this election's winner */
+    bool holds;         /* it has loaded its files, and has promised this election's token */
     bool complete;      /* it has all that it ever acknowledged */
     bool restored;      /* its data are a backup, and count as without in_sync */
     bool wrote_data;    /* it is or was the primary under `token` */
@@ -63,7 +63,7 @@ struct eligibility_server {
     bool from_files;    /* it has loaded its files, and has not caught up since */
     bool restarted;     /* it has neither had a link nor been the primary since its start */
     bool shut_down;     /* before that start it stopped with complete files */
-    bool first_replica; /* it has followed a new group's primary, which has sent no token yet */
+    bool first_replica; /* it has replicated a new group's primary, which has sent no token yet */
     bool stated;        /* its files have stated `token`; else they may be of an earlier primary */
     uint64_t token;  /* of the primary that wrote its data; 0: none; UINT64_MAX: it still loads */
     uint64_t offset; /* its data reach at least so far in that primary's stream; 0: not known */
@@ -78,12 +78,12 @@ struct eligibility_group {
     bool is_cluster;
     bool all_answer;       /* all nodes of the shard do, so the primary too, at whatever address */
     bool in_sync;          /* write-quorum in-sync is in force */
-    bool all_compared;     /* then: each node has told how far its data reach, or was replaced */
+    bool all_compared;     /* then: each node has reported its position, or was replaced */
     bool had_lease;        /* this etcd has recorded a lease */
     bool replaces_primary; /* an order excludes the last primary */
     int64_t timeout_ms;    /* cluster-node-timeout, or down-after-milliseconds */
     int64_t validity;      /* cluster-replica-validity-factor */
-    int64_t primary_down_ms;      /* for so long the primary has counted as down; 0: it does not */
+    int64_t primary_down_ms;      /* how long the primary has counted as down; 0: it does not */
     struct durability durability; /* the primary's, at the last renewal of its lease */
 };
 

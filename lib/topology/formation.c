@@ -25,8 +25,8 @@ formation_next(const enum listed_state states[], unsigned count, unsigned self)
     return (struct formation_step){FORMATION_FOUND, self};
 }
 
-/* A master without a token would seem to have lost its data beside a replica that has one, and
- * nobody could lead that shard. */
+/* A primary without a token would seem to have lost its data if its replica has one, and the shard
+ * could then promote neither. */
 bool
 formation_has_joined(const struct joiner_facts *node)
 {
@@ -44,7 +44,8 @@ first_in_domain(const char *const domains[], unsigned node)
 }
 
 unsigned
-formation_assign(const char *const domains[], unsigned count, unsigned replicas, unsigned master_of[])
+formation_assign(
+    const char *const domains[], unsigned count, unsigned replicas, unsigned master_of[])
 {
     xassert(count > 0 && count <= NODE_LIST_MAX);
     unsigned shards = replicas < count ? count / (1 + replicas) : 1, dealt = 0;
@@ -52,7 +53,7 @@ formation_assign(const char *const domains[], unsigned count, unsigned replicas,
     for (unsigned i = 0; i < count; i++)
         domain_of[i] = first_in_domain(domains, i);
 
-    /* Like cards, one domain after the other: neighbours in that order get different shards. */
+    /* Round-robin, one domain after the other: neighbours in that order get different shards. */
     for (unsigned domain = 0; domain < count; domain++)
         for (unsigned i = domain; i < count; i++)
             if (domain_of[i] == domain)

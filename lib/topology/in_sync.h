@@ -82,7 +82,7 @@ void in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms
 
 struct in_sync_primary {
     const char *id;
-    bool has_list;    /* it waits by the present version of the list */
+    bool has_list;    /* it has received the current version of the list */
     uint64_t barrier; /* writes from before its list end at this offset or earlier; 0: not known */
     const struct in_sync_replica *replicas; /* borrowed; a node that is not here leaves the list */
     unsigned count;
@@ -96,7 +96,7 @@ struct in_sync_list in_sync_next(const struct in_sync_list *now, const struct in
 
 /* The first list of a new primary. It is empty if `id` is none, as for a server of 0.9.0. */
 struct in_sync_list in_sync_begin(const char *id);
-/* This node has promised to follow the new primary. It stays listed if it was synced in `before`. */
+/* This node has promised the new primary's token. It stays listed if it was synced in `before`. */
 void in_sync_carry(struct in_sync_list *next, const struct in_sync_list *before, const char *id);
 
 #endif

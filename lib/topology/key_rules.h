@@ -1,11 +1,12 @@
-/* key_rules.h - a slot of a cluster moves key by key: which of two masters has a key?
+/* key_rules.h - decides which of two primaries serves a key while its slot migrates key by key.
  *
- * The owner has the newest value of each key that it has. The others are at the master to which the
- * slot is marked as leaving, and the owner sends their clients there. A copy that lies at both was
- * on its way when a move broke off: the owner's counts.
+ * The slot's owner has the newest value of each key that it has. The other keys are on the target
+ * of the MIGRATING mark, and the owner redirects their clients there. A key that exists on both was
+ * in transit when a migration was interrupted: the owner's value counts.
  *
- * `redis-cli --cluster reshard` and `fix` may run at the same time, may be killed, and may know old
- * facts. Whatever they order, every key can be found, and has the value that was written last.
+ * `redis-cli --cluster reshard` and `fix` may run at the same time, may be killed, and may act on
+ * outdated information. Whatever they send, clients find every key, with the value that was written
+ * last.
  *
  * Process: any. Locks, clocks, sockets and files: none.
  */
@@ -17,42 +18,41 @@
 
 enum key_place {
     KEY_HERE,
-    KEY_THERE, /* at the other master, which serves it if the client says that it was sent (ASK) */
-    KEY_OWNED, /* ask the slot's owner (MOVED) */
+    KEY_THERE, /* redirect to the target (ASK), which serves it after ASKING */
+    KEY_OWNED, /* redirect to the slot's owner (MOVED) */
     KEY_LATER, /* try again */
 };
 
-/* What a master knows of the keys of a request, under their locks. */
+/* A primary's view of the keys of a request, under their locks. */
 struct key_request_facts {
-    bool own;      /* it owns the slot */
-    bool asking;   /* the client was sent by the owner */
-    bool restores; /* another node sends a copy */
-    bool several;  /* keys */
-    bool departs;  /* a copy of one is on its way to another master, */
-    bool
-        returned; /* or one has just gone back to the owner, which may have sent the client before */
-    unsigned here, gone; /* keys */
+    bool own;            /* it owns the slot */
+    bool asking;         /* the owner has redirected the client */
+    bool restores;       /* another node sends a copy */
+    bool several;        /* the request has several keys */
+    bool departs;        /* one is in transit to another primary, */
+    bool returned;       /* or one has just returned to the owner, perhaps after the redirection */
+    unsigned here, gone; /* how many of the keys are present, and absent */
 };
 
 enum key_place key_place(const struct key_request_facts *k);
 
-/* Is the key this master's? It may have been deleted while a copy of it was on the way. */
+/* Does this primary serve the key? It may have been deleted while a copy of it was in transit. */
 bool key_is_here(bool found, bool departs);
-/* May another client send it? One does already, or not. */
+/* May a client migrate the key? departs: another client already does. */
 bool key_may_migrate(bool departs);
-/* A copy has arrived at another master of the cluster. May the key go? settled: this one owns the slot, and
- * sends nobody there. */
+/* A copy has arrived at another primary of the cluster. May this one delete the key? settled: it
+ * owns the slot, and redirects no client there. */
 bool key_may_delete(bool settled);
-/* A copy comes from another master, which deletes the key when it has arrived. May it be taken? departs: a
- * copy goes out at the same time, and when that has arrived the key is deleted here. */
+/* Another primary sends a copy, and will then delete its key. May this one accept it? departs: this
+ * one is sending the same key, and will then delete it too. */
 bool key_may_arrive(bool departs);
-/* A copy comes to the owner of a slot that leaves, which has the key or not: is the copy an old one? */
+/* The owner of a migrating slot receives a copy. Is that outdated? found: the owner has the key. */
 bool key_is_outdated(bool found);
-/* The master to which the slot leaves has so many of its keys. May the slot stay where it is, without
- * a mark? */
+/* The target of a migration has this many keys of the slot. May the owner keep the slot and clear
+ * its MIGRATING mark? */
 bool key_marks_may_end(int64_t keys);
-/* A master is told to take keys of a slot that does not leave its owner, and has so many already: is the slot
- * marked as leaving for it, so that clients find them? */
+/* A primary is ordered to import a slot that is not MIGRATING, and already has this many of its
+ * keys. Must the owner get that mark, so that clients find them? */
 bool key_marks_owner(int64_t keys);
 
 #endif

@@ -5,7 +5,7 @@
 #include "lib/topology/rule.h"
 
 #define SILENT_MS 1000
-#define SILENT_COPY_MS 3000 /* a leader that makes a copy says each second that it lives */
+#define SILENT_COPY_MS 3000 /* a primary sends a keepalive each second during the snapshot */
 
 int64_t
 lease_rules_promise(int64_t lasts)

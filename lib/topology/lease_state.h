@@ -1,12 +1,13 @@
-/* lease_state.h - a primary's term: its beginning, and the lease under which it serves clients.
+/* lease_state.h - begins a primary's term, and renews the lease under which it serves clients.
  *
- * A replica that has acknowledged a byte still followed when that byte was written. So the primary
- * notes the length of its stream over time, and the lease counts from the last note at which the
- * stream was shorter than the confirmed offset. Under sentinels (`managed`) acknowledgements only
- * extend a lease that a sentinel has granted. lease_rules.h has the arithmetic.
+ * A server that has acknowledged a byte was still a replica when that byte was written. So the
+ * primary notes the length of its stream over time, and the lease counts from the last note at
+ * which the stream was shorter than the confirmed offset. Under sentinels (`managed`)
+ * acknowledgements only extend a lease that a sentinel has granted. lease_rules.h has the
+ * arithmetic.
  *
- * Process: the replicator; workers grant a sentinel's lease. Locks, clocks, sockets: none.
- * Crash: struct lease_state may be lost; the lease then goes on with new acknowledgements.
+ * Process: the replicator; workers grant a sentinel's lease. Locks, clocks, sockets: none. Crash:
+ * struct lease_state may be lost; new acknowledgements then extend the lease.
  */
 #ifndef KVSTASH_TOPOLOGY_LEASE_STATE_H
 #define KVSTASH_TOPOLOGY_LEASE_STATE_H
@@ -31,7 +32,7 @@ lease_state_lasts(const struct votes_sh *v, int64_t now_ns)
     return now_ns < atomic_load(&v->lease_ns);
 }
 
-/* The server leads under the token that it has promised, without a lease so far. */
+/* The server becomes the primary with the token that it has promised. It has no lease yet. */
 void lease_state_begin(const struct votes_store *s);
 /* The stream ends at `end`, which was read after now_ns. False: the last note is recent enough. */
 bool lease_state_note(struct lease_state *l, int64_t now_ns, uint64_t end);

@@ -55,12 +55,12 @@ list_change_note_wish(const struct votes_store *s, const char *text, int64_t wal
 
 /* ---- the primary ----------------------------------------------------------------------------- */
 
-/* The servers of the list in force, and then the others of the wish. */
+/* The servers of the list in force, and then the others of quorum-members. */
 struct servers {
     unsigned n;
     struct replica_role at[2 * MEMBER_LIST_MOST];
     unsigned in_force, wish, caught_up; /* bits */
-    struct replica_role own;            /* the primary, as the wish names it, if it does */
+    struct replica_role own;            /* the primary, by its name in quorum-members, if any */
 };
 
 static unsigned
@@ -177,8 +177,8 @@ newest_wish(struct votes_sh *v, const struct list_change_facts *f)
         if (replica_links_is_active(l, f->now_ms) && l->wish->text[0] &&
             membership_wish_wins(l->member != 0, l->wish->since_ms, newest->since_ms))
             newest = l->wish;
-    /* A primary that was removed keeps its old line. That must not add it again when the members
-     * with the new one are away, or have lost its time with their disks. */
+    /* A primary that was removed keeps its old quorum-members. That must not add it again when the
+     * members with the new setting are absent, or have lost its timestamp with their disks. */
     if (newest == f->wish && atomic_load(&v->unlisted) && newest->since_ms < v->wish_ms &&
         votes_names(newest->text, &v->own))
         return f->list->text;
@@ -212,8 +212,8 @@ list_change_step(struct votes_sh *v, const struct list_change_facts *f, struct l
         return LIST_CHANGE_ADOPT;
     }
     c->wish = newest_wish(v, f);
-    /* The end of an announcement is a step like any other, and waits for all members: each new list
-     * closes their links, which hides their wishes. */
+    /* Clearing MEMBERSHIP_GROWS is a step like any other, and waits for all members: each new list
+     * closes their links, which hides their quorum-members. */
     if (strcmp(c->wish, f->list->text) == 0 && !announces_growth(f->list))
         return LIST_CHANGE_DONE;
     if (!f->has_lease)

@@ -1,8 +1,11 @@
-/* list_change.h - a primary's steps from the list in force to the newest quorum-members, and a
- * server's own place in that list. membership.h has the rules.
+/* list_change.h - changes a group's member list, step by step, to the newest quorum-members
+ * setting.
  *
- * Process: the replicator. Locks, clocks, sockets and files: none. Crash: each step follows from
- * the stored list alone.
+ * The primary takes these steps. Every server also tracks its own position in the list here.
+ * membership.h has the rules.
+ *
+ * Process: the replicator. Locks, clocks, sockets and files: none. Crash: each step depends only on
+ * the stored list.
  */
 #ifndef KVSTASH_TOPOLOGY_LIST_CHANGE_H
 #define KVSTASH_TOPOLOGY_LIST_CHANGE_H
@@ -24,7 +27,7 @@ struct list_change_facts {
 };
 
 enum list_change_action {
-    LIST_CHANGE_DONE,  /* the list is the newest wish */
+    LIST_CHANGE_DONE,  /* the list equals the newest quorum-members */
     LIST_CHANGE_REST,  /* nothing changes without a lease */
     LIST_CHANGE_WAIT,  /* for `missing` */
     LIST_CHANGE_ADOPT, /* take `own`, store `list`, and close all links */
@@ -32,7 +35,7 @@ enum list_change_action {
 struct list_change {
     struct member_list list;
     struct replica_role own;        /* the primary's address in it */
-    const char *wish;               /* WAIT: the newest one; points into the facts */
+    const char *wish;               /* WAIT: the newest quorum-members; borrowed */
     char missing[MEMBER_LIST_TEXT]; /* WAIT: have not caught up; "": the list would be too long */
 };
 enum list_change_action list_change_step(

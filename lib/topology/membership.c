@@ -63,7 +63,7 @@ membership_next(unsigned in_force, unsigned wish, unsigned caught_up, unsigned m
         return in_force;
     unsigned next = in_force ^ next_change(in_force, wish, caught_up, most);
     xassert(size_of(next ^ in_force) <= 1 && size_of(next) <= most);
-    xassert(((next ^ in_force) & ~(wish ^ in_force)) == 0); /* it is a step towards the wish */
+    xassert(((next ^ in_force) & ~(wish ^ in_force)) == 0); /* it is a step towards `wish` */
     xassert(has_majority(caught_up, next));
     return next;
 }

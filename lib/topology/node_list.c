@@ -19,7 +19,7 @@ static const char bad_word[] = "Each member is HOST[:PORT][@CLUSTER-PORT], such 
                                "node1, 10.0.0.1:6379 or [::1]:6379@7000.";
 static const char bad_range[] = "A range counts upwards without leading zeros, as in node-{0..5}.";
 
-/* Moves *text behind the number. Returns -1 if there is none. */
+/* Moves *text past the number. Returns -1 if there is none. */
 static int
 take_number(const char **text)
 {
@@ -31,7 +31,7 @@ take_number(const char **text)
     return number;
 }
 
-/* Moves *text behind the host. */
+/* Moves *text past the host. */
 static bool
 take_host(const char **text, char host[NODE_LIST_HOST])
 {
@@ -46,7 +46,7 @@ take_host(const char **text, char host[NODE_LIST_HOST])
     return !bracket || address_is_ip(host);
 }
 
-/* Moves *text behind the sign and the port. Returns 0 if they are not there, -1 if it is no port. */
+/* Moves *text past the sign and the port. Returns 0 if they are absent, -1 for an invalid port. */
 static int
 take_port(const char **text, char sign)
 {

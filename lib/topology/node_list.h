@@ -24,8 +24,7 @@ struct node_list {
     unsigned count;
 };
 
-/* Reads words that spaces separate. Returns NULL, or a sentence that says what is wrong; then the
- * list is empty. */
+/* Parses words separated by spaces. Returns NULL, or an error message; then the list is empty. */
 const char *node_list_read(struct node_list *list, const char *text);
 
 #endif

@@ -6,7 +6,7 @@
 #include "lib/base/xassert.h"
 #include "lib/topology/rule.h"
 
-#define SET_MAX 9u /* members; the engine never has nearly as many */
+#define SET_MAX 9u /* members; etcd never has nearly as many */
 #define NONE SET_MAX
 
 struct member_set {
@@ -14,7 +14,7 @@ struct member_set {
     unsigned count;
 };
 
-/* How good the set is without the member at one place. A domain is worth more than all masters. */
+/* Scores the set without the member at this index. A domain is worth more than all primaries. */
 static unsigned
 score_without(const struct member_set *set, unsigned without)
 {
@@ -31,7 +31,7 @@ score_without(const struct member_set *set, unsigned without)
     return domains * (SET_MAX + 1) + masters;
 }
 
-/* The place of the member that the set misses least. */
+/* The index of the member whose removal costs least. */
 static unsigned
 find_spare(const struct member_set *set)
 {

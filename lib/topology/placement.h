@@ -1,9 +1,10 @@
-/* placement.h - which nodes of a cluster run the three members of its engine.
+/* placement.h - chooses the nodes of a cluster that run the three etcd members.
  *
- * The members are to be in different failure domains, so that no machine takes two with it. Within
- * that rule they run at masters: a cluster needs its masters anyway, and then no loss of replicas
- * stops it. A member moves in two steps, and only if the result is better: a fourth one joins,
- * then one of the four leaves. So the engine survives the loss of a member at every moment.
+ * The members should be in different failure domains, so that one machine's failure never stops
+ * two. Within that rule they run on primaries: a cluster needs its primaries anyway, and then no
+ * loss of replicas stops it. A member moves in two steps, and only if the result is better: a
+ * fourth one joins, then one of the four leaves. So etcd survives the loss of a member at every
+ * moment.
  *
  * Process: any. Locks, clocks, sockets and files: none. Fails: asserts its arguments.
  */
@@ -18,7 +19,7 @@ struct placement_node {
     const char *domain; /* nodes with equal texts can fail together */
     bool is_member;
     bool is_master; /* of a shard that has slots */
-    bool is_up;     /* it lives, and can run a member */
+    bool is_up;     /* it is alive, and can run a member */
 };
 
 struct placement_step {
@@ -26,11 +27,11 @@ struct placement_step {
     unsigned node; /* that joins or leaves */
 };
 
-/* The next step. All nodes get the same one if they list the nodes in the same order. Nothing
- * moves while a member is down or missing: the engine replaces that one first. */
+/* The next step. All nodes get the same one if they list the nodes in the same order. Nothing moves
+ * while a member is down or missing: that one is replaced first. */
 struct placement_step placement_next(const struct placement_node nodes[], unsigned count);
-/* How good the members would be together with that node; more is better. While the engine has
- * fewer than three members, the best node joins first, which spares later moves. */
+/* Scores the members together with this node; higher is better. While etcd has fewer than three
+ * members, the best node joins first, which avoids later moves. */
 unsigned placement_merit(const struct placement_node nodes[], unsigned count, unsigned node);
 
 #endif

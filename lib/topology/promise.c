@@ -65,7 +65,7 @@ bound_ms(const struct votes_sh *v, int64_t now_ns)
     return left_ns <= 0 ? 0 : (long)((left_ns < most_ns ? left_ns : most_ns) / NS_PER_MS + 1);
 }
 
-/* A full sync that is being loaded may soon be a member's whole data, so candidates wait for it. */
+/* A member that is loading a full sync may soon have complete data, so candidates wait for it. */
 static bool
 hears_primary(const struct promise_facts *f)
 {
@@ -99,7 +99,7 @@ promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct
     a->outside = a->list.version.token == 0 && a->data != 0;
     bool admitted = a->list.version.token != 0;
     a->ancestry = admitted ? atomic_load(&v->ancestry) : 0;
-    if (admitted && a->data == 0 && a->ancestry == 0) /* in its first copy */
+    if (admitted && a->data == 0 && a->ancestry == 0) /* in its first full sync */
         a->ancestry = atomic_load(&v->next_ancestry);
     a->ancestry_since = atomic_load(&v->ancestry_since);
     a->keys = keys_of(f);
@@ -125,8 +125,8 @@ promise_hear(struct votes_sh *v, uint64_t token)
         ;
 }
 
-/* A member that has lost its promises follows no primary without a lease. That primary might wait
- * for it for ever, so the members elect again. */
+/* A member that has lost its promises replicates no primary that lacks a lease. That primary might
+ * wait for it forever, so the members elect again. */
 void
 promise_hear_replica(struct votes_sh *v, uint64_t token, bool listed, int64_t now_ns)
 {
@@ -157,7 +157,7 @@ promise_ancestry(const struct votes_sh *v)
 
 /* ---- a replica ------------------------------------------------------------------------------- */
 
-/* Two takeovers may choose the same token, and this member may have followed the other one. */
+/* Two takeovers may choose the same token, and this member may have replicated the other one. */
 static bool
 has_elected(const struct votes_sh *v, const struct promise_offer *o)
 {
@@ -170,8 +170,8 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
 {
     uint64_t promised = atomic_load(&v->promised), ancestry = atomic_load(&v->ancestry);
     xassert(ancestry_is_valid(ancestry) && ancestry_is_valid(o->ancestry));
-    /* Two members that followed each other would never notice that nobody leads. Others may follow a
-     * replica, but the token of one without a list is not the group's. */
+    /* Two members that replicated each other would never notice that there is no primary. Other
+     * servers may replicate a replica, but the token of one without a list is not the group's. */
     if (!o->leads && o->votes && !(atomic_load(&v->unlisted) && o->has_list))
         return PROMISE_NO_PRIMARY;
     if (v->list.named && !o->named && !o->same_list && ancestry_misses(ancestry, o->ancestry))

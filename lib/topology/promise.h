@@ -1,7 +1,8 @@
-/* promise.h - a server's promises: its votes, the primary that it accepts, and sentinels' orders.
+/* promise.h - decides which vote requests, primaries and sentinel orders a server accepts.
  *
- * A vote takes three steps. A worker calls promise_ask. The replicator steps down, drops its links
- * and stores `asked` as `promised`. The worker then replies with promise_describe and
+ * To vote is to promise a token: the server then acknowledges nothing to a primary with a lower
+ * one. A vote takes three steps. A worker calls promise_ask. The replicator steps down, drops its
+ * links and stores `asked` as `promised`. The worker then replies with promise_describe and
  * promise_answer. elector.h is the candidate's side.
  *
  * Process: workers and the replicator. Locks: the caller holds CONFIG for promise_ask and
@@ -15,7 +16,7 @@
 
 /* ---- votes ---- */
 
-/* A candidate asks for a vote. ordered: it was told to lead. True: the replicator is to promise
+/* A candidate asks for a vote. ordered: it has a promotion order. True: the replicator must promise
  * this token, which no other candidate gets. */
 bool promise_ask(struct votes_sh *v, uint64_t token, bool ordered);
 /* Before that promise is stored: does it go to a candidate with an order? */
@@ -43,9 +44,9 @@ void promise_answer(const struct votes_sh *v, uint64_t stored, struct votes_answ
 
 /* ---- a primary ---- */
 
-/* Another server holds for this token, or leads under it. */
+/* Another server has promised this token, or is the primary with it. */
 void promise_hear(struct votes_sh *v, uint64_t token);
-/* A replica that holds for this token connects. listed: it may be a member. */
+/* A replica that has promised this token connects. listed: it may be a member. */
 void promise_hear_replica(struct votes_sh *v, uint64_t token, bool listed, int64_t now_ns);
 /* Must the primary step down because of these? */
 bool promise_is_deposed(const struct votes_sh *v);
@@ -66,7 +67,7 @@ struct promise_offer {
     bool votes;         /* this server has quorum-members */
 };
 enum promise_verdict {
-    PROMISE_REPLICATE,     /* store its token and list before any acknowledgement */
+    PROMISE_REPLICATE,  /* store its token and list before any acknowledgement */
     PROMISE_NO_PRIMARY, /* this one and the rest refuse the link */
     PROMISE_BAD_TOKEN,
     PROMISE_SPLIT_OFF, /* servers of another list have gone on without asking this member */
@@ -83,7 +84,7 @@ bool promise_acknowledge(struct votes_sh *v, bool votes, bool copies, int64_t no
 struct promise_order {
     uint64_t token;
     bool promotes, adopts; /* KVSTASH ROLE LEAD; ADOPT */
-    uint64_t held;         /* the last order to hold, if the server has got no role since */
+    uint64_t held;         /* token of the last HOLD, if the server has got no role since */
     bool is_primary, loads;
 };
 enum promise_refusal {

@@ -37,7 +37,7 @@ struct replica_links {
 
 /* Does this replica vote, and acknowledge the stream now? */
 bool replica_links_is_active(const struct replica_link *link, int64_t now_ms);
-/* The offset that so many members have acknowledged, as lease_rules_confirmed returns it. */
+/* The offset that `others` members have acknowledged, as lease_rules_confirmed returns it. */
 uint64_t replica_links_confirmed(const struct replica_links *all, unsigned others);
 /* The offset that all n servers have acknowledged; 0: one is missing; UINT64_MAX: n is 0. */
 uint64_t replica_links_confirmed_by(

@@ -1,7 +1,7 @@
-/* resignation.h - the primary's side of a handover; elector.h has the replicas' side.
+/* resignation.h - chooses the replica that takes over when a voting group's primary shuts down.
  *
- * The primary serves until a replica could lead without it, and tries each replica once. Sets of
- * members are bits. The initial state is all zeros.
+ * The primary serves until a replica could be elected without it, and tries each replica once.
+ * elector.h has the replicas' side. Sets of members are bits. The initial state is all zeros.
  *
  * Process: any. Locks, clocks, sockets and files: none.
  */
@@ -10,7 +10,7 @@
 
 #include "lib/topology/replica_links.h"
 
-#define RESIGNATION_TRY_MS 3000 /* writers wait so long for one successor */
+#define RESIGNATION_TRY_MS 3000 /* writers wait this long for one successor */
 
 struct resignation {
     unsigned tried, chosen;   /* chosen: an index of `links`, with RESIGNATION_TRY */
@@ -28,7 +28,7 @@ struct resignation_facts {
 enum resignation_action {
     RESIGNATION_WAIT,
     RESIGNATION_PROBE,   /* keep serving, and ask the replicas whom they reach */
-    RESIGNATION_TRY,     /* pause writes, and tell `chosen` to lead when it has caught up */
+    RESIGNATION_TRY,     /* pause writes, and promote `chosen` when it has caught up */
     RESIGNATION_GIVE_UP, /* shut down: the replicas do not reach each other */
     RESIGNATION_DONE,    /* shut down */
 };

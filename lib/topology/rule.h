@@ -1,5 +1,7 @@
-/* rule.h - each rule of this folder can be left out by the program that plays it (tests/play), which
- * must then find what the rule prevents. In every other program RULE(...) is true, and costs nothing.
+/* rule.h - the macro RULE, by which the simulations in tests/play switch off one rule at a time.
+ *
+ * A simulation must then find the fault that the rule prevents. In every other program RULE(...) is
+ * true, and costs nothing.
  */
 #ifndef KVSTASH_TOPOLOGY_RULE_H
 #define KVSTASH_TOPOLOGY_RULE_H

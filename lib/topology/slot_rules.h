@@ -1,13 +1,13 @@
-/* slot_rules.h - when may a slot get a new master?
+/* slot_rules.h - decides when a cluster slot may get a new owner.
  *
- * The engine's map names each slot's owner, and a new master serves a slot as soon as it is named
- * there. Before that the old one consents, because it is asked or offers the slot: its server has clients
- * of the slot wait, and no key of it.
+ * The cluster map in etcd names each slot's owner, and a new owner serves a slot as soon as the map
+ * names it. Before that the old owner consents, on request or by offering the slot: its server
+ * makes the slot's clients wait, and has none of its keys.
  *
- * A consent is void as soon as another master may serve the slot by an older map: when somebody else
- * leads the group that gave it, or a master has struck. A master strikes (it raises a number in the
- * map) before it serves slots again that it had let go, and before the first map by which it leads. One
- * of an earlier version does not do the latter.
+ * A consent is void as soon as another primary may serve the slot by an older map: when the
+ * consenting shard has another primary, or the map's fencing counter has risen. A primary raises
+ * that counter before it serves released slots again, and before it uses its first map as a
+ * primary. Earlier versions do not do the latter.
  *
  * Process: any. Locks, clocks, sockets and files: none.
  */
@@ -17,24 +17,26 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SLOT_CONSENT_MS 3000 /* the new owner enters itself within that time */
+#define SLOT_CONSENT_MS 3000 /* the new owner must update the map within this time */
 
 struct slot_consent {
     bool same_owner,
-        same_primary; /* the slot's group is the one that was asked, and nobody else has led it since */
-    bool struck;     /* somebody has changed the map since so that earlier consents are void */
+        /* the shard that was asked still owns the slot, and has had no other primary */
+        same_primary;
+    bool struck; /* the fencing counter has risen since the consent */
     int64_t age_ms;
 };
 
 bool slot_consent_counts(const struct slot_consent *c);
 
-/* So many keys are still at the owner, which is to let the slot go: do they go first? */
+/* The owner must release a slot, and still has this many of its keys. Must they move first? */
 bool slot_must_drain(int64_t keys);
-/* A node leads its group, or does not, and did when its server got the last map: has it to strike
- * before the next one? */
+/* Must a node raise the fencing counter before its server gets the next map? leads: it is its
+ * shard's primary. led: it was when its server got the last map. */
 bool slot_must_fence(bool leads, bool led);
-/* A server began to lead under this token, and its agent tells a map with the last token that it knew: does it serve
- * by that map? Else the agent may have hung while another server led, which let slots go. */
+/* May a server use the map that its agent sends? began: the token of the server's promotion. known:
+ * the last token that the agent knew. If that is older, the agent may have hung while another
+ * primary released slots. */
 bool slot_map_counts(uint64_t known, uint64_t began);
 
 #endif

@@ -1,5 +1,8 @@
-/* tbl_rules.h - the rules that tests/play can leave out (rule.h), and which of its plays shows what they are
- * for: that of servers that vote, of groups under sentinels, or of a cluster's slots. README.md has the reasons. */
+/* tbl_rules.h - the table of rules that the simulations in tests/play can switch off (rule.h).
+ *
+ * Each row names the simulation that shows why the rule is needed: that of voting servers, of
+ * groups under sentinels, of a cluster's slots, or of its formation. README.md has the reasons.
+ */
 RULE_ROW(MAJORITY, VOTERS, "a majority of the members holds")
 RULE_ROW(WHOLE, VOTERS, "so many with whole data hold that one of them has each confirmed write")
 RULE_ROW(TOKEN_FIRST, VOTERS, "data of a newer leader are newer, whatever the offsets say")

@@ -3,7 +3,7 @@
 
 #include "lib/base/xassert.h"
 
-#define ELECTION_MS 5000 /* etcd may need so long to elect a leader */
+#define ELECTION_MS 5000 /* etcd may need this long to elect its Raft leader */
 #define MISSED_HEARTBEATS 3
 #define DETOUR_MS 6000 /* with one broken link, an agent may ask two members of etcd in vain */
 #define WITNESSES_MIN 2u

@@ -1,4 +1,4 @@
-/* verdict.h - is a node of a cluster down? All nodes decide that from the same heartbeats in etcd.
+/* verdict.h - decides whether a cluster node is down. All nodes use the same heartbeats in etcd.
  *
  * A node that cannot reach another one does not know which of the two is cut off. So its own view
  * is only one report among those of all nodes.
@@ -18,7 +18,7 @@ enum verdict {
     VERDICT_REPORTED,    /* its own agent reports that its server does not serve */
 };
 
-/* What the other nodes with a heartbeat report about a server. */
+/* The reports about a server from the other nodes that have a heartbeat. */
 struct verdict_reports {
     unsigned witnesses; /* nodes that would report it */
     unsigned missing;   /* they get no reply now, */
@@ -29,7 +29,7 @@ struct verdict_facts {
     int64_t timeout_ms;  /* cluster-node-timeout */
     int64_t period_ms;   /* between two heartbeats */
     int64_t silent_ms;   /* from the node's last heartbeat to the last read of etcd */
-    int64_t listened_ms; /* for so long etcd has answered the reader without a break */
+    int64_t listened_ms; /* how long etcd has answered the reader without a break */
     struct verdict_reports reports;
     bool reports_itself;
 };

@@ -1,4 +1,4 @@
-/* votes_address.h - the addresses in a list of members (member_list.h).
+/* votes_address.h - parses and looks up the addresses in a list of voting members (member_list.h).
  *
  * Process: any. Locks, clocks, sockets and files: none.
  */
@@ -9,7 +9,7 @@
 
 #define REPLICA_HOST_MAX 256u
 
-/* A server's address. As a role it names the primary to follow. */
+/* A server's address. As a role it names the primary to replicate. */
 struct replica_role {
     char host[REPLICA_HOST_MAX]; /* "": none; in a role, this server is the primary */
     uint32_t port;

@@ -1,11 +1,12 @@
-/* votes_state.h - the state of a server in a group: on its disk, and in its region.
+/* votes_state.h - a server's election state, on its disk and in shared memory (its region).
  *
  * promise.h, data_token.h, lease_state.h and list_change.h are the transitions of this state. The
- * server and the plays pass it in, with the time and a function that writes the disk.
- * Times in nanoseconds are of a clock that also runs while the machine sleeps (clock_boot_ns).
+ * server and tests/play pass it in, with the time and a function that writes the disk. Times in
+ * nanoseconds are of a clock that also runs while the machine sleeps (clock_boot_ns).
  *
- * Process: the replicator writes, unless a field says otherwise; all read. Locks: as the fields
- * say. Crash: each word is one store, and the disk gets a promise or a list before the region does.
+ * Process: the replicator writes, unless a field's comment names another; all read. Locks: see the
+ * fields. Crash: each word is one store, and the disk gets a promise or a list before the region
+ * does.
  */
 #ifndef KVSTASH_TOPOLOGY_VOTES_STATE_H
 #define KVSTASH_TOPOLOGY_VOTES_STATE_H
@@ -22,7 +23,7 @@
 /* ---- the disk: replica/token_file.h explains each line of kvstash.token ---- */
 
 #define TOKEN_FILE_GROUP 101u    /* bytes of a name, including the NUL */
-#define TOKEN_FILE_ETCD 201u   /* likewise */
+#define TOKEN_FILE_ETCD 201u     /* likewise */
 #define TOKEN_FILE_TEXT 641u     /* of ten addresses */
 #define TOKEN_FILE_RECEIPTS 171u /* of ten checksums */
 
@@ -55,7 +56,7 @@ struct token_file {
     uint64_t promised;
     bool managed;
     char group[TOKEN_FILE_GROUP]; /* "": it has no name */
-    uint64_t data, from, led;     /* 0: not known; it never led */
+    uint64_t data, from, led;     /* 0: not known; it was never a primary */
     uint64_t ancestry;            /* of the data (ancestry.h) */
     /* The token under which the data got this ancestry. After a power cut the files may have a
      * lower one. 0 if the election chose between diverged data, which older files still are. */
@@ -73,34 +74,34 @@ struct token_file {
 
 struct votes_sh {
     /* ---- these outlive an upgrade, so their layout is fixed ---- */
-    _Atomic uint64_t promised; /* the highest token that this server holds for, or led under */
-    _Atomic uint64_t data;     /* token of the newest primary whose stream the data are */
+    _Atomic uint64_t promised; /* the highest token that it has promised, or had as primary */
+    _Atomic uint64_t data;     /* token of the newest primary that wrote the data */
     _Atomic uint64_t complete; /* 1: they have all that this server has acknowledged */
-    _Atomic uint64_t leads;    /* the token under which it leads; 0: it does not */
-    _Atomic uint64_t led;      /* the last one under which it did */
+    _Atomic uint64_t leads;    /* its token as primary; 0: it is not the primary */
+    _Atomic uint64_t led;      /* the token of its last term as primary */
     _Atomic int64_t acked_ns;  /* when it last acknowledged something to a primary */
     _Atomic uint64_t known;    /* 1: `promised` is at least that of the file */
     /* It may serve clients until then; 0: its lease is over; below: it has had none yet under this
      * token. Workers write a sentinel's lease, by compare-and-swap. */
     _Atomic int64_t lease_ns;
-    /* commands that only this former primary had (replicator/lost.h), and its token then */
+    /* commands that only this former primary had (replicator/lost_writes.h), and its token then */
     _Atomic uint64_t lost, lost_under;
     _Atomic uint64_t lacks;  /* 1: it was elected by servers that may lack confirmed writes */
     _Atomic uint64_t self;   /* its place in the list, from 1 on; 0: not known */
     struct replica_role own; /* its address there when it was last a candidate; "": not known */
     /* ---- these do not ---- */
-    _Atomic uint64_t closes;     /* clients up to this number came while it led: close them */
+    _Atomic uint64_t closes;     /* close clients up to this ID: they take it for the primary */
     _Atomic uint64_t began;      /* the token under which a sentinel last promoted it; 0: none */
     _Atomic uint64_t unlisted;   /* 1: the list does not name it, as far as that is known */
-    _Atomic uint64_t from_files; /* 1: it has neither led nor caught up since it loaded files */
+    _Atomic uint64_t from_files; /* 1: neither promoted nor caught up since it loaded files */
     struct member_list list;     /* in force, as in kvstash.token; under CONFIG */
     /* The agent writes this. 1: the server's own sentinel has no place in etcd yet. */
     _Atomic uint64_t sentinel_waits;
     _Atomic uint64_t refuse; /* a primary without a majority: members that refuse its login; bits */
-    /* as in the file at the start; after the load, `next` only says that the files lack nothing */
+    /* as in the file at the start; after the load, `next` only means that the files are complete */
     struct token_end end;
-    /* Workers write these under CONFIG: the highest token that the server was asked to hold for,
-     * and the highest of a candidate with an order to lead. */
+    /* Workers write these under CONFIG: the highest token that the server was asked to promise, and
+     * the highest of a candidate with a promotion order. */
     _Atomic uint64_t asked, ordered;
     _Atomic uint64_t heard; /* the highest token that a replica has stated; any process raises it */
     /* a primary that hands over: the member that it has chosen, from 1 on, and the request that its
@@ -109,14 +110,14 @@ struct votes_sh {
     char why[VOTES_WHY];          /* why no primary serves clients; "": one does. Under CONFIG */
     _Atomic int64_t forced_ns;    /* KVSTASH TAKEOVER counts until then; a worker sets it */
     struct token_position loaded; /* the first loader writes this, and the master reads it */
-    int64_t wish_ms; /* since_ms of the last wish that it followed as a primary; replicator only */
+    int64_t wish_ms; /* since_ms of the quorum-members last chosen as primary; replicator only */
     _Atomic uint64_t ancestry, ancestry_since; /* as in struct token_file */
     /* The data get this one with their next token: it is their source's, or this primary's own. */
     _Atomic uint64_t next_ancestry;
     /* ---- for elections without votes (eligibility.h); the master sets these at a start ---- */
     _Atomic uint64_t restarted; /* the replicator clears it with the first link or promotion */
     bool shut_down;             /* the previous run left complete files */
-    bool offset_from_log;       /* only the log's last position has told the data's offset */
+    bool offset_from_log;       /* the data's offset comes only from the log's last position */
 };
 
 /* Region and disk, for a transition that changes both. Borrowed for one call. */

@@ -1,6 +1,7 @@
-/* away.h - a cluster's node is about to be away, because it ends or gets another program: first the cluster is to
- * bear that. What that takes, its agent knows (sentinel/node/membership/away.h). The leader of a group that votes
- * hands over before it ends (replication/replicator/resign.h).
+/* away.h - a cluster's node is about to be away, because it ends or gets another program: first the
+ * cluster is to bear that. What that takes, its agent knows
+ * (sentinel/node/membership/planned_stop.h). The leader of a group that votes hands over before it
+ * ends (replication/replicator/resign.h).
  *
  * Process: master. Locks: none. Fails: after some time the node is away all the same.
  */

@@ -1,12 +1,12 @@
-/* agent_main.c - the agent's process runs the server's own sentinel, in a cluster or a `group`.
+/* agent_main.c - the agent process runs the server's built-in sentinel, in a cluster or a `group`.
  *
- * What sentinels say to each other, and to the engine that decides, is the matter of a program of
- * its own, kvstash-sentinel --node or --member: it speaks TLS, HTTP and JSON, and sees none of the
- * region. This process gives it its configuration, restarts a cluster node's when its ports change,
- * and passes its log on.
+ * A separate program, kvstash-sentinel --node or --member, talks to the other sentinels and to
+ * etcd. It handles TLS, HTTP and JSON, and has no access to the region. The agent writes that
+ * program's configuration, restarts it when a cluster node's ports change, and forwards its log.
  *
- * Process: agent, one, with cluster-enabled or group. Locks: CONFIG, to read texts. Crash: the
- * program dies with this process; the successor starts another one, and the server keeps its map.
+ * Process: agent, one, with cluster-enabled or group. Locks: CONFIG, to read string settings.
+ * Crash: the sentinel dies with this process; the next agent starts another one, and the server
+ * keeps its cluster map.
  */
 #include <errno.h>
 #include <poll.h>
@@ -33,23 +33,23 @@
 #define PROGRAM "kvstash-sentinel"
 #define TURN_MS 250
 #define AGAIN_MS 5000 /* from one attempt to write the file to the next */
-#define RENEW_MS 500  /* the program gets so long to record in etcd that no replica follows */
+#define RENEW_MS 500  /* time for the sentinel to record in etcd that no replica is connected */
 
 struct agent {
     struct engine engine;
     struct subprocess program;
     char file[PATH_MAX];
     struct buf text, next;
-    size_t fixed;         /* bytes of the text that need a new start when they change */
-    uint64_t config_seen; /* generation of the parameters, and one more */
-    bool copies, removed; /* what the text says of these */
-    uint64_t files_seen;  /* the last order to read files of certificates anew */
+    size_t fixed;         /* a change in this many leading bytes of `text` needs a restart */
+    uint64_t config_seen; /* generation of the parameters, plus 1 */
+    bool copies, removed; /* their values in `text` */
+    uint64_t files_seen;  /* the last order to reload the certificate files */
     int64_t failed_ms;    /* when the file could not be written; 0: it could */
-    uint64_t away, task;  /* the last order AWAY, and the program's task for it; 0: there is none */
+    uint64_t away, task;  /* the last ORDER_AWAY, and the sentinel's task for it; 0: none */
     int64_t away_ms;      /* when that order came */
 };
 
-/* It lies beside the server's own program. */
+/* The sentinel's executable is in the same directory as the server's. */
 static void
 name_program(struct agent *a)
 {
@@ -67,13 +67,15 @@ is_same(const struct buf *a, size_t a_len, const struct buf *b, size_t b_len)
     return a_len == b_len && memcmp(buf_head(a), buf_head(b), a_len) == 0;
 }
 
-/* A cluster node's new addresses and ports restart the program; the server and its lease go on. */
+/* Rewrites the file if its text has changed. A cluster node's new addresses or ports restart the
+ * sentinel; the server keeps running and keeps its lease. */
 static void
 update_conf(struct agent *a)
 {
     uint64_t generation = atomic_load(&a->engine.control->config.generation) + 1;
     const struct control_sh *c = a->engine.control;
-    bool copies = sentinel_conf_awaits_sync(&a->engine), removed = sentinel_conf_is_removed(&a->engine);
+    bool copies = sentinel_conf_awaits_sync(&a->engine),
+         removed = sentinel_conf_is_removed(&a->engine);
     /* the last server of a group goes on without quorum-members: its sentinel stays as it is */
     bool is_last = !a->engine.cluster && !config_value(&c->config.live, PARAM_QUORUM_MEMBERS);
     size_t fixed;
@@ -104,7 +106,7 @@ update_conf(struct agent *a)
         subprocess_stop(&a->program);
 }
 
-/* They may have other ones in them now, under the same names. */
+/* Makes the sentinel reload its certificate files, which may have changed under the same names. */
 static void
 reload_certificates(struct agent *a)
 {
@@ -114,9 +116,10 @@ reload_certificates(struct agent *a)
     a->files_seen = last;
 }
 
-/* The program sees to it that the cluster bears this node's absence. While it does not yet, it is asked again:
- * clients' tasks come in between, and it does no more for a node that stays after all. A master that ends waits
- * for no replica if all of them have gone since: mostly everything ends then. */
+/* Asks the sentinel to prepare the cluster for this node's absence. The agent repeats the task
+ * until it succeeds, so that clients' tasks can run in between, and the work ends if the node stays
+ * after all. A primary that shuts down stops waiting if all its replicas have disconnected since:
+ * usually the whole cluster is then shutting down. */
 static void
 handle_away_order(struct agent *a)
 {
@@ -153,7 +156,7 @@ turn(struct agent *a, const struct heritage *h)
         {.fd = h->orders, .events = POLLIN}, {.fd = a->program.log_fd, .events = POLLIN}};
     poll(wait, sizeof wait / sizeof wait[0], TURN_MS);
     if (wait[1].revents & POLLHUP)
-        usleep(TURN_MS); /* it has just ended */
+        usleep(TURN_MS); /* the sentinel has just exited */
     subprocess_forward_log(&a->program);
     if (a->program.was_ready)
         atomic_store(&votes_shared(a->engine.control)->sentinel_waits, 0);

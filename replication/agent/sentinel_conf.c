@@ -1,4 +1,4 @@
-/* node_file.c - see node_file.h. */
+/* sentinel_conf.c - see sentinel_conf.h. */
 #include "replication/agent/sentinel_conf.h"
 
 #include <errno.h>
@@ -20,9 +20,9 @@
 
 #define NODE_FILE "kvstash-node.conf"
 #define MEMBER_FILE "kvstash-sentinel.conf"
-#define SENTINEL_CLIENTS 10000 /* its default: a small server does not lower it */
-#define SENTINEL_PORT_OFFSET 20000  /* 6379 and 26379, unless sentinel-port names one */
-#define BUS_PORT_OFFSET 10000       /* the agent's port, unless cluster-port names one */
+#define SENTINEL_CLIENTS 10000     /* the sentinel's default; a small server does not lower it */
+#define SENTINEL_PORT_OFFSET 20000 /* 6379 and 26379, unless sentinel-port names one */
+#define BUS_PORT_OFFSET 10000      /* for the cluster bus port, unless cluster-port names one */
 #define PORT_MAX 65535
 
 struct conf_writer {
@@ -39,7 +39,7 @@ put_word(struct conf_writer *f, const char *value)
     conf_edit_quote(f->to, value, true);
 }
 
-/* Also an empty value, which clears the setting in a running sentinel. */
+/* Also writes an empty value, which clears the setting in a running sentinel. */
 static void
 put_text(struct conf_writer *f, const char *name, enum param_id id)
 {
@@ -50,9 +50,10 @@ put_text(struct conf_writer *f, const char *name, enum param_id id)
     buf_append_str(f->to, "\n");
 }
 
-/* ---- where ----------------------------------------------------------------------------------- */
+/* ---- addresses and ports --------------------------------------------------------------------- */
 
-/* The server's own address as this machine reaches it: of those that it listens on the first. */
+/* Returns the address at which this machine reaches the server: the first one that it listens
+ * on. */
 static void
 own_address(struct conf_writer *f, char ip[PARAM_TEXT_MAX])
 {
@@ -77,7 +78,8 @@ put_server(struct conf_writer *f)
 {
     char ip[PARAM_TEXT_MAX];
     own_address(f, ip);
-    /* as others reach it: kvstash-cli brings slots from one server to another in one way */
+    /* Use TLS if other servers do: kvstash-cli uses one transport for both ends of a slot
+     * migration. */
     bool tls = f->tls_port && (!f->port || config_yes(f->e, PARAM_TLS_REPLICATION));
     buf_printf(
         f->to, "node server %s %ld %s\n", ip, tls ? f->tls_port : f->port, tls ? "yes" : "no");
@@ -90,7 +92,7 @@ announced(const struct conf_writer *f, enum param_id id, long own)
     return port ? port : own;
 }
 
-/* What other nodes and clients are told. */
+/* Writes the address and ports that this node announces to other nodes and to clients. */
 static void
 put_announced(struct conf_writer *f)
 {
@@ -134,7 +136,7 @@ put_tls(struct conf_writer *f)
         f->to, "tls-auth-clients %s\n", clients[config_number(f->e, PARAM_TLS_AUTH_CLIENTS) % 3]);
 }
 
-/* ---- what may change -------------------------------------------------------------------------- */
+/* ---- settings that change without a restart -------------------------------------------------- */
 
 bool
 sentinel_conf_awaits_sync(const struct engine *e)
@@ -153,7 +155,8 @@ put_text_setting(struct conf_writer *f, const char *name, enum param_id id)
     buf_append_str(f->to, "\n");
 }
 
-/* CONFIG SET of these ends no program: one that has a member of the engine would end that, too. */
+/* CONFIG SET of these does not restart the sentinel, because that would also stop its etcd
+ * member. */
 static void
 put_node_settings(struct conf_writer *f)
 {
@@ -182,7 +185,7 @@ put_node_settings(struct conf_writer *f)
 
 /* ---- a cluster's node ------------------------------------------------------------------------ */
 
-/* So far above the server's port, or below it if there is no room. */
+/* Returns the server's port plus `distance`, or minus `distance` if the sum is too high. */
 static long
 port_beside(const struct conf_writer *f, long distance)
 {
@@ -216,7 +219,8 @@ put_option(struct conf_writer *f, const char *what, const char *group, const cha
     buf_append_str(f->to, "\n");
 }
 
-/* The first member stands in for the leader until the servers have told the sentinel who leads. */
+/* The file names the first member as the primary. The sentinel learns the real one from the
+ * servers. */
 static void
 put_members(struct conf_writer *f, const char *group)
 {
@@ -291,7 +295,8 @@ sentinel_conf_is_removed(struct engine *e)
         (atomic_load(&votes_shared(e->control)->unlisted) || !may_announce_alias(e));
 }
 
-/* leader-port grows with the server. Older sentinels know `maxclients`, and skip `io-threads`. */
+/* The capacity of `leader-port` grows with the server's. Older sentinels know `maxclients`, and
+ * skip `io-threads`. */
 static void
 put_capacity(struct conf_writer *f)
 {
@@ -304,12 +309,14 @@ put_capacity(struct conf_writer *f)
                                    : INT_MAX);
 }
 
-/* A restart for one of these would disconnect the clients of leader-port. */
+/* The sentinel reloads these settings, because a restart would disconnect the clients of
+ * `leader-port`. */
 static void
 put_group(struct conf_writer *f)
 {
     char group[PARAM_TEXT_MAX], own[PARAM_TEXT_MAX];
-    long port = (long)config_number(f->e, PARAM_SENTINEL_PORT) ?: port_beside(f, SENTINEL_PORT_OFFSET);
+    long port = (long)config_number(f->e, PARAM_SENTINEL_PORT)
+        ?: port_beside(f, SENTINEL_PORT_OFFSET);
     bool tls = config_yes(f->e, PARAM_TLS_REPLICATION);
     buf_printf(f->to, "port %ld\ntls-port %ld\n", tls ? 0 : port, tls ? port : 0);
     put_network(f);

@@ -1,9 +1,9 @@
-/* node_file.h - the configuration of `kvstash-sentinel --node` or `--member`, made of the server's
- * parameters.
+/* sentinel_conf.h - generates the configuration file of the built-in sentinel (`kvstash-sentinel
+ * --node` or `--member`) from the server's parameters.
  *
- * It stands in the data directory, and only this user can read it, since it has passwords.
+ * The file is in the data directory. Only its owner can read it, because it contains passwords.
  *
- * Process: agent. Locks: CONFIG, to read texts. Fails: returned.
+ * Process: agent. Locks: CONFIG, to read string settings. Fails: returned.
  */
 #ifndef KVSTASH_AGENT_SENTINEL_CONF_H
 #define KVSTASH_AGENT_SENTINEL_CONF_H
@@ -11,14 +11,15 @@
 #include "lib/base/buf.h"
 #include "runtime/server/engine.h"
 
-/* The text that parameters and role ask for. *fixed: so many bytes at its begin hold as long as the
- * program runs; when a line behind them changes, it reads those lines again. False: no private memory. */
+/* Builds the file's text from the parameters and the role. The sentinel reads the first *fixed
+ * bytes only at its start; it reloads the lines after them when they change. False: no private
+ * memory. */
 bool sentinel_conf_make(struct engine *e, struct buf *text, size_t *fixed);
-/* Does this server follow another one, and have no data yet? */
+/* Is this server a replica that has no data yet? */
 bool sentinel_conf_awaits_sync(const struct engine *e);
 /* Has the group's primary given this server a list of members that does not name it? */
 bool sentinel_conf_is_removed(struct engine *e);
-/* Writes it; path gets its name. False, with errno. */
+/* Writes the file, and stores its name in `path`. False: see errno. */
 bool sentinel_conf_write(struct engine *e, const struct buf *text, char *path, size_t size);
 
 #endif

@@ -1,4 +1,4 @@
-/* program.c - see program.h. */
+/* subprocess.c - see subprocess.h. */
 #include "replication/agent/subprocess.h"
 
 #include <errno.h>
@@ -15,11 +15,11 @@
 #include "lib/base/test_record.h"
 
 #define PAUSE_MIN_MS 500
-#define PAUSE_MAX_MS 30000 /* if it ends again and again */
-#define END_MS 5000        /* it may wait for etcd, and stops that first */
+#define PAUSE_MAX_MS 30000 /* if the child keeps exiting */
+#define END_MS 5000        /* the child stops etcd first, and may wait for that */
 #define STEP_US 10000
 #define NO_PROGRAM 127
-#define WAKE 3 /* the program's number for the eventfd */
+#define WAKE 3 /* the eventfd's descriptor in the child */
 
 void
 subprocess_init(struct subprocess *p)
@@ -29,9 +29,10 @@ subprocess_init(struct subprocess *p)
     p->len = 0;
 }
 
-/* ---- what it says ---------------------------------------------------------------------------- */
+/* ---- the child's output ---------------------------------------------------------------------- */
 
-/* "123:M 21 Dec 2026 19:57:39.261 * text": the level is passed on, and the time is this record's. */
+/* Logs a line such as "123:M 21 Dec 2026 19:57:39.261 * text" at its own level, with a new
+ * timestamp. */
 static void
 forward_line(struct subprocess *p, const char *line)
 {
@@ -52,7 +53,8 @@ void
 subprocess_forward_log(struct subprocess *p)
 {
     ssize_t n;
-    while (p->log_fd >= 0 && (n = read(p->log_fd, p->line + p->len, sizeof p->line - 1 - p->len)) > 0) {
+    while (p->log_fd >= 0 &&
+        (n = read(p->log_fd, p->line + p->len, sizeof p->line - 1 - p->len)) > 0) {
         char *line = p->line, *end;
         p->line[p->len += (size_t)n] = '\0';
         while ((end = strchr(line, '\n'))) {
@@ -64,12 +66,12 @@ subprocess_forward_log(struct subprocess *p)
         memmove(p->line, line, p->len + 1);
         if (p->len < sizeof p->line - 1)
             continue;
-        forward_line(p, p->line); /* it is too long: in pieces */
+        forward_line(p, p->line); /* log an overlong line in pieces */
         p->len = 0;
     }
 }
 
-/* ---- its life -------------------------------------------------------------------------------- */
+/* ---- starting and stopping ------------------------------------------------------------------- */
 
 static _Noreturn void
 exec_child(const struct subprocess *p, int log_fd, pid_t parent)
@@ -91,7 +93,7 @@ exec_child(const struct subprocess *p, int log_fd, pid_t parent)
     setenv(SUBPROCESS_MASTER, number, 1);
     close_range(WAKE + 1, ~0U, 0); /* the region, and clients' sockets */
     for (int n = 1; n < NSIG; n++)
-        signal(n, n == SIGHUP ? SIG_IGN : SIG_DFL); /* until the program listens to that */
+        signal(n, n == SIGHUP ? SIG_IGN : SIG_DFL); /* until the child handles SIGHUP */
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     execv(p->path, (char *const *)p->argv);

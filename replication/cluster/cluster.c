@@ -22,8 +22,8 @@
 #include "lib/topology/slot_rules.h"
 #include "replication/cluster/slot_saves.h"
 
-#define ROLE_MS 5000   /* the agent tells the new map long before */
-#define CUT_OFF_MS 500 /* more than a worker's turn takes, which goes by one role */
+#define ROLE_MS 5000   /* the agent sends the new map much sooner */
+#define CUT_OFF_MS 500 /* longer than a worker's turn, during which it assumes one role */
 
 /* Slots that a node without a map serves. */
 static const uint64_t no_slots[CLUSTER_SLOTS / 64];
@@ -71,7 +71,7 @@ end_session(struct engine *e, struct session *s)
 
 const struct part part_cluster = {.name = "cluster",
     .shared = sizeof(struct cluster_sh),
-    .each = sizeof(uint64_t), /* cluster_leave.c's */
+    .each = sizeof(uint64_t), /* for cluster_unblock.c */
     .later = {offsetof(struct cluster_sh, map), sizeof(((struct cluster_sh *)0)->map)},
     .start = start,
     .open = open_engine,
@@ -83,15 +83,15 @@ const struct part part_cluster = {.name = "cluster",
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* Did this server begin to lead under a higher token than its agent knew when it told the map? That one may have hung
- * while another server led. */
+/* Was this server promoted with a higher token than its agent knew when it sent the map? The agent
+ * may have hung while another server was the primary. */
 static bool
 is_old(const struct control_sh *c, const struct cluster_map_sh *m)
 {
     return !slot_map_counts(cluster_map_myself(m)->epoch, atomic_load(&votes_shared(c)->began));
 }
 
-/* Does this server lead, but not by the map? */
+/* Is this server a primary whose map is older than its promotion? */
 static bool
 is_primary_with_old_map(const struct engine *e)
 {
@@ -102,7 +102,7 @@ void
 cluster_load_map(struct engine *e)
 {
     const struct cluster_sh *s = cluster_shared(e->control);
-    uint64_t now = atomic_load(&s->now); /* behind the turn's epoch; pairs with cluster_publish */
+    uint64_t now = atomic_load(&s->now); /* after the turn's epoch; pairs with cluster_publish */
     e->map = now ? &s->map[now % 2] : NULL;
     e->exec.map_follows = e->map &&
         ((cluster_map_myself(e->map)->flags & CLUSTER_REPLICA) || is_primary_with_old_map(e));
@@ -127,8 +127,8 @@ is_alone(const struct engine *e)
     return atomic_load_explicit(&e->control->alone, memory_order_relaxed) != 0;
 }
 
-/* Has it ceased to lead though it was not told to hold for another master? Then its lease has ended,
- * and nobody may tell it a new map. */
+/* Has this server stopped being the primary without a promise to another one? Then its lease has
+ * expired, and it may get no new map. */
 static bool
 is_cut_off(const struct engine *e)
 {
@@ -143,7 +143,8 @@ cluster_role_is_new(const struct engine *e)
     return since_ms < (is_cut_off(e) ? CUT_OFF_MS : ROLE_MS);
 }
 
-/* A master by its map may be the last to hear that another one has its slots. */
+/* A node that its own map still shows as primary may be the last to learn that another has its
+ * slots. */
 static bool
 was_demoted(const struct engine *e)
 {
@@ -176,7 +177,7 @@ cluster_count_foreign(
     uint64_t n = 0;
     for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++)
         if (m->own[slot / 64] == UINT64_MAX)
-            slot |= 63; /* the next ones, too, are the node's */
+            slot |= 63; /* this node owns all 64 slots of the word */
         else if (keys[slot] != 0 && cluster_is_foreign(m, slot) && (!of || slot_set_has(of, slot)))
             n += keys[slot];
     return n;
@@ -192,7 +193,7 @@ cluster_count_strays(const struct engine *e)
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-/* The other copy is written, and then it counts. */
+/* Writes the spare copy, and then makes it current. */
 static bool
 store_map(const struct shm_region *r, struct cluster_sh *s, const struct cluster_map_sh *m)
 {
@@ -224,7 +225,7 @@ cluster_publish(struct engine *e, const struct cluster_map_sh *m, uint64_t now)
 
 /* ---- through an upgrade ---------------------------------------------------------------------- */
 
-/* The master must outlive whatever may stand there. */
+/* The master process must survive a corrupt map. */
 static bool
 is_sound(const struct cluster_map_sh *m)
 {
@@ -256,8 +257,9 @@ cluster_export_map(const struct control_sh *c, struct buf *text)
     cluster_text_write(m, text);
 }
 
-/* The first line, which ends at `end`: what the agent knows the map by, since the agent tells it again
- * and knows its own text; and slots that are being handed over, whose clients go on waiting. */
+/* Parses the first line, which ends at `end`. It has the generation, checksum and length, by which
+ * the server recognizes the map when the agent sends it again, and the slots in handover, whose
+ * clients keep waiting. */
 static bool
 read_first_line(struct cluster_map_sh *m, const char *text, const char *end)
 {

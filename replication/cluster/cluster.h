@@ -1,16 +1,16 @@
-/* cluster.h - the map by which this node serves, as all its processes see it.
+/* cluster.h - keeps the server's copy of the cluster map in shared memory, for all its processes.
  *
- * The agent tells the whole map whenever it changes (KVSTASH MAP). It lies in the control page twice,
- * and is written in turns: one copy counts, and nobody looks at the other one while it is written.
- * A worker takes the copy that counts at the begin of each turn, and goes by it until the next. So
- * when all turns that had begun before a change have ended, no command is under way that was checked
- * by the old map. Epochs tell that (shm_epoch.h).
+ * The agent sends the whole map whenever it changes (KVSTASH MAP). The control page has two copies,
+ * which are written alternately: one is current, and nobody reads the other while it is written. A
+ * worker picks the current copy at the start of each turn of its event loop, and uses it for the
+ * whole turn. So once all turns that began before an update have ended, no running command was
+ * checked against the old map. Epochs show when that is (shm_epoch.h).
  *
- * A start begins without a map: who has been away does not know what has become of its slots. But
- * through an upgrade the map goes on, as a text that every version can read (cluster_carry).
+ * A server starts without a map, because its slots may have moved while it was down. An upgrade
+ * keeps the map, as a text that every version can read (cluster_export_map).
  *
- * Process: workers read and write; the master, at a start and at an upgrade. Locks: CONFIG, to write.
- * Crash: a copy that was being written does not count.
+ * Process: workers read and write; the master, at a start and at an upgrade. Locks: CONFIG, to
+ * write. Crash: a half-written copy never becomes current.
  */
 #ifndef KVSTASH_CLUSTER_CLUSTER_H
 #define KVSTASH_CLUSTER_CLUSTER_H
@@ -22,10 +22,11 @@
 #include "runtime/server/control.h"
 
 struct cluster_sh {
-    _Atomic uint64_t now;        /* C: map[now % 2] counts; 0: there is none */
-    _Atomic uint32_t handover_abandoned; /* C: 1: who had slots handed over has gone (handover.h) */
-    _Atomic uint64_t fills;      /* C: the client that copies slots to this node; 0: none did */
-    _Atomic uint64_t strays;     /* C: keys that KVSTASH STRAYS found last */
+    _Atomic uint64_t now; /* C: map[now % 2] is current; 0: there is none */
+    /* C: 1: the client that began a handover has disconnected (handover.h) */
+    _Atomic uint32_t handover_abandoned;
+    _Atomic uint64_t fills;  /* C: the client that copies slots to this node; 0: none did */
+    _Atomic uint64_t strays; /* C: keys that KVSTASH STRAYS found last */
     /* C: the client that has last named the owner of a slot with keys here, and that slot */
     _Atomic uint64_t named_owner;
     /* slot_saves.h: slots whose last known owner is another shard; 1: a replica has keys of them */
@@ -43,7 +44,7 @@ cluster_shared(const struct control_sh *c)
     return part_shared(c, PART_cluster);
 }
 
-/* At the begin of a worker's turn: the map that it goes by. */
+/* A worker calls this at the start of each turn, to pick the map for that turn. */
 void cluster_load_map(struct engine *e);
 static inline void
 cluster_turn(struct engine *e)
@@ -54,11 +55,11 @@ cluster_turn(struct engine *e)
     }
 }
 
-/* Else an error was replied: this server belongs to no cluster. */
+/* False: cluster mode is off, and an error was replied. */
 bool cluster_is_on(struct cmd *c);
 
-/* Does another node serve the slot, and does it not move key by key? Keys that a master has of such a slot
- * are on their way here, or were left behind. */
+/* Is this node a primary, and does another node own the slot, with no key-by-key migration to this
+ * one? Local keys of such a slot are being imported, or are leftovers. */
 static inline bool
 cluster_is_foreign(const struct cluster_map_sh *m, unsigned slot)
 {
@@ -66,47 +67,50 @@ cluster_is_foreign(const struct cluster_map_sh *m, unsigned slot)
         m->other[slot] == CLUSTER_NOBODY && !(cluster_map_myself(m)->flags & CLUSTER_REPLICA);
 }
 
-/* Does this node own the slot, and does it go away key by key? What it has of the slot is newer than any copy
- * that another node sends back: that one was left there when a move broke off. */
+/* Does this node own the slot, and migrate it key by key? Its keys are then newer than any copy
+ * that another node sends back, which an interrupted migration has left there. */
 static inline bool
 cluster_is_migrating(const struct cluster_map_sh *m, unsigned slot)
 {
     return m->owner[slot] == m->myself && m->other[slot] != CLUSTER_NOBODY;
 }
 
-/* How many keys lie here in such slots; of these ones, NULL: of all. */
+/* Counts the local keys in foreign slots (cluster_is_foreign) among `of`; NULL: among all slots. */
 uint64_t cluster_count_foreign(
     const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of);
 
-/* How many of these keys no migration has left here (sentinel/node/slots/strays.h). The number may be a
- * second old. Any process may ask. */
+/* Counts the keys in foreign slots that no migration explains (sentinel/node/slots/stray_keys.h).
+ * The number may be a second old. Any process may call this. */
 uint64_t cluster_count_strays(const struct engine *e);
 
-/* Is nothing served, or reads alone, because some slots have no node that answers, and none that is about
- * to? */
+/* Must this node refuse requests, or serve only reads? It must if it has no map, if its role
+ * contradicts the map, or if full coverage is required and some slots have neither a live owner nor
+ * a replica that is about to take over. */
 bool cluster_is_down(const struct engine *e);
 
-/* With cluster-require-full-coverage: has the slot's master failed? Then clients are told so, and not sent
- * there. CLUSTER_NOBODY: has any master? Other slots are served as long as a replica is about to lead. */
+/* With cluster-require-full-coverage: has the slot's primary failed? Clients then get CLUSTERDOWN
+ * instead of a redirection. CLUSTER_NOBODY: has any primary failed? The other slots are served as
+ * long as a replica is about to take over. */
 bool cluster_has_failed(const struct engine *e, unsigned slot);
 
-/* Did this server begin to lead, or cease to, a moment ago? Its group may be getting another master, whom
- * its role and its map name one after the other. Clients wait until both do, but no longer than this is
- * true. */
+/* Was this server promoted or demoted a moment ago? In a failover its role and its map change one
+ * after the other. Clients wait until both agree, but only while this is true. */
 bool cluster_role_is_new(const struct engine *e);
 
-/* Makes it the map that counts, if the one that counts is still map number `now`. False: it is not,
- * or the region's file system has no memory for a map (errno). Behind it others may go by the old
- * one for the rest of their turns. */
+/* Makes `m` the current map, if the current one is still number `now`. False: it is not, or the
+ * region's file system has no memory for a map (errno). Other workers may use the old map for the
+ * rest of their turns. */
 bool cluster_publish(struct engine *e, const struct cluster_map_sh *m, uint64_t now);
 
-/* ---- the master, while nobody else is there ---- */
+/* ---- for the master process, while no other process runs ---- */
 
-#define CLUSTER_EXPORT_MAX (8u << 20) /* bytes of such a text */
+#define CLUSTER_EXPORT_MAX (8u << 20) /* bytes of an exported map */
 
-/* The map as a text, with what the agent knows it by in front; nothing if there is none. */
+/* Appends the map as text, after a line with its generation, checksum and slots in handover.
+ * Appends nothing if there is no usable map. */
 void cluster_export_map(const struct control_sh *c, struct buf *text);
-/* Behind parts_start. False: it is no such text, or there is no memory. */
+/* Installs an exported map; call it after parts_start. False: the text is invalid, or there is no
+ * memory. */
 bool cluster_import_map(struct shm_region *r, const char *text, size_t len);
 
 #endif

@@ -1,7 +1,7 @@
-/* cluster_address.h - where a client finds a node: it depends on how the client has come, and on
- * cluster-preferred-endpoint-type.
+/* cluster_address.h - chooses the address and port that replies give a client for a node.
  *
- * Who came over TLS is sent to the port for TLS, if there is one, others to the plain one.
+ * They depend on the client's connection and on cluster-preferred-endpoint-type. A TLS client gets
+ * the TLS port if there is one, and other clients get the plain port.
  *
  * Process: workers. Locks: none.
  */
@@ -20,15 +20,16 @@ enum cluster_endpoint { /* in the order of the parameter's words */
 enum cluster_endpoint cluster_address_type(const struct engine *e);
 
 unsigned cluster_address_port(const struct cluster_node_sh *n, const struct session *s);
-/* A node that does not know its own address has that which the client has connected to. `own` is room
- * for it. */
+/* If this node does not know its own address, it reports the one that the client has connected to.
+ * `own` is a buffer for that. */
 const char *cluster_address_ip(
     const struct cluster_node_sh *n, const struct session *s, char own[CLUSTER_IP_MAX]);
-/* "": it has none. This node's own is the one that was set last, before the others learn it; `own` is room
- * for it. */
+/* Returns the host name, or "". For this node it returns the current setting, which other nodes may
+ * not know yet; `own` is a buffer for that. */
 const char *cluster_address_host(
     struct engine *e, const struct cluster_node_sh *n, char own[CLUSTER_HOST_MAX]);
-/* As the parameter wants it: "?" where there is no name, "" for what clients are to know themselves. */
+/* Returns the endpoint that the setting asks for: "?" for a missing host name, "" for
+ * unknown-endpoint. */
 const char *cluster_address_endpoint(struct engine *e, const struct cluster_node_sh *n,
     const struct session *s, char own[CLUSTER_HOST_MAX]);
 

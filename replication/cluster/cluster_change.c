@@ -8,11 +8,12 @@
 #include "lib/base/xassert.h"
 #include "shm/alloc/shm_epoch.h"
 
-/* A bit of session->awaits_reply: step 3. Above it stands the map's number in step 1, and after step 3
- * the next log sequence number. */
+/* This bit of session->awaits_reply is set from step 3 on. The higher bits hold the map's number in
+ * step 1, and the next log sequence number after step 3. */
 #define PUBLISHED 1
 
-/* Have all workers ended the turns that they had begun before this epoch? Nobody else goes by a map. */
+/* Have all workers ended the turns that they began before this epoch? Only workers route by a
+ * map. */
 static bool
 have_passed(const struct engine *e, uint64_t epoch)
 {
@@ -52,7 +53,7 @@ cluster_change_await(struct cmd *c)
     await_turns(c, PUBLISHED);
 }
 
-/* Step 2. False: an error was replied, or the command begins anew. */
+/* Step 2. False: an error was replied, or the command starts over. */
 static bool
 write_map(struct cmd *c, cluster_change_fn *change)
 {
@@ -63,7 +64,7 @@ write_map(struct cmd *c, cluster_change_fn *change)
     if (m && !done && errno != 0)
         cmd_error(c, "ERR no memory for the cluster map: %s", strerror(errno));
     else if (m && !done)
-        c->again = true; /* somebody else was faster */
+        c->again = true; /* another command has replaced the map first */
     if (done)
         await_turns(c, PUBLISHED);
     else

@@ -1,10 +1,10 @@
-/* cluster_change.h - replaces the map, and waits until nobody goes by the old one.
+/* cluster_change.h - replaces the server's cluster map, and waits until no worker uses the old one.
  *
- *     1. wait until all turns have ended that may still look at the copy which is to be written
- *     2. write it, and have it count
- *     3. wait until all turns have ended that went by the old one
+ *     1. wait until all turns have ended that may still read the spare copy
+ *     2. write that copy, and make it current
+ *     3. wait until all turns have ended that used the old map
  *
- * The command comes again meanwhile, each millisecond.
+ * While it waits, the command runs again each millisecond.
  *
  * Process: workers. Locks: CONFIG, while the map is written.
  */
@@ -18,13 +18,13 @@
 typedef bool cluster_change_fn(
     struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *new);
 
-/* Only in a cluster; else an error is replied. True: it is done, and stays so if the command comes again. False: it comes again, or an error was
- * replied. */
+/* Runs these steps; outside a cluster it replies an error. True: they are done, and stay done if
+ * the command runs again. False: the command runs again, or an error was replied. */
 bool cluster_change(struct cmd *c, cluster_change_fn *change);
-/* After cluster_change has returned true: no commit by the old map has a higher log sequence number.
- * It stays the same if the command comes again. */
+/* After cluster_change has returned true: no commit under the old map has a higher log sequence
+ * number than this. It stays the same if the command runs again. */
 uint64_t cluster_change_ticket(const struct cmd *c);
-/* The map counts already: cluster_change has step 3 left. */
+/* Makes cluster_change run only step 3, because the map is already current. */
 void cluster_change_await(struct cmd *c);
 
 #endif

@@ -12,7 +12,7 @@ cluster_map_handover_is_late(const struct cluster_map_sh *m)
     return m->handover_ms != 0 && clock_ms() - m->handover_ms >= CLUSTER_HANDOVER_MS;
 }
 
-/* Those of the own ones that this node has for itself. */
+/* Sets the bits of `own` for the range's slots that are neither migrating nor in handover. */
 static void
 settle_own(struct cluster_map_sh *m, const struct cluster_range *r)
 {
@@ -21,7 +21,8 @@ settle_own(struct cluster_map_sh *m, const struct cluster_range *r)
             m->own[slot / 64] |= 1ull << (slot % 64);
 }
 
-/* Neighbouring slots are counted together: a move changes few, and each node counts all of them then. */
+/* Counts by ranges for speed: after each migration, however small, every node recounts all
+ * slots. */
 static void
 settle_slots(struct cluster_map_sh *m)
 {
@@ -43,7 +44,7 @@ settle_slots(struct cluster_map_sh *m)
     }
 }
 
-/* Mostly it has the place that it had. */
+/* Finds the node in the old map, where it usually has the same index. */
 static const struct cluster_node_sh *
 find_before(const struct cluster_map_sh *old, unsigned place, const char *id)
 {

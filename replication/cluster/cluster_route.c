@@ -1,8 +1,8 @@
-/* cluster_route.c - see cluster_route.h; the check `slot`.
+/* cluster_route.c - routes requests by their slot (the check `slot`); see cluster_route.h.
  *
- * The question is gathered from the keys of the request, or of all that EXEC will run: they must have
- * one slot. Then the map answers. Only where the slot moves does it matter which keys are here; that
- * is looked up once before the command and once more under its locks (exec/exec_slots.h).
+ * The keys of the request, or of all commands that EXEC will run, must be in one slot. The map then
+ * decides. Only in a migrating slot does it matter which keys are here: they are looked up once
+ * before the command, and again under its locks (exec/exec_slots.h).
  */
 #include "replication/cluster/cluster_route.h"
 
@@ -43,23 +43,23 @@ struct route {
     struct cmd *cmd;
     uint64_t flags;               /* of its row; of EXEC, also of what it will run */
     bool locked;                  /* the keys' shards are held */
-    const struct resp_arg *first; /* key; NULL: there is none */
-    unsigned slot;                /* its */
+    const struct resp_arg *first; /* the first key; NULL: there is none */
+    unsigned slot;                /* of the first key */
     bool several, cross;          /* there are other keys; with other slots */
-    bool open;                    /* the slot moves: */
-    unsigned here, gone;          /* keys; */
+    bool open;                    /* the slot is migrating or importing */
+    unsigned here, gone;          /* keys that are here, and that are not */
     bool departs;                 /* one of them is being sent to another server, */
     bool returned;                /* or has just gone back to the slot's owner */
 };
 
-/* ---- its keys -------------------------------------------------------------------------------- */
+/* ---- the request's keys ---------------------------------------------------------------------- */
 
 typedef void key_fn(struct route *q, const struct resp_arg *key);
 
 /* False: no private memory. */
 static bool
-each_key_of(struct route *q, const struct command_row *row, int argc,
-    const struct resp_arg *argv, key_fn *fn)
+each_key_of(struct route *q, const struct command_row *row, int argc, const struct resp_arg *argv,
+    key_fn *fn)
 {
     struct command_key few[CMD_KEYS_STACK], *found = few;
     int n = command_keys_routed(row, argc, argv, few, CMD_KEYS_STACK);
@@ -169,7 +169,7 @@ look_up(struct route *q, const struct resp_arg *key)
     *(here ? &q->here : &q->gone) += 1;
 }
 
-/* ---- the answer ------------------------------------------------------------------------------ */
+/* ---- the decision ---------------------------------------------------------------------------- */
 
 static bool
 is_about_channels(const struct cmd *c)
@@ -177,7 +177,7 @@ is_about_channels(const struct cmd *c)
     return c->row->flags & CMD_PUBSUB;
 }
 
-/* While the cluster is down; HERE: it may go on. */
+/* Decides while the cluster is down. HERE: routing continues. */
 static enum verdict
 route_while_down(const struct route *q)
 {
@@ -189,7 +189,7 @@ route_while_down(const struct route *q)
     return q->flags & CMD_WRITE ? READS_ONLY : HERE;
 }
 
-/* The slot moves, from here or to here. HERE: the request is served as if it did not. */
+/* Decides for a migrating or importing slot. HERE: the request is served as usual. */
 static enum verdict
 route_open_slot(struct route *q, bool own)
 {
@@ -212,23 +212,24 @@ route_open_slot(struct route *q, bool own)
         .gone = q->gone})];
 }
 
-/* The slot is being handed over. Requests for its keys wait, but not for ever; and a script that runs
- * already finds out only now that it wants such a key. */
+/* Must a request for a slot in handover fail? Requests wait, but only for a limited time. A running
+ * script that only now names such a key cannot wait. */
 static bool
 is_leaving(const struct route *q, const struct cluster_map_sh *m)
 {
     return cluster_map_in_handover(m, q->slot) && (q->locked || cluster_map_handover_is_late(m));
 }
 
-/* The owner has sent the client here by a mark that this master has not yet, or no longer. If it were sent back at
- * once, it would come again at once, until its library gives up. */
+/* The owner has sent the client here with ASK, but this primary is not importing the slot yet, or
+ * no longer. MOVED would send the client back and forth until its library gives up. */
 static bool
 is_early(const struct session *s, const struct cluster_map_sh *m)
 {
     return (s->flags & SESSION_ASKING) && cluster_map_myself(m)->master == CLUSTER_NOBODY;
 }
 
-/* MIGRATE may send stray keys away: for sentinel/node/slots/restore.h, and `redis-cli --cluster fix`. */
+/* MIGRATE may send stray keys away: for sentinel/node/slots/restore.h, and `redis-cli --cluster
+ * fix`. */
 static bool
 sends_strays(const struct route *q, const struct cluster_map_sh *m)
 {
@@ -319,8 +320,9 @@ cluster_route_slot(const struct check_request *r, unsigned *slot)
 
 /* ---- a role that is newer than the map ------------------------------------------------------- */
 
-/* By the map this server's master has the slot, or had it when this server last led; but this server leads now. If it
- * sent clients there, they would be sent back, again and again. */
+/* This server is now the primary, but its map is older: does that give the slot to its former
+ * primary, or to itself from an earlier term? A client that it redirected would be sent back again
+ * and again. */
 static bool
 is_successor(const struct check_request *q)
 {
@@ -331,10 +333,11 @@ is_successor(const struct check_request *q)
         m->owner[slot] == (master == CLUSTER_NOBODY ? m->myself : master);
 }
 
-/* By the map a server that follows now still has its slots. Clients of a cluster do not expect
- * READONLY: they wait for the new map, which sends them to the new master. So do reads, as that one may
- * have newer data; but not those of clients that are content with a replica's, unless its data are from
- * files, or it has none yet. */
+/* Must the request wait until role and map agree? The map of a server that was just demoted still
+ * gives it its slots. Cluster clients do not expect -READONLY, so writes wait for the new map,
+ * which redirects them to the new primary. Reads wait too, because that primary may have newer
+ * data. Reads of READONLY clients wait only if this replica's data come from files, or if it has
+ * none yet. */
 bool
 role_holds(const struct check_request *q)
 {
@@ -362,8 +365,8 @@ check_slot(const struct check_request *r)
     struct route q = {.cmd = &c, .flags = r->flags};
     enum verdict v = route_request(&q);
     if ((v == MOVED || v == DOWN) && !r->engine->exec.follows && role_holds(r))
-        return false; /* it waits */
-    if (v == ASK)     /* if a replica took over that still had the key, its old value would count */
+        return false; /* the request waits */
+    if (v == ASK)     /* a promoted replica that still had the key would serve its old value */
         exec_note_ticket(&c);
     if (v != HERE)
         reply_verdict(&q, v);
@@ -405,8 +408,8 @@ refuses_call(struct cmd *c, int *slot)
     return NULL;
 }
 
-/* NULL: there is none. If the process is no worker, it may be replaced at this moment: a key is then taken
- * for one or the other a little early or late. */
+/* NULL: there is no map. Outside a worker the map may be replaced during the read, so a key may
+ * count as foreign a little early or late. */
 static const struct cluster_map_sh *
 newest_map(const struct engine *e)
 {
@@ -435,7 +438,7 @@ const struct exec_cluster cluster_exec_hooks = {.has_keys = has_keys,
     .count_elsewhere = count_elsewhere,
     .fanout = &cluster_fanout};
 
-/* ---- what a client says of its requests ------------------------------------------------------ */
+/* ---- ASKING, READONLY, READWRITE ------------------------------------------------------------- */
 
 void
 cmd_asking(struct cmd *c)
@@ -457,7 +460,7 @@ cluster_request_end(struct engine *e, struct session *s)
     if (s->returns)
         return;
     s->flags &= ~(uint64_t)SESSION_ASKING;
-    conn_mark.changed = true; /* another worker could go on with the client again */
+    conn_mark.changed = true; /* another worker may take the client over again */
 }
 
 void

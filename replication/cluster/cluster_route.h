@@ -1,14 +1,15 @@
-/* cluster_route.h - which node serves a request? As redis-server 7.0.15 decides it.
+/* cluster_route.h - decides whether this node serves a request or redirects it, as redis-server
+ * 7.0.15 does.
  *
- *     -MOVED 866 ip:port    another node has the slot; a client remembers that
- *     -ASK 866 ip:port      the slot moves there, and the keys have gone: for this request alone
- *     -TRYAGAIN             some of the keys have gone, others not; or the slot is being handed over
- *     -CROSSSLOT            the keys have several slots
- *     -CLUSTERDOWN          nobody has the slot, or the cluster is down
+ *     -MOVED 866 ip:port    another node owns the slot; a client remembers that
+ *     -ASK 866 ip:port      the slot migrates there, and the keys have left: for this request only
+ *     -TRYAGAIN             only some of the keys have left; or the slot is being handed over
+ *     -CROSSSLOT            the keys are in several slots
+ *     -CLUSTERDOWN          no node owns the slot, or the cluster is down
  *
- * A replica serves reads of its master's slots to clients that have said READONLY.
+ * A replica serves reads of its primary's slots to clients that have sent READONLY.
  *
- * Process: workers. Locks: shards, for a moment, to see which keys of a moving slot are here.
+ * Process: workers. Locks: shards, for a moment, to see which keys of a migrating slot are here.
  */
 #ifndef KVSTASH_CLUSTER_CLUSTER_ROUTE_H
 #define KVSTASH_CLUSTER_CLUSTER_ROUTE_H

@@ -19,7 +19,7 @@ tasks_of(const struct engine *e)
     return part_shared(e->control, PART_cluster_tasks);
 }
 
-/* Of those who waited nobody is left. */
+/* After a start no client waits for a task. */
 static void
 start(struct control_sh *c)
 {
@@ -49,9 +49,9 @@ find(const struct engine *e, uint64_t id)
     return NULL;
 }
 
-/* ---- who asks -------------------------------------------------------------------------------- */
+/* ---- submitting a task ----------------------------------------------------------------------- */
 
-/* Under CONFIG. One whose client has left is nobody's when its time is over. */
+/* Under CONFIG. The entry of a client that has disconnected becomes free when its task expires. */
 static struct cluster_task_sh *
 free_place(const struct engine *e)
 {
@@ -62,7 +62,7 @@ free_place(const struct engine *e)
     return NULL;
 }
 
-/* Without that both would look a little later. */
+/* Only shortens the wait: the worker and the agent also poll. */
 static void
 wake(const struct engine *e, unsigned slot)
 {
@@ -76,7 +76,7 @@ lets_leave(const char *words)
     return strncmp(words, "RESET", 5) == 0 || strncmp(words, "FORGET", 6) == 0;
 }
 
-/* Returns its id; 0: there is no room. */
+/* Returns the task's id; 0: there is no room. */
 static uint64_t
 add(struct engine *e, const uint64_t *slots, const struct buf *long_word, const char *format,
     va_list words)
@@ -100,7 +100,7 @@ add(struct engine *e, const uint64_t *slots, const struct buf *long_word, const 
         if (slots)
             memcpy(t->slots, slots, sizeof t->slots);
         vsnprintf(t->words, sizeof t->words, format, words);
-        atomic_signal_fence(memory_order_release); /* a death in between leaves no half a task */
+        atomic_signal_fence(memory_order_release); /* a crash must leave no half-written task */
         t->id = id;
     }
     config_leave(e);
@@ -218,7 +218,8 @@ cluster_tasks_change_catalog(struct cmd *c, uint64_t digest, const struct buf *c
     if (buf_failed(&word) || (command && buf_failed(command))) {
         c->tx->want = SHM_WANT_HEAP;
     } else {
-        /* If all places are taken, the command starts over; they are free within CLUSTER_TASK_MS. */
+        /* If the queue is full, the command starts over; entries are free within
+         * CLUSTER_TASK_MS. */
         c->session->awaits = add_long(c->engine, &word, "CATALOG %" PRIu64, digest);
         c->again = command || c->session->awaits;
     }
@@ -241,7 +242,7 @@ cluster_tasks_change_users(struct cmd *c, uint64_t version, const struct buf *ch
         c->tx->want = SHM_WANT_HEAP;
     } else {
         c->session->awaits = add_long(c->engine, &word, "USERS %" PRIu64, version);
-        c->again = c->session->awaits == 0; /* all places are taken */
+        c->again = c->session->awaits == 0; /* the queue is full */
     }
     buf_destroy(&word);
     return c->session->awaits != 0;
@@ -264,7 +265,7 @@ cluster_tasks_await_catalog(struct cmd *c)
 
 /* ---- the agent ------------------------------------------------------------------------------- */
 
-/* Under CONFIG: the oldest one that this agent has not fetched, and no answer was given to. */
+/* Under CONFIG: returns the oldest unanswered task that this agent has not fetched. */
 static struct cluster_task_sh *
 next_task(struct cmd *c)
 {
@@ -322,7 +323,7 @@ fetch(struct cmd *c, uint64_t id)
     config_leave(c->engine);
 }
 
-/* If nobody waits for it any longer, no harm is done. */
+/* Stores the agent's answer. It ignores an answer to an expired task. */
 static void
 answer(struct cmd *c, uint64_t id, enum cluster_task_state state)
 {

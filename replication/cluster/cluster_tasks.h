@@ -1,13 +1,13 @@
-/* cluster_tasks.h - what clients ask of the cluster, and its agent does: CLUSTER MEET, ADDSLOTS, and
- * the like.
+/* cluster_tasks.h - the queue by which workers pass CLUSTER MEET, ADDSLOTS and similar commands to
+ * the node's agent.
  *
- * A worker writes the task into the control page, parks its client, and wakes the agent. That one fetches
- * the task, does it, and answers (KVSTASH TASK). The answer wakes the client's worker, which replies. If
- * the agent dies meanwhile, the next one gets all tasks that have no answer: so an agent must bear to do
- * one twice. Nobody waits longer than CLUSTER_TASK_MS; or than CLUSTER_LEAVE_MS if a node leaves the
- * cluster: in the engine another one takes its place first.
+ * A worker writes the task into the control page, parks its client, and wakes the agent. The agent
+ * fetches the task, runs it, and answers (KVSTASH TASK). The answer wakes the client's worker,
+ * which replies. If the agent dies, the next one gets all unanswered tasks, so running a task twice
+ * must be harmless. A client waits for CLUSTER_TASK_MS at most. If a node leaves the cluster, the
+ * limit is CLUSTER_LEAVE_MS, because another node must first replace it in etcd.
  *
- * Process: workers. Locks: CONFIG. Crash: a task is there when its number is, which is written last.
+ * Process: workers. Locks: CONFIG. Crash: a task exists once it has its id, which is written last.
  */
 #ifndef KVSTASH_CLUSTER_CLUSTER_TASKS_H
 #define KVSTASH_CLUSTER_CLUSTER_TASKS_H
@@ -18,43 +18,45 @@
 #define CLUSTER_TASKS 16u
 #define CLUSTER_TASK_MS 10000
 #define CLUSTER_LEAVE_MS 40000
-#define CLUSTER_TASK_TEXT 4096u         /* bytes of its words, */
-#define CLUSTER_TASK_ANSWER (64u << 10) /* and of its answer: lists of moves are long */
+#define CLUSTER_TASK_TEXT 4096u         /* bytes of a task's arguments */
+#define CLUSTER_TASK_ANSWER (64u << 10) /* bytes of its answer; lists of moves are long */
 
-/* In session->awaits: no task's id, but until when the command waits for the first map. */
+/* A flag in session->awaits: the other bits are no task id, but the deadline for the first map. */
 #define CLUSTER_AWAITS_MAP (1ull << 63)
 
 enum cluster_task_state { CLUSTER_TASK_OPEN, CLUSTER_TASK_DONE, CLUSTER_TASK_FAILED };
 
 struct cluster_task_sh {
-    uint64_t id;                   /* ascending; 0: there is none here */
+    uint64_t id;                   /* ascending; 0: this entry is free */
     uint64_t agent;                /* the client that has fetched it; 0: nobody */
-    int64_t until_ms;              /* monotonic: then nobody waits any longer */
+    int64_t until_ms;              /* monotonic: the task expires then */
     uint32_t state;                /* enum cluster_task_state */
-    uint32_t worker;               /* slot of the one whose client waits */
-    uint32_t ranges;               /* 1: its words end with the slots */
-    uint32_t long_word;            /* bytes of a last word, which lies in the answer's place */
+    uint32_t worker;               /* process slot of the worker whose client waits */
+    uint32_t ranges;               /* 1: `slots` follow the words */
+    uint32_t long_word;            /* bytes of a last word, kept in the answer's buffer */
     char words[CLUSTER_TASK_TEXT]; /* with blanks between them */
     uint64_t slots[CLUSTER_SLOTS / 64];
 };
 
 struct cluster_tasks_sh {
-    uint64_t last; /* id */
+    uint64_t last; /* the newest task's id */
     struct cluster_task_sh task[CLUSTER_TASKS];
-    char answer[CLUSTER_TASKS][CLUSTER_TASK_ANSWER]; /* "": OK. Has memory as soon as it has text */
+    char answer[CLUSTER_TASKS][CLUSTER_TASK_ANSWER]; /* "": OK. Gets its memory on first use */
 };
 
-/* First of all in a command that asks. True: it has asked already; it comes again, or the answer was
- * replied. */
+/* A command that submits a task calls this first. True: it has already submitted it, and now either
+ * runs again or has replied. */
 bool cluster_tasks_wait(struct cmd *c);
 /* The same, with the agent's text replied in another form than as a simple string. */
 typedef void cluster_tasks_reply(struct cmd *c, const char *text);
 bool cluster_tasks_wait_for(struct cmd *c, cluster_tasks_reply *reply);
-/* Asks, and has the command come again. slots: bits, NULL: none. The words have no blanks in them. */
+/* Submits a task, and makes the command run again. slots: a bitmap, or NULL. No argument may
+ * contain a blank. */
 void cluster_tasks_ask(struct cmd *c, const uint64_t *slots, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* The agent's process has one itself, and takes its answer. 0: there is no room; such a task has failed. */
+/* With these two the agent's process submits a task of its own, and collects the result. The id 0
+ * means that the queue is full, and counts as a failed task. */
 uint64_t cluster_tasks_submit(struct engine *e, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 enum cluster_task_state cluster_tasks_take(struct engine *e, uint64_t id);

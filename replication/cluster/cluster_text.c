@@ -1,7 +1,7 @@
 /* cluster_text.c - see cluster_text.h.
  *
- * A line may name nodes that come later, so the text is read twice: first what each node is, then to
- * whom it belongs and what it has.
+ * A line may refer to nodes of later lines, so the text is read twice: first for the nodes, then
+ * for their primaries and slots.
  */
 #include "replication/cluster/cluster_text.h"
 
@@ -13,8 +13,8 @@
 #include "lib/base/decimal.h"
 
 #define PORT_MAX 65535
-#define BUS_PORT_OFFSET 10000 /* of a node that does not tell its port: so far behind the clients' */
-#define SHOWN_MAX 64     /* of a wrong word, in an error */
+#define BUS_PORT_OFFSET 10000 /* the default bus port is the client port plus this */
+#define SHOWN_MAX 64          /* bytes of an invalid word that an error quotes */
 
 static const struct {
     const char *name;
@@ -43,7 +43,7 @@ struct reader {
     struct cluster_map_sh *map;
     char *error;
     unsigned line;
-    unsigned node;     /* the line's */
+    unsigned node;     /* index of the line's node */
     struct piece rest; /* of the line */
 };
 
@@ -70,7 +70,7 @@ is(struct piece p, const char *word)
     return strlen(word) == p.len && memcmp(p.at, word, p.len) == 0;
 }
 
-/* Takes what stands before the next `end`, or all, off the front of `from`. */
+/* Removes and returns the front of `from`, up to the next `end` or else all of it. */
 static struct piece
 cut(struct piece *from, char end)
 {
@@ -132,7 +132,7 @@ copy_id(const struct reader *r, char to[CLUSTER_ID + 1], struct piece p)
     return true;
 }
 
-/* Printable letters without blanks, which end up in clients' hands. */
+/* Accepts only printable characters without blanks, because replies contain the name. */
 static bool
 copy_name(const struct reader *r, char *to, size_t room, struct piece p)
 {
@@ -155,7 +155,7 @@ copy_port(const struct reader *r, uint16_t *to, struct piece p)
     return true;
 }
 
-/* ---- what a node is -------------------------------------------------------------------------- */
+/* ---- first pass: the nodes ------------------------------------------------------------------- */
 
 /* IP:PORT@BUS; an IP may have colons, too. */
 static bool
@@ -175,7 +175,7 @@ read_endpoint(const struct reader *r, struct cluster_node_sh *n, struct piece p)
     return true;
 }
 
-/* A further fact; those that a later version has are passed over. */
+/* Reads an auxiliary field. It skips unknown ones, which a later version may write. */
 static bool
 read_aux_field(const struct reader *r, struct cluster_node_sh *n, struct piece value)
 {
@@ -265,7 +265,7 @@ read_node(struct reader *r, struct piece id)
     return n->connected || is(word, "disconnected") || refuse(r, "invalid link state", word);
 }
 
-/* ---- to whom it belongs, what it has --------------------------------------------------------- */
+/* ---- second pass: primaries and slots -------------------------------------------------------- */
 
 static bool
 find_node(const struct reader *r, struct piece id, uint16_t *node)
@@ -284,7 +284,7 @@ read_slot(const struct reader *r, struct piece p, unsigned *slot)
     return true;
 }
 
-/* [SLOT->-ID] or [SLOT-<-ID]. The node's own slots stand in front of them. */
+/* Reads [SLOT->-ID] or [SLOT-<-ID], which come after the node's own slots. */
 static bool
 read_move(struct reader *r, struct piece p)
 {
@@ -328,7 +328,7 @@ read_relations(struct reader *r, struct piece id)
 {
     struct cluster_node_sh *n = &r->map->node[r->node];
     struct piece master = id, word;
-    for (int i = 0; i < 3; i++) /* the address, the flags, and then it */
+    for (int i = 0; i < 3; i++) /* address, flags, primary */
         next_word(r, &master);
     if (!is(master, "-") && !find_node(r, master, &n->master))
         return false;
@@ -342,7 +342,7 @@ read_relations(struct reader *r, struct piece id)
     return true;
 }
 
-/* ---- the whole ------------------------------------------------------------------------------- */
+/* ---- the whole text -------------------------------------------------------------------------- */
 
 typedef bool node_fn(struct reader *r, struct piece id);
 
@@ -421,7 +421,7 @@ put_slots(const struct cluster_map_sh *m, unsigned node, struct buf *text)
                 m->node[m->other[slot]].id);
 }
 
-/* All behind the address. */
+/* Appends all fields after the address. */
 static void
 put_rest(const struct cluster_map_sh *m, unsigned node, struct buf *text)
 {

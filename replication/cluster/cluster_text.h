@@ -1,18 +1,18 @@
-/* cluster_text.h - a cluster's map as text: what the agent tells (KVSTASH MAP), what CLUSTER NODES
- * answers.
+/* cluster_text.h - parses and writes the cluster map as text, for KVSTASH MAP and CLUSTER NODES.
  *
- * A line for each node, as in Redis's nodes.conf, with some more facts behind the name of the host;
- * the last line has the newest epoch:
+ * Each node has a line, as in Redis's nodes.conf, with auxiliary fields after the host name. The
+ * last line has the newest epoch:
  *
- *     ID IP:PORT@BUS[,HOST][,FACT=VALUE ...] FLAGS MASTER PING PONG EPOCH LINK [SLOTS ...]
+ *     ID IP:PORT@BUS[,HOST][,FIELD=VALUE ...] FLAGS MASTER PING PONG EPOCH LINK [SLOTS ...]
  *     vars currentEpoch N lastVoteEpoch 0
  *
- * Facts are tls-port=N, shard-id=ID, copies=yes for a replica that has no data yet, and heir=yes for a
- * failed master in whose place a replica is about to lead. The node itself has catalog=no until it
- * has got the cluster's search indexes.
- * FLAGS are names with commas between them, MASTER is an id or -, LINK connected or disconnected.
- * SLOTS are N or N-M; the node itself also has [N->-ID] for a slot that goes to another node, and
- * [N-<-ID] for one that comes from there.
+ * The fields are tls-port=N, shard-id=ID, copies=yes for a replica that has no data yet, and
+ * heir=yes for a failed primary whose replica is about to take over. The node itself has catalog=no
+ * until it has received the cluster's search indexes.
+ *
+ * FLAGS are separated by commas, MASTER is an ID or -, LINK is connected or disconnected. SLOTS are
+ * N or N-M. The node itself also has [N->-ID] for a migrating slot, and [N-<-ID] for an importing
+ * one.
  *
  * Process: any. Locks: none.
  */
@@ -25,13 +25,14 @@
 #define CLUSTER_TEXT_MAX (4u << 20)
 #define CLUSTER_ERROR_MAX 256u
 
-/* Makes the map of a text, all but its generation. False, with the reason, which begins with
- * "line N: ". */
+/* Parses a text into all of the map except its generation. False: `error` has the reason, which
+ * begins with "line N: ". */
 bool cluster_text_read(
     struct cluster_map_sh *m, const char *text, size_t len, char error[CLUSTER_ERROR_MAX]);
-/* The text of which the same map can be made. */
+/* Appends a text from which cluster_text_read makes the same map. */
 void cluster_text_write(const struct cluster_map_sh *m, struct buf *text);
-/* A node's line as Redis 7.0 shows it, without its end. Its address depends on who asks. */
+/* Appends a node's line as Redis 7.0 shows it, without the newline. The caller passes the address,
+ * which depends on the client. */
 void cluster_text_node(const struct cluster_map_sh *m, unsigned node, const char *ip, unsigned port,
     const char *host, struct buf *text);
 

@@ -1,4 +1,4 @@
-/* cluster_leave.c - see cluster_leave.h. */
+/* cluster_unblock.c - see cluster_unblock.h. */
 #include "replication/cluster/cluster_unblock.h"
 
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "replication/cluster/cluster_address.h"
 #include "runtime/call/command_table.h"
 
-/* Of each worker: the map by which it has looked at its listeners last. */
+/* The generation of the map against which this worker last checked its subscribers. */
 static _Atomic uint64_t *
 checked_generation(const struct engine *e)
 {
@@ -28,7 +28,7 @@ is_of_group(const struct cluster_map_sh *m, unsigned slot)
         (owner == m->myself || owner == cluster_map_myself(m)->master);
 }
 
-/* ---- who waits ------------------------------------------------------------------------------- */
+/* ---- blocked clients ------------------------------------------------------------------------- */
 
 static bool
 only_reads(const struct session *s)
@@ -60,7 +60,7 @@ must_unblock(struct engine *e, struct session *s, uint64_t position, char error[
     return true;
 }
 
-/* ---- who listens ----------------------------------------------------------------------------- */
+/* ---- subscribers ----------------------------------------------------------------------------- */
 
 static bool
 has_left(struct engine *e, const char *channel, size_t len)

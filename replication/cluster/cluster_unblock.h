@@ -1,8 +1,9 @@
-/* cluster_leave.h - clients who wait or listen for something in a slot that has left this node.
+/* cluster_unblock.h - redirects blocked clients, and unsubscribes shard channels, when their slot
+ * has left this node.
  *
- * They have asked nothing since, so no check has sent them on. Who waits for a key gets the
- * redirection that its command would get now. Who listens to a shard channel is told that it does so
- * no more ("sunsubscribe"), and asks another node.
+ * These clients send no new request, so routing never sees them. A client that is blocked on a key
+ * gets the redirection that its command would get now. A subscriber of a shard channel gets
+ * "sunsubscribe", and can subscribe at another node.
  *
  * Process: workers, ten times a second, each for its own clients. Locks: CHANNELS, for a moment.
  */

@@ -1,4 +1,5 @@
-/* cmd_cluster.c - CLUSTER: what the map tells of the cluster and its nodes.
+/* cmd_cluster.c - CLUSTER INFO, NODES, LINKS and other subcommands that report from the cluster
+ * map.
  *
  * Process: workers. Locks: none.
  */
@@ -18,7 +19,7 @@
 #define FIRST_MAP_MS 2000
 #define START_MS 10000 /* from the server's start: on a busy machine its agent starts slowly */
 
-/* Waits for the first map. False: the command comes again. */
+/* Waits for the first map. False: the command runs again. */
 static bool
 await_map(struct cmd *c)
 {
@@ -69,7 +70,7 @@ cmd_cluster_help(struct cmd *c)
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
 
-/* As in Redis what there was none of is not shown. */
+/* Omits a counter that is zero, as Redis does. */
 static void
 put_some(struct buf *text, const char *name, uint64_t n)
 {
@@ -103,7 +104,7 @@ put_messages(const struct engine *e, struct buf *text)
 void
 cmd_cluster_info(struct cmd *c)
 {
-    static struct cluster_map_sh none; /* const, its zeros would make the program larger */
+    static struct cluster_map_sh none; /* not const: its zeros would enlarge the program file */
     struct buf text;
     if (!cluster_is_on(c) || !await_map(c))
         return;
@@ -148,8 +149,9 @@ put_link(struct resp_out *out, const char *direction, const struct cluster_node_
     resp_out_int(out, 0);
 }
 
-/* There is no bus with a link in each direction, but a node that is connected hears of this one, and this
- * one of it. What is published there and waits is CLUSTER INFO's. */
+/* There is no cluster bus with a link in each direction. But connected nodes exchange messages both
+ * ways, so the reply lists two links for each. CLUSTER INFO has the counters of published
+ * messages. */
 void
 cmd_cluster_links(struct cmd *c)
 {
@@ -216,7 +218,7 @@ cmd_cluster_nodes(struct cmd *c)
     buf_destroy(&text);
 }
 
-/* The node in argument 2; NULL: an error was replied, or the command comes again. */
+/* The node in argument 2; NULL: an error was replied, or the command runs again. */
 static const struct cluster_node_sh *
 named_node(struct cmd *c, const struct cluster_map_sh *m)
 {
@@ -251,7 +253,7 @@ cmd_cluster_replicas(struct cmd *c)
     buf_destroy(&text);
 }
 
-/* The engine decides who has failed, and nobody reports it. */
+/* Always 0: failures are decided through etcd, and nodes send no failure reports. */
 void
 cmd_cluster_reports(struct cmd *c)
 {

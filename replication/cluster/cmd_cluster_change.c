@@ -1,8 +1,9 @@
-/* cmd_cluster_change.c - CLUSTER's subcommands that change the cluster: their arguments are judged here,
- * by the map, in redis-server's words; the agent does the rest (cluster_tasks.h).
+/* cmd_cluster_change.c - CLUSTER ADDSLOTS, SETSLOT, MEET and the other subcommands that change the
+ * cluster.
  *
- * A command comes again while it waits for the agent, and then the map may have changed: so each
- * looks first whether it has asked already.
+ * This file checks their arguments against the map, with redis-server's error texts. The agent does
+ * the rest (cluster_tasks.h). A command runs again while it waits for the agent, and the map may
+ * have changed by then. So each first checks whether it has already submitted its task.
  *
  * Process: workers. Locks: none.
  */
@@ -21,9 +22,9 @@
 #include "runtime/server/usage.h"
 
 #define PORT_MAX 65535
-#define BUS_PORT_OFFSET 10000 /* the port of a node's agent, unless it is told */
+#define BUS_PORT_OFFSET 10000 /* by default an agent listens on the client port plus this */
 
-/* The map, unless the command has asked already, or is refused. */
+/* Returns the map. NULL: the command has already submitted its task, waits, or was refused. */
 static const struct cluster_map_sh *
 begin(struct cmd *c)
 {
@@ -40,7 +41,8 @@ has_keys(const struct engine *e)
 
 /* ---- slots ----------------------------------------------------------------------------------- */
 
-/* Adds them to the set, if they are nobody's, or with `owned` somebody's. False: an error was replied. */
+/* Adds the slots to the set. They must be unassigned, or with `owned` assigned. False: an error was
+ * replied. */
 static bool
 add_slots(struct cmd *c, const struct cluster_map_sh *m, uint64_t *set, bool owned, unsigned from,
     unsigned to)
@@ -70,8 +72,8 @@ single_slot(const struct cmd *c)
     return single ? (unsigned)n : CLUSTER_SLOTS;
 }
 
-/* Has the transaction that runs this command another one for the slot alone: DELSLOTS before it, or
- * ADDSLOTS behind it? */
+/* Does this command's transaction have a DELSLOTS before it, or an ADDSLOTS after it, for just this
+ * slot? `run` selects which. */
 static bool
 is_changed_again(const struct cmd *c, unsigned slot, command_fn *run)
 {
@@ -88,8 +90,9 @@ is_changed_again(const struct cmd *c, unsigned slot, command_fn *run)
     return false;
 }
 
-/* `redis-cli --cluster fix` says DELSLOTS and ADDSLOTS in one transaction, if a slot has keys on several
- * nodes: the one with the most is to have it, whoever has it now. That one is asked for its consent. */
+/* If a slot has keys on several nodes, `redis-cli --cluster fix` sends DELSLOTS and ADDSLOTS in one
+ * transaction to the node with the most, whichever node owns it. The agent then asks the owner to
+ * release the slot. */
 static bool
 claims_slot(struct cmd *c, const struct cluster_map_sh *m)
 {
@@ -101,7 +104,8 @@ claims_slot(struct cmd *c, const struct cluster_map_sh *m)
     return true;
 }
 
-/* The DELSLOTS of such a transaction: no other node may see the slot without an owner in between. */
+/* The DELSLOTS of such a transaction: no other node may see the slot without an owner in
+ * between. */
 static bool
 keeps_slot(struct cmd *c, const struct cluster_map_sh *m)
 {
@@ -121,7 +125,7 @@ change_slots(struct cmd *c, bool owned)
     unsigned slot;
     if (!m || (owned ? keeps_slot(c, m) : claims_slot(c, m)))
         return;
-    for (int i = 2; i < c->argc; i++) /* all are read before any is judged */
+    for (int i = 2; i < c->argc; i++) /* parse all slots before checking any owner */
         if (!cmd_cluster_slot(c, i, &slot))
             return;
     for (int i = 2; i < c->argc; i++)
@@ -190,9 +194,9 @@ cmd_cluster_flushslots(struct cmd *c)
         cluster_tasks_ask(c, NULL, "FLUSHSLOTS");
 }
 
-/* ---- one slot that moves --------------------------------------------------------------------- */
+/* ---- SETSLOT --------------------------------------------------------------------------------- */
 
-/* The master in argument 4; NULL: an error was replied. */
+/* The primary in argument 4; NULL: an error was replied. */
 static const struct cluster_node_sh *
 read_primary(struct cmd *c, const struct cluster_map_sh *m, const char *unknown)
 {
@@ -212,8 +216,9 @@ client_and_slot(const struct cmd *c, unsigned slot)
     return c->session->id * CLUSTER_SLOTS + slot;
 }
 
-/* IMPORTING shows clients the keys that lie here, and they may have been deleted at the slot's owner
- * since. `redis-cli --cluster fix` wants that, and sends SETSLOT NODE first; a reshard does not. */
+/* IMPORTING shows clients the keys that lie here, and they may have been deleted at the slot's
+ * owner since. `redis-cli --cluster fix` wants that, and sends SETSLOT NODE first; a reshard does
+ * not. */
 static bool
 may_revive_keys(const struct cmd *c, const struct cluster_map_sh *m, unsigned slot)
 {
@@ -221,8 +226,9 @@ may_revive_keys(const struct cmd *c, const struct cluster_map_sh *m, unsigned sl
         atomic_load(&cluster_shared(c->engine->control)->named_owner) != client_and_slot(c, slot);
 }
 
-/* What the agent has to know of the slot's keys here: one without any need not leave key by key. And if there
- * are some before others come, the slot's owner has to send clients here. */
+/* Returns a suffix that informs the agent of the slot's local keys. An empty slot needs no
+ * key-by-key migration. If an importing node already has keys, the owner must redirect clients to
+ * it. */
 static const char *
 keys_hint(const struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bool goes)
 {
@@ -251,8 +257,8 @@ mark_slot(struct cmd *c, const struct cluster_map_sh *m, unsigned slot, bool goe
             n->id, keys_hint(c, m, slot, goes));
 }
 
-/* Does the node have the slot already, and nothing moves? Tools that move slots tell all masters which node got
- * each one, and most masters know that already. */
+/* Does the node already own the slot, with no migration open? Resharding tools send SETSLOT NODE to
+ * all primaries, and most of them know the new owner already. */
 static bool
 is_given(const struct cluster_map_sh *m, unsigned slot, const struct cluster_node_sh *to)
 {
@@ -371,8 +377,8 @@ is_id(const struct cmd *c, int arg)
     return digits == cmd_arg_len(c, arg) && digits == CLUSTER_ID;
 }
 
-/* Whoever removes a node has all others forget it, and here the first has told them all: so the agent
- * judges a name that is in no map any more. */
+/* Tools send FORGET to every node, but here the first one removes the node from all maps. So the
+ * agent decides about an ID that the map no longer has. */
 void
 cmd_cluster_forget(struct cmd *c)
 {
@@ -433,15 +439,15 @@ cmd_cluster_failover(struct cmd *c)
         cluster_tasks_ask(c, NULL, "FAILOVER%s", takeover ? " TAKEOVER" : force ? " FORCE" : "");
 }
 
-/* ---- the node's record ----------------------------------------------------------------------- */
+/* ---- this node's configuration --------------------------------------------------------------- */
 
 void
 cmd_cluster_reset(struct cmd *c)
 {
     const struct cluster_map_sh *m = begin(c);
     bool hard = c->argc == 3 && cmd_arg_is(c, 2, "hard");
-    /* a master with replicas steps down first, and closes its clients but for this one: the record tells
-     * which it is (replicator/role.c), also in a transaction */
+    /* A primary with replicas steps down first, and closes all clients but this one.
+     * replicator/role.c recognizes it by the last command in its record, also in a transaction. */
     c->session->last_command = c->row->name;
     clients_update(c->engine, c->session);
     if (!m)

@@ -1,8 +1,9 @@
-/* cmd_cluster_moves.c - slots move to another node with their keys, while both nodes serve: CLUSTER
- * MIGRATION, as Redis 8.4 has it, is sent to the node that is to get them; CLUSTER MIGRATESLOTS, as
- * Valkey 9 has it, to the one that has them. Either lists moves that were begun by the other.
+/* cmd_cluster_moves.c - the commands of atomic slot migration, which moves slots with their keys
+ * while both nodes serve.
  *
- * The agents do it (sentinel/node/slots/moves.h).
+ * CLUSTER MIGRATION, as in Redis 8.4, goes to the target. CLUSTER MIGRATESLOTS, as in Valkey 9,
+ * goes to the source. Each dialect also lists the moves that the other began. The agents do the
+ * work (sentinel/node/slots/moves.h).
  *
  * Process: workers. Locks: none.
  */
@@ -14,7 +15,7 @@
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/cluster/cmd_cluster.h"
 
-/* ---- what the agent answers ------------------------------------------------------------------ */
+/* ---- the agent's answers --------------------------------------------------------------------- */
 
 static void
 reply_id(struct cmd *c, const char *text)
@@ -30,7 +31,7 @@ reply_count(struct cmd *c, const char *text)
     resp_out_int(c->out, n);
 }
 
-/* A move is a line of fields (sentinel/node/slots/moves_text.h). */
+/* A move is a line of fields (sentinel/node/slots/moves_status.h). */
 enum field {
     ID,
     OPERATION,
@@ -55,7 +56,7 @@ struct text {
     size_t len;
 };
 
-/* What each dialect calls them. */
+/* The names of the states for the agent, in Redis, and at Valkey's source and target. */
 static const struct {
     const char *own, *redis, *exports, *imports;
 } states[] = {
@@ -86,8 +87,8 @@ state_of(const struct text *t)
     return i;
 }
 
-/* The fields of a line, which has them all: the agent and this server are of one version, or the last
- * ones are empty. */
+/* Splits a line into its fields. If an agent of another version sends fewer, the last ones are
+ * empty. */
 static void
 read_line(const char *line, struct text field[FIELDS])
 {
@@ -237,7 +238,7 @@ import(struct cmd *c)
     cluster_tasks_ask(c, set, "MIGRATE IMPORT");
 }
 
-/* ALL, or ID and a name; STATUS takes nothing as well. */
+/* Reads ALL, or ID and a migration's ID, and submits the task. STATUS needs neither. */
 static void
 ask_about(struct cmd *c, const char *what, bool all)
 {
@@ -283,13 +284,13 @@ cmd_cluster_migration(struct cmd *c)
 
 /* ---- MIGRATESLOTS ---------------------------------------------------------------------------- */
 
-/* Slots of this node, and who is to have them. */
+/* Slots of this node, and their target. */
 struct group {
     struct slot_set slots;
     char node[CLUSTER_ID + 1];
 };
 
-/* Names the range before `arg` with which the one there overlaps. */
+/* Replies an error that names the earlier range which the one at `arg` overlaps. */
 static void
 refuse_overlap(struct cmd *c, int arg, unsigned from, unsigned to)
 {
@@ -334,8 +335,8 @@ read_range(struct cmd *c, const struct cluster_map_sh *m, int arg, struct group 
     return !overlaps;
 }
 
-/* SLOTSRANGE start end [start end ...], as far as there are numbers. The next argument; 0: an error was
- * replied. */
+/* SLOTSRANGE start end [start end ...], as far as there are numbers. The next argument; 0: an error
+ * was replied. */
 static int
 read_ranges(struct cmd *c, const struct cluster_map_sh *m, int arg, struct group *g)
 {

@@ -23,7 +23,8 @@
 
 /* ---- cursors ---- */
 
-/* The lowest positive number whose digits hash to the slot. The first call takes some milliseconds. */
+/* The lowest positive number whose digits hash to the slot. The first call takes some
+ * milliseconds. */
 static uint32_t
 tag_of_slot(unsigned slot)
 {

@@ -1,4 +1,5 @@
-/* cmd_cluster_slots.c - CLUSTER SLOTS and CLUSTER SHARDS: who serves which slots, for clients.
+/* cmd_cluster_slots.c - CLUSTER SLOTS and CLUSTER SHARDS, which list the nodes that serve each
+ * slot.
  *
  * Process: workers. Locks: none.
  */
@@ -8,7 +9,8 @@
 #include "replication/replica/replica.h"
 #include "runtime/call/cmd.h"
 
-/* How far this node is; 0: it has no data yet. Of others nothing is known. */
+/* Returns the replication offset. 0: the node has no data yet, or is another node, whose offset is
+ * unknown. */
 static int64_t
 offset_of(const struct engine *e, const struct cluster_node_sh *n)
 {
@@ -17,7 +19,7 @@ offset_of(const struct engine *e, const struct cluster_node_sh *n)
     return mine && replica_has_data(r) ? (int64_t)replica_offset(r) : 0;
 }
 
-/* Would a client find data there? A node knows it of itself before the map says it. */
+/* Would a client find data there? This node knows its own state before the map shows it. */
 static bool
 has_data(const struct engine *e, const struct cluster_node_sh *n)
 {
@@ -131,7 +133,7 @@ put_details(struct cmd *c, const struct cluster_node_sh *n)
                                      : "loading");
 }
 
-/* A master with its slots and replicas. */
+/* Writes a primary with its slots and replicas. */
 static void
 put_shard(struct cmd *c, const struct cluster_map_sh *m, unsigned node)
 {

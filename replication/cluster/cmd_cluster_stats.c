@@ -1,8 +1,9 @@
-/* cmd_cluster_stats.c - CLUSTER SLOT-STATS: how many keys are in each slot of this shard, and what the
- * commands on them cost.
+/* cmd_cluster_stats.c - CLUSTER SLOT-STATS: how many keys are in each slot of this shard, and what
+ * the commands on them cost.
  *
- * The region counts the keys of each slot anyway (shm_layout.h), so no lock is taken. A count may be that
- * of a moment ago. The rest is only counted on demand (observe/slot_usage.h).
+ * The region counts the keys of each slot anyway (shm_layout.h), so no lock is taken. A count may
+ * be that of a moment ago. CPU time and network bytes are only counted with
+ * cluster-slot-stats-enabled (observe/slot_usage.h).
  *
  * Process: workers. Locks: none.
  */
@@ -40,7 +41,8 @@ value_of(const struct engine *e, unsigned slot, enum metric metric)
     }
 }
 
-/* The slots of this node or of its master from `from` to `to`, lowest first. Returns how many. */
+/* Collects the slots from `from` to `to` that this node or its primary owns, lowest first. Returns
+ * how many. */
 static size_t
 collect(const struct cmd *c, const struct cluster_map_sh *m, unsigned from, unsigned to,
     enum metric metric, struct stat stats[CLUSTER_SLOTS])
@@ -122,7 +124,7 @@ read_order(struct cmd *c, struct order *o)
     return true;
 }
 
-/* Equal ones: the lower slot first, in both directions. */
+/* For equal values the lower slot comes first, in both directions. */
 static int
 compare_up(const void *one, const void *two)
 {

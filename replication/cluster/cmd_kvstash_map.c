@@ -1,9 +1,11 @@
-/* cmd_kvstash_map.c - KVSTASH MAP generation text.
+/* cmd_kvstash_map.c - KVSTASH MAP generation text, which installs the agent's cluster map in the
+ * server.
  *
- * The answer +OK is a promise: no command is under way any more that was checked by an older map. So
- * whoever takes a slot away from this node may give it to another one then.
+ * The reply +OK guarantees that no running command was checked against an older map. So a slot that
+ * the new map takes from this node may then be given to another.
  *
- * If the command's worker dies, the agent says it again: for a map that counts already.
+ * If the command's worker dies, the agent sends the command again, perhaps with the map that is
+ * already current.
  *
  * Process: workers. Locks: CONFIG, while the map is written.
  */
@@ -17,7 +19,7 @@
 #include "replication/cluster/slot_saves.h"
 #include "runtime/observe/slot_usage.h"
 
-/* Does this node, or its master, have the slot? */
+/* Does this node or its primary own the slot? */
 static bool
 has(const struct cluster_map_sh *m, unsigned slot)
 {
@@ -35,7 +37,7 @@ read_map(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh 
         cmd_error(c, "ERR %s", error);
         return false;
     }
-    decimal_read(cmd_arg(c, 2), cmd_arg_len(c, 2), &generation); /* it was judged before */
+    decimal_read(cmd_arg(c, 2), cmd_arg_len(c, 2), &generation); /* already validated */
     new->generation = (uint64_t)generation;
     cluster_map_set_link_times(old, new);
     if (old)
@@ -53,7 +55,7 @@ begin(struct cmd *c, uint64_t generation)
 {
     const struct cluster_sh *s = cluster_shared(c->engine->control);
     uint64_t now = atomic_load(&s->now);
-    const struct cluster_map_sh *m = &s->map[now % 2]; /* this turn keeps it as it is */
+    const struct cluster_map_sh *m = &s->map[now % 2]; /* unchanged during this turn */
     if (now == 0 || generation > m->generation)
         return true;
     bool same = generation == m->generation && cmd_arg_len(c, 3) == m->text_bytes &&

@@ -1,4 +1,5 @@
-/* cmd_kvstash_map.h - KVSTASH MAP: the agent tells the map of the cluster (cluster.h). */
+/* cmd_kvstash_map.h - KVSTASH MAP, by which the agent sends its server the cluster map (cluster.h).
+ */
 #ifndef KVSTASH_CLUSTER_CMD_KVSTASH_MAP_H
 #define KVSTASH_CLUSTER_CMD_KVSTASH_MAP_H
 

@@ -1,11 +1,12 @@
-/* cmd_kvstash_node.c - KVSTASH NODE node-id.
+/* cmd_kvstash_node.c - KVSTASH NODE node-id, which replaces another node's connection for Pub/Sub
+ * messages.
  *
- * A node has one connection for what its clients publish (replicator/node_link.h), which keeps the
- * messages in order. When it makes a new one, requests of the old one may still lie in this server,
- * for another worker. So the answer +OK is a promise: no command of an earlier connection of that node
- * runs any more. What it had sent and was not run is lost.
+ * A node forwards what its clients publish over one connection (replicator/pubsub_link.h), which
+ * keeps the messages in order. When it reconnects, another worker may still have requests of the
+ * old connection. So the reply +OK guarantees that no command of that node's earlier connections
+ * runs any more. Their remaining requests are lost.
  *
- * CLIENT LIST shows these connections by name: node-ID.
+ * CLIENT LIST shows these connections with the name node-ID.
  *
  * Process: workers. Locks: none.
  */
@@ -35,8 +36,8 @@ read_name(struct cmd *c, char name[NAME_BYTES])
     return true;
 }
 
-/* True: there are some. This one may be the earlier one itself: it was given up before its worker came to
- * read it. Clients' ids ascend. */
+/* Kills the node's connections with a lower client id; true: there were some. It spares newer ones,
+ * because the node may have abandoned this connection before a worker read it. */
 static bool
 end_earlier(struct cmd *c, const char *name)
 {

@@ -1,4 +1,6 @@
-/* cmd_kvstash_node.h - KVSTASH NODE: another node of the cluster begins to publish here. */
+/* cmd_kvstash_node.h - KVSTASH NODE, by which another node identifies its connection for Pub/Sub
+ * messages. It closes that node's earlier connections, to keep the messages in order.
+ */
 #ifndef KVSTASH_CLUSTER_CMD_KVSTASH_NODE_H
 #define KVSTASH_CLUSTER_CMD_KVSTASH_NODE_H
 

@@ -1,9 +1,9 @@
-/* fanout_link.h - a worker's connections to other nodes, on which it asks for parts.
+/* fanout_link.h - a worker's pool of connections to other nodes, for queries over all shards.
  *
  * A link carries one request at a time, because the other node may offload it. It logs in and uses
  * TLS as replication does, and is not used again once a parameter has changed.
  *
- * Process: workers. Locks: CONFIG, to read the login. Crash: the successor ends the sockets.
+ * Process: workers. Locks: CONFIG, to read the login. Crash: the successor closes the sockets.
  */
 #ifndef KVSTASH_CLUSTER_FANOUT_LINK_H
 #define KVSTASH_CLUSTER_FANOUT_LINK_H

@@ -155,7 +155,7 @@ read_head(
     return true;
 }
 
-/* `said` is what the command has replied, of which only an error counts. */
+/* `output` is the command's own reply, of which only an error is used. */
 static enum fanout_reply
 write_reply(const struct fanout_part *part, const struct buf *output, struct buf *reply)
 {

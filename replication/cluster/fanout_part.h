@@ -1,15 +1,15 @@
-/* fanout_part.h - computes this node's part of a command (runtime/exec/fanout.h).
+/* fanout_part.h - computes this node's part of a query over all shards (runtime/exec/fanout.h).
  *
  *     KVSTASH PART head context command arg ...        KVSTASH WRITEPART for one that changes keys
  *
- * All is packed as lib/base/pack.h says. The head has FANOUT_VERSION, a bitmap of slots, and whether
- * these arrive here key by key; if so, the keys to leave out follow. The reply is one string: the
- * part, and for each slot that leaves key by key its number, the target's id, and its keys up to an
- * absent string. For slots that arrive, the milliseconds since a key went back follow instead.
- * -TRYAGAIN says that the node cannot answer for these slots at the moment.
+ * Everything is packed with lib/base/pack.h. The head has FANOUT_VERSION, a bitmap of slots, and
+ * whether this node imports them key by key; if so, the keys to leave out follow. The reply is one
+ * string: the part, and for each slot that leaves key by key its number, the target's ID, and its
+ * keys up to an absent string. For importing slots, the milliseconds since a key last went back
+ * follow instead. -TRYAGAIN means that the node cannot answer for these slots at the moment.
  *
- * The slots are checked once. A part runs within one turn of its worker, and a new map takes
- * effect only when all older turns have ended (cluster.h).
+ * The slots are checked once. A part runs within one turn of its worker, and a new map takes effect
+ * only when all older turns have ended (cluster.h).
  *
  * Process: workers. Locks, crash: those of the command.
  */

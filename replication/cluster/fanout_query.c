@@ -18,7 +18,7 @@
 #define WORDS (CLUSTER_SLOTS / 64)
 #define GRACE_MS 1000 /* after the time-out, so that a part's own error arrives first */
 #define PAUSE_MAX_MS 50
-#define CLOCK_STEPS_MS 20 /* two nodes may measure one time so differently */
+#define CLOCK_STEPS_MS 20 /* two nodes may measure one interval this differently */
 #define IDLE_MS 60000
 
 /* One request to one node. */
@@ -37,7 +37,7 @@ struct round {
     bool has_begun;
     int64_t began_ms;
     struct buf context;
-    struct slot_set open; /* slots that no ask has */
+    struct slot_set open; /* slots that no request covers yet */
     struct ask *asks;
     size_t budget;    /* bytes that parts may still have */
     struct buf parts; /* struct unpack */
@@ -145,9 +145,9 @@ query_of(struct session *s)
     return own->query;
 }
 
-/* ---- whom to ask ---- */
+/* ---- choosing the nodes ---- */
 
-/* An ask that has not been sent yet. */
+/* Finds or adds an unsent request to this node. NULL: no memory. */
 static struct ask *
 ask_for(struct gathering *g, const char *node, bool arrive)
 {
@@ -263,7 +263,8 @@ is_late(const struct gathering *g, int64_t grace_ms)
         g->now_ms - g->query->began_ms - grace_ms > g->request->timeout_ms;
 }
 
-/* Has the ask's slots divided again. Without a time-out that lasts as long as a failover may. */
+/* Puts the request's slots back, to be divided again. Without a time-out, retries last as long as a
+ * failover may. */
 static bool
 try_later(struct gathering *g, struct ask *a, const char *code, const char *why)
 {
@@ -312,7 +313,7 @@ take_error(struct gathering *g, struct ask *a, const char *text)
 
 /* ---- asking ---- */
 
-/* Also adds the asks for the targets of the slots that leave the node. */
+/* Also adds requests to the targets of the slots that leave the node. */
 static bool
 take_part(struct gathering *g, struct ask *a)
 {
@@ -394,8 +395,9 @@ ask_other_node(struct gathering *g, struct ask *a)
     if (!node || (g->request->kind != FANOUT_NODES && (node->flags & CLUSTER_REPLICA)))
         return try_later(g, a, "TRYAGAIN", "it is not a primary of the cluster");
     if (node->flags & CLUSTER_FAIL)
-        return node->has_successor || node->slots == 0 ? try_later(g, a, "CLUSTERDOWN", "it has failed")
-                                              : give_up(g, a, "CLUSTERDOWN", "it has failed");
+        return node->has_successor || node->slots == 0
+            ? try_later(g, a, "CLUSTERDOWN", "it has failed")
+            : give_up(g, a, "CLUSTERDOWN", "it has failed");
     if (!a->link && (a->link = fanout_link_take(g->cmd->engine, node)))
         write_request(g, a);
     const enum fanout_reply reply = a->link

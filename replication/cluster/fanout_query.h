@@ -1,4 +1,5 @@
-/* fanout_query.h - the coordinator's side of runtime/exec/fanout.h.
+/* fanout_query.h - sends a query to all shards and gathers their parts (the coordinator of
+ * runtime/exec/fanout.h).
  *
  * A round divides the slots by this node's map, and asks each owner. Slots that a node refuses, or
  * whose node does not answer, are divided again a moment later, by the map of that moment.

@@ -22,7 +22,7 @@ any(const struct cluster_map_sh *m)
     return bits != 0;
 }
 
-/* ---- who waits ------------------------------------------------------------------------------- */
+/* ---- paused requests ------------------------------------------------------------------------- */
 
 bool
 handover_holds(const struct check_request *q)
@@ -67,7 +67,7 @@ read_node(struct cmd *c, const struct cluster_map_sh *m)
 
 /* ---- changes of the map ---------------------------------------------------------------------- */
 
-/* Nobody copies the slots: they should have no key. */
+/* With RELEASE nobody copies the slots, which should be empty or migrate key by key. */
 static bool
 is_release(const struct cmd *c)
 {
@@ -80,7 +80,8 @@ pause_slots(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_
     struct slot_set s;
     if (!read_map(c, old, &s) || read_node(c, m) == CLUSTER_NOBODY)
         return false;
-    if (restoring_is_on(c->engine->control)) { /* the mark would not go with the keys */
+    /* the target would not learn that a restore is unfinished */
+    if (restoring_is_on(c->engine->control)) {
         cmd_error(c, RESTORING_TEXT);
         return false;
     }
@@ -99,7 +100,7 @@ pause_slots(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_
         }
         m->handover[slot / 64] |= 1ull << (slot % 64);
     }
-    if (m->handover_ms == 0) { /* else others wait already, and no longer because of these */
+    if (m->handover_ms == 0) { /* else keep the deadline of the clients that already wait */
         atomic_store(&cluster_shared(c->engine->control)->handover_abandoned, 0);
         m->handover_ms = clock_ms();
     }
@@ -153,7 +154,7 @@ handover_session_end(struct engine *e, struct session *s)
         atomic_store(&cluster_shared(e->control)->handover_abandoned, 1);
 }
 
-/* What became of the slots is known. */
+/* The handover's outcome is known. */
 static void
 end_handover(struct cmd *c)
 {
@@ -161,7 +162,8 @@ end_handover(struct cmd *c)
     resp_out_ok(c->out);
 }
 
-/* Has the stream the slots' last writes? On a busy server it never has those of all other slots. */
+/* Does the replication stream have the last writes to these slots? A busy server cannot wait for
+ * those to all slots. */
 static bool
 stream_has_writes(const struct cmd *c)
 {
@@ -169,8 +171,9 @@ stream_has_writes(const struct cmd *c)
         UINT64_MAX;
 }
 
-/* Slots whose clients have waited for too long, for the agent; an empty text: none. Those that were handed
- * over, too, as long as no map has said so: they may have come back before the agent heard of it. */
+/* Replies the slots whose handover has timed out or lost its client, or an empty string. That
+ * includes slots after HANDED that no map has confirmed: they may have come back before the agent
+ * noticed. */
 static void
 reply_stuck(struct cmd *c)
 {
@@ -189,13 +192,13 @@ reply_stuck(struct cmd *c)
     buf_destroy(&text);
 }
 
-/* Of slots that were just handed over: nobody adds any more. */
+/* Counts the keys of the slots that were just paused, to which nobody can add any. */
 static uint64_t
 count_keys(struct cmd *c)
 {
     struct slot_set s = {{0}};
     uint64_t n = 0;
-    handover_slots(c, &s); /* it was judged before */
+    handover_slots(c, &s); /* already validated */
     for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++)
         n += slot_set_has(&s, slot) ? departure_slot_keys(c->engine, slot) : 0;
     return n;
@@ -251,7 +254,8 @@ cmd_kvstash_keep(struct cmd *c)
 
 /* ---- keys ------------------------------------------------------------------------------------ */
 
-/* Numbers of clients ascend. False: a later one has been faster. */
+/* Makes this client the one that may write to other nodes' slots. False: a newer client, with a
+ * higher id, already is. */
 static bool
 take_right(struct engine *e, const struct session *s)
 {

@@ -1,37 +1,40 @@
-/* handover.h - slots leave this node with their keys, or come to it, while both nodes serve.
+/* handover.h - the server's internal commands for atomic slot migration: pause slots, hand them
+ * over, import and clear their keys.
  *
- * The other node copies the slots' keys and follows what changes (kvstash-cli take-slots). When it has
- * nearly everything it says:
+ * The target copies the slots' keys and replicates later writes (kvstash-cli take-slots). When it
+ * has nearly caught up, it sends HAND to the source.
  *
- *     KVSTASH HAND slots id      clients wait from now on. The answer is the end of the stream: all that
- *                                these slots' clients were told stands before it
- *     KVSTASH RELEASE slots id   the same for slots that nobody copies, as they should have no key, and
- *                                also for those that leave key by key. The answer is how many they have
- *     KVSTASH HAND               slots whose clients have waited in vain: their node's agent keeps them
- *     KVSTASH HANDED slots id    the node with this id has them: waiting clients are sent there
- *     KVSTASH KEEP slots         they stay: waiting clients go on
- *     KVSTASH FILL [NOWAIT]      this connection writes into slots that other nodes serve. The answer is
- *                                its number. Its replies wait for the replicas, as 0.7.0's tool expects,
- *                                unless it says NOWAIT, and asks for them itself (shard_acks.h)
- *     KVSTASH CLEAR              the number of the last connection that said so, and how many keys lie
- *                                here in such slots
- *     KVSTASH CLEAR slots n      deletes them, unless another connection than number n fills slots now.
- *                                The answer is how many are left. The server then saves, unless
- *                                NOSAVE follows, or this connection fills slots
- *     KVSTASH STRAYS slots       no migration explains keys in these slots, which may be "". The answer
- *                                is how many lie here, and their slots
+ *     KVSTASH HAND slots id      pauses the slots' clients. Replies a replication offset that
+ *                                covers all acknowledged writes to these slots
+ *     KVSTASH RELEASE slots id   the same for slots that nobody copies, because they should be
+ *                                empty or migrate key by key. Replies their number of keys
+ *     KVSTASH HAND               replies the slots of stuck handovers, for the agent to resume
+ *     KVSTASH HANDED slots id    the node with this ID owns them: redirects the paused clients
+ *     KVSTASH KEEP slots         the slots stay here: resumes the paused clients
+ *     KVSTASH FILL [NOWAIT]      lets this connection write to other nodes' slots, and replies
+ *                                its client id. Later replies wait for the replicas, as 0.7.0's
+ *                                tool expects; with NOWAIT the client checks that (shard_acks.h)
+ *     KVSTASH CLEAR              replies the id of the last client that sent FILL, and the number
+ *                                of local keys in other nodes' slots
+ *     KVSTASH CLEAR slots n      deletes such keys, if client n is still the last that sent FILL.
+ *                                Replies how many are left. When none are, the server saves,
+ *                                unless this connection has sent FILL
+ *     KVSTASH STRAYS slots       the agent lists the slots where no migration explains local
+ *                                keys, or "". Counts the keys in those that other nodes own,
+ *                                stores the count, and replies it with the slots that have any
  *
- * A connection that fills slots ends the rights of all before it: when FILL has answered, no request is
- * under way any more by which an earlier one writes or deletes. So what is late, because its program or
- * its agent died, cannot touch the new copy.
+ * FILL revokes the rights of all earlier connections: once it has replied, none of their writes or
+ * deletions is still running. So a late request of a dead program or agent cannot touch the new
+ * copy.
  *
- * Between HAND and the answer nobody serves the slots. An older map than the one that gives them away
- * may still come (KVSTASH MAP): so what was handed over stays that way until a map says it too, or KEEP.
- * Clients wait for CLUSTER_HANDS_MS at most, and are then told to try again: the slots are served here
- * again only behind KEEP, because until then they may have become the other node's.
+ * No node serves the slots between HAND and its outcome. The agent may still send a map that is
+ * older than the handover (KVSTASH MAP), so the slots stay in handover until a map gives them away,
+ * or until KEEP. Clients wait for CLUSTER_HANDOVER_MS at most, and then get TRYAGAIN. This node
+ * serves the slots again only after KEEP, because until then the target may have become their
+ * owner.
  *
- * Process: workers. Locks: CONFIG, to change the map; the slot's shard, to delete keys. Crash: as a
- * change of the map.
+ * Process: workers. Locks: CONFIG, to change the map; the slot's shard, to delete keys. Crash: as
+ * for any update of the map.
  */
 #ifndef KVSTASH_CLUSTER_HANDOVER_H
 #define KVSTASH_CLUSTER_HANDOVER_H
@@ -42,7 +45,8 @@
 command_fn cmd_kvstash_clear, cmd_kvstash_fill, cmd_kvstash_hand, cmd_kvstash_handed,
     cmd_kvstash_keep, cmd_kvstash_release, cmd_kvstash_strays;
 
-/* A client has gone that had slots handed over: its agent need not wait to keep them. */
+/* If the client that began a handover disconnects, the agent may resume the slots without waiting
+ * for the time-out. */
 struct engine;
 struct session;
 void handover_session_end(struct engine *e, struct session *s);
@@ -50,7 +54,8 @@ void handover_session_end(struct engine *e, struct session *s);
 struct cmd;
 struct slot_set;
 bool handover_slots(struct cmd *c, struct slot_set *s);
-/* What the agent tells does not bring back slots that were handed over. `new` is to be settled. */
+/* Copies open handovers into the agent's new map, so that it does not bring those slots back. `new`
+ * then needs cluster_map_derive. */
 void handover_carry(const struct cluster_map_sh *old, struct cluster_map_sh *new);
 
 #endif

@@ -1,7 +1,8 @@
-/* rows_cluster.c - commands about a cluster.
+/* rows_cluster.c - the command table's rows for CLUSTER, CLUSTERSCAN, ASKING, READONLY and
+ * READWRITE.
  *
- * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
- * own. How rows are written: call/command_row.h.
+ * The metadata are those of Redis 7.0.15's COMMAND INFO and COMMAND DOCS; the sentences are our
+ * own. call/command_row.h explains the rows.
  */
 #include <stddef.h>
 
@@ -343,7 +344,7 @@ static const struct command_row cluster_rows[] = {
     {0},
 };
 
-/* Of later versions of Redis. */
+/* Subcommands of later versions of Redis. */
 static const struct command_row cluster_own_rows[] = {
     {.name = "cluster|myshardid",
         .run = cmd_cluster_myshardid,

@@ -25,7 +25,7 @@ is_at(const struct cluster_node_sh *n, const char *ip, uint32_t port)
     return (port == n->port || port == n->tls_port) && strcmp(ip, n->ip) == 0;
 }
 
-/* A failed replica may return and take over, for as long as the agents name it with the lease. */
+/* A failed replica may return and take over, as long as the lease lists it as a successor. */
 static bool
 may_take_over(const struct cluster_node_sh *n, const struct managed_successors *named)
 {

@@ -1,15 +1,16 @@
-/* shard_acks.h - keys that come from another shard wait for this shard's replicas.
+/* shard_acks.h - checks that this shard's replicas have acknowledged the keys that a migration has
+ * brought.
  *
- * The other shard deletes its copies afterwards. A replica that took over without these keys would
- * lose them, however old they are. So the replicas of the map count, also while their link is down.
+ * The source deletes its copies afterwards. A replica that took over without these keys would lose
+ * them, however old they are. So the replicas in the map count, also while their link is down.
  *
- *     KVSTASH REPLICATED             the answer is an offset of the stream after all that was
- *                                    committed when this connection first asked. It must not write
- *     KVSTASH REPLICATED offset ms   1: all replicas that may take over have acknowledged the offset;
- *                                    0: not yet. ms: for how long the caller has waited. Beyond
- *                                    repl-timeout the answer is an error that names the others
+ *     KVSTASH REPLICATED             replies a replication offset that covers all commits before
+ *                                    this connection first asked. The connection must not write
+ *     KVSTASH REPLICATED offset ms   1: all replicas that may take over have acknowledged the
+ *                                    offset; 0: not yet. ms: how long the caller has waited. After
+ *                                    repl-timeout an error names the missing replicas
  *
- * The code counts acknowledgements: behind NAT a replica's link has another address than its node.
+ * The code counts acknowledgements: with NAT a replica's link has another address than its node.
  *
  * Process: workers, during a turn. Locks: CONFIG, in the command. Crash: nothing is left.
  */

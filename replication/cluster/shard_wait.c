@@ -1,4 +1,4 @@
-/* cluster_wait.c - see cluster_wait.h. */
+/* shard_wait.c - see shard_wait.h. */
 #include "replication/cluster/shard_wait.h"
 
 #include "replication/cluster/cluster.h"

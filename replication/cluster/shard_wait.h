@@ -1,4 +1,4 @@
-/* cluster_wait.h - tells an operator whom this node's shard waits for, in /ready and on the page.
+/* shard_wait.h - reports which failed node this shard waits for, in /ready and on the status page.
  *
  * The agent decides that (lib/topology/eligibility.h), and logs its reason. The server sees the
  * result in its cluster map.

@@ -1,11 +1,11 @@
 /* slot_clear.c - deletes the keys of slots. CLUSTER FLUSHSLOT is for clients. KVSTASH CLEAR and
  * STRAYS are for keys in slots that other nodes serve (handover.h).
  *
- * The node's agent knows which of these keys a move has left behind (sentinel/node/slots/moves_sweep.h). Some go
- * with each call, so that nobody waits long for the shard's lock.
+ * The node's agent knows which of these keys a move has left (sentinel/node/slots/moves_cleanup.h).
+ * Each call deletes only some, so that nobody waits long for the shard's lock.
  *
- * Process: workers. Locks: the slot's shard, for some keys at a time. Crash: what is left goes with the
- * next call.
+ * Process: workers. Locks: the slot's shard, for some keys at a time. Crash: the next call deletes
+ * the rest.
  */
 #include "lib/base/slot_set.h"
 #include "replication/cluster/cluster.h"
@@ -26,7 +26,7 @@
 struct names {
     struct shm_region *region;
     uint64_t slot;
-    struct buf text; /* one behind the other */
+    struct buf text; /* the names, concatenated */
     size_t len[AT_ONCE];
     unsigned n;
 };
@@ -59,8 +59,8 @@ delete_key(struct cmd *w, const char *name, size_t len, const char *event)
     return true;
 }
 
-/* Deletes up to AT_ONCE keys of the slot from position *from on, and moves that on. Returns how
- * many it has found; a failure stands in tx->want. */
+/* Deletes up to AT_ONCE keys of the slot from position *from on, and advances *from. Returns how
+ * many it has found; tx->want reports a failure. */
 static unsigned
 delete_some(struct cmd *w, uint64_t *from, const char *event)
 {
@@ -83,7 +83,7 @@ delete_some(struct cmd *w, uint64_t *from, const char *event)
 }
 
 /* The log gets a DEL for each key, which older replicas and the target of a slot move understand.
- * The command comes again for a large slot, and passes all checks again. In MULTI, a script or a log
+ * For a large slot the command runs again, and passes all checks again. In MULTI, a script or a log
  * it is part of one transaction. */
 static void
 flush_slot(struct cmd *c, unsigned slot)
@@ -127,7 +127,8 @@ cmd_cluster_flushslot(struct cmd *c)
         resp_out_ok(c->out);
 }
 
-/* False: not now. *gone grows by the keys that it has deleted; not at all: none are left. */
+/* Deletes some keys, and adds their number to *gone; it adds 0 if none are left. False: it cannot
+ * delete now. */
 static bool
 clear_some(struct engine *e, unsigned slot, unsigned *gone)
 {
@@ -136,7 +137,7 @@ clear_some(struct engine *e, unsigned slot, unsigned *gone)
     struct cmd w;
     if (!own_write_begin(&w, e, &shard, 1, PATIENCE_US))
         return false;
-    bool is_replica = exec_keeps_all(e); /* since a moment ago: its leader deletes them */
+    bool is_replica = exec_keeps_all(e); /* just demoted: its primary deletes them */
     const unsigned found = is_replica ? 0 : delete_some(&w, &cursor, NULL);
     if (!own_write_commit(&w))
         return false;
@@ -194,7 +195,7 @@ cmd_kvstash_clear(struct cmd *c)
     } else if (c->argc != 4) {
         cmd_error_syntax(c);
     } else if (handover_slots(c, &s) && cmd_arg_int(c, 3, &fills)) {
-        /* for the rest of this turn: the next one who fills slots waits until it has ended */
+        /* This stays true for the rest of the turn, because the next FILL waits for its end. */
         if ((uint64_t)fills == e->exec.fills) {
             resp_out_int(c->out, (int64_t)clear_and_count(e, &s, !cmd_fills(c)));
         } else {

@@ -2,8 +2,8 @@
  *
  * The agent of a move's target (sentinel/node/slots/moves_saved.h) asks:
  *
- *     KVSTASH RECEIVED slots           a receipt for their keys: "KEYS ID=OFFSET", with the place in
- *                                      the replication stream. Null: no keys, or no data files
+ *     KVSTASH RECEIVED slots           a receipt for their keys: "KEYS ID=OFFSET", with the place
+ *                                      in the replication stream. Null: no keys, or no data files
  *     KVSTASH RECEIVED slots receipt   the number of the save that will contain them
  *                                      (runtime/server/received.h); -1: this shard has lost keys
  *     KVSTASH RECEIVED                 the number up to which all is saved
@@ -20,7 +20,7 @@
 
 command_fn cmd_kvstash_received;
 
-/* The agent has sent a map. old: the one that counts; NULL: none does. */
+/* The agent has sent a map. old: the current one, or NULL. */
 void slot_saves_note_map(
     struct engine *e, const struct cluster_map_sh *old, const struct cluster_map_sh *new);
 /* Regular work: has a replica received the last deletion of a move? */

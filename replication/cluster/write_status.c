@@ -53,7 +53,7 @@ find_missing_nodes(const struct engine *e, const struct in_sync_list *list, stru
             continue;
         const bool is_needed = is_short || in_sync_state_of(list, n->id) != IN_SYNC_UNLISTED;
         if (is_primary ? is_needed && count_links(e, n->id) == 0
-                  : s->waits && (n->flags & CLUSTER_FAIL)) {
+                       : s->waits && (n->flags & CLUSTER_FAIL)) {
             s->waits = true;
             add_address(s, n);
         }

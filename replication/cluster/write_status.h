@@ -1,5 +1,5 @@
-/* write_status.h - does write-quorum protect writes now, or stop them? For INFO, metrics, the
- * status page and /ready.
+/* write_status.h - reports whether write-quorum protects or blocks writes now, for INFO, metrics,
+ * the status page and /ready.
  *
  * Process: any. Locks: none; while the cluster map is rewritten, it may name a wrong address.
  */

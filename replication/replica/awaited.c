@@ -49,8 +49,9 @@ publish_locked(struct awaited_sh *a, const struct awaited_copy *next)
     atomic_fetch_add(&a->now, 1); /* pairs with awaited_read */
 }
 
-/* A worker draws its number, and then reads the list. This publishes the list, and then reads the
- * newest number. So each write waits by the new list, or lies before the barrier. */
+/* A worker takes its log sequence number, and then reads the list. This function publishes the
+ * list, and then reads the newest number. So each write uses the new list, or lies before the
+ * barrier. */
 void
 awaited_take(struct engine *e, const struct awaited_copy *next)
 {
@@ -94,7 +95,7 @@ acked_by(const void *replica, const char *id)
         if (!is_link_of(f, id))
             continue;
         const uint64_t acked = atomic_load(&f->acked);
-        return is_link_of(f, id) ? acked : 0; /* another replica may have got the place */
+        return is_link_of(f, id) ? acked : 0; /* another replica may have reused the entry */
     }
     return 0;
 }

@@ -1,11 +1,12 @@
-/* awaited.h - a server's copy of its shard's list for write-quorum in-sync (topology/in_sync.h).
+/* awaited.h - a server's copy of the list of replicas that write-quorum in-sync waits for.
  *
- * Agents pass the list on from etcd with KVSTASH IN-SYNC, always before a lease. A primary waits by
- * its list until it gets a newer one, whatever its own setting is: so switching the option off
- * takes effect only after etcd has recorded that. A replica needs the list only to report on it.
+ * topology/in_sync.h has the rules. Agents pass the list on from etcd with KVSTASH IN-SYNC, always
+ * before a lease. A primary uses its list until it gets a newer one, whatever its own setting is:
+ * so switching the option off takes effect only after etcd has recorded that. A replica needs the
+ * list only to report on it.
  *
- * Process: workers write; all read. Locks: writers take CONFIG. Crash: two copies are written in
- * turns, and one that was being written does not count.
+ * Process: workers write; all read. Locks: writers take CONFIG. Crash: two copies are written
+ * alternately, and one that was being written does not count.
  */
 #ifndef KVSTASH_REPLICA_AWAITED_H
 #define KVSTASH_REPLICA_AWAITED_H
@@ -23,16 +24,16 @@ struct awaited_sh {
     /* ---- these outlive an upgrade, so their layout is fixed ---- */
     _Atomic uint64_t now; /* copies[now % 2] counts; 0: the server has never got a list */
     struct awaited_copy copies[2];
-    char node[IN_SYNC_ID + 1]; /* the own ID, by the last cluster map; "": there was none */
+    char node[IN_SYNC_ID + 1]; /* this node's ID in the last cluster map; "": no map yet */
     /* ---- these do not ---- */
     /* Equal to `now` if an agent has sent that copy since the start. Then the next two count. */
     _Atomic uint64_t received;
-    uint64_t ticket;  /* replies up to this log sequence number may have left by an older list */
+    uint64_t ticket;  /* replies up to this log sequence number may have used an older list */
     uint64_t barrier; /* an offset after that transaction; 0: not known yet */
 };
 
 struct awaited_copy awaited_read(const struct engine *e);
-/* The length of the list; 0: replies wait by none. */
+/* The length of the list; 0: no list is in force. */
 unsigned awaited_count(const struct engine *e);
 /* Has an agent sent the list since the server's start? An older one may be outdated. */
 bool awaited_is_received(const struct engine *e);

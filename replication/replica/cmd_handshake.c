@@ -1,5 +1,7 @@
-/* cmd_link.c - a follower's first words to a worker. At PSYNC its connection goes to the
- * replicator, once all earlier replies have left.
+/* cmd_handshake.c - the primary's side of the replication handshake: REPLCONF, PSYNC and SYNC.
+ *
+ * At PSYNC the worker passes the connection to the replicator, once it has sent all earlier
+ * replies. Vote requests arrive here too, as REPLCONF kvstash-hold.
  *
  * Process: workers. Locks: none.
  */
@@ -24,13 +26,13 @@
 
 #define NO_LINK "NOMASTERLINK Can't SYNC while not connected with my master"
 
-/* What the follower has said of itself. */
+/* The replica's statements during the handshake. */
 struct link {
     struct sync_handoff handoff;
-    bool goes;       /* to the replicator, when the worker is done with it */
-    uint64_t token;  /* that it holds for (votes.h) */
-    bool is_own;     /* the follower is this server itself */
-    bool is_foreign; /* it belongs to another group, whose leader had this address before */
+    bool goes;       /* the worker passes the connection on when it is done */
+    uint64_t token;  /* the token that it has promised (votes.h) */
+    bool is_own;     /* the replica is this server itself */
+    bool is_foreign; /* it belongs to another group, whose primary had this address before */
     bool copies;     /* it is a candidate that fetches the newest data */
     bool reads_ancestry, reads_history;
 };
@@ -61,7 +63,7 @@ cmd_handshake_has_begun(const struct session *s)
     return l && (p->options != 0 || p->port != 0 || p->ip[0] || l->token != 0);
 }
 
-/* The session's; NULL: an error was replied. */
+/* Returns the session's handshake state; NULL: an error was replied. */
 static struct link *
 link_of(struct cmd *c)
 {
@@ -81,7 +83,7 @@ set_option(struct link *l, uint32_t option, bool on)
 
 /* ---- in a group that votes (votes.h) --------------------------------------------------------- */
 
-/* Its connection tells where a follower is that does not say it. */
+/* Uses the connection's peer address if the replica has announced none. */
 static void
 find_ip(struct sync_handoff *p, const struct session *s)
 {
@@ -90,7 +92,8 @@ find_ip(struct sync_handoff *p, const struct session *s)
         memcpy(p->ip, s->peer, n < sizeof p->ip ? n : sizeof p->ip - 1);
 }
 
-/* Checks a peer's statement about its group, and returns its ID in *id. False: an error was replied. */
+/* Checks a peer's statement about its group, and returns its ID in *id. False: an error was
+ * replied. */
 static bool
 admit_peer(struct cmd *c, int at, uint64_t *id)
 {
@@ -107,7 +110,8 @@ admit_peer(struct cmd *c, int at, uint64_t *id)
     return false;
 }
 
-/* REPLCONF kvstash-member: a voting replica states its group, and the reply states this server's. */
+/* REPLCONF kvstash-member: a voting replica states its group, and the reply states this
+ * server's. */
 static void
 exchange_groups(struct cmd *c, struct link *l)
 {
@@ -121,9 +125,13 @@ exchange_groups(struct cmd *c, struct link *l)
         resp_out_simple(c->out, votes_write_group(c->engine, text));
 }
 
-/* A follower tells what it holds for, and hears under which token this server leads, where the stream
- * ends, and up to where it is another one's, with the database that is selected there. That of a follower may lack what the leader has: there is no end to wait for, but for a
- * candidate that copies what there is. Then follow the seconds for which the server has run, and the members in force. */
+/* A replica sends the token that it has promised. The reply has this server's token, the end of its
+ * stream, the previous replication ID and its end, the database selected there, whether the server
+ * has a lease, its uptime in seconds, its ancestry on request, and the members in force.
+ *
+ * If this server is a replica, it may lack writes of the primary. It then reports an end only to a
+ * candidate that copies its data.
+ */
 static void
 exchange_tokens(struct cmd *c, struct link *l, bool copies)
 {
@@ -133,7 +141,7 @@ exchange_tokens(struct cmd *c, struct link *l, bool copies)
     struct member_list list;
     char text[224 + MEMBER_LIST_LINE], members[MEMBER_LIST_LINE], ancestry[32] = "";
     int64_t token;
-    if (l->is_foreign) { /* it would lose its data, and its token could end this server's lead */
+    if (l->is_foreign) { /* it would lose its data, and its token could depose this server */
         cmd_error(c, MANAGED_OTHER_GROUP " '%s'", managed_shared(e->control)->group);
         return;
     }
@@ -146,13 +154,14 @@ exchange_tokens(struct cmd *c, struct link *l, bool copies)
     bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
     uint64_t end = replica_offset(r);
     if (copies && !leads && replica_has_data(r) && r->upstream.applied > end)
-        end = r->upstream.applied; /* its files did not bring the stream itself */
+        end = r->upstream.applied; /* its files contained the data, but no backlog */
     find_ip(&l->handoff, c->session);
     replica_ids(r, &ids);
     votes_list(e, &list);
     list.named = votes_may_name(list.text, l->handoff.ip, l->handoff.port);
     promise_hear_replica(votes_shared(e->control), l->token, list.named, clock_boot_ns());
-    /* if the ID has changed since swap_groups, the replicator closes the link, and it begins again */
+    /* if the ID has changed since exchange_groups, the replicator closes the link, and it begins
+     * again */
     if (!(l->handoff.options & SYNC_HANDOFF_MEMBER))
         l->handoff.list = list.version;
     if (l->reads_ancestry && votes_on(e))
@@ -167,8 +176,9 @@ exchange_tokens(struct cmd *c, struct link *l, bool copies)
     resp_out_simple(c->out, text);
 }
 
-/* A candidate asks for this server's vote; with token 0 only what this server has. Behind the token may
- * stand "ordered 1": somebody told it to lead; "kvstash-member" with its group; and last "keys" with an enum votes_form. */
+/* A candidate asks for this server's vote, or with token 0 only for its state. Options after the
+ * token: "ordered 1" if it has a promotion order; "kvstash-member" with its group; and last "keys"
+ * with an enum votes_form. */
 static void
 answer_vote_request(struct cmd *c)
 {
@@ -189,7 +199,7 @@ answer_vote_request(struct cmd *c)
         return;
     }
     if (!s->awaits && token != 0) {
-        clients_update(c->engine, s); /* a leader that steps down closes others (role.c) */
+        clients_update(c->engine, s); /* a primary that steps down closes other clients (role.c) */
         s->awaits = votes_ask(
             c->engine, (uint64_t)token, c->argc > 3 && cmd_arg_is(c, 3, "ordered"));
     }
@@ -290,7 +300,7 @@ cmd_replconf(struct cmd *c)
     }
     if (c->argc > 1 &&
         (cmd_arg_is(c, 1, "ack") || cmd_arg_is(c, 1, "fack") || cmd_arg_is(c, 1, "getack")))
-        return; /* of a follower that has not asked for the stream: as in Redis nothing is answered */
+        return; /* sent before PSYNC: as in Redis, there is no reply */
     if (c->argc >= 3 && votes_on(c->engine) && cmd_arg_is(c, 1, "kvstash-hold")) {
         answer_vote_request(c);
         return;
@@ -318,15 +328,15 @@ cmd_replconf(struct cmd *c)
 
 /* ---- PSYNC and SYNC -------------------------------------------------------------------------- */
 
-/* A follower whose data are not its leader's yet has nothing to pass on. False: an error was
+/* A replica that does not have its primary's data yet cannot serve a sync. False: an error was
  * replied. */
 static bool
 has_stream(struct cmd *c, const struct link *l)
 {
     const struct engine *e = c->engine;
     bool has = replica_has_data(replica_shared(e->control)) && !l->is_own;
-    /* A server that leads no more gives its data only to the candidate that it has elected. Its
-     * former replicas hold for its last token too, and may have writes that it has lost. */
+    /* A former primary sends its data only to the candidate that it has voted for. Its former
+     * replicas have promised its last token too, and may have writes that it has lost. */
     if (atomic_load(&e->control->alone) != 0)
         has &= l->copies && l->token != 0 &&
             l->token == atomic_load(&votes_shared(e->control)->promised);
@@ -335,7 +345,8 @@ has_stream(struct cmd *c, const struct link *l)
     return has;
 }
 
-/* A replica whose link is down may have started from files that are older than the follower. */
+/* A replica whose link is down may have started from files that are older than the requester's
+ * data. */
 static bool
 may_replace_newer(const struct cmd *c, const struct link *l)
 {
@@ -346,7 +357,7 @@ may_replace_newer(const struct cmd *c, const struct link *l)
         !replica_has_all_before(r, l->handoff.id, l->handoff.from);
 }
 
-/* The connection is the replicator's as soon as the worker has nothing more to say on it. */
+/* The replicator gets the connection as soon as the worker has sent all its replies. */
 static void
 hand_off(struct cmd *c, struct link *l)
 {
@@ -361,8 +372,8 @@ hand_off(struct cmd *c, struct link *l)
     s->flags |= SESSION_CLOSE_AFTER_REPLY;
 }
 
-/* PSYNC id offset FAILOVER: the leader changes places with this server. False: not yet, or not at
- * all. */
+/* PSYNC id offset FAILOVER: the primary swaps roles with this server. False: the promotion is still
+ * pending, or an error was replied. */
 static bool
 promote_for_failover(struct cmd *c)
 {
@@ -393,7 +404,8 @@ cmd_psync(struct cmd *c)
     struct link *l = link_of(c);
     int64_t from;
     if (!l || !cmd_arg_int(c, 2, &from) ||
-        (c->argc > 3 && cmd_arg_is(c, 3, "failover") && !promote_for_failover(c)) || !has_stream(c, l))
+        (c->argc > 3 && cmd_arg_is(c, 3, "failover") && !promote_for_failover(c)) ||
+        !has_stream(c, l))
         return;
     size_t n = cmd_arg_len(c, 1) < REPLICA_ID ? cmd_arg_len(c, 1) : REPLICA_ID;
     memcpy(l->handoff.id, cmd_arg(c, 1), n);

@@ -1,4 +1,6 @@
-/* cmd_link.h - REPLCONF, PSYNC and SYNC: a follower comes. Contract: call/cmd.h. */
+/* cmd_handshake.h - REPLCONF, PSYNC and SYNC: the commands by which a replica connects. Candidates
+ * also request votes with REPLCONF. Contract: call/cmd.h.
+ */
 #ifndef KVSTASH_REPLICA_CMD_HANDSHAKE_H
 #define KVSTASH_REPLICA_CMD_HANDSHAKE_H
 
@@ -8,8 +10,8 @@
 
 command_fn cmd_replconf, cmd_psync, cmd_sync;
 
-/* Has the client said something of itself with REPLCONF? What it gets at PSYNC depends on that, and no
- * other process knows it. */
+/* Has the client described itself with REPLCONF? The reply to its PSYNC depends on that, and no
+ * other process has this state. */
 struct session;
 bool cmd_handshake_has_begun(const struct session *s);
 

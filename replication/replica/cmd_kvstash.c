@@ -1,10 +1,11 @@
-/* cmd_kvstash.c - KVSTASH STATE, ROLE, LEASE, ENGINE, GROUP, IN-SYNC.
+/* cmd_kvstash.c - the commands by which sentinels manage a server: KVSTASH STATE, ROLE, LEASE,
+ * ENGINE, GROUP and IN-SYNC.
  *
- * Each answers with the server's state, as lines "field:value": so a sentinel sees at once what its
- * order has led to. Errors that begin with STALE mean that another sentinel has been faster, or that
- * the server is not what it was: look again, and decide anew.
+ * Each replies with the server's state, as lines "field:value", so a sentinel sees the result of
+ * its order at once. An error that begins with STALE means that another sentinel was faster, or
+ * that the server's state has changed. The sentinel must then read the state and decide again.
  *
- * Process: workers. Locks: CONFIG, while an order is written down.
+ * Process: workers. Locks: CONFIG, while an order is recorded.
  */
 #include "replication/replica/cmd_kvstash.h"
 
@@ -54,7 +55,7 @@ put_role(struct buf *text, const struct engine *e, const struct votes_answer *a)
 static enum persistence
 persistence_of(const struct engine *e)
 {
-    enum { FSYNC_ALWAYS = 1 }; /* its place among the words of appendfsync */
+    enum { FSYNC_ALWAYS = 1 }; /* its index among the values of appendfsync */
     if (!config_yes(e, PARAM_APPENDONLY))
         return config_number(e, PARAM_SAVE) > 0 ? PERSISTENCE_SNAPSHOTS : PERSISTENCE_NONE;
     return config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS ? PERSISTENCE_SYNCED_LOG
@@ -149,8 +150,8 @@ cmd_kvstash_state(struct cmd *c)
 
 /* ---- arguments ------------------------------------------------------------------------------- */
 
-/* False: an error was replied. frees: the server is to belong to no engine any more, which one that votes
- * may do too. */
+/* False: an error was replied. frees: the command unbinds the server from its etcd cluster, which a
+ * voting server accepts too. */
 static bool
 read_token(struct cmd *c, uint64_t *token, bool frees)
 {
@@ -165,8 +166,9 @@ read_token(struct cmd *c, uint64_t *token, bool frees)
     return false;
 }
 
-/* FREE: its administrator's again. LEAVE: the same for a node that the cluster has taken out of its group, so
- * that no sentinel can have another one lead there: it need not wait until its lease is over. */
+/* FREE returns control to the administrator. LEAVE does the same for a node that the cluster has
+ * removed from its shard. No sentinel can promote another server in its place, so it need not wait
+ * until its lease expires. */
 enum what { HOLD, LEAD, ADOPT, FOLLOW, FREE, LEAVE, WHATS };
 
 struct words {
@@ -306,7 +308,7 @@ cmd_kvstash_role(struct cmd *c)
     unsigned failed;
     if (!read_role_args(c, &w))
         return;
-    if (votes_on(c->engine)) { /* it leads and follows as before: only its engine is forgotten */
+    if (votes_on(c->engine)) { /* it keeps its role, and only forgets its etcd cluster */
         managed_unbind_etcd(c->engine);
         reply_state(c);
         return;
@@ -319,7 +321,7 @@ cmd_kvstash_role(struct cmd *c)
         if (is_stale(c, &w))
             return;
         clients_update(
-            c->engine, c->session); /* a leader that steps down closes all but sentinels */
+            c->engine, c->session); /* a primary that steps down closes all clients but sentinels */
         c->session->awaits = ask(c->engine, &w);
     }
     if (!order_wait(c, &failed))

@@ -1,5 +1,6 @@
-/* cmd_kvstash.h - KVSTASH: what kvstash-sentinel says to a server (managed.h). Contract:
- * call/cmd.h. */
+/* cmd_kvstash.h - the KVSTASH commands that kvstash-sentinel sends to a server (managed.h).
+ * Contract: call/cmd.h.
+ */
 #ifndef KVSTASH_REPLICA_CMD_KVSTASH_H
 #define KVSTASH_REPLICA_CMD_KVSTASH_H
 

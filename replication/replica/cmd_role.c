@@ -1,6 +1,6 @@
-/* cmd_role.c - whom this server follows, and who follows it: ROLE, REPLICAOF, KVSTASH TAKEOVER.
+/* cmd_role.c - the commands that show or change a server's role: ROLE, REPLICAOF, KVSTASH TAKEOVER.
  *
- * Process: workers. Locks: CONFIG, while REPLICAOF writes down whom it names.
+ * Process: workers. Locks: CONFIG, while REPLICAOF records the new primary.
  */
 #include "replication/replica/cmd_role.h"
 
@@ -21,7 +21,7 @@
 
 #define PORT_MAX 65535
 #define COPY_MS 30000
-#define ORDER_MS 4000 /* who orders a promotion learns by then why there is none */
+#define ORDER_MS 4000 /* after this time the client learns why its promotion is stuck */
 #define OTHER_PRIMARY                                                                              \
     "NOQUORUM Another server is the group's primary, and this server is its replica"
 
@@ -99,9 +99,9 @@ read_role(struct cmd *c, struct replica_role *role)
     return true;
 }
 
-/* Members of a group may not elect this server for long. The order stands, and is carried out as soon as they
- * do; but who gave it learns now why it takes so long. While the server copies what it lacks it waits for the
- * end of that. True: an error was replied. */
+/* A group may take long to elect this server. The order stays pending until then, but the client
+ * gets the reason for the delay now. While the server copies missing data, the client waits up to
+ * COPY_MS. True: an error was replied. */
 static bool
 is_late(struct cmd *c)
 {
@@ -140,14 +140,14 @@ cmd_replicaof(struct cmd *c)
             cmd_error(c, "ERR REPLICAOF not allowed while failing over.");
             return;
         }
-        /* an order to lead may be open: a group's other members may not vote for it (votes.h) */
+        /* a promotion may still be pending, if the other members do not vote for it (votes.h) */
         bool settled = !order_is_open(order_of(c->engine->control, ORDER_REPLICAOF));
         if (settled && role.host[0] && role.port == now.port &&
             strcasecmp(role.host, now.host) == 0) {
             resp_out_simple(c->out, "OK Already connected to specified master");
             return;
         }
-        clients_update(c->engine, c->session); /* who steps down closes the others (role.c) */
+        clients_update(c->engine, c->session); /* stepping down closes the other clients (role.c) */
         c->session->awaits = replica_ask_role(c->engine, &role);
     }
     if (!order_wait(c, &answer)) {

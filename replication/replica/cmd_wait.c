@@ -8,19 +8,20 @@
 
 #define NO_FILE "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
 
-/* Of a session. It stands in its worker's list while it waits, and perhaps a little longer. */
+/* A session's wait. It is in its worker's list while the client waits, and perhaps a little
+ * longer. */
 struct ack_wait {
     struct session *session; /* NULL: it is not in the list */
     struct ack_wait *next;
-    uint64_t name; /* of the wait that this is */
-    uint64_t goal; /* offset; UINT64_MAX: the stream does not have what it has written yet */
+    uint64_t name; /* identifies this wait (waiting_name) */
+    uint64_t goal; /* offset; UINT64_MAX: the client's writes are not in the stream yet */
     int64_t replicas;
-    bool disks;      /* WAITAOF: followers' disks count, and */
-    int64_t local;   /* this server's, if it is 1, with all up to */
-    uint64_t ticket; /* this one */
+    bool disks;      /* WAITAOF: the replicas' disks count */
+    int64_t local;   /* 1: this server's disk must have all writes */
+    uint64_t ticket; /* up to this ticket */
 };
 
-/* Who has it. */
+/* How many local disks and replicas have the writes. */
 struct acks {
     int64_t local, replicas;
 };
@@ -87,7 +88,7 @@ put(struct resp_out *out, const struct ack_wait *w, const struct acks *n)
     resp_out_int(out, n->replicas);
 }
 
-/* Can this server's disk not have it, because there is no append-only file any more? */
+/* Does the client wait for this server's disk, although appendonly is off? */
 static bool
 lacks_file(const struct engine *e, const struct ack_wait *w)
 {
@@ -122,10 +123,10 @@ wait_on(struct cmd *c, const struct ack_wait *what)
         e->ack_waits = w;
     w->name = waiting_name(c->session);
     waiting_ends_with(c->session, end_wait);
-    /* before followers are asked and the disk is looked at, so no answer is missed */
+    /* Set this before asking the replicas and checking the disk, so that no answer is missed. */
     atomic_fetch_or(
         &r->awaited[e->slot], REPLICA_CLIENTS_WAIT | (w->local > 0 ? REPLICA_DISKS_WAIT : 0));
-    e->synced_seen = UINT64_MAX; /* no ticket: this turn looks */
+    e->synced_seen = UINT64_MAX; /* forces a check in this turn */
     if (w->replicas > 0)
         atomic_fetch_add(&r->asks, 1);
     persist_ask(e);
@@ -186,14 +187,14 @@ cmd_waitaof(struct cmd *c)
         wait_for(c, &w, timeout_ms);
 }
 
-/* ---- the end --------------------------------------------------------------------------------- */
+/* ---- ending waits ---------------------------------------------------------------------------- */
 
-/* Does it wait on? */
+/* Is the client still waiting? */
 static bool
 waits(struct engine *e, struct ack_wait *w)
 {
     if (waiting_name(w->session) != w->name)
-        return false; /* its time was over, or it was unblocked */
+        return false; /* it has timed out, or was unblocked */
     const struct acks n = count(e, w->session, w);
     return (!is_enough(w, &n) && !lacks_file(e, w)) || !waiting_time_out(e, w->session);
 }

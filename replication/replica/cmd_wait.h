@@ -1,10 +1,10 @@
-/* cmd_wait.h - WAIT and WAITAOF: a client waits until followers have what it has written, or until
- * disks have it. Contract: call/cmd.h.
+/* cmd_wait.h - WAIT and WAITAOF: a client waits until replicas or disks have its writes. Contract:
+ * call/cmd.h.
  *
- * The goal is an offset of the stream (replica/tickets.h). Followers are asked what they have; as
- * soon as one answers, the replicator wakes the workers whose clients wait. For this server's own
- * disk the goal is the newest ticket of all clients: to note each client's own would cost all of
- * them.
+ * The goal is an offset in the replication stream (replica/tickets.h). The server asks its replicas
+ * for acknowledgements; as soon as one answers, the replicator wakes the workers whose clients
+ * wait. For this server's own disk the goal is the newest ticket of all clients, because recording
+ * each client's own would slow all of them down.
  *
  * Process: workers. Locks: CHANNELS, at a wait's end. Crash: as other waits (clients/waiting.h).
  */
@@ -17,8 +17,8 @@ struct engine;
 
 command_fn cmd_wait, cmd_waitaof;
 
-/* Each turn of a worker: ends the waits that followers, or the disk, have answered; and all waits,
- * when this server begins to follow another one. */
+/* A worker calls this in each turn. It ends the waits that replicas or the disk have satisfied, and
+ * all waits when this server becomes a replica. */
 void cmd_wait_turn(struct engine *e);
 
 #endif

@@ -11,13 +11,13 @@
 
 #include "replication/replica/replica.h"
 
-/* A load clears the history with the data. history_sh.loaded then says where those ended. */
+/* A load clears the history with the data. history_sh.loaded then records where those ended. */
 static inline bool
 emptied_by_full_sync(const struct control_sh *c)
 {
     const struct replica_sh *r = replica_shared(c);
-    return atomic_load(&r->upstream.data) == UPSTREAM_DATA_NONE && atomic_load(&r->history.now) != 0 &&
-        history_get(&r->history).count == 0;
+    return atomic_load(&r->upstream.data) == UPSTREAM_DATA_NONE &&
+        atomic_load(&r->history.now) != 0 && history_get(&r->history).count == 0;
 }
 
 /* A bit of persist_sh.other_log: the log has data that a full sync has deleted. Unlike bit 0, a

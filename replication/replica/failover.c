@@ -20,10 +20,10 @@ failover_shared(const struct engine *e)
     return &replica_shared(e->control)->failover;
 }
 
-/* ---- clients' writes -------------------------------------------------------------------------- */
+/* ---- clients' writes ------------------------------------------------------------------------- */
 
-/* Under CONFIG, when the state is known: if the worker that has begun the failover dies in here, the
- * replicator does it. */
+/* Call it under CONFIG, after the state is published. If the worker that began the failover dies
+ * here, the replicator pauses the writes. */
 static void
 pause_writes(struct engine *e)
 {
@@ -42,7 +42,7 @@ resume_writes(struct engine *e, const struct failover_sh *f)
     atomic_store(&c->pause_until_ms, f->pause_ms);
 }
 
-/* ---- the followers ---------------------------------------------------------------------------- */
+/* ---- the replicas ---------------------------------------------------------------------------- */
 
 /* NULL: there is none at this address. */
 static const struct downstream_sh *
@@ -57,8 +57,8 @@ find(const struct replica_sh *r, const struct replica_role *at)
     return NULL;
 }
 
-/* Who leads next: the one that is named, or any, if it has all that there is. In a group that votes the
- * stream goes on with pings, which the next leader gets when it is elected. */
+/* Returns the next primary: the named replica, or any, once it has caught up. In a group that votes
+ * the stream continues with pings, which the next primary copies when it is elected. */
 static const struct downstream_sh *
 successor(const struct engine *e, unsigned excluded)
 {
@@ -69,7 +69,7 @@ successor(const struct engine *e, unsigned excluded)
         const struct downstream_sh *f = &r->downstream[i];
         if (excluded & (1u << atomic_load(&f->member) >> 1))
             continue;
-        /* if the stream is empty, only an acknowledgement shows that it has loaded its copy */
+        /* if the stream is empty, only an acknowledgement shows that it has loaded its full sync */
         if (atomic_load(&f->state) == DOWNSTREAM_ONLINE && atomic_load(&f->says) &&
             atomic_load(&f->acked) >= end && (!to->host[0] || f == find(r, to)))
             return f;
@@ -77,7 +77,7 @@ successor(const struct engine *e, unsigned excluded)
     return NULL;
 }
 
-/* ---- its course ------------------------------------------------------------------------------- */
+/* ---- the steps of a failover ----------------------------------------------------------------- */
 
 void
 failover_end(struct engine *e, bool leads, const char *why)
@@ -88,7 +88,7 @@ failover_end(struct engine *e, bool leads, const char *why)
     bool runs = atomic_load(&f->state) != FAILOVER_NONE;
     if (runs && leads)
         replica_ask_role_locked(
-            e, &none, NULL); /* first: after a death here the failover goes on */
+            e, &none, NULL); /* first, so that the failover continues after a crash here */
     if (runs)
         resume_writes(e, f);
     atomic_store(&f->state, FAILOVER_NONE);
@@ -127,7 +127,7 @@ switch_to_successor(struct engine *e, const struct replica_role *to)
         log_notice("failover: promoting %s:%u to primary", to->host, to->port);
 }
 
-/* Is this server to follow the next leader, and nobody has seen to it yet? */
+/* Must this server replicate the next primary, and has no process ordered that yet? */
 static bool
 lacks_order(const struct engine *e)
 {
@@ -140,18 +140,18 @@ static void
 ask_to_replicate(struct engine *e)
 {
     config_enter(e);
-    if (lacks_order(e)) /* still: FAILOVER ABORT */
+    if (lacks_order(e)) /* check again: FAILOVER ABORT may have run */
         replica_ask_role_locked(e, &failover_shared(e)->to, NULL);
     config_leave(e);
 }
 
-/* The writes that began before clients were held back have ended. */
+/* Have all writes that began before the pause reached the stream? */
 static bool
 writes_have_drained(struct engine *e, struct failover_sh *f)
 {
     if (f->epoch == 0) {
         config_enter(e);
-        if (atomic_load(&f->state) == FAILOVER_WAITS) /* still: FAILOVER ABORT */
+        if (atomic_load(&f->state) == FAILOVER_WAITS) /* FAILOVER ABORT may have run */
             pause_writes(e);
         config_leave(e);
         f->end = 0;
@@ -167,7 +167,7 @@ writes_have_drained(struct engine *e, struct failover_sh *f)
     return true;
 }
 
-/* Is it time that another one leads, or that this server leads on? */
+/* Promotes a replica that is ready, or ends a failover that cannot succeed. */
 static void
 look_for_successor(struct engine *e, struct failover_sh *f, struct failover_survey survey)
 {
@@ -177,7 +177,7 @@ look_for_successor(struct engine *e, struct failover_sh *f, struct failover_surv
     const struct downstream_sh *next = caught_up ? successor(e, excluded) : NULL;
     struct votes_sh *v = votes_shared(e->control);
     uint64_t chosen = atomic_load(&v->successor);
-    if (next && chosen) /* this server leads on until that one asks for its vote (resign.h) */
+    if (next && chosen) /* stay the primary until the successor requests a vote (resign.h) */
         atomic_store(&v->handover, MEMBERSHIP_PROBE + chosen);
     if (next && !chosen) {
         struct replica_role to = {.port = next->port};
@@ -206,11 +206,11 @@ failover_look(struct engine *e, struct failover_survey survey)
         failover_end(e, false, "this server is no longer the primary");
     else if (waits)
         look_for_successor(e, failover_shared(e), survey);
-    if (lacks_order(e)) /* now, or since a predecessor died */
+    if (lacks_order(e)) /* also if the previous replicator died before this step */
         ask_to_replicate(e);
 }
 
-/* ---- the command ------------------------------------------------------------------------------ */
+/* ---- the command ----------------------------------------------------------------------------- */
 
 struct words {
     struct replica_role to;
@@ -248,7 +248,7 @@ read_options(struct cmd *c, struct words *w)
     return true;
 }
 
-/* What speaks against it; NULL: nothing. */
+/* Returns the error that refuses the failover, or NULL. */
 static const char *
 refusal(const struct replica_sh *r, const struct words *w)
 {
@@ -268,7 +268,7 @@ refusal(const struct replica_sh *r, const struct words *w)
     return NULL;
 }
 
-/* NULL: it has begun. */
+/* Returns an error, or NULL if the failover has begun. */
 static const char *
 begin(struct engine *e, const struct words *w)
 {

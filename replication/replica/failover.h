@@ -1,14 +1,14 @@
-/* failover.h - FAILOVER: this server and one of its followers change places, and nothing is lost.
+/* failover.h - the FAILOVER command: the primary swaps roles with a replica, and loses no write.
  *
- *     WAITS      clients' writes are held back; as soon as the follower has all that there is, this server begins
- *                to follow it (REPLICAOF)
- *     FOLLOWS    its PSYNC asks the other one to lead; the answer ends the failover
+ *     WAITS        Clients' writes are paused. As soon as the target has caught up, this server
+ *                  becomes its replica (REPLICAOF).
+ *     REPLICATES   Its PSYNC asks the target to become the primary; the reply ends the failover.
  *
- * If the time is over, or the follower refuses, this server leads on. If it does not answer, it is asked again
- * until FAILOVER ABORT, or until REPLICAOF names another leader.
+ * After a timeout, or if the target refuses, this server stays the primary. If the target does not
+ * answer, this server retries until FAILOVER ABORT, or until REPLICAOF names another primary.
  *
- * Process: workers begin and break off; the replicator does the rest (replicator/role.h). Locks:
- * CONFIG, for each change of the state. Crash: the replicator's successor goes on.
+ * Process: workers begin and abort; the replicator does the rest (replicator/role.h). Locks:
+ * CONFIG, for each change of the state. Crash: the next replicator continues.
  */
 #ifndef KVSTASH_REPLICA_FAILOVER_H
 #define KVSTASH_REPLICA_FAILOVER_H
@@ -31,12 +31,13 @@ struct failover_survey {
     unsigned pending; /* they have not reported yet whom they reach */
     unsigned unable;  /* they could not be elected */
 };
-/* The replicator: looks whether a follower has everything, or whether the time is over. Often. */
+/* The replicator calls this often, to check whether a replica has caught up or the timeout has
+ * passed. */
 void failover_look(struct engine *e, struct failover_survey survey);
-/* May REPLICAOF name this leader, or none? Not while clients' writes wait, as in Redis. Once this server
- * follows its successor, which may be dead, another leader's name ends the failover. */
+/* May REPLICAOF name this primary, or NO ONE? Not while writes are paused, as in Redis. Once this
+ * server replicates its successor, which may be dead, naming another primary ends the failover. */
 bool failover_yields(struct engine *e, const struct replica_role *to);
-/* It is over; clients write on, where they may. leads: this server is to lead again. */
+/* Ends the failover and its pause of writes. leads: this server becomes the primary again. */
 void failover_end(struct engine *e, bool leads, const char *why);
 
 #endif

@@ -2,7 +2,8 @@
  *
  * Each promotion, and each start of a primary from files, begins a stream with a new ID. A primary
  * sends this list to its replicas, so that they know whether a full sync contains all that they
- * have (replicator/lost.h). The list decides nothing else: a missing entry costs a needless file.
+ * have (replicator/lost_writes.h). The list decides nothing else: a missing entry costs a needless
+ * file.
  *
  * As text, each entry is " ID=OFFSET", or " ID~OFFSET" if the data may reach further.
  *

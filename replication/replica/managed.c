@@ -10,7 +10,7 @@
 #include "runtime/server/order.h"
 #include "shm/shm_proc.h"
 
-/* All but the engine. */
+/* Copies all fields but the etcd cluster's identifier. */
 static void
 remember(struct managed_sh *m, const struct token_memory *memory)
 {
@@ -22,8 +22,9 @@ remember(struct managed_sh *m, const struct token_memory *memory)
     m->leases_ms = memory->leases_ms;
 }
 
-/* Before clients are served: who leads only under a lease does not begin without one. If the file
- * cannot be read the server may be managed, and waits; the replicator tells why. */
+/* This runs before clients are served, so that a managed primary never starts without a lease. If
+ * the file cannot be read, the server may be managed, and waits; the replicator reports the
+ * reason. */
 static void
 start(struct control_sh *c)
 {
@@ -34,7 +35,7 @@ start(struct control_sh *c)
         memcpy(m->group, f.group, sizeof m->group);
         atomic_store(&m->on, !read || f.managed);
         atomic_store(&m->known, read);
-        /* the replicator reads it again; until then a sentinel that asks is told this */
+        /* the replicator reads the file again; until then sentinels get these values */
         atomic_store(&votes_shared(c)->promised, f.promised);
         atomic_store(&votes_shared(c)->acked_ns, clock_boot_ns());
         memcpy(m->etcd, f.memory.etcd, sizeof m->etcd);
@@ -45,7 +46,7 @@ start(struct control_sh *c)
     m->backup = has_file ? f.argument : 0;
     m->backup_token = has_file && f.restored ? f.data : 0;
     atomic_store(&m->awaited.received, 0);
-    atomic_store(&m->told, 1); /* an older program may have dropped it from the file */
+    atomic_store(&m->told, 1); /* an older version may have dropped it from the file */
     atomic_store(&m->spoken_ns, clock_boot_ns());
     atomic_store(&m->looked_ns, clock_boot_ns());
     atomic_store(&c->managed, (uint32_t)atomic_load(&m->on));
@@ -128,8 +129,8 @@ managed_wake_workers(struct engine *e)
             e->hooks.wake(e->hooks.arg, i, SHM_PROC_WANTED_LOOK);
 }
 
-/* The list is there before the lease, whose word changes with each list: who is just prolonging it by
- * the old one then fails (replicator/lease.c). */
+/* The list is stored before the lease, and each grant changes lease_ns. So a concurrent renewal
+ * that uses the old list fails (replicator/lease.c). */
 static void
 set_successors(struct engine *e, const struct managed_successors *others)
 {
@@ -168,7 +169,7 @@ managed_is_leased(const struct engine *e)
     return m->etcd[0] && clock_boot_ns() < atomic_load(&m->leased_ns);
 }
 
-/* ---- the engine ------------------------------------------------------------------------------ */
+/* ---- the etcd cluster ------------------------------------------------------------------------ */
 
 bool
 managed_bind_etcd(struct engine *e, const char *old, const char *new, const char *at)
@@ -177,7 +178,7 @@ managed_bind_etcd(struct engine *e, const char *old, const char *new, const char
     config_enter(e);
     bool same = strcmp(m->etcd, old) == 0;
     if (same && new[0]) {
-        /* the new engine knows nobody yet who may lead after this leader, and learns it here */
+        /* `members` stays: the new etcd cluster learns the possible successors from it */
         snprintf(m->etcd, sizeof m->etcd, "%s", new);
         snprintf(m->etcd_at, sizeof m->etcd_at, "%s", at);
         atomic_fetch_add(&m->told, 1);
@@ -190,7 +191,7 @@ managed_bind_etcd(struct engine *e, const char *old, const char *new, const char
     return same;
 }
 
-/* ---- what it keeps --------------------------------------------------------------------------- */
+/* ---- state stored for sentinels -------------------------------------------------------------- */
 
 void
 managed_forget(struct managed_sh *m)

@@ -17,13 +17,13 @@ quorum_count_connected(const struct replica_sh *r)
     return n;
 }
 
-/* The stream remembers the offsets of its last groups only. A goal that was looked up anew each
- * time would move on with the other clients' writes, and a replica that lags would never reach it. */
+/* The stream remembers the offsets of only its last batches. A goal that was looked up again each
+ * time would advance with the other clients' writes, and a lagging replica would never reach it. */
 static uint64_t
 offset_of(const struct engine *e, struct quorum_goal *goal)
 {
     uint64_t drawn = atomic_load(&e->region->header->ticket) - 1;
-    /* what nobody has written yet is of no transaction, and is behind all of them */
+    /* a ticket that has not been issued yet stands for the newest transaction */
     if (goal->offset == UINT64_MAX)
         goal->offset = tickets_offset(
             &replica_shared(e->control)->tickets, goal->ticket < drawn ? goal->ticket : drawn);
@@ -69,10 +69,10 @@ quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own)
     bool managed = managed_on(e);
     if (others == 0 && !managed)
         return true;
-    /* behind the command: it has run while this server was the only one that might answer */
+    /* checked after the command, to prove that no other primary could serve while it ran */
     if ((votes_on(e) || managed) && !votes_has_lease(e))
         return false;
-    /* after the look at the lease, because a primary gets its list before its lease */
+    /* checked after the lease, because a primary gets its list before its lease */
     if (!opts_out && awaited_count(e) > 0 && !awaited_replicas_have(e, goal))
         return false;
     if (others == 0)
@@ -86,7 +86,7 @@ quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own)
 void
 quorum_ask(struct engine *e)
 {
-    if (quorum_needs_replicas(e)) /* persist/feed.c asks behind each change */
+    if (quorum_needs_replicas(e)) /* persist/feed.c asks after each write */
         return;
     atomic_fetch_add(&replica_shared(e->control)->asks, 1);
     persist_ask(e);

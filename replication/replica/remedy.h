@@ -1,7 +1,7 @@
-/* remedy.h - how a server with a damaged region (shm/shm_damage.h) gets sound data again.
+/* remedy.h - chooses how a server recovers from damaged shared memory (shm/shm_damage.h).
  *
- * The master carries the remedy out (master/supervise/repair.h). The log, INFO, /ready and the
- * status page name it in the same words.
+ * The master process carries the remedy out (master/supervise/repair.h). The log, INFO, /ready and
+ * the status page describe it in the same words.
  *
  * Process: any. Locks: none.
  */
@@ -22,7 +22,7 @@ enum remedy {
 #define REMEDY_TEXT 384u
 
 enum remedy remedy_choose(const struct control_sh *c);
-/* Has the append-only file, with the log's rings, all that was ever written? */
+/* Do the append-only file and the log's rings together contain every write? */
 bool remedy_has_log(const struct control_sh *c);
 /* Is the region damaged? Then `text` gets one line with the damage and its remedy. */
 bool remedy_describe(const struct shm_region *r, char text[REMEDY_TEXT]);

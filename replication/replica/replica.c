@@ -22,7 +22,7 @@ new_id(char id[REPLICA_ID + 1])
 {
     uint8_t bytes[REPLICA_ID / 2];
     if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
-        memset(bytes, 0, sizeof bytes); /* the master has drawn some just before: it cannot be */
+        memset(bytes, 0, sizeof bytes); /* cannot happen: it has just worked for the master */
     for (size_t i = 0; i < sizeof bytes; i++)
         snprintf(id + 2 * i, 3, "%02x", bytes[i]);
 }
@@ -65,7 +65,7 @@ replica_set_ids(struct replica_sh *r, const struct replica_ids *ids)
     atomic_store(&r->ids_now, next); /* pairs with replica_ids */
 }
 
-/* A name that no other stream has, and none before it. */
+/* Gives the stream a new replication ID, without a previous one. */
 static void
 reset_ids(struct replica_sh *r)
 {
@@ -75,7 +75,7 @@ reset_ids(struct replica_sh *r)
     replica_set_ids(r, &ids);
 }
 
-/* Whom the configuration names: "host port". */
+/* The primary that the setting replicaof names, as "host port". */
 static struct replica_role
 configured(const struct control_sh *c)
 {
@@ -98,8 +98,8 @@ replica_role_is_same(const struct replica_role *a, const struct replica_role *b)
     return strcmp(a->host, b->host) == 0 && a->port == b->port;
 }
 
-/* The configuration was changed while the server stood still. What its stream lacks of the data is
- * not known. */
+/* The configuration was changed while the server was down. Its stream may lack an unknown part of
+ * the data. */
 static void
 change_role(struct replica_sh *r, const struct replica_role *role)
 {
@@ -114,8 +114,8 @@ change_role(struct replica_sh *r, const struct replica_role *role)
     replica_set_role(r, role);
 }
 
-/* With its region a server goes on under the same ids, and in the role that it had: a promotion
- * counts more than the configuration from before it, and what sentinels say more than any. */
+/* A server that still has its region keeps its replication IDs and its role. A promotion overrides
+ * the configuration from before it, and sentinels override any configuration. */
 static void
 start(struct control_sh *c)
 {
@@ -134,15 +134,16 @@ start(struct control_sh *c)
     }
     r->upstream.configured = role;
     atomic_store(&r->upstream.role_ms, clock_ms());
-    /* who led steps down as soon as its stream has all that is in its log (replicator/role.c) */
+    /* a former primary steps down once its stream has all of its log (replicator/role.c) */
     if (!led && !replica_role(r).host[0] && votes_must_wait(c))
         replica_set_role(r, &votes_alone);
-    atomic_store(&c->alone, votes_is_alone(&r->upstream.role[atomic_load(&r->upstream.role_now) % 2]));
+    atomic_store(
+        &c->alone, votes_is_alone(&r->upstream.role[atomic_load(&r->upstream.role_now) % 2]));
     bool follows = replica_role(r).host[0] != '\0';
     atomic_store(&r->upstream.state, follows ? UPSTREAM_CONNECT : UPSTREAM_NONE);
     atomic_store(&r->upstream.reads, follows);
     atomic_store(&r->upstream.feeds, 0);
-    if (follows) /* it was elected, and then the server ended */
+    if (follows) /* it may have stopped just after it was elected */
         atomic_store(&votes_shared(c)->leads, 0);
 }
 
@@ -161,7 +162,7 @@ replica_shift_ids(struct replica_sh *r)
 {
     struct replica_ids ids;
     if (atomic_load(&r->upstream.data) != UPSTREAM_DATA_APPLIED) {
-        reset_ids(r); /* a full copy was lost: the data are no stream's */
+        reset_ids(r); /* a full sync has failed: the data match no stream */
         remember(r, history_make_end(replica_end(r).id, 0, true)); /* ends the state of emptied.h */
         return;
     }
@@ -177,7 +178,8 @@ replica_role(const struct replica_sh *r)
 {
     for (;;) {
         uint64_t now = atomic_load(&r->upstream.role_now);
-        struct replica_role role = *(const volatile struct replica_role *)&r->upstream.role[now % 2];
+        struct replica_role role = *(
+            const volatile struct replica_role *)&r->upstream.role[now % 2];
         atomic_thread_fence(memory_order_acquire);
         if (atomic_load(&r->upstream.role_now) == now)
             return role;
@@ -193,7 +195,7 @@ replica_set_role(struct replica_sh *r, const struct replica_role *role)
     atomic_store(&r->upstream.role_now, next); /* pairs with replica_role */
 }
 
-/* What is written down stands before the order's number: the replicator reads the newest. */
+/* The role is stored before the order's number, and the replicator reads the newest one. */
 uint64_t
 replica_ask_role_locked(
     struct engine *e, const struct replica_role *role, const struct managed_order *by)
@@ -224,7 +226,7 @@ replica_has_all_before(const struct replica_sh *r, const char *id, uint64_t from
     return from != 0 && (now || before) && replica_has_data(r) && from - 1 <= replica_offset(r);
 }
 
-/* Where the copy that is being made ends: those who get it need the rest. */
+/* The offset of the snapshot that is being written. Its receivers need the stream from there on. */
 static uint64_t
 copy_needs(const struct replica_copy_sh *c)
 {
@@ -285,7 +287,7 @@ replica_loaded(struct shm_region *region, unsigned rings)
     bool whole;
     uint64_t token = votes_loaded(c, s, knows || log, &whole);
     knows = strlen(s->id) == REPLICA_ID;
-    if (!knows && token != 0) { /* a log does not say how far its stream is; its data count */
+    if (!knows && token != 0) { /* a log states no offset, but its data count */
         r->upstream.applied = votes_shared(c)->end.next ? votes_shared(c)->end.offset : 0;
         atomic_store(&r->upstream.data, UPSTREAM_DATA_APPLIED);
     }
@@ -300,7 +302,7 @@ replica_loaded(struct shm_region *region, unsigned rings)
         return;
     }
     if (!shm_ring_switch_alone(region, rings, SHM_RING_STREAM, &e))
-        return; /* followers get a full copy */
+        return; /* replicas get a full sync */
     new_id(ids.id);
     memcpy(ids.id2, s->id, sizeof ids.id2);
     ids.second = s->offset + 1;
@@ -315,13 +317,13 @@ replica_loaded(struct shm_region *region, unsigned rings)
             offsetof(struct replica_sh, to) - offsetof(struct replica_sh, from)                    \
     }
 
-/* The stream's bytes lie where they were; their spans tell which they are (shm_stream_take). */
+/* An upgrade leaves the stream's bytes in place; their spans identify them (shm_stream_take). */
 static const struct part_last lasts[] = {RANGE(LAST_REPLICA_IDS, ids_now, wanted),
     RANGE(LAST_REPLICA_WANTED, wanted, needed),
     RANGE(LAST_REPLICA_ROLE, upstream.role_now, upstream.asked),
     RANGE(LAST_REPLICA_APPLIED, upstream.applied, upstream.copy),
-    RANGE(LAST_REPLICA_HISTORY, history, downstream), RANGE(LAST_REPLICA_STREAM, stream, stream.span),
-    {0}};
+    RANGE(LAST_REPLICA_HISTORY, history, downstream),
+    RANGE(LAST_REPLICA_STREAM, stream, stream.span), {0}};
 
 const struct part part_replica = {.name = "replica",
     .lasts = lasts,
@@ -350,7 +352,7 @@ replica_count_connected(const struct replica_sh *r)
     return n;
 }
 
-/* ---- followers that are online --------------------------------------------------------------- */
+/* ---- online replicas ------------------------------------------------------------------------- */
 
 static bool
 meets_condition(const struct downstream_sh *f, enum replica_fact fact, uint64_t than)

@@ -1,17 +1,16 @@
-/* replica.h - replication, as all processes of this server see it: who leads, the stream, the
- * followers.
+/* replica.h - the replication state that all processes of a server share: its role, the stream, and
+ * the links to its primary (upstream) and its replicas (downstream).
  *
- * Offsets count the bytes of one command stream, as Redis counts them: master_repl_offset is the
- * number of bytes that there ever were. The stream's name is an id of 40 digits; after a change of
- * leaders the old id stands beside it, valid up to a byte, so that followers of the old leader can
- * go on.
+ * Offsets count the bytes of one command stream, as in Redis: master_repl_offset is the number of
+ * bytes ever written. The stream has a replication ID of 40 digits. After a failover the previous
+ * ID stays valid up to an offset, so that replicas of the old primary need no full sync.
  *
- *     workers      say what changed, in the log's rings         shm/log/shm_ring.h
- *     persister    makes the stream of it, and full copies      persist/feed.h, persist/copies.h
- *     replicator   sends both to followers, and hears them      replicator/
+ *     workers      record changes in the log's rings           shm/log/shm_ring.h
+ *     persister    writes the stream, and sync snapshots       persist/feed.h, persist/copies.h
+ *     replicator   sends both to replicas, reads their ACKs    replicator/
  *
- * Process: as the words say. Locks: none. Crash: each word is one store; what belongs together is
- * shown by a word behind it.
+ * Process: see each field and function. Locks: none. Crash: each word is one store; fields that
+ * belong together are published by a word that is written after them.
  */
 #ifndef KVSTASH_REPLICA_REPLICA_H
 #define KVSTASH_REPLICA_REPLICA_H
@@ -29,65 +28,66 @@
 #define REPLICA_FROM_REDIS "OK redis" /* the reply to REPLCONF kvstash-server with from_redis set */
 
 enum downstream_state {
-    DOWNSTREAM_NONE,   /* the place is free */
-    DOWNSTREAM_WAITS,  /* for a full copy to begin */
-    DOWNSTREAM_SYNCS, /* it is sent one */
+    DOWNSTREAM_NONE,  /* the entry is free */
+    DOWNSTREAM_WAITS, /* for a full sync to begin */
+    DOWNSTREAM_SYNCS, /* it is receiving the snapshot */
     DOWNSTREAM_ONLINE,
-    DOWNSTREAM_IMPORTS, /* no follower of this server: it gets the stream for slots that leave it */
+    DOWNSTREAM_IMPORTS, /* not a replica: it gets the stream for slots that it imports */
 };
 
-/* S of the replicator. */
+/* One connected replica. Only the replicator writes these fields. */
 struct downstream_sh {
     _Atomic uint32_t state;
-    uint32_t port; /* on which it says that it listens */
+    uint32_t port; /* its announced listening port */
     char ip[64];
-    uint64_t client;          /* its number among clients */
+    uint64_t client;          /* its client ID */
     _Atomic uint32_t member;  /* which of quorum-members it is, from 1 on; 0: none (votes.h) */
-    _Atomic uint64_t acked;   /* offset up to which it says that it has everything, */
-    _Atomic uint64_t synced;  /* and up to which on its disk */
-    _Atomic uint32_t says;    /* 1: it has said what it has; before, acked is nothing */
-    _Atomic int64_t acked_ms; /* when it said so; monotonic */
+    _Atomic uint64_t acked;   /* the offset that it has acknowledged, */
+    _Atomic uint64_t synced;  /* and the one that its disk has */
+    _Atomic uint32_t says;    /* 1: it has sent an ACK, so `acked` is valid */
+    _Atomic int64_t acked_ms; /* the time of its last ACK; monotonic */
     /* ---- in a cluster (REPLCONF kvstash-node) ---- */
     char node[REPLICA_ID + 1]; /* its node ID; "": it has not sent one */
     _Atomic uint32_t leaves;   /* 1: it is shutting down */
 };
 
-/* A full copy: the persister writes one file for all that wait. */
+/* The snapshot for a full sync. The persister writes one file for all waiting replicas. */
 struct replica_copy_sh {
-    _Atomic uint64_t asked; /* S of the replicator: copies that it wants; the next three first */
-    uint32_t dialect;       /* of the last one: enum rdb_dialect */
-    uint32_t some;          /* 1: the last one has the keys of these slots alone */
+    /* The replicator counts its requests here, after it has set the next three fields. */
+    _Atomic uint64_t asked;
+    uint32_t dialect; /* of the last request: enum rdb_dialect */
+    uint32_t some;    /* 1: the last request is only for these slots */
     struct slot_set slots;
-    _Atomic uint64_t cut;    /* S of the persister: the last whose offset is known, */
-    _Atomic uint64_t offset; /* which is this: the copy has what the stream has up to here */
-    _Atomic uint64_t ended;  /* times 2, plus 1 if there is no file */
+    _Atomic uint64_t cut;    /* persister only: the last request whose offset is known */
+    _Atomic uint64_t offset; /* that snapshot contains the stream up to here */
+    _Atomic uint64_t ended;  /* the last finished request times 2, plus 1 if it has no file */
 };
 
-/* How far the link to the leader is; the words are those of ROLE. */
+/* The state of the link to the primary, named as in ROLE. */
 enum upstream_state {
-    UPSTREAM_NONE,    /* this server leads */
-    UPSTREAM_CONNECT, /* it will be tried again */
+    UPSTREAM_NONE,    /* this server is the primary */
+    UPSTREAM_CONNECT, /* it will try to connect again */
     UPSTREAM_CONNECTING,
     UPSTREAM_HANDSHAKE,
-    UPSTREAM_SYNC, /* a full copy comes, or is loaded */
+    UPSTREAM_SYNC, /* it is receiving or loading a full sync */
     UPSTREAM_CONNECTED,
 };
 
 #define UPSTREAM_FAULT 512u
-#define UPSTREAM_DIVERGED_MS 600000 /* so long after a divergence the next one is a repetition */
+#define UPSTREAM_DIVERGED_MS 600000 /* a second divergence within this time is a repetition */
 
-/* Names of the stream. */
+/* The replication IDs. */
 struct replica_ids {
     char id[REPLICA_ID + 1];
     char id2[REPLICA_ID + 1]; /* the one before; "000...": none */
-    uint64_t second; /* the first byte, counted from 1, that id2 does not name; UINT64_MAX: none */
+    uint64_t second; /* the first byte, counted from 1, that id2 does not cover; UINT64_MAX: none */
 };
 
-/* What the data of a server that follows are. */
+/* The state of a replica's data. */
 enum upstream_data {
-    UPSTREAM_DATA_APPLIED, /* those of the stream, up to `applied` */
-    UPSTREAM_DATA_NONE,    /* nobody's: a full copy is being loaded, or could not be */
-    UPSTREAM_DATA_COPIED,  /* those of the full copy that was loaded */
+    UPSTREAM_DATA_APPLIED, /* they match the stream up to `applied` */
+    UPSTREAM_DATA_NONE,    /* invalid: a full sync is being loaded, or has failed */
+    UPSTREAM_DATA_COPIED,  /* they are the snapshot that was just loaded */
 };
 
 /* Does the persister's feed write the stream? */
@@ -97,71 +97,73 @@ enum upstream_feeds {
     UPSTREAM_FEEDS_SOON,
 };
 
-/* Which stream goes on behind a full copy, and where. */
+/* The stream and the position that continue a full sync. */
 struct upstream_copy {
     struct replica_ids ids;
     uint64_t offset, db;
-    uint64_t token; /* of the leader, in a group (votes.h); 0: nobody knows it */
-    bool whole;     /* they are this server's own files, and lack nothing (votes_loaded) */
+    uint64_t token; /* of the primary, in a group (votes.h); 0: not known */
+    bool whole;     /* the data are from this server's own complete files (votes_loaded) */
 };
 
-/* S of the replicator, but for the role that is asked for. */
+/* The server's role, and its link to the primary. Only the replicator writes these fields, except
+ * the requested role and where noted. */
 struct upstream_sh {
-    _Atomic uint64_t role_now;              /* which role counts: role_now % 2 */
-    struct replica_role role[2];            /* at first the master's: written in turns */
+    _Atomic uint64_t role_now;              /* role[role_now % 2] is current */
+    struct replica_role role[2];            /* written alternately; first by the master */
     struct replica_role configured;         /* by the configuration of the last start */
     struct replica_role asked;              /* under CONFIG, with the order's number */
     int64_t asked_ms;                       /* likewise; monotonic */
-    _Atomic uint32_t state;                 /* enum leader_state */
+    _Atomic uint32_t state;                 /* enum upstream_state */
     _Atomic int64_t heard_ms;               /* when the last byte came; monotonic */
-    _Atomic int64_t down_ms;                /* since when no leader answers; 0: one does */
-    _Atomic uint64_t copy_bytes, copy_read; /* of a full copy that comes */
+    _Atomic int64_t down_ms;                /* since when the link is down; 0: it is up */
+    _Atomic uint64_t copy_bytes, copy_read; /* of an incoming full sync */
     _Atomic uint32_t reads; /* 1: the replicator writes the stream, not the persister's feed */
-    _Atomic uint32_t feeds; /* S of the persister: enum leader_feeds */
-    /* T: the offset up to which the leader's commands have run, and the database that was selected
-     * there */
+    _Atomic uint32_t feeds; /* enum upstream_feeds; only the persister writes it */
+    /* Transactional (T in shm_layout.h): the offset up to which the primary's commands have run,
+     * and the database that was selected there. */
     uint64_t applied, applied_db;
-    _Atomic uint64_t data;   /* enum leader_data; while a copy is loaded the persister's */
-    struct upstream_copy copy; /* of the last one that came: written before its load is asked for */
-    /* what is wrong with the link (the text that counts: fault_now % 2); "": nothing */
+    _Atomic uint64_t data;     /* enum upstream_data; the persister writes it during a load */
+    struct upstream_copy copy; /* of the last full sync; written before its load is requested */
+    /* fault[fault_now % 2] is the link's error; "": none */
     _Atomic uint64_t fault_now;
     char fault[2][UPSTREAM_FAULT];
-    /* 1: the stream cannot go on here, so the next link begins with a full copy */
+    /* 1: this server cannot continue the stream, so the next link begins with a full sync */
     _Atomic uint32_t needs_full_sync;
-    /* 1: the commands of the last leader came from Redis (exec/replay.h). It stays after a promotion,
-     * because the backlog still has them. Released versions have padding here, which is 0. */
+    /* 1: the commands of the last primary came from Redis (exec/replay.h). It stays after a
+     * promotion, because the backlog still has them. Released versions have padding here, which is
+     * 0. */
     _Atomic uint32_t from_redis;
     uint64_t unused[6];           /* released versions write checksums of errors here */
-    _Atomic uint64_t divergences; /* how often begins_anew was set */
-    _Atomic int64_t diverged_ms;  /* when it was set last; monotonic; 0: never for this leader */
-    /* offset at which this server began to lead, plus 1; 0: it always has */
+    _Atomic uint64_t divergences; /* how often needs_full_sync was set */
+    _Atomic int64_t diverged_ms;  /* when it was last set; monotonic; 0: never for this primary */
+    /* the offset at which this server was promoted, plus 1; 0: it has always been a primary */
     _Atomic uint64_t promoted;
 
-    /* ids_now behind a promotion that is under way; 0: there is none */
+    /* the value that ids_now has after the running promotion; 0: none is running */
     _Atomic uint64_t renames;
     _Atomic int64_t role_ms; /* when the role last began to change, or did; monotonic */
     _Atomic uint64_t spooled, spooled_peak; /* bytes (replicator/spool.h) */
 };
 
-/* FAILOVER: writes pause until a follower has everything; then this server follows it
+/* FAILOVER: writes pause until a replica has caught up; then this server becomes its replica
  * (replica/failover.h). */
 enum failover_state {
     FAILOVER_NONE,
-    FAILOVER_WAITS,   /* for a follower to have everything */
-    FAILOVER_REPLICATES, /* this server asks the follower to lead */
+    FAILOVER_WAITS,      /* for a replica to catch up */
+    FAILOVER_REPLICATES, /* this server asks the replica to become the primary */
 };
 struct failover_sh {
-    _Atomic uint32_t state; /* C, under CONFIG; the rest is written before it */
-    uint32_t force;         /* 1: when the time is over, the follower leads with what it has */
-    struct replica_role to; /* host "": any follower */
+    _Atomic uint32_t state; /* written under CONFIG, after the other fields */
+    uint32_t force;         /* 1: at the timeout, promote the replica even if it lags */
+    struct replica_role to; /* host "": any replica */
     int64_t until_ms;       /* monotonic; 0: no limit */
     int64_t pause_ms;       /* CLIENT PAUSE as it was before */
     uint32_t pause_all;
-    uint64_t epoch; /* when it has passed, nobody writes any more; 0: it is to be raised yet */
+    uint64_t epoch; /* all writes have ended when it has passed; 0: not raised yet */
     uint64_t end;   /* of the stream then; 0: not yet */
 };
 
-/* What of a worker waits for followers' acknowledgements. */
+/* The reasons why a worker waits for acknowledgements. */
 enum replica_awaits {
     REPLICA_CLIENTS_WAIT = 1 << 0, /* clients in WAIT (cmd_wait.h) */
     REPLICA_REPLIES_WAIT = 1 << 1, /* replies (quorum.h) */
@@ -169,21 +171,21 @@ enum replica_awaits {
 };
 
 struct replica_sh {
-    _Atomic uint64_t ids_now;  /* which ids count: ids_now % 2 */
-    struct replica_ids ids[2]; /* S of the replicator, at first the master's: written in turns */
-    _Atomic uint32_t wanted;   /* C: 1: there is somebody to read the stream */
-    /* S of the replicator: the first byte that some follower still needs */
+    _Atomic uint64_t ids_now;  /* ids[ids_now % 2] is current */
+    struct replica_ids ids[2]; /* written alternately by the replicator; first by the master */
+    _Atomic uint32_t wanted;   /* 1: the stream has a reader; several processes write this */
+    /* The first byte that some replica still needs. Only the replicator writes it. */
     _Atomic uint64_t needed;
-    /* C: how often followers are to be asked what they have (REPLCONF GETACK) */
+    /* Any process raises this to request acknowledgements (REPLCONF GETACK). */
     _Atomic uint64_t asks;
     _Atomic uint64_t full, partial,
-        refused;           /* S of the replicator: full copies; partial ones, given and not */
-    _Atomic uint64_t acks; /* S of the replicator: how often some follower has said what it has */
-    _Atomic uint64_t throttled_ns; /* S of the replicator: how long it has held writers back */
-    _Atomic uint64_t crash_asked;  /* C: the replicator is to die (DEBUG CRASH-POINT) */
-    /* S of each worker: who waits for that: enum replica_awaits */
+        refused; /* the replicator counts full syncs, and accepted and refused partial ones */
+    _Atomic uint64_t acks;         /* the replicator counts acknowledgements */
+    _Atomic uint64_t throttled_ns; /* the replicator adds up how long it delays writers */
+    _Atomic uint64_t crash_asked;  /* asks the replicator to crash (DEBUG CRASH-POINT) */
+    /* Bits of enum replica_awaits. Each worker writes only its own entry. */
     _Atomic uint32_t awaited[SHM_SLOTS_MAX];
-    struct tickets_sh tickets; /* S of the persister */
+    struct tickets_sh tickets; /* only the persister writes this */
     struct failover_sh failover;
     struct replica_copy_sh copy;
     struct upstream_sh upstream;
@@ -204,7 +206,7 @@ replica_offset(const struct replica_sh *r)
     return shm_stream_place(&r->stream).end;
 }
 void replica_ids(const struct replica_sh *r, struct replica_ids *ids);
-/* Do this server's data include all of a follower that sends PSYNC with these arguments? */
+/* Does this server have all the data of a replica that sends PSYNC with these arguments? */
 bool replica_has_all_before(const struct replica_sh *r, const char *id, uint64_t from);
 /* Where the data end in the present stream, if replica_has_data. */
 struct history_end replica_end(const struct replica_sh *r);
@@ -214,64 +216,70 @@ struct replica_role replica_role(const struct replica_sh *r);
 /* Do both name the same server, or nobody? */
 bool replica_role_is_same(const struct replica_role *a, const struct replica_role *b);
 void replica_set_role(struct replica_sh *r, const struct replica_role *role);
-/* Has the replicator take another role (ORDER_REPLICAOF). What it returns is for session->awaits. */
+/* Asks the replicator to change the role (ORDER_REPLICAOF). The result is for session->awaits. */
 uint64_t replica_ask_role(struct engine *e, const struct replica_role *role);
-/* The same while the caller holds CONFIG. by: the sentinel's order (managed.h); NULL: it was somebody
- * else. */
+/* The same while the caller holds CONFIG. by: the sentinel's order (managed.h); NULL: the request
+ * is not from a sentinel. */
 struct managed_order;
 uint64_t replica_ask_role_locked(
     struct engine *e, const struct replica_role *role, const struct managed_order *by);
-/* Another leader begins: the old id stays valid up to here. */
+/* Creates a new replication ID for a promotion. The old one stays valid up to the current
+ * offset. */
 void replica_shift_ids(struct replica_sh *r);
-/* Its writer drops what is older than so many bytes, and needed by nobody. */
+/* The stream's writer drops the bytes that are older than the backlog, and that no replica
+ * needs. */
 void replica_trim(const struct replica_sh *r, struct shm_stream *s, uint64_t backlog);
-/* Takes back what the leader has said and this server has not run: half a transaction. The stream
- * ends where the data do. Its followers are closed, and its next bytes have another name. */
+/* Truncates the stream to the applied offset. That drops commands which this server has received
+ * but not run, such as half a transaction. The caller closes its replicas and changes the
+ * replication ID. */
 void replica_truncate(const struct replica_sh *r, struct shm_stream *s);
-/* At a start, before anybody else is there: who follows takes no writes, and what a leader's log has is
- * not all in its stream yet. */
+/* Call it at a start, before other processes run. A replica then refuses writes. A primary notes
+ * that its log may have writes that are not in its stream yet. */
 void replica_begin(struct shm_region *region);
-/* Master: CONFIG REWRITE has written the present role, so the next start finds no edit in that. */
+/* The master calls this after CONFIG REWRITE has written the current role, so that the next start
+ * does not take it for an operator's edit. */
 void replica_rewritten(struct control_sh *c);
-/* At a start, behind the load: files may tell of which stream their data are. A follower asks for
- * the rest of it; a leader writes another one, whose followers may still go on there. Nobody else
- * is there yet; so many processes will write. */
+/* Call it at a start, after the load and before other processes run. The files may state a
+ * replication ID and offset. A replica then requests the rest of that stream. A primary begins a
+ * new one, which its replicas can continue from that offset. rings: the number of processes that
+ * will write. */
 void replica_loaded(struct shm_region *region, unsigned rings);
-/* Nobody keeps the stream any more. What is written from now on has another name. */
+/* The server no longer keeps a backlog, so later writes get a new replication ID. */
 void replica_forget(struct replica_sh *r);
-/* Are the data those of the stream? Not while a follower waits for its first copy, or one is
- * loaded. */
+/* Do the data match the stream? Not while a replica waits for its first full sync, or loads one. */
 static inline bool
 replica_has_data(const struct replica_sh *r)
 {
     return atomic_load(&r->upstream.data) == UPSTREAM_DATA_APPLIED;
 }
-/* Does somebody write the stream, and keep its end? */
+/* Does some process write the stream, and keep a backlog? */
 static inline bool
 replica_has_backlog(const struct replica_sh *r)
 {
-    return atomic_load(&r->upstream.feeds) == UPSTREAM_FEEDS || atomic_load(&r->upstream.reads) != 0;
+    return atomic_load(&r->upstream.feeds) == UPSTREAM_FEEDS ||
+        atomic_load(&r->upstream.reads) != 0;
 }
-/* As INFO calls it. */
+/* The state's name in INFO. */
 const char *downstream_state_name(uint32_t state);
-/* Followers that have everything up to now or are getting it: INFO's connected_slaves. */
+/* The number of replicas that are online or in a full sync: INFO's connected_slaves. */
 unsigned replica_count_connected(const struct replica_sh *r);
-/* How many are online, and this is true of them? */
+/* replica_count counts the online replicas that meet one of these conditions. */
 enum replica_fact {
     REPLICA_IS_ONLINE,
-    REPLICA_HAS,           /* it says that it has what stands before this offset, */
+    REPLICA_HAS,           /* it has acknowledged this offset, */
     REPLICA_VOTES_AND_HAS, /* and has a vote */
-    REPLICA_HAS_SYNCED, /* its disk has that; an offset of 0 also counts those that have nothing there */
-    REPLICA_LACKS,      /* it does not have all that stands before this offset */
-    REPLICA_ACKED_SINCE, /* since then; monotonic milliseconds */
+    REPLICA_HAS_SYNCED,    /* its disk has this offset; with 0, every replica counts */
+    REPLICA_LACKS,         /* it has not acknowledged this offset */
+    REPLICA_ACKED_SINCE,   /* it has sent an ACK since this time; monotonic milliseconds */
 };
 unsigned replica_count(const struct replica_sh *r, enum replica_fact fact, uint64_t than);
-/* Of those that are online and have said something, the number among clients of the one that came last; 0:
- * there is none. */
+/* The highest client ID among the online replicas that have sent an acknowledgement; 0: there is
+ * none. */
 uint64_t replica_newest(const struct replica_sh *r);
-/* Are the effects of all tickets below this one in the stream? Also if nobody writes it. */
+/* Are the effects of all tickets below this one in the stream? Also true if the persister does not
+ * write the stream. */
 bool replica_is_written(const struct replica_sh *r, uint64_t ticket);
-/* Is a full copy being made? */
+/* Is the persister making a snapshot for a full sync? */
 static inline bool
 replica_makes_snapshot(const struct replica_sh *r)
 {

@@ -10,7 +10,7 @@
 #include "replication/replica/managed.h"
 #include "shm/tx/shm_mode.h"
 
-/* ---- of a server that follows another one ---------------------------------------------------- */
+/* ---- fields of a replica --------------------------------------------------------------------- */
 
 static void
 put_full_sync(struct buf *text, const struct upstream_sh *l)
@@ -79,7 +79,7 @@ put_upstream(const struct engine *e, struct buf *text, const struct replica_sh *
         config_yes(e, PARAM_REPLICA_ANNOUNCED));
 }
 
-/* ---- of all ---------------------------------------------------------------------------------- */
+/* ---- fields of every server ------------------------------------------------------------------ */
 
 static void
 put_replicas(const struct engine *e, struct buf *text, const struct replica_sh *r)
@@ -110,8 +110,8 @@ put_managed(const struct engine *e, struct buf *text)
         atomic_load(&v->leads) != 0 && left_ns > 0 ? (long)(left_ns / 1000000) : 0L);
 }
 
-/* Members have the same passwords, and each also asks itself for its vote. Who could not log in anew goes on with
- * the connections that it has, and would be of no use once the leader fails. */
+/* Members have the same passwords, and each also asks itself for its vote. A member that could not
+ * log in again keeps its existing connections, but would be useless once the primary fails. */
 static bool
 can_log_in(struct engine *e)
 {
@@ -128,7 +128,7 @@ can_log_in(struct engine *e)
     return can;
 }
 
-/* Who is missing, and whether confirmed writes may be. */
+/* Reports which members are missing, and whether confirmed writes may be lost. */
 static void
 put_votes(struct engine *e, struct buf *text)
 {
@@ -136,7 +136,7 @@ put_votes(struct engine *e, struct buf *text)
     char why[VOTES_WHY];
     votes_read_why(e, why);
     if (!can_log_in(e))
-        snprintf(why, sizeof why, /* sentinels know it by its first word (told.c) */
+        snprintf(why, sizeof why, /* sentinels know it by its first word (server_stats.c) */
             "masterauth does not match this server's own password, so the next primary will reject "
             "it: set it to the password shared by all servers of the group");
     bool answers = atomic_load(&v->leads) != 0 && votes_has_lease(e);
@@ -158,15 +158,16 @@ put_stream(struct engine *e, struct buf *text, const struct replica_sh *r)
         [FAILOVER_REPLICATES] = "failover-in-progress"};
     struct replica_ids ids;
     uint64_t end = replica_offset(r), first = atomic_load(&r->stream.first);
-    /* who finds the same offset at leader and follower may read here what was written there */
+    /* a client that sees the primary's offset on a replica must be able to read those writes
+     * there */
     uint64_t applied = replica_has_data(r) ? r->upstream.applied : 0;
     uint64_t reported = shm_mode_role(e->region) == SHM_FOLLOWS ? applied : end;
     bool kept = replica_has_backlog(r);
     replica_ids(r, &ids);
     buf_printf(text, "master_failover_state:%s\r\nmaster_replid:%s\r\nmaster_replid2:%s\r\n",
         failovers[failover_state(r)], ids.id, ids.id2);
-    buf_printf(text, "master_repl_offset:%lu\r\nsecond_repl_offset:%ld\r\n", (unsigned long)reported,
-        (long)ids.second);
+    buf_printf(text, "master_repl_offset:%lu\r\nsecond_repl_offset:%ld\r\n",
+        (unsigned long)reported, (long)ids.second);
     if (votes_on(e))
         buf_printf(text, "quorum_members:%u\r\nquorum_token:%lu\r\nquorum_leads:%d\r\n",
             atomic_load(&e->control->members),

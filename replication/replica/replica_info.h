@@ -9,11 +9,12 @@
 #include "replication/replica/replica.h"
 #include "runtime/call/cmd.h"
 
-/* Until the offset covers every write that was answered before: who finds a follower at the same
- * one may promote it. False: the command comes again. */
+/* Waits until the offset covers every write that has been answered, because a client may promote a
+ * replica that shows the same offset. False: the command runs again later. */
 bool replica_info_wait(struct cmd *c);
 void replica_info(struct engine *e, struct buf *text);
-/* The role as clients are told it: a server that begins to lead says so when it takes writes. */
+/* The role as clients see it. A promoted server reports itself as primary only once it accepts
+ * writes. */
 struct replica_role replica_reported_role(const struct engine *e);
 /* The link's state as users see it: an open connection to an unreachable primary counts as none. */
 enum upstream_state replica_info_link(const struct upstream_sh *l);

@@ -1,5 +1,5 @@
-/* refusing.c - what a server that follows another one refuses, and a leader with too few followers:
- * the checks `redirect`, `replicas`, `readonly` and `masterdown`.
+/* role_checks.c - refuses commands on a replica, or on a primary with too few replicas: the checks
+ * `redirect`, `replicas`, `readonly` and `masterdown`.
  *
  * Process: workers. Locks: none.
  */
@@ -24,8 +24,8 @@ check_replicas(const struct check_request *q)
     return true;
 }
 
-/* A client that asks for it (CLIENT CAPA) is sent to the leader, unless it only reads and has said
- * READONLY. */
+/* Redirects a client that has asked for it (CLIENT CAPA) to the primary, unless it only reads and
+ * has sent READONLY. */
 bool
 check_redirect(const struct check_request *q)
 {

@@ -1,6 +1,7 @@
-/* own_files.h - does a server know yet what data it has started with?
+/* startup_load.h - checks whether a server is still loading its own data files after a start.
  *
- * Until then votes_describe calls it empty, although it may have the newest data of its group.
+ * Until it has finished, votes_describe reports it as empty, although it may have the newest data
+ * of its group.
  *
  * Process: workers. Locks: none.
  */
@@ -11,8 +12,8 @@
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
 
-/* True until a start has loaded its files and the replicator has taken their data over. A leader's
- * copy and DEBUG RELOAD do not count. Call it before votes_describe: the load may end in between. */
+/* True until a start has loaded its files and the replicator has taken their data over. A full sync
+ * and DEBUG RELOAD do not count. Call it before votes_describe: the load may end in between. */
 static inline bool
 startup_load_is_running(const struct control_sh *c)
 {

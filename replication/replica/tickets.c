@@ -1,7 +1,7 @@
 /* tickets.c - see tickets.h. */
 #include "replication/replica/tickets.h"
 
-#define LOOKED_AT (TICKETS_KEPT / 2) /* the writer may go on meanwhile, and does not get there */
+#define LOOKED_AT (TICKETS_KEPT / 2) /* leaves room for the writer to continue during a read */
 
 void
 tickets_note(struct tickets_sh *t, uint64_t ticket, uint64_t offset)

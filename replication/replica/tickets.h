@@ -1,7 +1,10 @@
-/* tickets.h - where in the stream is a transaction? The ends of the stream's last groups, each with
- * the ticket of its last transaction.
+/* tickets.h - maps a transaction's ticket (log sequence number) to an offset in the replication
+ * stream.
  *
- * Process: the persister writes, workers look. Locks: none. Crash: an entry counts when `next` has
+ * A ring has the end offsets of the stream's last batches, each with the ticket of its last
+ * transaction.
+ *
+ * Process: the persister writes, workers read. Locks: none. Crash: an entry counts when `next` has
  * passed it.
  */
 #ifndef KVSTASH_REPLICA_TICKETS_H
@@ -20,12 +23,12 @@ struct tickets_sh {
     } at[TICKETS_KEPT]; /* both grow */
 };
 
-/* All up to this ticket stands before this offset. */
+/* Records that all transactions up to this ticket lie before this offset. */
 void tickets_note(struct tickets_sh *t, uint64_t ticket, uint64_t offset);
-/* Another stream begins. */
+/* Drops all entries, because a new stream begins. */
 void tickets_forget(struct tickets_sh *t);
-/* An offset behind that transaction: the end of its group, or, if that was long ago, of the oldest
- * that is known. UINT64_MAX: the stream does not have it yet. */
+/* An offset after that transaction: the end of its batch, or, if that was long ago, of the oldest
+ * known batch. UINT64_MAX: the stream does not have it yet. */
 uint64_t tickets_offset(const struct tickets_sh *t, uint64_t ticket);
 
 #endif

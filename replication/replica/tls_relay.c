@@ -1,8 +1,8 @@
 /* tls_relay.c - see tls_relay.h.
  *
- * Each event has both directions carried as far as they go, and they note what they wait for. OpenSSL
- * may wait to read when it is asked to write, and the other way round; and it may have read more than
- * it has given, of which no event tells: so a direction goes on until OpenSSL itself waits.
+ * At each event the relay copies in both directions as far as it can, and notes which events they
+ * wait for. OpenSSL may need to read during a write, and the other way round. It may also have
+ * buffered input, which causes no event. So a direction continues until OpenSSL itself would block.
  */
 #include "replication/replica/tls_relay.h"
 
@@ -22,7 +22,7 @@
 #define PIECE (64u << 10)
 #define RECORD TLS_RECORD_ROOM
 #define TURN_PIECES 4u /* in one direction, before the process does something else */
-#define LOOK_S 5.      /* from one look at a peer that stands still to the next */
+#define LOOK_S 5.      /* between two checks for a stalled peer */
 #define HANDSHAKE_LOOKS 2u
 
 struct tls_relay {
@@ -34,16 +34,16 @@ struct tls_relay {
     ev_timer look;
     int peer_events, clear_events; /* that are waited for */
     struct buf in, out;            /* from the peer, and to it */
-    bool in_ended, out_ended;      /* the peer, or the owner, says nothing more */
-    bool cannot_send;                     /* the peer hears nothing more */
-    bool moved;                    /* it has taken something since the last look */
-    unsigned looks;                /* so far, while the handshake lasts */
+    bool in_ended, out_ended;      /* the peer, or the owner, sends nothing more */
+    bool cannot_send;              /* the peer receives nothing more */
+    bool moved;                    /* it has accepted bytes since the last check */
+    unsigned looks;                /* checks so far during the handshake */
     char fault[TLS_SESSION_WHY];
     tls_relay_over *over;
     void *arg;
 };
 
-/* ---- what OpenSSL says ----------------------------------------------------------------------- */
+/* ---- TLS errors ------------------------------------------------------------------------------ */
 
 static void
 note_fault(struct tls_relay *t)
@@ -52,7 +52,7 @@ note_fault(struct tls_relay *t)
     t->in_ended = t->cannot_send = true;
 }
 
-/* Our own records say it by errno. */
+/* Our own record layer (tls_socket) reports errors in errno. */
 static void
 handle_errno(struct tls_relay *t, int result, bool reads)
 {
@@ -68,7 +68,7 @@ handle_errno(struct tls_relay *t, int result, bool reads)
     t->cannot_send |= !reads;
 }
 
-/* It has read or written nothing. */
+/* Handles a read or write that has transferred nothing. */
 static void
 handle_no_progress(struct tls_relay *t, int result, bool reads)
 {
@@ -86,7 +86,7 @@ handle_no_progress(struct tls_relay *t, int result, bool reads)
     case SSL_ERROR_ZERO_RETURN:
         t->in_ended = true;
         break;
-    case SSL_ERROR_SYSCALL: /* a peer that has closed may have said why: that can still be read */
+    case SSL_ERROR_SYSCALL: /* a peer that has closed may have sent a reason, so keep reading */
         t->in_ended |= reads;
         t->cannot_send |= !reads;
         break;
@@ -117,7 +117,7 @@ carry_in(struct tls_relay *t)
     for (unsigned i = 0; i < TURN_PIECES; i++) {
         if (buf_pending(&t->in) == 0 && !t->in_ended)
             decrypt(t);
-        if (!fd_send(t->clear, &t->in)) { /* the owner has closed; what it said before goes out */
+        if (!fd_send(t->clear, &t->in)) { /* the owner has closed; its earlier bytes still go out */
             buf_clear(&t->in, t->in.cap);
             t->in_ended = true;
         }
@@ -130,7 +130,7 @@ carry_in(struct tls_relay *t)
         if (t->in_ended || t->peer_events != 0)
             return;
     }
-    t->clear_events |= EV_WRITE; /* it can be written: that makes the loop come again at once */
+    t->clear_events |= EV_WRITE; /* it is writable, so the loop calls again at once */
 }
 
 /* ---- from the owner to the peer -------------------------------------------------------------- */
@@ -194,7 +194,7 @@ hang_up(struct tls_relay *t)
     if (!t->cannot_send && t->own)
         tls_socket_bye(t->own);
     else if (!t->cannot_send && SSL_is_init_finished(t->ssl))
-        SSL_shutdown(t->ssl); /* says goodbye, as far as the socket takes it */
+        SSL_shutdown(t->ssl); /* sends close_notify, if the socket has room */
     ERR_clear_error();
     conn_table_close(t->peer);
     conn_table_close(t->clear);
@@ -242,7 +242,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
     carry(io->data);
 }
 
-/* A port in the clear answers nothing, as what it gets is no request yet. */
+/* A plaintext port does not answer, because the handshake is not a complete request. */
 static void
 end_handshake(struct tls_relay *t)
 {
@@ -252,7 +252,8 @@ end_handshake(struct tls_relay *t)
     carry(t);
 }
 
-/* While the peer takes nothing the owner is not heard. If it has closed, nobody else ends this. */
+/* While the peer accepts nothing, the relay does not read from the owner. Only this timer then
+ * notices that the owner has closed. */
 static void
 on_stall_check(struct ev_loop *loop, ev_timer *timer, int events)
 {
@@ -292,7 +293,7 @@ tls_relay_open(struct ev_loop *loop, SSL *ssl, struct tls_socket *own, int socke
     }
     for (int i = 0; i < 2; i++)
         conn_table_own(pair[i]);
-    conn_table_own(socket); /* no client's any more */
+    conn_table_own(socket); /* it is no longer a client's connection */
     t->loop = loop;
     t->ssl = ssl;
     t->own = own;
@@ -303,13 +304,14 @@ tls_relay_open(struct ev_loop *loop, SSL *ssl, struct tls_socket *own, int socke
     t->arg = arg;
     if (ssl) {
         SSL_set_mode(ssl, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-        SSL_set_options(ssl, SSL_OP_IGNORE_UNEXPECTED_EOF); /* what lacks shows in the stream */
+        /* the stream itself shows a truncation */
+        SSL_set_options(ssl, SSL_OP_IGNORE_UNEXPECTED_EOF);
     }
     ev_io_init(&t->on_peer, on_event, t->peer, EV_READ | EV_WRITE);
     ev_io_init(&t->on_clear, on_event, t->clear, EV_READ);
     ev_timer_init(&t->look, on_stall_check, LOOK_S, LOOK_S);
     t->on_peer.data = t->on_clear.data = t->look.data = t;
-    ev_io_start(loop, &t->on_peer); /* it can be written: the first event comes at once */
+    ev_io_start(loop, &t->on_peer); /* it is writable, so the first event comes at once */
     ev_timer_start(loop, &t->look);
     return t;
 }

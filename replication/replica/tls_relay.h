@@ -1,13 +1,13 @@
-/* tls_relay.h - a link between two servers over TLS. The process with the TLS session stays between:
- * it gives the link's owner one end of a pair of sockets, which speaks in the clear, and carries the
- * bytes both ways.
+/* tls_relay.h - relays a replication link between its TLS session and a plaintext socket pair.
  *
- * So the owner knows nothing of TLS, and may be another process: a session cannot be handed over. At
- * most a piece is kept in each direction; nothing more is read from a side before the other one has
- * taken that. What a side has sent before it closed still arrives at the other.
+ * The process with the TLS session gives one end of the pair to the link's owner, and copies bytes
+ * in both directions. So the owner knows nothing of TLS, and may be another process, although a
+ * session cannot be handed over. The relay keeps at most one buffer in each direction, and reads no
+ * more from a side until the other has taken it. Bytes that a side has sent before it closed still
+ * arrive.
  *
- * Process: worker (its followers), replicator (its leader). Locks: none. Crash: both connections end
- * with the process; the follower comes again, and goes on where it was.
+ * Process: worker (links to replicas), replicator (link to the primary). Locks: none. Crash: both
+ * connections close with the process; the replica reconnects, and continues at its offset.
  */
 #ifndef KVSTASH_REPLICA_TLS_RELAY_H
 #define KVSTASH_REPLICA_TLS_RELAY_H
@@ -19,19 +19,19 @@
 
 struct tls_relay;
 
-/* The owner has closed its end, and the peer has what it can still get. The relay may be closed in
- * it. */
+/* The relay calls this when the owner has closed its end, and nothing more can be sent to the peer.
+ * The callback may close the relay. */
 typedef void tls_relay_over(void *arg, struct tls_relay *t);
 
-/* Takes over the session and its socket, which does not block. The session is OpenSSL's, or, if ssl is
- * NULL, it is `own`, whose socket is this one. *clear becomes the owner's end, the caller's to close.
- * `over` may be NULL. NULL: no memory or no descriptors; nothing was taken over. */
+/* Takes over the session and its non-blocking socket. The session is `ssl`, or, if that is NULL,
+ * `own`, which uses the same socket. *clear becomes the owner's end, which the caller must close.
+ * `over` may be NULL. Returns NULL without memory or descriptors; then nothing was taken over. */
 struct tls_relay *tls_relay_open(struct ev_loop *loop, SSL *ssl, struct tls_socket *own, int socket,
     int *clear, tls_relay_over *over, void *arg);
-/* What is wrong with the peer's TLS, or with ours in its eyes; "": nothing. The owner finds its end
- * closed. */
+/* The TLS error that either side has found; "": none. After an error the owner reads end of
+ * file. */
 const char *tls_relay_fault(const struct tls_relay *t);
-/* Without a call of `over`. What has not been sent yet is lost. NULL does nothing. */
+/* Closes the relay without calling `over`. Unsent bytes are lost. NULL does nothing. */
 void tls_relay_close(struct tls_relay *t);
 
 #endif

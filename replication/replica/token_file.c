@@ -18,7 +18,8 @@
 #define FORMER NAME ".former"
 #define TEXT_MAX 4608
 
-/* The rest of the line that begins with this word, of at most `size` bytes with its end. */
+/* Copies the rest of the line that begins with this word, or "" if it does not fit in `size`
+ * bytes. */
 static void
 read_line(const char *text, const char *word, char *to, size_t size)
 {
@@ -214,7 +215,7 @@ token_file_keep(const char *dir)
     return token_file_read(&f, dir) && write_named(&f, dir, FORMER);
 }
 
-/* The server's promise stays, so it can follow a primary that lives. */
+/* The server's promise stays, so it can replicate a live primary. */
 bool
 token_file_restore(const char *dir, uint64_t first, uint64_t argument)
 {

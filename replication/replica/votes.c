@@ -21,10 +21,9 @@
 #include "shm/index/shm_search.h"
 #include "shm/shm_damage.h"
 
-#define DIGITS 20 /* of the largest token */
-#define WAIT_MS                                                                                    \
-    700 /* a client waits so long for a leader without a lease, and then gets an error */
-#define ALIVE_MS 1000 /* a follower that says nothing for so long may be dead */
+#define DIGITS 20     /* of the largest token */
+#define WAIT_MS 700   /* a client waits this long for the primary's lease, and then gets an error */
+#define ALIVE_MS 1000 /* a replica that is silent for this long may be dead */
 #define LASTS_MAX_MS (VOTES_PROMISE_NS / 1000000 + 1)
 
 const struct replica_role votes_alone = {.host = "?"};
@@ -91,7 +90,7 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
     *whole = false;
     if (!votes_read_file(c, &f))
         return 0;
-    if (!is_of_group(c)) { /* sentinels may say soon that it is, and are told of a backup */
+    if (!is_of_group(c)) { /* sentinels may soon manage it, and must learn of a backup */
         atomic_store(&v->data, f.restored ? f.data : 0);
         atomic_store(&v->complete, f.restored);
         return 0;
@@ -262,7 +261,7 @@ start(struct control_sh *c)
     param_format(&params[PARAM_QUORUM_MEMBERS], &wish, text);
     v->list = read && text[0] ? f.list : (struct member_list){0};
     atomic_store(&c->members, votes_split(v->list.version.token ? v->list.text : text, member));
-    /* of a new region alone; the replicator takes it out of the file while the data are loaded */
+    /* only for a new region; the replicator removes it from the file while the data are loaded */
     v->end = read && !atomic_load(&v->known) ? f.end : (struct token_end){0};
     v->shut_down = (read && f.end.next != 0) || (v->shut_down && atomic_load(&v->restarted));
     atomic_store(&v->restarted, 1);
@@ -280,7 +279,7 @@ static const struct part_last lasts[] = {
 };
 
 struct votes_wait {
-    int64_t since_ms; /* its request waits for this leader's lease; 0: none does */
+    int64_t since_ms; /* since when its request waits for a lease; 0: none waits */
 };
 
 const struct part part_votes = {.name = "votes",
@@ -364,7 +363,7 @@ votes_describe(struct engine *e, struct votes_answer *a)
     memcpy(a->server, e->control->run_id, REPLICA_ID);
 }
 
-/* Up to 6b70a199 an answer ended with the server's id, and its reader passes over what stands behind it. */
+/* Up to 6b70a199 an answer ended with the server's ID, and those versions ignore the rest. */
 #define FORM                                                                                       \
     "granted=%d promised=%lu data=%lu offset=%lu complete=%d led=%lu lasts-ms=%ld alive=%d "       \
     "group=%lx server=%"
@@ -434,7 +433,7 @@ votes_read(const char *line, struct votes_answer *a)
         memory = a->complete ? ELECTION_WHOLE : data ? ELECTION_LACKS : ELECTION_EMPTY;
         a->forgets = 0;
     }
-    if (n < 14 && a->alive && a->complete && a->lasts_ms == 0) /* else it follows */
+    if (n < 14 && a->alive && a->complete && a->lasts_ms == 0) /* else it is a replica */
         leads = promised;
     a->memory = (enum election_memory)memory;
     a->unserved = alone_ms != 0;
@@ -498,7 +497,7 @@ votes_handover(const struct resp_request *q)
     return number_in_ping(q, VOTES_HANDOVER);
 }
 
-/* ---- a leader without a lease ---------------------------------------------------------------- */
+/* ---- a primary without a lease --------------------------------------------------------------- */
 
 bool
 lease_is_missing(const struct engine *e)
@@ -508,7 +507,7 @@ lease_is_missing(const struct engine *e)
     return needs && atomic_load(&v->leads) != 0 && !votes_has_lease(e);
 }
 
-/* Does the request wait, because this leader may not answer it now? It does not run meanwhile. */
+/* Must the request wait, because this primary may not answer it now? It does not run meanwhile. */
 static bool
 is_unanswerable(const struct check_request *q)
 {
@@ -564,7 +563,7 @@ link_of(const struct engine *e, unsigned member)
         uint32_t state = atomic_load(&f->state);
         if (state == DOWNSTREAM_NONE || atomic_load(&f->member) != member + 1)
             continue;
-        if (state != DOWNSTREAM_ONLINE || !atomic_load(&f->says)) /* it loads what it was sent */
+        if (state != DOWNSTREAM_ONLINE || !atomic_load(&f->says)) /* it is still in its full sync */
             best = best > MEMBER_SYNCS ? best : MEMBER_SYNCS;
         else if (clock_ms() - atomic_load(&f->acked_ms) < ALIVE_MS)
             best = MEMBER_ONLINE;
@@ -572,7 +571,7 @@ link_of(const struct engine *e, unsigned member)
     return best;
 }
 
-/* Adds these members, and before them what helps, to the text. Returns how many there are. */
+/* Appends the advice `helps` and the members in this state to the text. Returns their number. */
 static unsigned
 name_members(struct engine *e, enum member_link which, const char *helps, char text[VOTES_WHY])
 {
@@ -615,6 +614,6 @@ void
 votes_read_why(const struct engine *e, char why[VOTES_WHY])
 {
     const struct votes_sh *v = votes_shared(e->control);
-    memcpy(why, v->why, VOTES_WHY); /* a text that changes at this moment is told in part */
+    memcpy(why, v->why, VOTES_WHY); /* a concurrent change may garble the text */
     why[VOTES_WHY - 1] = '\0';
 }

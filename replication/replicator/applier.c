@@ -30,7 +30,8 @@
 #include "shm/alloc/shm_headroom.h"
 
 #define REPLIES_KEPT 65536u
-/* For a busy lock. A long read gives its locks only to a process that waits for one. */
+/* The longest wait for a busy lock. A long read releases its locks only to a process that waits for
+ * one. */
 #define PATIENCE_US 1000u
 #define MEMBER_WAIT_MS (VOTES_LEASE_NS / 4 / 1000000)
 
@@ -72,8 +73,9 @@ applier_prefetch(struct applier *a, const struct resp_request *q, int n)
     exec_ahead_add(e, &a->session, q, n);
     exec_ahead_prefetch(e);
     shm_epoch_leave(e->region, e->slot);
-    events_look(e);                              /* clients hear what happens to keys here, too */
-    evict_look(e, (uint32_t)ev_now(a->r->loop)); /* writes are uses: a new leader evicts by them */
+    events_look(e); /* replicas send keyspace notifications too */
+    /* eviction after a promotion counts these writes as accesses */
+    evict_look(e, (uint32_t)ev_now(a->r->loop));
 }
 
 __attribute__((format(printf, 3, 4))) static enum applied
@@ -95,19 +97,20 @@ lack_memory(struct applier *a, const struct resp_request *q)
     return APPLIED_NO_MEMORY;
 }
 
-/* Redis passes over what was answered with an error, and keys may land in another database then. */
+/* Redis ignores a replicated command that fails, so keys may land in the wrong database. Here an
+ * error prevents the commit. */
 static bool
 has_no_error(void *arg)
 {
     struct applier *a = arg;
     const struct multi *m = a->session.multi;
     bool failed = replay_failed(a->calls.row, &a->replies, a->error);
-    for (int i = 0; m && i < m->count && !failed; i++) /* what EXEC keeps until it has all */
+    for (int i = 0; m && i < m->count && !failed; i++) /* the replies that EXEC is collecting */
         failed = replay_failed(m->command[i].row, &m->command[i].reply, a->error);
     return !failed;
 }
 
-/* ---- how often and how long they ran --------------------------------------------------------- */
+/* ---- command statistics ---------------------------------------------------------------------- */
 
 static void
 end_calls(struct applier *a, uint64_t now)
@@ -137,7 +140,7 @@ applier_flush_stats(struct applier *a)
         end_calls(a, ticks_now(a->r->engine.control->ns_per_tick));
 }
 
-/* Clients that monitor see the stream, too. */
+/* MONITOR clients also see replicated commands. */
 static void
 feed_monitors(struct applier *a, const struct cmd *c)
 {
@@ -146,14 +149,16 @@ feed_monitors(struct applier *a, const struct cmd *c)
         monitor_show(e, c);
 }
 
-/* ---- running ----------------------------------------------------------------------------------- */
+/* ---- running --------------------------------------------------------------------------------- */
 
 /* The wait of room_command_ask comes too late for a replica, whose commands fail only when the
  * cooler has no memory left to work with. So the stream waits when half of the headroom is gone. An
  * earlier wait would stop each replica that is merely as full as its primary.
  *
- * A group's primary loses its lease if its replicas fall a second behind. So a member waits briefly,
- * and then runs all that has come. That still slows the writers, who wait for its acknowledgement. */
+ * A group's primary loses its lease if its replicas fall a second behind. So a member waits
+ * briefly, and then runs all that has come. That still slows the writers, who wait for its
+ * acknowledgement.
+ */
 static bool
 awaits_cooler(struct applier *a)
 {
@@ -171,8 +176,8 @@ awaits_cooler(struct applier *a)
     return false;
 }
 
-/* After the mark of a restore the keys go. Workers must have seen the mark before that, and blocked
- * clients must not be served with a part of the new data. */
+/* A restore deletes the keys after its mark in the stream. Workers must have seen the mark before
+ * that, and blocked clients must not be served with a part of the new data. */
 static bool
 awaits_readers(struct applier *a)
 {
@@ -192,7 +197,8 @@ awaits_readers(struct applier *a)
     return false;
 }
 
-/* The next commit stores how far the stream has run; what changes nothing is noted at once. */
+/* The command's commit stores the new offset. If the command changes nothing, this function stores
+ * it. */
 static enum applied
 apply_command(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end)
 {
@@ -204,7 +210,7 @@ apply_command(struct applier *a, struct cmd *c, const struct resp_request *q, ui
     a->error[0] = '\0';
     begin_call(a, c->row);
     e->exec.note = &note;
-    e->exec.patience_us = PATIENCE_US; /* a wait in vain has set it to 0 */
+    e->exec.patience_us = PATIENCE_US; /* a wait that timed out has set it to 0 */
     enum exec_result result = exec_replay(c);
     e->exec.note = NULL;
     if (result == EXEC_AGAIN)
@@ -220,7 +226,7 @@ apply_command(struct applier *a, struct cmd *c, const struct resp_request *q, ui
     feed_monitors(a, c);
     if (!note.stored && !a->session.multi) {
         l->applied_db = a->session.db; /* SELECT, PING: to run them again does no harm */
-        l->applied = end;              /* MULTI is run again, with what it collects */
+        l->applied = end;              /* not within MULTI, which must be repeated as a whole */
     }
     return APPLIED;
 }
@@ -236,7 +242,7 @@ take_dictionary(struct applier *a, struct resp_arg dictionary, uint64_t end)
     return APPLIED;
 }
 
-/* Between MULTI and EXEC. */
+/* Queues a command between MULTI and EXEC. */
 static enum applied
 collect(struct applier *a, const struct cmd *c, const struct resp_request *q)
 {
@@ -246,7 +252,7 @@ collect(struct applier *a, const struct cmd *c, const struct resp_request *q)
     return APPLIED;
 }
 
-/* ---- writes to data that the copy has left out ------------------------------------------------ */
+/* ---- writes to data that the full sync has left out ------------------------------------------ */
 
 static bool
 is_listed(const struct applier *a, const struct load_foreign *f)

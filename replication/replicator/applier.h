@@ -1,13 +1,14 @@
-/* applier.h - runs the commands of the leader's stream.
+/* applier.h - executes the commands of the replication stream on a replica.
  *
- * Each runs in a transaction that also stores the offset behind it, so that after any death the
- * stream goes on exactly there; all from MULTI to EXEC are one transaction. As with a log that is
- * read, nothing is refused, nothing expires by itself, and replies go nowhere.
+ * Each command runs in a transaction that also stores the offset after it, so that after any crash
+ * the stream resumes exactly there. All commands from MULTI to EXEC form one transaction. As when
+ * the append-only file is loaded, nothing is refused, nothing expires by itself, and replies are
+ * discarded.
  *
- * Process: replicator. Locks: those of the commands. Crash: as told. Fails: a command that cannot
- * run, or that fails (exec/replay.h), changes nothing and ends the link (leader.h); in a
- * transaction it undoes the others. It leaves out only the writes to data that rdb-skip-modules
- * or rdb-skip-unknown has left out of the copy, and logs the first ones.
+ * Process: replicator. Locks: those of the commands; CONFIG, to read parameters. Crash: see above.
+ * Fails: a command that cannot run, or that fails (exec/replay.h), changes nothing and closes the
+ * link (upstream.h); in a transaction it undoes the others. The applier skips only writes to data
+ * that rdb-skip-modules or rdb-skip-unknown has left out of the full sync, and logs the first ones.
  */
 #ifndef KVSTASH_REPLICATOR_APPLIER_H
 #define KVSTASH_REPLICATOR_APPLIER_H
@@ -20,12 +21,13 @@
 
 enum applied {
     APPLIED,
-    APPLIED_LATER,     /* a lock or memory is awaited: the same command again, soon */
-    APPLIED_NOT,       /* it cannot run: `why` */
-    APPLIED_NO_MEMORY, /* nor can this one, but another time it may */
+    APPLIED_LATER,     /* it waits for a lock or for memory: retry the command soon */
+    APPLIED_NOT,       /* it cannot run: see `why` */
+    APPLIED_NO_MEMORY, /* it cannot run now, but may succeed later */
 };
 
-/* Commands of one kind in a row, for INFO commandstats: the clock is read when another one comes. */
+/* Consecutive calls of one command, for INFO commandstats. The applier reads the clock only when
+ * the command changes. */
 struct applied_calls {
     const struct command_row *row; /* NULL: none */
     uint64_t count, since;         /* ticks */
@@ -37,29 +39,28 @@ struct applier {
     struct replicator *r;
     struct applied_calls calls;
     struct session session;       /* on whose behalf commands run */
-    struct buf replies;           /* thrown away, but for errors */
-    char error[REPLAY_ERROR_MAX]; /* that the command has failed with; "": none */
+    struct buf replies;           /* discarded, except for errors */
+    char error[REPLAY_ERROR_MAX]; /* the command's error reply; "": none */
     char why[320];
     uint64_t skipped;                             /* writes that were left out */
     uint64_t skipped_name[APPLIER_SKIPPED_NAMES]; /* checksums of their commands' names */
     unsigned skipped_names;
     int64_t cooler_wait_ms; /* since when the next command waits for compression; 0: it does not */
     bool marked;            /* all workers have seen the mark of a restore (restoring.h) */
-    uint64_t mark_epoch;    /* which they have when this epoch has passed; 0: it does not wait */
+    uint64_t mark_epoch;    /* they have seen it once this epoch has passed; 0: not waiting */
 };
 
 void applier_open(struct applier *a, struct replicator *r);
 void applier_close(struct applier *a);
-/* The stream goes on behind what the region says was applied; half a transaction is forgotten. */
+/* Resumes at the applied offset that the region records, and discards an incomplete MULTI. */
 void applier_begin(struct applier *a);
 /* The stream has nothing to run for now: clients' long commands may begin (long/long_queue.h). */
 void applier_yield(struct applier *a);
-/* The commands that will run next, in this order: the memory that they need is fetched for all at
- * once. */
+/* Prefetches the memory for a batch of commands that will run next, in this order. */
 void applier_prefetch(struct applier *a, const struct resp_request *q, int n);
-/* end: the offset behind the command. */
+/* Runs one command. end: the stream offset after it. */
 enum applied applier_run(struct applier *a, const struct resp_request *q, uint64_t end);
-/* No more comes now. */
+/* Adds the pending calls to INFO commandstats. Call it when no more commands are ready. */
 void applier_flush_stats(struct applier *a);
 
 #endif

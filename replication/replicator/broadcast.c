@@ -22,19 +22,19 @@
 struct node {
     struct node *next;
     struct pubsub_link *link;
-    uint64_t missed; /* messages since it had all */
-    bool stays;      /* it is in the map that is being looked at */
+    uint64_t missed; /* messages dropped since it last caught up */
+    bool stays;      /* it is in the cluster map that is being read */
 };
 
 struct broadcast {
     struct replicator *r;
     struct publish_sh *sh;
     struct message *first, *last; /* some node lacks the first one */
-    size_t bytes;                 /* of all */
-    bool open;                    /* the mailbox */
+    size_t bytes;                 /* memory of all queued messages */
+    bool open;                    /* the mailbox is open */
     struct node *nodes;
-    uint64_t map; /* number of the map that they are of, */
-    bool tls;     /* and whether links to them use TLS */
+    uint64_t map; /* number of the cluster map that `nodes` comes from */
+    bool tls;     /* the links use TLS */
     struct buf letter;
 };
 
@@ -104,7 +104,8 @@ sweep_nodes(struct broadcast *b)
     }
 }
 
-/* The map is not written while it counts: so it was whole if it still does behind the look. */
+/* Updates the nodes from the cluster map. Nobody writes to the current map, so a read was
+ * consistent if the map is still current afterwards. */
 static void
 update_nodes(struct broadcast *b)
 {
@@ -121,7 +122,7 @@ update_nodes(struct broadcast *b)
         if (read_node(b, m, i, &node) && atomic_load(&s->now) == now)
             put_node(b, &node);
     if (atomic_load(&s->now) != now)
-        return; /* and the next look sees a newer one */
+        return; /* the next call reads the newer map */
     sweep_nodes(b);
     b->map = now;
 }
@@ -149,7 +150,7 @@ make_message(const struct mail_published *head, const char *channel, size_t len)
     return m;
 }
 
-/* What it costs: most messages are shorter than what is around them. */
+/* Includes the overhead, which is larger than most messages. */
 static size_t
 memory_of(const struct message *m)
 {
@@ -194,7 +195,7 @@ remove_first(struct broadcast *b)
     free(m);
 }
 
-/* What all nodes have. */
+/* Frees the messages that have been sent to all nodes. */
 static void
 free_sent(struct broadcast *b)
 {
@@ -275,8 +276,8 @@ handle(struct broadcast *b, const struct shm_letter *letter, const char *bytes)
             add(b, inner, one.length);
 }
 
-/* What a worker has left in it, if this was its slot before all processes died, is for the workers to look
- * at first. */
+/* This process slot may have been a worker's before all processes died. The workers must then
+ * handle the mail that is left in it first. */
 static void
 open_box(struct broadcast *b)
 {
@@ -289,7 +290,7 @@ open_box(struct broadcast *b)
     b->open = true;
 }
 
-/* True: there was some. */
+/* Moves messages from the mailbox to the queue. True: there was mail. */
 static bool
 take_mail(struct broadcast *b)
 {
@@ -312,7 +313,7 @@ take_mail(struct broadcast *b)
     return some;
 }
 
-/* ---- from outside ---------------------------------------------------------------------------- */
+/* ---- public functions ------------------------------------------------------------------------ */
 
 struct broadcast *
 broadcast_open(struct replicator *r)

@@ -1,16 +1,18 @@
-/* broadcast.h - what this node's clients publish, on its way to the other nodes of the cluster.
+/* broadcast.h - forwards the Pub/Sub messages of this node's clients to the other nodes of the
+ * cluster.
  *
- * Workers put each message into the replicator's mailbox, in the order of the commits
- * (pubsub/publish.h). It waits here once, however many nodes there are, until all of them have it; each
- * has a link of its own (node_link.h) and a place among the messages.
+ * Workers put each message into the replicator's mailbox, in commit order (pubsub/publish.h). One
+ * queue holds a single copy of it until it has been sent to all nodes. Each node has its own link
+ * (pubsub_link.h) and its own position in the queue.
  *
- * So a slow node costs no memory of its own. What is older than cluster-node-timeout is dropped, and
- * the oldest when all take more than BROADCAST_BYTES or cluster-link-sendbuf-limit. The nodes that lack
- * it miss it; CLUSTER INFO counts that, and the log names the node.
+ * So a slow node needs no buffer of its own. The replicator drops messages that are older than
+ * cluster-node-timeout, and the oldest ones when the queue exceeds BROADCAST_BYTES or
+ * cluster-link-sendbuf-limit. CLUSTER INFO counts the messages that nodes miss in this way, and the
+ * log names the nodes.
  *
- * Process: replicator. Locks: none held between calls. Crash: messages that were taken out of the
- * mailbox are lost as far as nodes lack them; the successor reads on there. Fails: without private
- * memory a message is dropped and counted.
+ * Process: replicator. Locks: none held between calls. Crash: unsent messages in the queue are
+ * lost; the next replicator continues with the mailbox. Fails: without private memory a message is
+ * dropped and counted.
  */
 #ifndef KVSTASH_REPLICATOR_BROADCAST_H
 #define KVSTASH_REPLICATOR_BROADCAST_H
@@ -19,17 +21,18 @@
 
 #define BROADCAST_BYTES (32u << 20)
 
-/* Opens the process's mailbox. Of a server without a cluster, and without private memory: NULL, with
- * which the others do nothing. */
+/* Opens the process's mailbox. Returns NULL outside a cluster, or without private memory; the other
+ * functions then do nothing. */
 struct broadcast *broadcast_open(struct replicator *r);
-/* Sends what can be sent at once, and ends all links. */
+/* Sends what it can without waiting, and closes all links. */
 void broadcast_close(struct broadcast *b);
 
-/* Before the process waits: hands on what was published since the last call. */
+/* Forwards the messages published since the last call. Call it before the event loop waits. */
 void broadcast_turn(struct broadcast *b);
-/* Behind that: the process is going to sleep. False: there is mail, it must not. */
+/* Announces that the process will sleep; call it after broadcast_turn. False: it must not, because
+ * there is mail. */
 bool broadcast_sleeps(const struct broadcast *b);
-/* Ten times a second: the map of nodes, links that have ended, messages that nobody takes. */
+/* Checks the cluster map, reconnects links and drops old messages. Call it ten times a second. */
 void broadcast_watch(struct broadcast *b);
 
 #endif

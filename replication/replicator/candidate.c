@@ -28,7 +28,7 @@
 
 struct ask {
     struct candidate *c;
-    struct connection link; /* ends when it has answered, or cannot be asked */
+    struct connection link; /* closed when the member has answered, or cannot be asked */
     bool up;
     bool resolving;          /* its name is being looked up */
     char reason[REASON_MAX]; /* why it has not answered; "": nothing is known */
@@ -39,7 +39,7 @@ struct candidate {
     struct elector elector;
     struct ask ask[VOTES_MEMBERS]; /* in the order of elector.peer */
     struct rand rand;
-    char why[CANDIDATE_WHY]; /* why it cannot lead, as told last */
+    char why[CANDIDATE_WHY]; /* the last reported reason why it cannot become primary */
 };
 
 static int64_t
@@ -102,7 +102,8 @@ end_ask(struct ask *a)
     connect_end(&a->link);
 }
 
-/* The answer to AUTH passes by, but for an error, which may tell why there is no other. */
+/* Reads the member's replies. Skips the reply to AUTH, but keeps an error, which may explain a
+ * missing vote. */
 static void
 take_lines(struct ask *a)
 {
@@ -128,7 +129,7 @@ take_lines(struct ask *a)
     }
 }
 
-/* False: it cannot be used any more. */
+/* False: the connection has failed. */
 static bool
 go_on_asking(struct ask *a, int events)
 {
@@ -178,10 +179,10 @@ ask_member(struct ask *a, uint64_t token)
             votes_write_group(&a->c->r->engine, group), "keys", "2", NULL});
 }
 
-/* ---- words ----------------------------------------------------------------------------------- */
+/* ---- log messages ---------------------------------------------------------------------------- */
 
-/* One of those that do not count, and why; "": nothing is known. A disk fault comes first, because
- * such a member seems to be healthy. */
+/* Names one member whose vote does not count, and the reason; "": none is known. A disk fault comes
+ * first, because such a member seems to be healthy. */
 static void
 explain_missing_vote(const struct candidate *c, char text[REASON_MAX])
 {
@@ -190,7 +191,7 @@ explain_missing_vote(const struct candidate *c, char text[REASON_MAX])
         const struct ask *a = &c->ask[i];
         const struct elector_peer *p = &c->elector.peer[i];
         const char *reason = p->foreign ? "it belongs to another group"
-            : p->answered_ms == 0     ? a->reason
+            : p->answered_ms == 0       ? a->reason
             : p->vote != MEMBERSHIP_VOTE
             ? "its quorum-members or write-quorum differ from this server's"
             : elector_is_twice(&c->elector, i)
@@ -198,7 +199,8 @@ explain_missing_vote(const struct candidate *c, char text[REASON_MAX])
             : c->elector.vote.election.answer[i].holds ? ""
                                                        : "it has voted for another candidate";
         if (reason[0] && (!text[0] || strcmp(reason, "-" VOTES_DISK_FAULT) == 0))
-            snprintf(text, REASON_MAX, "; %.100s:%u: %.120s", a->link.to.host, a->link.to.port, reason);
+            snprintf(
+                text, REASON_MAX, "; %.100s:%u: %.120s", a->link.to.host, a->link.to.port, reason);
     }
 }
 
@@ -233,8 +235,8 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
         }
         election_explain(&c->elector.vote.election, &c->elector.vote.elected,
             c->elector.vote.result, name, text);
-        snprintf(
-            why, CANDIDATE_WHY, "%s%s%.180s", text, needs_takeover(v) ? TAKEOVER_ADVICE : "", reason);
+        snprintf(why, CANDIDATE_WHY, "%s%s%.180s", text, needs_takeover(v) ? TAKEOVER_ADVICE : "",
+            reason);
         break;
     case CANDIDACY_NOT_NEEDED:
         snprintf(why, CANDIDATE_WHY, "another server is, or may still be, the primary");
@@ -268,7 +270,7 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
     }
 }
 
-/* The members that run, and do not let this server in. */
+/* Returns a bit for each member that is running but refuses this server's login. */
 static uint64_t
 refusing(const struct candidate *c)
 {
@@ -282,8 +284,8 @@ refusing(const struct candidate *c)
     return all;
 }
 
-/* Told once for each reason in a row. Why a leader answers nobody is told
- * elsewhere (lease.c). */
+/* Reports why this server cannot become primary, and logs the reason when it changes. lease.c
+ * reports why a primary serves no clients. */
 static void
 report_reason(struct candidate *c)
 {
@@ -327,7 +329,7 @@ ask_all(struct candidate *c)
     return CANDIDATE_RUNS;
 }
 
-/* A new token, which this server is the first to hold for. */
+/* Stands for election: claims a new token, votes for itself, and asks the members. */
 static enum candidate_result
 stand(struct candidate *c)
 {
@@ -356,7 +358,7 @@ begin_copy(struct candidate *c)
     return CANDIDATE_RUNS;
 }
 
-/* It may lead, with the data of the newest member. */
+/* This server has won, and has the data of the most up-to-date member. */
 static enum candidate_result
 win(struct candidate *c, const struct elector_facts *f)
 {
@@ -367,7 +369,7 @@ win(struct candidate *c, const struct elector_facts *f)
     votes_shared(c->r->engine.control)->own = c->ask[c->elector.vote.self].link.to;
     if (!members_adopt(c->r, &c->elector.won)) {
         elector_fail(&c->elector, f);
-        return CANDIDATE_RESTS; /* the log tells why it cannot be stored */
+        return CANDIDATE_RESTS; /* the reason is already in the log */
     }
     atomic_store(&s.sh->next_ancestry, c->elector.ancestry);
     for (unsigned i = 0; i < c->elector.members; i++)
@@ -454,7 +456,7 @@ candidate_turn(struct candidate *c, uint64_t order)
     never_reached("unknown election action");
 }
 
-/* ---- from outside ---------------------------------------------------------------------------- */
+/* ---- public functions ------------------------------------------------------------------------ */
 
 struct candidate *
 candidate_open(struct replicator *r)

@@ -1,4 +1,4 @@
-/* listed.c - see listed.h. */
+/* client_entry.c - see client_entry.h. */
 #include "replication/replicator/client_entry.h"
 
 #include <sys/socket.h>

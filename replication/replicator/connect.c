@@ -15,9 +15,9 @@
 #include "replication/replicator/tls_client.h"
 
 #define SOON (-2)
-#define KEPT 65536u /* bytes of buffers, for the next connection */
+#define KEPT 65536u /* buffer bytes kept for the next connection */
 
-/* NULL: the host is no address in digits. */
+/* NULL: the host is not a numeric address. */
 static struct addrinfo *
 read_digits(const char *host, uint32_t number)
 {
@@ -29,7 +29,7 @@ read_digits(const char *host, uint32_t number)
     return getaddrinfo(host, port, &digits, &found) == 0 ? found : NULL;
 }
 
-/* Frees the address. -1: why. */
+/* Starts to connect, and frees `to`. -1: see `why`. */
 static int
 open_to(struct addrinfo *to, char why[CONNECT_WHY])
 {
@@ -47,7 +47,7 @@ open_to(struct addrinfo *to, char why[CONNECT_WHY])
     return -1;
 }
 
-/* -1: why; SOON: its name is being looked up. */
+/* Returns the socket. -1: see `why`; SOON: the host name is still being resolved. */
 static int
 open_socket(const struct replicator *r, const struct replica_role *to, char why[CONNECT_WHY])
 {

@@ -1,8 +1,8 @@
-/* connect.h - this server's connection to another one: its leader, a member of its group, a node of its
- * cluster, or a sentinel. Over TLS nothing else differs (tls_client.h).
+/* connect.h - a non-blocking outgoing connection to the primary, a member of the group, a cluster
+ * node or a sentinel. The owner uses it in the same way with TLS (tls_client.h).
  *
- * The owner's function is called when the socket is ready. The first time it can be written to: then the
- * connection is up, or will never be (connect_is_up).
+ * The event loop calls the owner's callback when the socket is ready. The first event is EV_WRITE:
+ * the attempt to connect has then succeeded or failed (connect_is_up).
  *
  * Process: replicator. Locks: none. Fails: returned, with a reason.
  */
@@ -24,15 +24,15 @@ struct connection {
     struct replicator *r;
     struct replica_role to; /* the owner sets it */
     int fd;                 /* -1: none */
-    struct tls_relay *tls;  /* between fd and the other server; NULL: fd is that one's */
+    struct tls_relay *tls;  /* between fd and the peer; NULL: fd is the TCP socket */
     ev_io io;
     struct buf in, out;
-    char why[CONNECT_WHY]; /* the reason of what has failed last */
+    char why[CONNECT_WHY]; /* the reason for the last failure */
 };
 
 typedef void connect_event(struct ev_loop *loop, ev_io *io, int events);
 
-/* data: the io's. */
+/* The callback finds `data` in io->data. */
 void connect_open(struct connection *c, struct replicator *r, connect_event *event, void *data);
 void connect_close(struct connection *c);
 
@@ -43,15 +43,16 @@ enum connect_begun {
 };
 enum connect_begun connect_begin(struct connection *c);
 bool connect_is_up(struct connection *c);
-/* Speaks TLS from now on. False: nothing may be said, as it would go in the clear. */
+/* Starts TLS. False: the caller must send nothing, because it would not be encrypted. */
 bool connect_secure(struct connection *c);
-/* The events that are waited for from now on; 0: none. */
+/* Sets the events to wait for; 0: none. */
 void connect_wait(struct connection *c, int events);
-/* Adds so much at most to `in`. As recv does it; without memory that is the error. */
+/* Appends up to `most` bytes to `in`. Returns what recv does, or -1 with ENOMEM. */
 ssize_t connect_receive(struct connection *c, size_t most);
-/* The next whole line of `in`, without its end; NULL: there is none yet. Valid until more is received. */
+/* The next whole line of `in`, without its end; NULL: there is none yet. Valid until more is
+ * received. */
 char *connect_line(struct connection *c);
-/* What was not sent or read is dropped. */
+/* Disconnects, and drops buffered input and output. */
 void connect_end(struct connection *c);
 
 #endif

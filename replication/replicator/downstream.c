@@ -1,4 +1,4 @@
-/* follower.c - see follower.h. */
+/* downstream.c - see downstream.h. */
 #include "replication/replicator/downstream.h"
 
 #include <errno.h>
@@ -29,12 +29,12 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/shm_proc.h"
 
-#define PIECE (64u << 10)         /* of the stream, taken from the region at once */
-#define TURN_BYTES (1u << 20)     /* for one follower before the next one's turn */
-#define KEEPALIVE_NS 1000000000LL      /* from one sign of life to the next while a copy is waited for */
-#define OWED_NS 10000000000LL     /* a dead replicator's followers come again by then */
+#define PIECE (64u << 10)         /* bytes of the stream read from the region at once */
+#define TURN_BYTES (1u << 20)     /* for one replica before the next one's turn */
+#define KEEPALIVE_NS 1000000000LL /* between keepalives while a replica waits for its snapshot */
+#define OWED_NS 10000000000LL     /* disconnected replicas reconnect within this time */
 #define OWED_FULL_NS 1500000000LL /* writes that lack memory wait no longer for them */
-#define INPUT_MAX 65536u          /* a follower says little */
+#define INPUT_MAX 65536u          /* a replica sends little */
 #define REPLICA_CLASS 1u          /* of client-output-buffer-limit */
 
 struct downstream {
@@ -48,23 +48,23 @@ struct downstream {
     struct buf in,
         out; /* out: a piece of the stream, or a line, that the socket did not take yet */
     struct resp_parser parser;
-    uint64_t copy; /* number of the copy that it waits for; 0: none, or one of other keys runs */
-    bool late;     /* the copy is made, and its file has not come yet */
-    bool syncs;    /* it has asked for a copy */
+    uint64_t copy; /* number of its snapshot; 0: none, or it cannot use the running one */
+    bool late;     /* the snapshot is done, but its file has not arrived */
+    bool syncs;    /* it has asked for a full sync */
     uint64_t at;   /* the next byte of the stream to send */
     int file;      /* -1: none */
     off_t file_at, file_end;
-    int64_t sent_ns;          /* when it was last sent a sign of life, or a part of its copy */
+    int64_t sent_ns;            /* when it was last sent a keepalive, or a part of its snapshot */
     struct lag lag;             /* while it is online */
-    struct members_wish wish;   /* as it has told them; "": it has not */
-    uint64_t too_old;           /* the last copy that it must not join; 0: none */
+    struct members_wish wish;   /* its quorum-members; "": not reported */
+    uint64_t too_old;           /* the last snapshot that it must not share; 0: none */
     bool declines;              /* its priority is 0 */
     unsigned reaches;           /* members, as it has reported for a handover: bits */
     int64_t reported_ms;        /* when it did */
     char rules[PARAM_TEXT_MAX]; /* its change-stream */
     uint64_t rules_seen;        /* generation of the parameters at the last comparison, plus 1 */
-    bool rules_differ;          /* the log has said so */
-    bool gone;                  /* it is closed behind the loop that looks at it */
+    bool rules_differ;          /* the warning has been logged */
+    bool gone;                  /* disconnected; sweep frees it after the current loop */
 };
 
 static void on_event(struct ev_loop *loop, ev_io *io, int events);
@@ -83,7 +83,7 @@ is_online(const struct downstream *f)
     return state_of(f) == DOWNSTREAM_ONLINE || state_of(f) == DOWNSTREAM_IMPORTS;
 }
 
-/* ---- its end --------------------------------------------------------------------------------- */
+/* ---- disconnecting --------------------------------------------------------------------------- */
 
 static void
 drop(struct downstream *f, const char *why)
@@ -106,8 +106,7 @@ drop(struct downstream *f, const char *why)
     atomic_store(&f->sh->state, DOWNSTREAM_NONE);
 }
 
-/* Links have broken: who had them comes again soon. All of the stream that is there is kept for
- * that time. */
+/* Keeps the whole backlog for OWED_NS, because a replica whose link broke will reconnect soon. */
 static void
 reserve_backlog(struct replicator *r)
 {
@@ -142,7 +141,8 @@ sweep(struct replicator *r)
     }
 }
 
-/* The first byte of the stream that it lacks, as far as that is known. */
+/* Returns the first stream offset that the replica still needs. UINT64_MAX: none, or not known
+ * yet. */
 static uint64_t
 needed_offset(const struct downstream *f)
 {
@@ -155,7 +155,7 @@ needed_offset(const struct downstream *f)
     return atomic_load(&c->cut) < f->copy ? UINT64_MAX : atomic_load(&c->offset);
 }
 
-/* Bytes that may wait for a follower; 0: no limit. */
+/* Returns the limit on a replica's unsent bytes; 0: no limit. */
 static uint64_t
 hard_limit(struct replicator *r)
 {
@@ -174,8 +174,8 @@ judge_lag(struct downstream *f, int64_t now)
     const struct lag_limits limits = {.hard_bytes = hard_limit(f->r),
         .soft_bytes = limit.soft,
         .soft_ns = (int64_t)limit.soft_s * 1000000000,
-        .backpressure = config_yes(e, PARAM_REPL_BACKPRESSURE) && state_of(f) == DOWNSTREAM_ONLINE &&
-            !atomic_load(&f->r->sh->upstream.reads),
+        .backpressure = config_yes(e, PARAM_REPL_BACKPRESSURE) &&
+            state_of(f) == DOWNSTREAM_ONLINE && !atomic_load(&f->r->sh->upstream.reads),
         .memory_bytes = shm_headroom_spans(e->region) * SHM_SPAN_BYTES / 4,
         .timeout_ns = config_number(e, PARAM_REPL_TIMEOUT) * 1000000000};
     return lag_judge(&f->lag, &limits, f->at, replica_offset(f->r->sh), now);
@@ -200,7 +200,8 @@ throttle_writers(struct replicator *r)
         atomic_store(until_ns, throttles ? now + LAG_STALL_NS : 0);
 }
 
-/* The stream is kept from where some follower still is. */
+/* Publishes the lowest offset that a replica still needs, so that the backlog is kept from
+ * there. */
 static void
 publish_needed(struct replicator *r)
 {
@@ -211,7 +212,8 @@ publish_needed(struct replicator *r)
     if (clock_ns() < r->owed_until_ns && (!hard || replica_offset(r->sh) - r->owed <= hard))
         needed = r->owed;
     for (const struct downstream *f = r->replicas; f; f = f->next)
-        if (needed_offset(f) >= first && needed_offset(f) < needed) /* else it needs a full sync anyway */
+        /* else it needs a full sync anyway */
+        if (needed_offset(f) >= first && needed_offset(f) < needed)
             needed = needed_offset(f);
     atomic_store(&r->sh->needed, needed);
     throttle_writers(r);
@@ -246,7 +248,7 @@ wait_for(struct downstream *f, int events)
     ev_io_start(f->r->loop, &f->io);
 }
 
-/* Sends what lies in f->out. False: some of it is left, or the follower has gone. */
+/* Sends f->out. False: some of it is left, or the replica has disconnected. */
 static bool
 flush(struct downstream *f)
 {
@@ -261,7 +263,7 @@ flush(struct downstream *f)
     return true;
 }
 
-/* False: the socket takes no more, or the follower has gone. */
+/* True: the whole file is sent. False: some of it is left, or the replica has disconnected. */
 static bool
 send_file(struct downstream *f)
 {
@@ -289,8 +291,8 @@ go_online(struct downstream *f)
     lag_begin(&f->lag, f->at, f->syncs ? replica_offset(f->r->sh) - f->at : 0, clock_ns());
     f->copy = 0;
     atomic_store(&f->sh->acked_ms, clock_ms());
-    atomic_store(
-        &f->sh->state, f->asked.options & SYNC_HANDOFF_SLOTS ? DOWNSTREAM_IMPORTS : DOWNSTREAM_ONLINE);
+    atomic_store(&f->sh->state,
+        f->asked.options & SYNC_HANDOFF_SLOTS ? DOWNSTREAM_IMPORTS : DOWNSTREAM_ONLINE);
 }
 
 static void
@@ -349,9 +351,10 @@ serve(struct downstream *f)
     wait_for(f, EV_READ | (more ? EV_WRITE : 0));
 }
 
-/* ---- a full copy ----------------------------------------------------------------------------- */
+/* ---- full sync ------------------------------------------------------------------------------- */
 
-/* A replica gets the format that it reads. A tool that only fetches a snapshot gets that of files. */
+/* A replica gets the format that it can read. A tool that only fetches a snapshot gets that of
+ * rdb-dialect. */
 static enum rdb_dialect
 dialect_of(const struct downstream *f)
 {
@@ -362,7 +365,7 @@ dialect_of(const struct downstream *f)
     return RDB_DIALECT_REDIS;
 }
 
-/* Does the copy that was asked for last have the keys and the format that it wants? */
+/* Does the last requested snapshot have the keys and the format that this replica wants? */
 static bool
 wants_same(const struct downstream *f, const struct replica_copy_sh *c)
 {
@@ -371,9 +374,10 @@ wants_same(const struct downstream *f, const struct replica_copy_sh *c)
         (!some || memcmp(&c->slots, &f->asked.slots, sizeof c->slots) == 0);
 }
 
-/* The copy that runs, if there is one: what followed its cut is kept. If it is one of other keys, the
- * follower's turn comes behind it. So does that of a backup tool, which gets no stream, if the copy
- * may lack writes from before its request. */
+/* Requests a snapshot, or shares the running one: the backlog has all writes since its snapshot
+ * point. If that one has other keys or another format, the replica waits for the next. So does a
+ * backup tool, which gets no stream, if the running snapshot may lack writes from before its
+ * request. */
 static void
 request_snapshot(struct downstream *f)
 {
@@ -396,8 +400,8 @@ request_snapshot(struct downstream *f)
         f->r->heritage, heritage_first(f->r->heritage, SHM_PROC_PERSISTER), SHM_PROC_WANTED_LOG);
 }
 
-/* The offset is told with the file, not before: a persister that dies has its successor begin the
- * copy anew, at another one. */
+/* Sends the offset together with the file, not earlier: if the persister dies, the next one starts
+ * the snapshot again at another offset. */
 static void
 begin_transfer(struct downstream *f, uint64_t offset, off_t length)
 {
@@ -413,7 +417,8 @@ begin_transfer(struct downstream *f, uint64_t offset, off_t length)
     serve(f);
 }
 
-/* A restore has begun while a backup tool waits, so its copy may have incomplete data. */
+/* Refuses a waiting backup tool if a restore has begun, because its snapshot may have incomplete
+ * data. */
 static void
 refuse_if_restoring(struct downstream *f)
 {
@@ -442,16 +447,16 @@ downstream_take_snapshot(struct replicator *r, const struct sync_handoff *p, int
         close(fd);
 }
 
-/* ---- its beginning --------------------------------------------------------------------------- */
+/* ---- accepting a replica --------------------------------------------------------------------- */
 
-/* Is the stream kept for who may come? A server that follows always does. */
+/* Does this server keep a backlog? A replica always does. */
 static bool
 is_kept(const struct replica_sh *sh)
 {
     return atomic_load(&sh->wanted) != 0 || atomic_load(&sh->upstream.reads) != 0;
 }
 
-/* Does the stream still have what it lacks? */
+/* Does the backlog still have everything that the replica lacks? */
 static bool
 can_sync_partially(const struct replicator *r, const struct sync_handoff *p)
 {
@@ -469,7 +474,7 @@ free_place(const struct replicator *r)
     return NULL;
 }
 
-/* Those that have gone may not have been looked at yet: they make room for those that come. */
+/* Finds a free entry. If there is none, checks for replicas that have disconnected unnoticed. */
 static struct downstream_sh *
 make_place(struct replicator *r)
 {
@@ -483,7 +488,7 @@ make_place(struct replicator *r)
     return free_place(r);
 }
 
-/* To PSYNC or SYNC: the rest of the stream, or a copy. */
+/* Answers PSYNC or SYNC with a partial or a full sync. */
 static void
 answer(struct downstream *f)
 {
@@ -517,14 +522,15 @@ answer(struct downstream *f)
     }
 }
 
-/* Its place in the list in force. */
+/* Returns the replica's position in the current member list, from 1 on; 0: none. */
 static uint32_t
 member_of(const struct downstream *f)
 {
-    return f->asked.options & SYNC_HANDOFF_VOTES ? members_find(f->r, f->asked.ip, f->asked.port) : 0;
+    return f->asked.options & SYNC_HANDOFF_VOTES ? members_find(f->r, f->asked.ip, f->asked.port)
+                                                 : 0;
 }
 
-/* A member has one vote, also if it comes again before its old link is seen to be dead. */
+/* A member has one vote, even if it reconnects before its old link is found dead. */
 static void
 drop_earlier(struct replicator *r, const struct sync_handoff *p)
 {
@@ -538,9 +544,10 @@ drop_earlier(struct replicator *r, const struct sync_handoff *p)
 void
 downstream_begin(struct replicator *r, const struct sync_handoff *p, int fd)
 {
-    if ((p->options & SYNC_HANDOFF_VOTES) && membership_is_newer(r->members.list.version, p->list)) {
+    if ((p->options & SYNC_HANDOFF_VOTES) &&
+        membership_is_newer(r->members.list.version, p->list)) {
         if (fd >= 0)
-            close(fd); /* the list has changed since a worker told it: it comes again */
+            close(fd); /* a worker sent it a list that is outdated now; it will reconnect */
         return;
     }
     drop_earlier(r, p);
@@ -581,7 +588,7 @@ downstream_begin(struct replicator *r, const struct sync_handoff *p, int fd)
     sweep(r);
 }
 
-/* ---- what it says ---------------------------------------------------------------------------- */
+/* ---- requests from the replica --------------------------------------------------------------- */
 
 void
 downstream_wake_workers(const struct replicator *r)
@@ -598,7 +605,7 @@ is_word(const struct resp_arg *a, const char *word)
     return a->len == strlen(word) && strncasecmp(a->data, word, a->len) == 0;
 }
 
-/* Do word and offset stand there? */
+/* Is argument i this word, followed by a non-negative number? Stores that in *offset. */
 static bool
 read_number_option(const struct resp_request *q, int i, const char *word, uint64_t *offset)
 {
@@ -618,7 +625,8 @@ handle_wish(struct downstream *f, const struct resp_request *q)
     char error[PARAM_ERROR_MAX];
     uint64_t since_ms, priority;
     if (q->argc != 7 || !is_word(&q->argv[0], "replconf") ||
-        !read_number_option(q, 1, "kvstash-wish", &since_ms) || !read_number_option(q, 3, "priority", &priority))
+        !read_number_option(q, 1, "kvstash-wish", &since_ms) ||
+        !read_number_option(q, 3, "priority", &priority))
         return;
     const struct resp_arg *text = &q->argv[6];
     f->declines = priority == 0;
@@ -689,7 +697,8 @@ handle_replconf(struct downstream *f, const struct resp_request *q)
         f->reaches = (unsigned)reaches;
         f->reported_ms = clock_ms();
     }
-    if (q->argc < 3 || !is_word(&q->argv[0], "replconf") || !read_number_option(q, 1, "ack", &offset))
+    if (q->argc < 3 || !is_word(&q->argv[0], "replconf") ||
+        !read_number_option(q, 1, "ack", &offset))
         return;
     if (offset > replica_offset(f->r->sh)) {
         drop(f, "it acknowledged an offset beyond the end of the replication stream");
@@ -698,13 +707,14 @@ handle_replconf(struct downstream *f, const struct resp_request *q)
     atomic_store(&f->sh->acked, offset);
     if (atomic_exchange(&f->sh->says, 1) == 0 && votes_needs_lease(&f->r->engine))
         process_want(f->r->heritage, heritage_first(f->r->heritage, SHM_PROC_PERSISTER),
-            SHM_PROC_WANTED_LOG); /* it is to hear who leads (persist/feed.c) */
-    if (read_number_option(q, 3, "fack", &synced) && synced <= offset) /* else another stream's, still */
+            SHM_PROC_WANTED_LOG); /* the stream must announce the token (persist/feed.c) */
+    /* a higher one is from an earlier stream */
+    if (read_number_option(q, 3, "fack", &synced) && synced <= offset)
         atomic_store(&f->sh->synced, synced);
     compare_rules(f);
     f->session.last_command = "replconf";
     client_entry_update(f->r, &f->session);
-    lease_renew(f->r); /* before workers look whether replies may leave */
+    lease_renew(f->r); /* before workers check whether they may send delayed replies */
     downstream_wake_workers(f->r);
 }
 
@@ -739,7 +749,7 @@ receive(struct downstream *f)
         drop_and_reserve(f, strerror(errno));
     } else if (n > 0) {
         f->in.len += (size_t)n;
-        /* whatever it says: while it loads its copy it sends empty lines */
+        /* Any input counts: a replica sends empty lines while it loads its snapshot. */
         atomic_store(&f->sh->acked_ms, clock_ms());
         parse(f);
     }
@@ -759,7 +769,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
     sweep(r);
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- all replicas ---------------------------------------------------------------------------- */
 
 void
 downstream_serve_all(struct replicator *r)
@@ -782,8 +792,8 @@ downstream_all_sent(const struct replicator *r)
     return true;
 }
 
-/* Its copy is made, or cannot be. A file that has not come by the next look went to a dead
- * replicator. */
+/* Checks whether the replica's snapshot is done or has failed. A finished file that has not arrived
+ * by the next check went to a replicator that died, and is requested again. */
 static void
 check_snapshot(struct downstream *f)
 {
@@ -826,14 +836,14 @@ watch(struct downstream *f, int64_t now)
             drop(f, "it has read nothing of its full sync within repl-timeout");
     } else if (state == DOWNSTREAM_WAITS && !f->gone && now - f->sent_ns > KEEPALIVE_NS) {
         f->sent_ns = now;
-        buf_append_str(&f->out, "\n"); /* no part of the stream: that begins behind the copy */
+        buf_append_str(&f->out, "\n"); /* not part of the stream, which begins after the snapshot */
         serve(f);
     }
 }
 
-/* Without followers the stream is kept for repl-backlog-ttl. A server that follows another one
- * keeps it: it may lead one day, and the others then go on from there. It also stays while a copy
- * is made, because the next follower joins that copy, and needs all writes since its cut. */
+/* Without replicas the backlog lasts for repl-backlog-ttl. A replica always keeps it: it may be
+ * promoted, and the others then resume from it. The backlog also stays while a snapshot is made,
+ * because the next replica shares that snapshot, and needs all writes since its snapshot point. */
 static void
 keep_stream(struct replicator *r, int64_t now)
 {

@@ -1,14 +1,15 @@
-/* follower.h - a server that follows this one: its full copy, the stream, what it says of itself.
+/* downstream.h - serves this server's replicas: sends them full syncs and the replication stream,
+ * and reads their acknowledgements.
  *
- *     WAITS    the persister is asked for a copy; as soon as its offset is known the follower is told
- *     COPIES   it is sent the file
- *     ONLINE   it is sent the stream
+ *     WAITS    the persister makes a snapshot; the replica gets the offset when the file is ready
+ *     SYNCS    the replica receives the file
+ *     ONLINE   the replica receives the stream
  *
- * With a partial copy it is ONLINE at once. A follower that reads too slowly, or says nothing for
- * repl-timeout, is closed, and comes again.
+ * With a partial sync a replica is ONLINE at once. The replicator disconnects a replica that reads
+ * too slowly, or that sends nothing for repl-timeout; the replica then reconnects.
  *
- * Process: replicator. Locks: none. Crash: the connections end with the process; followers come
- * again, and go on where they were.
+ * Process: replicator. Locks: CONFIG, to read parameters. Crash: the connections close with the
+ * process; replicas reconnect and resume at their offsets.
  */
 #ifndef KVSTASH_REPLICATOR_DOWNSTREAM_H
 #define KVSTASH_REPLICATOR_DOWNSTREAM_H
@@ -16,22 +17,25 @@
 #include "replication/replica/sync_handoff.h"
 #include "replication/replicator/replicator.h"
 
-/* A predecessor's followers are gone. The stream is kept for them for a while: they come again. */
+/* Clears the previous replicator's list of replicas, and keeps the backlog for a while, since they
+ * will reconnect. */
 void downstream_inherit(struct replicator *r);
-/* Keeps it for no absent follower any more: a full sync needs that memory, and ends the stream. */
+/* Stops keeping the backlog for disconnected replicas: an incoming full sync needs that memory, and
+ * ends this stream. */
 void downstream_forget_absent(struct replicator *r);
-/* Takes the connection over. */
+/* Takes over a connection on which a worker has received PSYNC or SYNC. */
 void downstream_begin(struct replicator *r, const struct sync_handoff *p, int fd);
-/* A full copy's file has come. */
+/* Takes the snapshot file from the persister, and starts sending it to the replicas that wait for
+ * it. */
 void downstream_take_snapshot(struct replicator *r, const struct sync_handoff *p, int fd);
-/* There may be more of the stream, or a copy's offset: sends what can be sent. */
+/* Sends each replica as much of its snapshot or of the stream as is possible now. */
 void downstream_serve_all(struct replicator *r);
-/* Has everybody who is on the stream been sent all of it? */
+/* Has the whole stream been sent to every online replica? */
 bool downstream_all_sent(const struct replicator *r);
-/* Ten times a second: signs of life, limits. */
+/* Sends keepalives, and checks timeouts and limits. Call it ten times a second. */
 void downstream_watch_all(struct replicator *r);
 void downstream_close_all(struct replicator *r, const char *why);
-/* Describes those that get the stream. Valid until one is closed. */
+/* Describes the online replicas. The result is valid until one of them is closed. */
 void downstream_links(const struct replicator *r, struct replica_links *links);
 /* Wakes the workers whose clients wait for replicas (replica/cmd_wait.h, replica/quorum.h). */
 void downstream_wake_workers(const struct replicator *r);

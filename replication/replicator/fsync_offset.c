@@ -1,4 +1,4 @@
-/* synced.c - see synced.h. */
+/* fsync_offset.c - see fsync_offset.h. */
 #include "replication/replicator/fsync_offset.h"
 
 #include <string.h>
@@ -9,7 +9,8 @@ fsync_offset_begin(struct fsync_offset *s)
     *s = (struct fsync_offset){0};
 }
 
-/* When there is no room the newest mark moves on: the older ones are on the disk sooner. */
+/* If the array is full, the new mark replaces the newest one, because the older ones reach the disk
+ * sooner. */
 void
 fsync_offset_note(struct fsync_offset *s, uint64_t ticket, uint64_t offset)
 {

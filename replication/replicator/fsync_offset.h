@@ -1,10 +1,12 @@
-/* synced.h - how much of the leader's stream is on this server's disk: FACK, for WAITAOF there.
+/* fsync_offset.h - tracks up to which replication offset a replica has fsynced its data. The
+ * replica reports that as FACK, for WAITAOF at the primary.
  *
- * The append-only file tells which ticket it has on the disk (persist_sh.synced), the leader wants
- * an offset. So the applier's place is noted now and then with the newest ticket.
+ * The persister reports which ticket of the append-only file is on the disk (persist_sh.synced),
+ * but the primary needs an offset. So the replicator regularly records the applied offset together
+ * with the newest ticket.
  *
- * Process: replicator. Locks: none. Crash: the successor notes anew; until the next sync it tells
- * nothing.
+ * Process: replicator. Locks: none. Crash: the next replicator starts without marks, and reports no
+ * offset until the next fsync.
  */
 #ifndef KVSTASH_REPLICATOR_FSYNC_OFFSET_H
 #define KVSTASH_REPLICATOR_FSYNC_OFFSET_H
@@ -17,15 +19,15 @@
 struct fsync_offset {
     struct fsync_offset_mark {
         uint64_t ticket, offset;
-    } mark[FSYNC_OFFSET_MARKS]; /* both grow; those that are not on the disk yet */
+    } mark[FSYNC_OFFSET_MARKS]; /* ascending; only those that are not on the disk yet */
     unsigned marks;
     uint64_t offset; /* up to here everything is on the disk; 0: not known */
     uint64_t next;   /* the records before this ticket have exactly that much of the stream */
 };
 
-/* Another stream, or another place in it. */
+/* Resets the state for another stream, or for another position in it. */
 void fsync_offset_begin(struct fsync_offset *s);
-/* What all tickets up to this one have changed has the stream up to the offset. */
+/* Records that the commits up to this ticket contain the stream up to this offset. */
 void fsync_offset_note(struct fsync_offset *s, uint64_t ticket, uint64_t offset);
 /* Everything before this ticket is on the disk. True: `offset` has grown. */
 bool fsync_offset_advance(struct fsync_offset *s, uint64_t ticket);

@@ -1,4 +1,4 @@
-/* functions_copy.c - see functions_copy.h. */
+/* functions_rdb.c - see functions_rdb.h. */
 #include "replication/replicator/functions_rdb.h"
 
 #include <errno.h>

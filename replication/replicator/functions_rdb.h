@@ -1,13 +1,15 @@
-/* functions_copy.h - an RDB file with the libraries of functions alone: redis-cli --functions-rdb.
+/* functions_rdb.h - builds an RDB file with only the function libraries, for redis-cli
+ * --functions-rdb.
  *
- * Process: replicator. Locks: CHANNELS, for a moment. Crash: the file has no name.
+ * Process: replicator. Locks: CHANNELS, for a moment. Crash: the file has no name, so nothing is
+ * left.
  */
 #ifndef KVSTASH_REPLICATOR_FUNCTIONS_RDB_H
 #define KVSTASH_REPLICATOR_FUNCTIONS_RDB_H
 
 #include "runtime/server/engine.h"
 
-/* Opens it; -1: errno tells why not. */
+/* Returns the descriptor of a new in-memory file. -1: see errno. */
 int functions_rdb_open(struct engine *e);
 
 #endif

@@ -15,12 +15,12 @@
 #include "replication/replicator/peer_request.h"
 #include "runtime/config/config.h"
 
-#define ALONE_MS 3000  /* without a leader */
+#define ALONE_MS 3000  /* without a primary */
 #define UNSEEN_MS 5000 /* sentinels ask every second */
 #define EACH_MS 1000
-#define HANDSHAKE_MS 5000 /* two busy machines may need so long for it */
+#define HANDSHAKE_MS 5000 /* two busy machines may need this long for TLS */
 #define OWN_TEXT (PARAM_TEXT_MAX + CONTROL_RUN_ID + 24)
-#define WORDS 13 /* SENTINEL GREET, the ten that sentinels take, and the end */
+#define WORDS 13 /* SENTINEL GREET, the ten arguments that sentinels accept, and NULL */
 
 static bool
 is_alone(const struct replicator *r)
@@ -31,7 +31,7 @@ is_alone(const struct replicator *r)
         down_ms != 0 && clock_ms() - down_ms > ALONE_MS;
 }
 
-/* May sentinels have lost its group? */
+/* Could the sentinels have lost track of this server's group? */
 static bool
 is_lost(const struct replicator *r)
 {
@@ -39,7 +39,7 @@ is_lost(const struct replicator *r)
         (is_alone(r) || managed_unseen_ms(&r->engine) > UNSEEN_MS);
 }
 
-/* The texts that sentinels have left here. */
+/* Returns what the sentinels have stored on this server about their group. */
 static struct token_memory
 memory_of(struct replicator *r)
 {
@@ -49,8 +49,8 @@ memory_of(struct replicator *r)
     return m;
 }
 
-/* "10.0.0.4/6379/RUN-ID", with the address under which it would follow another one. A sentinel of an earlier version
- * passes over a word without a colon. "": the address is not known, or IPv6. */
+/* Writes "10.0.0.4/6379/RUN-ID", with the address that this server would announce as a replica.
+ * Older sentinels ignore an argument without a colon. "": the address is not known, or is IPv6. */
 static void
 write_own(struct replicator *r, char text[OWN_TEXT])
 {
@@ -82,7 +82,7 @@ write_greeting(struct replicator *r, struct token_memory *m)
     if (r->members.list.id != 0)
         words[n++] = id;
     if (m->known_as[0])
-        words[n++] = m->known_as; /* a sentinel of an earlier version passes over it */
+        words[n++] = m->known_as; /* older sentinels ignore it */
     for (char *x = strtok_r(m->members, " ", &rest); x && n < WORDS - 1;
          x = strtok_r(NULL, " ", &rest))
         words[n++] = x;
@@ -90,8 +90,8 @@ write_greeting(struct replicator *r, struct token_memory *m)
     peer_request_add(&r->greet.link.out, words);
 }
 
-/* Each sentinel's address, and then its port on this machine: if all machines have moved, that is the only one
- * that can be found. */
+/* Tries each sentinel at its address, and then at its port on this machine. If all machines have
+ * moved, only the local sentinel can be found. */
 static struct replica_role
 next_sentinel(const struct greet *g, const struct replica_role sentinel[], unsigned n)
 {
@@ -107,7 +107,7 @@ begin_greeting(struct replicator *r)
     struct greet *g = &r->greet;
     struct token_memory m = memory_of(r);
     struct replica_role sentinel[VOTES_MEMBERS];
-    /* a sentinel of an earlier version tells only where the engine is */
+    /* older sentinels report only the addresses of etcd */
     unsigned n = votes_split(m.sentinels[0] ? m.sentinels : m.etcd_at, sentinel);
     g->began_ms = clock_ms();
     if (n == 0 || !m.members[0])
@@ -122,7 +122,8 @@ begin_greeting(struct replicator *r)
     write_greeting(r, &m);
 }
 
-/* False: it has ended. What it answers is of no interest, but unread it would cut off what was sent. */
+/* False: the connection has ended. The reply does not matter, but closing with unread input would
+ * cut off the request. */
 static bool
 handle_io(struct replicator *r, int events)
 {

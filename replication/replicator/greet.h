@@ -1,13 +1,18 @@
-/* greet.h - a server makes its group known to sentinels that have lost it.
+/* greet.h - announces this server and its group to sentinels that have lost track of them (SENTINEL
+ * GREET).
  *
- * Sentinels that have lost their directories know one address, that of their file. If that server never returns they
- * find no other one; nor do any sentinels find servers that have got new addresses. So a server that no sentinel has
- * asked for its state for some seconds, or that has had no leader for so long, tells the sentinels that it knows
- * (replica/managed.h) where it is, what they call the group, and which servers there are: SENTINEL GREET, about once a
- * second to one of them, with the login of the link to a leader, and over TLS if that link is (tls-replication). It
- * looks for them at its own address, too: a sentinel on the same machine has moved with it.
+ * Sentinels that have lost their data directories know only the address in their configuration
+ * file. If that server never returns, they find no other one. Nor can any sentinel find servers
+ * whose addresses have changed. So if no sentinel has polled a server for some seconds, or it has
+ * had no primary for some seconds, the server contacts the sentinels that it remembers
+ * (replica/managed.h). It sends its address, their name for the group, and the list of servers.
  *
- * Process: replicator. Locks: CONFIG, for a moment. Crash: the successor goes on. Fails: the next one is tried.
+ * It greets about one sentinel a second, with the login and the TLS setting (tls-replication) of
+ * the link to a primary. It also tries their ports at its own address, because a sentinel on the
+ * same machine has moved with it.
+ *
+ * Process: replicator. Locks: CONFIG, for a moment. Crash: the next replicator continues. Fails:
+ * the server tries the next sentinel.
  */
 #ifndef KVSTASH_REPLICATOR_GREET_H
 #define KVSTASH_REPLICATOR_GREET_H
@@ -24,13 +29,13 @@ struct greet {
     struct connection link;
     bool up, heard; /* it is connected; the sentinel has answered */
     int64_t began_ms;
-    unsigned next;             /* of the sentinels */
-    char own[INET_ADDRSTRLEN]; /* this machine's, as the last connection had it; "": not known */
+    unsigned next;             /* selects the next address to try */
+    char own[INET_ADDRSTRLEN]; /* local address of the last connection; "": not known */
 };
 
 void greet_open(struct replicator *r);
 
-/* Ten times a second. */
+/* Starts or ends a greeting when that is due. Call it ten times a second. */
 void greet_turn(struct replicator *r);
 
 #endif

@@ -1,7 +1,7 @@
-/* clerk.c - see clerk.h.
+/* helper.c - see helper.h.
  *
- * Both sides send messages of one length over a pair of sockets. Each name is looked up by a process
- * of its own, which answers on the same socket: so files never wait for a name server.
+ * Both sides send fixed-size messages over a socket pair. The helper forks a process for each name
+ * lookup, which replies on the same socket. So file operations never wait for a name server.
  */
 #include "replication/replicator/helper.h"
 
@@ -30,17 +30,17 @@
 
 #define TEXT_MAX 1024u
 #define NAMES (2 * VOTES_MEMBERS)
-#define FRESH_NS 5000000000LL /* an address counts for so long */
+#define FRESH_NS 5000000000LL /* how long a lookup's result is cached */
 #define LOOKUP_S 30
-#define LOST_NS (2 * LOOKUP_S * 1000000000LL) /* nobody is left who would answer */
-#define OWN_FD 3                              /* the clerk's socket */
-#define MEMORY_FD 4                           /* and heritage.copy_memory; it keeps no others */
+#define LOST_NS (2 * LOOKUP_S * 1000000000LL) /* by then the lookup process must have died */
+#define OWN_FD 3                              /* the helper's socket */
+#define MEMORY_FD 4 /* heritage.copy_memory; higher descriptors are closed */
 
 enum task { FIND_HOST, OPEN_COPY, OPEN_SPOOL, OPEN_LOST, READ_TOKEN, WRITE_TOKEN };
 
 struct message {
     enum task task;
-    int error;               /* of an answer: an errno; FIND_HOST: 1, the text says why */
+    int error;               /* in a reply: an errno; for FIND_HOST 1, with the reason in `text` */
     struct token_file token; /* OPEN_LOST: `promised` is in the file's name */
     uint64_t free_bytes;     /* OPEN_SPOOL: of the disk */
     char host[REPLICA_HOST_MAX];
@@ -48,8 +48,8 @@ struct message {
 };
 
 struct name {
-    char host[REPLICA_HOST_MAX]; /* "": the place is free */
-    int64_t asked_ns;            /* 0: nobody looks it up now */
+    char host[REPLICA_HOST_MAX]; /* "": the entry is free */
+    int64_t asked_ns;            /* 0: no lookup is running */
     int64_t known_ns;            /* 0: there is no answer */
     bool fails;
     char text[TEXT_MAX];
@@ -73,9 +73,9 @@ send_message(int socket, const struct message *m, int fd)
     return true;
 }
 
-/* ---- the clerk's side: names ----------------------------------------------------------------- */
+/* ---- the helper's side: host names ----------------------------------------------------------- */
 
-/* Of the process that looks one name up. */
+/* The state of a process that resolves one name. */
 static struct {
     int socket;
     struct message answer;
@@ -89,7 +89,7 @@ give_up(int number)
     _exit(0);
 }
 
-/* As many whole addresses as there is room for. */
+/* Copies as many complete addresses as fit. */
 static void
 put_addresses(struct message *m, const struct buf *addresses)
 {
@@ -128,9 +128,10 @@ look_up(int socket, const struct message *asked, pid_t helper)
     _exit(0);
 }
 
-/* ---- the clerk's side: files ----------------------------------------------------------------- */
+/* ---- the helper's side: files ---------------------------------------------------------------- */
 
-/* What is lost elsewhere is on the disk when it is written: the replicator, sealed, can sync nothing. */
+/* lost-TOKEN.aof gets O_DSYNC, because it has the only copy of its writes, and the sandboxed
+ * replicator cannot call fsync. */
 static int
 open_file(const struct message *m, const char *dir)
 {
@@ -207,14 +208,15 @@ serve(int socket, const char *dir)
     _exit(0);
 }
 
-/* It keeps nothing that it inherited: others would not see the end of what it held. */
+/* The helper closes the descriptors that it has inherited. Otherwise their peers would never see
+ * them close. */
 static _Noreturn void
 helper_main(const struct heritage *h, int socket, pid_t replicator, const char *dir)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != replicator)
         _exit(1);
-    signal(SIGCHLD, SIG_IGN); /* nobody asks how look-ups have ended */
+    signal(SIGCHLD, SIG_IGN); /* nobody waits for the lookup processes */
     process_title(h, "clerk", -1);
     int memory = fcntl(h->copy_memory, F_DUPFD, MEMORY_FD + 1);
     if (dup2(socket, OWN_FD) < 0 || dup2(memory, MEMORY_FD) < 0)
@@ -292,7 +294,7 @@ take_answer(struct helper *c, struct message *m, int *fd)
     return true;
 }
 
-/* The name's place: its own, or the one that was used last the longest time ago. */
+/* Returns the host's cache entry. If it has none, it gets the one with the oldest lookup. */
 static struct name *
 cache_entry_of(struct helper *c, const char *host)
 {
@@ -331,7 +333,7 @@ helper_resolve(struct helper *c, const char *host, const char **text)
     return HELPER_PENDING;
 }
 
-/* Has a file's task done, and waits for the answer. */
+/* Sends a file task to the helper, and waits for the reply. */
 static bool
 run_file_task(struct helper *c, struct message *m, int *fd)
 {

@@ -1,11 +1,11 @@
-/* clerk.h - what the replicator may not do itself once it is sealed (server/sealed.h): look up names
- * of hosts, and open files in the data directory.
+/* helper.h - a helper process that resolves host names and opens files in the data directory for
+ * the replicator, whose sandbox forbids both (server/sealed.h).
  *
- * The clerk is a process of the replicator's. Nobody waits for a name: who needs one asks again until
- * it is known. For files the replicator waits, as it needs what the disk says.
+ * The helper is a child of the replicator. Name lookups do not block: the caller repeats its call
+ * until the result is known. File operations block, because the replicator needs their result.
  *
- * Process: replicator. Locks: none. Crash: neither outlives the other; the replicator's successor has
- * a clerk of its own.
+ * Process: replicator. Locks: CONFIG, to read parameters. Crash: neither process outlives the
+ * other; the next replicator starts its own helper.
  */
 #ifndef KVSTASH_REPLICATOR_HELPER_H
 #define KVSTASH_REPLICATOR_HELPER_H
@@ -19,26 +19,29 @@ struct helper;
 struct engine;
 struct heritage;
 
-/* Makes the process; before the seal. NULL: errno. */
+/* Forks the helper. Call it before the replicator enters its sandbox. NULL: see errno. */
 struct helper *helper_open(struct engine *e, const struct heritage *h);
 void helper_close(struct helper *c);
 
 enum helper_lookup {
-    HELPER_PENDING,  /* it is not known yet */
-    HELPER_RESOLVED, /* *text: addresses in digits, each with a NUL behind it, the last one with two */
-    HELPER_FAILED, /* *text: why there is none */
+    HELPER_PENDING,  /* the lookup is still running */
+    HELPER_RESOLVED, /* *text: numeric addresses, each ended by a NUL, the last one by two */
+    HELPER_FAILED,   /* *text: why there is none */
 };
-/* *text is valid until the next call. What was found a moment ago is not asked again. */
+/* Resolves a host name, or returns a recent result from the cache. *text is valid until the next
+ * call. */
 enum helper_lookup helper_resolve(struct helper *c, const char *host, const char **text);
 
-/* An empty file for a full copy (LOADING_COPY_NAME), or if the data directory is read-only the one
- * in memory (heritage.h); the caller closes it. -1: errno. */
+/* Opens an empty file for a full sync (LOADING_COPY_NAME), or the in-memory file (heritage.h) if
+ * the data directory is read-only. The caller closes it. -1: see errno. */
 int helper_open_sync_file(struct helper *c);
-/* The same for lost-TOKEN.aof (lost.h). */
+/* Opens an empty lost-TOKEN.aof (lost_writes.h). The caller closes it. -1: see errno. */
 int helper_open_lost(struct helper *c, uint64_t token);
-/* An empty file without a name in the data directory, and the room on its disk. -1: errno. */
+/* Opens an empty, unlinked file in the data directory, and reports the free disk space. -1: see
+ * errno. */
 int helper_open_spool(struct helper *c, uint64_t *free_bytes);
-/* The promise to the group. False: errno. */
+/* These read and write kvstash.token, which has this server's promise to its group. False: see
+ * errno. */
 bool helper_read_token(struct helper *c, struct token_file *f);
 bool helper_write_token(struct helper *c, const struct token_file *f);
 

@@ -1,9 +1,10 @@
-/* lag.h - decides about a replica that is behind: go on, make writers wait, or disconnect it.
+/* lag.h - decides whether a primary tolerates a lagging replica, makes writers wait for it, or
+ * disconnects it.
  *
- * The lag is the part of the stream that the primary has not sent. A replica comes online with all
- * that was written during its full sync. That debt does not count against the limits, or a large,
- * busy primary would never get a replica. Each byte sent lowers the debt a little, so a replica
- * must be faster than the writers until it has caught up.
+ * The lag is the part of the stream that the primary has not sent. A replica comes online lagging
+ * by all that was written during its full sync. That debt does not count against the limits, or a
+ * large, busy primary would never get a replica. Each byte sent lowers the debt a little, so a
+ * replica must be faster than the writers until it has caught up.
  *
  * Process: replicator. Pure: times are arguments, in monotonic nanoseconds.
  */
@@ -13,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LAG_STALL_NS 500000000LL /* writers do not wait for a replica that reads nothing so long */
+#define LAG_STALL_NS 500000000LL /* writers stop waiting for a replica that stalls this long */
 
 struct lag_limits {
     uint64_t hard_bytes, soft_bytes; /* client-output-buffer-limit replica; 0: none */

@@ -19,10 +19,10 @@ lease_note(struct replicator *r)
         !lease_state_note(&r->lease.state, now, replica_offset(r->sh)))
         return;
     if (managed_on(&r->engine) || atomic_load(&r->engine.control->members) == 1)
-        lease_renew(r); /* nobody has to acknowledge anything if nobody else may lead */
+        lease_renew(r); /* a primary without possible successors needs no acknowledgement */
 }
 
-/* What all those have acknowledged whom the sentinels have named. */
+/* Returns the offset acknowledged by all the successors that the sentinels have named. */
 static uint64_t
 confirmed_by_all(struct replicator *r, const struct replica_links *links)
 {
@@ -43,7 +43,7 @@ lease_renew(struct replicator *r)
 {
     struct votes_sh *v = votes_shared(r->engine.control);
     bool managed = managed_on(&r->engine);
-    int64_t had = atomic_load(&v->lease_ns); /* before the look at who else may lead (managed.c) */
+    int64_t had = atomic_load(&v->lease_ns); /* read before the successors (managed.c) */
     struct replica_links links;
     if (!votes_needs_lease(&r->engine) || atomic_load(&v->leads) == 0)
         return;
@@ -57,12 +57,13 @@ lease_renew(struct replicator *r)
         atomic_store(&r->sh->upstream.down_ms, 0);
 }
 
-/* Clients of a leader that no majority follows get errors. Its log and INFO say who is missing. */
+/* A primary without a majority answers clients with errors. Its log and INFO show which members are
+ * missing. */
 void
 lease_watch(struct replicator *r)
 {
     struct votes_sh *v = votes_shared(r->engine.control);
-    uint64_t refuse = atomic_load(&v->refuse); /* known after the first words */
+    uint64_t refuse = atomic_load(&v->refuse); /* known only after the first warning */
     char missing[VOTES_WHY], why[VOTES_WHY + 120];
     bool lacks = lease_state_lacks_majority(&r->lease.state, v, clock_boot_ns()) &&
         votes_on(&r->engine);

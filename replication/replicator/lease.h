@@ -1,8 +1,10 @@
-/* lease.h - until when may this server answer clients as its group's leader?
+/* lease.h - renews a primary's lease, the time until which it may serve clients, from its replicas'
+ * acknowledgements.
  *
  * topology/lease_state.h decides; this file gives it the clock and the links, and writes the log.
  *
- * Process: replicator. Locks: none. Crash: the successor's lease begins with new acknowledgements.
+ * Process: replicator. Locks: CONFIG, for a moment. Crash: the next replicator's lease begins with
+ * new acknowledgements.
  */
 #ifndef KVSTASH_REPLICATOR_LEASE_H
 #define KVSTASH_REPLICATOR_LEASE_H
@@ -16,17 +18,18 @@ struct replicator;
 
 struct lease {
     struct lease_state state;
-    struct managed_successors others; /* copied when there are new ones */
+    struct managed_successors others; /* the possible successors; copied when they change */
     uint64_t others_given;
-    bool told;       /* that this primary has no lease, */
-    uint64_t refuse; /* and that these refuse its login (votes.h) */
+    bool told;       /* the log has reported that this primary has no lease, */
+    uint64_t refuse; /* and that these members refuse its login (votes.h) */
 };
 
-/* Often, and before the stream grows for long. */
+/* Records the stream's offset with the current time. Call it often, and before the stream grows for
+ * long. */
 void lease_note(struct replicator *r);
-/* A follower has acknowledged something. */
+/* Renews the lease after a replica's acknowledgement. */
 void lease_renew(struct replicator *r);
-/* Regularly: says so if this leader of a group that votes has no lease for long. */
+/* Reports when the primary of a voting group has long been without a lease. Call it regularly. */
 void lease_watch(struct replicator *r);
 
 #endif

@@ -1,4 +1,4 @@
-/* lost.c - see lost.h. */
+/* lost_writes.c - see lost_writes.h. */
 #include "replication/replicator/lost_writes.h"
 
 #include <errno.h>
@@ -19,7 +19,7 @@
 
 #define PIECE (1u << 20)
 
-/* The stream from there to its end. False: it has not all of it, or memory is short. */
+/* Reads the backlog from this offset to its end. False: a part is gone, or memory is short. */
 static bool
 read_stream(const struct replicator *r, uint64_t from, struct buf *b)
 {
@@ -43,7 +43,7 @@ is_word(const struct resp_request *q, const char *word)
         strncasecmp(q->argv[0].data, word, q->argv[0].len) == 0;
 }
 
-/* Messages are no data, and sentinels send some to each server that they find. */
+/* Pub/Sub messages are not data, and sentinels publish some on each server that they find. */
 static bool
 is_data(const struct resp_request *q)
 {
@@ -65,7 +65,7 @@ ends_with_own_writes(const struct replicator *r)
     return strcmp(own.id, r->demoted.id) == 0 && own.offset == r->demoted.offset;
 }
 
-/* Those that say something of the data, one after the other. Returns how many change some. */
+/* Copies the commands that concern data, in order. Returns how many of them are writes. */
 static uint64_t
 pick_commands(struct buf *from, struct buf *to, bool skips_deletions)
 {
@@ -112,7 +112,7 @@ keep_commands(struct replicator *r, uint64_t token, uint64_t n, const struct buf
         log_warning("the new primary lacks %lu commands from this server, and they cannot be saved "
                     "to %s: %s",
             (unsigned long)n, path, strerror(buf_failed(commands) ? ENOMEM : errno));
-    if (atomic_exchange(&v->lost_under, token) != token) /* else its copy has been begun again */
+    if (atomic_exchange(&v->lost_under, token) != token) /* count a repeated full sync once */
         atomic_fetch_add(&v->lost, n);
     return written;
 }
@@ -191,8 +191,9 @@ lost_writes_save(struct replicator *r, const struct history_list *copy, uint64_t
     if (has_token && from != UINT64_MAX)
         return keep_tail(r, token, from, db) ? LOST_NO_SNAPSHOT : LOST_SNAPSHOT_REQUIRED;
     if (!votes_has_any_data(e))
-        return received_has_files(e->control) && emptied_by_full_sync(e->control) ? LOST_SNAPSHOT_WANTED
-                                                                                  : LOST_NO_SNAPSHOT;
+        return received_has_files(e->control) && emptied_by_full_sync(e->control)
+            ? LOST_SNAPSHOT_WANTED
+            : LOST_NO_SNAPSHOT;
     if (continues_stream(r, copy))
         return LOST_NO_SNAPSHOT;
     /* A primary on a new disk takes writes until its sentinels stop it. */

@@ -16,7 +16,7 @@
 #include "replication/replicator/replicator.h"
 #include "lib/topology/list_change.h"
 
-#define WARN_MS 5000 /* a leader that waits so long with the next step says for whom */
+#define WARN_MS 5000 /* a primary that waits this long for the next step logs the reason */
 
 /* ---- names and addresses --------------------------------------------------------------------- */
 
@@ -54,10 +54,10 @@ members_find(struct replicator *r, const char *host, uint32_t port)
     return votes_find(&(struct votes_resolver){is_alias, r}, member, n, &at);
 }
 
-/* ---- the list in force ----------------------------------------------------------------------- */
+/* ---- the current list ------------------------------------------------------------------------ */
 
-/* The list or write-quorum has changed. Followers are closed first: workers must not count their
- * acknowledgements by another list than the one that they were told. */
+/* Applies a new list or write-quorum. It disconnects the replicas first: workers must count their
+ * acknowledgements only under the list that those replicas received. */
 static void
 apply_list(struct replicator *r)
 {
@@ -97,7 +97,7 @@ members_adopt(struct replicator *r, const struct member_list *list)
 
 /* ---- the parameters -------------------------------------------------------------------------- */
 
-/* True: quorum-members are not what this process saw last. */
+/* True: quorum-members has changed since this process last read it. */
 static bool
 read_wish(struct replicator *r)
 {
@@ -123,14 +123,14 @@ look_at_parameters(struct replicator *r)
     uint64_t config = atomic_load(&r->engine.control->config.generation) + 1;
     if (config == m->config)
         return;
-    m->config = config; /* before the look: a later change is seen the next time */
+    m->config = config; /* first, so that the next call sees a later change */
     bool wishes = read_wish(r);
     votes_list(&r->engine, &list);
     bool regroups = votes_group(&r->engine, list.text) != m->group;
     if (regroups)
         apply_list(r);
     if ((wishes || regroups) && replica_role(r->sh).host[0])
-        upstream_reconnect(r->upstream); /* the new link tells the wish */
+        upstream_reconnect(r->upstream); /* the new link sends the wish */
 }
 
 void
@@ -144,7 +144,7 @@ members_open(struct replicator *r)
     apply_list(r);
 }
 
-/* ---- the leader's steps ---------------------------------------------------------------------- */
+/* ---- the primary's steps --------------------------------------------------------------------- */
 
 static void
 log_wait(struct members *m, const char *missing, const char *wish)

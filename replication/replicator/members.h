@@ -1,10 +1,12 @@
-/* members.h - the list of voting members in force, and the leader's steps towards quorum-members.
+/* members.h - maintains the current list of voting members, which the primary changes step by step
+ * to match quorum-members.
  *
- * topology/list_change.h decides. The leader tells its list when a link begins (terms.h), so
- * all links begin anew when the list changes. Followers tell their wishes over the link.
+ * topology/list_change.h decides. The primary sends its list in the handshake (primary_check.h), so
+ * all replicas must reconnect when the list changes. Each replica sends its own quorum-members,
+ * called its wish, over its link.
  *
  * Process: replicator. Locks: CONFIG. Crash: kvstash.token gets a list before the region does, and
- * the successor reads it there.
+ * the next replicator reads it there.
  */
 #ifndef KVSTASH_REPLICATOR_MEMBERS_H
 #define KVSTASH_REPLICATOR_MEMBERS_H
@@ -17,21 +19,21 @@ struct replicator;
 struct members {
     uint64_t config; /* generation of the parameters that was seen last, plus 1; 0: none */
     struct members_wish wish;
-    struct member_list list; /* as votes_list tells it */
+    struct member_list list; /* as votes_list returns it */
     uint64_t group;          /* votes_group of that list */
-    uint64_t since;          /* the stream ended here when the list came into force */
-    int64_t waits_ms;        /* since when a leader's list is not the newest wish; 0: it is */
-    bool told;               /* the log says what it waits for */
+    uint64_t since;          /* the stream's offset when the list took effect */
+    int64_t waits_ms;        /* since when a primary's list differs from the newest wish; or 0 */
+    bool told;               /* the reason for that wait has been logged */
 };
 
-/* After hold_open. */
+/* After token_store_open. */
 void members_open(struct replicator *r);
-/* Ten times a second: looks at the parameters; a leader takes the next step if it can. */
+/* Checks the parameters; a primary takes the next step if it can. Call it ten times a second. */
 void members_watch(struct replicator *r);
-/* The list is in force from now on, and the disk has it. False: it cannot be stored. */
+/* Stores the list on the disk, and makes it the current one. False: it cannot be stored. */
 bool members_adopt(struct replicator *r, const struct member_list *list);
-/* The place of the server with this address in the list, from 1 on; 0: it has none, or a name is
- * still being looked up. A server is found by its name as well as by its address. */
+/* Returns the position of this server address in the list, from 1 on. 0: it is not listed, or a
+ * name is still being resolved. Both host names and IP addresses match. */
 unsigned members_find(struct replicator *r, const char *host, uint32_t port);
 
 #endif

@@ -1,4 +1,4 @@
-/* starved.c - see starved.h. */
+/* oom_resync.c - see oom_resync.h. */
 #include "replication/replicator/oom_resync.h"
 
 #include <stdlib.h>
@@ -9,7 +9,8 @@
 void
 oom_resync_note(struct oom_resync *s, uint64_t offset)
 {
-    *s = (struct oom_resync){.offset = offset, .failures = s->offset == offset ? s->failures + 1 : 1};
+    *s = (struct oom_resync){
+        .offset = offset, .failures = s->offset == offset ? s->failures + 1 : 1};
 }
 
 bool

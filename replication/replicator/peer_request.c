@@ -1,4 +1,4 @@
-/* say.c - see say.h. */
+/* peer_request.c - see peer_request.h. */
 #include "replication/replicator/peer_request.h"
 
 #include <string.h>
@@ -34,7 +34,7 @@ int64_t
 peer_request_own_port(const struct engine *e)
 {
     int64_t announced = config_number(e, PARAM_REPLICA_ANNOUNCE_PORT);
-    if (!announced && config_yes(e, PARAM_TLS_REPLICATION)) /* they follow over TLS too */
+    if (!announced && config_yes(e, PARAM_TLS_REPLICATION)) /* they replicate over TLS too */
         announced = config_number(e, PARAM_TLS_PORT);
     return announced ? announced : (int64_t)e->control->port;
 }

@@ -1,6 +1,8 @@
-/* say.h - what the replicator says to other servers, as RESP requests.
+/* peer_request.h - encodes the RESP requests that the replicator sends to other servers and to
+ * sentinels.
  *
- * Process: replicator. Locks: none. Fails: memory, as the buffer tells.
+ * Process: replicator. Locks: CONFIG, to read parameters. Fails: without memory the buffer is
+ * marked as failed.
  */
 #ifndef KVSTASH_REPLICATOR_PEER_REQUEST_H
 #define KVSTASH_REPLICATOR_PEER_REQUEST_H
@@ -8,9 +10,10 @@
 #include "lib/base/buf.h"
 #include "runtime/server/engine.h"
 
-/* One command: its words, NULL at the end. */
+/* Appends one command. `words` ends with NULL. */
 void peer_request_add(struct buf *out, const char *const *words);
-/* AUTH, as config_read_login has it. False: there is no password, and nothing is said. */
+/* Appends AUTH with the login from config_read_login. False: there is no password, so it appends
+ * nothing. */
 bool peer_request_auth(struct engine *e, struct buf *out);
 /* The port at which the others of its group reach this server. */
 int64_t peer_request_own_port(const struct engine *e);

@@ -1,4 +1,4 @@
-/* terms.c - see terms.h. */
+/* primary_check.c - see primary_check.h. */
 #include "replication/replicator/primary_check.h"
 
 #include <stdio.h>
@@ -49,7 +49,7 @@ primary_check_read(struct primary_check *t, const struct replicator *r, const ch
     t->list.id = t->group_id;
     t->token = token;
     t->whole = end;
-    replica_ids(r->sh, &ids); /* its stream was called `id` up to that byte */
+    replica_ids(r->sh, &ids); /* the primary's replication ID was `id` before `second` */
     t->common = second > 0 && strcmp(id, ids.id) == 0 ? second - 1 : UINT64_MAX;
     t->common_db = db;
     return true;

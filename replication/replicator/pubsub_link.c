@@ -1,4 +1,4 @@
-/* node_link.c - see node_link.h. */
+/* pubsub_link.c - see pubsub_link.h. */
 #include "replication/replicator/pubsub_link.h"
 
 #include <errno.h>
@@ -23,25 +23,25 @@
 #define MESSAGES 64   /* sent by one system call */
 #define TURN_CALLS 16 /* before other links have their turn */
 #define LIMIT_MOST_MS 86400000
-#define KEEPALIVE_S 5 /* a silent link is looked at so often */
+#define KEEPALIVE_S 5 /* TCP keepalive interval */
 
 enum state {
     NONE,
     CONNECTING,
-    GREETS, /* it has said who it is, and waits for all answers */
+    GREETS, /* it has sent KVSTASH NODE, and waits for all replies */
     UP,
 };
 
 struct pubsub_link {
     struct replicator *r;
     struct node_address node;
-    const struct message *first; /* the oldest that is not sent; NULL: all are */
-    size_t sent;                 /* bytes of it that are */
+    const struct message *first; /* the oldest unsent message; NULL: none */
+    size_t sent;                 /* bytes of it already sent */
     enum state state;
     struct connection link; /* its `out` goes before the first message */
     uint64_t answers;       /* that are still to come */
     int64_t tried_ns, pause_ns;
-    char why[CONNECT_WHY]; /* the link broke last; "": it has worked since */
+    char why[CONNECT_WHY]; /* why the link last broke; "": it has worked since */
 };
 
 static struct publish_sh *
@@ -57,7 +57,7 @@ pubsub_link_limit_ns(const struct replicator *r)
     return (ms < LIMIT_MOST_MS ? ms : LIMIT_MOST_MS) * 1000000;
 }
 
-/* ---- its end --------------------------------------------------------------------------------- */
+/* ---- disconnecting --------------------------------------------------------------------------- */
 
 /* A message of which the node has only a part did not run there, and is sent again. */
 static void
@@ -65,14 +65,14 @@ hang_up(struct pubsub_link *l)
 {
     if (l->state == UP) {
         atomic_fetch_sub(&shared(l)->links, 1);
-        atomic_fetch_add(&shared(l)->dropped, l->answers); /* nobody knows */
+        atomic_fetch_add(&shared(l)->dropped, l->answers); /* they may not have arrived */
     }
     connect_end(&l->link);
     l->state = NONE;
     l->sent = 0;
 }
 
-/* Told once for each reason in a row. */
+/* Closes the link and doubles the pause. Logs the reason if it has changed. */
 __attribute__((format(printf, 2, 3))) static void
 fail(struct pubsub_link *l, const char *format, ...)
 {
@@ -99,7 +99,7 @@ takes(const struct pubsub_link *l, const struct message *m)
     return m->kind == CHANNELS_PLAIN || l->node.same_group;
 }
 
-/* Behind messages that are not for this node. */
+/* Skips the messages that are not for this node. */
 static void
 skip_other_shards(struct pubsub_link *l)
 {
@@ -132,7 +132,7 @@ send_some(struct pubsub_link *l)
     struct iovec part[MESSAGES];
     int n = 0;
     for (const struct message *m = l->first; m && n < MESSAGES; m = m->next)
-        if (m == l->first || takes(l, m)) /* the first was judged when it became that */
+        if (m == l->first || takes(l, m)) /* l->first was checked when it was set */
             part[n++] = (struct iovec){(void *)(uintptr_t)m->bytes, m->len};
     part[0].iov_base = (char *)part[0].iov_base + l->sent;
     part[0].iov_len -= l->sent;
@@ -140,12 +140,13 @@ send_some(struct pubsub_link *l)
         l->link.fd, &(struct msghdr){.msg_iov = part, .msg_iovlen = (size_t)n}, MSG_NOSIGNAL);
     if (done > 0)
         count_sent(l, (size_t)done);
-    return done > 0; /* what is wrong shows when it is read */
+    return done > 0; /* the next read reports any error */
 }
 
 /* ---- connecting ------------------------------------------------------------------------------ */
 
-/* Answers to messages wake nobody: they are read before the next message, or by node_link_serve. */
+/* Replies to messages do not wake the event loop. They are read before the next message, or by
+ * pubsub_link_serve. */
 static void
 wait_for(struct pubsub_link *l, bool more)
 {
@@ -199,7 +200,8 @@ connect_now(struct pubsub_link *l)
 
 /* ---- answers --------------------------------------------------------------------------------- */
 
-/* False: the link has failed. A message that is refused is lost, and the next one may do better. */
+/* False: the link has failed. A rejected message is lost, but the link stays up for the next
+ * one. */
 static bool
 take_line(struct pubsub_link *l, const char *line)
 {
@@ -243,7 +245,7 @@ receive(struct pubsub_link *l)
     if (n <= 0 && l->link.tls && tls_relay_fault(l->link.tls)[0]) {
         fail(l, "%.200s", tls_relay_fault(l->link.tls));
     } else if (n == 0 && l->state == UP && l->answers == 0 && !l->first) {
-        hang_up(l); /* it ends idle connections (timeout): the next message makes another one */
+        hang_up(l); /* the node closed an idle link (timeout); the next message reconnects */
     } else if (n == 0) {
         fail(l, "it has closed the connection");
     } else if (n < 0 && errno != EAGAIN && errno != EINTR) {
@@ -275,7 +277,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
         handle_io(l);
 }
 
-/* ---- from outside ---------------------------------------------------------------------------- */
+/* ---- public functions ------------------------------------------------------------------------ */
 
 struct pubsub_link *
 pubsub_link_open(struct replicator *r, const struct node_address *node)

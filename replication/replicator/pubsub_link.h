@@ -1,16 +1,18 @@
-/* node_link.h - the connection on which this node publishes at another node of its cluster.
+/* pubsub_link.h - the connection over which this node forwards Pub/Sub messages to one other
+ * cluster node.
  *
- * It is made when there is a message for the node, and stays. Host and port are those of the cluster's
- * map, the password and TLS those of the link to a leader. It begins with KVSTASH NODE, and the first
- * message follows when that is answered.
+ * The replicator connects when there is a message for the node, and keeps the connection. Host and
+ * port come from the cluster map; password and TLS are those of the link to a primary. It first
+ * sends KVSTASH NODE, and sends messages after the reply.
  *
- *     link ends          what was sent and not read there is lost, the rest waits for the next link
- *     node is stopped    TCP holds the messages that it takes; the rest waits
- *     what waits         is broadcast.h's, which drops it in the end
+ *     the link breaks    messages sent but not yet read are lost; the rest waits for the next link
+ *     the node hangs     TCP buffers as many messages as it can; the rest waits
  *
- * Process: replicator. Locks: none. Crash: the successor makes a new link; KVSTASH NODE keeps the
- * messages in order then. Fails: logged, and tried again after a pause that grows, but not so long that what
- * is published meanwhile would be too old.
+ * Waiting messages belong to broadcast.h, which eventually drops them.
+ *
+ * Process: replicator. Locks: none. Crash: the next replicator opens a new link, and KVSTASH NODE
+ * keeps the messages in order. Fails: logged, and retried after a growing pause, which stays short
+ * enough that new messages do not expire during it.
  */
 #ifndef KVSTASH_REPLICATOR_PUBSUB_LINK_H
 #define KVSTASH_REPLICATOR_PUBSUB_LINK_H
@@ -19,7 +21,7 @@
 #include "replication/replicator/replicator.h"
 #include "runtime/pubsub/channels.h"
 
-/* A message, as the request that is sent. */
+/* A Pub/Sub message, encoded as the request that forwards it. */
 struct message {
     struct message *next;
     int64_t came_ns;
@@ -28,16 +30,17 @@ struct message {
     char bytes[];
 };
 
-/* The other node, as the map has it; zeros behind the texts. */
+/* The other node, from the cluster map. The strings are padded with zeros. */
 struct node_address {
     char id[CLUSTER_ID + 1];
     char own[CLUSTER_ID + 1]; /* this node's id */
     struct replica_role at;
     bool tls;        /* the port is for TLS */
-    bool same_group; /* it gets what is published to shard channels, too */
+    bool same_group; /* it is in this shard, so it also gets SPUBLISH messages */
 };
 
-/* cluster-node-timeout: so long a message waits, and a link that is silent lasts. */
+/* Returns cluster-node-timeout: the longest time that a message waits, or that a link may be
+ * unresponsive. */
 int64_t pubsub_link_limit_ns(const struct replicator *r);
 
 struct pubsub_link;
@@ -48,16 +51,16 @@ void pubsub_link_close(struct pubsub_link *l);
 const struct node_address *pubsub_link_node(const struct pubsub_link *l);
 /* Does the node take messages? */
 bool pubsub_link_is_up(const struct pubsub_link *l);
-/* The map has changed. */
+/* Updates the node's address after the cluster map has changed. */
 void pubsub_link_move(struct pubsub_link *l, const struct node_address *node);
 
-/* A message was added behind all others: it is to be sent with the next call of node_link_serve. */
+/* Notes a new message at the end of the queue. The next pubsub_link_serve sends it. */
 void pubsub_link_add(struct pubsub_link *l, const struct message *m);
 /* Sends what the socket takes, or connects. Call it again ten times a second. */
 void pubsub_link_serve(struct pubsub_link *l);
 /* The oldest message that it has not sent; NULL: it has sent all. */
 const struct message *pubsub_link_first(const struct pubsub_link *l);
-/* Goes on behind that one. */
+/* Skips that oldest message. */
 void pubsub_link_skip(struct pubsub_link *l);
 
 #endif

@@ -1,5 +1,6 @@
-/* replicator.h - what the replicator's modules share: the loop, the followers. One thread; no
- * locks. */
+/* replicator.h - the state that the modules of the replicator process share, such as the event loop
+ * and the replication links. One thread; no locks.
+ */
 #ifndef KVSTASH_REPLICATOR_REPLICATOR_H
 #define KVSTASH_REPLICATOR_REPLICATOR_H
 
@@ -27,34 +28,35 @@ struct replicator {
     struct ev_loop *loop;
     struct engine engine;
     struct replica_sh *sh;
-    struct shm_stream stream; /* while this server follows another one */
+    struct shm_stream stream; /* the backlog's writer, while this server is a replica */
     struct upstream *upstream;
     struct candidate *candidate;
-    bool looks; /* the candidate only looks who leads (role.c) */
+    bool looks; /* the candidate only asks who the primary is (role.c) */
     struct helper *helper;
-    struct broadcast *broadcast; /* NULL: this server is no node of a cluster */
-    struct token_file token;     /* as the file is, once it was read or written (hold.c) */
+    struct broadcast *broadcast; /* NULL: this server is not a cluster node */
+    struct token_file token;     /* a copy of kvstash.token, if has_token (token_store.c) */
     bool has_token;
     bool token_fault_logged; /* since the file was last written */
-    uint64_t memory_told; /* which word of sentinels about their group the disk has (managed.h) */
+    uint64_t memory_told;    /* version of the sentinels' group data on the disk (managed.h) */
     struct lease lease;
     struct greet greet;
     struct members members;
     struct resign resign;
     struct downstream *replicas;
-    uint64_t owed; /* from here on the stream is kept for followers whose links have broken, */
-    int64_t owed_until_ns; /* until then */
-    /* there is no follower since then; 0: there is one, or nobody keeps a stream */
+    uint64_t owed;         /* the backlog is kept from this offset for disconnected replicas, */
+    int64_t owed_until_ns; /* until this time */
+    /* since when there has been no replica; 0: there is one, or repl-backlog-ttl does not apply */
     int64_t alone_since_ns;
     ev_io orders, wake, handoff;
     ev_prepare before_wait;
     ev_check after_wait;
     ev_timer cron, soon;
-    struct history_end left_shard; /* the stream of a shard that this replica has left (lost.h) */
-    struct history_end demoted;    /* where its stream ended when it last became a replica */
+    /* the stream of a shard that this replica has left (lost_writes.h) */
+    struct history_end left_shard;
+    struct history_end demoted; /* where its stream ended when it last became a replica */
 };
 
-/* INFO's bytes of replication: so many came from the leader, or went to a follower. */
+/* Counts for INFO the bytes received from the primary and sent to replicas. */
 static inline void
 replicator_count(struct replicator *r, size_t in, size_t out)
 {

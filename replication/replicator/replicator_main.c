@@ -1,10 +1,10 @@
-/* replicator_main.c - the replicator's loop.
+/* replicator_main.c - the entry point and event loop of the replicator process.
  *
- * All sockets of replication are here: workers serve clients, and never wait for another server. A
- * connection comes from the worker that heard PSYNC on it (replica/passage.h).
+ * This process owns all replication sockets, so workers serve clients and never wait for another
+ * server. A worker that receives PSYNC hands the connection over to it (replica/sync_handoff.h).
  *
- * Process: replicator, one. Locks: none held between callbacks. Crash: its successor finds the
- * stream in the region, and followers that come again.
+ * Process: replicator, one. Locks: none held between callbacks. Crash: the next replicator finds
+ * the backlog in the region, and the replicas reconnect.
  */
 #include <stdlib.h>
 #include <unistd.h>
@@ -44,8 +44,8 @@ come_back(struct replicator *r, double seconds)
     ev_timer_start(r->loop, &r->soon);
 }
 
-/* The master is dead. The followers get what the persister still adds to the stream: all that clients
- * were told. */
+/* The master process has died. Before it exits, the replicator sends the replicas all that the
+ * persister still adds to the stream, which includes every acknowledged write. */
 static void
 end_as_orphan(struct replicator *r)
 {
@@ -81,7 +81,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     if (r->replicas) {
         downstream_serve_all(r);
         atomic_store(&own->sleeping, 1);
-        /* pairs with the persister's, behind what it shows */
+        /* pairs with the persister's fence after it publishes more of the stream */
         atomic_thread_fence(memory_order_seq_cst);
         if (replica_offset(r->sh) != seen)
             downstream_serve_all(r);
@@ -134,7 +134,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     broadcast_watch(r->broadcast);
 }
 
-/* Its being started is what wakes the loop. */
+/* This timer only wakes the loop. */
 static void
 on_soon(struct ev_loop *loop, ev_timer *t, int events)
 {
@@ -143,7 +143,7 @@ on_soon(struct ev_loop *loop, ev_timer *t, int events)
     (void)events;
 }
 
-/* What it is woken for is looked at before each wait. */
+/* on_before_wait handles most reasons for a wake-up. */
 static void
 on_wake(struct ev_loop *loop, ev_io *io, int events)
 {
@@ -182,7 +182,7 @@ on_orders(struct ev_loop *loop, ev_io *io, int events)
     switch (process_orders(r->heritage)) {
     case PROCESS_GO_ON:
         return;
-    case PROCESS_MASTER_GONE: /* end_as_orphan */
+    case PROCESS_MASTER_GONE: /* see end_as_orphan */
         ev_io_stop(loop, io);
         return;
     case PROCESS_DRAIN:
@@ -190,7 +190,7 @@ on_orders(struct ev_loop *loop, ev_io *io, int events)
     }
 }
 
-/* Asked by a command to have another process look at something. */
+/* A command calls this hook to wake another process. */
 static void
 wake_other(void *arg, unsigned slot, uint32_t wanted)
 {
@@ -242,7 +242,7 @@ replicator_main(const struct heritage *h, unsigned slot)
     greet_open(&r);
     if (!r.upstream || !r.candidate || !r.helper)
         _exit(1);
-    sealed_start(&r.engine); /* before it hears anybody */
+    sealed_start(&r.engine); /* before it reads from the network */
     r.broadcast = broadcast_open(&r);
     start_watchers(&r);
     token_store_open(&r);

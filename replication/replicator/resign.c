@@ -23,7 +23,7 @@ try_successor(struct replicator *r, const struct replica_link *link)
     return failover_begin(&r->engine, &to, RESIGNATION_TRY_MS);
 }
 
-/* Is another member still to take over? */
+/* Takes the next step. True: the handover is still in progress. */
 static bool
 hands_over(struct replicator *r)
 {

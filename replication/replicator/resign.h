@@ -1,16 +1,19 @@
-/* resign.h - the leader of a group that votes is about to end: another member is to lead before.
+/* resign.h - the primary of a voting group hands its role over to a replica before it shuts down.
  *
- * The master asks for that (ORDER_AWAY). It needs no sentinel, and the primary dials no address:
+ * The master process asks for that (ORDER_AWAY). It needs no sentinel, and the primary opens no
+ * connection:
  *
- *   1. Its stream asks the replicas which members they reach. It keeps serving meanwhile.
+ *   1. Through the stream it asks the replicas which members they reach. It keeps serving.
  *   2. When one of them could serve without it, writes pause until that one has caught up.
- *   3. Its stream tells that one to stand for election. It steps down when it is asked for its vote,
- *      and stays until the successor leads. Without such a request it tries the next replica.
+ *   3. Through the stream it orders that one to stand for election. It steps down when it is asked
+ *      for its vote, and runs until the successor is primary. If it is not asked, it tries the
+ *      next replica.
  *
- * A successor that runs 0.5.0 is told as FAILOVER does it. The primary ends at once if the others
- * are too few to go on without it.
+ * A successor that runs 0.5.0 is promoted as by FAILOVER. The primary shuts down at once if the
+ * others are too few to continue without it.
  *
- * Process: replicator. Locks: CONFIG (replica/failover.h). Crash: the successor begins again.
+ * Process: replicator. Locks: CONFIG (replica/failover.h). Crash: the next replicator starts the
+ * handover again.
  */
 #ifndef KVSTASH_REPLICATOR_RESIGN_H
 #define KVSTASH_REPLICATOR_RESIGN_H
@@ -21,7 +24,7 @@
 struct replicator;
 
 struct resign {
-    uint64_t order; /* the master's, which is being carried out; 0: none */
+    uint64_t order; /* number of the ORDER_AWAY in progress; 0: none */
     struct resignation state;
     uint64_t told;     /* the request for which the persister was woken last */
     int64_t survey_ms; /* when step 1 began for a client's FAILOVER; 0: none is waiting */
@@ -29,7 +32,7 @@ struct resign {
 
 /* A client's FAILOVER takes step 1 too, with writes paused. Returns the result so far. */
 struct failover_survey resign_survey(struct replicator *r);
-/* Before each wait, after failover_look. */
+/* Advances the handover. Call it before each wait, after failover_look. */
 void resign_watch(struct replicator *r);
 
 #endif

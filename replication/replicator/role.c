@@ -33,7 +33,7 @@ wake_persister(const struct replicator *r)
     process_want(r->heritage, heritage_first(r->heritage, SHM_PROC_PERSISTER), SHM_PROC_WANTED_LOG);
 }
 
-/* Has the persister begun to write the stream, or ended? */
+/* Has the persister started (`wanted`) or stopped writing the stream? */
 static bool
 feeds(const struct replicator *r, bool wanted)
 {
@@ -57,7 +57,8 @@ matches_replicaof(struct replicator *r, const struct replica_role *role)
     return strcmp(text, current) == 0;
 }
 
-/* CONFIG GET tells whom REPLICAOF has named, and CONFIG REWRITE keeps it. */
+/* Updates the parameter `replicaof`, so that CONFIG GET shows the primary and CONFIG REWRITE keeps
+ * it. */
 static void
 set_replicaof(struct replicator *r, const struct replica_role *role)
 {
@@ -74,9 +75,9 @@ set_replicaof(struct replicator *r, const struct replica_role *role)
     config_leave(&r->engine);
 }
 
-/* ---- following ------------------------------------------------------------------------------- */
+/* ---- becoming a replica ---------------------------------------------------------------------- */
 
-/* The stream is this process's to write. */
+/* Makes this process the stream's writer. */
 static void
 take_stream(struct replicator *r)
 {
@@ -85,15 +86,16 @@ take_stream(struct replicator *r)
         shm_stream_take(&r->stream, r->engine.region, s, r->engine.slot);
 }
 
-/* CLIENT PAUSE stopped its writers for the change; a follower would not run the stream. */
+/* Ends the CLIENT PAUSE that stopped writers for the failover. A paused replica would not apply the
+ * stream. */
 static void
 end_pause(const struct replicator *r)
 {
     atomic_store(&r->engine.control->pause_until_ms, 0);
 }
 
-/* A former primary without its group's data goes on refusing reads until it has its copy: its
- * clients would take all keys for deleted. */
+/* A former primary without its group's data keeps refusing reads until its full sync is done.
+ * Otherwise its clients would think that all keys were deleted. */
 static void
 settle_alone(const struct replicator *r, const struct replica_role *role)
 {
@@ -119,17 +121,19 @@ become_replica(struct replicator *r, const struct replica_role *role)
     struct upstream_sh *l = &r->sh->upstream;
     struct votes_sh *v = votes_shared(r->engine.control);
     bool leads = atomic_load(&v->leads) != 0 ||
-        (managed_on(&r->engine) && !replica_role(r->sh).host[0]); /* it led before it was managed */
+        /* a primary from before management */
+        (managed_on(&r->engine) && !replica_role(r->sh).host[0]);
     if (shm_mode_role(r->engine.region) != SHM_FOLLOWS)
         atomic_store(&l->role_ms, clock_ms()); /* a cluster's clients wait from now on */
-    if (leads) { /* first: nobody may take it for the leader any more */
+    if (leads) { /* first of all, nobody may take it for the primary any more */
         atomic_store(&r->engine.control->alone, 1);
-        /* a cluster's clients are sent to the new master; workers close those whose replies nobody
-         * confirms any more (worker/hold.c) */
+        /* A cluster redirects its clients to the new primary. Workers close those whose delayed
+         * replies no replica will confirm (worker/hold.c). */
         if (!r->engine.cluster)
             atomic_store(&v->closes, atomic_load(&r->engine.control->next_client));
         atomic_store(&v->lease_ns, 0);
-        atomic_store(&managed_shared(r->engine.control)->leased_ns, 0); /* it may be given free */
+        /* management may end later */
+        atomic_store(&managed_shared(r->engine.control)->leased_ns, 0);
     }
     if (shm_mode_role(r->engine.region) != SHM_FOLLOWS || !atomic_load(&l->reads)) {
         shm_mode_set_role(r->engine.region, r->engine.slot, SHM_FOLLOWS);
@@ -140,43 +144,42 @@ become_replica(struct replicator *r, const struct replica_role *role)
     }
     if (!feeds(r, false))
         return false;
-    if (replica_role(r->sh).host[0] ==
-        '\0') { /* what it said as a leader goes before what it hears */
+    if (replica_role(r->sh).host[0] == '\0') { /* the new stream continues after its own writes */
         take_stream(r);
         l->applied = replica_offset(r->sh);
         l->applied_db = 0;
         r->demoted = replica_end(r->sh);
-        if (l->applied == 0 && !atomic_load(&r->sh->wanted)) /* its data are no stream's */
+        if (l->applied == 0 && !atomic_load(&r->sh->wanted)) /* its data belong to no stream */
             atomic_store(&l->data, UPSTREAM_DATA_NONE);
     }
-    atomic_store(&v->leads, 0); /* what it has is known now */
+    atomic_store(&v->leads, 0); /* its final offset is known now */
     atomic_store(&v->forced_ns, 0);
     candidate_end(r->candidate);
     downstream_close_all(r, "this server is switching to another primary");
     atomic_store(&l->renames, 0);
-    if (!atomic_load(&v->closes) && leads) /* else when these are closed: they must not run first */
+    if (!atomic_load(&v->closes) && leads) /* else paused clients must be closed first */
         end_pause(r);
     SHM_POINT();
     replica_set_role(r->sh, role);
-    if (atomic_load(&v->closes)) /* also who came since, and may have been told that it leads */
+    if (atomic_load(&v->closes)) /* newer clients may also take it for the primary */
         atomic_store(&v->closes, atomic_load(&r->engine.control->next_client));
     else
         settle_alone(r, role);
     SHM_POINT();
     for (unsigned i = 0; i < r->engine.control->workers; i++)
-        process_want(r->heritage, i, SHM_PROC_WANTED_LOOK); /* clients that wait are told */
+        process_want(r->heritage, i, SHM_PROC_WANTED_LOOK); /* workers notify waiting clients */
     set_replicaof(r, role);
     SHM_POINT();
     upstream_clear_faults(r->upstream);
     upstream_reconnect(r->upstream);
-    upstream_watch(r->upstream); /* which connects: the next regular look is up to 0.1 s away */
+    upstream_watch(r->upstream); /* connect now: the next regular call is up to 0.1 s away */
     return true;
 }
 
-/* ---- leading --------------------------------------------------------------------------------- */
+/* ---- becoming the primary -------------------------------------------------------------------- */
 
-/* The stream ends where the data do, and goes on under another name: one new name for each
- * promotion, also if a predecessor died while it gave it. */
+/* Truncates the stream at the applied offset, and gives it a new replication ID. Each promotion
+ * makes exactly one new ID, even if the previous replicator died in here. */
 static void
 rename_stream(struct replicator *r)
 {
@@ -200,10 +203,10 @@ static bool
 give_stream(struct replicator *r)
 {
     struct upstream_sh *l = &r->sh->upstream;
-    atomic_store(&r->sh->wanted, 1); /* followers of the old leader may come and go on */
+    atomic_store(&r->sh->wanted, 1); /* the old primary's replicas may ask for a partial sync */
     if (atomic_load(&l->reads)) {
         if (!feeds(r, false))
-            return false; /* it ends for an order to follow that another one has overtaken */
+            return false; /* the feed is still stopping for a superseded order to replicate */
         SHM_POINT();
         atomic_store(&l->reads, 0);
         SHM_POINT();
@@ -212,7 +215,7 @@ give_stream(struct replicator *r)
     return feeds(r, true);
 }
 
-/* Before the stream begins, which says the token first. */
+/* This must run before the stream starts, because the stream announces the token first. */
 static void
 begin_lease(struct replicator *r)
 {
@@ -231,7 +234,7 @@ become_primary(struct replicator *r)
     static const struct replica_role none;
     const struct votes_sh *v = votes_shared(r->engine.control);
     if (managed_on(&r->engine) && atomic_load(&v->leads) != atomic_load(&v->promised))
-        begin_lease(r); /* also if it does already: its clients stay */
+        begin_lease(r); /* also if it is the primary already: its clients stay */
     if (replica_role(r->sh).host[0]) {
         candidate_end(r->candidate);
         if (votes_on(&r->engine))
@@ -265,8 +268,9 @@ become_primary(struct replicator *r)
 
 /* ---- in a group that votes, or that sentinels manage ----------------------------------------- */
 
-/* A sentinel that looks on, a candidate that waits for this server's vote, or who has ordered this server to
- * follow another one, to leave its cluster, or to end: it is to get its answer. */
+/* Must this client stay connected to get its reply? That applies to a polling sentinel, a candidate
+ * that waits for this server's vote, and a client that has sent REPLICAOF, CLUSTER RESET or
+ * SHUTDOWN. */
 static bool
 is_needed(const struct client_sh *c)
 {
@@ -278,7 +282,7 @@ is_needed(const struct client_sh *c)
     return needed;
 }
 
-/* Clients that believe to speak to the leader look for the new one. */
+/* The disconnect makes clients that take this server for the primary look for the new one. */
 void
 role_close_clients(struct replicator *r)
 {
@@ -290,7 +294,7 @@ role_close_clients(struct replicator *r)
         return;
     struct client_view *all = moving_and_all(&r->engine, &n);
     if (!all)
-        return; /* private memory is short: the next time */
+        return; /* no private memory: the next call tries again */
     for (size_t i = 0; i < n; i++)
         if (all[i].worker != r->engine.slot && all[i].copy.id <= last && !is_needed(&all[i].copy))
             clients_kill(&r->engine, &all[i]);
@@ -311,7 +315,8 @@ role_step_down(struct replicator *r)
     return true;
 }
 
-/* A predecessor has won, and died before it led: nobody else was promised anything since. */
+/* Did the previous replicator win the election and die before the promotion, with no promise to
+ * anybody else since? */
 static bool
 has_won(const struct votes_sh *v)
 {
@@ -319,17 +324,18 @@ has_won(const struct votes_sh *v)
     return leads != 0 && leads == atomic_load(&v->promised);
 }
 
-/* What it is told last: the order's number, whom to follow, and which sentinel's order that is. */
+/* The latest order: its number, the requested role, and the sentinel's token if a sentinel sent
+ * it. */
 struct role_order {
-    bool ordered; /* else it is the role that it has */
+    bool ordered; /* else `role` is the current role */
     uint64_t number;
     struct replica_role role;
     struct managed_order by;
-    bool found; /* it was to lead, but another one does, and `role` is to follow that one */
+    bool found; /* it was to be promoted, but has found another primary, which `role` names */
 };
 
-/* Is its role settled? An order to lead is obeyed; without one it asks the others first. It may find one that
- * leads. */
+/* Runs the election if one is needed. True: w->role is decided. With a promotion order the server
+ * stands for election; without one it asks the others first, and may find a primary. */
 static bool
 is_elected(struct replicator *r, struct role_order *w, bool *soon)
 {
@@ -338,7 +344,8 @@ is_elected(struct replicator *r, struct role_order *w, bool *soon)
             has_won(votes_shared(r->engine.control))))
         return true;
     enum candidate_result got = candidate_turn(r->candidate, w->number);
-    /* replies that nobody confirmed the last time must not leave now */
+    /* Old clients must be closed first, or they would get the replies that no replica confirmed
+     * when this server was last the primary. */
     if (got == CANDIDATE_WINS && atomic_load(&votes_shared(r->engine.control)->closes))
         got = CANDIDATE_RUNS;
     *soon = got == CANDIDATE_RUNS;
@@ -357,10 +364,10 @@ role_open(struct replicator *r)
 {
     struct replica_role role = replica_role(r->sh);
     if (!matches_replicaof(r, &role))
-        set_replicaof(r, &role); /* the region's counts, not that of the configuration */
+        set_replicaof(r, &role); /* the role in the region overrides the configuration */
     if (!role.host[0]) {
         atomic_store(&r->sh->upstream.state, UPSTREAM_NONE);
-        return; /* an order that was broken off is begun again */
+        return; /* role_turn repeats an interrupted order */
     }
     shm_mode_set_role(r->engine.region, r->engine.slot, SHM_FOLLOWS);
     atomic_store(&r->sh->upstream.reads, 1);
@@ -389,7 +396,7 @@ read_order(struct replicator *r, struct role_order *w)
 static bool
 is_settled(struct replicator *r, const struct replica_role *role)
 {
-    if (votes_is_alone(role)) /* it waits to be elected, or for an order: another one may lead */
+    if (votes_is_alone(role)) /* it awaits an election or an order; a primary may exist */
         return !votes_on(&r->engine);
     return shm_mode_role(r->engine.region) == (role->host[0] ? SHM_FOLLOWS : SHM_LEADS);
 }

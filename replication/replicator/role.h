@@ -1,29 +1,30 @@
-/* role.h - whom this server follows, or that it leads: carries out REPLICAOF (ORDER_REPLICAOF).
+/* role.h - switches this server between primary and replica: carries out REPLICAOF
+ * (ORDER_REPLICAOF).
  *
- *     to follow    nothing of clients commits any more; the stream is read to its end, so its last offset is
- *                  known; then the link begins, and asks the new leader for what comes behind that
- *     to lead      the link ends; the stream gets another name, and the old one stays valid up to here; the log
- *                  is read for it; then clients may write
+ *     to replica   clients' writes stop committing; the persister completes the stream, so its last
+ *                  offset is known; then the server asks the new primary for what comes after that
+ *     to primary   the link closes; the stream gets a new replication ID, and the old one stays
+ *                  valid up to here; the persister feeds the stream; then clients may write
  *
- * Process: replicator. Locks: each shard's, one after the other. Crash: a successor begins the
- * order again; each step may be repeated.
+ * Process: replicator. Locks: CONFIG, for a moment; each shard's, one after the other. Crash: the
+ * next replicator starts the order again; each step may be repeated.
  */
 #ifndef KVSTASH_REPLICATOR_ROLE_H
 #define KVSTASH_REPLICATOR_ROLE_H
 
 #include "replication/replicator/replicator.h"
 
-/* The process begins: goes on in the role that the region tells. */
+/* Resumes the role that the region records, when the process starts. */
 void role_open(struct replicator *r);
-/* In a group that votes: this server commits nothing more as a leader, follows nobody, and waits to
- * be elected or to be told whom to follow. False: not yet. */
+/* Demotes a group's primary. It commits no more writes, has no primary, and waits to be elected or
+ * to be given one. False: not done yet. */
 bool role_step_down(struct replicator *r);
-/* Regularly: closes the clients of a server that has ceased to lead such a group, also those that
- * are between two workers (clients/moving.h). */
+/* Disconnects the clients of a group's former primary, including those that are moving between
+ * workers (clients/moving.h). Call it regularly. */
 void role_close_clients(struct replicator *r);
 /* The link to the primary has come up, so this server has data to serve. */
 void role_note_link(const struct replicator *r);
-/* Before each wait. True: a change is under way, again soon. */
+/* Advances a role change. Call it before each wait. True: call again soon. */
 bool role_turn(struct replicator *r);
 
 #endif

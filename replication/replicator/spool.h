@@ -1,12 +1,12 @@
 /* spool.h - stores the primary's stream in a file while a replica loads its full sync.
  *
  * Otherwise the primary would have to keep all of it in memory, and drop the replica at its output
- * limit. After the load, new bytes still go behind the stored ones, but fewer than the replica
- * runs. So the spool ends even if writers are faster than the replica, and the primary then sees
- * the real lag.
+ * limit. After the load, the spool still appends new bytes, but fewer than the replica applies. So
+ * the spool drains even if writers are faster than the replica, and the primary then sees the real
+ * lag.
  *
- * Process: replicator. Locks: none. Crash: the file has no name, and the successor asks the primary
- * for its bytes again. Fails: with a full spool or disk, the rest waits in the socket.
+ * Process: replicator. Locks: none. Crash: the file has no name, and the next replicator asks the
+ * primary for its bytes again. Fails: with a full spool or disk, the rest waits in the socket.
  */
 #ifndef KVSTASH_REPLICATOR_SPOOL_H
 #define KVSTASH_REPLICATOR_SPOOL_H

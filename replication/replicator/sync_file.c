@@ -1,4 +1,4 @@
-/* copy_file.c - see copy_file.h. */
+/* sync_file.c - see sync_file.h. */
 #include "replication/replicator/sync_file.h"
 
 #include <errno.h>
@@ -40,8 +40,8 @@ sync_file_begin(
     return true;
 }
 
-/* Kept snapshots are deleted only if the copy then fits (persist/replaced.h). So if the disk is
- * full and the size unknown, the rest of the copy is counted. False: errno. */
+/* Backup snapshots are deleted only if the new snapshot then fits (persist/replaced.h). So if the
+ * disk is full and the size unknown, this function counts the remaining bytes. False: see errno. */
 static bool
 write_or_count(struct sync_file *c, struct replicator *r, const char *bytes, size_t n)
 {
@@ -55,7 +55,7 @@ write_or_count(struct sync_file *c, struct replicator *r, const char *bytes, siz
     return true;
 }
 
-/* The last bytes before a mark are held back, as they may be it. */
+/* If an end mark was announced, the last bytes stay in `in`, because they may be a part of it. */
 enum sync_file_got
 sync_file_take(struct sync_file *c, struct replicator *r, struct buf *in)
 {

@@ -1,9 +1,10 @@
-/* copy_file.h - the file into which a full copy comes from the leader.
+/* sync_file.h - writes the snapshot that a replica receives in a full sync to a file.
  *
- * Its length is told before, or it ends with a mark of 40 digits that was. The persister loads it
- * (persist/reread.h). INFO tells how much has come.
+ * The primary first announces either the length or a 40-byte end mark. The persister loads the file
+ * (persist/reread.h). INFO shows how much has arrived.
  *
- * Process: replicator. Locks: none. Crash: the successor begins with an empty file. Fails: returned.
+ * Process: replicator. Locks: CONFIG, to read parameters. Crash: the next replicator begins with an
+ * empty file. Fails: returned.
  */
 #ifndef KVSTASH_REPLICATOR_SYNC_FILE_H
 #define KVSTASH_REPLICATOR_SYNC_FILE_H
@@ -16,23 +17,24 @@
 struct sync_file {
     int fd; /* -1: none */
     char mark[SYNC_FILE_MARK];
-    bool marked;   /* it ends with the mark, and not after so many bytes: */
-    uint64_t left; /* that are still to come */
+    bool marked;   /* the snapshot ends with `mark`, and its length is unknown */
+    uint64_t left; /* otherwise: the bytes still to come */
     int error;     /* errno of a write, after which the bytes are only counted; 0: none */
 };
 
-/* length: as the leader announces it, behind the '$'. False, with a reason: none is open. */
+/* Opens the file. length: as the primary announces it, after the '$'. False: no file is open; see
+ * `why`. */
 bool sync_file_begin(
     struct sync_file *c, struct replicator *r, const char *length, char why[UPSTREAM_FAULT]);
 
 enum sync_file_got {
-    SYNC_FILE_MORE,  /* is to come */
-    SYNC_FILE_WHOLE, /* the file is closed */
+    SYNC_FILE_MORE,  /* more bytes must arrive */
+    SYNC_FILE_WHOLE, /* the file is complete and closed */
     SYNC_FILE_FAILS, /* errno: it cannot be written */
 };
-/* Takes what belongs to the copy out of what has come. */
+/* Moves the snapshot's bytes from `in` to the file. */
 enum sync_file_got sync_file_take(struct sync_file *c, struct replicator *r, struct buf *in);
-/* Half a copy takes no room on the disk. Does nothing if there is none. */
+/* Empties an incomplete file to free its disk space. Does nothing if none is open. */
 void sync_file_drop(struct sync_file *c, struct replicator *r);
 
 #endif

@@ -1,7 +1,7 @@
-/* tls_client.h - this server as a client over TLS, with tls-replication: of its leader, and of the
- * members of its group.
+/* tls_client.h - starts TLS on the replicator's outgoing connections (tls-replication), such as
+ * those to the primary and to group members.
  *
- * base/tls/tls_session.h says which certificates it shows and accepts.
+ * base/tls/tls_session.h describes which certificates the server presents and accepts.
  *
  * Process: replicator. Locks: none. Fails: returned, with a reason.
  */
@@ -14,8 +14,8 @@
 
 #define TLS_CLIENT_WHY TLS_SESSION_WHY
 
-/* A connection that is up speaks TLS from now on: its socket is the relay's, and *fd becomes the end
- * that speaks in the clear. host: as it was connected to. NULL with why: *fd is as it was. */
+/* Starts TLS on an established connection. The relay takes over the socket, and *fd becomes the
+ * relay's plaintext end. host: the name used to connect. NULL: see `why`; *fd is unchanged. */
 struct tls_relay *tls_client_begin(
     struct replicator *r, const char *host, int *fd, char why[TLS_CLIENT_WHY]);
 

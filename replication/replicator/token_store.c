@@ -1,4 +1,4 @@
-/* hold.c - see hold.h. */
+/* token_store.c - see token_store.h. */
 #include "replication/replicator/token_store.h"
 
 #include <errno.h>
@@ -36,7 +36,7 @@ current_file(struct replicator *r)
     return r->has_token ? &r->token : &nothing;
 }
 
-/* What the file has, to be changed. */
+/* Returns a copy of the file's content, for the caller to change. */
 static struct token_file
 stored(struct replicator *r)
 {
@@ -72,7 +72,7 @@ store(struct replicator *r, const struct token_file *f)
     return false;
 }
 
-/* It is managed, or not, as the file says. */
+/* Copies from the file to the region whether sentinels manage this server, and in which group. */
 static void
 publish_managed(struct replicator *r, const struct token_file *f)
 {
@@ -84,7 +84,8 @@ publish_managed(struct replicator *r, const struct token_file *f)
     atomic_store(&r->engine.control->managed, f->managed);
 }
 
-/* Is it known what this server has promised? False, with errno: the file cannot be read. */
+/* Loads this server's promise from the file, unless the region has it. False: the file cannot be
+ * read; see errno. */
 static bool
 load_promise(struct replicator *r)
 {
@@ -102,9 +103,9 @@ load_promise(struct replicator *r)
     return true;
 }
 
-/* ---- what a power cut leaves ----------------------------------------------------------------- */
+/* ---- durability across a power cut ----------------------------------------------------------- */
 
-enum { FSYNC_ALWAYS = 1 }; /* as appendfsync's words stand in its row */
+enum { FSYNC_ALWAYS = 1 }; /* index of "always" among the values of appendfsync */
 
 bool
 token_store_is_durable(const struct replicator *r)
@@ -145,9 +146,9 @@ end_of(const struct replicator *r, uint64_t next, uint64_t offset)
     return end;
 }
 
-/* A start that finds exactly these records goes on with the stream at the offset. So the two must belong
- * together: it would run again what a later record has. While only signs of life come no record does, and the
- * file stays as it is: the start hears them again. */
+/* A server that starts with exactly these log records resumes the stream at this offset. So the two
+ * must match, or it would run the commands of a later record twice. Keepalives add no record, so
+ * they do not change the file: after a start the server receives them again. */
 bool
 token_store_save_end(struct replicator *r, const struct fsync_offset *s)
 {
@@ -195,7 +196,8 @@ token_store_watch(struct replicator *r)
     }
     if (!votes_on(&r->engine) || leads == 0 || atomic_load(&v->data) != leads || f.end.next != 0)
         return;
-    /* both of one moment: a start with exactly these records goes on with the stream at this offset */
+    /* Read ticket and offset together: a server that starts with exactly these log records resumes
+     * the stream at this offset. */
     struct shm_stream_place place = shm_stream_place(&r->sh->stream);
     if (place.mark == UINT64_MAX) /* the persister does not write the stream yet */
         return;
@@ -203,8 +205,8 @@ token_store_watch(struct replicator *r)
     write_file(r, &f);
 }
 
-/* A server of no group gets other data, and nothing that tells whose. That they come from a
- * backup counts when sentinels begin to manage it. */
+/* Outside a group the data change without a token, so the stored token becomes invalid. That of a
+ * restored backup stays: it counts when sentinels begin to manage the server. */
 static void
 forget_data(struct replicator *r)
 {
@@ -224,7 +226,7 @@ token_store_open(struct replicator *r)
         atomic_store(&v->acked_ns, clock_boot_ns());
     if (load_promise(r)) {
         const struct token_file f = stored(r);
-        publish_list(r, &f.list); /* a predecessor may have died before it did */
+        publish_list(r, &f.list); /* the previous replicator may have died before this step */
         forget_data(r);
         token_store_clear_end(r);
         return;
@@ -255,8 +257,8 @@ token_store_promise(struct replicator *r, uint64_t token)
     return true;
 }
 
-/* The server holds for the token of a sentinel, and is managed from now on, or not any more. False: it
- * holds for a higher one, or the disk does not take it. */
+/* Stores a promise for a sentinel's token, and turns management on or off. False: the server has
+ * promised a higher token, or cannot read or write the file. */
 static bool
 manage(struct replicator *r, const struct managed_order *by, bool on)
 {
@@ -264,7 +266,7 @@ manage(struct replicator *r, const struct managed_order *by, bool on)
     const struct managed_sh *m = managed_of(r);
     if (!load_promise(r) || by->token < atomic_load(&v->promised))
         return false;
-    struct token_file f = {0}; /* a server of no group has nobody's data */
+    struct token_file f = {0}; /* outside a group the data have no token */
     if (on)
         f = stored(r);
     f.promised = by->token;
@@ -320,14 +322,16 @@ token_store_drop_backup(struct replicator *r)
                 "restore it, run kvstash-cli restore");
 }
 
-/* Its clients are told no more, and another one of the group may lead. False: not yet. */
+/* Makes a primary stop serving clients, so that another server can be promoted. False: not done
+ * yet. */
 static bool
 has_stepped_down(struct replicator *r)
 {
     return replica_role(r->sh).host[0] || (upstream_settle(r->upstream) && role_step_down(r));
 }
 
-/* Nothing more is acknowledged to a leader with a lower token, nor said to a follower. */
+/* Closes all replication links, so that a primary with a lower token gets no more acknowledgements,
+ * and replicas get no more data. */
 static void
 close_links(struct replicator *r)
 {
@@ -336,8 +340,8 @@ close_links(struct replicator *r)
     downstream_close_all(r, "this server has voted for another candidate");
 }
 
-/* The disk gets what sentinels want to ask later (KVSTASH ENGINE, GROUP). If it does not take it, they go on
- * with what the other servers have. */
+/* Stores what sentinels will want to read back (KVSTASH ENGINE, GROUP). If the write fails, they
+ * use the copies on the other servers. */
 static void
 save_group_memory(struct replicator *r)
 {
@@ -356,7 +360,7 @@ save_group_memory(struct replicator *r)
     write_file(r, &f);
 }
 
-/* A candidate wants this server to hold. False: it could not be stored. */
+/* Makes the promise that a candidate has asked for. False: it could not be stored. */
 static bool
 vote_for_candidate(struct replicator *r)
 {
@@ -369,7 +373,7 @@ vote_for_candidate(struct replicator *r)
     return stored;
 }
 
-/* The server is its administrator's again: who leads does so without a token. */
+/* Returns control of the role to the administrator. A primary continues without a token. */
 static bool
 end_management(struct replicator *r, const struct managed_order *by)
 {
@@ -377,14 +381,14 @@ end_management(struct replicator *r, const struct managed_order *by)
         return false;
     managed_unbind_etcd(&r->engine);
     awaited_forget(&r->engine);
-    atomic_store(&votes_of(r)->led, 0); /* the last leader of its next group may have the same token */
+    atomic_store(&votes_of(r)->led, 0); /* its next group's last primary may have the same token */
     atomic_store(&votes_of(r)->leads, 0);
     atomic_store(&votes_of(r)->began, 0);
     log_notice("kvstash-sentinel no longer manages this server");
     return true;
 }
 
-/* A sentinel tells this server to hold, or frees it. False: not yet. */
+/* Handles a sentinel's order to make a promise, or to end management. False: not done yet. */
 static bool
 obey_sentinel(struct replicator *r, struct order_sh *o)
 {
@@ -403,7 +407,7 @@ obey_sentinel(struct replicator *r, struct order_sh *o)
         close_links(r);
         upstream_await_order(r->upstream);
     }
-    /* a leader of this token was told so before it led: the order comes a second time */
+    /* A primary with this token got the order before its promotion, so this is a duplicate. */
     if (stored && atomic_load(&votes_of(r)->leads) != by.token && !has_stepped_down(r))
         return false;
     order_answer(o, last.number, !stored);

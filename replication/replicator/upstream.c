@@ -1,4 +1,4 @@
-/* leader.c - the connection to the primary: its beginning, its input, its end (see leader.h). */
+/* upstream.c - opens, reads and closes a replica's connection to its primary (see upstream.h). */
 #include "replication/replicator/upstream.h"
 
 #include <errno.h>
@@ -20,7 +20,7 @@
 #include "runtime/config/config.h"
 
 #define RECEIVE (64u << 10)
-#define ORDER_NS 1000000000LL /* behind a promise to a sentinel its order comes */
+#define ORDER_NS 1000000000LL /* a sentinel's order comes within this time after a promise */
 #define AGAIN_MOST_NS 1000000000LL
 #define REFUSED_LEAST_NS 500000000LL
 #define REFUSED_MOST_NS (60 * 1000000000LL)
@@ -47,7 +47,7 @@ state_of(const struct upstream *l)
     return (enum upstream_state)atomic_load_explicit(&l->sh->state, memory_order_relaxed);
 }
 
-/* For INFO, whose lines end where the text has a control character. */
+/* Publishes the reason for INFO. Replaces control characters, which would break its lines. */
 static void
 show_fault(struct upstream *l, const char *why)
 {
@@ -68,7 +68,7 @@ show_spool(struct upstream *l)
         atomic_store(&l->sh->spooled_peak, bytes);
 }
 
-/* ---- the link's end -------------------------------------------------------------------------- */
+/* ---- disconnecting --------------------------------------------------------------------------- */
 
 static void
 hang_up(struct upstream *l)
@@ -80,12 +80,12 @@ hang_up(struct upstream *l)
     sync_file_drop(&l->file, l->r);
     spool_close(&l->spool);
     show_spool(l);
-    l->loads = false; /* what comes of the load is nobody's any more */
+    l->loads = false; /* no link waits for the load's result any more */
     resp_parser_destroy(&l->parser);
     resp_parser_init(&l->parser);
 }
 
-/* Told once for each reason in a row. */
+/* Closes the link and doubles the pause, up to most_ns. Logs the reason if it has changed. */
 static void
 end_link(struct upstream *l, int64_t most_ns, const char *format, __builtin_va_list ap)
 {
@@ -122,21 +122,21 @@ upstream_back_off(struct upstream *l, const char *format, ...)
     __builtin_va_end(ap);
 }
 
-/* ---- out ------------------------------------------------------------------------------------- */
+/* ---- output ---------------------------------------------------------------------------------- */
 
 static void
 wait_for(struct upstream *l)
 {
     bool runs = !l->loads && !ev_is_active(&l->again);
     bool reads = l->spool.is_open ? spool_has_room(&l->spool)
-                                  : runs; /* else it waits in the socket */
+                                  : runs; /* else input waits in the socket */
     connect_wait(&l->link, (reads ? EV_READ : 0) | (buf_pending(&l->link.out) > 0 ? EV_WRITE : 0));
 }
 
 void
 upstream_flush(struct upstream *l)
 {
-    fd_send(l->link.fd, &l->link.out); /* what is wrong shows when it is read */
+    fd_send(l->link.fd, &l->link.out); /* the next read reports any error */
     wait_for(l);
 }
 
@@ -190,7 +190,7 @@ on_connected(struct upstream *l)
     upstream_flush(l);
 }
 
-/* ---- in -------------------------------------------------------------------------------------- */
+/* ---- input ----------------------------------------------------------------------------------- */
 
 static void
 handle_input(struct upstream *l)
@@ -202,7 +202,7 @@ handle_input(struct upstream *l)
                 upstream_back_off(l, "reply line is longer than %u bytes", LINE_BYTES);
             return;
         }
-        if (line[0]) /* an empty one is a sign of life */
+        if (line[0]) /* an empty line is a keepalive */
             upstream_handshake_take(l, line);
     }
     if (l->link.fd >= 0 && state_of(l) == UPSTREAM_CONNECTED) {
@@ -221,7 +221,7 @@ upstream_read_spool(struct upstream *l)
         upstream_fail(l, "cannot read the writes stored during the full sync: %s", strerror(errno));
         return;
     }
-    atomic_store(&l->sh->heard_ms, clock_ms()); /* a full spool does not listen */
+    atomic_store(&l->sh->heard_ms, clock_ms()); /* a full spool does not read the socket */
     show_spool(l);
     come_after(l, 0.);
 }
@@ -287,7 +287,7 @@ on_again(struct ev_loop *loop, ev_timer *t, int events)
         wait_for(l);
 }
 
-/* ---- from outside ---------------------------------------------------------------------------- */
+/* ---- public functions ------------------------------------------------------------------------ */
 
 struct upstream *
 upstream_open(struct replicator *r)
@@ -352,7 +352,8 @@ upstream_clear_faults(struct upstream *l)
 }
 
 void
-upstream_copy_from(struct upstream *l, const struct replica_role *member, uint64_t token, uint64_t end)
+upstream_copy_from(
+    struct upstream *l, const struct replica_role *member, uint64_t token, uint64_t end)
 {
     l->copies_token = token;
     l->copies_end = end;
@@ -366,7 +367,8 @@ upstream_report(struct upstream *l, unsigned reaches)
     if (state_of(l) != UPSTREAM_CONNECTED || l->copies)
         return;
     snprintf(bits, sizeof bits, "%u", reaches);
-    peer_request_add(&l->link.out, (const char *const[]){"REPLCONF", "kvstash-reaches", bits, NULL});
+    peer_request_add(
+        &l->link.out, (const char *const[]){"REPLCONF", "kvstash-reaches", bits, NULL});
     upstream_flush(l);
 }
 
@@ -410,11 +412,11 @@ upstream_watch(struct upstream *l)
     if (state == UPSTREAM_CONNECTED && l->r->engine.cluster)
         note_reachability(l);
     if (!settled && !l->loads)
-        return; /* a load that was asked for before this process began */
+        return; /* an earlier link or process requested this load */
     if (client_entry_killed(&l->applier.session)) {
         upstream_fail(l, "connection closed by CLIENT KILL");
     } else if (state == UPSTREAM_CONNECT && votes_is_alone(&l->link.to)) {
-        return; /* it follows nobody */
+        return; /* it has no primary */
     } else if (state == UPSTREAM_CONNECT && now - l->tried_ns >= l->pause_ns) {
         connect_now(l);
     } else if (state != UPSTREAM_CONNECT && settled &&
@@ -425,7 +427,7 @@ upstream_watch(struct upstream *l)
         upstream_stream_acknowledge(l);
     } else if (!settled && now - l->acked_ns >= ACK_NS) {
         l->acked_ns = now;
-        buf_append_str(&l->link.out, "\n"); /* a sign of life while the copy is loaded */
+        buf_append_str(&l->link.out, "\n"); /* a keepalive while the snapshot loads */
         upstream_flush(l);
     }
 }

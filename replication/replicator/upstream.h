@@ -1,22 +1,23 @@
-/* leader.h - the link to the server that this one follows.
+/* upstream.h - a replica's link to its primary: connects, syncs, and applies the replication
+ * stream.
  *
- *     CONNECT     tried soon, then later each time
+ *     CONNECT     the replica retries, with growing pauses
  *     HANDSHAKE   PING, AUTH, REPLCONF, PSYNC
- *     SYNC        a full copy comes into a file, and is loaded by the persister (persist/reread.h);
+ *     SYNC        the snapshot goes into a file, which the persister loads (persist/reread.h);
  *                 the stream waits in another file (spool.h)
- *     CONNECTED   the stream is run (applier.h), and kept for this server's own followers
+ *     CONNECTED   the replica runs the stream (applier.h), and keeps it for its own replicas
  *
- * With tls-replication its bytes go through a relay (tls_client.h), and nothing else differs.
+ * With tls-replication the bytes go through a relay (tls_client.h), and nothing else differs.
  *
- * A command of the stream that cannot run means that the data have diverged: the link begins anew
- * with a full copy. The pause before it is a second, and doubles up to a minute while that repeats.
+ * If a command of the stream cannot run, the data have diverged, and the replica reconnects for a
+ * full sync. The pause before that is a second, and doubles up to a minute while the fault repeats.
  *
- * Whatever breaks the link, or speaks against what the leader sends, is told once in the log and in
- * INFO, and the link is tried again. What has run is known exactly: the next PSYNC asks for the
- * byte behind it.
+ * When the link breaks, or the replica rejects the primary's input, it reports the reason once in
+ * the log and in INFO, and reconnects. It knows exactly what has run: the next PSYNC asks for the
+ * byte after that.
  *
- * Process: replicator. Locks: none. Crash: the successor reads in the region whom it follows, and
- * how far.
+ * Process: replicator. Locks: none. Crash: the next replicator finds the primary's address and the
+ * offset in the region.
  */
 #ifndef KVSTASH_REPLICATOR_UPSTREAM_H
 #define KVSTASH_REPLICATOR_UPSTREAM_H
@@ -28,26 +29,25 @@ struct upstream;
 /* NULL: no private memory. */
 struct upstream *upstream_open(struct replicator *r);
 void upstream_close(struct upstream *l);
-/* False: a full copy is being loaded, and nobody knows yet what the data are. Needs the stream
- * (role.c). */
+/* Completes a full sync whose load has ended. False: a load is still running, so nobody knows yet
+ * what the data are. The replicator must own the stream (role.c). */
 bool upstream_settle(struct upstream *l);
-/* Follows from now on whom the role names. */
+/* Closes the link. The next one goes to the primary that the current role names. */
 void upstream_reconnect(struct upstream *l);
-/* A sentinel has told this server to hold, and orders in the next moment whom it follows, or that it
- * leads. It asks its old leader for nothing meanwhile: that one would hear the new token, and cease to
- * lead. */
+/* Delays reconnecting after a promise to a sentinel, which is about to assign this server's role.
+ * The old primary would learn the new token from the handshake, and step down. */
 void upstream_await_order(struct upstream *l);
-/* It is to follow somebody, by order: what went wrong before does not count any more. */
+/* Forgets earlier link errors and divergences, when the server is ordered to replicate. */
 void upstream_clear_faults(struct upstream *l);
-/* A candidate (candidate.h) gets what this member has and it lacks: data of the leader with this token,
- * up to this offset at least. leader_follow ends that. */
+/* Makes a candidate (candidate.h) sync from a member with newer data. These must have this token,
+ * and reach at least the offset `end`. upstream_reconnect ends that link. */
 void upstream_copy_from(
     struct upstream *l, const struct replica_role *member, uint64_t token, uint64_t end);
-/* Tells a primary that hands over which members this server reaches: bits. */
+/* Reports to a primary that hands over which members this server reaches, one bit for each. */
 void upstream_report(struct upstream *l, unsigned reaches);
-/* The link ends, and is not tried again. */
+/* Closes the link, and does not reconnect. */
 void upstream_disconnect(struct upstream *l);
-/* Ten times a second: tries again, acknowledges, watches over the time. */
+/* Reconnects, sends acknowledgements and checks timeouts. Call it ten times a second. */
 void upstream_watch(struct upstream *l);
 
 #endif

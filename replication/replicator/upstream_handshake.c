@@ -1,8 +1,11 @@
-/* leader_handshake.c - PING, AUTH, REPLCONF and PSYNC, and the primary's replies to them.
+/* upstream_handshake.c - a replica's handshake: sends PING, AUTH, REPLCONF and PSYNC, and handles
+ * the primary's replies.
  *
- * In a group, the replica also decides here whether it may follow that server (terms.h).
+ * In a group, the replica also decides here whether it may replicate from that server
+ * (primary_check.h).
  *
- * Process: replicator. Locks: none. Fails: ends the link with a reason (leader_link.h).
+ * Process: replicator. Locks: CONFIG, to read parameters. Fails: ends the link with a reason
+ * (upstream_link.h).
  */
 #include "replication/replicator/upstream_link.h"
 
@@ -33,7 +36,7 @@ conf(struct upstream *l, const char *option, const char *value)
  * Other servers refuse the option, which does no harm. */
 #define VALKEY_VERSION "9.0.0"
 
-/* All but PSYNC, which waits for the answers. */
+/* Queues all requests except PSYNC, which must wait for their replies. */
 void
 upstream_handshake_begin(struct upstream *l)
 {
@@ -56,7 +59,7 @@ upstream_handshake_begin(struct upstream *l)
     l->confs++;
     conf(l, "version", VALKEY_VERSION);
     unsigned common = l->confs;
-    if (!l->copies) /* which is perhaps this one: somebody named its own address */
+    if (!l->copies) /* detects a server that was given its own address as the primary */
         conf(l, "kvstash-server", e->control->run_id);
     if (managed_on(e) && managed_shared(e->control)->group[0])
         conf(l, "kvstash-group", managed_shared(e->control)->group);
@@ -84,7 +87,8 @@ ask_for_stream(struct upstream *l, bool may_resume)
     bool knows = may_resume && atomic_load(&l->sh->data) == UPSTREAM_DATA_APPLIED &&
         atomic_load(&l->sh->needs_full_sync) == 0;
     snprintf(from, sizeof from, "%ld", knows ? (long)l->sh->applied + 1 : -1L);
-    bool promotes = failover_state(l->r->sh) == FAILOVER_REPLICATES; /* it is asked to */
+    /* PSYNC FAILOVER promotes the peer */
+    bool promotes = failover_state(l->r->sh) == FAILOVER_REPLICATES;
     peer_request_add(&l->link.out,
         (const char *const[]){
             "PSYNC", knows ? ids.id : "?", from, promotes ? "FAILOVER" : NULL, NULL});
@@ -92,8 +96,8 @@ ask_for_stream(struct upstream *l, bool may_resume)
     upstream_flush(l);
 }
 
-/* A replica that is stuck for want of memory first asks how much the primary has. The reply to
- * REPLCONF shows where that to INFO ends; a primary may refuse either. */
+/* A replica that is stuck for lack of memory first asks how much the primary uses. The reply to
+ * REPLCONF marks the end of the reply to INFO; a primary may refuse either. */
 static void
 ask_for_size_or_stream(struct upstream *l)
 {
@@ -131,11 +135,11 @@ take_size(struct upstream *l, const char *line)
                     "old data, because %s",
             (unsigned long)l->sh->applied,
             l->oom.used ? "the primary's may not fit: raise region-size"
-                            : "the primary does not tell its size: allow INFO for masteruser");
+                        : "the primary does not tell its size: allow INFO for masteruser");
     ask_for_stream(l, !fits);
 }
 
-/* +CONTINUE, perhaps with the id that the stream has by now. */
+/* Handles +CONTINUE, which may bring a new replication ID. */
 static void
 take_continue(struct upstream *l, const char *id)
 {
@@ -148,14 +152,14 @@ take_continue(struct upstream *l, const char *id)
         ids.second = l->sh->applied + 1;
         memcpy(ids.id, id, REPLICA_ID);
         downstream_close_all(l->r, "the replication ID changed");
-        replica_truncate(l->r->sh, &l->r->stream); /* the leader may go on with other bytes */
+        replica_truncate(l->r->sh, &l->r->stream); /* the primary may continue with other bytes */
         replica_set_ids(l->r->sh, &ids);
     }
     users_library_note_partial_sync(&l->r->engine);
     upstream_stream_begin(l);
 }
 
-/* A full copy comes. Could it replace data that exist nowhere else? */
+/* A full sync begins. Could it replace data that exist nowhere else? */
 static enum lost_writes_snapshot
 needs_snapshot(struct upstream *l)
 {
@@ -174,7 +178,8 @@ take_psync(struct upstream *l, const char *line)
 {
     char id[REPLICA_ID + 1];
     unsigned long offset;
-    /* that it leads already was the answer to a link that broke: this server must not lead again */
+    /* If the peer is already a primary, an earlier link promoted it and then broke. This server
+     * must not become primary again. */
     bool refused = line[0] == '-' && !strstr(line, "can't be sent to a master");
     if (line[0] != '$')
         failover_end(&l->r->engine, refused, refused ? line : "this server is now a replica");
@@ -224,8 +229,8 @@ fail_for_group(struct upstream *l)
         "start it with an empty directory");
 }
 
-/* In a group that votes, or under sentinels: does this server follow it? Then it stores that on
- * the disk before it acknowledges anything. */
+/* In a group that votes, or under sentinels: does this server accept the primary? If so, it stores
+ * the primary's token on the disk before it acknowledges anything. */
 static bool
 take_token(struct upstream *l, const char *line)
 {
@@ -266,7 +271,8 @@ take_token(struct upstream *l, const char *line)
     return l->link.fd >= 0;
 }
 
-/* Redis does not know REPLCONF kvstash-server. A kv-stash that passes Redis's stream on says so. */
+/* Finds out whether Redis writes the stream. Redis does not know REPLCONF kvstash-server, and a
+ * kv-stash that relays Redis's stream reports that. */
 static void
 take_writer(struct upstream *l, const char *line)
 {
@@ -296,7 +302,7 @@ upstream_handshake_take(struct upstream *l, const char *line)
         else
             l->line = LINE_CONF;
         break;
-    case LINE_CONF: /* an option that it does not know does no harm */
+    case LINE_CONF: /* an option that the primary does not know does no harm */
         if (l->confs == l->own_confs && !l->copies)
             take_writer(l, line);
         if (l->confs == 2 && !primary_check_read_group(&l->check, l->r, line))

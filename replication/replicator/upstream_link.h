@@ -1,4 +1,4 @@
-/* leader_link.h - the state of the link to the primary, for the files that implement leader.h.
+/* upstream_link.h - the state of the link to the primary, for the files that implement upstream.h.
  *
  * Any function here may end the link. The caller then finds link.fd below 0.
  *
@@ -17,7 +17,7 @@
 #include "replication/replicator/fsync_offset.h"
 #include "replication/replicator/primary_check.h"
 
-#define UPSTREAM_RETRY_NS 100000000LL /* a leader's replicator that died has a successor by then */
+#define UPSTREAM_RETRY_NS 100000000LL /* a primary restarts a dead replicator within this time */
 
 enum line { LINE_PING, LINE_AUTH, LINE_CONF, LINE_INFO, LINE_PSYNC, LINE_COPY };
 
@@ -25,44 +25,46 @@ struct upstream {
     struct replicator *r;
     struct upstream_sh *sh;
     struct connection link;
-    ev_timer again; /* a command is to be run again */
+    ev_timer again; /* resumes input that has not run yet */
     struct resp_parser parser;
     struct applier applier;
     enum line line;     /* the answer that is expected next */
-    bool logs_in;       /* it was sent AUTH */
+    bool logs_in;       /* the handshake includes AUTH */
     unsigned confs;     /* answers to REPLCONF that are still to come */
-    unsigned own_confs; /* the last so many are kv-stash's own, with kvstash-server first */
+    unsigned own_confs; /* the last this many are kv-stash's own, with kvstash-server first */
     bool copies;        /* this server is a candidate, and copies a member's data (candidate.h) */
-    struct primary_check check; /* of a leader that has a token */
-    uint64_t told;      /* up to here it may have acknowledged what the disk did not have yet */
-    uint64_t copies_token, copies_end;    /* then: what that member had when it was asked */
-    uint64_t at;                          /* offset behind what was taken from `in` */
+    struct primary_check check; /* the handshake replies of a primary that has a token */
+    uint64_t told;              /* up to here the replica may have acknowledged before an fsync */
+    uint64_t copies_token, copies_end;    /* with `copies`: the member's data when it voted */
+    uint64_t at;                          /* stream offset after the bytes consumed from link.in */
     int64_t tried_ns, acked_ns, pause_ns; /* pause: before the next try */
-    int64_t damage_looked_ns;             /* the last look whether the region is damaged */
-    int64_t copy_pause_ns;                /* before the last full copy for a divergence */
-    struct fsync_offset synced;                 /* what this server's disk has of the stream */
-    char why[UPSTREAM_FAULT];               /* the link broke last; "": it has worked since */
+    int64_t damage_looked_ns;             /* the last check for damage in the region */
+    int64_t copy_pause_ns;                /* before the last full sync for a divergence */
+    struct fsync_offset synced;           /* how much of the stream is on this server's disk */
+    char why[UPSTREAM_FAULT];             /* why the link last broke; "": it has worked since */
     struct spool spool;                   /* the stream between link.in and the socket */
     struct sync_file file;
-    struct upstream_copy copy; /* what it has, */
-    bool loads;              /* and it is being loaded */
-    int64_t told_priority;   /* over this link (tell_wish); -1: none yet */
-    uint64_t rules_seen;     /* generation of the parameters at the last tell_rules, plus 1 */
-    int told_leaves;      /* the last word of the last REPLCONF kvstash-node; -1: none was sent */
-    bool told_rules;      /* the leader has heard of rules of change-stream over this link */
-    enum lost_writes_snapshot keeps; /* a snapshot of the data that it replaces */
-    struct history_list history; /* that the primary has stated */
-    bool changed_group;          /* the data may be from another group than the leader's */
-    struct oom_resync oom;      /* the stream has found no memory */
+    struct upstream_copy copy; /* the IDs and offset of the snapshot in `file` */
+    bool loads;                /* the persister is loading that snapshot */
+    int64_t told_priority;     /* last sent over this link (send_wish); -1: none yet */
+    uint64_t rules_seen;       /* generation of the parameters at the last send_rules, plus 1 */
+    int told_leaves; /* the last word of the last REPLCONF kvstash-node; -1: none was sent */
+    bool told_rules; /* change-stream rules have been sent over this link */
+    enum lost_writes_snapshot keeps; /* whether to save the data that the full sync replaces */
+    struct history_list history;     /* that the primary has stated */
+    bool changed_group;              /* the data may be from another group than the primary's */
+    struct oom_resync oom;           /* the stream has found no memory */
 };
 
-/* ---- leader.c ---- */
+/* ---- upstream.c ---- */
 
 void upstream_set_state(struct upstream *l, enum upstream_state state);
 /* Ends a link that may work at any time. The next try comes within a second. */
-__attribute__((format(printf, 2, 3))) void upstream_fail(struct upstream *l, const char *format, ...);
+__attribute__((format(printf, 2, 3))) void upstream_fail(
+    struct upstream *l, const char *format, ...);
 /* Ends a link that will probably fail in the same way again. The pause grows up to a minute. */
-__attribute__((format(printf, 2, 3))) void upstream_back_off(struct upstream *l, const char *format, ...);
+__attribute__((format(printf, 2, 3))) void upstream_back_off(
+    struct upstream *l, const char *format, ...);
 /* Sends as much of link.out as the socket takes. */
 void upstream_flush(struct upstream *l);
 /* Returns in a millisecond to input that has not run yet. */
@@ -70,23 +72,23 @@ void upstream_resume_soon(struct upstream *l);
 /* Adds the next piece of the open spool to link.in, and returns to it in the next turn. */
 void upstream_read_spool(struct upstream *l);
 
-/* ---- leader_handshake.c ---- */
+/* ---- upstream_handshake.c ---- */
 
 /* Appends the first requests to link.out. */
 void upstream_handshake_begin(struct upstream *l);
 /* Handles one reply, without its line end. */
 void upstream_handshake_take(struct upstream *l, const char *line);
 
-/* ---- leader_sync.c ---- */
+/* ---- upstream_sync.c ---- */
 
 /* The snapshot follows. length: as the primary announces it, after the '$'. */
 void upstream_sync_begin(struct upstream *l, const char *length);
 /* Moves link.in into the file, and orders the load once the file is complete. */
 void upstream_sync_take(struct upstream *l);
 
-/* ---- leader_stream.c ---- */
+/* ---- upstream_stream.c ---- */
 
-/* The input continues at the offset that the data have. */
+/* Starts to apply the stream at the offset that the data have. */
 void upstream_stream_begin(struct upstream *l);
 /* Runs a bounded number of the commands in link.in. */
 void upstream_stream_run(struct upstream *l);

@@ -1,7 +1,9 @@
-/* leader_stream.c - runs the primary's commands, keeps them for replicas, and acknowledges them.
+/* upstream_stream.c - a replica runs its primary's commands, keeps them for its own replicas, and
+ * acknowledges them.
  *
- * Process: replicator. Locks: those of each command (applier.h). Crash: each commit stores its
- * offset, and the successor asks for the rest. Fails: ends the link with a reason (leader_link.h).
+ * Process: replicator. Locks: those of each command (applier.h); CONFIG, to read parameters. Crash:
+ * each commit stores its offset, and the next replicator asks for the rest. Fails: ends the link
+ * with a reason (upstream_link.h).
  */
 #include "replication/replicator/upstream_link.h"
 
@@ -24,11 +26,11 @@
 #include "runtime/memory/cold.h"
 
 #define DAMAGE_LOOK_NS 100000000
-#define TURN_BYTES (4u << 20) /* of the stream, before other followers have their turn */
+#define TURN_BYTES (4u << 20) /* of the stream, before other connections have their turn */
 
 /* ---- acknowledgements ------------------------------------------------------------------------ */
 
-/* The newest ticket comes after all that has run. */
+/* The newest ticket covers all commands that have run. */
 bool
 upstream_stream_check_fsync(struct upstream *l)
 {
@@ -46,7 +48,7 @@ offset_to_ack(struct upstream *l)
 {
     struct persist_sh *p = &l->r->engine.control->persist;
     uint64_t synced = atomic_load(&p->synced);
-    fsync_offset_advance(&l->synced, synced); /* mostly there is nothing that the disk lacks */
+    fsync_offset_advance(&l->synced, synced); /* usually the disk already has everything */
     bool all = votes_on(&l->r->engine) && token_store_is_durable(l->r);
     if (!all)
         l->told = l->sh->applied;
@@ -57,8 +59,8 @@ offset_to_ack(struct upstream *l)
     return synced != 0 && token_store_save_end(l->r, &l->synced) ? l->synced.offset : 0;
 }
 
-/* A leader that keeps a list in force learns this server's quorum-members, and whether the server
- * could take its place. */
+/* Sends this server's quorum-members and priority to a primary that maintains a member list. The
+ * priority shows whether this server could succeed it. */
 static void
 send_wish(struct upstream *l)
 {
@@ -76,8 +78,8 @@ send_wish(struct upstream *l)
             "REPLCONF", "kvstash-wish", since, "priority", number, "members", wish->text, NULL});
 }
 
-/* The leader warns if its change-stream differs. It assumes no rules until it hears of some. Redis
- * would answer this with an error, inside the stream. */
+/* Sends change-stream, so that the primary can warn if its own differs. The primary assumes no
+ * rules until it receives some. Redis would answer this with an error, inside the stream. */
 static void
 send_rules(struct upstream *l)
 {
@@ -111,7 +113,7 @@ send_node_id(struct upstream *l)
         (const char *const[]){"REPLCONF", "kvstash-node", id, "leaves", leaves ? "1" : "0", NULL});
 }
 
-/* With FACK, as from Redis 7.2 on, for WAITAOF at the leader. */
+/* Includes FACK, as from Redis 7.2 on, for WAITAOF at the primary. */
 void
 upstream_stream_acknowledge(struct upstream *l)
 {
@@ -125,7 +127,8 @@ upstream_stream_acknowledge(struct upstream *l)
     send_rules(l);
     send_node_id(l);
     const char *fack = counts && l->synced.offset ? "FACK" : NULL;
-    peer_request_add(&l->link.out, (const char *const[]){"REPLCONF", "ACK", offset, fack, synced, NULL});
+    peer_request_add(
+        &l->link.out, (const char *const[]){"REPLCONF", "ACK", offset, fack, synced, NULL});
     l->acked_ns = clock_ns();
     client_entry_update(l->r, &l->applier.session);
     upstream_flush(l);
@@ -137,8 +140,8 @@ void
 upstream_stream_begin(struct upstream *l)
 {
     l->at = l->told = l->sh->applied;
-    /* A start from the log knows its offset, but has no stream. The leader goes on at that offset if
-     * it has copied this server's data for its election. */
+    /* A server that started from its append-only file knows its offset, but has no backlog. The
+     * primary continues at that offset if it has copied this server's data for its election. */
     if (l->r->stream.at < l->at)
         shm_stream_reset(&l->r->stream, l->at, 0);
     l->told_priority = -1;
@@ -149,15 +152,15 @@ upstream_stream_begin(struct upstream *l)
     fsync_offset_begin(&l->synced);
     applier_begin(&l->applier);
     replay_set_from_redis(atomic_load(&l->sh->from_redis));
-    atomic_store(&l->sh->heard_ms, clock_ms()); /* nobody listened during the load */
+    atomic_store(&l->sh->heard_ms, clock_ms()); /* the load does not count as silence */
     upstream_set_state(l, UPSTREAM_CONNECTED);
-    upstream_stream_acknowledge(l); /* also reads on */
-    upstream_resume_soon(l);         /* to what has come already */
+    upstream_stream_acknowledge(l); /* also resumes reading */
+    upstream_resume_soon(l);        /* for input that has already arrived */
     log_notice("replicating from %s:%u at offset %lu", l->link.to.host, l->link.to.port,
         (unsigned long)l->at);
 }
 
-/* The leader has said its token in the stream. */
+/* Handles the token that a primary has announced in the stream. */
 static void
 take_mark(struct upstream *l, uint64_t token)
 {
@@ -196,9 +199,9 @@ upstream_stream_check_damage(struct upstream *l)
         request_full_sync(l, "the data in memory", "are damaged");
 }
 
-/* The stream cannot go on: this server's data differ from the leader's, mostly because somebody
- * wrote here. A full copy mends that. Each costs the leader much, so the pause before it doubles
- * while divergences follow each other. */
+/* The stream cannot continue: this server's data differ from the primary's, usually because
+ * somebody wrote here. A full sync repairs that. It is expensive for the primary, so the pause
+ * before it doubles while divergences repeat. */
 static void
 resync_diverged(struct upstream *l, const char *why)
 {
@@ -217,7 +220,7 @@ resync_for_command(struct upstream *l)
     resync_diverged(l, why);
 }
 
-/* The next link resumes at the same offset, or takes a full sync (starved.h). */
+/* The next link resumes at the same offset, or takes a full sync (oom_resync.h). */
 static void
 refuse_for_memory(struct upstream *l)
 {
@@ -228,22 +231,22 @@ refuse_for_memory(struct upstream *l)
             : " If the primary has cold-compression, set it here too.");
 }
 
-/* One command, whose bytes stand at this place of what has come. False: no more now. */
+/* Runs one command, whose bytes begin at position `place` of link.in. False: stop for now. */
 static bool
 run_command(struct upstream *l, const struct resp_request *q, size_t place)
 {
     struct shm_stream *s = &l->r->stream;
     uint64_t end = l->at + q->bytes;
     xassert(s->at >= l->at);
-    if (end > s->at) { /* else this server's followers have it: its run was broken off by a death */
+    if (end > s->at) { /* else an interrupted attempt has already added it to the backlog */
         size_t have = (size_t)(s->at - l->at);
         shm_stream_append(s, buf_head(&l->link.in) + place + have, q->bytes - have);
-        shm_stream_show(s, 0); /* before it runs: what has run is never lacking */
+        shm_stream_show(s, 0); /* first, so that the backlog has all that has run */
     }
     bool asks = asks_for_ack(q);
     uint64_t mark = votes_mark(q), handover = votes_handover(q);
     if (!asks && write_hold_is_on(&l->r->engine)) {
-        atomic_store(&l->sh->heard_ms, clock_ms()); /* nobody listens */
+        atomic_store(&l->sh->heard_ms, clock_ms()); /* the pause does not count as silence */
         applier_yield(&l->applier);
         return false;
     }
@@ -259,17 +262,17 @@ run_command(struct upstream *l, const struct resp_request *q, size_t place)
         take_mark(l, mark);
     if (handover != 0 && !l->copies && end > l->check.whole) /* else it comes from the backlog */
         candidate_hear_handover(l->r->candidate, handover);
-    l->pause_ns = UPSTREAM_RETRY_NS; /* what broke the link before is behind it */
+    l->pause_ns = UPSTREAM_RETRY_NS; /* the stream is past the last failure */
     l->why[0] = '\0';
     if (asks) {
-        applier_flush_stats(&l->applier);    /* who waits for the answer may look at INFO then */
-        upstream_stream_acknowledge(l); /* without these bytes */
+        applier_flush_stats(&l->applier); /* a client of WAIT may read INFO next */
+        upstream_stream_acknowledge(l);   /* the offset excludes this GETACK */
         l->sh->applied = end;
     }
     return true;
 }
 
-/* Runs what was parsed together, and takes it out of what has come. False: no more now. */
+/* Runs a batch of parsed commands, and removes them from link.in. False: stop for now. */
 static bool
 run_batch(struct upstream *l, const struct resp_request *q, int n)
 {
@@ -279,7 +282,7 @@ run_batch(struct upstream *l, const struct resp_request *q, int n)
     while (i < n && run_command(l, &q[i], (size_t)(l->at - from)))
         i++;
     if (l->link.fd < 0)
-        return false; /* the link has ended, and with it what had come */
+        return false; /* the link is closed, and its input is gone */
     resp_parser_restart(&l->parser);
     buf_consume(&l->link.in, (size_t)(l->at - from));
     return i == n;

@@ -1,7 +1,8 @@
-/* leader_sync.c - a full sync: the snapshot goes into a file, and the persister loads it.
+/* upstream_sync.c - a replica's side of a full sync: the snapshot goes into a file, and the
+ * persister loads it.
  *
- * Process: replicator. Locks: none. Crash: the successor waits for a load that runs, and adopts its
- * data. Fails: ends the link with a reason (leader_link.h).
+ * Process: replicator. Locks: none. Crash: the next replicator waits for a running load, and adopts
+ * its data. Fails: ends the link with a reason (upstream_link.h).
  */
 #include "replication/replicator/upstream_link.h"
 
@@ -62,7 +63,8 @@ load_copy(struct upstream *l)
         [LOST_SNAPSHOT_REQUIRED] = 0};
     l->loads = order_ask(&l->r->engine, ORDER_RELOAD, LOADING_RELOAD_COPY | options[l->keeps]) != 0;
     if (!l->loads) {
-        upstream_fail(l, "cannot load the full sync while other data is loading"); /* DEBUG RELOAD */
+        /* DEBUG RELOAD */
+        upstream_fail(l, "cannot load the full sync while other data is loading");
         return;
     }
     open_spool(l);
@@ -70,7 +72,8 @@ load_copy(struct upstream *l)
         l->link.to.port, (unsigned long)atomic_load(&l->sh->copy_read));
 }
 
-/* The data are those of the copy that was loaded. A death in between has all of it done again. */
+/* Adopts the offset, IDs and token of the loaded snapshot. After a crash in here, the next
+ * replicator repeats all steps. */
 static void
 adopt_copy(struct upstream *l)
 {
@@ -106,7 +109,7 @@ upstream_settle(struct upstream *l)
             token_store_drop_backup(l->r);
         upstream_stream_begin(l);
     } else if (awaited) {
-        atomic_store(&l->sh->needs_full_sync, 0); /* it would say the same again */
+        atomic_store(&l->sh->needs_full_sync, 0); /* another full sync would fail in the same way */
         upstream_back_off(l, "the full sync cannot be loaded: %s", c->loading.error);
     }
     return true;

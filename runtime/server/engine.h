@@ -71,7 +71,8 @@ struct engine {
     struct control_sh *control;
     struct engine_hooks hooks;
     const int *hangups; /* hangup.c's: by worker; NULL: nobody is asked who has left */
-    int passage; /* where the replicator is given connections (replica/passage.h); -1: it cannot be */
+    /* where the replicator is given connections (replica/sync_handoff.h); -1: it cannot be */
+    int passage;
     const struct tls_vault *tls;       /* certificates for MIGRATE; NULL: there are none */
     const struct transfers *transfers; /* of a worker's sockets, for INFO; else NULL */
     const char *_Atomic *

@@ -33,7 +33,7 @@ struct heritage {
         [SHM_SLOTS_MAX]; /* of each worker slot: connections that others accepted for it (connections/handed.h) */
     struct {
         int give, take;
-    } passage; /* what the replicator is given (replica/passage.h) */
+    } passage; /* what the replicator is given (replica/sync_handoff.h) */
     /* a file in memory for the full copy from a primary, if the data directory takes none; the
      * replicator fills it and the persister loads it. Empty: it is not in use */
     int copy_memory;

@@ -1,9 +1,9 @@
 /* sealed.h - a process that reads what anybody sends gives up what it does not need of the system
  * (base/seal.h). What it wants of files and names, others do for it: the master for workers
- * (server/errand.h), a clerk for the replicator (replicator/clerk.h).
+ * (server/errand.h), a helper process for the replicator (replicator/helper.h).
  *
- * What is open already stays in reach. For a worker that is all that the master and other workers have
- * open, clients' sockets above all (connections/descriptors.h).
+ * What is open already stays in reach. For a worker that is all that the master and other workers
+ * have open, clients' sockets above all (connections/descriptors.h).
  *
  * Process: worker, replicator. Locks: none.
  */

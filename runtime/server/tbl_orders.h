@@ -13,8 +13,8 @@ ORDER(BGSAVE_CANCEL, PERSISTER, NEXT) /* the same for BGSAVE CANCEL, also before
 ORDER(REWRITE, PERSISTER, ALONE) /* a new base for the append-only file; answered when it begins */
 ORDER(RELOAD, PERSISTER,
     ALONE) /* DEBUG RELOAD, LOADAOF; enum loading_reload; answer: enum loading_reloaded */
-ORDER(
-    REPLICAOF, REPLICATOR, NEXT) /* whom to follow stands in struct leader_sh (replica/replica.h) */
+/* struct upstream_sh (replica/replica.h) names the primary */
+ORDER(REPLICAOF, REPLICATOR, NEXT)
 ORDER(HOLD, REPLICATOR, NEXT) /* for the token in struct votes_sh; answer: 1, it cannot be stored */
 ORDER(AWAY, AGENT, NEXT)      /* the cluster is to bear this node's absence; enum control_away */
 ORDER(SHUTDOWN, MASTER, SAME) /* enum control_end; answered only if the server goes on */

@@ -36,7 +36,7 @@ open_secret(const char *path)
     return fd < 0 ? NULL : fdopen(fd, "w");
 }
 
-/* What power takes away a moment later would be an empty file. */
+/* Without the fsync, a power failure could leave an empty file. */
 static bool
 close_synced(FILE *f)
 {
@@ -71,7 +71,8 @@ add_extension(X509 *cert, X509 *issuer, int id, const char *value)
     return ok;
 }
 
-/* Without signature, and without a common name, which etcd would take for a user. NULL: no memory. */
+/* Creates an unsigned certificate. It has no common name, which etcd would take for a user name.
+ * NULL: no memory. */
 static X509 *
 new_certificate(EVP_PKEY *key, const char *name, const X509_NAME *issuer)
 {
@@ -100,7 +101,8 @@ certs_make_authority(const char *cert_path, const char *key_path)
     X509 *x = key ? new_certificate(key, "kvstash-sentinel engine", NULL) : NULL;
     bool ok = x && add_extension(x, x, NID_basic_constraints, "critical,CA:TRUE") &&
         add_extension(x, x, NID_key_usage, "critical,keyCertSign,digitalSignature") &&
-        add_extension(x, x, NID_subject_key_identifier, "hash") && X509_sign(x, key, EVP_sha256()) > 0;
+        add_extension(x, x, NID_subject_key_identifier, "hash") &&
+        X509_sign(x, key, EVP_sha256()) > 0;
     ok = ok ? write_pair(cert_path, x, key_path, key) : fail("the authority");
     X509_free(x);
     EVP_PKEY_free(key);
@@ -126,7 +128,8 @@ certs_sign(const char *authority_path, const char *authority_key_path, const cha
     bool ok = x && add_extension(x, authority, NID_basic_constraints, "critical,CA:FALSE") &&
         add_extension(x, authority, NID_key_usage, "critical,digitalSignature") &&
         add_extension(x, authority, NID_ext_key_usage, "serverAuth,clientAuth") &&
-        add_extension(x, authority, NID_subject_alt_name, names) && X509_sign(x, signs, EVP_sha256()) > 0;
+        add_extension(x, authority, NID_subject_alt_name, names) &&
+        X509_sign(x, signs, EVP_sha256()) > 0;
     ok = ok ? write_pair(cert_path, x, key_path, key) : fail(authority_path);
     X509_free(x);
     X509_free(authority);

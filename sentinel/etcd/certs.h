@@ -1,7 +1,8 @@
-/* certs.h - the certificates by which the engine's members know each other.
+/* certs.h - creates the TLS certificates with which the etcd members authenticate each other.
  *
- * Who founds an engine makes an authority. Every sentinel gets its key from another one, over the
- * sentinels' port and behind their password, and signs a certificate of its own with it.
+ * The sentinel that creates the etcd cluster also creates a certificate authority. Every other
+ * sentinel fetches the authority's key from another one, over the sentinel port and with the
+ * sentinels' password, and signs its own certificate with it.
  *
  * Process: sentinel. Fails: returned; errors of OpenSSL are logged.
  */
@@ -13,11 +14,13 @@
 
 /* Writes CERT and KEY as PEM files, which only this user can read. */
 bool certs_make_authority(const char *cert_path, const char *key_path);
-/* A certificate for a server and client at this address or name, and at the loopback. */
+/* Creates a server and client certificate for this address or host name, and for the loopback
+ * addresses. */
 bool certs_sign(const char *authority_path, const char *authority_key_path, const char *host,
     const char *cert_path, const char *key_path);
-/* For both sides of a connection between two that have such certificates, whatever their addresses
- * are. NULL: the files cannot be used. The caller frees it. */
+/* A TLS context for either side of a connection. It accepts any peer whose certificate the
+ * authority has signed, whatever its address. NULL: the files cannot be used. The caller frees
+ * it. */
 SSL_CTX *certs_context(const char *authority_path, const char *cert_path, const char *key_path);
 
 #endif

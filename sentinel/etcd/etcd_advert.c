@@ -1,4 +1,4 @@
-/* part.c - see part.h. */
+/* etcd_advert.c - see etcd_advert.h. */
 #include "sentinel/etcd/etcd_advert.h"
 
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "sentinel/groups/hello.h"
 #include "sentinel/need.h"
 
-#define DUPLICATE_MS 10000 /* a twin that yields has done it by then */
+#define DUPLICATE_MS 10000 /* a copy has taken a new ID by then */
 
 bool
 advert_is_unfit(const struct sentinel *s)
@@ -58,10 +58,11 @@ advert_duplicate_id(const struct sentinel *s, const char *ip, int port)
     hello_own_address(s, own, &own_port);
     snprintf(url, sizeof url, strchr(ip, ':') ? "https://[%s]:" : "https://%s:", ip);
     if (!e->duplicate_seen_ms || clock_ms() - e->duplicate_seen_ms > DUPLICATE_MS)
-        e->duplicate_since_ms = clock_ms(); /* the last twin has yielded: this is another one */
+        e->duplicate_since_ms = clock_ms(); /* the last conflict is over: this is a new one */
     e->duplicate_seen_ms = clock_ms();
     e->needs_new_id |= !e->store || e->is_new || strncmp(e->before, url, strlen(url)) == 0 ||
-        (clock_ms() - e->duplicate_since_ms > DUPLICATE_MS && (strcmp(ip, own) ?: port - own_port) < 0);
+        (clock_ms() - e->duplicate_since_ms > DUPLICATE_MS &&
+            (strcmp(ip, own) ?: port - own_port) < 0);
 }
 
 void

@@ -1,7 +1,9 @@
-/* part.h - what sentinels tell each other of the part that they could have in the engine.
+/* etcd_advert.h - publishes whether this sentinel can run an etcd member, and detects duplicate
+ * sentinel IDs.
  *
- * Each has it in its own key there, as "engine": {"relays", "reaches", "unfit", "machine", "run", "runs_ms",
- * "domain"}. Earlier versions have none, or without the last three or the last one.
+ * Each sentinel writes this into its own key in etcd, and reads it from the others' keys: "engine":
+ * {"relays", "reaches", "unfit", "machine", "run", "runs_ms", "domain"}. Earlier versions omit the
+ * object, its last three fields, or its last field.
  *
  * Process: sentinel.
  */
@@ -12,17 +14,19 @@
 
 #include "sentinel/sentinel.h"
 
-/* Can no member run here for now (grow.c)? */
+/* Is this sentinel unable or unwilling to run a member for now (etcd_members.c)? */
 bool advert_is_unfit(const struct sentinel *s);
-/* The id that this machine's kernel took when it started; "": not known. */
+/* The kernel's boot ID; "": unknown. */
 const char *advert_boot_id(void);
 json_t *advert_build(const struct sentinel *s);
 void advert_read(struct other_sentinel *o, const json_t *value);
-/* Of the own key: has another sentinel written it, which has the same ID and runs for longer? */
+/* Checks this sentinel's own key. If a sentinel with the same ID and a longer uptime wrote it, this
+ * one must take a new ID. */
 void advert_check_own(const struct sentinel *s, const json_t *value);
-/* A sentinel with the own ID speaks from this address, as after a machine or its image was copied. One of the two takes
- * a new ID: who has no engine yet, or was at that address before, and so is the copy. If neither does for some time, the
- * one with the higher address. */
+/* Handles a message from a sentinel with the same ID at this address, as after a machine or its
+ * image was copied. One of the two takes a new ID: the one that has no etcd yet, or that had the
+ * other's address before and so is the copy. If neither does for some time, the one with the higher
+ * address does. */
 void advert_duplicate_id(const struct sentinel *s, const char *ip, int port);
 
 #endif

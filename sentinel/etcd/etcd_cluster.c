@@ -1,4 +1,4 @@
-/* engine.c - see engine.h. */
+/* etcd_cluster.c - see etcd_cluster.h. */
 #include "sentinel/etcd/etcd_cluster.h"
 
 #include <errno.h>
@@ -28,17 +28,17 @@
 #include "sentinel/tls.h"
 #include "sentinel/unsaved.h"
 
-#define VERSION_MS 500   /* from one question to an engine that does not answer yet to the next */
-#define TIMEOUT_MS 2000 /* for its answer: a member that has just begun gives none */
-#define LOST_MS 10000    /* an engine that is silent for so long may be lost for good */
-#define DOUBLINGS_MAX 5u /* one that has never answered gets twice the time of the last, up to 320 s */
-#define UNFIT_MS 600000 /* who has begun one in vain leaves it to others for so long */
-#define COUNT_MS 1000   /* from one look at who votes in the engine to the next */
-/* The same while no change is in sight. */
+#define VERSION_MS 500   /* between requests to an etcd that does not answer yet */
+#define TIMEOUT_MS 2000  /* timeout: a member that has just started does not reply */
+#define LOST_MS 10000    /* an etcd that is silent for so long may be lost for good */
+#define DOUBLINGS_MAX 5u /* that time doubles with each etcd that never answers, up to 320 s */
+#define UNFIT_MS 600000  /* after failing to create etcd, a sentinel lets others try for so long */
+#define COUNT_MS 1000    /* between counts of etcd's voters */
+/* The same while no change of members is expected. */
 #define CALM_COUNT_MS 10000
 #define PREFIX "/kvstash/"
-/* Its port lies so far above the sentinel's, and that for its other members so far above that one:
- * so sentinels on neighbouring ports get along, and below where systems take ports for connections. */
+/* The distance from the sentinel port to etcd's client port, and from that to its peer port. It
+ * keeps sentinels on neighbouring ports from colliding, and stays below the ephemeral ports. */
 #define PORT_OFFSET 1000
 
 struct etcd_cluster *
@@ -53,9 +53,9 @@ etcd_store(const struct sentinel *s)
     return s->etcd->is_good ? s->etcd->store : NULL;
 }
 
-/* ---- its version ----------------------------------------------------------------------------- */
+/* ---- etcd's version -------------------------------------------------------------------------- */
 
-/* Members of these may come to differ from each other (etcd issue 13766). */
+/* In these versions the members' data may diverge (etcd issue 13766). */
 static bool
 is_harmful(const char *version)
 {
@@ -86,7 +86,7 @@ take_version(void *arg, long status, const json_t *answer, const char *why)
             e->urls, version, groups_without_etcd(s));
 }
 
-/* Some releases of 3.5 and 3.6 tell their status only to root. /version needs no login. */
+/* Some releases of 3.5 and 3.6 report their status only to root. /version needs no login. */
 static void
 take_status(void *arg, long status, const json_t *answer, const char *why)
 {
@@ -127,9 +127,9 @@ name_files(struct sentinel *s)
     const struct settings *x = &s->settings;
     char dir[PATH_MAX];
     snprintf(dir, sizeof dir, "%s", x->file);
-    *strrchr(dir, '/') = '\0'; /* beside the file, wherever the sentinel is started */
-    snprintf(e->process.dir, sizeof e->process.dir, "%.3900s/kvstash-sentinel-%d", x->dir ? x->dir : dir,
-        (int)(x->port ? x->port : x->tls_port));
+    *strrchr(dir, '/') = '\0'; /* the configuration file's directory, not the current one */
+    snprintf(e->process.dir, sizeof e->process.dir, "%.3900s/kvstash-sentinel-%d",
+        x->dir ? x->dir : dir, (int)(x->port ? x->port : x->tls_port));
     snprintf(e->authority, sizeof e->authority, "%s/authority.pem", e->process.dir);
     snprintf(e->authority_key, sizeof e->authority_key, "%s/authority.key", e->process.dir);
     snprintf(e->cert, sizeof e->cert, "%s/own.pem", e->process.dir);
@@ -149,14 +149,14 @@ write_file(const char *path, const char *text)
     return good;
 }
 
-/* Texts of engine.json. 6b70a199 writes and needs the first six. */
+/* The string fields of engine.json. Commit 6b70a199 writes and requires the first six. */
 static const struct {
     const char *name;
     size_t at, size;
 } texts[] = {
 #define TEXT(name, field)                                                                          \
     {                                                                                              \
-        name, offsetof(struct etcd_cluster, field), sizeof((struct etcd_cluster *)0)->field                    \
+        name, offsetof(struct etcd_cluster, field), sizeof((struct etcd_cluster *)0)->field        \
     }
     TEXT("name", process.name),
     TEXT("client", process.client),
@@ -172,9 +172,9 @@ static const struct {
 void
 etcd_cluster_save(struct etcd_cluster *e)
 {
-    json_t *all = needed(
-        json_pack("{s:s, s:b, s:b, s:s, s:i}", "urls", e->urls ? e->urls : "", "member", e->member,
-            "joins", e->process.joins, "ways", e->saved_addresses ? e->saved_addresses : "", "voters", e->voters));
+    json_t *all = needed(json_pack("{s:s, s:b, s:b, s:s, s:i}", "urls", e->urls ? e->urls : "",
+        "member", e->member, "joins", e->process.joins, "ways",
+        e->saved_addresses ? e->saved_addresses : "", "voters", e->voters));
     for (unsigned i = 0; i < TEXTS; i++)
         json_object_set_new(all, texts[i].name, needed(json_string((const char *)e + texts[i].at)));
     if (e->identity[0])
@@ -226,7 +226,8 @@ etcd_cluster_set_urls(struct etcd_cluster *e, const char *urls)
     etcd_cluster_save(e);
 }
 
-/* An etcd that has lost its data would found a second engine under the same name: it joins anew. */
+/* A member that has lost its data would create a second cluster under the same name, so it must
+ * join again. */
 static void
 look_for_data(struct etcd_cluster *e)
 {
@@ -237,7 +238,7 @@ look_for_data(struct etcd_cluster *e)
     e->learner[0] = '\0';
 }
 
-/* What this sentinel used before. False: nothing. */
+/* Loads engine.json. False: it names no etcd cluster. */
 static bool
 load_state(struct sentinel *s)
 {
@@ -262,7 +263,7 @@ load_state(struct sentinel *s)
     e->member = json_is_true(json_object_get(all, "member"));
     e->process.joins = json_is_true(json_object_get(all, "joins"));
     e->voters = (int)json_integer_value(json_object_get(all, "voters"));
-    e->added_ms = clock_ms(); /* if it has no vote yet */
+    e->added_ms = clock_ms(); /* in case the member is still a learner */
     json_decref(all);
     if (!e->urls)
         return false;
@@ -273,7 +274,7 @@ load_state(struct sentinel *s)
     return true;
 }
 
-/* ---- the own member -------------------------------------------------------------------------- */
+/* ---- the local member ------------------------------------------------------------------------ */
 
 bool
 etcd_cluster_name_member(struct sentinel *s, bool ports)
@@ -320,19 +321,21 @@ static void
 create_cluster(struct sentinel *s)
 {
     struct etcd_cluster *e = s->etcd;
-    e->since_ms = clock_ms(); /* if it fails, not again at once */
+    e->since_ms = clock_ms(); /* delays the next attempt if this one fails */
     e->cannot_write_files = !make_dir(e) || !certs_make_authority(e->authority, e->authority_key) ||
         !etcd_cluster_name_member(s, false) || !etcd_cluster_sign_cert(s);
     if (e->cannot_write_files)
         return;
-    snprintf(e->process.members, sizeof e->process.members, "%s=%s", e->process.name, e->process.peer);
+    snprintf(
+        e->process.members, sizeof e->process.members, "%s=%s", e->process.name, e->process.peer);
     e->process.joins = false;
     e->member = e->is_new = true;
     need_replace(&e->urls, e->process.client);
     etcd_cluster_save(e);
     transport_add(s, s->id, e->process.client);
     open_store(s);
-    log_notice("creating an etcd cluster at %s, with data in %s", e->process.client, e->process.dir);
+    log_notice(
+        "creating an etcd cluster at %s, with data in %s", e->process.client, e->process.dir);
 }
 
 /* ---- other sentinels ------------------------------------------------------------------------- */
@@ -348,7 +351,7 @@ count_voters(void *arg, long status, const json_t *answer, const char *why)
     (void)status;
     (void)why;
     if (!all || !e->member)
-        return; /* without that one nobody else gets a vote in an engine of two */
+        return; /* the count stays valid: a cluster of two cannot add a voter without this member */
     json_array_foreach(all, i, m)
     {
         const char *name = json_string_value(json_object_get(m, "name"));
@@ -381,8 +384,8 @@ etcd_is_calm(const struct sentinel *s)
         consensus_silent_ms(s) <= consensus_period_ms(s) * 3 / 2;
 }
 
-/* The own etcd knows who votes, also when the engine has no majority. The engine's record has a new member a second
- * later, and then nobody may be able to read it. */
+/* Asks the local member, which knows the voters even without a majority. The membership record
+ * lists a new member only a second later, and may be unreadable by then. */
 static void
 ask_voters(struct sentinel *s)
 {
@@ -393,15 +396,15 @@ ask_voters(struct sentinel *s)
     etcd_cluster_call_local(s, "/v3/cluster/member/list", json_object(), TIMEOUT_MS, count_voters);
 }
 
-/* Has the engine no majority any more without the own member? One of two is enough for that. */
+/* Would etcd lose its majority without the local member? That includes a cluster of two. */
 static bool
 needs_local_member(const struct etcd_cluster *e)
 {
     return e->member && !e->learner[0] && e->voters > 0 && e->voters <= 2;
 }
 
-/* Ends the own member, and gives its folder another name; of engines that never answered only the last one's stays,
- * for its log. */
+/* Stops the local member and renames its directory. Of the clusters that never answered, only the
+ * last one's directory is kept, for its log. */
 static void
 put_aside(struct sentinel *s, const char *why)
 {
@@ -419,7 +422,7 @@ put_aside(struct sentinel *s, const char *why)
         log_warning("%s; the old etcd data was moved to %s", why, old);
 }
 
-/* Gives the own engine up. */
+/* Abandons the current etcd cluster. */
 static void
 abandon_cluster(struct sentinel *s, const char *why)
 {
@@ -435,16 +438,17 @@ abandon_cluster(struct sentinel *s, const char *why)
     e->revision = 0;
     e->voters = 0;
     http_discard_replies(e->http);
-    e->spare = e->store; /* questions that are under way still use it */
+    e->spare = e->store; /* requests in flight still use it */
     e->store = NULL;
     e->since_ms = clock_ms();
     if (e->left[0] && make_dir(e))
-        etcd_cluster_save(e); /* this process may end before it has another engine */
+        etcd_cluster_save(e); /* this process may exit before it has another etcd */
     consensus_restart(s);
 }
 
 static void
-use_cluster(struct sentinel *s, const char *urls, const char *authority, const char *key, const char *addresses)
+use_cluster(struct sentinel *s, const char *urls, const char *authority, const char *key,
+    const char *addresses)
 {
     struct etcd_cluster *e = s->etcd;
     char ip[ENDPOINT_HOST];
@@ -452,13 +456,13 @@ use_cluster(struct sentinel *s, const char *urls, const char *authority, const c
     if (!make_dir(e) || !hello_own_address(s, ip, &port))
         return;
     if (authority[0]) {
-        e->cannot_write_files = !write_file(e->authority, authority) || !write_file(e->authority_key, key) ||
-            !etcd_cluster_sign_cert(s);
+        e->cannot_write_files = !write_file(e->authority, authority) ||
+            !write_file(e->authority_key, key) || !etcd_cluster_sign_cert(s);
         if (e->cannot_write_files)
             return;
     }
     need_replace(&e->urls, urls);
-    need_replace(&e->saved_addresses, addresses); /* this process may end before the engine answers */
+    need_replace(&e->saved_addresses, addresses); /* this process may exit before etcd answers */
     e->is_new = true;
     etcd_cluster_save(e);
     transport_decode(s, addresses);
@@ -466,7 +470,8 @@ use_cluster(struct sentinel *s, const char *urls, const char *authority, const c
     log_notice("using the etcd cluster of the other sentinels: %s", urls);
 }
 
-/* How the authority's certificate compares with the own engine's; 0 also if one has none. */
+/* Compares an authority's certificate with the local one, like strcmp; 0 also if either is
+ * missing. */
 static int
 compare_authority(const struct etcd_cluster *e, const char *authority)
 {
@@ -478,8 +483,8 @@ compare_authority(const struct etcd_cluster *e, const char *authority)
     return order;
 }
 
-/* Is the other engine to be kept, of two? The one to which servers belong is. Both sides judge alike,
- * also if one of them gets servers meanwhile. */
+/* Does the other etcd cluster win over the current one? One that owns servers wins. Both sides come
+ * to the same result, even if one of them gets servers meanwhile. */
 static bool
 is_better(const struct etcd_cluster *e, const char *urls, const char *authority, bool owns)
 {
@@ -488,7 +493,7 @@ is_better(const struct etcd_cluster *e, const char *urls, const char *authority,
     return order != 0 && (owns != e->owns ? owns : a != b ? a > b : order < 0);
 }
 
-/* Has this sentinel begun an engine that has never answered? */
+/* Has this sentinel created an etcd cluster that has never answered? */
 static bool
 is_starting(const struct etcd_cluster *e)
 {
@@ -501,8 +506,8 @@ runs_voter(const struct etcd_cluster *e)
     return e->member && !e->is_new && !e->learner[0] && !etcd_process_keeps_failing(&e->process);
 }
 
-/* Do most of the engine's members run, as their sentinels say? Then it will answer again. The URLs may lack a member
- * that has just got its vote. */
+/* Do the sentinels report that a majority of the members is running? Then etcd will answer again.
+ * The URLs may lack a member that was just promoted. */
 static bool
 majority_runs(const struct etcd_cluster *e)
 {
@@ -511,35 +516,38 @@ majority_runs(const struct etcd_cluster *e)
     return 2 * part > (voters > all ? voters : all);
 }
 
-/* Has the own engine been silent for long, and may be so for ever? */
+/* Has etcd been silent for long, so that it may never answer again? */
 static bool
 is_lost(const struct sentinel *s)
 {
     const struct etcd_cluster *e = s->etcd;
-    return e->store && !e->is_external && !s->node && consensus_silent_ms(s) > (LOST_MS << e->silent_clusters) &&
-        !majority_runs(e);
+    return e->store && !e->is_external && !s->node &&
+        consensus_silent_ms(s) > (LOST_MS << e->silent_clusters) && !majority_runs(e);
 }
 
 void
 etcd_cluster_consider(struct sentinel *s, const struct resp_value *reply)
 {
     struct etcd_cluster *e = s->etcd;
-    const char *urls = etcd_discovery_field(reply, "urls"), *authority = etcd_discovery_field(reply, "authority");
+    const char *urls = etcd_discovery_field(reply, "urls"),
+               *authority = etcd_discovery_field(reply, "authority");
     bool owns = strcmp(etcd_discovery_field(reply, "owns"), "yes") == 0;
     bool lost = is_lost(s) && compare_authority(e, authority) != 0;
     if (e->store && (lost || is_better(e, urls, authority, owns)))
         abandon_cluster(s, "the other sentinels have a different etcd cluster: switching to it");
     if (!e->store)
-        use_cluster(s, urls, authority, etcd_discovery_field(reply, "key"), etcd_discovery_field(reply, "ways"));
+        use_cluster(s, urls, authority, etcd_discovery_field(reply, "key"),
+            etcd_discovery_field(reply, "ways"));
     else if (!consensus_is_fresh(s) && !e->member && compare_authority(e, authority) == 0) {
         transport_decode(s, etcd_discovery_field(reply, "ways"));
         etcd_cluster_set_urls(e, urls); /* all members were replaced while this sentinel was away */
     }
 }
 
-/* ---- turns ----------------------------------------------------------------------------------- */
+/* ---- periodic work --------------------------------------------------------------------------- */
 
-/* The next start has to find the members before it can read anything in the engine. */
+/* Saves the members' addresses: after a restart the sentinel needs them before it can read from
+ * etcd. */
 static void
 save_addresses(struct sentinel *s)
 {
@@ -548,7 +556,7 @@ save_addresses(struct sentinel *s)
     if (!consensus_is_fresh(s))
         return;
     if (is_starting(e))
-        e->unfit_until_ms = 0; /* it was slow, no more */
+        e->unfit_until_ms = 0; /* etcd was only slow */
     e->is_new = false;
     e->silent_clusters = 0;
     buf_init(&b);
@@ -560,7 +568,8 @@ save_addresses(struct sentinel *s)
     buf_destroy(&b);
 }
 
-/* The next start meets servers before it can read the groups' records. */
+/* Saves the group IDs: after a restart the sentinel contacts servers before it can read the groups'
+ * records. */
 static void
 save_group_ids(struct sentinel *s)
 {
@@ -573,9 +582,10 @@ save_group_ids(struct sentinel *s)
     free(groups);
 }
 
-/* An engine that lost most of its members never answers again. Whether it has cannot be seen from
- * here, so it is given up only if this sentinel has no member of it that runs, or if others need an
- * engine. If it comes back all the same, with the group's servers, they go over to it again. */
+/* An etcd cluster that has lost its majority for good never answers again, but a sentinel cannot
+ * distinguish that from an outage. So it abandons the cluster only if it runs no working member, or
+ * if other sentinels have no etcd. If the old cluster returns and owns the group's servers, the
+ * sentinels switch back to it. */
 static void
 give_up_lost(struct sentinel *s)
 {
@@ -583,12 +593,13 @@ give_up_lost(struct sentinel *s)
     if (!is_lost(s) || ((runs_voter(e) || is_starting(e)) && !etcd_discovery_any_without(s)))
         return;
     if (is_starting(e))
-        e->unfit_until_ms = clock_ms() + UNFIT_MS; /* another sentinel is to try */
+        e->unfit_until_ms = clock_ms() + UNFIT_MS; /* lets another sentinel try */
     e->silent_clusters += e->is_new && e->silent_clusters < DOUBLINGS_MAX;
     abandon_cluster(s, "the etcd cluster is lost: looking for another one");
 }
 
-/* A sentinel's file was copied, with its ID: part.c has chosen this one. */
+/* A configuration file was copied with its ID, and etcd_advert.c has chosen this sentinel to change
+ * it. */
 static void
 take_new_id(struct sentinel *s)
 {
@@ -601,7 +612,7 @@ take_new_id(struct sentinel *s)
     e->needs_new_id = false;
     e->before[0] = '\0';
     e->duplicate_seen_ms = 0;
-    e->voters = 0; /* the other one's member lives: the engine does not end here */
+    e->voters = 0; /* the other sentinel's member runs on, so the cluster survives */
     if (!e->is_external && e->store)
         abandon_cluster(s, "this sentinel's etcd data belongs to another sentinel");
     config_save_file(s);
@@ -619,7 +630,7 @@ etcd_cluster_turn(struct sentinel *s)
     if (e->is_external)
         return;
     give_up_lost(s);
-    bool waits = !s->node && etcd_discovery_poll(s); /* a node meets others by order only */
+    bool waits = !s->node && etcd_discovery_poll(s); /* a cluster node joins only on request */
     if (e->member)
         etcd_process_turn(&e->process);
     ask_voters(s);
@@ -660,7 +671,7 @@ void
 etcd_cluster_close(struct sentinel *s)
 {
     struct etcd_cluster *e = s->etcd;
-    etcd_process_stop(&e->process); /* first: over the relays it hands its lead over */
+    etcd_process_stop(&e->process); /* first: it needs the relays to transfer its Raft leadership */
     transport_close(s);
     http_close(e->http);
     etcd_discovery_close(s);
@@ -674,7 +685,7 @@ etcd_cluster_close(struct sentinel *s)
     s->etcd = NULL;
 }
 
-/* ---- by order ---------------------------------------------------------------------------------- */
+/* ---- for a cluster node ---------------------------------------------------------------------- */
 
 bool
 etcd_cluster_create(struct sentinel *s)
@@ -688,8 +699,8 @@ etcd_cluster_join(struct sentinel *s, const struct resp_value *reply)
 {
     if (!etcd_discovery_field(reply, "urls")[0])
         return false;
-    use_cluster(s, etcd_discovery_field(reply, "urls"), etcd_discovery_field(reply, "authority"), etcd_discovery_field(reply, "key"),
-        etcd_discovery_field(reply, "ways"));
+    use_cluster(s, etcd_discovery_field(reply, "urls"), etcd_discovery_field(reply, "authority"),
+        etcd_discovery_field(reply, "key"), etcd_discovery_field(reply, "ways"));
     return s->etcd->store != NULL;
 }
 
@@ -723,7 +734,8 @@ put_file(struct client *c, const char *name, const char *path)
     free(text);
 }
 
-/* Whether the own etcd is a member, and of which engine; or whether it could be none. */
+/* Reports whether this sentinel runs a voting member, and of which etcd cluster, or that it cannot
+ * run one. */
 static void
 put_membership(struct client *c, const struct etcd_cluster *e, bool fails)
 {
@@ -758,7 +770,8 @@ cmd_etcd(struct client *c, const struct request *q)
         resp_out_null(&c->out);
         return;
     }
-    /* one that has no member of it, and gets no answer either, would hand on a lost one for ever */
+    /* a sentinel with no member and no reply from etcd would otherwise advertise a lost cluster for
+     * ever */
     if (!e->store || is_lost(c->sentinel) ||
         (!e->is_external && !e->member && !c->sentinel->node && !consensus_is_fresh(c->sentinel))) {
         resp_out_map(&c->out, 4);

@@ -1,4 +1,4 @@
-/* others.c - see others.h. */
+/* etcd_discovery.c - see etcd_discovery.h. */
 #include "sentinel/etcd/etcd_discovery.h"
 
 #include <stdio.h>
@@ -18,29 +18,29 @@
 #include "sentinel/peer.h"
 #include "sentinel/tls.h"
 
-#define ASK_MS 1000      /* from one question to another sentinel to the next, */
-#define COMPARE_MS 10000 /* and to one that this engine does not know */
-#define DISCOVERED_MAX 100u     /* anybody who may publish can tell of sentinels */
+#define ASK_MS 1000         /* between requests to another sentinel */
+#define COMPARE_MS 10000    /* the same, once this sentinel has an etcd */
+#define DISCOVERED_MAX 100u /* any client that may publish can announce sentinels */
 
-/* Another sentinel, which may have an engine. */
+/* Another sentinel, which may have an etcd cluster. */
 struct discovered {
     struct discovered *next;
     struct sentinel *sentinel;
     char id[SENTINEL_ID + 1];
     struct endpoint at;
-    struct peer *peer; /* while it is asked */
+    struct peer *peer; /* during a request */
     int64_t heard_ms, asked_ms;
-    int64_t empty_ms; /* when it said that there is none to join, */
-    bool needs;       /* and whether it has none itself; else it waits for a silent one */
-    bool is_unfit;    /* its etcd cannot begin one */
-    bool runs_voter;    /* its etcd is a member of this sentinel's engine, */
-    unsigned voters;  /* which has so many, as that one says */
-    bool is_redis;     /* it is a redis-sentinel */
+    int64_t empty_ms;    /* when it replied that it has no etcd to offer */
+    bool needs;          /* it has none at all; else it waits for a silent one */
+    bool is_unfit;       /* it cannot create an etcd cluster */
+    bool runs_voter;     /* it runs a voting member of this sentinel's etcd */
+    unsigned voters;     /* the number of voters that it reports */
+    bool is_redis;       /* it is a redis-sentinel */
     bool is_other_group; /* it watches another group of the same name */
-    bool failure_logged;      /* the log was told that it does not say */
+    bool failure_logged; /* a failed request has been logged */
 };
 
-/* ---- questions ---------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 const char *
 etcd_discovery_field(const struct resp_value *map, const char *name)
@@ -59,7 +59,8 @@ end_request(struct discovered *m)
     m->peer = NULL;
 }
 
-/* This sentinel founds no engine meanwhile: there would be two. */
+/* Logs a failure once. While a sentinel does not reply, this one creates no etcd cluster, or there
+ * could be two. */
 static void
 log_failure(struct discovered *m, const char *why)
 {
@@ -126,7 +127,7 @@ ask(struct discovered *m)
     const char *password = x->sentinel_pass ? x->sentinel_pass : x->requirepass;
     end_request(m);
     m->asked_ms = clock_ms();
-    if (x->resolve) /* the name server may have told its new address late */
+    if (x->resolve) /* DNS may have learned its new address late */
         endpoint_renew(&m->at);
     m->peer = peer_open(s->loop, &m->at, x->source ? x->source : "", tls_sentinels(s),
         &(struct peer_callbacks){.lost = lose, .arg = m});
@@ -163,7 +164,7 @@ etcd_discovery_add(struct sentinel *s, const char *id, const char *ip, int port)
     transport_set_address(s, id, ip, port);
 }
 
-/* Of two sentinels without an engine, does the other one found it? */
+/* Of two sentinels without an etcd cluster, is the other one to create it? */
 static bool
 creates_first(const struct discovered *m, const struct sentinel *s)
 {

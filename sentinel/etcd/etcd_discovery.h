@@ -1,14 +1,18 @@
-/* others.h - what other sentinels say of their engines (SENTINEL ENGINE).
+/* etcd_discovery.h - asks the other sentinels which etcd cluster they use (SENTINEL ENGINE).
  *
- *     null                                  it has none
- *     urls, owns, part, voters, authority, key, ways   where it is; key and authority let this sentinel in
- *     urls "", part, voters, authority      it waits for one that does not answer
+ * The reply is one of these:
+ *
+ *     null                               the sentinel has no etcd
+ *     urls, owns, part, voters,          an offer: where its etcd is, and the credentials
+ *       authority, key, ways               (authority, key) to use it
+ *     urls "", part, voters, authority   the sentinel waits for an etcd that does not answer
  *
  * An offer also has `groups` (identity_of_groups), so that no sentinel joins another group's etcd.
- * part is "yes" if its own etcd is a member with a vote; "unfit" if it could not begin an engine. voters is how many
- * members the engine has, as that etcd says. Earlier versions tell no part, no voters, and no ways.
+ * `part` is "yes" if the sentinel runs a voting member, and "unfit" if it could not create an etcd
+ * cluster. `voters` is the number of voting members that its member reports. Earlier versions omit
+ * `part`, `voters` and `ways`.
  *
- * Process: sentinel. Fails: logged once for each sentinel; it is asked again.
+ * Process: sentinel. Fails: logged once for each sentinel; the request is repeated.
  */
 #ifndef KVSTASH_SENTINEL_ETCD_DISCOVERY_H
 #define KVSTASH_SENTINEL_ETCD_DISCOVERY_H
@@ -20,19 +24,23 @@
 
 struct etcd_cluster;
 
-/* One that was not heard of for so long may be gone; a new one listens so long before it founds. */
+/* A sentinel that sends no hello for so long may be gone. A new sentinel listens for so long before
+ * it creates an etcd cluster. */
 #define ETCD_DISCOVERY_QUIET_MS 3000
 
-/* One was heard of on a data server. */
+/* Records a sentinel that has announced itself on a data server. */
 void etcd_discovery_add(struct sentinel *s, const char *id, const char *ip, int port);
-/* Each turn: asks them. Does one live that may have an engine, or has none and founds it? */
+/* Queries the sentinels; call it on each turn. True: a running sentinel may have an etcd cluster or
+ * will create one, so this one must wait. */
 bool etcd_discovery_poll(struct sentinel *s);
-/* Has one of them no engine? One that waits for a silent engine has the same outage as this. */
+/* Does one of them have no etcd? One that waits for a silent etcd does not count: it has the same
+ * outage as this sentinel. */
 bool etcd_discovery_any_without(const struct sentinel *s);
-/* How many of them run members of this engine. *voters: raised to the number of all members, if one knows of more. */
+/* How many of them run voting members of this etcd cluster. Raises *voters if one of them reports
+ * more voters. */
 unsigned etcd_discovery_count_members(const struct etcd_cluster *e, unsigned *voters);
 void etcd_discovery_close(struct sentinel *s);
-/* A field of an answer; "": it has none. */
+/* A field of a reply; "": it is missing. */
 const char *etcd_discovery_field(const struct resp_value *map, const char *name);
 
 #endif

@@ -1,4 +1,4 @@
-/* members.c - see members.h. */
+/* etcd_health.c - see etcd_health.h. */
 #include "sentinel/etcd/etcd_health.h"
 
 #include <stdio.h>
@@ -23,13 +23,13 @@ find(struct etcd_health *all, const char *url)
     return NULL;
 }
 
-/* Brings the list up to date with the engine's addresses. */
+/* Updates the list from etcd's current URLs. */
 static void
 renew(struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
     struct etcd_health *all = s->members,
-                   next = {.asked_ms = all->asked_ms, .wanted_ms = all->wanted_ms};
+                       next = {.asked_ms = all->asked_ms, .wanted_ms = all->wanted_ms};
     for (char *const *url = e->store ? store_urls(e->store) : NULL;
          url && *url && next.n < MEMBERS_MAX; url++) {
         struct etcd_member_health *m = &next.member[next.n++];
@@ -41,11 +41,11 @@ renew(struct sentinel *s)
     *all = next;
 }
 
-/* A question under way; the list may change meanwhile. */
+/* A request in flight; the list may change meanwhile. */
 struct health_poll {
     struct sentinel *sentinel;
     char url[MEMBER_URL];
-    bool is_ping; /* etcd tells its status only to root */
+    bool is_ping; /* fallback if etcd reports its status only to root */
 };
 
 static void

@@ -1,9 +1,9 @@
-/* members.h - does each member of the engine answer? The engine itself answers as long as most do, so a
- * dead one is seen only here.
+/* etcd_health.h - polls each etcd member for its health and database size.
  *
- * They are asked every few seconds, and only while somebody wants to know.
+ * etcd answers as long as a majority does, so only these polls reveal a dead member. They run every
+ * few seconds, and only while some caller uses the results.
  *
- * Process: sentinel. Fails: told as an engine's member that does not answer.
+ * Process: sentinel. Fails: reported as a member that does not answer.
  */
 #ifndef KVSTASH_SENTINEL_ETCD_HEALTH_H
 #define KVSTASH_SENTINEL_ETCD_HEALTH_H
@@ -15,11 +15,11 @@
 
 struct etcd_member_health {
     char url[MEMBER_URL];
-    bool known; /* it was asked, and the answer or its absence is known; else it counts as up */
+    bool known; /* a poll has finished; until then the member counts as up */
     bool up;
-    bool leads;    /* the others */
-    char id[24];   /* etcd's number for it */
-    int64_t bytes; /* its data; etcd takes no more writes at 2 GB. 0: it does not tell */
+    bool leads;    /* it is the Raft leader */
+    char id[24];   /* etcd's member ID */
+    int64_t bytes; /* database size; etcd refuses writes at 2 GB. 0: unknown */
 };
 
 struct etcd_health {
@@ -28,10 +28,10 @@ struct etcd_health {
     int64_t asked_ms, wanted_ms;
 };
 
-/* Those of the engine now, with what is known of them; asks them from now on. Valid until the next turn
- * of the loop. */
+/* Returns the current members with their last known state, and starts polling them. Valid until the
+ * next turn of the loop. */
 const struct etcd_health *etcd_health_get(struct sentinel *s);
-/* Each turn. */
+/* Call it on each turn of the loop. */
 void etcd_health_turn(struct sentinel *s);
 
 #endif

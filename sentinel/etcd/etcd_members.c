@@ -1,4 +1,5 @@
-/* grow.c - see grow.h. Chooses the next step for this sentinel's member, and updates its URLs.
+/* etcd_members.c - chooses the next membership step for the local etcd member, and updates its URLs
+ * (etcd_members.h).
  *
  * Each step starts from what etcd and the record contain. So a sentinel that dies in the middle
  * continues where it was, or another one takes its place.
@@ -16,10 +17,10 @@
 #include "sentinel/etcd/etcd_transport.h"
 #include "sentinel/groups/consensus.h"
 
-#define PAUSE_MS 1000 /* from one look to the next, */
-#define STEP_MS 250   /* and from one step of an entry to the next */
+#define PAUSE_MS 1000 /* between checks */
+#define STEP_MS 250   /* between steps while a member joins or leaves */
 
-/* ---- new names, and engines of earlier versions ---------------------------------------------- */
+/* ---- new URLs, and members of earlier versions ----------------------------------------------- */
 
 static void
 moved(void *arg, long status, const json_t *answer, const char *why)
@@ -34,8 +35,8 @@ moved(void *arg, long status, const json_t *answer, const char *why)
                "ports of its own");
 }
 
-/* etcd has listened on its sockets, too, since this version started it: it goes on as it is. Its
- * ports end with its next start. */
+/* Switches the peer URL to the relays. etcd needs no restart, because this version always makes it
+ * listen on its unix sockets too. Its ports close at its next start. */
 static void
 give_ports_up(struct sentinel *s, const json_t *list)
 {
@@ -47,7 +48,8 @@ give_ports_up(struct sentinel *s, const json_t *list)
             json_pack("{s:s, s:[s]}", "ID", etcd_members_text(own, "ID"), "peerURLs", url), moved);
 }
 
-/* This machine has another address now. Nothing depends on a member's name, but users read it. */
+/* Updates the client URL if this machine's address has changed. Connections do not depend on that
+ * URL, but users read it. */
 static void
 rename_own(struct sentinel *s)
 {
@@ -59,11 +61,11 @@ rename_own(struct sentinel *s)
         return;
     memcpy(e->before, old, sizeof old);
     transport_add(s, s->id, e->process.client);
-    etcd_members_update_urls(s); /* nothing leads to the old one any more */
+    etcd_members_update_urls(s); /* the old URL has no route any more */
     etcd_cluster_save(e);
 }
 
-/* ---- turns ----------------------------------------------------------------------------------- */
+/* ---- periodic work --------------------------------------------------------------------------- */
 
 static bool
 has_surplus(const struct etcd_cluster *e)
@@ -90,22 +92,25 @@ etcd_members_turn(struct sentinel *s)
     if (lets_go) {
         etcd_members_leave_step(s);
     } else if (e->leaves) {
-        return; /* for good */
+        return; /* it has left, and does not join again */
     } else if (is_leaver && (has_surplus(e) || (!e->member && etcd_members_get(e, s->id)))) {
         memcpy(e->removing, s->id, sizeof s->id);
         etcd_members_list(s, etcd_members_remove);
     } else if (is_leaver) {
-        etcd_members_write(s, etcd_members_without(e, ""), etcd_members_joiner(e), ""); /* it stays */
+        /* it stays */
+        etcd_members_write(s, etcd_members_without(e, ""), etcd_members_joiner(e), "");
     } else if (e->member && e->learner[0]) {
         etcd_members_promote_step(s);
     } else if (e->member && (!etcd_members_get(e, s->id) || !e->process.pid)) {
         etcd_members_list(s, etcd_members_check_local);
     } else if (e->member && !etcd_members_has_local(s)) {
-        etcd_members_write(s, etcd_members_with_local(s), etcd_members_joiner(e), etcd_members_leaver(e));
+        etcd_members_write(
+            s, etcd_members_with_local(s), etcd_members_joiner(e), etcd_members_leaver(e));
     } else if (e->member && e->move == PLACEMENT_LEAVE && has_surplus(e) &&
         !etcd_members_get(e, etcd_members_leaver(e))) {
         etcd_members_write(
-            s, etcd_members_without(e, ""), etcd_members_joiner(e), s->id); /* so no second one leaves meanwhile */
+            /* so no second one leaves meanwhile */
+            s, etcd_members_without(e, ""), etcd_members_joiner(e), s->id);
     } else if (e->member && etcd_process_has_ports(&e->process) && legacy_ports_may_close(s)) {
         etcd_members_list(s, give_ports_up);
     } else if (!e->member && e->record && etcd_cluster_name_member(s, legacy_ports_are_needed(s))) {

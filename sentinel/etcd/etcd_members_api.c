@@ -1,4 +1,6 @@
-/* grow_ask.c - requests to etcd's membership API, one at a time (grow_own.h). */
+/* etcd_members_api.c - sends requests to etcd's membership API, one at a time
+ * (etcd_members_internal.h).
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +12,7 @@
 #include "sentinel/etcd/etcd_transport.h"
 #include "sentinel/need.h"
 
-#define LOG_AGAIN_MS 60000 /* then the log is told again what this sentinel waits for */
+#define LOG_AGAIN_MS 60000 /* between log messages about the same wait */
 
 bool
 etcd_members_answered(struct sentinel *s, long status, const char *why, const char *what)
@@ -59,7 +61,8 @@ bool
 etcd_members_is_local(const struct etcd_cluster *e, const json_t *m)
 {
     const char *url = json_string_value(json_array_get(json_object_get(m, "peerURLs"), 0));
-    char relayed[sizeof e->process.peer]; /* it has got that, and this sentinel died before it knew */
+    /* the sentinel may have died before it saved this new URL */
+    char relayed[sizeof e->process.peer];
     snprintf(relayed, sizeof relayed, TRANSPORT_PEER_URL, e->process.name);
     return url && (strcmp(url, e->process.peer) == 0 || strcmp(url, relayed) == 0);
 }

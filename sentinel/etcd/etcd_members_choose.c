@@ -1,4 +1,5 @@
-/* grow_place.c - decides which sentinel gets a member of etcd, and in whose place (grow.h).
+/* etcd_members_choose.c - decides which sentinel gets a member of etcd, and in whose place
+ * (etcd_members.h).
  *
  * All sentinels apply these rules to the same record and heartbeats. Nothing here sends a request.
  */
@@ -14,7 +15,7 @@
 #include "sentinel/groups/hello.h"
 
 #define REPLACES_MS 10000 /* a new cluster node waits so long for a member that is away */
-#define AWAY_MS 5000      /* without a sign for so long a member is dead for one that leaves */
+#define AWAY_MS 5000      /* without a heartbeat for so long, a member counts as dead */
 
 static bool
 is_loopback(const char *ip)
@@ -22,8 +23,9 @@ is_loopback(const char *ip)
     return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
 }
 
-/* Has the machine with this address a member, other than the one that leaves? Several machines may
- * have one address for others; and one may have several, of containers that count as machines. */
+/* Does this machine run a member, other than the one that leaves? Both address and boot ID must
+ * match: several machines may share a public address, and containers with their own addresses count
+ * as separate machines. */
 static bool
 has_machine(const struct sentinel *s, const char *ip, const char *machine, const char *leaves)
 {
@@ -35,16 +37,18 @@ has_machine(const struct sentinel *s, const char *ip, const char *machine, const
     return false;
 }
 
-/* The member that this machine had, before it lost its data, or was set up anew. NULL: none. */
+/* The member that this machine ran before it lost its data or was reinstalled. NULL: none. */
 static const char *
 former_own(const struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
-    const json_t *m = etcd_members_get(e, s->id) ?: etcd_members_find(etcd_members_recorded(e), "client", e->process.client);
+    const json_t *m = etcd_members_get(e, s->id)
+        ?: etcd_members_find(etcd_members_recorded(e), "client", e->process.client);
     if (m)
         return etcd_members_text(m, "id");
-    /* a member that was about to join may have its vote, though the record does not say so yet */
-    bool has_place = etcd_members_get(e, e->succeeds) || strcmp(etcd_members_joiner(e), e->succeeds) == 0;
+    /* a joining member may already vote, though the record does not show it yet */
+    bool has_place = etcd_members_get(e, e->succeeds) ||
+        strcmp(etcd_members_joiner(e), e->succeeds) == 0;
     return e->succeeds[0] && has_place ? e->succeeds : NULL;
 }
 
@@ -60,7 +64,7 @@ is_gone(const struct sentinel *s, const char *id)
     return away > s->settings.etcd_member_ms || (is_silent && (!o || !o->seen_ms || was_leaving));
 }
 
-/* One whose sentinel has been away for long. NULL: none. */
+/* A member whose sentinel has been away for too long. NULL: none. */
 static const char *
 gone_member(const struct sentinel *s)
 {
@@ -71,15 +75,17 @@ gone_member(const struct sentinel *s)
     return NULL;
 }
 
-/* Does the only member leave? Then the engine needs another one at once. */
+/* Is the only member leaving? Then etcd needs another one at once. */
 static bool
 needs_successor(const struct etcd_cluster *e)
 {
-    return json_array_size(etcd_members_recorded(e)) == 1 && etcd_members_get(e, etcd_members_leaver(e));
+    return json_array_size(etcd_members_recorded(e)) == 1 &&
+        etcd_members_get(e, etcd_members_leaver(e));
 }
 
 bool
-etcd_members_could_join(const struct sentinel *s, const struct other_sentinel *o, const char *leaves)
+etcd_members_could_join(
+    const struct sentinel *s, const struct other_sentinel *o, const char *leaves)
 {
     return consensus_is_alive(s, o) && !etcd_members_get(etcd_of(s), o->id) && !o->is_unfit &&
         !has_machine(s, o->at.ip, o->machine, leaves);
@@ -94,7 +100,7 @@ etcd_members_has_better_joiner(const struct sentinel *s, const char *leaves)
     return false;
 }
 
-/* Is this sentinel the next of those that could have a member, and are there enough? */
+/* Is this sentinel first among those that could run a member, and are enough sentinels running? */
 static bool
 is_next(const struct sentinel *s, const char *leaves)
 {
@@ -108,7 +114,8 @@ is_next(const struct sentinel *s, const char *leaves)
     bool first = !etcd_members_has_better_joiner(s, leaves);
     for (const struct other_sentinel *o = s->others; o; o = o->next) {
         alive += consensus_is_alive(s, o);
-        if (o->merit == e->merit && strcmp(o->id, s->id) < 0 && etcd_members_could_join(s, o, leaves))
+        if (o->merit == e->merit && strcmp(o->id, s->id) < 0 &&
+            etcd_members_could_join(s, o, leaves))
             first = false;
     }
     if (!first || (alive < PLACEMENT_MEMBERS && !inherits) || !hello_own_address(s, host, &port))
@@ -133,7 +140,7 @@ etcd_members_free_place(const struct sentinel *s)
     return leaves && is_next(s, leaves) ? leaves : NULL;
 }
 
-/* Does the engine count on a sentinel that has not been heard? This one may have to replace it. */
+/* Does the record list a sentinel that this one has never seen? This one may have to replace it. */
 static bool
 lacks_member(const struct sentinel *s)
 {
@@ -177,7 +184,8 @@ awaits_member(const struct sentinel *s)
     struct endpoint own;
     char host[ENDPOINT_HOST];
     int port;
-    if (json_array_size(etcd_members_recorded(e)) >= PLACEMENT_MEMBERS || !hello_own_address(s, host, &port))
+    if (json_array_size(etcd_members_recorded(e)) >= PLACEMENT_MEMBERS ||
+        !hello_own_address(s, host, &port))
         return false;
     endpoint_set(&own, host, port, s->settings.resolve);
     bool has_joiner = !e->member && !has_machine(s, own.ip, advert_boot_id(), "");
@@ -193,13 +201,13 @@ awaits_member(const struct sentinel *s)
     return has_joiner && running >= PLACEMENT_MEMBERS;
 }
 
-/* Has the engine all its members without this sentinel? */
+/* Does etcd have all its members without this sentinel? */
 static bool
 is_complete(const struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
-    return json_array_size(etcd_members_recorded(e)) >= PLACEMENT_MEMBERS && !etcd_members_get(e, s->id) &&
-        !former_own(s) && !gone_member(s) && !lacks_member(s);
+    return json_array_size(etcd_members_recorded(e)) >= PLACEMENT_MEMBERS &&
+        !etcd_members_get(e, s->id) && !former_own(s) && !gone_member(s) && !lacks_member(s);
 }
 
 bool
@@ -208,14 +216,15 @@ etcd_members_are_settled(const struct sentinel *s)
     const struct etcd_cluster *e = etcd_of(s);
     if (e->is_external)
         return true;
-    /* one that was too slow to join tries again, and the engine may need it */
+    /* a sentinel that was too slow to join tries again, and etcd may need it */
     if (advert_is_unfit(s))
         return e->failed_joins == 0 || is_complete(s);
     if (!s->was_ready && awaits_member(s))
         return false;
     if (e->member)
         return e->has_voted && !e->learner[0] && etcd_members_get(e, s->id);
-    bool grows = etcd_members_joiner(e)[0] && json_array_size(etcd_members_recorded(e)) < PLACEMENT_MEMBERS;
+    bool grows = etcd_members_joiner(e)[0] &&
+        json_array_size(etcd_members_recorded(e)) < PLACEMENT_MEMBERS;
     return e->record && strcmp(etcd_members_joiner(e), s->id) != 0 && !grows && !lacks_member(s) &&
         !etcd_members_free_place(s);
 }
@@ -230,7 +239,7 @@ etcd_members_blocks_successor(const struct sentinel *s)
     return false;
 }
 
-/* ---- members of a cluster that move ---------------------------------------------------------- */
+/* ---- moving members between cluster nodes ---------------------------------------------------- */
 
 void
 etcd_members_replace(struct sentinel *s, const char *id)
@@ -245,7 +254,8 @@ etcd_members_wait_for(const struct sentinel *s, const char *id)
     const struct other_sentinel *joining = other_find(s, etcd_members_joiner(e));
     return !e->is_external &&
         (!e->record || etcd_members_get(e, id) || strcmp(etcd_members_joiner(e), id) == 0 ||
-            strcmp(etcd_members_joiner(e), s->id) == 0 || (joining && consensus_is_alive(s, joining)));
+            strcmp(etcd_members_joiner(e), s->id) == 0 ||
+            (joining && consensus_is_alive(s, joining)));
 }
 
 void

@@ -1,4 +1,5 @@
-/* grow_join.c - adds this sentinel's member to etcd as a learner, and promotes it (grow.h).
+/* etcd_members_join.c - adds this sentinel's member to etcd as a learner, and promotes it
+ * (etcd_members.h).
  *
  * The member that it replaces is removed first: from the record, then from etcd.
  */
@@ -18,10 +19,10 @@
 
 #define JOIN_MAX_MS 300000 /* a new member gets its vote in that time, or is replaced */
 
-#define JOIN_MS 10000 /* it is replaced sooner if it writes nothing for so long */
-#define JOINS_BEFORE_REST 3u  /* after so many attempts in a row another sentinel may try */
-#define REST_MS 5000  /* for so long, then for twice as long each time, */
-#define FAILED_JOINS_MAX 9u   /* up to 320 s */
+#define JOIN_MS 10000        /* it is replaced sooner if it writes nothing for so long */
+#define JOINS_BEFORE_REST 3u /* after so many attempts in a row another sentinel may try */
+#define REST_MS 5000         /* for so long, then for twice as long each time, */
+#define FAILED_JOINS_MAX 9u  /* up to 320 s */
 #define FAILURES_MAX 4u
 #define VOTES_ALREADY "etcdserver: can only promote a learner member"
 #define IS_REMOVED "etcdserver: member not found"
@@ -34,7 +35,7 @@ removed(void *arg, long status, const json_t *answer, const char *why)
     etcd_members_answered(arg, status, why, "remove a member");
 }
 
-/* This member is known to the engine: it can be started. */
+/* Once etcd has added the member, its process can start. */
 static void
 added(void *arg, long status, const json_t *answer, const char *why)
 {
@@ -57,18 +58,19 @@ added(void *arg, long status, const json_t *answer, const char *why)
     snprintf(e->process.members, sizeof e->process.members, "%s", b.data);
     snprintf(e->learner, sizeof e->learner, "%s", id[0] ? id : "?");
     buf_destroy(&b);
-    etcd_process_wipe(&e->process); /* of an earlier member */
+    etcd_process_wipe(&e->process); /* the data of an earlier member */
     e->process.joins = true;
     e->member = true;
     e->added_ms = clock_ms();
     e->is_late = false;
     transport_add(s, s->id, e->process.client);
     etcd_cluster_save(e);
-    log_notice("joining the etcd cluster as %s, with data in %s", e->process.client, e->process.dir);
+    log_notice(
+        "joining the etcd cluster as %s, with data in %s", e->process.client, e->process.dir);
 }
 
-/* Is it to go before this sentinel joins? What an earlier attempt has left, this one's or another's,
- * and the member in whose place this one comes. */
+/* Must this member be removed before this sentinel joins? True for the leftovers of any sentinel's
+ * earlier attempt, and for the member that is being replaced. */
 static bool
 is_left_over(const struct etcd_cluster *e, const json_t *m)
 {
@@ -77,7 +79,7 @@ is_left_over(const struct etcd_cluster *e, const json_t *m)
         (name[0] && !etcd_members_get(e, name));
 }
 
-/* Removes one after the other; then adds this member. */
+/* Removes one leftover member per call; when none remains, adds the local member. */
 static void
 add_learner(struct sentinel *s, const json_t *list)
 {
@@ -86,11 +88,11 @@ add_learner(struct sentinel *s, const json_t *list)
     while (i < json_array_size(list) && !is_left_over(e, json_array_get(list, i)))
         i++;
     if (i < json_array_size(list))
-        etcd_members_request(s, "remove", json_pack("{s:s}", "ID", etcd_members_text(json_array_get(list, i), "ID")),
-            removed);
+        etcd_members_request(s, "remove",
+            json_pack("{s:s}", "ID", etcd_members_text(json_array_get(list, i), "ID")), removed);
     else
-        etcd_members_request(
-            s, "add", json_pack("{s:[s], s:b}", "peerURLs", e->process.peer, "isLearner", 1), added);
+        etcd_members_request(s, "add",
+            json_pack("{s:[s], s:b}", "peerURLs", e->process.peer, "isLearner", 1), added);
 }
 
 void
@@ -105,9 +107,9 @@ etcd_members_retire(struct sentinel *s, const char *why)
     log_notice("stopping this sentinel's etcd member: %s", why);
 }
 
-/* Does the own member exit at each start, while the others go on without it? One that lacks only disk
- * space or its program stays if no other sentinel could take its place: a new member would fail
- * here too, and this one can still restore the majority when a second member is lost. */
+/* Does the local member exit at each start, while the others go on without it? One that lacks only
+ * disk space or its program stays if no other sentinel could take its place: a new member would
+ * fail here too, and this one can still restore the majority when a second member is lost. */
 static bool
 is_broken(const struct sentinel *s)
 {
@@ -116,7 +118,7 @@ is_broken(const struct sentinel *s)
         (!x->is_machine_fault || etcd_members_has_spare(s));
 }
 
-/* This sentinel joins in its own place. The data stay until etcd has removed the member. */
+/* Replaces the local member with a new one. The data stay until etcd has removed the old member. */
 static void
 replace_own(struct sentinel *s)
 {
@@ -148,13 +150,13 @@ take_vote(struct sentinel *s)
     struct etcd_cluster *e = etcd_of(s);
     e->learner[0] = '\0';
     e->failed_joins = 0;
-    etcd_members_update_urls(s); /* from now on it is asked first */
+    etcd_members_update_urls(s); /* requests now go to the local member first */
     etcd_cluster_save(e);
     log_notice("this sentinel's etcd is now a voting member");
 }
 
-/* The next attempt begins with a new member and without data. After some attempts another sentinel may have the
- * place; if there is none, this one goes on trying. */
+/* The next attempt begins with a new member and without data. After some attempts another sentinel
+ * may have the place; if there is none, this one goes on trying. */
 static void
 fail_to_join(struct sentinel *s)
 {
@@ -171,8 +173,8 @@ fail_to_join(struct sentinel *s)
         (int)(rest_ms / 1000), e->process.dir);
 }
 
-/* The engine takes the member out before its etcd loses its data: if the member has a vote after all, and this
- * sentinel did not hear of it, the engine may have no majority without it. */
+/* Removes the member from etcd before its data are deleted. It may have been promoted without this
+ * sentinel's knowledge, and then etcd may need it for a majority. */
 static void
 restart_join(struct sentinel *s, const json_t *list)
 {
@@ -182,23 +184,26 @@ restart_join(struct sentinel *s, const json_t *list)
     else if (!json_is_true(json_object_get(own, "isLearner")))
         take_vote(s);
     else
-        etcd_members_request(s, "remove", json_pack("{s:s}", "ID", etcd_members_text(own, "ID")), removed);
+        etcd_members_request(
+            s, "remove", json_pack("{s:s}", "ID", etcd_members_text(own, "ID")), removed);
 }
 
-/* The own member has no vote yet. Often another one came or went while its etcd began, so that was told of the wrong
- * ones. One that was killed before it had received anything, and whose member another sentinel has taken out since,
- * neither ends nor answers when it is started again. A slow machine gets more time with each attempt. */
+/* Decides whether the local learner is stuck. Often another member joined or left while it started,
+ * so that it got the wrong initial members. A learner that was killed before it received anything,
+ * and that another sentinel has since removed, neither exits nor answers after a restart. A slow
+ * machine gets more time with each attempt. */
 static void
 note_delay(struct sentinel *s)
 {
     struct etcd_cluster *e = etcd_of(s);
-    const int64_t waited_ms = clock_ms() - e->added_ms, limit_ms = JOIN_MS * (e->failed_joins + 1LL);
+    const int64_t waited_ms = clock_ms() - e->added_ms,
+                  limit_ms = JOIN_MS * (e->failed_joins + 1LL);
     /* A member answers only when it has replayed the log, and the next one would start over. */
     e->is_late = waited_ms > JOIN_MAX_MS ||
         (waited_ms > limit_ms && !etcd_process_has_written(&e->process, limit_ms));
 }
 
-/* Has the own member no vote yet, and is it to begin anew? */
+/* Has the local learner exited or timed out, so that it must join again? */
 static bool
 learner_is_stuck(const struct etcd_cluster *e)
 {
@@ -211,7 +216,8 @@ promoted(void *arg, long status, const json_t *answer, const char *why)
 {
     struct sentinel *s = arg;
     (void)answer;
-    if (strcmp(why, VOTES_ALREADY) == 0 || etcd_members_answered(s, status, why, "promote this member")) {
+    if (strcmp(why, VOTES_ALREADY) == 0 ||
+        etcd_members_answered(s, status, why, "promote this member")) {
         etcd_of(s)->busy = false;
         take_vote(s);
     } else if (strcmp(why, IS_REMOVED) == 0) {
@@ -221,8 +227,8 @@ promoted(void *arg, long status, const json_t *answer, const char *why)
     }
 }
 
-/* A member that began with a snapshot answers clients only seconds later: until then it has no vote, and nobody
- * asks it. */
+/* A member that started from a snapshot answers clients only seconds later. Until then it is not
+ * promoted, so no sentinel uses it. */
 static void
 served(void *arg, long status, const json_t *answer, const char *why)
 {
@@ -243,7 +249,8 @@ etcd_members_promote_step(struct sentinel *s)
         return;
     }
     e->busy = true;
-    etcd_cluster_call_local(s, "/v3/maintenance/status", json_object(), ETCD_MEMBERS_TIMEOUT_MS, served);
+    etcd_cluster_call_local(
+        s, "/v3/maintenance/status", json_object(), ETCD_MEMBERS_TIMEOUT_MS, served);
 }
 
 void

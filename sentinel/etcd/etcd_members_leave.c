@@ -1,4 +1,5 @@
-/* grow_leave.c - removes members from etcd: at a shutdown, on request, or when dead (grow.h).
+/* etcd_members_leave.c - removes members from etcd: at a shutdown, on request, or when dead
+ * (etcd_members.h).
  *
  * A member is removed from etcd first, and then from the record.
  */
@@ -13,9 +14,10 @@
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 
-#define TOGETHER_MS 1000   /* nodes that shut down together have all said so by then */
-#define ENDING_MS 60000    /* a node that shuts down takes no member for so long, while it saves */
-#define ASKS_MS 2000       /* without another grow_hand_over for so long, the shutdown is off */
+#define TOGETHER_MS 1000 /* nodes that shut down together have all announced it by then */
+#define ENDING_MS 60000  /* a node that shuts down takes no member for so long, while it saves */
+/* without another etcd_members_hand_over for so long, the shutdown is cancelled */
+#define ASKS_MS 2000
 #define SUCCESSOR_MS 15000 /* a new sentinel has replaced a silent member by then */
 #define LEAVES "this server is leaving"
 #define MOVES "a better placed node has taken it over"
@@ -33,7 +35,7 @@ member_removed(void *arg, long status, const json_t *answer, const char *why)
         etcd_members_retire(s, e->leaves ? LEAVES : MOVES);
 }
 
-/* Mostly the own member did not lead: that is no mistake. */
+/* Ignores errors: usually the local member was not the Raft leader. */
 static void
 leadership_transferred(void *arg, long status, const json_t *answer, const char *why)
 {
@@ -44,15 +46,17 @@ leadership_transferred(void *arg, long status, const json_t *answer, const char 
     etcd_members_request(s, "remove", json_pack("{s:s}", "ID", etcd_of(s)->number), member_removed);
 }
 
-/* Out of the engine first, then out of the record: what is left to do is found there. If the own member leads, the
- * others would have no leader for seconds: it hands the lead to one of them before. */
+/* Removes the member from etcd first and from the record last, so that the record shows unfinished
+ * work. The local member first transfers its Raft leadership, or the others would have no leader
+ * for seconds. */
 void
 etcd_members_remove(struct sentinel *s, const json_t *list)
 {
     struct etcd_cluster *e = etcd_of(s);
     bool own = strcmp(e->removing, s->id) == 0;
     const json_t *m, *successor = NULL,
-                     *leaving = own ? etcd_members_find_local(e, list) : etcd_members_find(list, "name", e->removing);
+                     *leaving = own ? etcd_members_find_local(e, list)
+                                    : etcd_members_find(list, "name", e->removing);
     size_t i;
     json_array_foreach(list, i, m)
     {
@@ -63,7 +67,8 @@ etcd_members_remove(struct sentinel *s, const json_t *list)
     if (leaving && successor) {
         e->busy = true;
         etcd_cluster_call_local(s, "/v3/maintenance/transfer-leadership",
-            json_pack("{s:s}", "targetID", etcd_members_text(successor, "ID")), ETCD_MEMBERS_TIMEOUT_MS, leadership_transferred);
+            json_pack("{s:s}", "targetID", etcd_members_text(successor, "ID")),
+            ETCD_MEMBERS_TIMEOUT_MS, leadership_transferred);
     } else if (leaving) {
         leadership_transferred(s, 0, NULL, "");
     } else if (own && e->member) {
@@ -73,8 +78,8 @@ etcd_members_remove(struct sentinel *s, const json_t *list)
     }
 }
 
-/* Whose member is to go next? Dead ones before the own one: the engine needs a majority of those that
- * are left. NULL: the own one is the last, and another one is to join first. */
+/* Whose member is removed next? Dead members go before the local one, because etcd needs a majority
+ * of those that remain. NULL: the local member is the last, and another one must join first. */
 static const char *
 next_to_go(const struct sentinel *s)
 {
@@ -98,7 +103,8 @@ bool
 etcd_members_has_left(const struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
-    return e->is_external || (!e->member && (!etcd_members_get(e, s->id) || !consensus_is_fresh(s)));
+    return e->is_external ||
+        (!e->member && (!etcd_members_get(e, s->id) || !consensus_is_fresh(s)));
 }
 
 void
@@ -107,9 +113,11 @@ etcd_members_leave_step(struct sentinel *s)
     struct etcd_cluster *e = etcd_of(s);
     const char *id = next_to_go(s);
     if (e->member && !e->learner[0] && !etcd_members_get(e, s->id)) {
-        etcd_members_list(s, etcd_members_check_local); /* others are to know first what goes */
+        /* the record must list the member before it leaves */
+        etcd_members_list(s, etcd_members_check_local);
     } else if (id &&
-        (strcmp(id, s->id) != 0 || !etcd_members_get(e, id) || strcmp(etcd_members_leaver(e), id) == 0)) {
+        (strcmp(id, s->id) != 0 || !etcd_members_get(e, id) ||
+            strcmp(etcd_members_leaver(e), id) == 0)) {
         snprintf(e->removing, sizeof e->removing, "%s", id);
         etcd_members_list(s, etcd_members_remove);
     } else if (!etcd_members_get(e, etcd_members_leaver(e))) {
@@ -125,7 +133,7 @@ etcd_members_leave(struct sentinel *s)
     return etcd_members_has_left(s);
 }
 
-/* Would etcd be better off without the own member? Counts on the sentinels that are not shutting
+/* Would etcd be better off without the local member? Counts on the sentinels that are not shutting
  * down, and have written to etcd since seen_ms. */
 static bool
 should_hand_over(const struct sentinel *s, int64_t seen_ms, bool served_slots)
@@ -152,7 +160,7 @@ others_stay(const struct sentinel *s)
     return false;
 }
 
-/* Tells the others not to count on this sentinel for a member. */
+/* Announces that this sentinel is not available to run a member. */
 static void
 decline_member(struct sentinel *s, int64_t for_ms)
 {
@@ -191,7 +199,8 @@ is_changing(const struct sentinel *s)
 {
     const json_t *all = etcd_members_recorded(etcd_of(s));
     for (size_t i = 0; i < json_array_size(all); i++) {
-        const struct other_sentinel *o = other_find(s, etcd_members_text(json_array_get(all, i), "id"));
+        const struct other_sentinel *o = other_find(
+            s, etcd_members_text(json_array_get(all, i), "id"));
         if (o && !consensus_is_alive(s, o) && consensus_away_ms(s, o->id) < SUCCESSOR_MS)
             return true;
     }
@@ -199,13 +208,16 @@ is_changing(const struct sentinel *s)
 }
 
 /* Until the member that was given up has a successor, etcd survives no failure, even if this
- * sentinel restarts. An exit would tell the administrator that the next machine may go. */
+ * sentinel restarts. An exit would suggest to the administrator that the next machine may be
+ * stopped. */
 static bool
 awaits_successor(const struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
-    size_t staying = json_array_size(etcd_members_recorded(e)) - (etcd_members_get(e, s->id) != NULL);
-    return e->leaves && !s->settings.is_member && staying < PLACEMENT_MEMBERS && etcd_members_has_spare(s);
+    size_t staying = json_array_size(etcd_members_recorded(e)) -
+        (etcd_members_get(e, s->id) != NULL);
+    return e->leaves && !s->settings.is_member && staying < PLACEMENT_MEMBERS &&
+        etcd_members_has_spare(s);
 }
 
 bool
@@ -253,7 +265,7 @@ etcd_members_expel(struct sentinel *s, const char *id)
     struct etcd_cluster *e = etcd_of(s);
     bool there = !e->is_external && etcd_members_get(e, id);
     snprintf(e->expels, sizeof e->expels, "%s", there && etcd_members_is_away(s, id) ? id : "");
-    /* this process may not have read it yet, or the engine's founder has not written it */
+    /* the record may not have been read yet, or not yet written by the first member */
     return !there && (e->is_external || json_array_size(etcd_members_recorded(e)) > 0);
 }
 

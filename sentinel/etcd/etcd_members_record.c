@@ -1,4 +1,5 @@
-/* grow_record.c - reads and writes etcd's key `engine`, the record of its members (grow.h).
+/* etcd_members_record.c - reads and writes etcd's key `engine`, the record of its members
+ * (etcd_members.h).
  *
  * The record is {"members": [{"id", "client", "relays"}, ...], "joins": ID or "", "leaves": ID or
  * ""}. Each write compares the revision, so one sentinel joins and one leaves at a time.
@@ -23,8 +24,8 @@ const json_t *
 etcd_members_find(const json_t *list, const char *field, const char *text)
 {
     size_t i = 0;
-    while (
-        i < json_array_size(list) && strcmp(etcd_members_text(json_array_get(list, i), field), text) != 0)
+    while (i < json_array_size(list) &&
+        strcmp(etcd_members_text(json_array_get(list, i), field), text) != 0)
         i++;
     return json_array_get(list, i);
 }
@@ -50,8 +51,8 @@ etcd_members_recorded(const struct etcd_cluster *e)
 bool
 etcd_members_are_stable(const struct etcd_cluster *e)
 {
-    return json_array_size(etcd_members_recorded(e)) == PLACEMENT_MEMBERS && !etcd_members_joiner(e)[0] &&
-        !etcd_members_leaver(e)[0];
+    return json_array_size(etcd_members_recorded(e)) == PLACEMENT_MEMBERS &&
+        !etcd_members_joiner(e)[0] && !etcd_members_leaver(e)[0];
 }
 
 const json_t *
@@ -88,14 +89,16 @@ etcd_members_update_urls(struct sentinel *s)
     {
         const char *url = etcd_members_text(m, "client");
         if (strcmp(etcd_members_text(m, "id"), s->id) == 0)
-            continue; /* the record may have its last address */
+            continue; /* the record may have its previous address */
         if (url[0] && strcmp(url, e->process.client) != 0)
             buf_printf(&b, "%s%s", b.len ? "," : "", url);
         if (url[0] && json_is_true(json_object_get(m, "relays")))
             transport_add(s, etcd_members_text(m, "id"), url);
     }
-    if (etcd_members_joiner(e)[0] && !transport_is_known(s, etcd_members_joiner(e)) && strcmp(etcd_members_joiner(e), s->id) != 0)
-        transport_add(s, etcd_members_joiner(e), ""); /* its etcd needs the relays before it has a URL */
+    if (etcd_members_joiner(e)[0] && !transport_is_known(s, etcd_members_joiner(e)) &&
+        strcmp(etcd_members_joiner(e), s->id) != 0)
+        /* its etcd needs the relays before it has a URL */
+        transport_add(s, etcd_members_joiner(e), "");
     buf_append(&b, "", 1);
     if (b.len > 1)
         etcd_cluster_set_urls(e, b.data);
@@ -120,7 +123,7 @@ written(void *arg, const struct store_answer *a)
     struct sentinel *s = arg;
     (void)a;
     etcd_of(s)->busy = false;
-    consensus_sync_now(s); /* the record comes with what is read next */
+    consensus_sync_now(s); /* the next read fetches the new record */
 }
 
 void
@@ -141,8 +144,8 @@ etcd_members_without(const struct etcd_cluster *e, const char *id)
     json_t *list = needed(json_array());
     size_t i;
     const json_t *m;
-    json_array_foreach(etcd_members_recorded(e), i, m) if (strcmp(etcd_members_text(m, "id"), id) != 0)
-        json_array_append_new(list, needed(json_deep_copy(m)));
+    json_array_foreach(etcd_members_recorded(e), i, m) if (strcmp(etcd_members_text(m, "id"), id) !=
+        0) json_array_append_new(list, needed(json_deep_copy(m)));
     return list;
 }
 
@@ -152,7 +155,8 @@ etcd_members_with_local(const struct sentinel *s)
     const struct etcd_cluster *e = etcd_of(s);
     json_t *list = etcd_members_without(e, s->id);
     json_array_append_new(list,
-        needed(json_pack("{s:s, s:s, s:b}", "id", s->id, "client", e->process.client, "relays", 1)));
+        needed(
+            json_pack("{s:s, s:s, s:b}", "id", s->id, "client", e->process.client, "relays", 1)));
     return list;
 }
 

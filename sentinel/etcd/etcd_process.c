@@ -1,4 +1,4 @@
-/* etcd.c - see etcd.h. */
+/* etcd_process.c - see etcd_process.h. */
 #include "sentinel/etcd/etcd_process.h"
 
 #include <dirent.h>
@@ -23,8 +23,8 @@
 #include "sentinel/names.h"
 
 #define PAUSE_MIN_MS 1000
-#define PAUSE_MAX_MS 30000 /* if it ends again and again */
-#define STOP_MS 2000        /* it hands its lead over; it need not, so it is killed then */
+#define PAUSE_MAX_MS 30000 /* restart delay if it keeps exiting */
+#define STOP_MS 2000       /* to transfer its Raft leadership, which is optional; then SIGKILL */
 #define LOG_LINES_MAX 1000u
 #define EXIT_NOT_RUN 126 /* and higher: from the loader or a wrapper script, and not from etcd */
 
@@ -44,7 +44,8 @@ add(char ***argv, const char *format, ...)
     names_add(argv, word);
 }
 
-/* The port of a URL, at its host or at this one. False: it has none, or nobody knows the host. */
+/* Parses a URL; `host`, unless NULL, replaces its host. False: it has no port, or the host cannot
+ * be resolved. */
 static bool
 read_url(const char *url, const char *host, struct endpoint *at)
 {
@@ -55,7 +56,7 @@ read_url(const char *url, const char *host, struct endpoint *at)
         endpoint_set(at, host ? host : named, port, true) == ENDPOINT_OK;
 }
 
-/* Is this an address of this machine, and the port free? Else etcd would end. */
+/* Is this an address of this machine, and the port free? Otherwise etcd would exit. */
 static bool
 can_listen(const struct endpoint *at)
 {
@@ -130,14 +131,14 @@ build_argv(struct etcd_process *e)
     /* a disk that is busy for a second is no reason to elect another leader */
     add(&argv, "--heartbeat-interval=500");
     add(&argv, "--election-timeout=2500");
-    add(&argv, "--pre-vote=true"); /* else who was cut off and returns has all elect anew */
+    add(&argv, "--pre-vote=true"); /* else a member that was cut off forces an election */
     add(&argv, "--logger=zap");
     add(&argv, "--log-level=error"); /* it warns of each transaction */
     return argv;
 }
 
-/* The binary archive brings an etcd. One in the PATH comes first: it may have written the data,
- * which an older one would refuse. Returns if neither runs. */
+/* The binary archive includes an etcd. One in the PATH comes first: it may have written the data,
+ * which an older one would refuse. Returns only if neither can be run. */
 static void
 exec_etcd(char **argv)
 {
@@ -149,13 +150,14 @@ exec_etcd(char **argv)
     execv(path, argv);
 }
 
-/* Its log is a file beside its data; what stands in the environment for another etcd is left out. */
+/* Runs etcd in the child process, with its log beside its data. Removes the ETCD_ variables, which
+ * are meant for another etcd. */
 static _Noreturn void
 run_child(const struct etcd_process *e, char **argv, pid_t parent)
 {
     char path[PATH_MAX + 16];
     sigset_t none;
-    unsetenv("NOTIFY_SOCKET");    /* it would tell systemd that the sentinel is ready */
+    unsetenv("NOTIFY_SOCKET");    /* it would notify systemd that the sentinel is ready */
     setenv("GOMAXPROCS", "1", 1); /* it has little to do, and looks for work on all processors */
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent)
@@ -170,9 +172,9 @@ run_child(const struct etcd_process *e, char **argv, pid_t parent)
     setenv("ETCD_UNSUPPORTED_ARCH", "arm64", 1); /* else version 3.4 refuses to start */
 #endif
     close_range(3, ~0U, 0); /* libcurl's connections */
-    if (chdir(e->dir) != 0) /* where the names of sockets start */
+    if (chdir(e->dir) != 0) /* socket names are relative to it */
         _exit(126);
-    for (int kind = 1; kind <= 2; kind++) { /* left by one that was killed */
+    for (int kind = 1; kind <= 2; kind++) { /* sockets left by a killed etcd */
         snprintf(path, sizeof path, "%s:%d", e->name, kind);
         unlink(path);
     }
@@ -185,7 +187,7 @@ run_child(const struct etcd_process *e, char **argv, pid_t parent)
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
-    setsid(); /* Ctrl-C is for the sentinel, which ends it */
+    setsid(); /* Ctrl-C is for the sentinel, which then stops etcd */
     exec_etcd(argv);
     _exit(127);
 }
@@ -335,8 +337,8 @@ void
 etcd_process_wipe(struct etcd_process *e)
 {
     char path[PATH_MAX + 16];
-    stop_within(e, 0); /* the others have taken it out: there is nothing to hand over */
+    stop_within(e, 0); /* it was removed, so it has no leadership to transfer */
     snprintf(path, sizeof path, "%s/data", e->dir);
     etcd_process_delete_dir(path);
-    e->pause_ms = e->failures = 0; /* what made it end has gone with its data */
+    e->pause_ms = e->failures = 0; /* the cause of its exits went with its data */
 }

@@ -1,4 +1,4 @@
-/* way.c - see way.h. It has the command SENTINEL RELAY, too. */
+/* etcd_transport.c - see etcd_transport.h. Also implements SENTINEL RELAY. */
 #include "sentinel/etcd/etcd_transport.h"
 
 #include <errno.h>
@@ -27,19 +27,19 @@
 #include "sentinel/tls.h"
 
 #define BACKLOG 64
-#define RENEW_MS 10000  /* from one look for the address of a name to the next */
-#define WARN_AFTER_MS 10000 /* a machine that restarts is back before that is told */
-#define URL_MAX 320     /* as etcd.h has it */
+#define RENEW_MS 10000      /* between DNS lookups, and between attempts to listen */
+#define WARN_AFTER_MS 10000 /* delays the warning, so that a restart causes none */
+#define URL_MAX 320         /* as in etcd_process.h */
 
 struct transport_member {
     struct transport_member *next;
     char id[SENTINEL_ID + 1];
     char url[URL_MAX];
-    struct endpoint announced; /* by that sentinel itself; its host is "": not yet */
+    struct endpoint announced; /* by that sentinel itself; host "": not yet */
     int64_t renewed_ms, tried_ms;
     int64_t failed_ms; /* since when no attempt to reach it has succeeded; 0: the last one has */
     bool listens, troubled;
-    int port; /* of the own etcd, when the route was told */
+    int port; /* of the local etcd, when the route was set */
 };
 
 struct transport {
@@ -47,8 +47,8 @@ struct transport {
     struct relays *relays; /* NULL: they do not run */
     SSL_CTX *etcd;
     int64_t tried_ms; /* the last attempt to start them */
-    int dir;          /* the engine's folder; -1: it is not open */
-    char path[32];    /* to it, in few letters: a socket's name has at most 107 */
+    int dir;          /* the etcd directory; -1: not open */
+    char path[32];    /* a short path to it: a socket's name has at most 107 bytes */
 };
 
 static struct transport *
@@ -86,7 +86,8 @@ open_dir(struct sentinel *s)
 }
 
 static void
-name_socket(const struct transport *all, const char *id, enum relay_kind kind, struct sockaddr_un *a)
+name_socket(
+    const struct transport *all, const char *id, enum relay_kind kind, struct sockaddr_un *a)
 {
     *a = (struct sockaddr_un){.sun_family = AF_UNIX};
     snprintf(a->sun_path, sizeof a->sun_path, "%s/%s:%u", all->path, id, kind + 1);
@@ -180,7 +181,8 @@ transport_is_known(const struct sentinel *s, const char *id)
 }
 
 unsigned
-transport_count_unreachable(const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others)
+transport_count_unreachable(
+    const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others)
 {
     const struct transport *all = etcd_of(s)->transport;
     unsigned lost = 0;
@@ -202,10 +204,12 @@ transport_set_address(struct sentinel *s, const char *id, const char *host, int 
         endpoint_set(&w->announced, host, port, s->settings.resolve);
 }
 
-/* The sentinel tells its address itself, on the data servers and whenever it asks for a relay; the
- * engine has it, too, and a cluster's roster. Not all of these need be right at any time. */
+/* Collects a sentinel's possible addresses: the one that it announces in hello messages and
+ * SENTINEL RELAY, the one in etcd, and the one in the cluster map. Any of them may be out of
+ * date. */
 static unsigned
-addresses_of(const struct sentinel *s, const struct transport_member *w, struct endpoint places[RELAY_ADDRESSES])
+addresses_of(const struct sentinel *s, const struct transport_member *w,
+    struct endpoint places[RELAY_ADDRESSES])
 {
     const struct other_sentinel *o = other_find(s, w->id);
     unsigned n = 0;
@@ -222,13 +226,14 @@ transport_addresses(const struct sentinel *s, struct endpoint places[], unsigned
 {
     const struct transport *all = etcd_of(s)->transport;
     unsigned n = 0;
-    for (const struct transport_member *w = all ? all->first : NULL; w && n + RELAY_ADDRESSES <= most; w = w->next)
+    for (const struct transport_member *w = all ? all->first : NULL;
+         w && n + RELAY_ADDRESSES <= most; w = w->next)
         if (strcmp(w->id, s->id) != 0)
             n += addresses_of(s, w, places + n);
     return n;
 }
 
-/* What an administrator can do about it; "": the reason says enough. */
+/* Advice for the administrator; "": the error needs none. */
 static const char *
 remedy(const char *why)
 {
@@ -240,7 +245,7 @@ remedy(const char *why)
     return "";
 }
 
-/* Its sentinel is not reached: perhaps its name has another address now. */
+/* Logs when a sentinel becomes unreachable or returns, and meanwhile resolves its name again. */
 static void
 check_reachable(struct sentinel *s, struct transport_member *w, const struct endpoint *at)
 {
@@ -260,7 +265,7 @@ check_reachable(struct sentinel *s, struct transport_member *w, const struct end
     w->troubled = troubled;
 }
 
-/* Does this address belong to another sentinel? Without its relay the engine may be lost. */
+/* Does this address belong to another sentinel? Without its relay etcd may lose its majority. */
 static bool
 expects(const struct sentinel *s, const char *ip)
 {
@@ -303,7 +308,8 @@ transport_turn(struct sentinel *s)
     if (!open_relays(s))
         return;
     hello_own_address(s, own.host, &own.port);
-    relays_configure(all->relays, &own, tls_sentinels(s), x->sentinel_pass ? x->sentinel_user : NULL,
+    relays_configure(all->relays, &own, tls_sentinels(s),
+        x->sentinel_pass ? x->sentinel_user : NULL,
         x->sentinel_pass ? x->sentinel_pass : x->requirepass, x->source);
     for (struct transport_member **place = &all->first, *w; (w = *place);) {
         if (!etcd_members_need_route(s, w->id)) {
@@ -338,7 +344,7 @@ transport_close(struct sentinel *s)
     etcd_of(s)->transport = NULL;
 }
 
-/* ---- for others, and for the next start ------------------------------------------------------ */
+/* ---- addresses for other sentinels, and for the next start ----------------------------------- */
 
 void
 transport_encode(const struct sentinel *s, struct buf *to)
@@ -375,14 +381,14 @@ transport_decode(struct sentinel *s, const char *text)
 
 /* ---- SENTINEL RELAY -------------------------------------------------------------------------- */
 
-/* A client that asked for the own etcd. */
+/* A client that has sent SENTINEL RELAY to reach the local etcd. */
 struct relay_client {
     struct wire process;
-    bool secure;         /* what is etcd's is encrypted with the engine's certificates */
+    bool secure;         /* the relay starts TLS with etcd's certificates */
     struct relay *relay; /* NULL: not yet, or it has ended; the relays' lock guards it */
 };
 
-/* NULL: they have ended, and with them all connections. */
+/* NULL: the relays have stopped, and all their connections are closed. */
 static struct relays *
 relays_of(const struct sentinel *s)
 {
@@ -416,7 +422,7 @@ start_relay(struct client *c)
     relays_join(relays_of(c->sentinel), &c->wire, &g->process, g->secure, &g->relay);
 }
 
-/* Connects to the own etcd; sentinels may reach it over its port, too. */
+/* Connects to the local etcd. RELAY_CLIENT falls back to its TCP port if the socket is missing. */
 static bool
 connect_local(struct sentinel *s, enum relay_kind kind, struct wire *w)
 {
@@ -439,7 +445,7 @@ connect_local(struct sentinel *s, enum relay_kind kind, struct wire *w)
     return true;
 }
 
-/* A user who may not have the engine's key has to show a certificate that was signed with it. */
+/* A user who may not fetch the authority's key must show a certificate that was signed with it. */
 static bool
 may_relay(const struct client *c, bool secure)
 {
@@ -462,7 +468,7 @@ cmd_relay(struct client *c, const struct request *q)
         resp_out_error(&c->out, "ERR This connection is already encrypted: use PLAIN");
         return;
     }
-    if (strcmp(q->argv[2], s->id) != 0) { /* it has got another one's address */
+    if (strcmp(q->argv[2], s->id) != 0) { /* this address was another sentinel's */
         resp_out_errorf(&c->out, "ERR Wrong sentinel ID: this is sentinel %s", s->id);
         return;
     }

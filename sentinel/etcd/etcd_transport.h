@@ -1,19 +1,21 @@
-/* way.h - how this sentinel, and its etcd, reach the engine's members.
+/* etcd_transport.h - connects this sentinel and its etcd to the etcd members, through unix sockets
+ * and relays.
  *
- * No member needs a port or an address. In the engine's folder lie sockets, two for each member:
+ * No member needs a port or an address of its own. The etcd directory has two sockets for each
+ * member:
  *
- *     ID:1     members speak to each other there (unix://ID:1)
- *     ID:2     and sentinels ask there
+ *     ID:1     for traffic between members (unix://ID:1)
+ *     ID:2     for the sentinel's requests
  *
- * The own etcd listens on the two with the own id, and relays (relay.h) on all others: they carry
- * the bytes to the port of the sentinel ID, wherever that is now. So names, NAT, new addresses,
- * logins and TLS are those of the sentinels.
+ * The local etcd listens on the two with this sentinel's ID. Relays (relay.h) listen on all others,
+ * and forward the bytes to the port of sentinel ID at its current address. So etcd shares the
+ * sentinels' host names, NAT, address changes, logins and TLS.
  *
- * A member keeps the URL that users and earlier versions know (https://HOST:PORT); questions to it
- * go over its socket all the same. One whose sentinel is of an earlier version, without relays, is
- * asked at its URL.
+ * A member keeps the URL that users and earlier versions know (https://HOST:PORT), but requests to
+ * it go over its socket. They go to the URL itself only if its sentinel is of an earlier version,
+ * without relays.
  *
- * Process: sentinel. Fails: logged; it is tried again each turn.
+ * Process: sentinel. Fails: logged; each turn tries again.
  */
 #ifndef KVSTASH_SENTINEL_ETCD_TRANSPORT_H
 #define KVSTASH_SENTINEL_ETCD_TRANSPORT_H
@@ -25,23 +27,26 @@
 
 #define TRANSPORT_PEER_URL "unix://%s:1"
 
-/* This member is reached over relays; for the own one: over the socket on which etcd listens. */
+/* Routes requests for this member over relays, or for the local member over etcd's own socket. */
 void transport_add(struct sentinel *s, const char *id, const char *url);
 bool transport_is_known(const struct sentinel *s, const char *id);
-/* How many other members the own etcd has not reached since before then; *others: how many there are. Neither
- * has those in it that are away for longer than most_ms: they do not come back soon. */
-unsigned transport_count_unreachable(const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others);
-/* Where the sentinel said itself that it is; it counts if it has a member. */
+/* Returns how many other members have been unreachable since before before_ms, and in *others how
+ * many other members there are. Both counts omit members that have been unreachable for longer than
+ * most_ms, which will not return soon. */
+unsigned transport_count_unreachable(
+    const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others);
+/* Records the address that a sentinel has announced, if it runs a member. */
 void transport_set_address(struct sentinel *s, const char *id, const char *host, int port);
-/* Fills in up to `most` addresses where the sentinels of the other members may be; returns how many. */
+/* Fills in up to `most` addresses where the sentinels of the other members may be; returns how
+ * many. */
 unsigned transport_addresses(const struct sentinel *s, struct endpoint places[], unsigned most);
-/* Each turn. */
+/* Call it on each turn of the loop. */
 void transport_turn(struct sentinel *s);
-/* The folder is about to get another name, or this process ends. */
+/* Call it before the etcd directory is renamed, or this process exits. */
 void transport_close(struct sentinel *s);
 
-/* The members with their addresses, "ID URL HOST PORT " each, and a 0 at the end: for the next
- * start, and for a sentinel that joins, since the engine itself is read only over these ways. */
+/* Writes "ID URL HOST PORT " for each member, then a NUL. A sentinel that restarts or joins needs
+ * these addresses before it can read anything from etcd. */
 void transport_encode(const struct sentinel *s, struct buf *to);
 void transport_decode(struct sentinel *s, const char *text);
 

@@ -1,7 +1,7 @@
-/* http.c - libcurl on libev's loop (see http.h).
+/* http.c - runs HTTP requests with libcurl on libev's loop (see http.h).
  *
- * libcurl tells which sockets it wants to be watched, and how long it may wait. Its connections stay
- * open from one question to the next.
+ * libcurl reports which sockets to watch, and how long to wait. Its connections stay open between
+ * requests.
  */
 #include "sentinel/etcd/http.h"
 
@@ -18,7 +18,7 @@
 
 #define ANSWER_MAX (64u << 20)
 #define URL_MAX 1024
-#define REFUSAL_MAX 160u /* letters of a text that is shown */
+#define REFUSAL_MAX 160u /* characters of an error reply that are shown */
 #define STATUS_OK 200
 
 struct route {
@@ -41,14 +41,14 @@ struct http_request {
     struct curl_slist *headers;
     char *text;
     struct buf answer;
-    bool local;   /* it goes over a socket */
-    bool is_void; /* its answer does not count (http_void) */
+    bool local;   /* it goes over a unix socket */
+    bool is_void; /* its reply is discarded (http_discard_replies) */
     char error[CURL_ERROR_SIZE];
     http_done *done;
     void *arg;
 };
 
-/* ---- answers --------------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
 
 static void
 free_request(struct http *h, struct http_request *q)
@@ -65,9 +65,8 @@ free_request(struct http *h, struct http_request *q)
     free(q);
 }
 
-/* What a server said with a status that is no success. etcd's JSON has `error` and `message`, or
- * with newer gateways only the second one; what its HTTP server refuses itself is a line of
- * text. */
+/* The server's message in an error reply. etcd's JSON has `error` and `message`, or with newer
+ * gateways only `message`. Errors of its HTTP server are a line of plain text. */
 static const char *
 refusal(struct http_request *q, long status, const json_t *answer)
 {
@@ -214,7 +213,7 @@ http_route(struct http *h, const char *url, const char *socket, const char *port
     h->routes = r;
 }
 
-/* Where the question goes: to the URL, or over a socket. Returns whether it is a socket. */
+/* Sets the request's destination from the routes. Returns whether that is a unix socket. */
 static bool
 set_destination(const struct http *h, CURL *easy, const char *url)
 {
@@ -234,7 +233,7 @@ set_destination(const struct http *h, CURL *easy, const char *url)
     return is_there;
 }
 
-/* ---- use ------------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 struct http *
 http_open(struct ev_loop *loop)
@@ -324,7 +323,7 @@ http_post(struct http *h, const char *url, json_t *body, const struct http_keys 
     curl_easy_setopt(q->easy, CURLOPT_TIMEOUT_MS, timeout_ms);
     curl_easy_setopt(q->easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(q->easy, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(q->easy, CURLOPT_PROXY, ""); /* whatever the environment says */
+    curl_easy_setopt(q->easy, CURLOPT_PROXY, ""); /* ignores proxies in the environment */
     if (keys && keys->trusted[0])
         curl_easy_setopt(q->easy, CURLOPT_CAINFO, keys->trusted);
     if (keys && keys->cert[0]) {

@@ -1,6 +1,6 @@
-/* http.h - JSON to an HTTP server and back, while the loop goes on.
+/* http.h - an asynchronous HTTP client that sends JSON requests to etcd.
  *
- * Process: sentinel. Fails: returned with a reason; each question has an end.
+ * Process: sentinel. Fails: returned with a reason; every request ends with its callback.
  */
 #ifndef KVSTASH_SENTINEL_ETCD_HTTP_H
 #define KVSTASH_SENTINEL_ETCD_HTTP_H
@@ -18,22 +18,23 @@ struct http_keys {
     const char *trusted, *cert, *key;
 };
 
-/* answer: what was sent back, the caller's no longer than it runs; NULL: nothing that can be used.
- * why: what went wrong, in the server's words if it has said any; "": nothing. status: of HTTP; 0:
- * there was no answer, so what was asked may have been done. */
+/* answer: the parsed reply, valid only during the callback; NULL: no usable one. why: the error, in
+ * the server's words if it sent any; "": none. status: the HTTP status; 0: no reply arrived, but
+ * the server may have executed the request. */
 typedef void http_done(void *arg, long status, const json_t *answer, const char *why);
 
 struct http *http_open(struct ev_loop *loop);
-/* The questions that are under way get no answer when they end, whatever the server says. */
+/* Discards the replies to all requests in flight: their callbacks get status 0 when they finish. */
 void http_discard_replies(struct http *h);
-/* What is still under way ends without an answer; nothing may be asked then. */
+/* Fails all requests in flight. Their callbacks must not send new ones. */
 void http_close(struct http *h);
-/* Questions to this URL go over this unix socket in the clear; if there is none, to the URL `port`,
- * unless that is "". url: "": none goes there any more. */
+/* Routes requests for this URL over this unix socket, unencrypted. If the socket does not exist,
+ * they go to the URL `port`, unless that is "". An empty `url` removes the socket's route. */
 void http_route(struct http *h, const char *url, const char *socket, const char *port);
-/* Later questions carry this token in the header Authorization. It is copied; NULL: none. */
+/* Later requests carry this token in the Authorization header. It is copied; NULL: none. */
 void http_authorize(struct http *h, const char *token);
-/* Takes the question over; NULL: sends a GET. keys: NULL: none; valid until it is done. */
+/* Takes ownership of the JSON body; if that is NULL, sends a GET. `keys` may be NULL, and must stay
+ * valid until the callback. */
 void http_post(struct http *h, const char *url, json_t *body, const struct http_keys *keys,
     long timeout_ms, http_done *done, void *arg);
 

@@ -1,4 +1,4 @@
-/* ports.c - see ports.h. */
+/* legacy_ports.c - see legacy_ports.h. */
 #include "sentinel/etcd/legacy_ports.h"
 
 #include <jansson.h>
@@ -11,7 +11,7 @@
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 
-#define TRIED_MS 5000 /* in this time each member has been asked anew */
+#define TRIED_MS 5000 /* each member has been polled again by then */
 
 /* Do all members reach each other over relays? One that has been away for long does not count. */
 static bool

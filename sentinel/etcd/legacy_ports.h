@@ -1,8 +1,10 @@
-/* ports.h - when the engine's members can do without the ports of earlier versions.
+/* legacy_ports.h - decides when etcd members can switch from the TCP ports of earlier versions to
+ * relays.
  *
- * Up to 6b70a199 etcds reached each other at ports of their own, and sentinels asked them there. A
- * sentinel needed a login at another one only to join, so a group may work in which relays (way.h)
- * are refused. Members keep their ports until each has reached all others over relays.
+ * Up to commit 6b70a199, members and sentinels reached each member at its own ports. A sentinel
+ * needed a login at another one only to join, so a working group may refuse relays
+ * (etcd_transport.h). Members therefore keep their ports until each has reached all others over
+ * relays.
  *
  * Process: sentinel.
  */
@@ -13,11 +15,11 @@
 
 #include "sentinel/sentinel.h"
 
-/* Does a new member need ports? Not for a sentinel that only the file knows: nobody can tell its
- * version, and in a group without old ones the ports may be closed. */
+/* Does a new member need ports? A sentinel that is known only from the configuration file does not
+ * count: its version is unknown, and in a group without old sentinels the ports may be closed. */
 bool legacy_ports_are_needed(const struct sentinel *s);
-/* For one that has a member: asks all others over relays until they have answered once, which other
- * sentinels hear (part.h). To be called every second. */
+/* Polls all members over relays until all have answered; etcd_advert.h publishes the result. A
+ * sentinel with a member calls it every second. */
 void legacy_ports_try_without(struct sentinel *s);
 /* Have all members reached each other over relays? */
 bool legacy_ports_may_close(const struct sentinel *s);

@@ -1,10 +1,10 @@
-/* relay.c - see relay.h.
+/* relay.c - the thread that forwards etcd's traffic between sentinels (see relay.h).
  *
- * What comes on one side is written on the other. If that takes no more, this one is not read until
- * it does: so a slow machine slows its own member down, and costs FULL bytes here.
+ * A relay writes to one side what it reads from the other. It stops reading while the receiver is
+ * full, so a slow machine slows down only its own member, and costs FULL bytes here.
  *
- * The thread holds the lock whenever it does not wait for events. So other threads may change
- * everything under the lock, also what its loop watches, and wake it then.
+ * The thread holds the lock except while it waits for events. So other threads may change anything
+ * under the lock, including the loop's watchers, and then wake it.
  */
 #include "sentinel/etcd/relay.h"
 
@@ -23,9 +23,9 @@
 
 #define FULL (1u << 20)
 #define CHECK_S 1.0
-#define BEGIN_MS 5000 /* until etcd's bytes may flow */
-#define END_MS 5000   /* for what is still to be sent when one side has ended */
-#define GONE_MS 10000 /* a machine that confirms nothing for so long is gone */
+#define BEGIN_MS 5000 /* timeout for login and handshake */
+#define END_MS 5000   /* to send the remaining bytes after one side has closed */
+#define GONE_MS 10000 /* a machine that acknowledges nothing for so long is gone */
 
 const char *const relay_kind_names[RELAY_KINDS] = {"PEER", "CLIENT"};
 
@@ -34,12 +34,12 @@ struct target {
     struct target *next;
     char id[SENTINEL_ID + 1];
     struct endpoint places[RELAY_ADDRESSES];
-    unsigned count, tries; /* each one that failed has the next one go to another place */
+    unsigned count, tries; /* each failed attempt moves on to the next address */
     unsigned failed;       /* in a row */
     char why[WIRE_WHY];
 };
 
-/* A socket that stands for its etcd. */
+/* A local listening socket that stands for another sentinel's etcd. */
 struct relay_listener {
     struct relay_listener *next;
     struct relays *all;
@@ -49,14 +49,14 @@ struct relay_listener {
 };
 
 enum relay_state {
-    RELAY_ASKS,   /* waits for the other sentinel's answers */
-    RELAY_HANDSHAKE, /* the other side is about to prove that it belongs to the engine */
+    RELAY_ASKS,      /* waits for the other sentinel's answers */
+    RELAY_HANDSHAKE, /* TLS handshake with etcd's certificates */
     RELAY_FLOWS,
-    RELAY_ENDS, /* one side has ended, and the other one still gets what that had sent */
+    RELAY_ENDS, /* one side has closed; the other gets the remaining bytes */
 };
 
 struct side {
-    struct wire wire; /* the first: a wire is its side */
+    struct wire wire; /* must be first: callbacks cast the wire to its side */
     struct relay *relay;
 };
 
@@ -64,8 +64,8 @@ struct relay {
     struct relay *next;
     struct relays *all;
     struct side etcd, other;
-    struct target *target; /* NULL: the other sentinel has asked, */
-    struct relay **owner;  /* and there NULL is written when the relay ends */
+    struct target *target; /* NULL: the other sentinel opened this relay */
+    struct relay **owner;  /* then *owner is set to NULL when the relay ends */
     enum relay_state state;
     unsigned answers; /* still to come */
     int64_t since_ms; /* in this state */
@@ -79,8 +79,8 @@ struct relays {
     ev_timer timer;
     bool ends;
     struct relay_self self;
-    SSL_CTX *tls;          /* NULL: connections to sentinels are in the clear */
-    char *user, *password; /* NULL: the default one; without a login */
+    SSL_CTX *tls;          /* NULL: connections to sentinels use no TLS */
+    char *user, *password; /* NULL: the default user; no login */
     char *source;          /* the address to connect from; NULL: any */
     struct endpoint own;
     struct target *targets;
@@ -88,7 +88,7 @@ struct relays {
     struct relay *first;
 };
 
-/* ---- bytes ----------------------------------------------------------------------------------- */
+/* ---- forwarding ------------------------------------------------------------------------------ */
 
 static void
 relay_destroy(struct relay *r)
@@ -184,7 +184,7 @@ give_up_when_silent(const struct wire *w)
 
 /* ---- to another sentinel --------------------------------------------------------------------- */
 
-/* why: a line, or the first one counts. */
+/* Keeps only the first line of `why`. */
 static void
 fail(struct relay *r, const char *why)
 {
@@ -195,7 +195,7 @@ fail(struct relay *r, const char *why)
     relay_destroy(r);
 }
 
-/* What stands behind the last line in the clear may be anybody's: it is not taken for the engine's. */
+/* Starts TLS. Discards the plain bytes after the last line, which anybody could have injected. */
 static void
 secure(struct relay *r, bool connects)
 {
@@ -260,7 +260,8 @@ ask(struct relay *r, enum relay_kind kind)
     char port[16];
     snprintf(port, sizeof port, "%d", all->own.port);
     if (all->password)
-        append_command(out, 3, (const char *const[]){"AUTH", all->user ?: "default", all->password});
+        append_command(
+            out, 3, (const char *const[]){"AUTH", all->user ?: "default", all->password});
     append_command(out, 8,
         (const char *const[]){"SENTINEL", "RELAY", r->target->id, relay_kind_names[kind], self->id,
             all->own.host, port, all->tls ? "PLAIN" : "TLS"});
@@ -460,7 +461,8 @@ relays_listen(struct relays *all, int fd, const char *id, enum relay_kind kind)
 }
 
 void
-relays_set_addresses(struct relays *all, const char *id, const struct endpoint places[], unsigned count)
+relays_set_addresses(
+    struct relays *all, const char *id, const struct endpoint places[], unsigned count)
 {
     pthread_mutex_lock(&all->lock);
     struct target *t = target_of(all, id);

@@ -68,8 +68,8 @@ space_defragmented(void *s, long status, const json_t *answer, const char *why)
 {
     (void)answer;
     if (status == STATUS_OK)
-        etcd_cluster_call_local(s, "/v3/maintenance/alarm", json_pack("{s:s}", "action", "GET"), ASK_MS,
-            space_alarms_listed);
+        etcd_cluster_call_local(s, "/v3/maintenance/alarm", json_pack("{s:s}", "action", "GET"),
+            ASK_MS, space_alarms_listed);
     else
         space_fail(s, "defragment", why);
 }
@@ -79,7 +79,8 @@ space_compacted(void *s, long status, const json_t *answer, const char *why)
 {
     (void)answer;
     if (status == STATUS_OK || strstr(why, "has been compacted")) /* by another sentinel */
-        etcd_cluster_call_local(s, "/v3/maintenance/defragment", json_object(), WORK_MS, space_defragmented);
+        etcd_cluster_call_local(
+            s, "/v3/maintenance/defragment", json_object(), WORK_MS, space_defragmented);
     else
         space_fail(s, "compact", why);
 }

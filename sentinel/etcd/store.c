@@ -1,7 +1,7 @@
 /* store.c - see store.h.
  *
- * In the gateway's JSON keys and values are base64, and 64-bit numbers are texts. `succeeded` is
- * missing where it is false: a lost comparison must not be taken for a won one.
+ * In the gateway's JSON, keys and values are base64, and 64-bit numbers are strings. The gateway
+ * omits `succeeded` when it is false, so a missing field means that a comparison failed.
  */
 #include "sentinel/etcd/store.h"
 
@@ -19,7 +19,7 @@
 struct store {
     struct http *http;
     char **urls;
-    unsigned at; /* the one that is asked */
+    unsigned at; /* selects the URL that gets the requests */
     char *prefix;
     const struct http_keys *keys;
     json_t *login; /* the request with user and password; NULL: none */
@@ -89,7 +89,7 @@ store_urls(const struct store *s)
     return s->urls;
 }
 
-/* ---- questions ------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static json_t *
 encoded(const char *bytes, size_t n)
@@ -102,7 +102,7 @@ encoded(const char *bytes, size_t n)
     return text;
 }
 
-/* A key with the prefix; end: the first one behind all that begin so. */
+/* Encodes a key with the store's prefix. end: the first key after all that start with it. */
 static json_t *
 key_of(const struct store *s, const char *key, bool end)
 {
@@ -178,7 +178,7 @@ store_read(struct store_txn *t, const char *begin, int64_t from)
     json_array_append_new(t->success, range);
 }
 
-/* ---- answers --------------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
 
 int64_t
 store_number(const json_t *object, const char *name)
@@ -187,7 +187,7 @@ store_number(const json_t *object, const char *name)
     return json_is_string(v) ? strtoll(json_string_value(v), NULL, 10) : json_integer_value(v);
 }
 
-/* The bytes of a field, with a 0 behind them; *n: how many. NULL: there are none. */
+/* Decodes a base64 field into a NUL-terminated string of *n bytes. NULL: missing or invalid. */
 static char *
 decoded(const json_t *object, const char *name, size_t *n)
 {
@@ -256,8 +256,8 @@ answered(void *arg, long status, const json_t *answer, const char *why)
 
 struct call {
     struct store *store;
-    unsigned at; /* who was asked, */
-    char *url;   /* unless the caller has named this member */
+    unsigned at; /* selects the member that got the request */
+    char *url;   /* the member that the caller chose instead; or NULL */
     char *path;
     json_t *body;
     long timeout_ms;
@@ -265,7 +265,7 @@ struct call {
     void *arg;
 };
 
-/* etcd's words, or what an administrator can do about them. */
+/* Returns advice for the administrator if the error is a known one, else etcd's message. */
 static const char *
 explain(const char *why)
 {
@@ -311,8 +311,9 @@ end_call(void *call, long status, const json_t *answer, const char *why)
 {
     struct call *c = call;
     if (status != 200 && !c->url && c->store->at == c->at)
-        c->store->at++; /* perhaps another member knows more */
-    /* A restored etcd does not refuse a token that is newer than its log: it waits for that entry. */
+        c->store->at++; /* the next request tries another member */
+    /* A restored etcd does not refuse a token that is newer than its log: it waits for that
+     * entry. */
     if (status == 0 && !c->url && c->store->login)
         http_authorize(c->store->http, NULL);
     c->done(c->arg, status, answer, explain(why));
@@ -347,8 +348,8 @@ called(void *call, long status, const json_t *answer, const char *why)
 }
 
 void
-store_call_member(struct store *s, const char *url, const char *path, json_t *body,
-    long timeout_ms, http_done *done, void *arg)
+store_call_member(struct store *s, const char *url, const char *path, json_t *body, long timeout_ms,
+    http_done *done, void *arg)
 {
     struct call *c = need(sizeof *c);
     *c = (struct call){.store = s,
@@ -363,8 +364,8 @@ store_call_member(struct store *s, const char *url, const char *path, json_t *bo
 }
 
 void
-store_call(struct store *s, const char *path, json_t *body, long timeout_ms, http_done *done,
-    void *arg)
+store_call(
+    struct store *s, const char *path, json_t *body, long timeout_ms, http_done *done, void *arg)
 {
     store_call_member(s, NULL, path, body, timeout_ms, done, arg);
 }
@@ -376,9 +377,9 @@ store_ping(struct store *s, const char *url, long timeout_ms, http_done *done, v
     store_call_member(s, url, "/v3/kv/range", body, timeout_ms, done, arg);
 }
 
-/* etcd answers a transaction without an operation from the member's own copy, also while that
- * member is cut off from the others (isTxnSerializable in its v3_server.go). One that reads is
- * answered only when a majority confirms who leads: so each reads at least the key that it
+/* etcd answers a transaction without an operation from the member's own copy, even while that
+ * member is cut off from the others (isTxnSerializable in its v3_server.go). It answers one that
+ * reads only when a majority confirms the Raft leader. So such a transaction reads the key that it
  * compares. */
 static void
 read_something(struct store_txn *t)

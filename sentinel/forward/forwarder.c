@@ -20,10 +20,10 @@
 #include "sentinel/need.h"
 #include "sentinel/wire.h"
 
-#define WAIT_MS 15000  /* a new connection waits so long for a primary */
+#define WAIT_MS 15000  /* a new connection waits this long for a primary */
 #define DRAIN_MS 500   /* at a shutdown, for the replies that are under way */
 #define ORPHAN_S 120.  /* without a sentinel; the upgrade of a very large server takes less */
-#define PAUSE_US 10000 /* before the next look at something that sends no event */
+#define PAUSE_US 10000 /* the pause when polling */
 
 /* The process has one. */
 static struct {
@@ -78,7 +78,8 @@ is_local(const struct sockaddr_storage *a)
                                    : IN6_IS_ADDR_LOOPBACK(&six.sin6_addr);
 }
 
-/* NULL: the client may connect. The primary sees this machine's address, and cannot protect itself. */
+/* NULL: the client may connect. The primary sees this machine's address, and cannot protect
+ * itself. */
 static const char *
 refusal_for(const struct sockaddr_storage *from)
 {
@@ -160,7 +161,7 @@ update_listeners(void)
         forwarder_fail(why);
 }
 
-/* True: it is another server than the one to which the tunnels lead. */
+/* True: the primary is not the server to which the tunnels are connected. */
 static bool
 update_primary(void)
 {

@@ -34,9 +34,9 @@ struct forwarder_settings {
     bool stops;        /* pass on the replies that are under way, and exit */
 };
 
-/* Runs in a fork of the sentinel. Over the packet socket `channel` it gets later settings, and sends
- * texts with their final 0: an empty one when it listens, or the reason why it exits.
- * master: the process id of the sentinel's server; 0: the forwarder ends with its sentinel. */
+/* Runs in a fork of the sentinel. Over the packet socket `channel` it gets later settings, and
+ * sends texts with their final 0: an empty one when it listens, or the reason why it exits. master:
+ * the process id of the sentinel's server; 0: the forwarder ends with its sentinel. */
 _Noreturn void forwarder_main(
     struct sentinel *s, const struct forwarder_settings *first, int channel, pid_t master);
 

@@ -8,8 +8,9 @@
  *     one byte                a listener; as many as the head says
  *     struct side_packet      a client, and then its connection to the primary; until the end
  *
- * Unsent bytes follow their side_packet in a packet of their own. The two programs may be of different
- * versions: a later one that changes the packets raises HANDOFF_VERSION, and goes on reading these.
+ * Unsent bytes follow their side_packet in a packet of their own. The two programs may be of
+ * different versions: a later one that changes the packets raises HANDOFF_VERSION, and goes on
+ * reading these.
  *
  * Process: forwarder, with the data directory as its working directory. Locks: none. Fails: the
  * connections that did not arrive whole are closed, and the successor opens new listeners.
@@ -28,11 +29,11 @@ struct handoff_head {
     uint32_t listeners;
     int32_t port;            /* of the listeners; 0: there are none */
     char bind[HANDOFF_BIND]; /* the setting by which they were opened */
-    int32_t primary_port;    /* the server to which the connected tunnels lead */
+    int32_t primary_port;    /* the server to which the tunnels are connected */
     char primary_ip[48];
 };
 
-/* All that outlives one forwarder. */
+/* The state that outlives a forwarder. */
 struct handoff {
     struct handoff_head head;
     int socket; /* the handoff socket; -1: there is none */

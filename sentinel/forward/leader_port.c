@@ -16,7 +16,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/need.h"
 
-#define MASTER_VARIABLE "KVSTASH_MASTER" /* also in replication/agent/program.h */
+#define MASTER_VARIABLE "KVSTASH_MASTER" /* also in replication/agent/subprocess.h */
 #define EXIT_MS 1000
 
 struct leader_port {
@@ -25,7 +25,7 @@ struct leader_port {
     struct forwarder_settings sent;
 };
 
-/* By what the server has said last over this connection. */
+/* Uses the server's latest report on this connection. */
 static bool
 takes_writes(const struct member *m)
 {

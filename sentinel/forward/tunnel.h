@@ -1,12 +1,13 @@
 /* tunnel.h - one client of leader-port, and its connection to the primary.
  *
  * The bytes pass unchanged, TLS too. A tunnel reads from one socket only while the other one has
- * taken everything, so it holds at most one read for each direction, and no buffer while it is idle.
- * A client that has closed its sending half still gets its replies.
+ * taken everything, so it holds at most one read for each direction, and no buffer while it is
+ * idle. A client that has closed its sending half still gets its replies.
  *
  * Requests are late if they had to wait for a primary, or for a connection to it. Their client may
  * have given up, and written newer values over another connection. TCP does not tell such a client
- * from one that has only closed its sending half, so both get an error, and the primary nothing more.
+ * from one that has only closed its sending half, so both get an error, and the primary nothing
+ * more.
  *
  * A tunnel is attached to one thread's loop, or detached. Only a detached one may be changed from
  * outside, or go to another thread or process.

@@ -16,9 +16,9 @@ struct tunnel_pool {
     unsigned threads; /* 0: the pool is stopped */
 };
 
-/* Starts so many threads, or as many as the system allows. False: it allows none. */
+/* Starts this many threads, or as many as the system allows. False: it allows none. */
 bool tunnel_pool_start(struct tunnel_pool *p, unsigned threads);
-/* Ends the threads, and adds their tunnels to the list, detached. */
+/* Stops the threads, and adds their tunnels to the list, detached. */
 void tunnel_pool_stop(struct tunnel_pool *p, struct tunnel_list *to);
 /* Gives a detached tunnel to the thread that has the fewest. */
 void tunnel_pool_add(struct tunnel_pool *p, struct tunnel *t);

@@ -1,4 +1,4 @@
-/* channels.c - SUBSCRIBE and its kin (see channels.h). */
+/* channels.c - SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE and PUNSUBSCRIBE (see channels.h). */
 #include "sentinel/front/channels.h"
 
 #include <stdlib.h>
@@ -62,7 +62,7 @@ channels_count(const struct sentinel *s, unsigned *channels, unsigned *patterns)
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-/* name: NULL: there was none. */
+/* `name` is NULL if the client had no subscription. */
 static void
 confirm(struct client *c, const char *what, const char *name)
 {

@@ -1,4 +1,5 @@
-/* channels.h - clients that want to hear of events; a channel is a type of event.
+/* channels.h - publishes the sentinel's events to subscribed clients; each type of event is a
+ * channel.
  *
  * Process: sentinel.
  */
@@ -8,7 +9,7 @@
 #include "sentinel/sentinel.h"
 
 void channels_publish(struct sentinel *s, const char *channel, const char *text);
-/* Channels that anybody hears, and patterns. */
+/* Counts the distinct channels and patterns that have subscribers. */
 void channels_count(const struct sentinel *s, unsigned *channels, unsigned *patterns);
 
 #endif

@@ -22,7 +22,7 @@
 
 #define BULK_MAX (1 << 20)
 #define BIND_MAX 16
-#define RESERVED 32u  /* places beyond maxclients for expected clients */
+#define RESERVED 32u  /* connections beyond maxclients for other sentinels */
 #define SHOWN_MAX 128 /* of a wrong command's arguments */
 #define PORT_MS 5000
 #define PORT_LOOK_MS 50
@@ -50,7 +50,7 @@ refuse_unknown(struct client *c, const struct request *q)
         &c->out, "ERR unknown command '%.128s', with args beginning with: %s", q->argv[0], text);
 }
 
-/* The row; NULL: it was refused. */
+/* Looks the command up and checks its arity. NULL: the client got an error. */
 static const struct command *
 find(struct client *c, const struct request *q)
 {
@@ -78,7 +78,7 @@ find(struct client *c, const struct request *q)
     return NULL;
 }
 
-/* Is this all that a subscribed client of the old protocol may say? */
+/* May a subscribed RESP2 client send this command? */
 static bool
 fits_subscribed(const struct command *row)
 {
@@ -90,8 +90,8 @@ fits_subscribed(const struct command *row)
     return false;
 }
 
-/* Who may have the engine's key may relay, too: up to 6b70a199 that right was all that a sentinel
- * needed, and without relays it would lose the engine. */
+/* A user who may run SENTINEL ENGINE may also run SENTINEL RELAY. Up to commit 6b70a199 a sentinel
+ * needed only that permission, and without relays it would lose access to etcd. */
 static bool
 has_right(const struct acl_user *u, const struct command *row, const struct request *q)
 {
@@ -137,7 +137,7 @@ run(struct client *c, const struct request *q)
     row->run(c, q);
 }
 
-/* Gives the arguments an end each, in one piece of memory. */
+/* Copies the arguments into one allocation, each terminated by a NUL. */
 static struct request
 copy(const struct resp_request *r)
 {
@@ -164,7 +164,7 @@ end_after_reply(struct client *c)
     client_close(c);
 }
 
-/* It asks nothing more here, and takes no client's place. */
+/* Hands the connection over. It sends no more commands, and no longer counts towards maxclients. */
 static void
 leave(struct client *c)
 {
@@ -231,7 +231,7 @@ clients_turn(struct sentinel *s)
         free(c->awaited);
         c->awaited = NULL;
         wire_pause_reads(&c->wire, false);
-        read_requests(&c->wire); /* what it has sent since may close any client */
+        read_requests(&c->wire); /* its pending requests may close any client */
         next = s->clients->first;
     }
 }
@@ -302,7 +302,7 @@ add_client(struct listener *l, int fd)
     c->out = (struct resp_out){.buf = &c->wire.out, .version = 2};
 }
 
-/* May it come in though the port is full? */
+/* May this peer connect although maxclients is reached? */
 static bool
 is_expected(const struct sentinel *s, int fd)
 {
@@ -346,7 +346,7 @@ clients_close_user(struct sentinel *s, const struct acl_user *user)
         if (c->user != user)
             continue;
         if (c->closed)
-            c->ends = true; /* it has asked for that itself: it gets the reply */
+            c->ends = true; /* it sent this command, so it still gets the reply */
         else
             client_close(c);
     }
@@ -385,8 +385,9 @@ clients_listen(const struct addrinfo *a, int backlog)
     return -1;
 }
 
-/* A sentinel of the last version keeps its port until its etcd has ended, up to two seconds after SHUTDOWN. An
- * administrator starts this one at once. */
+/* Retries while the port is in use. A sentinel of the previous version keeps its port until its
+ * etcd has exited, up to two seconds after SHUTDOWN, and an administrator may start this one at
+ * once. */
 static int
 listen_soon(const struct addrinfo *a, int backlog)
 {
@@ -511,7 +512,8 @@ void
 clients_close(struct sentinel *s)
 {
     close_listeners(s);
-    /* last: who said SHUTDOWN waits for the end of its connection, and may start another sentinel then */
+    /* last: a client that sent SHUTDOWN may start another sentinel as soon as its connection
+     * closes */
     for (struct client *c = s->clients->first, *next; c; c = next) {
         next = c->next;
         client_close(c);

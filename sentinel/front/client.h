@@ -1,7 +1,7 @@
-/* client.h - those who ask this sentinel: listening sockets, connections, and their requests.
+/* client.h - accepts the sentinel's client connections, and reads and dispatches their requests.
  *
- * A request is found in the table of commands, and refused as redis-sentinel refuses it; then its
- * function writes the reply.
+ * It looks each request up in the command table, and refuses a wrong one as redis-sentinel does.
+ * Otherwise the command's function writes the reply.
  *
  * Process: sentinel. Fails: a client that breaks the protocol, or does not read, is closed.
  */
@@ -18,34 +18,35 @@
 struct addrinfo;
 struct acl_user;
 
-#define CLIENT_UNREAD_MAX (32u << 20) /* bytes for a client that does not read: it is closed */
+#define CLIENT_UNREAD_MAX (32u << 20) /* a client with more unread bytes is closed */
 
 struct client {
-    struct wire wire; /* the first: a wire is its client */
+    struct wire wire; /* must be first: callbacks cast the wire to its client */
     struct client *next;
     struct sentinel *sentinel;
     uint64_t id;
     struct resp_parser parser;
     struct resp_out out;
-    const struct acl_user *user; /* who it is, */
-    bool known;                  /* and whether it has logged in, or needs not */
+    const struct acl_user *user; /* its ACL user */
+    bool known;                  /* it has logged in, or needs no login */
     char *name;                  /* NULL: none */
     char peer[ADDRESS_TEXT], local[ADDRESS_TEXT];
     int64_t since_ms, used_ms;
     const struct command *last;
     char **channels, **patterns;
-    bool ends; /* once the reply is sent */
-    /* Once the reply is sent this hands the wire to somebody else; NULL: it stays. The client is still
-     * listed, and can be ended, until `awaits` says that the connection has ended. */
+    bool ends; /* close it once the reply is sent */
+    /* Hands the connection to another module once the reply is sent; NULL: it stays here. The
+     * client remains listed, and can be killed, until `awaits` reports that the connection has
+     * closed. */
     void (*leave)(struct client *c);
-    bool left;                      /* it has been called */
-    void (*drop)(struct client *c); /* ends what `leave` has begun, or would; NULL: nothing */
+    bool left;                      /* `leave` has been called */
+    void (*drop)(struct client *c); /* cleans up for `leave`, called or not; or NULL */
     void *leaves_to;
     bool *closed; /* set while its requests run */
-    /* The last request has no reply yet, and the next ones wait: this is called each turn, until it has
-     * written the reply and returns true. NULL: nothing is awaited. */
+    /* Set while the last request has no reply yet; later requests wait. It is called on each turn
+     * until it has written the reply and returns true. NULL: the client is not blocked. */
     bool (*awaits)(struct client *c);
-    void *awaited; /* what it needs; freed behind it */
+    void *awaited; /* the state of `awaits`; freed when that is done */
 };
 
 struct listener;
@@ -55,7 +56,7 @@ struct clients {
     struct listener *listeners;
     unsigned count;
     uint64_t last_id, accepted, requests, refused, bytes_in, bytes_out;
-    /* May somebody from there come in though the port is full? NULL: nobody. */
+    /* May this address connect although maxclients is reached? NULL: none may. */
     bool (*expects)(const struct sentinel *s, const char *ip);
 };
 
@@ -64,12 +65,12 @@ bool clients_open(struct sentinel *s, char *why, size_t size);
 /* The same after the settings have changed. Clients stay connected. */
 bool clients_listen_again(struct sentinel *s, char *why, size_t size);
 void clients_close(struct sentinel *s);
-/* Each turn: answers those who wait for something. */
+/* Replies to blocked clients whose wait is over; call it on each turn. */
 void clients_turn(struct sentinel *s);
 /* A listening socket at the address; -1 with errno. */
 int clients_listen(const struct addrinfo *a, int backlog);
 void client_close(struct client *c);
-/* Logs it out if the user may do what it is for no more: the user is gone, or has changed. */
+/* Closes the connections of a user that is being removed or replaced. */
 void clients_close_user(struct sentinel *s, const struct acl_user *user);
 
 #define CLIENTS_BIND_DEFAULT "* -::*"

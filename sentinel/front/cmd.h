@@ -1,7 +1,7 @@
-/* cmd.h - the functions of the commands; tbl_commands.h names them.
+/* cmd.h - declares the functions that implement the sentinel's commands (tbl_commands.h).
  *
- * Each writes one reply into c->out, or has the client wait for it (c->awaits). The request is theirs until
- * they return.
+ * Each writes one reply into c->out, or blocks the client (c->awaits). The request is valid until
+ * the function returns.
  *
  * Process: sentinel.
  */
@@ -30,21 +30,21 @@ const char *cmd_status(const struct group *g);
 cmd_function cmd_psubscribe, cmd_punsubscribe, cmd_subscribe, cmd_unsubscribe;
 /* cmd_show.c */
 cmd_function cmd_get_master, cmd_info_cache, cmd_master, cmd_masters, cmd_replicas, cmd_sentinels;
-/* The group; NULL: an error was replied. */
+/* Finds the group. NULL: the client got an error. */
 struct group *cmd_group(struct client *c, const char *name);
 /* cmd_sentinel.c */
 cmd_function cmd_ckquorum, cmd_failover, cmd_flushconfig, cmd_greet, cmd_is_master_down;
 cmd_function cmd_monitor, cmd_myid, cmd_pending_scripts, cmd_publish, cmd_remove, cmd_reset;
 cmd_function cmd_simulate_failure;
-/* Could the leader be replaced now: are there enough sentinels, and a server for its place? text: what
- * CKQUORUM says. */
+/* Is a failover possible now: are there enough sentinels, and a replica to promote? `text` gets the
+ * reply to CKQUORUM. */
 #define CKQUORUM_TEXT 800
 bool cmd_can_fail_over(const struct group *g, char text[CKQUORUM_TEXT]);
 /* Saves the settings; replies OK, or that the file could not be written. */
 void cmd_save_and_reply(struct client *c);
-/* engine.c */
+/* etcd_cluster.c */
 cmd_function cmd_etcd;
-/* way.c */
+/* etcd_transport.c */
 cmd_function cmd_relay;
 /* meet.c */
 cmd_function cmd_node;

@@ -1,4 +1,4 @@
-/* cmd_acl.c - ACL (users.h). */
+/* cmd_acl.c - the sentinel's ACL command and its subcommands (users.h). */
 #include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,7 +54,7 @@ cmd_acl_cat(struct client *c, const struct request *q)
         resp_out_error(&c->out, "ERR wrong number of arguments for 'acl|cat' command");
 }
 
-/* The file has the users, or the aclfile will when somebody says ACL SAVE. */
+/* Saves the users in the configuration file. With an aclfile, only ACL SAVE saves them. */
 static void
 save_users(struct sentinel *s)
 {

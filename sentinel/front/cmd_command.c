@@ -10,7 +10,7 @@ static const char *const flag_names[] = {
     "admin", "pubsub", "noscript", "loading", "stale", "fast", "no_auth", "no_multi", "allow_busy"};
 #define FLAGS (sizeof flag_names / sizeof *flag_names)
 
-/* Subcommands of a row, which stand behind it. */
+/* Counts a command's subcommands, whose rows come directly after its own. */
 static unsigned
 subs_of(const struct command *row)
 {
@@ -59,7 +59,7 @@ put_info(struct client *c, const struct command *row)
     n = subs_of(row);
     resp_out_array(out, n);
     for (size_t i = 1; i <= n; i++)
-        put_info(c, row + i); /* these have none */
+        put_info(c, row + i); /* subcommands have no subcommands */
 }
 
 static void

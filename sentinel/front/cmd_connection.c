@@ -1,4 +1,4 @@
-/* cmd_connection.c - commands about the connection itself, and the sentinel's end. */
+/* cmd_connection.c - the sentinel's PING, ROLE, SHUTDOWN, AUTH, HELLO and CLIENT commands. */
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -70,7 +70,7 @@ cmd_shutdown(struct client *c, const struct request *q)
     ev_break(c->sentinel->loop, EVBREAK_ALL);
 }
 
-/* ---- who ------------------------------------------------------------------------------------- */
+/* ---- AUTH and HELLO -------------------------------------------------------------------------- */
 
 static bool
 log_in(struct client *c, const char *name, const char *password)
@@ -99,7 +99,7 @@ cmd_auth(struct client *c, const struct request *q)
         resp_out_ok(&c->out);
 }
 
-/* A name is one word that can be seen. */
+/* A name has only printable ASCII characters, and no spaces. */
 static bool
 is_name(const char *name)
 {
@@ -121,7 +121,7 @@ set_name(struct client *c, const char *name)
     return false;
 }
 
-/* The words behind HELLO's version. False: an error was replied. */
+/* Applies the options after HELLO's version. False: the client got an error. */
 static bool
 take_hello(struct client *c, const struct request *q)
 {
@@ -303,7 +303,7 @@ struct filter {
     bool me;
 };
 
-/* False: an error was replied. */
+/* False: the client got an error. */
 static bool
 read_filter(struct client *c, const struct request *q, struct filter *f)
 {

@@ -1,4 +1,6 @@
-/* cmd_info.c - INFO: what a sentinel has to tell of redis-sentinel's fields. */
+/* cmd_info.c - the sentinel's INFO command: redis-sentinel's fields, etcd's state and recent
+ * failovers.
+ */
 #include <inttypes.h>
 #include <string.h>
 #include <strings.h>
@@ -106,9 +108,9 @@ put_etcd(struct buf *b, const struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
     buf_printf(b, "engine_status:%s\r\nengine_urls:%s\r\nengine_process_id:%d\r\n",
-        !e->store               ? "none"
+        !e->store                   ? "none"
             : consensus_is_fresh(s) ? "ok"
-                                : "silent",
+                                    : "silent",
         e->store ? e->urls : "", e->member ? e->process.pid : 0);
 }
 

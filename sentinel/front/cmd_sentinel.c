@@ -1,5 +1,6 @@
-/* cmd_sentinel.c - subcommands of SENTINEL that do something, and PUBLISH, by which redis-sentinels
- * say hello to each other. */
+/* cmd_sentinel.c - SENTINEL FAILOVER, MONITOR, REMOVE, RESET, CKQUORUM and smaller subcommands.
+ * Also PUBLISH, with which redis-sentinels send each other hello messages.
+ */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -27,7 +28,7 @@
 #include "sentinel/groups/scripts.h"
 #include "sentinel/groups/unwatch.h"
 
-#define FAILOVER_MS 4500 /* who orders a change of leaders learns by then what became of it */
+#define FAILOVER_MS 4500 /* SENTINEL FAILOVER replies within this time */
 
 void
 cmd_save_and_reply(struct client *c)
@@ -70,8 +71,8 @@ cmd_pending_scripts(struct client *c, const struct request *q)
     scripts_list(c->sentinel, &c->out);
 }
 
-/* For redis-sentinels that watch the same group: they get no vote from here, since the engine
- * decides. */
+/* Answers redis-sentinels that watch the same group. They get no vote, because failovers are
+ * decided in etcd. */
 void
 cmd_is_master_down(struct client *c, const struct request *q)
 {
@@ -97,9 +98,10 @@ cmd_can_fail_over(const struct group *g, char text[CKQUORUM_TEXT])
     for (const struct other_sentinel *o = s->others; o; o = o->next)
         usable += other_watches(o, g->name) && consensus_is_alive(s, o);
     bool few = usable < g->quorum;
-    bool alone = !consensus_is_fresh(s); /* its engine decides, not how many were known once */
+    bool alone = !consensus_is_fresh(s); /* etcd decides, not the number of known sentinels */
     bool good = failover_check_passes(g, why);
-    if (good && !alone && other_count(g) >= 2 && json_array_size(etcd_members_recorded(etcd_of(s))) == 1) {
+    if (good && !alone && other_count(g) >= 2 &&
+        json_array_size(etcd_members_recorded(etcd_of(s))) == 1) {
         snprintf(why, sizeof why,
             "The etcd cluster has only one member and would be lost with its machine: run three "
             "sentinels on three machines to get three members");
@@ -118,7 +120,7 @@ cmd_can_fail_over(const struct group *g, char text[CKQUORUM_TEXT])
             alone ? "Not enough available Sentinels to reach the majority and authorize a "
                     "failover, or etcd does not answer: see the log"
                   : "",
-            good ? "" : ". ", why); /* sentinels meet at the servers */
+            good ? "" : ". ", why); /* sentinels discover each other through the servers */
     bool can = !few && !alone && good;
     size_t n = strlen(text);
     if (!can && failover_check_servers_elect(g))
@@ -130,7 +132,8 @@ void
 cmd_greet(struct client *c, const struct request *q)
 {
     if (q->argc - 2 > STORED_GROUP_GREET_WORDS) {
-        resp_out_errorf(&c->out, "ERR SENTINEL GREET takes %d arguments at most", STORED_GROUP_GREET_WORDS);
+        resp_out_errorf(
+            &c->out, "ERR SENTINEL GREET takes %d arguments at most", STORED_GROUP_GREET_WORDS);
         return;
     }
     stored_group_on_greeting(c->sentinel, q->argv + 2, q->argc - 2);
@@ -150,7 +153,7 @@ cmd_ckquorum(struct client *c, const struct request *q)
         resp_out_error(&c->out, text);
 }
 
-/* Who ordered a change of leaders, and waits for its end. */
+/* The state of a client that waits for the result of SENTINEL FAILOVER. */
 struct failover_order {
     char group[GROUP_NAME_MAX + 1];
     uint64_t epoch;
@@ -163,7 +166,8 @@ reply_outcome(struct client *c)
     const struct failover_order *o = c->awaited;
     const struct group *g = group_find(c->sentinel, o->group);
     char why[FAILOVER_RESULT_TEXT];
-    enum failover_result outcome = g ? failover_result_of(g, o->epoch, why) : FAILOVER_RESULT_FAILED;
+    enum failover_result outcome = g ? failover_result_of(g, o->epoch, why)
+                                     : FAILOVER_RESULT_FAILED;
     if (outcome == FAILOVER_RESULT_RUNNING && clock_ms() - o->since_ms < FAILOVER_MS)
         return false;
     if (!g)
@@ -177,7 +181,8 @@ reply_outcome(struct client *c)
     return true;
 }
 
-/* redis-sentinel says OK before it begins, and who goes on then meets the old leader. */
+/* Waits for the failover before it replies. redis-sentinel replies OK before it starts, so its
+ * client may still find the old primary. */
 void
 cmd_failover(struct client *c, const struct request *q)
 {

@@ -29,7 +29,7 @@ refuse(struct client *c, const char *value, const char *option)
     return false;
 }
 
-/* False: an error was replied. */
+/* False: the client got an error. */
 static bool
 set_option(struct client *c, struct group *g, const struct option *o, const char *value)
 {
@@ -44,13 +44,13 @@ set_option(struct client *c, struct group *g, const struct option *o, const char
     }
     if (!option_set(g, o, value))
         return refuse(c, value, o->name);
-    if (o->kind == OPTION_TEXT) /* it is to log in anew */
+    if (o->kind == OPTION_TEXT) /* log in again with the new credentials */
         for (struct member *m = NULL; (m = member_next(g, m));)
             member_disconnect(m);
     return true;
 }
 
-/* Takes the option at argv[i]; how many words it has, 0: an error was replied. */
+/* Applies the option at argv[i], and returns its number of words. 0: the client got an error. */
 static int
 take(struct client *c, struct group *g, const struct request *q, int i)
 {
@@ -86,7 +86,7 @@ cmd_set(struct client *c, const struct request *q)
     if (g && words > 0)
         cmd_save_and_reply(c);
     else if (g && i > 3)
-        config_save_file(c->sentinel); /* what came before the mistake is in force */
+        config_save_file(c->sentinel); /* the options before the wrong one stay in force */
 }
 
 /* ---- CONFIG ---------------------------------------------------------------------------------- */

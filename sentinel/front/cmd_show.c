@@ -1,5 +1,6 @@
-/* cmd_show.c - what SENTINEL tells about leaders, followers and other sentinels. Fields and their
- * order are redis-sentinel's. */
+/* cmd_show.c - the SENTINEL subcommands that show primaries, replicas and other sentinels. Fields
+ * and their order are redis-sentinel's.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -65,7 +66,8 @@ add_flag(char flags[FLAGS_MAX], bool is, const char *name)
         snprintf(flags + n, FLAGS_MAX - n, "%s%s", n ? "," : "", name);
 }
 
-/* Has this connection come to anything? Without its password a server answers all with errors. */
+/* Is the connection usable? Without the right password a server answers every command with an
+ * error. */
 static bool
 is_usable(const struct member *m)
 {
@@ -233,8 +235,8 @@ cmd_sentinels(struct client *c, const struct request *q)
             put_other(c, o, g);
 }
 
-/* A sentinel that is cut off from the engine and from the leader must not keep clients there, who
- * believe the first sentinel that answers: it closes their connection, and they ask another one. */
+/* Clients believe the first sentinel that answers. So a sentinel that is cut off from both etcd and
+ * the primary closes the connection instead, and they ask another one. */
 void
 cmd_get_master(struct client *c, const struct request *q)
 {

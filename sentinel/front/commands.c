@@ -81,7 +81,8 @@ command_upper(char to[COMMAND_NAME], const char *name)
     to[n] = '\0';
 }
 
-static void put_line(struct client *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void put_line(struct client *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 static void
 put_line(struct client *c, const char *format, ...)

@@ -1,7 +1,7 @@
-/* commands.h - the commands that clients may send: one row each.
+/* commands.h - looks up the sentinel's commands in a table that has one row for each.
  *
  * Names, numbers of arguments, flags and categories are those of a redis-sentinel 7.0.15 (COMMAND).
- * A command with subcommands has a row without a function, then theirs.
+ * The rows of subcommands come directly after the row of their command.
  *
  * Process: sentinel.
  */
@@ -16,11 +16,11 @@ struct client;
 
 struct request {
     int argc;
-    char **argv; /* each with a 0 behind it */
+    char **argv; /* each terminated by a NUL */
     size_t *len;
 };
 
-/* In the order in which COMMAND tells them. */
+/* In the order in which COMMAND lists them. */
 enum command_flag {
     COMMAND_ADMIN = 1,
     COMMAND_PUBSUB = 2,
@@ -57,7 +57,7 @@ struct command {
 extern const struct command commands[];
 extern const unsigned commands_count;
 
-/* sub: NULL: the command itself. NULL: there is none. */
+/* With `sub` NULL, finds the command itself. Returns NULL if there is none. */
 const struct command *command_find(const char *name, const char *sub);
 /* "sentinel|masters" */
 const struct command *command_by_full_name(const char *name);
@@ -68,7 +68,7 @@ void command_upper(char to[COMMAND_NAME], const char *name);
 bool command_has_subs(const struct command *command);
 /* Its own categories and those that its flags imply: 1 << enum category. */
 uint32_t command_categories(const struct command *command);
-/* CONTAINER HELP */
+/* The HELP subcommand of any command. */
 void command_help(struct client *c, const struct request *q);
 
 #endif

@@ -1,4 +1,4 @@
-/* read.c - see read.h. */
+/* config_read.c - see config_read.h. */
 #include "sentinel/front/config_read.h"
 
 #include <glob.h>
@@ -23,7 +23,7 @@
 
 struct line {
     struct line *next;
-    char *file;      /* NULL: it is of the command line */
+    char *file;      /* NULL: from the command line */
     unsigned number; /* in that file */
     bool included;
     int argc;
@@ -68,7 +68,8 @@ free_lines(struct line *l)
     }
 }
 
-/* A line's words; *line is NULL if it is empty or a remark. False: a quote is never closed. */
+/* Splits a line into words; *line is NULL if it is empty or a comment. False: a quote is never
+ * closed. */
 static bool
 split_line(struct line **line, const char *text, size_t n)
 {
@@ -107,7 +108,7 @@ add_arguments(struct line ***end, char *const *argv)
     return good;
 }
 
-/* What a message shows of a line: not passwords, since it goes into logs. */
+/* The part of a line that an error message may show. Passwords must stay out of logs. */
 static const char *
 shown(const struct line *l)
 {
@@ -123,8 +124,8 @@ is_monitor(const struct line *l, const char *name)
         strcasecmp(l->argv[1], "monitor") == 0 && (!name || strcmp(l->argv[2], name) == 0);
 }
 
-/* The sentinel writes who leads into its own file. From then on that line counts, and not the one
- * of an included file, from which the group came first. */
+/* The sentinel saves the current primary in its own file. That `monitor` line overrides the one in
+ * the included file that first defined the group. */
 static bool
 is_outdated(const struct line *l, const struct line *lines)
 {
@@ -144,8 +145,8 @@ take_all(struct sentinel *s, const struct line *lines, char why[CONFIG_READ_WHY]
             if (is_outdated(l, lines) || directive_take(s, l->argc, l->argv, p, wrong))
                 continue;
             if (l->file)
-                snprintf(
-                    why, CONFIG_READ_WHY, "%.1000s:%u: '%.300s': %s", l->file, l->number, shown(l), wrong);
+                snprintf(why, CONFIG_READ_WHY, "%.1000s:%u: '%.300s': %s", l->file, l->number,
+                    shown(l), wrong);
             else
                 snprintf(why, CONFIG_READ_WHY, "the command line: '%.300s': %s", shown(l), wrong);
             return false;
@@ -159,9 +160,9 @@ take_all(struct sentinel *s, const struct line *lines, char why[CONFIG_READ_WHY]
 /* Lines as they are read. An `include` stands for the lines of its files, as in Redis. */
 struct loading {
     struct line **end; /* where the next one goes */
-    const char *dir; /* of a line `dir`: relative names start there from then on; NULL: none yet */
+    const char *dir;   /* the last `dir` directive, the base of relative paths; or NULL */
     unsigned depth;
-    char *why; /* READ_WHY */
+    char *why; /* CONFIG_READ_WHY */
 };
 
 static bool load_file(struct loading *r, const char *file);
@@ -259,7 +260,8 @@ load_lines(const char *file, char *const *argv, struct line **lines, char why[CO
 static struct line *in_force; /* its lines, as they were read last */
 
 bool
-config_read_settings(struct sentinel *s, const char *file, char *const *argv, char why[CONFIG_READ_WHY])
+config_read_settings(
+    struct sentinel *s, const char *file, char *const *argv, char why[CONFIG_READ_WHY])
 {
     struct line *lines = NULL;
     bool good = load_lines(file, argv, &lines, why) && take_all(s, lines, why);
@@ -276,7 +278,8 @@ begins_with(const struct line *l, const char *start)
     return strncmp(l->text, start, strlen(start)) == 0;
 }
 
-/* Unchanged lines must not undo SENTINEL SET or ACL SETUSER. Facts depend on each other. */
+/* Unchanged lines must not undo SENTINEL SET or ACL SETUSER. `fact` lines are always applied,
+ * because they depend on each other. */
 static bool
 is_to_reload(const struct line *l)
 {
@@ -317,7 +320,7 @@ renew_network(struct sentinel *s, unsigned renewals)
     exit(1); /* at once: another turn could connect without the TLS that was asked for */
 }
 
-/* For all other lines the server restarts this process (replication/agent/node_file.c). */
+/* For all other lines the server restarts this process (replication/agent/sentinel_conf.c). */
 static bool
 reload_line(struct sentinel *s, const struct line *l, unsigned *renewals, char why[DIRECTIVE_WHY])
 {

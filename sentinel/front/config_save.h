@@ -1,8 +1,8 @@
-/* save.h - writes what a sentinel knows into its configuration file, as redis-sentinel does.
+/* config_save.h - saves the sentinel's state in its configuration file, as redis-sentinel does.
  *
- * Lines that it owns (`sentinel ...`, `user ...`) are written anew in their places; new ones follow
- * at the end, and remarks and other lines stay. The new file takes the old one's place when it is
- * complete and on the disk. A redis-sentinel can read it.
+ * It rewrites the `sentinel ...` and `user ...` lines in place, appends new ones, and keeps
+ * comments and all other lines. The new file replaces the old one once it is complete and on disk.
+ * A redis-sentinel can read it.
  *
  * Process: sentinel. Fails: logged and returned; the old file stays.
  */
@@ -13,7 +13,7 @@
 #include "sentinel/sentinel.h"
 
 bool config_save_file(struct sentinel *s);
-/* A text as a whole file, with the old one's mode. */
+/* Replaces a file atomically with this text, and keeps its mode. */
 bool config_save_text(const char *path, const struct buf *text);
 /* A sentinel that a server with `group` has started saves only its id, into a file of its own in
  * the current directory. This reads it; "": there is none. */

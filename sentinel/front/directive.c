@@ -25,7 +25,7 @@
 
 #define WORDS_MAX 1024
 
-/* What the rows' functions get. */
+/* The argument of each directive's function. */
 struct reading {
     struct sentinel *s;
     int argc;
@@ -35,10 +35,10 @@ struct reading {
 
 struct directive {
     const char *name;
-    int least, most; /* words behind the name */
+    int least, most; /* number of arguments */
     enum directive_phase phase;
     bool (*take)(struct reading *r);
-    const char *usage; /* the words behind the name */
+    const char *usage; /* the arguments, for error messages */
 };
 
 static bool bad(struct reading *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -102,7 +102,7 @@ take_monitor(struct reading *r)
                 : "");
 }
 
-/* It is run from `dir`. */
+/* A relative path starts at `dir`, where scripts run. */
 static bool
 can_run(struct reading *r, const char *script)
 {
@@ -242,7 +242,7 @@ TEXT(source, source)
 TEXT(syslog_ident, syslog_ident)
 TEXT(etcd_prefix, etcd_prefix)
 
-/* Logs, pages and metrics show these addresses. */
+/* Refuses credentials in the URLs, which logs, pages and metrics show. */
 static bool
 take_etcd(struct reading *r)
 {
@@ -254,7 +254,7 @@ take_etcd(struct reading *r)
     return true;
 }
 
-/* etcd gets them in JSON. */
+/* Requires UTF-8, because etcd gets the user and password in JSON. */
 static bool
 take_etcd_login(struct reading *r)
 {
@@ -313,7 +313,7 @@ static const struct directive of_sentinel[] = {
 
 /* ---- the rest -------------------------------------------------------------------------------- */
 
-/* In a file the lines of the included one have taken its place already (load_line). */
+/* Only the command line gets here: load_line has already expanded an `include` in a file. */
 static bool
 take_include(struct reading *r)
 {
@@ -366,7 +366,7 @@ take_user(struct reading *r)
 {
     const char *wrong = "", *name = r->argv[1];
     char reset[] = "reset";
-    r->argv[1] = reset; /* a line says all of a user */
+    r->argv[1] = reset; /* a line defines the whole user */
     const char *why = users_set(r->s, name, r->argc - 1, r->argv + 1, &wrong);
     r->argv[1] = (char *)name;
     return !why || bad(r, "rule '%.128s': %s", wrong, why);
@@ -443,7 +443,7 @@ take_node_setting(struct reading *r)
     if (!node_settings_set(r->s, r->argv[1], r->argv[2]))
         log_warning("ignoring an unknown or invalid setting from the local server: '%.64s %.64s'",
             r->argv[1], r->argv[2]);
-    return true; /* the node does without it, and could not do without the others */
+    return true; /* the node can run without this setting, but needs the others */
 }
 
 static bool
@@ -509,9 +509,8 @@ static const struct directive of_all[] = {
     {"engine-member-timeout", 1, 1, FIRST, take_etcd_member_timeout, "MILLISECONDS"},
 };
 
-/* Of redis.conf. They say nothing to a sentinel, but redis-sentinel takes them, and writes some; people
- * begin its file with a server's, or include that. One that ends with - or * stands for all that begin
- * so. */
+/* Directives of redis.conf that a sentinel ignores. redis-sentinel accepts them and writes some,
+ * and users copy or include a server's file. An entry that ends with - or * is a prefix. */
 static const char *const without_effect[] = {"acl-pubsub-default", "acllog-max-len", "active*",
     "always-show-logo", "aof*", "append*", "auto-aof-", "bgsave_cpulist", "bio_cpulist",
     "busy-reply-threshold", "client-", "cluster-", "crash-", "databases", "dbfilename",

@@ -1,7 +1,7 @@
-/* directive.h - the directives of the sentinel's configuration: their words, and what each sets.
+/* directive.h - checks and applies the directives of the sentinel's configuration.
  *
- * A directive is a row and a function in directive.c. read.h finds the lines in files and on the
- * command line.
+ * A directive is a row and a function in directive.c. config_read.h finds the lines in files and on
+ * the command line.
  *
  * Process: sentinel. Locks: none. Fails: returned, as a text that ends with the directive's usage.
  */

@@ -1,5 +1,6 @@
-/* metrics.c - one table (see metrics.h). A row has one value, or one of each group, or a function that
- * gives all. */
+/* metrics.c - the table of the sentinel's metrics (see metrics.h). A row has one value, one value
+ * per group, or a function that writes all its values.
+ */
 #include "sentinel/front/metrics.h"
 
 #include <math.h>
@@ -23,13 +24,13 @@
 #define LABELS_MAX 4
 
 struct row;
-/* One look at the sentinel. */
+/* The state while one metric is written. */
 struct scrape {
     struct sentinel *sentinel;
     struct buf *to;
     enum metric_form form;
     const struct row *row;
-    bool begun; /* the row's head is written */
+    bool begun; /* the metric's header has been written */
 };
 
 struct row {
@@ -41,7 +42,7 @@ struct row {
     void (*each)(struct scrape *l);
 };
 
-/* A value with up to three labels; the first without a name ends them. */
+/* Writes a value with up to three labels; a label without a name ends the list. */
 static void
 emit(struct scrape *l, double value, const struct metric_label labels[LABELS_MAX])
 {
@@ -154,7 +155,7 @@ others(struct scrape *l)
     }
 }
 
-/* ---- the engine ------------------------------------------------------------------------------ */
+/* ---- etcd ------------------------------------------------------------------------------------ */
 
 static double
 etcd_up(struct sentinel *s)
@@ -318,7 +319,7 @@ failover_seconds(struct scrape *l)
             EMIT(l, seconds(g->history.pause_ms[c]), {"group", g->name}, {"reason", cause_name(c)});
 }
 
-/* ---- as redis_exporter tells them ------------------------------------------------------------ */
+/* ---- redis_exporter's metrics ---------------------------------------------------------------- */
 
 static void
 emit_master(struct scrape *l, const struct group *g, double value)
@@ -404,8 +405,7 @@ static const struct row rows[] = {
         "1 if the other sentinel is alive (it is writing to etcd)", .each = others},
 
     {"kvstash_sentinel_engine_up", GAUGE, NULL,
-        "1 if etcd answered within 3 s; otherwise sentinels start no failover",
-        .number = etcd_up},
+        "1 if etcd answered within 3 s; otherwise sentinels start no failover", .number = etcd_up},
     {"kvstash_sentinel_engine_member_up", GAUGE, NULL, "1 if this etcd member answers",
         .each = member_up},
     {"kvstash_sentinel_engine_member_bytes", GAUGE, "bytes",

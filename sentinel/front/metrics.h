@@ -1,9 +1,9 @@
-/* metrics.h - what a sentinel tells Prometheus.
+/* metrics.h - writes the sentinel's metrics for Prometheus.
  *
- * Metrics that begin with redis_sentinel_ have the names, labels and values of redis_exporter 1.45, so
- * its dashboards and alerts work; the others are our own.
+ * Metrics that begin with redis_sentinel_ have the names, labels and values of redis_exporter 1.45,
+ * so its dashboards and alerts work; the others are our own.
  *
- * Process: sentinel. Fails: a buffer without memory has failed (buf_failed).
+ * Process: sentinel. Fails: without memory the buffer is marked as failed (buf_failed).
  */
 #ifndef KVSTASH_SENTINEL_METRICS_H
 #define KVSTASH_SENTINEL_METRICS_H
@@ -11,7 +11,7 @@
 #include "sentinel/sentinel.h"
 #include "lib/web/metric_text.h"
 
-/* Appends all, as they are now. */
+/* Appends the current values of all metrics. */
 void metrics_write(struct buf *to, struct sentinel *s, enum metric_form form);
 
 #endif

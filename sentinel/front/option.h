@@ -1,4 +1,4 @@
-/* option.h - a group's settings that have one value: lines of the sentinel's file, and SENTINEL SET.
+/* option.h - sets a group's single-valued options, from the configuration file or SENTINEL SET.
  *
  * Process: sentinel. Fails: returned.
  */
@@ -18,7 +18,8 @@ struct option {
 
 /* NULL: there is none. */
 const struct option *option_find(const char *name);
-/* False: it is no such number. Who sets a script has looked whether it can be run. */
+/* False: the value is not a number in the option's range. For a script, the caller must check that
+ * it is executable. */
 bool option_set(struct group *g, const struct option *o, const char *value);
 
 #endif

@@ -47,7 +47,7 @@ page_metrics(struct site *site, struct MHD_Connection *c, const struct page *p, 
     return MHD_HTTP_OK;
 }
 
-/* Whoever gets this answer knows that the loop runs. */
+/* Any reply proves that the event loop runs. */
 static unsigned
 page_health(struct site *site, struct MHD_Connection *c, const struct page *p, const char **type)
 {
@@ -104,7 +104,8 @@ judge(void *owner, const struct reader *r, const char *const command[2])
     const struct acl_user *u = r->name && r->name[0] ? user_find(s, r->name) : standard;
     if (!r->proven && !r->here && !s->settings.open && (standard->flags & ACL_USER_NOPASS))
         return ACCESS_PROTECTED;
-    bool known = u && (r->proven && !r->name ? u->flags & ACL_USER_ON : user_accepts_password(u, r->password));
+    bool known = u &&
+        (r->proven && !r->name ? u->flags & ACL_USER_ON : user_accepts_password(u, r->password));
     if (!known)
         return ACCESS_UNKNOWN;
     return user_may_run(u, command_find(command[0], command[1]), NULL) ? ACCESS_GIVEN
@@ -181,7 +182,7 @@ pages_open(struct sentinel *s, char *why, size_t size)
         if (fd[i] >= 0)
             ev_io_start(s->loop, &p->io[i]);
     }
-    ev_timer_init(&p->timer, waited, 0, 0); /* the first turn, when all else is there */
+    ev_timer_init(&p->timer, waited, 0, 0); /* first runs when startup is complete */
     p->timer.data = p;
     ev_timer_start(s->loop, &p->timer);
     log_notice("serving the status page and metrics at http%s://%s/",

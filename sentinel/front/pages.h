@@ -1,7 +1,8 @@
-/* pages.h - the sentinel's page, and metrics, over HTTP on prometheus-listen.
+/* pages.h - serves the sentinel's status page, metrics and health checks over HTTP
+ * (prometheus-listen).
  *
- * Who may run INFO may read /metrics, and who may run SENTINEL MASTERS the page. Without a password they
- * are for this machine alone, unless protected-mode is no.
+ * /metrics needs the permission for INFO, and the page that for SENTINEL MASTERS. Without a
+ * password both are served only to this machine, unless protected-mode is no.
  *
  * Process: sentinel, between its turns: nothing here waits. Fails: returned.
  */

@@ -10,7 +10,7 @@
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 
-#define READY "READY=1\n" /* also in replication/agent/program.h */
+#define READY "READY=1\n" /* also in replication/agent/subprocess.h */
 
 static const char *
 explain_no_etcd(const struct sentinel *s, const char *cause)

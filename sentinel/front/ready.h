@@ -1,9 +1,9 @@
-/* ready.h - may the next sentinel end, as in a rolling update?
+/* ready.h - decides whether this sentinel is ready, so that a rolling update may stop the next one.
  *
- * It may when the engine answers here, and this sentinel has done its part: its member votes, or
- * the engine has no place for one. After its start it also waits until etcd has all the members
- * that it can get. A sentinel that a server has started tells that server once, whose
- * /ready waits for it. A later loss of the engine takes no server out of service.
+ * It is ready when etcd answers, and its member votes or etcd needs no member from it. After its
+ * start it also waits until etcd has all the members that it can get. A sentinel that a server has
+ * started notifies that server once, and the server's /ready waits for that. A later loss of etcd
+ * takes no server out of service.
  *
  * Process: sentinel.
  */
@@ -12,10 +12,10 @@
 
 #include "sentinel/sentinel.h"
 
-/* Why it is not ready, valid until the next call; NULL: it is. A server that is away is no reason:
- * outlook.h tells of that. */
+/* Why it is not ready, valid until the next call; NULL: it is. An unreachable server is no reason:
+ * failover_check.h reports that. */
 const char *ready_why_not(const struct sentinel *s);
-/* Each turn. */
+/* Call it on each turn of the loop. */
 void ready_turn(struct sentinel *s);
 
 #endif

@@ -26,7 +26,7 @@
 #include "sentinel/groups/watch.h"
 #include "lib/web/shown.h"
 
-#define FRESH_MS 900 /* who looks sees how the followers are now, not 10 s ago */
+#define FRESH_MS 900 /* an older INFO is refreshed, or the lag shown could be 10 s old */
 #define SECOND_MS 1000
 
 static json_t *
@@ -51,7 +51,7 @@ age_s(int64_t since_ms)
 
 /* ---- groups ---------------------------------------------------------------------------------- */
 
-/* What a change of leaders does in this state, for people. */
+/* Describes the current step of a failover for the page. */
 static const char *
 step_of(const struct group *g)
 {
@@ -67,7 +67,7 @@ step_of(const struct group *g)
     return g->record.changing ? "another sentinel is running the failover" : "";
 }
 
-/* Who sees to it that an old leader answers nobody. */
+/* The mechanism that keeps an old primary from serving clients. */
 static const char *
 guard_of(const struct group *g)
 {
@@ -138,7 +138,7 @@ groups_json(const struct sentinel *s)
     return all;
 }
 
-/* Of all groups; the page sorts them. */
+/* The recent failovers of all groups; the page sorts them. */
 static json_t *
 failovers_json(const struct sentinel *s)
 {
@@ -159,7 +159,7 @@ failovers_json(const struct sentinel *s)
     return all;
 }
 
-/* ---- sentinels, engine ----------------------------------------------------------------------- */
+/* ---- sentinels and etcd ---------------------------------------------------------------------- */
 
 static json_t *
 sentinels_json(const struct sentinel *s)
@@ -170,7 +170,8 @@ sentinels_json(const struct sentinel *s)
     json_array_append_new(all,
         json_pack("{s:o, s:s, s:b, s:b, s:I}", "address", address(&own, s), "id", s->id, "own", 1,
             "up", 1, "silent_s", (json_int_t)0));
-    for (const struct other_sentinel *o = s->others; o && json_array_size(all) < STATUS_OTHERS; o = o->next)
+    for (const struct other_sentinel *o = s->others; o && json_array_size(all) < STATUS_OTHERS;
+         o = o->next)
         json_array_append_new(all,
             json_pack("{s:o, s:s, s:b, s:b, s:I}", "address", address(&o->at, s), "id", o->id,
                 "own", 0, "up", !o->down, "silent_s", age_s(o->seen_ms)));
@@ -188,11 +189,11 @@ etcd_json(struct sentinel *s)
             json_pack("{s:o, s:b, s:b, s:b, s:I}", "url", text(m->url), "known", m->known, "up",
                 m->up, "leads", m->leads, "bytes", (json_int_t)m->bytes));
     }
-    return json_pack(
-        "{s:b, s:b, s:o}", "up", consensus_is_fresh(s), "given", etcd_of(s)->is_external, "members", all);
+    return json_pack("{s:b, s:b, s:o}", "up", consensus_is_fresh(s), "given",
+        etcd_of(s)->is_external, "members", all);
 }
 
-/* ---- what somebody should look at ------------------------------------------------------------ */
+/* ---- warnings -------------------------------------------------------------------------------- */
 
 static void add_alarm(json_t *all, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
@@ -222,7 +223,7 @@ add_group_alarms(const struct group *g, json_t *all)
             add_alarm(all, "%s: the %s %s does not answer%s", g->name, role, m->name, fault);
         } else if (m != primary && !m->link_up && !primary->down) {
             lines_copy(m->info, "master_link_error", fault, sizeof fault);
-            if (fault[0]) /* else it begins to follow */
+            if (fault[0]) /* else it is only starting to replicate */
                 add_alarm(all, "%s: the replica %s cannot replicate from its primary: %s", g->name,
                     m->name, fault);
         }
@@ -231,7 +232,7 @@ add_group_alarms(const struct group *g, json_t *all)
                 "%s: %s had %lu writes that no other server has; they are in lost-TOKEN.aof there",
                 g->name, m->name, (unsigned long)server_stats_lost_writes(m));
     }
-    if (!g->replicas) /* else cmd_can_change tells what they lack */
+    if (!g->replicas) /* else cmd_can_fail_over reports what the replicas lack */
         add_alarm(all, "%s: there is no replica to fail over to", g->name);
     if (rival)
         add_alarm(all,
@@ -239,7 +240,8 @@ add_group_alarms(const struct group *g, json_t *all)
             g->name, rival->name);
     else if (consensus_is_fresh(g->sentinel) && !cmd_can_fail_over(g, reason))
         add_alarm(all, "%s: %s: %s", g->name,
-            failover_check_servers_elect(g) ? "a failover would be slow" : "no failover is possible",
+            failover_check_servers_elect(g) ? "a failover would be slow"
+                                            : "no failover is possible",
             reason);
 }
 
@@ -250,7 +252,7 @@ alarms_json(struct sentinel *s)
     const struct etcd_health *members = etcd_health_get(s);
     const char *why = ready_why_not(s);
     char ends[TLS_WARNING_TEXT];
-    if (why) /* else look_at_group tells of each group */
+    if (why) /* else add_group_alarms reports on each group */
         add_alarm(all, "%s", why);
     if (tls_expiry_warning(s, ends))
         add_alarm(all, "%s", ends);
@@ -262,7 +264,7 @@ alarms_json(struct sentinel *s)
     return all;
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- the whole document ---------------------------------------------------------------------- */
 
 void
 status_write(struct buf *to, struct sentinel *s)
@@ -271,7 +273,7 @@ status_write(struct buf *to, struct sentinel *s)
     json_put(to,
         json_pack("{s:s, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o}", "version", KVSTASH_VERSION,
             "port", port, "uptime_s", age_s(s->started_ms), "watched", (json_int_t)group_count(s),
-            "alarms", alarms_json(s), "groups", groups_json(s), "past", failovers_json(s), "sentinels",
-            sentinels_json(s), "engine", etcd_json(s)),
+            "alarms", alarms_json(s), "groups", groups_json(s), "past", failovers_json(s),
+            "sentinels", sentinels_json(s), "engine", etcd_json(s)),
         JSON_COMPACT);
 }

@@ -1,9 +1,9 @@
-/* status.h - what the page at / shows, as JSON: groups with their members, sentinels, the engine, the
- * last changes of leaders, and sentences about what somebody should look at.
+/* status.h - writes the JSON for the status page at /: groups and their servers, sentinels, etcd,
+ * recent failovers, and warnings.
  *
- * At most STATUS_GROUPS groups are told, those in trouble first.
+ * It lists at most STATUS_GROUPS groups, those in trouble first.
  *
- * Process: sentinel. Fails: a buffer without memory has failed (buf_failed).
+ * Process: sentinel. Fails: without memory the buffer is marked as failed (buf_failed).
  */
 #ifndef KVSTASH_SENTINEL_STATUS_H
 #define KVSTASH_SENTINEL_STATUS_H

@@ -60,12 +60,12 @@ lacks(const char *name, size_t len)
     return false;
 }
 
-/* Released sentinels have started with files that need the lenience. */
+/* Parsing is lenient because released sentinels have accepted files that need it. */
 const struct acl_program acl_program = {.add_commands = add_commands,
     .lacks = lacks,
     .is_lenient = true};
 
-/* ---- rights ---------------------------------------------------------------------------------- */
+/* ---- permissions ----------------------------------------------------------------------------- */
 
 bool
 user_accepts_password(const struct acl_user *u, const char *password)
@@ -124,7 +124,7 @@ user_refused_channel(
 
 /* ---- users ----------------------------------------------------------------------------------- */
 
-/* Where the user of this name stands, or would stand. */
+/* The index that the user of this name has, or would have. */
 static unsigned
 place_of(const struct users *all, const char *name)
 {
@@ -155,7 +155,7 @@ copy_user(struct acl_user *to, const struct acl_user *from)
     needed(to->failed ? NULL : to);
 }
 
-/* Makes the user of that name like this one. Its clients stay logged in. */
+/* Creates or overwrites the user of that name with a copy of `like`. Its clients stay logged in. */
 static void
 put_user(struct sentinel *s, const struct acl_user *like)
 {
@@ -302,7 +302,7 @@ users_load(struct sentinel *s, const char *path, char *why, size_t size)
     return good ? NULL : why;
 }
 
-/* ---- what was refused ------------------------------------------------------------------------ */
+/* ---- ACL LOG --------------------------------------------------------------------------------- */
 
 static void
 free_note(struct users_log_entry *n)

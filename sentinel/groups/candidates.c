@@ -13,7 +13,7 @@
 #include "sentinel/need.h"
 
 #define SECOND_MS 1000 /* INFO rounds its times to this */
-#define STATE_MS 2500  /* a server that this sentinel reaches has reported its state since */
+#define STATE_MS 2500  /* a reachable server reports its state within this time */
 
 bool
 candidates_answers(const struct member *m)
@@ -89,8 +89,8 @@ describe_server(const struct member *m)
         .restored = o->restored,
         .reported = o->at_ms != 0,
         .answers = candidates_answers(m),
-        .holds = g->failover.state == FAILOVER_PROMISING && m->commands && o->held == g->failover.epoch &&
-            o->data != SERVER_STATE_LOADING,
+        .holds = g->failover.state == FAILOVER_PROMISING && m->commands &&
+            o->held == g->failover.epoch && o->data != SERVER_STATE_LOADING,
         .wrote_data = o->data != 0 && (o->led == o->data || o->leads == o->data),
         .takes_writes = o->leads != 0,
         .restarted = o->restarted,
@@ -190,7 +190,7 @@ candidates_still_in_sync(const struct group *g)
     return next;
 }
 
-/* ---- whom the group waits for ---- */
+/* ---- the server that the group waits for ---- */
 
 static const struct member *
 silent_replica(const struct group *g)
@@ -208,8 +208,8 @@ is_empty_beside_silent(const struct member *m, const struct eligibility *judged)
 {
     const struct group *g = m->group;
     const struct member *silent = !candidates_answers(g->primary) ? g->primary
-        : g->sentinel->hooks                                     ? NULL
-                                                                 : silent_replica(g);
+        : g->sentinel->hooks                                      ? NULL
+                                                                  : silent_replica(g);
     return judged->memory == ELECTION_EMPTY && silent && silent->is_kvstash;
 }
 

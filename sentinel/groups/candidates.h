@@ -10,10 +10,10 @@
 
 /* The decision for this server, by the latest reports of its whole group. */
 struct eligibility candidates_judge(const struct member *m);
-/* Would this sentinel promote the replica only by an order, which nobody has given? */
+/* Does this replica need a manual failover, which nobody has requested? */
 bool candidates_is_manual_only(const struct member *m);
 /* The server that a forced failover should promote. That is a replica, unless the primary itself
- * waits. NULL: none that answers may lead. */
+ * waits. NULL: no server that answers is eligible. */
 struct member *candidates_newest(const struct group *g);
 /* Does the group have no primary until a server returns, or an operator acts? Then `text` gets
  * that server and the operator's command, as sentences without the last full stop. */
@@ -21,7 +21,7 @@ bool candidates_explain_wait(const struct group *g, char *text, size_t size);
 
 /* Is write-quorum in-sync in force, and may this server lack acknowledged writes? */
 bool candidates_is_out_of_sync(const struct member *m);
-/* The list with which the chosen server of this sentinel's failover begins. */
+/* The in-sync list with which the server that this sentinel promotes begins. */
 struct in_sync_list candidates_still_in_sync(const struct group *g);
 
 /* Has it reported its state within the last seconds? */
@@ -30,7 +30,7 @@ bool candidates_answers(const struct member *m);
 bool candidates_is_listed(const struct member *m);
 /* Was it the last primary? It may have a new address, which etcd does not know. */
 bool candidates_was_primary(const struct member *m);
-/* Has it followed the primary of a group that is so new that no replica has heard a token? */
+/* Has it replicated the primary of a group that is so new that no replica has received a token? */
 bool candidates_is_first_replica(const struct member *m);
 
 #endif

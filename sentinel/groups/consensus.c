@@ -1,4 +1,4 @@
-/* agree.c - see agree.h. */
+/* consensus.c - see consensus.h. */
 #include "sentinel/groups/consensus.h"
 
 #include <inttypes.h>
@@ -28,27 +28,27 @@
 #include "sentinel/etcd/store.h"
 #include "lib/topology/rule.h"
 
-#define PERIOD_MS 1000  /* at least, */
-#define EACH_MS 30      /* and for each other sentinel */
-#define TROUBLE_MS 200  /* the period while a leader is down */
-#define TIMEOUT_MS 3000 /* of a transaction: another member is asked then, over a new connection */
-#define LIVENESS_PERIODS 3         /* in so many periods comes a sign of who lives */
+#define PERIOD_MS 1000     /* the shortest normal period */
+#define EACH_MS 30         /* the period per other sentinel */
+#define TROUBLE_MS 200     /* the period while a primary is down */
+#define TIMEOUT_MS 3000    /* then the next request uses a new connection to another member */
+#define LIVENESS_PERIODS 3 /* a live sentinel's heartbeat arrives within this many periods */
 #define SENTINEL_KEY "sentinel/"
 #define ETCD_KEY "engine"
 
 struct consensus {
-    uint64_t cluster; /* which engine */
-    int64_t revision; /* up to which all is known; 0: nothing yet */
-    int64_t first_ms; /* since when this sentinel sees what others write */
-    int64_t back_ms;  /* since when the engine answers, after a silence */
+    uint64_t cluster; /* etcd's cluster ID */
+    int64_t revision; /* this sentinel has read up to here; 0: nothing yet */
+    int64_t first_ms; /* when it first read the others' writes */
+    int64_t back_ms;  /* when etcd answered again after an outage */
     int64_t asked_ms, answered_ms;
     int64_t read_ms;   /* asked_ms of the last regular transaction that was answered */
-    int64_t hoped_ms;  /* since when this sentinel uses the engine, and could have heard it */
+    int64_t hoped_ms;  /* since when this sentinel could have received an answer */
     int64_t turned_ms; /* the last turn */
     int64_t period_ms; /* while there is no trouble */
     bool waits;        /* for an answer */
     bool hurry;
-    bool troubled; /* the log was told that the engine does not answer */
+    bool troubled; /* it has logged that etcd does not answer */
 };
 
 void
@@ -93,11 +93,11 @@ consensus_restart(struct sentinel *s)
     }
 }
 
-/* ---- how often ------------------------------------------------------------------------------- */
+/* ---- the heartbeat period -------------------------------------------------------------------- */
 
-/* For each sentinel that asks what has changed the engine looks through the keys of all. A cluster has
- * many: the more there are, the more seldom each asks. What must be known at once its nodes tell each
- * other (mesh.h). */
+/* etcd scans the keys of all sentinels for each one that asks for changes. So the more sentinels a
+ * cluster has, the less often each asks. Nodes send urgent news directly to each other
+ * (peer_links.h). */
 static int64_t
 normal_period(const struct sentinel *s)
 {
@@ -113,7 +113,7 @@ consensus_period_ms(const struct sentinel *s)
     return s->consensus->period_ms;
 }
 
-/* Without a sign for so long a sentinel, or the engine, counts as gone. */
+/* A sentinel, or etcd, counts as gone after a silence of this length. */
 static int64_t
 liveness_timeout_ms(const struct sentinel *s)
 {
@@ -126,12 +126,13 @@ consensus_etcd_id(const struct sentinel *s)
     return s->consensus->cluster;
 }
 
-/* ---- who lives ------------------------------------------------------------------------------- */
+/* ---- liveness -------------------------------------------------------------------------------- */
 
 bool
 consensus_is_fresh(const struct sentinel *s)
 {
-    return s->consensus->revision && clock_ms() - s->consensus->answered_ms < liveness_timeout_ms(s);
+    return s->consensus->revision &&
+        clock_ms() - s->consensus->answered_ms < liveness_timeout_ms(s);
 }
 
 int64_t
@@ -164,7 +165,7 @@ consensus_away_ms(const struct sentinel *s, const char *id)
 {
     const struct other_sentinel *o = other_find(s, id);
     int64_t first = s->consensus->first_ms, seen = o ? o->seen_ms : 0;
-    if (s->consensus->back_ms > first) /* nobody could give a sign before */
+    if (s->consensus->back_ms > first) /* no sentinel could write a heartbeat earlier */
         first = s->consensus->back_ms;
     return strcmp(id, s->id) == 0 ? 0 : clock_ms() - (seen > first ? seen : first);
 }
@@ -224,8 +225,8 @@ consensus_is_alive_at(const struct sentinel *s, const struct endpoint *at)
     return false;
 }
 
-/* A living sentinel has the address of one that is down: that machine was set up anew, and never comes
- * back under this id. */
+/* Removes a sentinel that is down if a live one has its address: that machine was reinstalled, and
+ * the old ID never returns. */
 static void
 drop_replaced(struct sentinel *s)
 {
@@ -257,9 +258,10 @@ update_others_down(struct sentinel *s)
     drop_replaced(s);
 }
 
-/* ---- what others wrote ----------------------------------------------------------------------- */
+/* ---- reading the other sentinels' keys ------------------------------------------------------- */
 
-/* While the leader is down, and perhaps all servers have moved, each sentinel takes over those that others reach. */
+/* While the primary is down, all servers may have moved. So each sentinel adds the servers that the
+ * others reach. */
 static void
 take_servers(struct sentinel *s, const json_t *value)
 {
@@ -274,7 +276,7 @@ take_servers(struct sentinel *s, const json_t *value)
     }
 }
 
-/* Returns whether the file is to be written. */
+/* Returns whether the caller must save the configuration file. */
 static bool
 take_sentinel(struct sentinel *s, const char *id, const json_t *value)
 {
@@ -284,24 +286,24 @@ take_sentinel(struct sentinel *s, const char *id, const json_t *value)
     if (strlen(id) != SENTINEL_ID || !ip)
         return false;
     if (strcmp(id, s->id) == 0) {
-        if (s->consensus->revision) /* what a process wrote before this one does not matter */
+        if (s->consensus->revision) /* ignore the heartbeat of an earlier process */
             advert_check_own(s, value);
         return false;
     }
     struct other_sentinel *o = other_find(s, id);
     endpoint_set(&at, ip, json_integer_value(json_object_get(value, "port")), s->settings.resolve);
     if (!o && !at.host[0])
-        return false; /* it sees no server yet that would tell it its address */
+        return false; /* it learns its address only by connecting to a server */
     if (!o)
         o = other_add(s, id);
     else
         for (char **w = o->watches; w && *w; w++)
             names_add(&before, *w);
     if (!at.host[0])
-        at = o->at; /* or none any more */
+        at = o->at; /* it has lost those connections */
     bool moved = !endpoint_is_same(&at, &o->at);
     o->at = at;
-    /* what was there before this sentinel began tells nothing about now */
+    /* a heartbeat found by the first read may be of any age */
     o->seen_ms = s->consensus->revision ? clock_ms() : 0;
     advert_read(o, value);
     if (s->hooks)
@@ -321,7 +323,7 @@ take_sentinel(struct sentinel *s, const char *id, const json_t *value)
     return changed;
 }
 
-/* The leader that this sentinel knows, with this epoch. */
+/* Records the primary that this sentinel knows, with this epoch. */
 static void
 record_primary(struct group *g, uint64_t epoch)
 {
@@ -333,7 +335,7 @@ record_primary(struct group *g, uint64_t epoch)
     consensus_write_record(g, &next);
 }
 
-/* Its own word about the leader counts, with a higher epoch. */
+/* Overwrites the record with the primary that this sentinel knows, and a higher epoch. */
 static void
 overrule(struct group *g)
 {
@@ -344,16 +346,17 @@ overrule(struct group *g)
     record_primary(g, g->epoch > g->record.epoch ? g->epoch : last + 1);
 }
 
-/* The engine's record counts, unless somebody named another leader while no sentinel watched the
- * group. Whether one does shows within a few seconds. */
+/* The record in etcd wins, unless an operator configured another primary and no other sentinel
+ * watches the group. Heartbeats show within a few seconds whether one does. */
 static void
 reconcile_record(struct group *g)
 {
     const struct record *r = &g->record;
     bool same = endpoint_is_same(&r->primary, &g->primary->at);
     bool contested = !same && !r->changing && g->failover.state == FAILOVER_IDLE &&
-        (g->overrides == OVERRIDE_COMMAND || (g->overrides == OVERRIDE_FILE && r->epoch == g->epoch));
-    if (r->epoch < g->epoch) { /* the engine has lost what it had */
+        (g->overrides == OVERRIDE_COMMAND ||
+            (g->overrides == OVERRIDE_FILE && r->epoch == g->epoch));
+    if (r->epoch < g->epoch) { /* etcd has lost data */
         overrule(g);
     } else if (contested) {
         g->contest_ms = clock_ms();
@@ -368,7 +371,8 @@ static void
 resolve_conflicts(struct sentinel *s)
 {
     for (struct group *g = s->groups; g; g = g->next) {
-        if (!g->contest_ms || clock_ms() - g->contest_ms < liveness_timeout_ms(s) || !consensus_is_fresh(s))
+        if (!g->contest_ms || clock_ms() - g->contest_ms < liveness_timeout_ms(s) ||
+            !consensus_is_fresh(s))
             continue;
         if (!is_watched_by_others(g)) {
             overrule(g);
@@ -420,7 +424,8 @@ take_group(struct sentinel *s, const struct store_answer *a, const struct store_
     names_read(&g->record.others, json_object_get(value, "others"));
     in_sync_read(&g->record.in_sync, json_string_value(json_object_get(value, "awaited")) ?: "",
         json_string_value(json_object_get(value, "synced")) ?: "");
-    endpoint_set(&g->record.primary, host, json_integer_value(json_object_get(value, "port")), true);
+    endpoint_set(
+        &g->record.primary, host, json_integer_value(json_object_get(value, "port")), true);
     snprintf(g->record.by, sizeof g->record.by, "%s", by);
     if (strlen(receipts) < sizeof g->record.receipts) /* JSON would not take half a character */
         snprintf(g->record.receipts, sizeof g->record.receipts, "%s", receipts);
@@ -445,7 +450,7 @@ static void
 take_items(struct sentinel *s, const struct store_answer *a)
 {
     bool changed = false;
-    for (unsigned pass = 0; pass < 2; pass++) { /* first who there is, then what they decided */
+    for (unsigned pass = 0; pass < 2; pass++) { /* heartbeats and leases before records */
         for (unsigned i = 0; i < a->count; i++) {
             const struct store_item *x = &a->items[i];
             if (pass == 0 && strncmp(x->key, SENTINEL_KEY, strlen(SENTINEL_KEY)) == 0)
@@ -454,11 +459,12 @@ take_items(struct sentinel *s, const struct store_answer *a)
                 take_renewal(s, a, x);
             if (pass == 1 && strncmp(x->key, GROUP_KEY, strlen(GROUP_KEY)) == 0)
                 take_group(s, a, x);
-            else if (pass == 1 && strncmp(x->key, FAILOVER_HISTORY_KEY, strlen(FAILOVER_HISTORY_KEY)) == 0)
+            else if (pass == 1 &&
+                strncmp(x->key, FAILOVER_HISTORY_KEY, strlen(FAILOVER_HISTORY_KEY)) == 0)
                 failover_history_take(s, x->key + strlen(FAILOVER_HISTORY_KEY), x->value);
             else if (pass == 1 && strcmp(x->key, ETCD_KEY) == 0)
                 etcd_members_set_record(s, x->value, x->revision);
-            if (pass == 1 && s->hooks) /* last: it tells others who leads now */
+            if (pass == 1 && s->hooks) /* last, because it announces the primary */
                 s->hooks->take(s, x);
         }
     }
@@ -466,7 +472,7 @@ take_items(struct sentinel *s, const struct store_answer *a)
         config_save_file(s);
 }
 
-/* ---- the engine itself ----------------------------------------------------------------------- */
+/* ---- the heartbeat transaction --------------------------------------------------------------- */
 
 static void
 log_outage(struct sentinel *s, const char *why)
@@ -483,8 +489,8 @@ name_key(const char *id, char key[sizeof SENTINEL_KEY + SENTINEL_ID])
     snprintf(key, sizeof SENTINEL_KEY + SENTINEL_ID, SENTINEL_KEY "%s", id);
 }
 
-/* A restore may raise etcd's revision, as its manual recommends. It still takes away this sentinel's
- * previous heartbeat. Nobody restores the built-in etcd. */
+/* A restore may raise etcd's revision, as its manual recommends. It still takes away this
+ * sentinel's previous heartbeat. Nobody restores the built-in etcd. */
 static bool
 has_lost_heartbeat(const struct sentinel *s, const struct store_answer *a)
 {
@@ -496,8 +502,8 @@ has_lost_heartbeat(const struct sentinel *s, const struct store_answer *a)
     return etcd_of(s)->is_external;
 }
 
-/* Another engine, or one that was restored from a copy: what was known of revisions is void, and all
- * is to be read again. Returns whether it is the one that it was. */
+/* Returns false if etcd was replaced, or restored from a backup. Then all known revisions are
+ * invalid, and this sentinel reads everything again. */
 static bool
 check_identity(struct sentinel *s, const struct store_answer *a)
 {
@@ -540,7 +546,7 @@ should_complete_record(const struct group *g)
         (identity_is_unrecorded(g) || receipts_are_unrecorded(g));
 }
 
-/* Of the regular transaction, which has read all that changed. */
+/* Handles the reply to the heartbeat transaction, which has read all changes. */
 static void
 on_heartbeat_reply(void *arg, const struct store_answer *a)
 {
@@ -572,18 +578,21 @@ consensus_forget(struct sentinel *s, const char *id)
     struct store_txn *t = store_begin(etcd_store(s));
     name_key(id, key);
     store_drop(t, key);
-    store_send(t, TIMEOUT_MS, NULL, NULL); /* if it fails, SENTINEL RESET can be said again */
+    store_send(t, TIMEOUT_MS, NULL, NULL); /* on failure, repeat SENTINEL RESET */
 }
 
-/* A cluster's nodes up to version 0.6.0 take any node's word for it, so a node tells the verdict. */
+/* Cluster nodes up to version 0.6.0 trust any single report that a primary is down, so a node
+ * reports the cluster's verdict. */
 static bool
 reports_down(const struct group *g)
 {
-    return g->primary->down && g->failover.state < FAILOVER_RECORDING && consensus_count_down(g) > 0;
+    return g->primary->down && g->failover.state < FAILOVER_RECORDING &&
+        consensus_count_down(g) > 0;
 }
 
-/* Of groups that this sentinel watches; down: whose leader it holds for down. As soon as another one leads
- * that is over: the others may read this long before the next time. */
+/* The names of the watched groups. down: only those whose primary this sentinel considers down. It
+ * omits a group as soon as that has a new primary, because the others may use this heartbeat for
+ * long. */
 static json_t *
 names_of(const struct sentinel *s, bool down)
 {
@@ -594,8 +603,8 @@ names_of(const struct sentinel *s, bool down)
     return list;
 }
 
-/* Followers that this sentinel reaches, of groups whose leader it does not reach. By name if they
- * have one: an address would stay in the others' lists when the server moves again. */
+/* The replicas that this sentinel reaches, for each group whose primary is down. It prefers host
+ * names: an IP address would stay in the others' lists when the server moves again. */
 static json_t *
 servers_of(const struct sentinel *s)
 {
@@ -615,7 +624,7 @@ servers_of(const struct sentinel *s)
     return all;
 }
 
-/* What this sentinel says of itself. */
+/* Adds this sentinel's heartbeat to the transaction. */
 static void
 put_heartbeat(struct sentinel *s, struct store_txn *t)
 {
@@ -633,7 +642,8 @@ static void
 send_heartbeat(struct sentinel *s, struct store *store)
 {
     struct store_txn *t = store_begin(store);
-    /* First, because another one may have written the own key. That alone has the known revision. */
+    /* Read before writing, because another sentinel may have written this one's key. Only that key
+     * has the last known revision. */
     store_read(t, "", s->consensus->revision + !etcd_of(s)->is_external);
     put_heartbeat(s, t);
     s->consensus->waits = true;
@@ -655,7 +665,7 @@ void
 consensus_turn(struct sentinel *s)
 {
     struct consensus *x = s->consensus;
-    if (clock_ms() - x->turned_ms > PERIOD_MS) /* it stood still: answers wait to be read */
+    if (clock_ms() - x->turned_ms > PERIOD_MS) /* this process stalled: replies may be unread */
         consensus_reset_silence(s);
     x->turned_ms = clock_ms();
     etcd_cluster_turn(s);
@@ -678,8 +688,8 @@ on_record_reply(void *arg, const struct store_answer *a)
     take_answer(s, a);
     for (const struct group *g = s->groups; g; g = g->next)
         if (g->record.is_foreign && a->result == STORE_REFUSED)
-            return; /* each read is followed by another such attempt */
-    consensus_sync_now(s); /* the others' changes up to here are still to be read */
+            return;        /* no hurry: each read would cause another refused write */
+    consensus_sync_now(s); /* read the others' changes up to this revision */
 }
 
 /* NULL: the record has no such field. */
@@ -711,9 +721,9 @@ consensus_write_record(struct group *g, const struct record *next)
             receipts_are_unrecorded(g) ? g->primary->receipts : next->receipts, "awaited",
             list_text(next, IN_SYNC_AWAITED, awaited), "synced",
             list_text(next, IN_SYNC_SYNCED, synced))));
-    put_heartbeat(s, t); /* others read with the record whether the leader is held for down */
+    put_heartbeat(s, t); /* others must see with the record whether the primary is down */
     store_read(t, key, 0);
-    snprintf(key, sizeof key, RENEWAL_KEY "%s", g->name); /* nobody renews behind this */
+    snprintf(key, sizeof key, RENEWAL_KEY "%s", g->name); /* no renewal can come after this */
     store_read(t, key, 0);
     store_send(t, TIMEOUT_MS, on_record_reply, s);
 }

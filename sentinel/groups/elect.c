@@ -18,11 +18,11 @@
 #include "lib/topology/election.h"
 #include "lib/topology/rule.h"
 
-#define REPEAT_MS 300 /* an order without an answer */
-#define PROMISE_WAIT_MS 1000  /* for servers that may be dead */
+#define REPEAT_MS 300        /* before repeating an unanswered command */
+#define PROMISE_WAIT_MS 1000 /* the wait for promises of servers that may be dead */
 #define EXPLAIN_MS 3000
-#define COMING_MS 10000   /* a server that is silent for so long is not waited for */
-#define PATIENCE_MS 10000 /* servers that may lack writes wait so long for the others */
+#define COMING_MS 10000   /* stop waiting for a server after this much silence */
+#define PATIENCE_MS 10000 /* servers that may lack writes wait this long for the others */
 
 static void
 held(void *arg, const struct resp_value *v)
@@ -34,8 +34,9 @@ held(void *arg, const struct resp_value *v)
         log_warning("%s refused to prepare for the failover: %s", m->name, v->text);
 }
 
-/* Has the last leader promised to follow the next one? An engine that never gave the group a lease does not know
- * who led last, perhaps one that it does not reach: then all servers that any of them names are to promise it. */
+/* Has the last primary promised the new token? If this etcd never gave the group a lease, the last
+ * primary is unknown, and may be unreachable. Then all servers that any of them lists must
+ * promise. */
 static bool
 has_stopped(const struct group *g)
 {
@@ -73,8 +74,8 @@ is_primary_without_files(const struct member *m)
     return m == m->group->primary && !m->group->sentinel->node && !m->state.from_files;
 }
 
-/* Has any sentinel stopped it on its new disk? On its own disk it has the token that it led with,
- * or the one for which this sentinel has asked it to hold. */
+/* Has any sentinel fenced it on its new disk? On its old disk it has the token of its term as
+ * primary, or the one that it has promised to this sentinel. */
 static bool
 is_fenced(const struct member *m)
 {
@@ -82,9 +83,9 @@ is_fenced(const struct member *m)
     return is_primary_without_files(m) && o->token > m->group->epoch && o->token != o->held;
 }
 
-/* Has it said that it has none of the group's data, and has never heard of a leader? One that came
- * back from its files may not know either whose data they are, but it still has the last token that
- * it was told. */
+/* Has it reported that it has none of the group's data, and has never known a primary? A server
+ * that restarted from its files may not know their origin either, but it still has its last
+ * token. */
 static bool
 is_emptied(const struct member *m)
 {
@@ -92,7 +93,8 @@ is_emptied(const struct member *m)
     return o->at_ms && (!o->token || is_fenced(m)) && server_state_is_blank(o);
 }
 
-/* May another one have them? Of one that has not answered this sentinel the engine's record tells. */
+/* Could another server have the group's data? For a server that has not answered this sentinel, the
+ * record in etcd decides. */
 static bool
 has_rival_with_data(const struct group *g, const struct member *than)
 {
@@ -119,11 +121,13 @@ is_forced(const struct member *m)
     return m == g->failover.wanted && g->failover.may_lose && g->primary->down;
 }
 
-/* A server that has lost the data of a group is not asked while another one may have them. It could not win by
- * what it has. But once it is told to hold it counts as managed, and if it is a new node of a cluster its own
- * agent then has it lead, with a token of its own: that would pass for the newest one.
- * Outside a cluster it takes writes until it holds, so it is asked if the failover waits for a load,
- * or for the server whose data its forgotten backup must not replace. */
+/* The election excludes a server that has lost the group's data while another one may have them. It
+ * could not win with its data. But after a promise it counts as managed, and if it is a new cluster
+ * node, its agent then promotes it with a token of its own, which would pass for the newest one.
+ *
+ * Outside a cluster it accepts writes until it promises. So it does take part if the failover waits
+ * for a server that loads, or for the server whose data its forgotten backup must not replace.
+ */
 static bool
 is_left_out(const struct member *m)
 {
@@ -133,7 +137,8 @@ is_left_out(const struct member *m)
         (g->sentinel->node || !(has_loading(g) || m->state.is_forgotten));
 }
 
-/* Who is asked to hold: the group's servers that obey this engine, or may. Returns how many. */
+/* Collects the servers to ask for a promise: those that belong to this etcd, or to none. Returns
+ * their number. */
 static unsigned
 electors(const struct group *g, struct member *all[ELECTION_MEMBERS])
 {
@@ -144,10 +149,10 @@ electors(const struct group *g, struct member *all[ELECTION_MEMBERS])
     return n;
 }
 
-/* ---- the decision ----------------------------------------------------------------------------------- */
+/* ---- the decision ---------------------------------------------------------------------------- */
 
-/* Has no server that answers ever had data of a leader with a token, or heard who else is in the group? Then no
- * engine has given the group a lease. */
+/* No etcd has given the group a lease if no server that answers has data from a primary with a
+ * token, or a list of the group's members. */
 static bool
 had_no_lease(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n)
 {
@@ -160,9 +165,9 @@ had_no_lease(const struct group *g, struct member *const all[ELECTION_MEMBERS], 
     return replicated && stored_group_count(g) == 0;
 }
 
-/* An engine that never gave the group a lease may not be the only one, and does not know which servers had
- * the last writes: it needs a majority of those that any of them names. Only a new group's leader is replaced
- * as redis-sentinel does it. */
+/* An etcd that never gave the group a lease may not be the only one, and does not know which
+ * servers had the last writes. So the election needs a majority of the servers that any of them
+ * lists. Only a new group fails over as with redis-sentinel. */
 static enum election_result
 elect(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n,
     struct elected *r)
@@ -187,7 +192,7 @@ elect(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigne
     return election_decide(&e, r);
 }
 
-/* Once for each attempt, if time alone does not help. */
+/* Logs once per attempt if waiting alone does not help. */
 static void
 explain(struct group *g, unsigned n)
 {
@@ -201,25 +206,26 @@ explain(struct group *g, unsigned n)
         g->name, n, stored_group_count(g), c->epoch);
 }
 
-/* Could it lead if no other server had newer data? */
+/* Would it be eligible if no other server had newer data? */
 static bool
 is_candidate(const struct member *m)
 {
     return (candidates_judge(m).obstacles & ~(unsigned)OBSTACLE_OLDER) == 0;
 }
 
-/* Will it soon hold, and tell what it has? It still loads its files, or its answer is on the way, as
- * after such a load or on a new connection. */
+/* Will it soon promise, and report its data? It still loads its files, or its reply is on the way,
+ * as after such a load or on a new connection. */
 static bool
 will_answer_soon(const struct member *m)
 {
     const struct server_state *o = &m->state;
     int64_t heard_ms = o->at_ms > m->info_ms ? o->at_ms : m->info_ms;
-    bool is_asked = m->commands && o->held != m->group->failover.epoch && peer_pending(m->commands) > 0;
+    bool is_asked = m->commands && o->held != m->group->failover.epoch &&
+        peer_pending(m->commands) > 0;
     return (server_state_is_loading(o) || is_asked) && clock_ms() - heard_ms < COMING_MS;
 }
 
-/* Is one of them coming? The log names one that loads, once for each attempt. */
+/* Will any of them answer soon? Logs a server that loads, once per attempt. */
 static bool
 awaits_others(struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n)
 {
@@ -239,8 +245,8 @@ awaits_others(struct group *g, struct member *const all[ELECTION_MEMBERS], unsig
     return awaits;
 }
 
-/* A sentinel that has just started, as that of a restarted node, does not know its servers yet. One
- * that may lead, and has not been silent for long, may have all data. */
+/* A sentinel that has just started, as that of a restarted node, does not know its servers yet. A
+ * listed successor that is not yet considered down may have all data. */
 static bool
 has_unheard_successor(const struct group *g)
 {
@@ -250,9 +256,9 @@ has_unheard_successor(const struct group *g)
     return false;
 }
 
-/* A primary on a new disk knows of no lease, and serves until it is told to hold. It stays out of
- * the election, because the former process may still serve at another address. If no successor
- * answers, the group may have lost all data, and must then go on with this server. */
+/* A primary on a new disk knows of no lease, and serves until it receives HOLD. It stays out of the
+ * election, because the former process may still serve at another address. If no successor answers,
+ * the group may have lost all data, and must then continue with this server. */
 static void
 fence_emptied_primary(struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n)
 {
@@ -281,7 +287,8 @@ is_silent(const struct member *m)
         (!candidates_answers(m) || clock_ms() - m->state.at_ms > m->group->down_after_ms);
 }
 
-/* Its list would be empty, which ends write-quorum in-sync. Only a server of 0.9.0 never has an ID. */
+/* Its list would be empty, which ends write-quorum in-sync. Only a server of 0.9.0 never has an
+ * ID. */
 static bool
 awaits_node_id(const struct member *m)
 {
@@ -323,7 +330,7 @@ elect_choose(struct group *g)
     if (r.may_lack || candidates_is_out_of_sync(all[r.winner]))
         log_warning("promoting %s to primary of %s, although it may lack the last writes",
             all[r.winner]->name, g->name);
-    /* by order: the leader's writers were stopped for this one */
+    /* a manual failover has paused the primary's writes for this replica */
     if (c->target_offset && m && m->commands && m->state.held == c->epoch && is_candidate(m) &&
         m->state.offset >= c->target_offset)
         return m;

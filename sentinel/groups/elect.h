@@ -1,4 +1,5 @@
-/* elect.h - who is to lead a group with leases: asks its servers, and has topology/election.h decide.
+/* elect.h - elects the next primary of a group with leases: it collects the servers' promises, and
+ * topology/election.h decides.
  *
  * Process: sentinel.
  */
@@ -7,8 +8,8 @@
 
 #include "sentinel/sentinel.h"
 
-/* In a change of leaders: has all hold, each turn, until it is safe that one leads. Returns that one;
- * NULL: not yet. */
+/* Each turn of a failover: asks the servers to promise the new token (HOLD). Returns the server
+ * that is safe to promote; NULL: none yet. */
 struct member *elect_choose(struct group *g);
 
 #endif

@@ -42,7 +42,7 @@ put_group(char *to, size_t room, const struct group *g)
         endpoint_shown(at, g->sentinel->settings.announce_names), at->port);
 }
 
-/* Writes who the server is; the text's length. */
+/* Describes the server. Returns the text's length. */
 static int
 put_member(char text[TEXT_MAX], const struct member *m)
 {
@@ -76,7 +76,8 @@ event_member_text(
 }
 
 void
-event_other(enum log_level level, const char *type, const struct other_sentinel *o, const struct group *g)
+event_other(
+    enum log_level level, const char *type, const struct other_sentinel *o, const struct group *g)
 {
     char text[TEXT_MAX];
     int n = snprintf(text, sizeof text, "sentinel %s %s %d", o->id,

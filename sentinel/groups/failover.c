@@ -1,4 +1,4 @@
-/* change.c - see change.h. */
+/* failover.c - see failover.h. */
 #include "sentinel/groups/failover.h"
 
 #include <inttypes.h>
@@ -31,13 +31,13 @@
 #include "sentinel/groups/watch.h"
 #include "lib/topology/rule.h"
 
-#define ASK_AGAIN_MS 500 /* the engine, if it has not answered */
+#define ASK_AGAIN_MS 500 /* before repeating an unanswered etcd request */
 #define CLAIM_MS 2000    /* others wait longer before they replace a sentinel */
-#define CATCH_MS 1000    /* a follower gets so long to catch up, */
-#define SYNC_MS 2000     /* or so long, if writes that it lacks would be lost, */
-#define MANUAL_MS 2000    /* an order to change the leader costs no more, if no follower holds */
-#define PAUSE_MS "3000"  /* and the leader's writers wait so long behind each pause */
-#define REPEAT_MS 300    /* an order without an answer */
+#define CATCH_MS 1000    /* a replica has this long to catch up, */
+#define SYNC_MS 2000     /* or this long if its missing writes would be lost */
+#define MANUAL_MS 2000   /* a manual failover waits this long for promises */
+#define PAUSE_MS "3000"  /* the duration of each CLIENT PAUSE on the primary */
+#define REPEAT_MS 300    /* before repeating an unanswered command */
 #define SIMULATED 99
 
 const char *
@@ -50,7 +50,7 @@ failover_step_name(enum failover_step state)
 
 static void abort_failover(struct group *g, const char *event);
 
-/* Is the engine's record this sentinel's, for the change that it makes? */
+/* Did this sentinel write the record, for its current failover? */
 static bool
 is_mine(const struct group *g)
 {
@@ -64,7 +64,7 @@ enter_step(struct group *g, enum failover_step state)
     g->failover.since_ms = clock_ms();
 }
 
-/* Where the leader's stream ended after its writers were stopped. */
+/* Stores the primary's replication offset after its writes were paused. */
 static void
 take_final_offset(void *arg, const struct resp_value *v)
 {
@@ -76,7 +76,8 @@ take_final_offset(void *arg, const struct resp_value *v)
     watch_request_info(g->failover.chosen);
 }
 
-/* The writers go on, and what they write now the follower might never get. */
+/* Aborts if the primary denies CLIENT PAUSE: the replica might never get the writes that
+ * continue. */
 static void
 take_pause(void *arg, const struct resp_value *v)
 {
@@ -91,14 +92,15 @@ take_pause(void *arg, const struct resp_value *v)
     abort_failover(g, "-failover-abort-not-permitted");
 }
 
-/* Does nobody but this sentinel see to it that what the next leader lacks is not confirmed? */
+/* Without leases or votes, only this sentinel keeps the old primary from acknowledging writes that
+ * the new one lacks. */
 static bool
 is_unguarded(const struct group *g)
 {
     return !g->record.leases && !g->primary->votes;
 }
 
-/* A server that begins to lead or to follow closes the connections that it had. */
+/* A server closes its connections when its role changes. */
 static void
 reach_primary(struct group *g)
 {
@@ -114,7 +116,8 @@ pause_writers(struct group *g, peer_answer *answer)
             "WRITE", NULL);
 }
 
-/* Once over each connection, which may have been closed before the server read the last order. */
+/* Sends the pause once per connection, because the previous one may have closed before the server
+ * read the command. */
 static void
 stop_writers(struct group *g)
 {
@@ -126,8 +129,8 @@ stop_writers(struct group *g)
     peer_ask(m->commands, take_final_offset, g, group_command(g, "INFO"), "replication", NULL);
 }
 
-/* The chosen one is silent, and may read its order to lead at any moment: it would lack what the
- * leader took until then. If it answers and does not lead, the pause ends by itself. */
+/* A silent replica may execute its promotion at any moment, and would lack the writes that the
+ * primary accepted until then. If it answers and is still a replica, the pause expires. */
 static void
 prolong_pause(struct group *g)
 {
@@ -140,8 +143,8 @@ prolong_pause(struct group *g)
     pause_writers(g, NULL);
 }
 
-/* A late leader may answer an earlier attempt during the next one. Its writers may have gone on
- * since it told that end. */
+/* A slow primary may answer an earlier attempt during the next one. It may have accepted writes
+ * since it reported that offset. */
 static void
 forget_final_offset(void *arg, const struct resp_value *v)
 {
@@ -157,10 +160,11 @@ static void
 resume_writes(struct group *g)
 {
     if (g->failover.forced && g->primary->commands)
-        peer_ask(g->primary->commands, forget_final_offset, g, group_command(g, "CLIENT"), "UNPAUSE", NULL);
+        peer_ask(g->primary->commands, forget_final_offset, g, group_command(g, "CLIENT"),
+            "UNPAUSE", NULL);
 }
 
-/* Tells the engine who leads, or who is about to change that. */
+/* Writes the primary to etcd. changing: this sentinel is about to replace it. */
 static void
 record(struct group *g, const struct endpoint *primary, bool changing)
 {
@@ -170,7 +174,8 @@ record(struct group *g, const struct endpoint *primary, bool changing)
     next.epoch = g->failover.epoch;
     next.primary = *primary;
     next.changing = changing;
-    next.leases = !group_current_primary(g)->votes && (g->record.leases || successors_are_managed(g));
+    next.leases = !group_current_primary(g)->votes &&
+        (g->record.leases || successors_are_managed(g));
     if (next.leases && (!g->record.leases || (!changing && g->failover.chosen)))
         next.members = next.others = others = successors_of(
             g, changing || !g->failover.chosen ? g->primary : g->failover.chosen);
@@ -189,7 +194,7 @@ abort_failover(struct group *g, const char *event)
     if (is_mine(g))
         failover_history_fail(g);
     if (c->state == FAILOVER_CATCHING_UP && g->sentinel->node && g->primary->state.ends)
-        pause_writers(g, forget_final_offset); /* or they would outrun the follower in each attempt */
+        pause_writers(g, forget_final_offset); /* or writers outrun the replica in each attempt */
     else if (c->state >= FAILOVER_CATCHING_UP)
         resume_writes(g);
     if (c->chosen)
@@ -231,7 +236,7 @@ simulate(const struct sentinel *s, unsigned when)
     _exit(SIMULATED);
 }
 
-/* The chosen one leads. */
+/* The chosen server has become the primary. */
 static void
 record_promotion(struct group *g)
 {
@@ -239,7 +244,7 @@ record_promotion(struct group *g)
     record(g, &g->failover.chosen->at, false);
 }
 
-/* With leases. A second answer may come when it leads already. */
+/* Handles the reply to LEAD (with leases). A second reply may arrive after the promotion. */
 static void
 take_role(void *arg, const struct resp_value *v)
 {
@@ -257,8 +262,8 @@ take_role(void *arg, const struct resp_value *v)
     abort_failover(g, "-failover-abort-slave-timeout");
 }
 
-/* The chosen one is to lead, and is told again if its answer is late. Without leases it is told once
- * over each connection: a server that was restarted since has forgotten the order. */
+/* Sends the promotion command, and repeats it if the reply is late. Without leases it sends it once
+ * per connection, because a restarted server has forgotten it. */
 static void
 send_promotion(struct group *g)
 {
@@ -276,7 +281,7 @@ send_promotion(struct group *g)
     }
 }
 
-/* The chosen follower is to lead now, or as soon as it is safe. */
+/* Promotes the chosen replica now, or as soon as that is safe. */
 static void
 promote(struct group *g)
 {
@@ -298,7 +303,7 @@ collect_promises(struct group *g)
     if (!m && c->forced && clock_ms() - c->since_ms > MANUAL_MS) {
         resume_writes(g);
         failover_result_may_reelect(g);
-        c->forced = false; /* the old leader may lead on: better than nobody */
+        c->forced = false; /* keeping the old primary is better than having none */
     }
     if (!m) {
         if (took_too_long(g))
@@ -342,19 +347,20 @@ choose(struct group *g)
     promote(g);
 }
 
-/* Another leader's stream may be as long. */
+/* Also compares the replication ID, because another primary's stream may have the same offset. */
 static bool
 has_caught_up(const struct group *g)
 {
     const struct failover *c = &g->failover;
     char stream[sizeof c->stream];
     lines_copy(c->chosen->info, "master_replid", stream, sizeof stream);
-    return c->target_offset && c->chosen->offset >= c->target_offset && strcmp(stream, c->stream) == 0;
+    return c->target_offset && c->chosen->offset >= c->target_offset &&
+        strcmp(stream, c->stream) == 0;
 }
 
-/* A follower that does not catch up leads all the same if the servers vote, because it then copies
- * what it lacks; if the order accepts the loss; or if the leader does not answer. With leases it
- * must be down for that: the next leader would have to wait about as long anyway. */
+/* Promotes a replica that has not caught up if the servers vote, because it then fetches the
+ * missing writes; if the operator accepts the loss; or if the primary does not answer. With leases
+ * the primary must also be down: the new one would have to wait about as long anyway. */
 static void
 catch_up(struct group *g)
 {
@@ -377,8 +383,8 @@ catch_up(struct group *g)
         promote(g);
 }
 
-/* Clients are not to write at the old leader any more. It may have closed this sentinel's connection
- * when it ceased to lead: it is told over the next one. */
+/* Stops clients from writing to the old primary. That server may have closed this sentinel's
+ * connection when it stepped down; then the command goes over the next connection. */
 static void
 demote_old_primary(struct group *g)
 {
@@ -390,7 +396,7 @@ demote_old_primary(struct group *g)
     resume_writes(g);
 }
 
-/* The group has another leader now, and everybody hears of it. */
+/* Switches the group to its new primary, and announces that. */
 static void
 switch_to(struct group *g, const struct endpoint *primary)
 {
@@ -416,14 +422,14 @@ reconfigure_servers(struct group *g)
     switch_to(g, &g->failover.chosen->at);
 }
 
-/* The engine names the follower that was promoted. */
+/* etcd has recorded the promoted server as the primary. */
 static void
 complete_promotion(struct group *g)
 {
     struct failover *c = &g->failover;
     g->epoch = c->epoch;
     failover_history_finish(g, &c->chosen->at);
-    if (c->chosen == g->primary) { /* it had lost its lease, and was the best one all the same */
+    if (c->chosen == g->primary) { /* it had lost its lease, but was still the best */
         member_refresh(g->primary);
         failover_result_reelected(g);
         *c = (struct failover){0};
@@ -437,15 +443,15 @@ complete_promotion(struct group *g)
     enter_step(g, FAILOVER_RECONFIGURING);
     reach_primary(g);
     if (g->record.leases)
-        lease_renew(g); /* clients wait for it, so the file is written at the end */
+        lease_renew(g); /* clients wait for this, so save the file later */
     watch_hello(g);
-    g->sentinel->hurries = true; /* the other sentinels are to hear it now */
+    g->sentinel->hurries = true; /* notify the other sentinels now */
     reconfigure_servers(g);
 }
 
-/* ---- what the engine says -------------------------------------------------------------------- */
+/* ---- records from etcd ----------------------------------------------------------------------- */
 
-/* Another sentinel has changed the leader, or this one before it was started anew. */
+/* Applies a failover by another sentinel, or by this one before its restart. */
 static void
 adopt_recorded_primary(struct group *g)
 {
@@ -467,7 +473,8 @@ adopt_recorded_primary(struct group *g)
     event_reconfig(g, false, &from, &g->primary->at);
 }
 
-/* Has another sentinel begun the next change, or finished it, while this one still tells followers? */
+/* Has another sentinel started or finished the next failover, while this one still reconfigures
+ * replicas? */
 static bool
 is_overtaken(const struct group *g)
 {
@@ -476,7 +483,8 @@ is_overtaken(const struct group *g)
         (g->record.changing || !endpoint_is_same(&g->record.primary, &c->chosen->at));
 }
 
-/* This process was stopped before it got the answer: another sentinel may have acted since. */
+/* Claims again if etcd's reply is late, as when this process stalled: another sentinel may have
+ * acted since. */
 static bool
 reclaim_if_late(struct group *g)
 {
@@ -516,9 +524,9 @@ failover_on_record(struct group *g)
 
 /* ---- turns ----------------------------------------------------------------------------------- */
 
-/* Will the chosen follower not lead? One that does not answer for long may copy what it lacks, or wait for votes: it
- * answers over a new connection. One that quorum-members does not name finds out by the order, and says that its
- * priority is 0. */
+/* Is the promotion certain to fail? A replica that is silent for long may be fetching missing
+ * writes, or waiting for votes; it then answers on a new connection. A replica that is not in
+ * quorum-members finds that out through the promotion command, and then reports priority 0. */
 static bool
 promotion_has_failed(const struct group *g)
 {
@@ -527,7 +535,8 @@ promotion_has_failed(const struct group *g)
     return m != g->primary && (dead || (!g->record.leases && m->priority == 0 && RULE(NO_VOTE)));
 }
 
-/* The servers' vote is safe without the engine, so clients hear of it at once. */
+/* The servers' vote is safe without etcd, so this sentinel announces the result to clients at
+ * once. */
 static void
 accept_election(struct group *g)
 {
@@ -584,7 +593,7 @@ failover_group_turn(struct group *g)
         break;
     case FAILOVER_RECORDING:
         if (again) {
-            pause_writers(g, NULL); /* what the old leader took now would be lost */
+            pause_writers(g, NULL); /* new writes on the old primary would be lost */
             record(g, &c->chosen->at, false);
         }
         break;
@@ -612,7 +621,7 @@ failover_turn(struct sentinel *s)
         failover_group_turn(g);
 }
 
-/* ---- what servers say ------------------------------------------------------------------------ */
+/* ---- INFO replies and operators' commands ---------------------------------------------------- */
 
 void
 failover_on_info(struct member *m)
@@ -630,8 +639,8 @@ failover_on_info(struct member *m)
     }
 }
 
-/* Nobody renews a lease during a change. So failed attempts in a row would end it, and the leader
- * would drop the follower for which they wait. */
+/* No sentinel renews a lease during a failover. So consecutive failed attempts would let it expire,
+ * and the primary would disconnect the replica that they wait for. */
 static bool
 awaits_renewal(const struct group *g)
 {
@@ -645,8 +654,8 @@ const char *
 failover_request(struct group *g, struct member *wanted, bool may_lose)
 {
     char wait[FAILOVER_RESULT_TEXT];
-    const bool ends_wait = may_lose && g->failover.state == FAILOVER_PROMISING && !g->failover.may_lose &&
-        candidates_explain_wait(g, wait, sizeof wait);
+    const bool ends_wait = may_lose && g->failover.state == FAILOVER_PROMISING &&
+        !g->failover.may_lose && candidates_explain_wait(g, wait, sizeof wait);
     if ((g->failover.state != FAILOVER_IDLE && !ends_wait) || (!may_lose && awaits_renewal(g)))
         return "INPROG Failover already in progress";
     const bool replaces = !wanted || wanted != g->primary;
@@ -664,7 +673,7 @@ failover_request(struct group *g, struct member *wanted, bool may_lose)
                "on all servers of the group";
     log_warning("Executing user requested FAILOVER of '%s'", g->name);
     claim(g, replaces);
-    g->failover.wanted = wanted; /* it is chosen when the engine has answered */
+    g->failover.wanted = wanted; /* selected when etcd has answered */
     g->failover.may_lose = may_lose;
     return NULL;
 }

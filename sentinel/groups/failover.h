@@ -1,14 +1,17 @@
-/* change.h - changes a group's leader: because enough sentinels hold it for down, or by order.
+/* failover.h - the state machine of a failover, automatic or manual.
  *
- *     CLAIMS    the engine lets one sentinel act
- *     SELECTS   the best follower, as redis-sentinel chooses it
- *     CATCHES   only if the leader lives: it takes no writes until the follower has all
- *     HOLDS     only with leases (lease.h): until the old leader surely answers nobody
- *     PROMOTES  that one is told to lead, until it says that it does
- *     RECORDS   the engine gets to know the new leader; from then on clients are told
- *     FOLLOWS   the others are told to follow it, some at a time (parallel-syncs)
+ *     CLAIMING        a write to etcd decides which sentinel runs the failover
+ *     SELECTING       it selects the best replica, as redis-sentinel does. An automatic
+ *                     failover with leases selects it in PROMISING instead
+ *     CATCHING_UP     only in a manual failover with a live primary: it pauses writes, and waits
+ *                     a limited time for the replica to catch up
+ *     PROMISING       only with leases (lease.h): it collects promises, and waits until the old
+ *                     primary has certainly stopped serving
+ *     PROMOTING       it promotes the replica, and waits until that reports itself as primary
+ *     RECORDING       it writes the new primary to etcd; after that, clients get its address
+ *     RECONFIGURING   it points the other replicas at it, a few at a time (parallel-syncs)
  *
- * A sentinel that dies on the way is replaced by another one, which begins anew.
+ * If the sentinel dies during a failover, another one starts over.
  *
  * Process: sentinel.
  */
@@ -21,17 +24,17 @@
 void failover_turn(struct sentinel *s);
 /* Do clients wait for the next turn? */
 bool failover_is_urgent(const struct sentinel *s);
-/* INFO of a server has come. */
+/* Call it when a server's INFO has arrived. */
 void failover_on_info(struct member *m);
-/* The engine has a new record of the group (g->record). */
+/* Call it when a new record of the group (g->record) has arrived from etcd. */
 void failover_on_record(struct group *g);
-/* SENTINEL FAILOVER. wanted: only this follower is to lead, however old its data are; NULL: the best one.
- * If that is the primary, it waits no longer for silent replicas.
- * may_lose: go on also if the leader answers, and has writes that the follower does not get in time.
- * NULL, or an error as redis-sentinel has it. */
+/* SENTINEL FAILOVER. wanted: promote only this replica, however old its data are; NULL: the best
+ * one. If it is the primary, that stops waiting for silent replicas. may_lose: continue even if the
+ * primary answers, and has writes that the replica does not get in time. Returns NULL, or an error
+ * in redis-sentinel's form. */
 const char *failover_request(struct group *g, struct member *wanted, bool may_lose);
-/* SENTINEL RESET. A failover that the engine has recorded ends with its new leader: the engine would
- * not name that one again. Any other is dropped. */
+/* SENTINEL RESET. It completes a failover whose new primary is already recorded, because etcd would
+ * not report that record again. It drops any other failover. */
 void failover_reset(struct group *g);
 const char *failover_step_name(enum failover_step state);
 

@@ -1,4 +1,4 @@
-/* outlook.c - see outlook.h. */
+/* failover_check.c - see failover_check.h. */
 #include "sentinel/groups/failover_check.h"
 
 #include <stdarg.h>
@@ -15,7 +15,7 @@
 #include "sentinel/groups/server_stats.h"
 #include "sentinel/lines.h"
 
-#define LASTS_MS 5000 /* a server that is restarted is no news */
+#define LASTS_MS 5000 /* a quick restart is not worth a log line */
 
 static void add(char text[FAILOVER_CHECK_TEXT], const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -30,7 +30,7 @@ add(char text[FAILOVER_CHECK_TEXT], const char *format, ...)
     va_end(ap);
 }
 
-/* One that was never asked may answer. */
+/* A server counts as reachable until the first attempt to connect. */
 static bool
 answers(const struct member *m)
 {
@@ -38,7 +38,7 @@ answers(const struct member *m)
     return !m->down && (m->commands || !m->tried_ms) && !server_stats_fault(m, fault);
 }
 
-/* What is to be done, so that this server counts. */
+/* Appends what the operator must do to make this server usable. */
 static void
 add_remedy(char text[FAILOVER_CHECK_TEXT], const struct member *m)
 {
@@ -52,8 +52,9 @@ add_remedy(char text[FAILOVER_CHECK_TEXT], const struct member *m)
     }
 }
 
-/* Does it follow in a group whose servers vote, without a vote of its own? A redis-server is never asked for
- * its state; a kv-stash where this sentinel lacks the right +kvstash does not tell it, and may vote. */
+/* Is it a non-voting replica in a group whose servers vote? The sentinel never asks a redis-server
+ * for its state. A kv-stash server on which it lacks the permission +kvstash reports no state
+ * either, but may vote. */
 static bool
 has_no_vote(const struct member *m)
 {
@@ -62,8 +63,8 @@ has_no_vote(const struct member *m)
     return is_redis || (m->stated && !m->votes);
 }
 
-/* Servers that vote elect the next leader by a majority, and the old one may be the one that is dead. They say how
- * many they are: a server that has another address now is here twice. */
+/* Servers that vote need a majority without the old primary. This uses the group size that they
+ * report, because the sentinel lists a server that has moved twice. */
 static void
 check_voters(const struct group *g, char text[FAILOVER_CHECK_TEXT])
 {
@@ -120,7 +121,7 @@ check_replicas(const struct group *g, char text[FAILOVER_CHECK_TEXT])
             "shutting down");
 }
 
-/* No server takes an order under a lower one than its own. */
+/* A server rejects commands with a lower token than its own. */
 static uint64_t
 highest_token(const struct group *g)
 {
@@ -146,7 +147,8 @@ failover_check_passes(const struct group *g, char text[FAILOVER_CHECK_TEXT])
             rival->name, (unsigned long)highest_token(g));
     else if (!g->replicas && server_stats_fault(g->primary, fault))
         add(text, "%s %s", g->primary->name, fault);
-    else if (g->primary->down && !consensus_is_fresh(g->sentinel) && !failover_check_servers_elect(g))
+    else if (g->primary->down && !consensus_is_fresh(g->sentinel) &&
+        !failover_check_servers_elect(g))
         add(text,
             "Cannot reach %s or enough of the other sentinels: start them. If all addresses have "
             "changed, give one sentinel the servers' addresses: SENTINEL GREET %s HOST:PORT ...",

@@ -1,7 +1,7 @@
-/* outlook.h - if the leader failed now, could another server take its place? If not, who is missing, and what
- * helps.
+/* failover_check.h - checks whether a failover would be possible now. If not, it names the missing
+ * servers and the remedy.
  *
- * SENTINEL CKQUORUM, INFO, the page, metrics and the log say it with the same words.
+ * SENTINEL CKQUORUM, INFO, the status page, metrics and the log all use this check and its text.
  *
  * Process: sentinel. Fails: never.
  */
@@ -12,12 +12,12 @@
 
 #define FAILOVER_CHECK_TEXT 512
 
-/* Is there a server that could lead next? A group that has one server alone is content with that. text: why not;
- * "": there is. Whether enough sentinels live is another question (cmd_can_change). */
+/* Could a server replace the primary? A group of one healthy server also passes. `text` gets the
+ * reason if not, else "". cmd_can_fail_over checks whether enough sentinels are alive. */
 bool failover_check_passes(const struct group *g, char text[FAILOVER_CHECK_TEXT]);
 /* Would the servers elect the next primary without any sentinel's help? */
 bool failover_check_servers_elect(const struct group *g);
-/* Each turn: the log tells when the answer or its reason has changed, and stays so. */
+/* Each turn: logs a new result or reason once it has lasted some seconds. */
 void failover_check_turn(struct sentinel *s);
 
 #endif

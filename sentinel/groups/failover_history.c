@@ -1,4 +1,4 @@
-/* past.c - see past.h. */
+/* failover_history.c - see failover_history.h. */
 #include "sentinel/groups/failover_history.h"
 
 #include <inttypes.h>
@@ -39,8 +39,8 @@ cause_sentence(enum cause cause)
 
 /* ---- the list -------------------------------------------------------------------------------- */
 
-/* Puts a change in its place; *dropped: the epoch of the one for which there is no room any more, 0:
- * none. False: it was there. */
+/* Inserts a failover in epoch order. *dropped: the epoch of the evicted entry; 0: none. False: it
+ * is already listed, or too old. */
 static bool
 insert(struct failover_history *p, const struct failover_entry *x, uint64_t *dropped)
 {
@@ -70,7 +70,7 @@ failover_history_take(struct sentinel *s, const char *key, const json_t *value)
 {
     char name[GROUP_NAME_MAX + 1];
     uint64_t dropped;
-    const char *epoch = strrchr(key, '/'); /* a name may have one, too */
+    const char *epoch = strrchr(key, '/'); /* the name may contain a slash too */
     if (!epoch || (size_t)(epoch - key) >= sizeof name)
         return;
     snprintf(name, sizeof name, "%.*s", (int)(epoch - key), key);
@@ -82,7 +82,7 @@ failover_history_take(struct sentinel *s, const char *key, const json_t *value)
         .pause_ms = json_integer_value(json_object_get(value, "pause_ms"))};
     while (x.cause < CAUSES && strcmp(causes[x.cause].name, text_in(value, "cause")) != 0)
         x.cause++;
-    if (x.cause == CAUSES) /* a newer sentinel knows more of them */
+    if (x.cause == CAUSES) /* a newer version may have more causes */
         x.cause = CAUSE_SILENT;
     snprintf(x.from, sizeof x.from, "%s", text_in(value, "from"));
     snprintf(x.to, sizeof x.to, "%s", text_in(value, "to"));
@@ -96,7 +96,7 @@ name_key(const struct group *g, uint64_t epoch, char key[GROUP_NAME_MAX + 32])
     snprintf(key, GROUP_NAME_MAX + 32, FAILOVER_HISTORY_KEY "%s/%" PRIu64, g->name, epoch);
 }
 
-/* Tells the other sentinels. */
+/* Writes the entry to etcd for the other sentinels. */
 static void
 publish(const struct group *g, const struct failover_entry *x, uint64_t dropped)
 {
@@ -117,7 +117,7 @@ publish(const struct group *g, const struct failover_entry *x, uint64_t dropped)
     store_send(t, TIMEOUT_MS, NULL, NULL); /* this sentinel has it in any case */
 }
 
-/* ---- what this sentinel does ----------------------------------------------------------------- */
+/* ---- this sentinel's failovers --------------------------------------------------------------- */
 
 static enum cause
 find_cause(const struct group *g)

@@ -1,9 +1,11 @@
-/* past.h - which changes of leaders there were: when, why, from whom to whom, and how long nobody led.
+/* failover_history.h - the history of a group's failovers: time, cause, old and new primary, and
+ * downtime.
  *
- *     PREFIX past/NAME/EPOCH     written by the sentinel that made the change; all read it
+ *     PREFIX past/NAME/EPOCH     a key in etcd. The sentinel that ran the failover writes it;
+ *                                all read it
  *
- * So each sentinel tells the same story, also after it was started anew. Nothing is decided by it: a
- * change that could not be written is missing there, and its times are of the wall clock.
+ * So all sentinels show the same history, also after a restart. No decision depends on it: it lacks
+ * a failover whose write failed, and it uses the wall clock.
  *
  * Process: sentinel. Fails: never.
  */
@@ -16,19 +18,19 @@
 
 #define FAILOVER_HISTORY_KEY "past/"
 
-/* As metrics and the engine call it. */
+/* The name in metrics and in etcd. */
 const char *cause_name(enum cause cause);
-/* For people: "the leader did not answer". */
+/* For people: "the primary did not answer". */
 const char *cause_sentence(enum cause cause);
 
-/* This sentinel begins to change the leader. */
+/* This sentinel starts a failover. */
 void failover_history_begin(struct group *g);
-/* The leader lives, and takes no writes from now on. */
+/* The downtime starts now: this sentinel pauses writes on a live primary. */
 void failover_history_pause(struct group *g);
-/* Nobody else leads, though the engine let this sentinel act. */
+/* Counts a failover that this sentinel had claimed in etcd, and then aborted. */
 void failover_history_fail(struct group *g);
 void failover_history_finish(struct group *g, const struct endpoint *primary);
-/* Another sentinel's word, or an older one of its own: the key behind PAST_KEY. */
+/* Adds an entry read from etcd. key: the part after FAILOVER_HISTORY_KEY. */
 void failover_history_take(struct sentinel *s, const char *key, const json_t *value);
 
 #endif

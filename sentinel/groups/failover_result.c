@@ -1,4 +1,4 @@
-/* outcome.c - see outcome.h. */
+/* failover_result.c - see failover_result.h. */
 #include "sentinel/groups/failover_result.h"
 
 #include <stdio.h>
@@ -6,14 +6,15 @@
 
 #include "sentinel/groups/groups.h"
 
-/* The servers that have not promised yet to follow a new leader. */
+/* Lists the servers that have not yet promised to accept a new primary. */
 static void
 name_missing(const struct group *g, char text[FAILOVER_RESULT_TEXT])
 {
     size_t n = 0;
     for (const struct member *m = NULL; (m = member_next(g, m)) && n < FAILOVER_RESULT_TEXT;)
         if (m->is_kvstash && (!m->commands || m->state.held != g->failover.epoch))
-            n += (size_t)snprintf(text + n, FAILOVER_RESULT_TEXT - n, "%s%s", n ? ", " : "", m->name);
+            n += (size_t)snprintf(
+                text + n, FAILOVER_RESULT_TEXT - n, "%s%s", n ? ", " : "", m->name);
     if (n == 0)
         snprintf(text, FAILOVER_RESULT_TEXT, "no replica has the primary's data");
     else if (n < FAILOVER_RESULT_TEXT)

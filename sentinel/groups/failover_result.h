@@ -1,4 +1,4 @@
-/* outcome.h - what became of a change of leaders that somebody ordered: done, or why not.
+/* failover_result.h - reports the result of a manual failover: running, done, or why it failed.
  *
  * Process: sentinel.
  */
@@ -8,18 +8,20 @@
 #include "sentinel/sentinel.h"
 
 enum failover_result {
-    FAILOVER_RESULT_RUNNING,   /* the change goes on */
-    FAILOVER_RESULT_DONE,   /* another server leads */
-    FAILOVER_RESULT_FAILED, /* the old leader stays */
+    FAILOVER_RESULT_RUNNING, /* the failover is in progress */
+    FAILOVER_RESULT_DONE,    /* another server is the primary */
+    FAILOVER_RESULT_FAILED,  /* the old primary stays */
 };
 
-/* epoch: the change's. text: for what it waits, or why it failed, as a sentence without its end. */
-enum failover_result failover_result_of(const struct group *g, uint64_t epoch, char text[FAILOVER_RESULT_TEXT]);
-/* The group's change cannot be finished, and its leader stays: keeps the reason for outcome_of. */
+/* epoch: the failover's. `text` gets what it waits for, or why it failed, as a sentence without a
+ * full stop. */
+enum failover_result failover_result_of(
+    const struct group *g, uint64_t epoch, char text[FAILOVER_RESULT_TEXT]);
+/* The failover is aborted, and the primary stays. Saves the reason for failover_result_of. */
 void failover_result_aborted(struct group *g);
-/* The change goes on, but the old leader may be chosen now: keeps the reason in case it is. */
+/* The failover continues, but may now elect the old primary. Saves the reason for that case. */
 void failover_result_may_reelect(struct group *g);
-/* The old leader was chosen. */
+/* The failover has elected the old primary. */
 void failover_result_reelected(struct group *g);
 
 #endif

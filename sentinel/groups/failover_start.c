@@ -1,4 +1,4 @@
-/* begin.c - see begin.h. */
+/* failover_start.c - see failover_start.h. */
 #include "sentinel/groups/failover_start.h"
 
 #include <inttypes.h>
@@ -15,17 +15,18 @@
 #include "sentinel/groups/select.h"
 #include "lib/topology/rule.h"
 
-#define RETRY_MS 250       /* before the next attempt: twice as long after each that failed, */
-#define RETRY_MOST_MS 5000 /* and at most so long */
-#define FIND_MS 5000       /* for a sentinel that knows no follower yet */
-#define ASK_AGAIN_MS 500   /* the engine, if it has not answered */
-#define REPORT_VALID_MS 3000       /* what a server has said tells how it is now */
-#define KNOWN_MS 3000      /* for all servers to answer */
-#define IDLE_MS 1500       /* if another sentinel had made another one lead, this one would know */
+#define RETRY_MS 250         /* between attempts; it doubles after each failure, */
+#define RETRY_MOST_MS 5000   /* up to this limit */
+#define FIND_MS 5000         /* for a sentinel that knows no replica yet */
+#define ASK_AGAIN_MS 500     /* before repeating an unanswered etcd request */
+#define REPORT_VALID_MS 3000 /* a server's report counts as current for this long */
+#define KNOWN_MS 3000        /* for all servers to answer */
+#define IDLE_MS 1500         /* enough to learn of a promotion by another sentinel */
 
-/* ---- a leader that says itself that it leads no more ------------------------------------------- */
+/* ---- a primary that reports that it has stepped down ----------------------------------------- */
 
-/* By what it said last. One of the others may have newer data: they get time to answer a new sentinel. */
+/* Uses the primary's latest report. A replica may have newer data, so the replicas get time to
+ * answer a sentinel that has just connected. */
 static bool
 waits_for_role(const struct group *g)
 {
@@ -46,20 +47,20 @@ failover_start_awaits_role(const struct member *m)
     struct group *g = m->group;
     if (m != g->primary || group_current_primary(g) != m)
         return false;
-    if (g->failover.state != FAILOVER_IDLE) /* it is being changed, perhaps for this reason */
+    if (g->failover.state != FAILOVER_IDLE) /* a failover runs, perhaps for this reason */
         return m->down;
     if (!waits_for_role(g))
         g->idle_ms = 0;
     else if (!g->idle_ms)
         g->idle_ms = m->state.at_ms;
-    /* it has said so again since: one answer may be late */
+    /* require a second report, because a single one may be stale */
     return g->idle_ms && m->state.at_ms - g->idle_ms > IDLE_MS;
 }
 
-/* ---- others ----------------------------------------------------------------------------------- */
+/* ---- conditions for a failover --------------------------------------------------------------- */
 
-/* Do only followers live that lead by order? A change of leaders that waits for the old one would refuse the
- * order. */
+/* Do all live replicas need a manual failover? An automatic one would wait for the old primary, and
+ * block the operator's command. */
 static bool
 needs_manual_failover(const struct group *g)
 {
@@ -91,26 +92,27 @@ failover_start_update_odown(struct group *g)
     }
 }
 
-/* Does another sentinel change this leader, and live? SENTINEL REMOVE there ends what it was doing. One of 6b70a199
- * may know no follower, and does not learn of any (memory.h). */
+/* SENTINEL REMOVE on the other sentinel aborts its failover. A sentinel built from commit 6b70a199
+ * may know no replica, and cannot discover any (stored_group.h). */
 bool
 failover_start_is_claimed(const struct group *g)
 {
     const struct other_sentinel *by = other_find(g->sentinel, g->record.by);
-    /* in a cluster, that agent may not reach the server that has to lead */
+    /* in a cluster, that agent may not reach the server that it must promote */
     int64_t patience_ms = g->sentinel->node ? g->down_after_ms + FIND_MS : g->failover_timeout_ms;
-    return g->record.changing && by && consensus_is_alive(g->sentinel, by) && other_watches(by, g->name) &&
+    return g->record.changing && by && consensus_is_alive(g->sentinel, by) &&
+        other_watches(by, g->name) &&
         clock_ms() - g->record.seen_ms < (by->relays ? patience_ms : FIND_MS);
 }
 
-/* A sentinel that knows no follower yet leaves it to the others for a while. */
+/* A sentinel that knows no suitable replica yet leaves the failover to the others for a while. */
 static bool
 could_complete(const struct group *g)
 {
     return g->record.leases || select_best(g) || clock_ms() - g->odown_ms > FIND_MS;
 }
 
-/* Mostly a server was late, and the next attempt succeeds. */
+/* Usually a server was only slow, and the next attempt succeeds. */
 static int64_t
 backoff_ms(const struct group *g)
 {
@@ -125,7 +127,8 @@ bool
 failover_start_is_due(const struct group *g)
 {
     return g->odown && g->record.revision && consensus_is_fresh(g->sentinel) &&
-        !failover_start_is_claimed(g) && owner_allows(g) && could_complete(g) && !needs_manual_failover(g) &&
+        !failover_start_is_claimed(g) && owner_allows(g) && could_complete(g) &&
+        !needs_manual_failover(g) &&
         (!g->failover.started_ms || clock_ms() - g->failover.started_ms > backoff_ms(g));
 }
 
@@ -133,7 +136,8 @@ void
 failover_start_clear_claim(struct group *g)
 {
     const struct member *primary = g->primary;
-    bool own = strcmp(g->record.by, g->sentinel->id) == 0; /* the keeper leaves it to this one */
+    /* the coordinator leaves it to the writer */
+    bool own = strcmp(g->record.by, g->sentinel->id) == 0;
     if (!g->record.changing || primary->down || primary->reported != ROLE_PRIMARY ||
         !primary->info_ms || failover_start_is_claimed(g) || !consensus_is_fresh(g->sentinel) ||
         !(own || consensus_is_coordinator(g)) || clock_ms() - g->failover.since_ms < ASK_AGAIN_MS)
@@ -145,7 +149,7 @@ failover_start_clear_claim(struct group *g)
     consensus_write_record(g, &next);
 }
 
-/* Answers from before the engine's record may be older than the change that it tells of. */
+/* Ignores reports from before the record arrived: they may predate the recorded failover. */
 const struct member *
 failover_start_find_elected(const struct group *g)
 {
@@ -167,8 +171,8 @@ failover_start_find_elected(const struct group *g)
     return member_is_same(best, g->primary) ? g->primary : best;
 }
 
-/* A new engine knows the leader from a sentinel's file alone. That server may never return, or have a new disk,
- * while another one leads (memory.h). NULL: nobody does. */
+/* The primary in a sentinel's file may never return, or have a new disk, while another server is
+ * the primary (stored_group.h). */
 const struct member *
 failover_start_find_primary(const struct group *g)
 {
@@ -184,13 +188,14 @@ failover_start_find_primary(const struct group *g)
     return NULL;
 }
 
-/* The engine gets to know the leader, and all sentinels from it (adopt). */
+/* All sentinels then learn the primary from etcd (adopt_recorded_primary). */
 void
 failover_start_record_primary(struct group *g, const struct member *m)
 {
     const struct sentinel *s = g->sentinel;
     struct record next = g->record;
-    if (clock_ms() - g->failover.asked_ms < ASK_AGAIN_MS || !g->record.revision || !consensus_is_fresh(s))
+    if (clock_ms() - g->failover.asked_ms < ASK_AGAIN_MS || !g->record.revision ||
+        !consensus_is_fresh(s))
         return;
     g->failover.asked_ms = clock_ms();
     next.epoch = (s->epoch > next.epoch ? s->epoch : next.epoch) + 1;

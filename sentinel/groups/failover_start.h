@@ -1,4 +1,5 @@
-/* begin.h - does a group's leader have to be changed, and may this sentinel do it now?
+/* failover_start.h - decides whether a group needs a failover, and whether this sentinel may start
+ * it now.
  *
  * Process: sentinel.
  */
@@ -7,24 +8,27 @@
 
 #include "sentinel/sentinel.h"
 
-/* Does it lead its group, and has it said for some time that it waits for an order? Its lease has ended while the
- * engine did not answer, or it was started anew from its files: nobody need wait for down-after-milliseconds.
- * A cluster's nodes have a hook for it (node_hooks), since a new node also waits to be told to lead. */
+/* Is it the group's primary, but has reported for some time that it waits for a role? Its lease
+ * expired during an etcd outage, or it restarted from its files. The failover then need not wait
+ * for down-after-milliseconds. Cluster nodes use a hook instead (node_hooks), because a new node
+ * also waits for its role. */
 bool failover_start_awaits_role(const struct member *m);
-/* Each turn: do enough sentinels hold the leader for down (g->odown)? */
+/* Each turn: sets g->odown to whether enough sentinels consider the primary down. */
 void failover_start_update_odown(struct group *g);
-/* Does another sentinel change the leader, live, and still have time for that? */
+/* Is another live sentinel running a failover that has not timed out? */
 bool failover_start_is_claimed(const struct group *g);
-/* Is it time for this sentinel to change the leader? */
+/* Should this sentinel start a failover now? */
 bool failover_start_is_due(const struct group *g);
-/* If a change was given up, or its sentinel died, and the leader is well, the leader stays. */
+/* Clears the record's `changing` flag if the primary is healthy, and the failover was aborted or
+ * its sentinel died. */
 void failover_start_clear_claim(struct group *g);
-/* Servers that vote may change their leader without a sentinel: when it ends, or when the engine is
- * lost. Returns the one that says that it leads and has a lease; NULL: none does. */
+/* Servers that vote may elect a primary without a sentinel, when the old one shuts down or etcd is
+ * lost. Returns the server that reports itself as primary and has a lease; NULL: none does. */
 const struct member *failover_start_find_elected(const struct group *g);
-/* A new engine knows the leader from a sentinel's file alone. Returns another server that leads; NULL: none. */
+/* A new etcd knows the primary only from a sentinel's file. Returns another server that is the
+ * actual primary; NULL: none. */
 const struct member *failover_start_find_primary(const struct group *g);
-/* Writes that leader into the engine. */
+/* Records that server in etcd as the primary. */
 void failover_start_record_primary(struct group *g, const struct member *m);
 
 #endif

@@ -16,8 +16,8 @@
 #include "sentinel/peer.h"
 
 #define PRIORITY 100         /* replica-priority's default */
-#define FIND_MS 3000         /* for followers after SENTINEL RESET */
-#define SERVER_GROUP_MAX 100 /* characters of a name that servers take, and which they are */
+#define FIND_MS 3000         /* to rediscover replicas after SENTINEL RESET */
+#define SERVER_GROUP_MAX 100 /* servers limit a group name's length and characters */
 #define SERVER_GROUP_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
 
 /* ---- members --------------------------------------------------------------------------------- */
@@ -26,7 +26,7 @@ void
 member_refresh(struct member *m)
 {
     int64_t now = clock_ms();
-    m->waits_ms = m->commands ? 0 : now; /* the next PING tells */
+    m->waits_ms = m->commands ? 0 : now; /* the next PING decides */
     m->good_ms = m->answered_ms = m->reported_ms = now;
     m->pinged_ms = m->tried_ms = 0;
     m->reported = m->role;
@@ -66,17 +66,16 @@ member_disconnect(struct member *m)
     m->commands = m->hello = NULL;
 }
 
-/* What is wrong with the server's address; NULL: nothing, or its name may be known later. */
+/* Returns the error for the server's address. NULL: it is valid, or its name may resolve later. */
 static const char *
 wrong_text(const struct endpoint *at, enum endpoint_status w, bool names)
 {
     if (w == ENDPOINT_BAD_PORT)
         return "Invalid port number.";
-    return w == ENDPOINT_OK || (names && at->host[0]) ? NULL
-                                                         : "Can't resolve instance hostname.";
+    return w == ENDPOINT_OK || (names && at->host[0]) ? NULL : "Can't resolve instance hostname.";
 }
 
-/* Behind the others, so that lists keep their order. */
+/* Appends at the end, so that lists keep their order. */
 static void
 append_replica(struct group *g, struct member *m)
 {
@@ -155,7 +154,7 @@ member_find(const struct group *g, const struct endpoint *at)
     return NULL;
 }
 
-/* Takes a follower out of the group's list. */
+/* Unlinks a replica from the group's list. */
 static void
 take_out(struct member *m)
 {
@@ -184,8 +183,8 @@ has_reported_run_id(const struct member *m)
     return m->commands && !m->down && m->info_ms >= m->commands_ms && m->run_id[0];
 }
 
-/* Of two addresses at which one process answers, the leader's and one with a name stay. Groups with
- * leases keep both: the engine's record may name either. */
+/* If one process answers at two addresses, this keeps the primary's entry, or one with a name.
+ * Groups with leases keep both, because the record in etcd may name either. */
 static bool
 merge_by_run_id(struct group *g)
 {
@@ -240,8 +239,8 @@ member_count(const struct group *g)
 
 /* ---- groups ---------------------------------------------------------------------------------- */
 
-/* The keys of a stranger at a lost node's address are not the group's. If they counted, an empty
- * leader would seem to have lost its data, and no server could lead. */
+/* The keys of a foreign server at a lost node's address are not the group's. If they counted, an
+ * empty primary would seem to have lost its data, and no server could be promoted. */
 bool
 group_is_new(const struct group *g)
 {
@@ -289,7 +288,7 @@ group_count(const struct sentinel *s)
     return n;
 }
 
-/* It stands in files, events and JSON. */
+/* The name appears in files, events and JSON. */
 static bool
 is_name(const char *name)
 {
@@ -375,8 +374,8 @@ group_reset(struct group *g)
     member_disconnect(g->primary);
     member_refresh(g->primary);
     g->primary->run_id[0] = '\0';
-    g->primary->info_ms = 0;                  /* who follows is asked at once, */
-    g->renewal.tried_ms = clock_ms() + FIND_MS; /* and who is not found has left the group */
+    g->primary->info_ms = 0;                    /* ask for the replicas at once; */
+    g->renewal.tried_ms = clock_ms() + FIND_MS; /* any not found by then have left */
     g->failover = (struct failover){0};
     g->odown = false;
     g->is_reset = true;
@@ -415,7 +414,8 @@ group_primary_address(const struct group *g)
 struct member *
 group_current_primary(const struct group *g)
 {
-    return g->failover.state >= FAILOVER_RECONFIGURING && g->failover.chosen ? g->failover.chosen : g->primary;
+    return g->failover.state >= FAILOVER_RECONFIGURING && g->failover.chosen ? g->failover.chosen
+                                                                             : g->primary;
 }
 
 bool
@@ -427,7 +427,7 @@ group_votes(const struct group *g)
     return false;
 }
 
-/* The log has this once, while servers come and go. So it does not count them. */
+/* The sentinel logs this once, while servers come and go. So the text does not count them. */
 const char *
 groups_without_etcd(const struct sentinel *s)
 {

@@ -1,4 +1,5 @@
-/* groups.h - the groups that a sentinel watches, their members, and other sentinels.
+/* groups.h - adds, finds and removes the groups that a sentinel watches, their servers, and the
+ * other sentinels.
  *
  * Process: sentinel. Fails: returned.
  */
@@ -16,30 +17,32 @@ struct group *group_find(const struct sentinel *s, const char *name);
 struct group *group_find_primary(const struct sentinel *s, const char *host, int64_t port);
 void group_remove(struct group *g);
 unsigned group_count(const struct sentinel *s);
-/* Forgets followers and a change of leaders; connections begin anew. */
+/* Forgets the replicas and any running failover, and closes the connections. */
 void group_reset(struct group *g);
-/* The leader is another one now, a follower or somebody new. The old one becomes a follower. */
+/* Makes a replica, or a server not known so far, the primary. The old primary becomes a replica. */
 void group_switch(struct group *g, const struct endpoint *primary);
-/* Makes one entry of two that name the same server: by its name and by its address, as when a name
- * server tells a new address late, or by two addresses with one run id. True: it has. */
+/* Merges two entries for the same server: a name and an address, as when DNS is late with a new
+ * address, or two addresses with one run id. True: it has merged two. */
 bool group_merge(struct group *g);
-/* Whom clients are told: the promoted follower as soon as it leads. */
+/* The primary's address for clients: that of the promoted replica as soon as etcd has recorded
+ * it. */
 const struct endpoint *group_primary_address(const struct group *g);
-/* Who leads, as the engine has it. */
+/* The same server, as a member. */
 struct member *group_current_primary(const struct group *g);
-/* Do its servers elect their leader (quorum-members)? */
+/* Do its servers elect their primary (quorum-members)? */
 bool group_votes(const struct group *g);
 #define GROUP_ELECTION                                                                             \
     "the servers replace a failed primary by their own vote, after twice down-after-milliseconds"
-/* What happens if a primary fails while etcd does not answer, as a clause; a literal. */
+/* Returns a static clause that describes what happens if a primary fails while etcd does not
+ * answer. */
 const char *groups_without_etcd(const struct sentinel *s);
-/* What a command is called at its servers. */
+/* The command's name on the group's servers (rename-command). */
 const char *group_command(const struct group *g, const char *name);
-/* NULL: servers do not take this name, and are not told to which group they belong. */
+/* NULL: servers would reject the group's name, so the sentinel does not send it. */
 const char *group_name_for_servers(const struct group *g);
 void group_rename(struct group *g, const char *from, const char *to);
 
-/* Nothing is known of it. */
+/* Frees the record's lists, and zeroes it. */
 void record_clear(struct record *r);
 
 /* ---- members ---- */
@@ -47,29 +50,30 @@ void record_clear(struct record *r);
 /* NULL: the host or the port is wrong, as *wrong says; or the group has it, and *wrong is NULL. */
 struct member *member_add(struct group *g, const char *host, int64_t port, const char **wrong);
 struct member *member_find(const struct group *g, const struct endpoint *at);
-/* Its address, as lists in the engine have it. */
+/* Writes its address in the form that lists in etcd use. */
 void member_address(const struct member *m, char name[ENDPOINT_TEXT]);
-/* Has such a list its address, or the one before? */
+/* Does such a list contain its current or previous address? */
 bool member_is_in(char *const *list, const struct member *m);
 /* Are these one process? It may have got another address. */
 bool member_is_same(const struct member *a, const struct member *b);
-/* The leader, then all followers: begins with NULL, and ends with it. */
+/* Iterates over the primary, then all replicas. Pass NULL first; it returns NULL at the end. */
 static inline struct member *
 member_next(const struct group *g, const struct member *m)
 {
     return !m ? g->primary : m == g->primary ? g->replicas : m->next;
 }
 void member_remove(struct member *m);
-/* Is the group so new that no follower has heard its leader's first token? From then on one can tell that it
- * lacks nothing. */
+/* Is the group so new that no replica has received its primary's first token? Only after that can a
+ * replica report that it lacks nothing. */
 bool group_is_new(const struct group *g);
 /* Did the replica have a link when the primary's lease was last renewed? Only clusters know. */
 bool member_was_linked(const struct member *m);
 void member_disconnect(struct member *m);
-/* It is judged anew from now on. */
+/* Resets the server's failure detection and failover progress. */
 void member_refresh(struct member *m);
-unsigned member_count(const struct group *g); /* followers */
-/* A cluster's nodes say no hello (hello.h): the cluster's clients would hear it. */
+unsigned member_count(const struct group *g); /* replicas only */
+/* Cluster nodes publish no hello messages (hello.h), because the cluster's clients would receive
+ * them. */
 static inline bool
 member_hears_hello(const struct member *m)
 {
@@ -89,17 +93,17 @@ member_is_connected(const struct member *m)
 
 /* ---- other sentinels ---- */
 
-/* 40 random digits. */
+/* Writes 40 random hexadecimal digits. */
 void sentinel_make_id(char id[SENTINEL_ID + 1]);
 struct other_sentinel *other_find(const struct sentinel *s, const char *id);
-/* Finds or makes it. */
+/* Finds or creates the entry. */
 struct other_sentinel *other_add(struct sentinel *s, const char *id);
 void other_remove(struct sentinel *s, struct other_sentinel *o);
 bool other_watches(const struct other_sentinel *o, const char *group);
 bool other_considers_down(const struct other_sentinel *o, const char *group);
 unsigned other_count(const struct group *g);
 
-/* May the server have a state that this sentinel has not heard yet? */
+/* Does this sentinel still lack a state that the server may be able to report? */
 static inline bool
 member_is_unheard(const struct member *m)
 {

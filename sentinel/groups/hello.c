@@ -76,9 +76,9 @@ hello_take(struct sentinel *s, const char *text)
     const struct group *g = group_find(s, name);
     if (!g)
         return;
-    if (!s->node) /* which meets others by order only */
+    if (!s->node) /* nodes join only by CLUSTER MEET */
         etcd_discovery_add(s, id, ip, port);
-    if (primary_epoch > g->epoch) { /* its clients ask already where the new leader is */
+    if (primary_epoch > g->epoch) { /* clients already ask for the new primary */
         consensus_sync_now(s);
         s->hurries = true;
     }

@@ -1,10 +1,12 @@
-/* hello.h - what sentinels tell on the channel __sentinel__:hello of data servers.
+/* hello.h - publishes and reads sentinels' hello messages on the data servers' channel
+ * __sentinel__:hello.
  *
- *     IP,PORT,ID,EPOCH,GROUP,LEADER-IP,LEADER-PORT,LEADER-EPOCH
+ *     IP,PORT,ID,EPOCH,GROUP,PRIMARY-IP,PRIMARY-PORT,PRIMARY-EPOCH
  *
- * Here it only makes sentinels find each other before they share an engine, and hurries them to look
- * into it; dashboards and redis-sentinels read it, too. Who leads is decided in the engine. Nodes of a
- * cluster do without it: they meet by order (meet.h), and tell each other what is urgent (mesh.h).
+ * The messages only let sentinels find each other before they share an etcd, and prompt them to
+ * read etcd, whose record decides which server is the primary. Dashboards and redis-sentinels read
+ * them too. Cluster nodes do not use them: they join by CLUSTER MEET (meet.h), and send urgent news
+ * over peer links (peer_links.h).
  *
  * Process: sentinel. Source: redis-sentinel 7.0.15.
  */

@@ -64,7 +64,7 @@ identity_matches(const struct group *g, const struct group_id *peer)
 }
 
 /* With `group`, every listed server starts with quorum-members. So a new process without them at a
- * listed address is a stranger, whose data an order to replicate would replace. */
+ * listed address is a foreign server, and REPLICAOF would destroy its data. */
 static bool
 admits_plain_server(const struct member *m, const char *info)
 {

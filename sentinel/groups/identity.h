@@ -1,8 +1,9 @@
-/* identity.h - keeps a sentinel away from servers of other groups (topology/group_id.h).
+/* identity.h - checks by the group ID that servers, records and sentinels belong to the watched
+ * group (topology/group_id.h).
  *
- * Voting servers state their group in INFO, which is the first question on each connection. Until
- * the answer has passed, the sentinel sends no orders and exchanges no hello messages there. A
- * server of another group is disconnected, and so counts as down.
+ * Voting servers report their group in INFO, which the sentinel requests first on each connection.
+ * Until the reply has passed the check, it changes no role and exchanges no hello messages there.
+ * It disconnects a server of another group, which therefore counts as down.
  *
  * The servers own the ID. A sentinel learns it from a server whose list has the members that the
  * sentinel knows, and again if a group with those members was set up from scratch. It describes the

@@ -21,7 +21,7 @@
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
 
-#define ELECTION_POLL_MS 50 /* while clients wait to hear whom the servers have elected */
+#define ELECTION_POLL_MS 50 /* while clients wait for the result of the servers' election */
 #define POLL_MS 1000
 #define TIMEOUT_MS 3000
 #define LINKED_MS 3000 /* a running replica answers a PING within this time */
@@ -29,7 +29,7 @@
 
 /* ---- leases ---------------------------------------------------------------------------------- */
 
-/* It has a lease, and knows who may lead next. */
+/* Handles the reply to KVSTASH LEASE: the primary has a lease, and knows its successors. */
 static void
 extended(void *arg, const struct resp_value *v)
 {
@@ -38,25 +38,26 @@ extended(void *arg, const struct resp_value *v)
     if (v->type != RESP_BULK || m->state.leads != m->group->record.epoch ||
         m->state.extended == m->state.leads)
         return;
-    /* the leader does not go on without a new follower any more, which may lead when the record says so */
+    /* the primary now requires a new replica's acknowledgements, so the record may list it as a
+     * successor */
     m->state.extended = m->state.leads;
     m->group->renewal.tried_ms = 0;
     m->group->sentinel->hurries = true;
     for (struct member *f = m->group->replicas; f; f = f->next)
         if (f->is_kvstash && !f->state.managed)
-            watch_request_info(f); /* it waits until the leader has the token (follow.c) */
+            watch_request_info(f); /* it waited for the primary to get the token (reconf.c) */
 }
 
-/* A renewal under way. The group may be gone when the engine answers. */
+/* A renewal in progress. The group may be gone when etcd answers. */
 struct renewal {
     struct sentinel *sentinel;
     char group[GROUP_NAME_MAX + 1];
     uint64_t epoch;
     int64_t clock_ns;
-    int64_t ms; /* the lease's length, which the engine is told first */
+    int64_t ms; /* the lease's length, which goes to etcd first */
 };
 
-/* Has the leader the record's token, or may get it with its lease? */
+/* Does the primary have the record's token, or may it get that with its lease? */
 static bool
 may_have_token(const struct group *g)
 {
@@ -78,13 +79,13 @@ extend(struct group *g, const struct renewal *r)
     snprintf(token, sizeof token, "%" PRIu64, r->epoch);
     snprintf(clock, sizeof clock, "%" PRId64, r->clock_ns);
     snprintf(length, sizeof length, "%" PRId64, r->ms);
-    if (m->state.leads < r->epoch) /* under a new token it answers nobody until it has a lease */
+    if (m->state.leads < r->epoch) /* under a new token it serves only with a lease */
         server_state_set_role(m, "ADOPT", NULL, server_state_on_reply_logged);
     if (RULE(LIST_FIRST))
         server_state_set_in_sync(m, &g->record);
     if (n < sizeof others)
         peer_ask(m->commands, extended, m, "KVSTASH", "LEASE", token, clock, length, others, NULL);
-    else /* too many to be told: the lease ends when it ends */
+    else /* the list is too long: the primary cannot extend this lease itself */
         peer_ask(m->commands, extended, m, "KVSTASH", "LEASE", token, clock, length, NULL);
 }
 
@@ -120,8 +121,8 @@ is_silent(const struct member *m)
         m->group->primary->state.durability.persistence > PERSISTENCE_NONE;
 }
 
-/* A leader that ends in order has no power cut, and may outlive a follower whose death nobody has
- * noticed yet. So its last renewal names no follower. */
+/* A primary that shuts down cleanly has had no power cut, and may outlive a replica whose death
+ * nobody has noticed yet. So its last renewal lists no replica. */
 static bool
 is_linked(const struct member *m)
 {
@@ -142,7 +143,7 @@ names_lost_replica(const struct group *g)
     return false;
 }
 
-/* Does the engine know less, or more, of who follows than is so? */
+/* Is etcd's list of connected replicas out of date? */
 static bool
 links_changed(const struct group *g)
 {
@@ -184,7 +185,7 @@ take_renewal(struct group *g, const struct store_answer *a)
         return;
     }
     if (a->result != STORE_UNKNOWN)
-        g->renewal.revision = 0; /* it is not there */
+        g->renewal.revision = 0; /* the key does not exist */
 }
 
 static void
@@ -197,7 +198,8 @@ on_renewal_reply(void *arg, const struct store_answer *a)
     if (g && a->result == STORE_DONE)
         extend(g, r);
     else if (a->result == STORE_REFUSED)
-        consensus_sync_now(r->sentinel); /* the record has changed, or another sentinel was faster */
+        /* the record has changed, or another sentinel was faster */
+        consensus_sync_now(r->sentinel);
     free(r);
 }
 
@@ -208,18 +210,22 @@ lease_renew(struct group *g)
     struct sentinel *s = g->sentinel;
     int64_t left = lease_time_left(o);
     char key[GROUP_NAME_MAX + 16];
-    /* one sentinel does it, the others if that one is late; and at once where the leader is to hear of a
-     * follower, which may not lead before */
+    /* The coordinator renews, and the other sentinels do if it is late. It renews at once if the
+     * primary must learn of a replica, which cannot be promoted until then. */
     bool coordinates = consensus_is_coordinator(g), new = group_is_new(g);
     bool has_update = coordinates &&
         (o->extended != g->record.epoch || (g->renewal.revision && g->renewal.begins != new) ||
             links_changed(g));
     has_update |= names_lost_replica(g);
-    /* who is to lead next waits for the end of a lease, also of one that the leader does not get */
-    bool answers = group_current_primary(g)->commands && (!o->asked_ms || o->leads == g->record.epoch);
+    /* a successor must wait for every recorded lease to expire, even one that the primary never
+     * got */
+    bool answers = group_current_primary(g)->commands &&
+        (!o->asked_ms || o->leads == g->record.epoch);
     if (!answers || g->renewal.asks || o->clock_ns == g->renewal.clock_ns || g->record.changing ||
-        !may_have_token(g) || (!has_update && left > lease_time_given(g) * (coordinates ? 3 : 2) / 4) ||
-        (group_current_primary(g) == g->primary && consensus_count_down(g) >= g->quorum) || !etcd_store(s))
+        !may_have_token(g) ||
+        (!has_update && left > lease_time_given(g) * (coordinates ? 3 : 2) / 4) ||
+        (group_current_primary(g) == g->primary && consensus_count_down(g) >= g->quorum) ||
+        !etcd_store(s))
         return;
     struct renewal *r = need(sizeof *r);
     *r = (struct renewal){.sentinel = s,
@@ -231,7 +237,7 @@ lease_renew(struct group *g)
     snprintf(key, sizeof key, GROUP_KEY "%s", g->name);
     store_if(t, key, g->record.revision);
     renewal_key(g, key);
-    store_if(t, key, g->renewal.revision); /* else it may know less of other leases */
+    store_if(t, key, g->renewal.revision); /* or it could miss another's lease */
     store_put(t, key,
         needed(json_pack("{s:s, s:I, s:I, s:b, s:o, s:i, s:i}", "by", s->id, "ms",
             lease_time_longest(g), "token", (json_int_t)r->epoch, "begins", new, "linked",
@@ -243,7 +249,7 @@ lease_renew(struct group *g)
     store_send(t, TIMEOUT_MS, on_renewal_reply, r);
 }
 
-/* ---- turns ------------------------------------------------------------------------------------ */
+/* ---- turns ----------------------------------------------------------------------------------- */
 
 static void
 lease_group_turn(struct group *g)
@@ -255,7 +261,8 @@ lease_group_turn(struct group *g)
         bool renews = (m == primary || g->renewal.begins) && g->record.leases && often < POLL_MS;
         server_state_poll(m, elects ? ELECTION_POLL_MS : renews ? often : POLL_MS);
     }
-    if (!group_current_primary(g)->is_kvstash || !consensus_is_fresh(g->sentinel) || !owner_allows(g))
+    if (!group_current_primary(g)->is_kvstash || !consensus_is_fresh(g->sentinel) ||
+        !owner_allows(g))
         return;
     successors_turn(g);
     if (g->record.leases && !group_current_primary(g)->votes)

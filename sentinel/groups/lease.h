@@ -1,30 +1,33 @@
-/* lease.h - a leader that may answer clients only for a while: kv-stash servers without
- * quorum-members.
+/* lease.h - grants and renews the lease without which a primary may not serve clients, for kv-stash
+ * servers without quorum-members.
  *
- * The servers obey tokens (KVSTASH ROLE): each change of leaders has a higher one, and who has
- * promised one follows no order with a lower one any more. The leader answers clients only as long as
- * it has a lease (KVSTASH LEASE). So two never answer at once, though followers copy late.
+ * Role commands (KVSTASH ROLE) carry a token. Each failover has a higher one, and a server that has
+ * promised a token rejects commands with a lower one. The primary serves clients only while it has
+ * a lease (KVSTASH LEASE). So two primaries never serve at once, although replication is
+ * asynchronous.
  *
- *     renewal     a sentinel reads the leader's clock, writes the group's key beat/NAME, provided that
- *                 the group's record is as it was, and then extends the lease from that clock value on.
- *                 It lasts 0.8 of down-after-milliseconds
- *     failover    once the record says that the leader is changed, nobody renews. All servers are told
- *                 to hold for the new token. If the old leader does not answer, its lease is over when
- *                 the beat has not changed for all of down-after; clocks may differ by a fifth in speed.
- *                 Sentinels may have different down-afters: the beat tells how long leases last
- *     others      while all servers that may lead next acknowledge the leader's stream, its lease goes
- *                 on by itself: the engine may pause. The record has them; a new one is told to the
- *                 leader, under a new token, before it may lead; one that is gone for long may lead no
- *                 more, before the leader hears that. The leader gets a new token together with
- *                 a lease, without which it would answer nobody
+ * Renewal: a sentinel reads the primary's clock, writes the key beat/NAME if the group's record is
+ * unchanged, and then extends the lease from that clock value. A lease lasts 0.8 of
+ * down-after-milliseconds.
  *
- * Until a group has its first lease its leader is replaced as redis-sentinel does it.
+ * Failover: once the record shows a failover, no sentinel renews. The sentinel asks all servers to
+ * promise the new token. If the old primary does not answer, its lease has expired when beat/NAME
+ * has not changed for all of down-after-milliseconds; clock rates may differ by a fifth. Sentinels
+ * may differ in that setting, so the key states how long leases last.
  *
- * A redis-server may follow in such a group, and never leads it. If one leads when the sentinels
- * begin, the group has no leases until a kv-stash server leads; nor has it any while all followers are
- * redis-servers, so that one of them can lead.
+ * Successors: while all servers that may be promoted acknowledge the primary's stream, it extends
+ * its own lease, and so survives an etcd outage. The record lists them. The primary learns of a new
+ * one, under a new token, before that may be promoted. One that is down for long ceases to be a
+ * successor before the primary learns that. The primary gets a new token together with a lease, or
+ * it would stop serving.
  *
- * Process: sentinel. Source: the models of leases and promises that were searched for two leaders.
+ * Until its first lease, a group fails over as with redis-sentinel.
+ *
+ * A redis-server may be a replica in such a group, but is never promoted. If one is the primary
+ * when the sentinels start, the group has no leases until a kv-stash server is the primary. Nor
+ * does it have leases while all replicas are redis-servers, so that one of them can be promoted.
+ *
+ * Process: sentinel. Source: models of leases and promises, checked for two primaries at once.
  */
 #ifndef KVSTASH_SENTINEL_LEASE_H
 #define KVSTASH_SENTINEL_LEASE_H
@@ -32,14 +35,15 @@
 #include "sentinel/etcd/store.h"
 #include "sentinel/sentinel.h"
 
-/* Each turn: takes groups over, and renews leases. */
+/* Each turn: polls the servers' states, updates the successors, and renews leases. */
 void lease_turn(struct sentinel *s);
-/* Renews the leader's lease, if that is due: a new leader's as soon as it leads. */
+/* Renews the primary's lease if that is due, as it is right after a promotion. */
 void lease_renew(struct group *g);
-/* An answer has this item for the key beat/NAME. */
-void lease_take_renewal(struct group *g, const struct store_answer *a, const struct store_item *item);
+/* Stores the value of the key beat/NAME from a reply of etcd. */
+void lease_take_renewal(
+    struct group *g, const struct store_answer *a, const struct store_item *item);
 
-/* Has this engine given the group a lease, and a follower heard the leader's token since? */
+/* Has this etcd given the group a lease, and has a replica received the primary's token since? */
 bool lease_has_begun(const struct group *g);
 
 #endif

@@ -5,10 +5,10 @@
 #include "sentinel/groups/groups.h"
 #include "lib/topology/rule.h"
 
-/* A server that was told nothing, as one of an earlier version, stands for leases of the usual
+/* If a server has stored no length, as with an earlier version, assume that of the default
  * down-after-milliseconds. */
 #define ASSUMED_MS 24000
-#define MOST_MS 86400000 /* servers take no longer leases */
+#define MOST_MS 86400000 /* servers reject longer leases */
 
 static int64_t
 longer(int64_t a, int64_t b)
@@ -16,7 +16,8 @@ longer(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-/* What is left of a time that began then, by a clock that may be a fifth faster than the leader's. */
+/* The remainder of a period that began at since_ms. This clock may be a fifth faster than the
+ * primary's. */
 static int64_t
 left_of(int64_t lasts_ms, int64_t since_ms)
 {
@@ -56,7 +57,7 @@ lease_time_given(const struct group *g)
     return length;
 }
 
-/* Of leases that another engine gave until this one got the group. */
+/* The remaining time of leases that another etcd granted before this one took the group over. */
 static int64_t
 inherited(const struct group *g)
 {

@@ -1,9 +1,10 @@
-/* lease_time.h - how long leases last, and how long one from another engine may still run.
+/* lease_time.h - computes how long leases last, including those that a previous etcd granted.
  *
- * A leader that nobody reaches may answer clients until its lease is over, so the next one waits for that. The
- * engine knows how long its own leases last (beat/NAME). If it is lost, the servers tell how long they were: each
- * keeps the longest that it was told (KVSTASH GROUP). So down-after-milliseconds can be lengthened while the
- * sentinels run: a lease is longer only when all that may lead next have heard it.
+ * An unreachable primary may serve clients until its lease expires, so its successor waits for
+ * that. etcd stores the length of its own leases (beat/NAME). If etcd is lost, the servers report
+ * the length: each stores the longest that it has received (KVSTASH GROUP). So an operator can
+ * raise down-after-milliseconds while the sentinels run: leases get longer only when all successors
+ * know the new length.
  *
  * Process: sentinel. Source: tests/play.
  */
@@ -12,15 +13,15 @@
 
 #include "sentinel/sentinel.h"
 
-/* How long the server's lease lasts from now on, by what it told last; 0: it has none. */
+/* The remaining time of the server's lease, by its latest report; 0: it has none. */
 int64_t lease_time_left(const struct server_state *o);
-/* How long a lease lasts that this sentinel gives. */
+/* The length of a lease that this sentinel grants. */
 int64_t lease_time_given(const struct group *g);
-/* How long leases may last from now on, this one and those that others gave. */
+/* The longest time from now that any lease may last, whichever sentinel granted it. */
 int64_t lease_time_longest(const struct group *g);
-/* What the server is to keep: no lease is longer. */
+/* The maximum lease length that the server should store. */
 int64_t lease_time_to_keep(const struct member *m);
-/* For how long an old leader that this engine does not reach may answer clients yet. */
+/* How much longer an unreachable old primary may serve clients. */
 int64_t lease_time_left_elsewhere(const struct group *g);
 
 #endif

@@ -20,14 +20,14 @@
 #include "lib/topology/rule.h"
 
 #define KEY "identity"
-#define REPEAT_MS 300 /* a question without an answer */
+#define REPEAT_MS 300 /* before repeating an unanswered request */
 #define TIMEOUT_MS 3000
 
-/* ---- the engine's identity ------------------------------------------------------------------- */
+/* ---- etcd's identity ------------------------------------------------------------------------- */
 
 struct question {
     struct sentinel *sentinel;
-    unsigned generation; /* how many this sentinel had had */
+    unsigned generation; /* how often this sentinel had changed its etcd by then */
 };
 
 static void
@@ -37,7 +37,7 @@ identified(void *arg, const struct store_answer *a)
     struct etcd_cluster *e = etcd_of(q.sentinel);
     free(arg);
     if (q.generation != e->generation)
-        return; /* it was another one's */
+        return; /* the reply is from a previous etcd */
     e->identifies = false;
     for (unsigned i = 0; i < a->count; i++) {
         const char *text = json_string_value(json_object_get(a->items[i].value, "text"));
@@ -45,10 +45,10 @@ identified(void *arg, const struct store_answer *a)
             snprintf(e->identity, sizeof e->identity, "%s", text);
     }
     if (e->identity[0] && !e->is_external)
-        etcd_cluster_save(e); /* it may be dead when this sentinel begins anew */
+        etcd_cluster_save(e); /* etcd may be dead when this sentinel restarts */
 }
 
-/* Random, and with the address of who made it, for people. */
+/* A random number, and this sentinel's address for human readers. */
 static void
 make_identity(const struct sentinel *s, char text[IDENTITY_MAX + 1])
 {
@@ -61,7 +61,7 @@ make_identity(const struct sentinel *s, char text[IDENTITY_MAX + 1])
         snprintf(text + n, (size_t)(IDENTITY_MAX + 1 - n), "@%.150s:%d", ip, port);
 }
 
-/* Reads it; the first sentinel writes it. */
+/* Reads the identity, and creates it if etcd has none. */
 static void
 identify(struct sentinel *s)
 {
@@ -108,9 +108,9 @@ owner_leave(struct sentinel *s, bool ends)
     owner_restart(s, false);
 }
 
-/* ---- whose a server is ----------------------------------------------------------------------- */
+/* ---- a server's owner ------------------------------------------------------------------------ */
 
-/* It may be asked, and no other server has taken its address. */
+/* It is up and supports KVSTASH, and no other server has taken its address. */
 static bool
 counts(const struct member *m)
 {
@@ -125,17 +125,16 @@ owner_has(const struct member *m)
     return e->identity[0] && strcmp(m->state.etcd, e->identity) == 0;
 }
 
-/* Does it belong to nobody who lives? */
+/* Does it belong to no etcd that still exists? */
 static bool
 is_free(const struct member *m)
 {
     const struct etcd_cluster *e = etcd_of(m->group->sentinel);
-    return !m->state.etcd[0] || strcmp(m->state.etcd, e->left) == 0 ||
-        stored_group_etcd_is_lost(m);
+    return !m->state.etcd[0] || strcmp(m->state.etcd, e->left) == 0 || stored_group_etcd_is_lost(m);
 }
 
-/* Are its data those of a leader that this engine has? A server that was away while its group came to
- * another engine follows there with the old text. */
+/* Does it replicate this primary's data? A server that was down while its group moved to another
+ * etcd does so with the old identity. */
 static bool
 replicates(const struct member *m, const struct member *primary)
 {
@@ -155,7 +154,7 @@ owner_allows(const struct group *g)
         own += counts(m) && owner_has(m);
         others += counts(m) && !owner_has(m);
     }
-    /* with leases the leader was this engine's, and only those lead next that are */
+    /* with leases, the primary belonged to this etcd, and only its servers can be promoted */
     return others == 0 || (own > 0 && g->record.leases);
 }
 
@@ -180,22 +179,22 @@ set_owner(struct member *m, const char *etcd)
 {
     const struct etcd_cluster *e = etcd_of(m->group->sentinel);
     char at[STORED_GROUP_TEXT] = "";
-    /* a server that is told where the engine's members are can tell it when they have lost their disks */
+    /* a server that stores where etcd runs can report that to sentinels that have lost their
+     * disks */
     if (etcd[0] && !e->is_external && m->state.names)
         stored_group_etcd_at(m->group->sentinel, at);
     if (etcd[0] && !e->is_external && m->state.names && !at[0] && !m->group->sentinel->node &&
         clock_ms() - e->identified_ms < TIMEOUT_MS)
         return;
     if (m->state.etcd[0] && etcd[0])
-        log_notice(
-            "moving %s from the etcd cluster '%s' to '%s'", m->name, m->state.etcd, etcd);
+        log_notice("moving %s from the etcd cluster '%s' to '%s'", m->name, m->state.etcd, etcd);
     m->state.claimed_ms = clock_ms();
     peer_ask(m->commands, server_state_on_reply, m, "KVSTASH", "ENGINE", m->state.etcd, etcd,
         m->state.names ? at : NULL, NULL);
 }
 
-/* A leader that was started anew answers, though it is held for down, because it waits to be told to lead;
- * and it could not lead without an engine. */
+/* A restarted primary answers, but is considered down because it waits for its role. It needs an
+ * owner before it can get that role. */
 static bool
 waits_for_role(const struct member *m)
 {
@@ -203,9 +202,9 @@ waits_for_role(const struct member *m)
         clock_ms() - m->state.at_ms < TIMEOUT_MS;
 }
 
-/* Is a to be told before b? The leader is told first: of two engines the one that gets it gets all. But if
- * the old engine may live (memory_is_silent), the leader is told last: no follower can lead under that one
- * any more when this engine begins to give leases. */
+/* Should the sentinel claim a before b? The primary comes first: the etcd that gets it gets all.
+ * But if the old etcd may be alive (stored_group_is_silent), the primary comes last. Then the old
+ * etcd can no longer promote a replica when this one starts to grant leases. */
 static bool
 comes_first(const struct member *a, const struct member *b, const struct member *primary, bool last)
 {
@@ -216,7 +215,7 @@ comes_first(const struct member *a, const struct member *b, const struct member 
     return strcmp(a->name, b->name) < 0;
 }
 
-/* Who is to be told next; NULL: nobody, or not yet, or another engine has the group. */
+/* Returns the next server to claim. NULL: none, or not yet, or another etcd owns the group. */
 static struct member *
 next_to_claim(const struct group *g)
 {
@@ -224,8 +223,8 @@ next_to_claim(const struct group *g)
     const struct node_hooks *hooks = g->sentinel->hooks;
     bool led = counts(primary) && owner_has(primary), silent = stored_group_is_silent(g);
     for (struct member *m = NULL; (m = member_next(g, m));) {
-        if ((m->down && !waits_for_role(m)) || m->refuses_kvstash || (m->info_ms && !m->is_kvstash) ||
-            owner_has(m) || (hooks && hooks->is_strange(m)))
+        if ((m->down && !waits_for_role(m)) || m->refuses_kvstash ||
+            (m->info_ms && !m->is_kvstash) || owner_has(m) || (hooks && hooks->is_strange(m)))
             continue;
         bool known = m->is_kvstash && m->state.at_ms;
         bool free = is_free(m) || silent || (led && replicates(m, primary));

@@ -1,46 +1,48 @@
-/* owner.h - a group of kv-stash servers belongs to one engine.
+/* owner.h - ensures that only one etcd cluster manages a group of kv-stash servers.
  *
- * Two engines may come to be: sentinels that did not hear each other founded one each, or their files
- * name different ones. No token could stop their two leaders, since each engine has its own. So each
- * engine has an identity, a text that the first sentinel wrote into it, and servers keep the text of
- * the engine that they belong to (KVSTASH ENGINE, a compare-and-set).
+ * Two etcd clusters can arise: sentinels that could not reach each other founded one each, or their
+ * files name different ones. Tokens cannot prevent two primaries then, because each etcd issues its
+ * own. So each etcd has an identity, a text that the first sentinel writes into it, and each server
+ * stores the identity of its owner (KVSTASH ENGINE, a compare-and-set).
  *
- *     claim      the leader is told first, before it gets a token or a lease, then its followers.
- *                If the leader is dead, they are told one after the other in the order of their
- *                addresses: of two engines the one that gets the first gets all
- *     compare    a sentinel changes nothing in a group whose leader has another text, and only has
- *                servers lead that have the own one: they tell it with their promise to hold
- *     go over    it leaves its engine for one that has groups, if it has none (engine.c). If the
- *                engine that it left has no majority without its member, what belonged to that belongs
- *                to the new one
- *                So does a server that copies from a leader which belongs to the new one
- *     loss       memory.h tells when an engine is seen to be gone for good. Else it may be out of reach, and
- *                only an administrator knows: KVSTASH ROLE token free
+ * Claim: a sentinel claims the primary before that gets a token or a lease, and then the replicas.
+ * If the primary is dead, it claims the replicas one by one in address order, so the etcd that gets
+ * the first gets all.
  *
- * Servers without KVSTASH take no part, and are led as redis-sentinel does it.
+ * Compare: a sentinel changes nothing in a group whose primary has another identity, and promotes
+ * only servers that have its own. They report it with their promise.
  *
- * Process: sentinel. Fails: logged; the group's leader stays meanwhile.
+ * Switch: a sentinel whose etcd owns no group leaves it for one that does (etcd_cluster.c). If the
+ * old etcd has no majority without this sentinel's member, its servers pass to the new one. So does
+ * a server that replicates a primary of the new etcd.
+ *
+ * Loss: stored_group.h detects when an etcd is gone for good. Otherwise it may only be unreachable,
+ * and an administrator must decide: KVSTASH ROLE token free.
+ *
+ * Servers without KVSTASH have no owner, and the sentinel manages them as redis-sentinel does.
+ *
+ * Process: sentinel. Fails: logged; the group keeps its primary meanwhile.
  */
 #ifndef KVSTASH_SENTINEL_OWNER_H
 #define KVSTASH_SENTINEL_OWNER_H
 
 #include "sentinel/sentinel.h"
 
-/* Each turn: names the engine, and claims groups for it. */
+/* Each turn: reads or creates etcd's identity, and claims groups for it. */
 void owner_turn(struct sentinel *s);
-/* The engine is another one now, or, if `same`, has lost data. */
+/* Call it when etcd was replaced or, if `same`, has lost data. */
 void owner_restart(struct sentinel *s, bool same);
-/* This sentinel gives its engine up; ends: nobody can use that any more. */
+/* This sentinel leaves its etcd. ends: that etcd becomes unusable. */
 void owner_leave(struct sentinel *s, bool ends);
 
-/* May this sentinel change who leads, and give leases? */
+/* May this sentinel run failovers and grant leases for the group? */
 bool owner_allows(const struct group *g);
-/* Does the server belong to this sentinel's engine? */
+/* Does the server belong to this sentinel's etcd? */
 bool owner_has(const struct member *m);
-/* A server on whose account this sentinel may change nothing, since it belongs to another engine.
- * NULL: there is none. */
+/* Returns a server that keeps this sentinel from managing the group, because it belongs to another
+ * etcd. NULL: there is none. */
 const struct member *owner_rival(const struct group *g);
-/* The server belongs to no engine any more. */
+/* Releases the server from this etcd. */
 void owner_free(struct member *m);
 
 #endif

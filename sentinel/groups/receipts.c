@@ -14,9 +14,9 @@
 #include "sentinel/lines.h"
 
 #define DIGITS 17      /* of a checksum, with the byte that follows it */
-#define ABSENT_MS 5000 /* for servers that may have a receipt, as for a blank leader's heirs */
+#define ABSENT_MS 5000 /* the wait for servers that may have a receipt, as in successors.c */
 
-/* The next checksum of a list, which then begins after it; 0: there is none. */
+/* Reads the next checksum, and advances *list; 0: there is none. */
 static uint64_t
 next_receipt(const char **list)
 {
@@ -43,8 +43,8 @@ has_own_data(const struct member *m)
     return m->state.managed && m->state.data != 0 && m->state.backup == 0;
 }
 
-/* A silent server counts only if it may lead. A sentinel also knows servers that have left long
- * ago, and the group would wait for them for ever. */
+/* A silent server counts only if it is the recorded primary or a successor. A sentinel also knows
+ * servers that left long ago, and the group would wait for them for ever. */
 static bool
 keeps_receipt(const struct member *m, uint64_t argument)
 {
@@ -126,7 +126,7 @@ receipts_take(struct member *m, const char *state, bool had_lease)
     }
 }
 
-/* ---- what the servers keep ------------------------------------------------------------------- */
+/* ---- the receipts that servers store --------------------------------------------------------- */
 
 static bool
 may_be_in_use(const struct group *g, uint64_t argument)

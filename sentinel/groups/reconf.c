@@ -1,4 +1,4 @@
-/* follow.c - see follow.h. */
+/* reconf.c - see reconf.h. */
 #include "sentinel/groups/reconf.h"
 
 #include <stdio.h>
@@ -18,10 +18,10 @@
 #include "lib/topology/rule.h"
 
 #define EVENT_INTERVAL_MS 5000
-#define ANSWER_MS 1000 /* an older answer of the engine does not tell how it is now */
-#define LATE_MS 5000   /* a server that strays for longer is brought back by any sentinel */
+#define ANSWER_MS 1000 /* a slower reply from etcd is stale */
+#define LATE_MS 5000   /* after this long, any sentinel corrects a server */
 
-/* Is the leader this server, at another address? */
+/* Is the primary this same server, at another address? */
 static bool
 is_itself(const struct member *m, const struct endpoint *primary)
 {
@@ -49,9 +49,9 @@ reconf_replicates(const struct member *m, const struct endpoint *primary)
         endpoint_is_host(primary, m->upstream_host, m->group->sentinel->settings.resolve);
 }
 
-/* ---- behind a change of leaders -------------------------------------------------------------- */
+/* ---- after a failover ------------------------------------------------------------------------ */
 
-/* How many copy, or begin to. */
+/* Counts the replicas that sync, or are about to. */
 static int64_t
 count_syncing(const struct group *g)
 {
@@ -68,7 +68,7 @@ reconfigure(struct member *m, const char *event)
     event_member(LOG_LEVEL_NOTICE, event, m);
 }
 
-/* There is no time left to tell one after the other. */
+/* No time is left to reconfigure the replicas one by one. */
 static void
 reconfigure_all(struct group *g)
 {
@@ -78,7 +78,7 @@ reconfigure_all(struct group *g)
             reconfigure(m, "+slave-reconf-sent-be");
 }
 
-/* The new primary's clients wait until this replica follows it. */
+/* The new primary's clients wait until this server replicates it. */
 static bool
 is_awaited(const struct member *m)
 {
@@ -128,11 +128,16 @@ reconf_track_progress(struct member *m)
     }
 }
 
-/* ---- servers that stray ---------------------------------------------------------------------- */
+/* ---- misconfigured servers ------------------------------------------------------------------- */
 
-enum misconfig { MISCONFIG_NONE, MISCONFIG_IS_PRIMARY, MISCONFIG_UNMANAGED, MISCONFIG_WRONG_PRIMARY };
+enum misconfig {
+    MISCONFIG_NONE,
+    MISCONFIG_IS_PRIMARY,
+    MISCONFIG_UNMANAGED,
+    MISCONFIG_WRONG_PRIMARY
+};
 
-/* Is this sentinel to bring the server back? The keeper may live, and not reach it. */
+/* Should this sentinel correct the server? The coordinator may be alive, but not reach it. */
 static bool
 should_correct(const struct member *m)
 {
@@ -140,15 +145,16 @@ should_correct(const struct member *m)
     return consensus_is_coordinator(m->group) || clock_ms() - since > LATE_MS;
 }
 
-/* Has the leader the token that its followers are to hear with their orders? A leader that first hears of a
- * higher one from them steps down. */
+/* Does the primary have the token that its replicas would get with their commands? A primary steps
+ * down if it first learns of a higher token from a replica. */
 static bool
 primary_has_token(const struct group *g)
 {
-    return !g->record.leases || !g->primary->is_kvstash || g->primary->state.leads >= g->record.epoch;
+    return !g->record.leases || !g->primary->is_kvstash ||
+        g->primary->state.leads >= g->record.epoch;
 }
 
-/* Servers that vote may have elected this one: the leader must have said since that it leads. */
+/* Servers that vote may have elected `m`, so the primary must have confirmed its role since. */
 static bool
 primary_is_confirmed(const struct member *primary, const struct member *m)
 {
@@ -163,29 +169,31 @@ find_misconfig(const struct member *m)
     const struct member *primary = g->primary;
     const struct node_hooks *hooks = g->sentinel->hooks;
     if (m->role != ROLE_REPLICA || (hooks && hooks->is_strange(m)) ||
-        g->failover.state != FAILOVER_IDLE || g->record.changing || !consensus_is_fresh(g->sentinel) ||
-        !should_correct(m) || primary->down || primary->reported != ROLE_PRIMARY || !primary->info_ms ||
-        !owner_allows(g) || !primary_has_token(g) || !primary_is_confirmed(primary, m) ||
-        is_itself(m, &primary->at))
+        g->failover.state != FAILOVER_IDLE || g->record.changing ||
+        !consensus_is_fresh(g->sentinel) || !should_correct(m) || primary->down ||
+        primary->reported != ROLE_PRIMARY || !primary->info_ms || !owner_allows(g) ||
+        !primary_has_token(g) || !primary_is_confirmed(primary, m) || is_itself(m, &primary->at))
         return MISCONFIG_NONE;
     if (m->reported == ROLE_PRIMARY)
         return MISCONFIG_IS_PRIMARY;
     if (g->record.leases && m->is_kvstash && m->state.at_ms && !m->state.managed)
-        return MISCONFIG_UNMANAGED; /* it was never told that sentinels say whom it follows */
-    /* who changes the leader tells the followers some at a time, those that are down not at all, and may die
-     * before all know: redis-sentinel waits long for it, a cluster does not */
+        return MISCONFIG_UNMANAGED; /* it does not know yet that sentinels manage its role */
+    /* A failover reconfigures a few replicas at a time and skips those that are down, and its
+     * sentinel may die before the end. redis-sentinel waits long for it; a cluster does not. */
     int64_t patience_ms = g->sentinel->node ? LATE_MS : g->failover_timeout_ms;
     bool long_ago = clock_ms() - m->upstream_ms > patience_ms;
-    return !reconf_replicates(m, &primary->at) && (m->upstream_host[0] == '?' || long_ago) ? MISCONFIG_WRONG_PRIMARY
-                                                                                 : MISCONFIG_NONE;
+    return !reconf_replicates(m, &primary->at) && (m->upstream_host[0] == '?' || long_ago)
+        ? MISCONFIG_WRONG_PRIMARY
+        : MISCONFIG_NONE;
 }
 
-/* One that does not obey yet is told again and again, and clients only now and then. */
+/* Sends the command each time, but limits the rate of events. */
 static void
 correct_server(struct member *m, enum misconfig how)
 {
     reconf_send(m, &m->group->primary->at);
-    if (how == MISCONFIG_UNMANAGED || (m->corrected_ms && clock_ms() - m->corrected_ms < EVENT_INTERVAL_MS))
+    if (how == MISCONFIG_UNMANAGED ||
+        (m->corrected_ms && clock_ms() - m->corrected_ms < EVENT_INTERVAL_MS))
         return;
     m->corrected_ms = clock_ms();
     if (how == MISCONFIG_IS_PRIMARY)
@@ -194,7 +202,8 @@ correct_server(struct member *m, enum misconfig how)
         event_member(LOG_LEVEL_NOTICE, "+fix-slave-config", m);
 }
 
-/* A question to the engine. The group or the server may be gone when the answer comes. */
+/* A pending check of the record in etcd. The group or the server may be gone when the reply
+ * arrives. */
 struct record_check {
     struct sentinel *sentinel;
     char group[GROUP_NAME_MAX + 1];
@@ -212,9 +221,9 @@ on_record_checked(void *arg, const struct store_answer *a)
     if (g)
         g->checks_record = false;
     if (a->result == STORE_REFUSED)
-        consensus_sync_now(d->sentinel); /* another sentinel changes the leader, or has done it */
-    else if (a->result == STORE_DONE && how != MISCONFIG_NONE && g->record.revision == d->revision &&
-        clock_ms() - d->asked_ms < ANSWER_MS)
+        consensus_sync_now(d->sentinel); /* another sentinel has started a failover */
+    else if (a->result == STORE_DONE && how != MISCONFIG_NONE &&
+        g->record.revision == d->revision && clock_ms() - d->asked_ms < ANSWER_MS)
         correct_server(m, how);
     free(d);
 }

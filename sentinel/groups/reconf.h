@@ -1,33 +1,35 @@
-/* follow.h - whom servers follow: they get their orders, and those that stray are brought back.
+/* reconf.h - points replicas at their group's primary, after a failover or when they are
+ * misconfigured.
  *
- * Behind a change of leaders the others are told some at a time (parallel-syncs), as each may need a
- * copy of all data. Who does not answer, or begins no copy in time, is passed over, and brought
- * back later.
+ * After a failover the sentinel reconfigures a few replicas at a time (parallel-syncs), because
+ * each may need a full sync. It skips a replica that does not answer or does not start to sync in
+ * time, and corrects it later.
  *
- * A server strays if it leads by itself, or follows somebody else than the group's leader. But it may
- * also be the one that another sentinel has just promoted: a sentinel reads the engine about once a
- * second. So before it brings a server back it asks the engine whether the group's record is still
- * as it knows it. Whoever changes a leader has changed the record before.
+ * A replica is misconfigured if it acts as a primary, or replicates a server other than the group's
+ * primary. But another sentinel may just have promoted it, and sentinels read etcd only about once
+ * a second. So before a correction the sentinel checks in etcd that the group's record is
+ * unchanged. Every failover changes the record first.
  *
- * One sentinel brings servers back at once. If it lives, and does not reach the server, the others do it
- * some seconds later.
+ * The group's coordinator (consensus_is_coordinator) corrects servers at once. If it is alive but
+ * does not reach the server, the other sentinels do so some seconds later.
  *
- * Process: sentinel. Fails: without an answer of the engine the server stays as it is.
+ * Process: sentinel. Fails: if etcd does not answer, the server stays as it is.
  */
 #ifndef KVSTASH_SENTINEL_GROUPS_RECONF_H
 #define KVSTASH_SENTINEL_GROUPS_RECONF_H
 
 #include "sentinel/sentinel.h"
 
-/* By whichever order the server takes. */
+/* Makes the server replicate this primary, by KVSTASH ROLE or REPLICAOF. */
 void reconf_send(struct member *m, const struct endpoint *primary);
-/* Does it say that it follows this one? */
+/* Does it report that it replicates this primary? */
 bool reconf_replicates(const struct member *m, const struct endpoint *primary);
-/* The chosen one leads, and the others are told. True: nobody is left, or failover-timeout is over. */
+/* Points further replicas at the promoted server. True: all are done, or failover-timeout has
+ * passed. */
 bool reconf_replicas(struct group *g);
-/* Meanwhile INFO of a follower has come: how far is it? */
+/* Updates a replica's progress in that step from its new INFO. */
 void reconf_track_progress(struct member *m);
-/* INFO of a follower has come: it is brought back if it strays. */
+/* Corrects a replica if its new INFO shows that it is misconfigured. */
 void reconf_check(struct member *m);
 
 #endif

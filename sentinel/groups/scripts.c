@@ -15,7 +15,7 @@
 #define WAITING_MAX 256u
 #define RETRIES_MAX 10
 #define WORDS_MAX 16
-#define FORK_FAILED 99 /* told in the place of a signal, as by redis-sentinel */
+#define FORK_FAILED 99 /* reported as the signal, as redis-sentinel does */
 
 struct script {
     struct script *next;
@@ -23,7 +23,7 @@ struct script {
     char *argv[WORDS_MAX + 1];
     ev_child child;
     pid_t pid;       /* 0: it does not run */
-    int64_t from_ms; /* when it began; if it does not run: not before */
+    int64_t from_ms; /* when it started; while it waits: its earliest start */
     int tries;
 };
 
@@ -104,7 +104,7 @@ exec_script(char **argv)
     signal(SIGPIPE, SIG_DFL);
     close_range(3, ~0U, 0); /* libcurl's connections */
     execv(argv[0], argv);
-    _exit(2); /* not to be repeated */
+    _exit(2); /* status 2 prevents a retry */
 }
 
 static void
@@ -137,7 +137,7 @@ scripts_turn(struct sentinel *s)
         if (x->pid && now - x->from_ms > s->periods.script_runtime) {
             event_plain(s, LOG_LEVEL_WARNING, "-script-timeout", NULL, "%s %d", x->argv[0], x->pid);
             kill(x->pid, SIGKILL);
-            x->from_ms = now; /* told once */
+            x->from_ms = now; /* report it only once */
         } else if (!x->pid && now >= x->from_ms && s->scripts->running < RUNNING_MAX) {
             start(s, x);
         }

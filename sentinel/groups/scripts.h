@@ -1,7 +1,7 @@
-/* scripts.h - programs of the administrator's that are run when something happens.
+/* scripts.h - queues and runs notification-script and client-reconfig-script.
  *
- * At most 16 run at once, the others wait. One that ends with status 1 or by a signal is run again
- * later, up to 10 times; one that runs for more than a minute is killed.
+ * At most 16 run at once, and the others wait. The sentinel retries a script that exits with status
+ * 1 or by a signal, for up to 10 runs. It kills one that runs for more than a minute.
  *
  * Process: sentinel. Fails: -script-error.
  */

@@ -11,7 +11,8 @@
 #define PINGS_MISSED 5
 #define INFOS_MISSED 3
 
-/* A server that votes copies the writes that it lacks before it leads (replica/votes.h). */
+/* A server that votes fetches its missing writes before it becomes the primary
+ * (replica/votes.h). */
 static bool
 is_recent(const struct member *m)
 {

@@ -1,6 +1,6 @@
-/* select.h - which follower is the best one, as redis-sentinel chooses it.
+/* select.h - selects the best replica to promote, as redis-sentinel does.
  *
- * Groups without leases go by this alone. With leases it tells only whether there is anybody (elect.h decides).
+ * Groups without leases use only this. With leases it only finds a candidate, and elect.h decides.
  *
  * Process: sentinel.
  */
@@ -9,9 +9,9 @@
 
 #include "sentinel/sentinel.h"
 
-/* NULL: none may lead. */
+/* NULL: no replica is eligible. */
 struct member *select_best(const struct group *g);
-/* Does it answer, and may it lead? */
+/* Does it answer, and does its priority allow a promotion? */
 bool select_is_eligible(const struct member *m);
 
 #endif

@@ -1,4 +1,4 @@
-/* orders.c - see orders.h. */
+/* server_state.c - see server_state.h. */
 #include "sentinel/groups/server_state.h"
 
 #include <inttypes.h>
@@ -17,13 +17,14 @@
 #include "sentinel/peer.h"
 
 #define TIMEOUT_MS 3000
-#define COMPLAIN_MS 10000 /* from one line of the log to the next */
+#define COMPLAIN_MS 10000 /* between log lines */
 #define DIGITS 24
-#define TOKEN_MOST (UINT64_MAX >> 2) /* what is higher is garbage, and would use up all numbers */
+#define TOKEN_MOST (UINT64_MAX >> 2) /* a higher token is garbage, and would exhaust the range */
 
-/* ---- what a server says ---------------------------------------------------------------------- */
+/* ---- the server's state ---------------------------------------------------------------------- */
 
-/* Its tokens may equal this group's by chance: it must get no lease, and is no leader here. */
+/* A server of another shard may have this group's tokens by chance. It must get no lease, and is
+ * not the primary here. */
 static bool
 is_foreign(const struct member *m, const char *state)
 {
@@ -35,7 +36,7 @@ is_foreign(const struct member *m, const char *state)
         !hooks->admits(g, m->at.ip, m->at.port);
 }
 
-/* For a server of 0.9.0, INFO and the older fields tell a part of this. */
+/* For a server of 0.9.0, this derives some values from INFO and the older fields. */
 static void
 take_durability(struct member *m, const char *state)
 {
@@ -108,7 +109,7 @@ server_state_parse(struct member *m, const struct resp_value *v)
     take_in_sync(o, v->text);
     receipts_take(m, v->text, lease_has_begun(m->group));
     if (o->token > m->group->sentinel->epoch && o->token < TOKEN_MOST)
-        m->group->sentinel->epoch = o->token; /* the next one is to be higher */
+        m->group->sentinel->epoch = o->token; /* the next token must be higher */
     return true;
 }
 
@@ -123,20 +124,22 @@ server_state_on_reply_logged(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
     int64_t now = clock_ms();
-    if (server_state_parse(m, v) || v->type != RESP_ERROR || now - m->state.complained_ms < COMPLAIN_MS)
+    if (server_state_parse(m, v) || v->type != RESP_ERROR ||
+        now - m->state.complained_ms < COMPLAIN_MS)
         return;
-    m->state.complained_ms = now; /* orders are repeated */
+    m->state.complained_ms = now; /* the command will be repeated */
     log_warning("%s rejected a command from this sentinel: %s", m->name, v->text);
 }
 
-/* One that does not tell its state is led like a redis-server, until the next connection to it. */
+/* The sentinel treats a server that refuses KVSTASH STATE as a redis-server, until it
+ * reconnects. */
 static void
 stated(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
     if (server_state_parse(m, v)) {
         if (m->group->record.leases && !m->state.managed)
-            watch_request_info(m); /* with the answer it gets its orders (change_heard) */
+            watch_request_info(m); /* failover_on_info then assigns its role */
         return;
     }
     m->state.asked_ms = clock_ms(); /* not again at once */
@@ -152,22 +155,24 @@ stated(void *arg, const struct resp_value *v)
             m->name, v->text);
 }
 
-/* ---- orders ---------------------------------------------------------------------------------- */
+/* ---- role commands --------------------------------------------------------------------------- */
 
-/* While this sentinel tells followers of the next leader, another one may take a server into the record, with a
- * higher token. A leader that first hears of that one from a follower steps down. */
+/* While this sentinel reconfigures replicas, another one may add a server to the record, with a
+ * higher token. A primary steps down if it first learns of that token from a replica. */
 static uint64_t
 command_token(const struct group *g, bool is_for_replica)
 {
     const struct failover *c = &g->failover;
     bool early = is_for_replica && c->state == FAILOVER_RECONFIGURING &&
         group_current_primary(g)->state.leads < g->record.epoch;
-    return early || c->state == FAILOVER_PROMISING || c->state == FAILOVER_PROMOTING ? c->epoch
-                                                                            : g->record.epoch;
+    return early || c->state == FAILOVER_PROMISING || c->state == FAILOVER_PROMOTING
+        ? c->epoch
+        : g->record.epoch;
 }
 
 void
-server_state_set_role(struct member *m, const char *role, const struct endpoint *primary, peer_answer *answer)
+server_state_set_role(
+    struct member *m, const char *role, const struct endpoint *primary, peer_answer *answer)
 {
     const struct group *g = m->group;
     const char *name = group_name_for_servers(g);

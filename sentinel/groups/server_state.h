@@ -1,9 +1,10 @@
-/* orders.h - what a kv-stash server says of its role (KVSTASH STATE), and what it is told (KVSTASH ROLE).
+/* server_state.h - reads a kv-stash server's state (KVSTASH STATE), and sends it role commands
+ * (KVSTASH ROLE).
  *
- * Each order has a token, and each answer is the server's state, so a sentinel sees at once what its order has led
- * to. A server that has promised a higher token obeys no lower one.
+ * Each role command carries a token, and its reply is the server's state, so the sentinel sees the
+ * effect at once. A server that has promised a token rejects lower ones.
  *
- * Process: sentinel. Fails: an order without an answer is given again.
+ * Process: sentinel. Fails: callers repeat an unanswered command.
  */
 #ifndef KVSTASH_SENTINEL_GROUPS_SERVER_STATE_H
 #define KVSTASH_SENTINEL_GROUPS_SERVER_STATE_H
@@ -18,23 +19,27 @@ server_state_is_loading(const struct server_state *o)
     return o->data == SERVER_STATE_LOADING;
 }
 
-/* As far as the server has said: has it never led with a token, and no data of a leader that did? */
+/* By its latest report: has the server never been a primary with a token, and has no data from
+ * one? */
 static inline bool
 server_state_is_blank(const struct server_state *o)
 {
     return !o->leads && !o->led && !o->data;
 }
 
-/* Asks for the server's state, if the last one is older than that. */
+/* Requests the server's state if the last one is older than `period` milliseconds. */
 void server_state_poll(struct member *m, int64_t period);
-/* A server has answered KVSTASH. False: with an error, or it is foreign (struct orders). */
+/* Parses the reply to a KVSTASH command. False: it is an error, or the server is in another group
+ * (is_foreign). */
 bool server_state_parse(struct member *m, const struct resp_value *v);
-/* The same, for peer_ask; an error needs no word, since the next state tells. arg: the member. */
+/* The same as a callback for peer_ask. It ignores errors, since the next state shows the result.
+ * arg: the member. */
 void server_state_on_reply(void *arg, const struct resp_value *v);
 /* The same; an error is logged. */
 void server_state_on_reply_logged(void *arg, const struct resp_value *v);
 
-/* role: HOLD, LEAD, ADOPT, FOLLOW or FREE. leader: whom to follow; else NULL. */
+/* role: HOLD, LEAD, ADOPT, FOLLOW or FREE. primary: the server to replicate with FOLLOW; else
+ * NULL. */
 void server_state_set_role(
     struct member *m, const char *role, const struct endpoint *primary, peer_answer *answer);
 /* Sends the record's list for write-quorum in-sync, unless neither side uses that option. */

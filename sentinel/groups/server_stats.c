@@ -1,4 +1,4 @@
-/* told.c - see told.h. */
+/* server_stats.c - see server_stats.h. */
 #include "sentinel/groups/server_stats.h"
 
 #include <inttypes.h>
@@ -10,12 +10,12 @@
 #include "sentinel/lines.h"
 
 #define OLD_PERIODS 2 /* of INFO */
-/* Signs of life that a leader sends from one acknowledgement of a follower to the next, in bytes. A follower that
- * lacks no more, and has acknowledged something a second ago, is shown without a lag, though the last bytes may
- * be a client's small write. */
+/* The bytes of keepalives that a primary sends between two acknowledgements of a replica. A replica
+ * that lacks no more, and has acknowledged within the last second, shows no lag, although the last
+ * bytes may be a client's small write. */
 #define KEEPALIVE_BYTES 512u
 
-/* The line "slaveN:ip=...,port=...,state=...,offset=..." of this follower; NULL: there is none. */
+/* Finds this replica's line "slaveN:ip=...,port=...,state=...,offset=..."; NULL: there is none. */
 static const char *
 find_line(const struct member *replica, const char *info)
 {

@@ -1,4 +1,4 @@
-/* memory.c - see memory.h. */
+/* stored_group.c - see stored_group.h. */
 #include "sentinel/groups/stored_group.h"
 
 #include <inttypes.h>
@@ -23,12 +23,12 @@
 #include "lib/topology/rule.h"
 
 #define DIGITS 24
-#define REPEAT_MS 1000  /* from one attempt to tell a server to the next */
-#define YOUNG_MS 30000  /* a new sentinel may not have met servers that are away */
+#define REPEAT_MS 1000  /* between attempts to update a server */
+#define YOUNG_MS 30000  /* a new sentinel may not know servers that are down */
 #define ANSWERS_MS 3000 /* servers are asked every second */
-#define SILENT_MS 10000 /* without a word an engine has given the group up */
+#define SILENT_MS 10000 /* after this much silence an etcd has given the group up */
 
-/* ---- lists of addresses ------------------------------------------------------------------------ */
+/* ---- lists of addresses ---------------------------------------------------------------------- */
 
 static bool
 read_address(const char *text, struct endpoint *at, bool names)
@@ -40,7 +40,8 @@ read_address(const char *text, struct endpoint *at, bool names)
     return endpoint_set(at, host, atoi(word.port), names) == ENDPOINT_OK;
 }
 
-/* The next one of a text such as "10.0.0.1:7000 [::1]:7001", which begins behind it then. False: there is none. */
+/* Reads the next word of a text such as "10.0.0.1:7000 [::1]:7001", and advances *text. False:
+ * there is none. */
 static bool
 next_word(const char **text, char word[ENDPOINT_TEXT])
 {
@@ -58,7 +59,7 @@ next_address(const char **text, struct endpoint *at, bool names)
     if (!next_word(text, word))
         return false;
     if (!read_address(word, at, names))
-        at->port = -1; /* nobody's */
+        at->port = -1; /* matches no server */
     return true;
 }
 
@@ -99,9 +100,10 @@ stored_group_count(const struct group *g)
     return most;
 }
 
-/* ---- what servers are told ----------------------------------------------------------------------- */
+/* ---- writing to the servers ------------------------------------------------------------------ */
 
-/* The leader first, then those that may lead next. A new one leads before the followers are told, and then clients. */
+/* Lists the primary, then its successors. A promoted server counts as the primary even before the
+ * replicas are reconfigured. */
 static bool
 list_members(const struct group *g, char text[STORED_GROUP_TEXT])
 {
@@ -114,8 +116,8 @@ list_members(const struct group *g, char text[STORED_GROUP_TEXT])
     return all;
 }
 
-/* The sentinels that run the engine's members. False: not all are known. An engine that somebody else runs is
- * never lost with sentinels: the text stays empty. */
+/* Lists the sentinels that run etcd's members. False: some are unknown. The text stays empty for an
+ * external etcd, which is not lost together with sentinels. */
 static bool
 list_etcd_hosts(const struct sentinel *s, char text[STORED_GROUP_TEXT])
 {
@@ -141,7 +143,7 @@ list_etcd_hosts(const struct sentinel *s, char text[STORED_GROUP_TEXT])
     return text[0] != '\0';
 }
 
-/* All that watch the group, in the order of their ids, so that each of them writes the same. */
+/* Lists the sentinels that watch the group, sorted by ID so that all write the same text. */
 static void
 list_sentinels(const struct group *g, char text[STORED_GROUP_TEXT])
 {
@@ -172,13 +174,15 @@ stored_group_etcd_at(const struct sentinel *s, char text[STORED_GROUP_TEXT])
         text[0] = '\0';
 }
 
-/* One sentinel tells it, of those that do: the last version, which knows no relays, does not. */
+/* The live sentinel with the lowest ID updates the servers. Versions without relays cannot, and do
+ * not count. */
 static bool
 should_update(const struct group *g)
 {
     const struct sentinel *s = g->sentinel;
     for (const struct other_sentinel *o = s->others; o; o = o->next)
-        if (o->relays && consensus_is_alive(s, o) && other_watches(o, g->name) && strcmp(o->id, s->id) < 0)
+        if (o->relays && consensus_is_alive(s, o) && other_watches(o, g->name) &&
+            strcmp(o->id, s->id) < 0)
             return false;
     return true;
 }
@@ -187,7 +191,8 @@ static void
 update_servers(struct group *g)
 {
     const struct etcd_cluster *e = etcd_of(g->sentinel);
-    char members[STORED_GROUP_TEXT] = "", etcd_at[STORED_GROUP_TEXT] = "", sentinels[STORED_GROUP_TEXT] = "";
+    char members[STORED_GROUP_TEXT] = "", etcd_at[STORED_GROUP_TEXT] = "",
+         sentinels[STORED_GROUP_TEXT] = "";
     const char *known_as = group_name_for_servers(g);
     char leases_ms[DIGITS], receipts[RECEIPTS_TEXT];
     bool settled = group_votes(g) || (g->record.leases && g->renewal.revision);
@@ -208,7 +213,8 @@ update_servers(struct group *g)
             continue;
         o->reminded_ms = clock_ms();
         snprintf(leases_ms, sizeof leases_ms, "%" PRId64, longest);
-        peer_ask(m->commands, server_state_on_reply, m, "KVSTASH", "GROUP", e->identity, members, etcd_at,
+        peer_ask(m->commands, server_state_on_reply, m, "KVSTASH", "GROUP", e->identity, members,
+            etcd_at,
             !o->names      ? NULL
                 : known_as ? known_as
                            : "",
@@ -216,7 +222,7 @@ update_servers(struct group *g)
     }
 }
 
-/* ---- what servers tell --------------------------------------------------------------------------- */
+/* ---- learning from the servers --------------------------------------------------------------- */
 
 static bool
 has_member(const struct group *g, const struct endpoint *at)
@@ -224,8 +230,8 @@ has_member(const struct group *g, const struct endpoint *at)
     return endpoint_is_same(at, &g->primary->at) || member_find(g, at);
 }
 
-/* This happens in each turn while the leader is down, and a failover must not wait for a name server: names are
- * looked up only of servers that are new. */
+/* This runs in each turn while the primary is down, and a failover must not wait for DNS. So it
+ * resolves only the names of new servers. */
 void
 stored_group_add(struct group *g, const char *address)
 {
@@ -240,7 +246,7 @@ stored_group_add(struct group *g, const char *address)
         event_member(LOG_LEVEL_NOTICE, "+slave", m);
 }
 
-/* A leader names its followers itself, but not those that are away. SENTINEL RESET forgets these. */
+/* A primary's INFO lists its replicas, except those that are down. SENTINEL RESET forgets those. */
 static void
 find_members(struct group *g)
 {
@@ -259,8 +265,8 @@ find_members(struct group *g)
     }
 }
 
-/* Does a server that says these words mean the group? Others may have the same name, so one that has a leader is meant
- * only if the server also names one of its servers. */
+/* Is the greeting for this group? Other groups may have the same name. So while the primary is up,
+ * the greeting must also list one of the group's servers. */
 static bool
 greeting_matches(const struct group *g, char *const words[], int n)
 {
@@ -286,7 +292,7 @@ may_be_known(const struct group *g, const char *run_id)
     return false;
 }
 
-/* "10.0.0.4/6379/RUN-ID": the server that speaks, which may have moved. */
+/* Adds the sender, "10.0.0.4/6379/RUN-ID", which may have moved. */
 static void
 add_sender(struct group *g, const char *word)
 {
@@ -301,7 +307,7 @@ add_sender(struct group *g, const char *word)
 void
 stored_group_on_greeting(struct sentinel *s, char *const words[], int n)
 {
-    bool by_hand = !strchr(words[0], '/'); /* else they are as the server knew them once */
+    bool by_hand = !strchr(words[0], '/'); /* a server's list may be out of date */
     for (struct group *g = s->groups; g && !s->node; g = g->next) {
         if (!identity_admits_greeting(g, words, n) || !greeting_matches(g, words, n))
             continue;
@@ -323,10 +329,10 @@ stored_group_turn(struct sentinel *s)
     }
 }
 
-/* ---- is the old engine gone? ----------------------------------------------------------------------- */
+/* ---- is the old etcd gone? ------------------------------------------------------------------- */
 
-/* Where the members are of the engine to which this server belongs: it may not have been told yet, and
- * another one knows. */
+/* The addresses of the sentinels that run this server's etcd. It may not have received them yet,
+ * while another server has. */
 static const char *
 etcd_at(const struct member *m)
 {
@@ -350,7 +356,7 @@ stored_group_etcd_is_lost(const struct member *m)
     return 2 * ours > all;
 }
 
-/* Are all servers here that this one names? */
+/* Does this sentinel know all servers that this one lists? */
 static bool
 sees_all(const struct member *m)
 {
@@ -370,7 +376,7 @@ stored_group_is_silent(const struct group *g)
         return false;
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         const struct server_state *o = &m->state;
-        /* one that waits for its role answers, though it is held for down */
+        /* a server that waits for its role answers, although it is considered down */
         if (!m->is_kvstash || !o->at_ms || clock_ms() - o->at_ms > ANSWERS_MS ||
             (!owner_has(m) && (!o->keeps || o->silent_ms < SILENT_MS || !sees_all(m))))
             return false;

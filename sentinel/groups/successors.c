@@ -1,4 +1,4 @@
-/* heirs.c - see heirs.h. */
+/* successors.c - see successors.h. */
 #include "sentinel/groups/successors.h"
 
 #include <string.h>
@@ -14,11 +14,11 @@
 #include "lib/topology/rule.h"
 
 #define REPEAT_MS 300
-#define OTHERS_MAX 9u  /* of which a server takes note */
-#define EMPTY_MS 5000  /* for followers that have what the leader lost */
-#define GONE_MS 600000 /* a server that is down for so long may lead no more, until it is back */
+#define OTHERS_MAX 9u  /* a server tracks at most this many successors */
+#define EMPTY_MS 5000  /* the wait for replicas that have the primary's lost data */
+#define GONE_MS 600000 /* after this downtime a server is no successor until it returns */
 
-/* Could it lead, if the record had it? */
+/* Could it be promoted if the record listed it? */
 static bool
 is_promotable(const struct member *m)
 {
@@ -44,7 +44,7 @@ successors_of(const struct group *g, const struct member *primary)
         if (strcmp(*x, own) != 0)
             names_add(&list, *x);
     for (const struct member *m = g->replicas; m && !g->record.leases; m = m->next) {
-        member_address(m, name); /* this engine never had the group: memory.h has named them */
+        member_address(m, name); /* the group is new to this etcd: stored_group.h found them */
         if (m != primary && m->is_kvstash && !names_have(list, name))
             names_add(&list, name);
     }
@@ -54,7 +54,7 @@ successors_of(const struct group *g, const struct member *primary)
     return list;
 }
 
-/* Writes a record for the same leader. */
+/* Writes a record with the same primary. */
 static void
 rewrite(struct group *g, uint64_t epoch, char **members, char **others)
 {
@@ -78,7 +78,7 @@ needs_former_address(const struct member *m, const char *address)
         names_count(r->others) < OTHERS_MAX;
 }
 
-/* Is this server in the group no more? */
+/* Has this server left the group? */
 static bool
 is_gone(const struct group *g, const char *server)
 {
@@ -92,7 +92,7 @@ is_gone(const struct group *g, const char *server)
     return true;
 }
 
-/* Those of the list that are still there. */
+/* Returns the listed servers that have not left. */
 static char **
 remaining(const struct group *g, char *const *list)
 {
@@ -103,8 +103,9 @@ remaining(const struct group *g, char *const *list)
     return left;
 }
 
-/* Takes servers that are gone out of the record: else the leader's lease does not go on without them
- * while the engine pauses. First they may lead no more, then the leader need not hear from them. */
+/* Removes servers that have left from the record. Otherwise the primary could not extend its own
+ * lease during an etcd outage. They first cease to be successors; then the primary stops requiring
+ * their acknowledgements. */
 static bool
 drop_members(struct group *g)
 {
@@ -119,7 +120,8 @@ drop_members(struct group *g)
     return drops;
 }
 
-/* Those that may lead next by what the leader keeps from its last engine; NULL: it leads under none. */
+/* The successors that the primary has stored from its previous etcd. NULL: no etcd made it the
+ * primary. */
 static char **
 inherited(const struct group *g)
 {
@@ -134,8 +136,8 @@ inherited(const struct group *g)
     return list;
 }
 
-/* Was the leader started with a backup, and leads by its configuration alone? It is to get a higher token than that
- * of the others' data, which are older then. */
+/* Did the primary start from a backup, and has its role only from its configuration? It needs a
+ * higher token than that of the others' data, which then count as older. */
 static bool
 has_backup(const struct group *g)
 {
@@ -147,24 +149,25 @@ has_backup(const struct group *g)
     return newer && !o->managed && o->data && !server_state_is_loading(o) && !o->leads;
 }
 
-/* Takes the group over, or a new server into it. */
+/* Starts to manage the group with leases, or adds a new server to its record. */
 static void
 look_for_members(struct group *g)
 {
     const struct server_state *o = &g->primary->state;
     char **others = NULL, **successors, name[ENDPOINT_TEXT];
-    bool more = false; /* without one that could lead so, the group goes on without leases */
+    bool more = false; /* a group without a possible successor gets no leases */
     if (clock_ms() - g->renewal.tried_ms < REPEAT_MS || g->failover.state != FAILOVER_IDLE ||
-        g->record.changing || g->contest_ms || !g->record.revision || !consensus_is_coordinator(g) ||
-        g->primary->down || !o->at_ms || g->primary->votes || !o->is_primary || drop_members(g))
+        g->record.changing || g->contest_ms || !g->record.revision ||
+        !consensus_is_coordinator(g) || g->primary->down || !o->at_ms || g->primary->votes ||
+        !o->is_primary || drop_members(g))
         return;
     successors = inherited(g);
-    /* the leader came from another engine, with a higher token than this one gave */
+    /* the primary came from another etcd, with a higher token than this one has issued */
     bool ahead = successors || has_backup(g) || (g->record.leases && o->token > g->record.epoch);
     for (char **x = successors ? successors : g->record.others; x && *x; x++)
         names_add(&others, *x);
     for (const struct member *m = g->replicas; m; m = m->next) {
-        /* it came from another engine, or another group of the cluster, and follows no leader with a lower token */
+        /* a replica from another etcd, or another shard, rejects a primary with a lower token */
         ahead |= (g->sentinel->node || (owner_has(m) && g->record.leases)) && m->is_kvstash &&
             m->state.token > g->record.epoch;
         member_address(m, name);
@@ -176,29 +179,29 @@ look_for_members(struct group *g)
     }
     if (more || ahead) {
         uint64_t last = g->sentinel->epoch > g->record.epoch ? g->sentinel->epoch : g->record.epoch;
-        /* one that never had a lease knows of nobody else either: until it has one, it is replaced as
-         * redis-sentinel does it */
+        /* A primary that never had a lease knows no successors either. Until it has one, the group
+         * fails over as with redis-sentinel. */
         bool first = !g->record.leases && !o->managed;
         rewrite(g, last + 1, first ? others : successors ? successors : g->record.members, others);
     } else if (o->leads == g->record.epoch && o->extended == g->record.epoch &&
         names_count(g->record.members) != names_count(others)) {
-        rewrite(g, g->record.epoch, others, others); /* the leader knows them: they may lead */
+        rewrite(g, g->record.epoch, others, others); /* the primary knows these successors */
     }
     names_clear(&successors);
     names_clear(&others);
 }
 
-/* ---- a leader that has lost its data -------------------------------------------------------------- */
+/* ---- a primary that has lost its data -------------------------------------------------------- */
 
-/* Has this sentinel reached the leader's process for some time? Then followers that are still down for it are
- * away, and not only its connections, which may all have been cut off. */
+/* Has this sentinel been connected to the primary for some time? Then replicas that it still
+ * considers down are really gone: it has not merely lost all its own connections. */
 static bool
 has_waited(const struct group *g)
 {
     return clock_ms() - group_current_primary(g)->commands_ms > EMPTY_MS;
 }
 
-/* Does a follower have the data of a leader with a token, and could answer for them now? */
+/* Does a replica that may be reachable have data from a primary with a token? */
 static bool
 has_successor(const struct group *g)
 {
@@ -209,13 +212,14 @@ has_successor(const struct group *g)
     return false;
 }
 
-/* By the last that it said, which may be older than its death. */
+/* Uses the server's latest report; it may have died since. */
 static bool
 seems_blank(const struct member *m)
 {
     const struct group *g = m->group;
     const struct server_state *o = &m->state;
-    return RULE(BLANK) && m == group_current_primary(g) && m->is_kvstash && o->at_ms && server_state_is_blank(o) &&
+    return RULE(BLANK) && m == group_current_primary(g) && m->is_kvstash && o->at_ms &&
+        server_state_is_blank(o) &&
         (g->sentinel->node ? lease_has_begun(g) : o->is_forgotten || has_successor(g));
 }
 
@@ -236,8 +240,8 @@ successors_primary_may_stay(const struct member *primary)
         !seems_blank(primary) && !has_backup(primary->group);
 }
 
-/* The leader is back without data, and some sentinels have lost theirs: they know it alone, and learn from the
- * engine who has the group's data. */
+/* The primary is back without data. Sentinels that have lost their state too know only that server,
+ * so this records in etcd which servers have the group's data. */
 static void
 record_successors(struct group *g)
 {
@@ -250,10 +254,10 @@ record_successors(struct group *g)
     names_clear(&successors);
 }
 
-/* ---- turns ----------------------------------------------------------------------------------------- */
+/* ---- turns ----------------------------------------------------------------------------------- */
 
-/* The servers got quorum-members, and elect their leader from now on: no lease is the engine's to give, and
- * with one in its record sentinels would order a promotion in the way that these servers refuse. */
+/* The servers now have quorum-members, and elect their primary themselves. So this removes leases
+ * from the record. Otherwise sentinels would promote with a command that these servers reject. */
 static void
 switch_to_voting(struct group *g)
 {

@@ -1,8 +1,11 @@
-/* heirs.h - which servers may lead a group next: its record in the engine.
+/* successors.h - maintains the list of replicas that may be promoted (the successors) in a group's
+ * record in etcd.
  *
- * A new follower is first told to the leader, whose lease then ends without its acknowledgement, and may lead
- * afterwards. One that is gone for ten minutes may first lead no more, and then the leader hears of that. Each step
- * is a new record (agree.h), written by the sentinel that keeps the group.
+ * The sentinel first announces a new replica to the primary, which then cannot extend its own lease
+ * without that replica's acknowledgement. Only then does the replica become a successor. A replica
+ * that is down for ten minutes leaves in reverse order: it first ceases to be a successor, and then
+ * the primary learns that. Each step is a new record (consensus.h), which the group's coordinator
+ * writes.
  *
  * Process: sentinel. Source: tests/play.
  */
@@ -11,18 +14,19 @@
 
 #include "sentinel/sentinel.h"
 
-/* Each turn: takes the group over, or new servers into it. */
+/* Each turn: starts to manage the group with leases, or updates its successors. */
 void successors_turn(struct group *g);
-/* Who may lead next if this one leads; the caller's to free. */
+/* Returns the successors if this server is the primary. The caller frees the list. */
 char **successors_of(const struct group *g, const struct member *primary);
-/* Have its servers had leases, maybe from an engine that is lost? */
+/* Have its servers had leases, perhaps from an etcd that is lost? */
 bool successors_are_managed(const struct group *g);
-/* Is the leader to go on under the record's token? If it has none of the group's data, only if nobody
- * else has them: each follower has said so, or is away. */
+/* May the primary continue under the record's token? If it has none of the group's data, only if no
+ * other server has them: each replica has reported that, or is down. */
 bool successors_primary_may_stay(const struct member *primary);
-/* Is the leader a server that has never led nor followed, though its group is older? It has lost its
- * region and its files, or another one was started at its address. Followers would replace their data
- * with its empty copy: it counts as down, and one of them is to lead. */
+/* Has the primary never been a primary or a replica in this group, although the group is not new?
+ * It has lost its region and its files, or another server has started at its address. Replicas
+ * would replace their data with its empty data set. So it counts as down, and a replica must be
+ * promoted. */
 bool successors_primary_is_blank(const struct member *m);
 
 #endif

@@ -11,7 +11,7 @@
 #include "sentinel/groups/owner.h"
 #include "sentinel/etcd/store.h"
 
-#define WAIT_MS 4000 /* sentinels write once a second what they watch, and read it as often */
+#define WAIT_MS 4000 /* sentinels write and read heartbeats once a second */
 #define TIMEOUT_MS 3000
 
 void
@@ -27,7 +27,7 @@ unwatch_begin(struct group *g)
     g->unwatched_ms = clock_ms();
 }
 
-/* Its servers belong to their administrator again. */
+/* Returns the servers to manual control. */
 static void
 free_servers(struct group *g)
 {
@@ -52,7 +52,8 @@ forget_record(const struct group *g)
     store_if(t, key, g->record.revision);
     store_drop(t, key);
     snprintf(
-        key, sizeof key, RENEWAL_KEY "%s", g->name); /* else the next one's leader seems to lack it */
+        /* or the primary of a later group with this name would seem to lack this lease */
+        key, sizeof key, RENEWAL_KEY "%s", g->name);
     store_drop(t, key);
     store_send(
         t, TIMEOUT_MS, NULL, NULL); /* if it is refused, another sentinel watches the group again */

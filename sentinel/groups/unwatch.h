@@ -1,17 +1,18 @@
-/* unwatch.h - SENTINEL REMOVE: the last sentinel that watched a group gives it back to people.
+/* unwatch.h - SENTINEL REMOVE: stops watching a group, and releases its servers if no other
+ * sentinel watches it.
  *
- * Its servers take REPLICAOF again, and the engine forgets who led, so that SENTINEL MONITOR may name
- * another leader later. Which sentinel is the last one is known only when the others have written
- * again what they watch. Until then the group is kept aside, with its connections.
+ * Released servers accept REPLICAOF again. The sentinel also deletes the group's record, so that
+ * SENTINEL MONITOR may name another primary later. It knows that it is the last one only after the
+ * others' next heartbeats. Until then it keeps the group in a separate list, with its connections.
  *
- * Process: sentinel. Crash: the servers are not set free; KVSTASH ROLE token free does it.
+ * Process: sentinel. Crash: the servers are not released; KVSTASH ROLE token free releases them.
  */
 #ifndef KVSTASH_SENTINEL_UNWATCH_H
 #define KVSTASH_SENTINEL_UNWATCH_H
 
 #include "sentinel/sentinel.h"
 
-/* The group is none of this sentinel's from now on. */
+/* Stops watching the group. */
 void unwatch_begin(struct group *g);
 /* Each turn. */
 void unwatch_turn(struct sentinel *s);

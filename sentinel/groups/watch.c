@@ -22,7 +22,7 @@
 #include "sentinel/tls.h"
 #include "lib/topology/rule.h"
 
-#define PENDING_MAX 100u /* questions without an answer */
+#define PENDING_MAX 100u /* unanswered commands */
 #define FAST_INFO_MS 1000
 #define PROMOTION_INFO_MS 20 /* while others wait for the answer */
 #define FOUND_MS 5000
@@ -46,7 +46,7 @@ lose_hello(void *arg, const char *why)
     event_member_text(LOG_LEVEL_DEBUG, "-pubsub-link", m, " #%s", why);
     peer_close(m->hello);
     m->hello = NULL;
-    if (m->votes) { /* a leader that steps down closes its clients: it is asked again at once */
+    if (m->votes) { /* a primary disconnects clients when it steps down: poll it at once */
         m->state.is_primary = false;
         m->group->sentinel->hurries = true;
     }
@@ -66,8 +66,8 @@ take_login(void *arg, const struct resp_value *v)
     m->logged_in = v->type == RESP_SIMPLE;
 }
 
-/* A server lets those in for ever who are in. So the sentinel tries its password again and again: else one that is
- * out of date would show when the leader has failed, and all connections begin anew. */
+/* A connection stays authenticated after a password change. So the sentinel repeats AUTH regularly.
+ * Otherwise it would notice an outdated password only in a failover, when it has to reconnect. */
 static void
 take_next_login(void *arg, const struct resp_value *v)
 {
@@ -93,7 +93,7 @@ connect_to(struct member *m, const struct peer_callbacks *callbacks, const char 
     char name[64];
     struct peer *p = peer_open(
         s->loop, &m->at, s->settings.source ? s->settings.source : "", tls_client(s), callbacks);
-    log_in(m, p, m->commands ? NULL : take_login); /* `hello` says nothing of the first one */
+    log_in(m, p, m->commands ? NULL : take_login); /* only the command connection counts */
     snprintf(name, sizeof name, "sentinel-%.8s-%s", s->id, kind);
     peer_ask(p, NULL, NULL, group_command(g, "CLIENT"), "SETNAME", name, NULL);
     return p;
@@ -117,13 +117,13 @@ take_permission(void *arg, const struct resp_value *v)
     m->lacks_pause = v->type == RESP_ERROR && strncmp(v->text, "NOPERM", strlen("NOPERM")) == 0;
 }
 
-/* Redis's documentation does not name this right, without which a change of leaders by order could lose
- * writes. A negative time stops nobody. */
+/* Tests the permission for CLIENT PAUSE. Redis's documentation does not list it, but without it a
+ * manual failover could lose writes. A negative timeout pauses nobody. */
 static void
 probe_permission(struct member *m)
 {
-    peer_ask(m->commands, take_permission, m, group_command(m->group, "CLIENT"), "PAUSE", "-1", "WRITE",
-        NULL);
+    peer_ask(m->commands, take_permission, m, group_command(m->group, "CLIENT"), "PAUSE", "-1",
+        "WRITE", NULL);
 }
 
 static void take_pong(void *arg, const struct resp_value *v);
@@ -167,7 +167,7 @@ reconnect(struct member *m)
         m->state = (struct server_state){0};
         m->asked_ms = 0;
         m->unverified = identity_is_known(m->group);
-        if (m->unverified) /* first, so that no other reply of a stranger is read */
+        if (m->unverified) /* first, so that it reads no other reply of a foreign server */
             watch_request_info(m);
         if (m->group->auth_user)
             probe_permission(m);
@@ -190,7 +190,7 @@ has_moved(const struct member *m)
     return strcmp(now.ip, m->at.ip) != 0;
 }
 
-/* Connections that look alive and tell nothing are made anew. */
+/* Closes connections that look open but stay silent, so that the sentinel reconnects. */
 static void
 drop_silent(struct member *m)
 {
@@ -243,12 +243,13 @@ update_sdown(struct member *m)
         silent = now - m->waits_ms;
     else if (!member_is_connected(m))
         silent = now - m->good_ms;
-    /* a leader that says for long that it follows somebody */
+    /* a primary that has long reported itself as a replica */
     bool deposed = m->role == ROLE_PRIMARY && m->reported == ROLE_REPLICA &&
         now - m->reported_ms > g->down_after_ms + 2 * FAST_INFO_MS;
     bool reboots = m->reboot_ms && now - m->reboot_ms > g->reboot_after_ms;
     bool down = silent > g->down_after_ms || deposed || reboots || successors_primary_is_blank(m) ||
-        m->state.is_foreign || (hooks ? hooks->is_idle(m) : failover_start_awaits_role(m) && RULE(IDLE));
+        m->state.is_foreign ||
+        (hooks ? hooks->is_idle(m) : failover_start_awaits_role(m) && RULE(IDLE));
     if (down == m->down)
         return;
     m->down = down;
@@ -276,7 +277,8 @@ take_run_id(struct member *m, const char *id, size_t n)
     m->run_id[n] = '\0';
 }
 
-/* "slave0:ip=10.0.0.2,port=6379,state=online,..." of a leader. Returns whether the follower is new. */
+/* Parses a primary's "slave0:ip=10.0.0.2,port=6379,state=online,...". Returns whether the replica
+ * is new. */
 static bool
 take_replica(struct group *g, const char *line)
 {
@@ -297,8 +299,8 @@ take_replica(struct group *g, const char *line)
     return true;
 }
 
-/* Somebody may have named a follower as the leader, for who leads first is up to servers that vote. It follows the
- * one that they have elected, which then belongs to the group, too, and tells who the others are. */
+/* Servers that vote elect their first primary, so the configuration may name a replica instead.
+ * This adds the server that it replicates, from which the sentinel then learns the others. */
 static bool
 take_elected(struct member *m)
 {
@@ -312,7 +314,7 @@ take_elected(struct member *m)
     return primary != NULL;
 }
 
-/* What a follower tells of its leader. */
+/* Parses a line of a replica's INFO on its replication. */
 static void
 take_replication_line(struct member *m, const char *line)
 {
@@ -339,7 +341,7 @@ take_replication_line(struct member *m, const char *line)
     }
 }
 
-/* Returns whether the file is to be written. */
+/* Returns whether the caller must save the configuration file. */
 static bool
 take_lines(struct member *m, const char *text, enum role *role)
 {
@@ -420,7 +422,7 @@ watch_request_info(struct member *m)
     if (!m->commands || m->asked_ms)
         return;
     m->asked_ms = clock_ms();
-    if (m->lacks_pause) /* somebody may have given it since */
+    if (m->lacks_pause) /* an operator may have granted it since */
         probe_permission(m);
     if (m->logged_in)
         log_in(m, m->commands, take_next_login);
@@ -431,17 +433,19 @@ static int64_t
 info_period(const struct member *m)
 {
     const struct group *g = m->group;
-    if ((m->promoted && g->failover.state == FAILOVER_PROMOTING) || g->failover.state == FAILOVER_CATCHING_UP)
+    if ((m->promoted && g->failover.state == FAILOVER_PROMOTING) ||
+        g->failover.state == FAILOVER_CATCHING_UP)
         return PROMOTION_INFO_MS;
-    bool close = g->odown || g->primary->down || g->failover.state != FAILOVER_IDLE || m->link_down_ms ||
-        m->reported != m->role || (m->role == ROLE_REPLICA && !m->link_up) ||
-        !g->replicas ||                     /* they may come at any moment, */
+    bool close = g->odown || g->primary->down || g->failover.state != FAILOVER_IDLE ||
+        m->link_down_ms || m->reported != m->role || (m->role == ROLE_REPLICA && !m->link_up) ||
+        !g->replicas ||                      /* replicas may appear at any moment, */
         clock_ms() - g->found_ms < FOUND_MS; /* and soon after each other */
     int64_t usual = g->sentinel->periods.info;
     return close && usual > FAST_INFO_MS ? FAST_INFO_MS : usual;
 }
 
-/* Has this sentinel stopped its writers? PUBLISH waits there until they go on, and so would all orders behind it. */
+/* Has this sentinel paused its writes? PUBLISH would block there, and so would all commands after
+ * it. */
 static bool
 is_paused(const struct member *m)
 {
@@ -466,7 +470,7 @@ send_periodic(struct member *m)
         hello_send(m);
 }
 
-/* ---- orders ---------------------------------------------------------------------------------- */
+/* ---- commands -------------------------------------------------------------------------------- */
 
 void
 watch_send_replicaof(struct member *m, const struct endpoint *primary)
@@ -483,7 +487,7 @@ watch_send_replicaof(struct member *m, const struct endpoint *primary)
     }
     peer_ask(m->commands, NULL, NULL, group_command(g, "MULTI"), NULL);
     peer_ask(m->commands, NULL, NULL, group_command(g, "SLAVEOF"), host, port, NULL);
-    if (!g->sentinel->settings.is_member) /* such servers find their leader at each start */
+    if (!g->sentinel->settings.is_member) /* such servers find their primary at each start */
         peer_ask(m->commands, NULL, NULL, group_command(g, "CONFIG"), "REWRITE", NULL);
     peer_ask(m->commands, NULL, NULL, client, "KILL", "TYPE", "normal", NULL);
     peer_ask(m->commands, NULL, NULL, client, "KILL", "TYPE", "pubsub", NULL);
@@ -508,7 +512,7 @@ watch_server(struct member *m)
     update_sdown(m);
 }
 
-/* This process was stopped, or its machine was: nobody had the chance to answer. */
+/* This process or its machine has stalled, so no server had a chance to answer. */
 static void
 reset_timeouts(struct sentinel *s, int64_t gap)
 {

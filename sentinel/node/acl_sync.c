@@ -1,4 +1,4 @@
-/* acl_spread.c - see acl_spread.h. */
+/* acl_sync.c - see acl_sync.h. */
 #include "sentinel/node/acl_sync.h"
 
 #include <stdlib.h>
@@ -20,7 +20,7 @@
 #define TIMEOUT_MS 3000
 #define AGAIN_MS 100
 #define COMPARE_MS 1000
-#define LOW_VERSIONS (UINT64_C(1) << 32) /* the others are times in microseconds */
+#define LOW_VERSIONS (UINT64_C(1) << 32) /* higher versions are times in microseconds */
 
 /* ---- etcd ---- */
 
@@ -101,7 +101,7 @@ acl_sync_write(struct sentinel *s, const struct buf *list)
     return true;
 }
 
-/* ---- the own server ---- */
+/* ---- this node's server ---- */
 
 static bool
 acl_sync_may_offer(const struct sentinel *s, uint64_t own)
@@ -110,7 +110,8 @@ acl_sync_may_offer(const struct sentinel *s, uint64_t own)
     const struct stored_map *r = &s->node->map;
     const bool comes_empty = s->node->is_new && !a->has_matched &&
         stored_map_count_slots(r, node_own_group(s)) == 0;
-    const bool others_may_serve = r->count < 2 || stored_map_has_slots(r); /* a founder comes first */
+    /* the cluster's creator enters the map first; the next node may have slots */
+    const bool others_may_serve = r->count < 2 || stored_map_has_slots(r);
     if (comes_empty && (others_may_serve || a->version > LOW_VERSIONS))
         return false;
     if (a->version == 0)
@@ -157,7 +158,7 @@ acl_sync_send(struct sentinel *s, peer_answer *answer, bool is_forced)
     peer_ask_words(own_server_peer(s), answer, s, is_forced ? 5 : 4, words, len);
 }
 
-/* False: the reply has no version. */
+/* Notes the version of the server's list. Returns false if the reply has none. */
 static bool
 acl_sync_take_version(struct acl_sync *a, const struct resp_value *v)
 {
@@ -226,7 +227,7 @@ acl_sync_turn(struct sentinel *s)
         a->due_ms = clock_ms() + COMPARE_MS;
         if (a->has_matched)
             acl_sync_send(s, acl_sync_compare, false);
-        else /* the list then comes with FORCE, after which the server keeps its former one */
+        else /* the list is then sent with FORCE, so the server backs up its former one */
             peer_ask(own_server_peer(s), acl_sync_compare, s, "KVSTASH", "USERS", NULL);
     } else if (is_informed && clock_ms() >= a->due_ms) {
         a->due_ms = clock_ms() + COMPARE_MS;

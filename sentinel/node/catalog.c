@@ -61,7 +61,7 @@ catalog_answered(void *arg, const struct store_answer *a)
         catalog_restart(s);
     for (unsigned i = 0; i < a->count; i++)
         catalog_take(s, &a->items[i]);
-    if (c->log.revision != c->log.newest) { /* a part of the catalog would drop indexes */
+    if (c->log.revision != c->log.newest) { /* an incomplete copy would drop indexes */
         c->failed_ms = clock_ms() + COMPARE_MS;
         return;
     }
@@ -81,7 +81,7 @@ catalog_written(void *arg, const struct store_answer *a)
     peer_links_notify(s, 0); /* the others read etcd at once */
 }
 
-/* NULL: not now. */
+/* Returns NULL if no transaction can begin now. */
 static struct store_txn *
 begin_transaction(struct sentinel *s)
 {
@@ -129,7 +129,7 @@ catalog_write(struct sentinel *s, const struct catalog_edit *edit)
     return true;
 }
 
-/* Such a node has joined, or a node has gone back to that version. */
+/* Rewrites the catalog inline when such a node has joined, or a node was downgraded. */
 static void
 convert_for_older_node(struct sentinel *s)
 {
@@ -138,7 +138,7 @@ convert_for_older_node(struct sentinel *s)
         catalog_write(s, &(struct catalog_edit){.text = &log->text, .task = log->task});
 }
 
-/* ---- the own server ---- */
+/* ---- this node's server ---- */
 
 static void
 log_change(const char *command, size_t len)
@@ -226,7 +226,7 @@ may_offer(const struct sentinel *s)
                 (stat(RESTORED_FILE, &restored) == 0 && restored.st_mtime >= c->log.time_s)));
 }
 
-/* True: the catalog is to get some of the server's names first. */
+/* Adds the server's indexes that the catalog lacks. Returns true if there are any. */
 static bool
 offer_names(struct sentinel *s, const struct buf *own)
 {
@@ -281,7 +281,7 @@ take_digest(void *arg, const struct resp_value *v)
     }
     c->has_offered = true;
     c->refusal[0] = '\0';
-    if (c->log.text.len == 0) { /* a cluster without indexes pays nothing */
+    if (c->log.text.len == 0) { /* a cluster without indexes does not poll */
         c->due_ms = INT64_MAX;
         disconnect_server(s, NULL);
     }
@@ -311,7 +311,8 @@ void
 catalog_turn(struct sentinel *s)
 {
     struct catalog *c = s->node->catalog;
-    const bool is_member = s->node->state == NODE_MEMBER, is_replica = is_member && !node_is_primary(s);
+    const bool is_member = s->node->state == NODE_MEMBER,
+               is_replica = is_member && !node_is_primary(s);
     update_lacks_catalog(s);
     convert_for_older_node(s);
     /* A replica's definitions are its primary's, and may be behind when it takes over. */

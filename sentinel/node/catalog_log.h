@@ -5,7 +5,7 @@
  *     definitions/change/N    {"text": one command, "after": N, the revision that it applies to}
  *
  * Texts are those of lib/resp/definitions.h, in base64. Each transaction compares and writes
- * `catalog`, and adds one change. After 256 changes, or when they outweigh a full catalog, it
+ * `catalog`, and adds one change. After 256 changes, or when they exceed 1 MiB together, it
  * replaces them with a new base. etcd returns the keys in the order in which they apply.
  *
  * Version 0.6.0 has the whole catalog as "text" in the key `catalog`. That inline form is read too,
@@ -37,14 +37,14 @@ struct catalog_log {
 void catalog_log_clear(struct catalog_log *log);
 /* Takes any item of etcd. True: the copy has changed, and is complete. */
 bool catalog_log_take(struct catalog_log *log, const struct store_item *item);
-/* Adds the reads for what the copy lacks. */
+/* Adds reads of the keys that the copy lacks to the transaction. */
 void catalog_log_read(const struct catalog_log *log, struct store_txn *t);
 /* Does the answer to these reads show that somebody has deleted the catalog? */
 bool catalog_log_is_deleted(const struct catalog_log *log, const struct store_answer *a);
 
 struct catalog_edit {
     const struct buf *text;   /* the new catalog */
-    const struct buf *change; /* the one command that leads to it; NULL: there is none */
+    const struct buf *change; /* the one command that produces it; NULL: none */
     const char *task;
 };
 /* Adds the writes, on the condition that etcd still has the copy's revision. */

@@ -16,7 +16,7 @@
 
 #define POLL_MS 150    /* between two reports of the primary */
 #define REPEAT_MS 300  /* between two writes to etcd, or two sends of the same list */
-#define ANSWER_MS 1000 /* a question without an answer is asked again */
+#define ANSWER_MS 1000 /* then a request without a reply is repeated */
 
 /* NULL: this agent watches no server at the node's address. */
 static struct member *
@@ -121,8 +121,8 @@ next_record(const struct member *primary, const char *state)
     const struct sentinel *s = g->sentinel;
     const struct in_sync_version has = primary->state.in_sync.version;
     struct record next = g->record;
-    /* Mostly this agent is late, and its write fails. Otherwise etcd has lost data: its list is
-     * outdated, and the server takes the next one only with a higher token. */
+    /* Usually this agent's record is outdated, and its write fails. Otherwise etcd has lost data:
+     * its list is outdated, and the server accepts the next one only with a higher token. */
     if (in_sync_is_newer(has, version_of(&next))) {
         next.epoch = (has.token > s->epoch ? has.token : s->epoch) + 1;
         next.in_sync.count = 0;
@@ -139,13 +139,14 @@ next_record(const struct member *primary, const char *state)
     return next;
 }
 
-/* Is this the own server, and the recorded primary? */
+/* Is it this node's server, and the primary according to etcd? */
 static bool
 keeps_list(const struct member *m)
 {
     const struct group *g = m->group;
     const struct server_state *o = &m->state;
-    return m == group_current_primary(g) && g->record.revision && !g->record.changing && !g->contest_ms &&
+    return m == group_current_primary(g) && g->record.revision && !g->record.changing &&
+        !g->contest_ms &&
         (g->failover.state == FAILOVER_IDLE || g->failover.state == FAILOVER_RECONFIGURING) &&
         o->leads == g->record.epoch && strcmp(o->node, g->sentinel->id) == 0 &&
         in_sync_is_id(o->node);
@@ -228,7 +229,7 @@ in_sync_keeper_turn(struct group *g)
     }
 }
 
-/* The node's etcd member ends with it, so the primary must have its new list by then. */
+/* The node's etcd member stops with it, so the primary must have its new list by then. */
 bool
 in_sync_keeper_is_awaited(struct group *g)
 {

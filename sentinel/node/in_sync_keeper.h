@@ -1,10 +1,11 @@
-/* in_sync_keeper.h - keeps a shard's list for write-quorum in-sync (topology/in_sync.h) in etcd.
+/* in_sync_keeper.h - maintains a shard's list of in-sync replicas in etcd (write-quorum in-sync).
  *
- * The primary's own agent asks its server how far each replica is, and writes the next list if the
- * record is unchanged. A failover's claim changes the record, and so freezes the list. Every agent
- * passes each record's list on to its own server.
+ * topology/in_sync.h has the rules. The primary's own agent asks its server for each replica's
+ * offset, and writes the next list if the shard's record in etcd is unchanged. A failover's claim
+ * changes the record, and so freezes the list. Every agent passes each record's list on to its own
+ * server.
  *
- * The option is in force if the primary has the setting, and all agents of the shard know it: an
+ * The option is in force if the primary has the setting, and all agents of the shard support it: an
  * agent of 0.9.0 would promote any replica.
  *
  * Process: sentinel, as a cluster's node. Crash: the next agent measures the lag from its start.
@@ -20,8 +21,8 @@ struct in_sync_keeper {
     struct in_sync_replica replicas[2 * IN_SYNC_NODES]; /* those that are listed, or may be */
     unsigned count;
     uint64_t token;                /* of the primary when it reported on them */
-    int64_t asked_ms, reported_ms; /* the last question to it, and its last answer */
-    int64_t written_ms, given_ms;  /* the last list for etcd, and the last for the own server */
+    int64_t asked_ms, reported_ms; /* the last request to it, and its last reply */
+    int64_t written_ms, given_ms;  /* when a list last went to etcd, and to the server */
     int64_t given_revision;
     struct in_sync_list logged;
 };

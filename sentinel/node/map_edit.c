@@ -1,4 +1,4 @@
-/* node_change.c - see node_change.h. */
+/* map_edit.c - see map_edit.h. */
 #include "sentinel/node/map_edit.h"
 
 #include <stdio.h>
@@ -19,26 +19,27 @@
 #include "sentinel/node/node_primaries.h"
 
 #define TIMEOUT_MS 3000  /* of a transaction */
-#define AGAIN_MS 50      /* from one attempt at it to the next */
-#define PATIENCE_MS 5000 /* of a change; behind that no transaction begins any more */
+#define AGAIN_MS 50      /* between two attempts */
+#define PATIENCE_MS 5000 /* of an edit; after that it begins no more transactions */
 
 struct pending_edit {
-    struct pending_edit *next; /* that waits, too */
+    struct pending_edit *next; /* in the queue */
     struct sentinel *sentinel;
     map_edit_fn *edit;
     map_edit_done *done;
     void *arg;
     struct stored_map base, result;
     int64_t since_ms;
-    char guarded[SENTINEL_ID + 1]; /* its record, and the own one's, are to stay; "": none */
-    bool read;                 /* base was read for this change, not before */
-    bool writes;               /* the transaction under way */
+    char guarded[SENTINEL_ID + 1]; /* the shard of map_edit_guarded; "": none */
+    bool read;                     /* `base` was read for this edit, not before */
+    bool writes;                   /* the current transaction writes the map */
 };
 
-static const char was_read[] = "the newest map was read"; /* and nothing is to be written */
+/* an edit returns this to write nothing */
+static const char was_read[] = "the newest map was read";
 static void attempt_edit(struct pending_edit *e);
 
-/* This node has another roster. */
+/* This node has a new map. */
 static void
 adopted(struct sentinel *s)
 {
@@ -66,7 +67,7 @@ finish_edit(struct pending_edit *e, const char *wrong)
     free(e);
 }
 
-/* Behind all others that wait: for the end of the change under way, or for the engine. */
+/* Appends the edit to those that wait for the current one, or for etcd. */
 static void
 enqueue_edit(struct pending_edit *e)
 {
@@ -92,7 +93,7 @@ retry_queued(struct node *n)
 static void
 take_answer(struct pending_edit *e, const struct store_answer *a)
 {
-    if (a->result == STORE_UNKNOWN) { /* it may have happened: what is done is found then */
+    if (a->result == STORE_UNKNOWN) { /* the next attempt finds out whether it succeeded */
         enqueue_edit(e);
         return;
     }
@@ -184,14 +185,14 @@ attempt_edit(struct pending_edit *e)
         return;
     }
     if (!wrong && e->base.revision && stored_map_is_same(&e->base, &e->result)) {
-        finish_edit(e, NULL); /* it is so already */
+        finish_edit(e, NULL); /* the map already has the change */
         return;
     }
     if (!wrong && n->writes) {
         enqueue_edit(e);
         return;
     }
-    e->writes = !wrong; /* else the newest roster may allow it */
+    e->writes = !wrong; /* after an error, read the newest map: it may allow the edit */
     n->writes |= e->writes;
     send_edit(e);
 }
@@ -248,14 +249,14 @@ map_edit_turn(struct sentinel *s)
 {
     struct node *n = s->node;
     if (n->writes || clock_ms() - n->again_ms < AGAIN_MS)
-        return; /* each answer brings a turn, also a refusal */
+        return; /* each reply causes a turn, so failures would otherwise spin */
     n->again_ms = clock_ms();
     retry_queued(n);
 }
 
-/* ---- what others have changed ---------------------------------------------------------------- */
+/* ---- edits by other nodes -------------------------------------------------------------------- */
 
-/* This node is not among them: it was told to leave, or the engine has lost it. */
+/* If the map lacks this node, another node has removed it, or etcd has lost data. */
 static void
 check_own_entry(struct sentinel *s)
 {

@@ -11,7 +11,7 @@
 #include "sentinel/node/own_server.h"
 #include "sentinel/route.h"
 
-#define ADDRESS_MS 10000 /* from one look at the own address to the next */
+#define ADDRESS_MS 10000 /* between two checks of the address */
 
 void
 node_address_learn(struct sentinel *s, const char *other_ip)
@@ -24,7 +24,7 @@ node_address_learn(struct sentinel *s, const char *other_ip)
     snprintf(n->self.ip, sizeof n->self.ip, "%s", ip);
     need_replace(&s->settings.announce_ip, ip);
     if (n->state != NODE_ALONE)
-        return; /* it enters itself with that address */
+        return; /* node_enter writes the address into the map */
     stored_map_find(&n->map, s->id)[0] = n->self;
     own_server_update_map(s);
 }
@@ -73,7 +73,7 @@ node_address_turn(struct sentinel *s)
     node_address_check(s, &n->map);
     if (n->state != NODE_MEMBER || !own || strcmp(own->ip, n->self.ip) == 0)
         return;
-    n->state = NODE_JOINS; /* enters itself again */
+    n->state = NODE_JOINS; /* it writes its entry again */
     if (s->groups)
         group_remove(s->groups);
 }

@@ -1,4 +1,4 @@
-/* node_leaders.c - see node_leaders.h. */
+/* node_primaries.c - see node_primaries.h. */
 #include "sentinel/node/node_primaries.h"
 
 #include <stdio.h>
@@ -44,7 +44,7 @@ node_primaries_take(struct sentinel *s, const char *group, const struct store_it
     if (by && strcmp(by, s->id) == 0)
         peer_links_notify(s, 0);
     if (l->epoch > s->epoch)
-        s->epoch = l->epoch; /* tokens of groups are comparable: nodes go from one to another */
+        s->epoch = l->epoch; /* nodes move between shards, so tokens must be comparable */
     own_server_update_map(s);
 }
 
@@ -53,12 +53,12 @@ node_primaries_take_renewal(const struct node *n, const char *group, const json_
 {
     struct shard_primary *l = node_primary_record(n, group);
     if (!l)
-        return; /* the next one is soon there */
+        return; /* the next renewal comes soon */
     l->renewed_ms = clock_ms();
     l->lease_ms = json_integer_value(json_object_get(value, "ms"));
 }
 
-/* Clocks may differ in speed, and this node sees a renewal only when it looks. */
+/* Clocks may differ in speed, and this node sees a renewal only when it reads etcd. */
 bool
 node_has_lease(const struct sentinel *s, const char *group)
 {
@@ -106,7 +106,7 @@ node_primary(const struct sentinel *s, const char *group)
     const struct endpoint *at = l ? &l->at : NULL;
     const struct stored_node *first = NULL;
     const struct group *own = s->groups;
-    /* a change of the roster may have read a newer record of the own group */
+    /* a map edit may have read a newer record of this node's shard */
     if (own && strcmp(own->name, group) == 0 && !(l && l->revision > own->record.revision))
         at = group_primary_address(own);
     for (unsigned i = 0; i < r->count; i++) {
@@ -115,7 +115,7 @@ node_primary(const struct sentinel *s, const char *group)
             continue;
         if (at && node_is_at(s, n, at))
             return n;
-        if (!first || strcmp(n->id, group) == 0) /* its founder, until there is a record */
+        if (!first || strcmp(n->id, group) == 0) /* its creator, until etcd has a record */
             first = n;
     }
     return first;
@@ -149,7 +149,7 @@ node_primaries_restart(struct sentinel *s)
         l->revision = 0;
 }
 
-/* ---- who lives ------------------------------------------------------------------------------- */
+/* ---- which nodes are down -------------------------------------------------------------------- */
 
 bool
 node_is_down(const struct sentinel *s, const struct stored_node *n, bool agent)

@@ -41,7 +41,7 @@
 #include "sentinel/node/slots/restore.h"
 #include "sentinel/node/slots/stray_keys.h"
 
-/* ---- the file -------------------------------------------------------------------------------- */
+/* ---- the configuration file ------------------------------------------------------------------ */
 
 static bool
 number(const char *word, int64_t most, int64_t *value)
@@ -59,7 +59,7 @@ set_server(struct sentinel *s, int argc, char *const *argv)
         endpoint_set(&s->node->server, argv[1], port, false) == ENDPOINT_OK;
 }
 
-/* "IP PORT TLS-PORT BUS-PORT", as other nodes and clients are told; "" or 0: none */
+/* "IP PORT TLS-PORT BUS-PORT", as announced to other nodes and clients; "" or 0: none */
 static bool
 set_announced(struct node *n, int argc, char *const *argv)
 {
@@ -92,7 +92,7 @@ node_set(struct sentinel *s, int argc, char *const *argv, char *why, size_t size
     } else if (strcmp(name, "announced") == 0) {
         good = set_announced(n, argc, argv);
     } else if (strcmp(name, "login") == 0 && argc == 3) {
-        /* the file of an earlier server */
+        /* a server of an earlier version writes this line */
         good = node_settings_set(s, "user", argv[1]) && node_settings_set(s, "password", argv[2]);
     } else if (strcmp(name, "map") == 0 && argc == 2) {
         need_replace(&n->map_file, argv[1]);
@@ -121,7 +121,7 @@ node_begin(struct sentinel *s, char *why, size_t size)
     return true;
 }
 
-/* ---- the engine's items ---------------------------------------------------------------------- */
+/* ---- items from etcd ------------------------------------------------------------------------- */
 
 static void
 take_item(struct sentinel *s, const struct store_item *item)
@@ -179,7 +179,7 @@ node_turn(struct sentinel *s)
     nodes_conf_turn(s);
     node_address_turn(s);
     probes_turn(s);
-    catalog_turn(s);    /* the first map must say whether the catalog is missing */
+    catalog_turn(s);  /* the first map must show whether the catalog is missing */
     acl_sync_turn(s); /* the users come before a map that lets the server serve */
     own_server_turn(s);
     migration_abort_turn(s);
@@ -242,7 +242,7 @@ node_start(struct sentinel *s)
     if (etcd_of(s)->store)
         n->state = NODE_JOINS;
     else
-        n->unread_nodes = 0; /* it is in no cluster with them */
+        n->unread_nodes = 0; /* without etcd it is in no cluster with them */
 }
 
 void

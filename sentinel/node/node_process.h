@@ -1,6 +1,7 @@
-/* node_process.h - the program's part that makes it a cluster's node: its settings, and its turns.
+/* node_process.h - configures and starts a cluster agent, and runs its modules from the event loop.
  *
- * It calls all other files here, and none of them calls it.
+ * One pass over all modules is a turn. This file calls all other files here, and none of them calls
+ * it.
  *
  * Process: sentinel, as a cluster's node.
  */
@@ -9,13 +10,14 @@
 
 #include "sentinel/node/node.h"
 
-/* Before the file is read. */
+/* Call this before the configuration file is read. */
 void node_open(struct sentinel *s);
-/* A line `node NAME WORD ...` of the file. False: *why. */
+/* Takes a line `node NAME WORD ...` of that file. On an error it fills `why` and returns false. */
 bool node_set(struct sentinel *s, int argc, char *const *argv, char *why, size_t size);
-/* The file was read: takes id and slots from cluster-config-file. False: *why. */
+/* After that file: reads ID and slots from cluster-config-file. On an error it fills `why` and
+ * returns false. */
 bool node_begin(struct sentinel *s, char *why, size_t size);
-/* The loop is about to begin. */
+/* Call this just before the event loop starts. */
 void node_start(struct sentinel *s);
 /* Each turn. */
 void node_turn(struct sentinel *s);

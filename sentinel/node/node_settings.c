@@ -1,4 +1,4 @@
-/* facts.c - see facts.h. */
+/* node_settings.c - see node_settings.h. */
 #include "sentinel/node/node_settings.h"
 
 #include <stdio.h>
@@ -11,9 +11,10 @@
 #include "sentinel/node/membership/listed_nodes.h"
 #include "sentinel/node/map_edit.h"
 
-#define TIMEOUT_MOST_MS INT32_MAX /* 24 days; the server takes more */
+#define TIMEOUT_MOST_MS INT32_MAX /* 24 days; the server accepts more */
 
-/* All nodes have the same login, or none could follow another. So it also is who may log in here. */
+/* All nodes have the same credentials, or none could replicate another. So this agent also requires
+ * them of its own clients. */
 static void
 set_password(struct sentinel *s, const char *password)
 {
@@ -107,7 +108,7 @@ static void
 settings_written(struct sentinel *s, void *arg, const char *wrong)
 {
     (void)arg;
-    (void)wrong; /* then the next turn finds the same difference */
+    (void)wrong; /* after a failure the next turn tries again */
     s->node->writes_settings = false;
 }
 
@@ -117,7 +118,7 @@ node_settings_turn(struct sentinel *s)
     struct node *n = s->node;
     const struct stored_node *known = stored_map_find(&n->map, s->id);
     if (n->state == NODE_JOINS || n->writes_settings || !known || map_has_settings(known, &n->self))
-        return; /* who joins enters all of them */
+        return; /* a joining node writes all of them with its entry */
     n->writes_settings = true;
     map_edit(s, put_settings, settings_written, NULL);
 }

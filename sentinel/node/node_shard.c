@@ -1,4 +1,4 @@
-/* node_group.c - see node_group.h. */
+/* node_shard.c - see node_shard.h. */
 #include "sentinel/node/node_shard.h"
 
 #include <stdio.h>
@@ -21,10 +21,10 @@
 #include "lib/topology/address_reuse.h"
 #include "lib/topology/rule.h"
 
-#define IDLE_MS 1500     /* if another sentinel had made another one lead, this one would know */
-#define TAKEOVER_MS 3000 /* a verdict outlasts a fault by less */
+#define IDLE_MS 1500     /* by then this agent would know of a failover by another one */
+#define TAKEOVER_MS 3000 /* after a fault has ended, its verdict clears within this time */
 
-/* ---- what sentinels want to know of a member -------------------------------------------------- */
+/* ---- hooks for sentinel/groups --------------------------------------------------------------- */
 
 static bool
 admits(const struct group *g, const char *host, int port)
@@ -40,7 +40,7 @@ admits(const struct group *g, const char *host, int port)
     return false;
 }
 
-/* NULL: no node is said to be there. */
+/* NULL: the map has no node at this address. */
 static const struct stored_node *
 node_at(const struct sentinel *s, const struct endpoint *at)
 {
@@ -61,8 +61,8 @@ agent_of(const struct member *m)
     return n && strcmp(n->group, g->name) == 0 ? other_find(g->sentinel, n->id) : NULL;
 }
 
-/* Does this node miss the primary, while a replica that could lead reaches it? That one can take
- * over without a loss. */
+/* Is the primary unreachable from this node, while an eligible replica reaches it? That one can
+ * take over without a loss. */
 static bool
 leaves_failover_to_other(const struct group *g, const struct stored_node *primary)
 {
@@ -86,8 +86,8 @@ is_primary_down(const struct group *g)
     const struct stored_node *n = node_at(s, &g->primary->at);
     if (!n || strcmp(n->group, g->name) != 0)
         return true;
-    return (consensus_is_fresh(s) || strcmp(n->id, s->id) == 0) && down_verdict(s, n) != VERDICT_UP &&
-        !leaves_failover_to_other(g, n);
+    return (consensus_is_fresh(s) || strcmp(n->id, s->id) == 0) &&
+        down_verdict(s, n) != VERDICT_UP && !leaves_failover_to_other(g, n);
 }
 
 /* The primary may have served for long after this agent lost it. */
@@ -118,14 +118,16 @@ all_nodes_answer(const struct group *g)
     return true;
 }
 
-/* Has it told how far its data reach? An election asks no server to hold that never had a token. */
+/* Has the server reported its data's token and offset? An election asks for no promise from a
+ * server that never had a token. */
 static bool
 has_reported_position(const struct member *m)
 {
     const struct failover *c = &m->group->failover;
     const struct server_state *o = &m->state;
     return candidates_answers(m) && !server_state_is_loading(o) &&
-        (c->state != FAILOVER_PROMISING || o->held == c->epoch || (!o->token && server_state_is_blank(o)));
+        (c->state != FAILOVER_PROMISING || o->held == c->epoch ||
+            (!o->token && server_state_is_blank(o)));
 }
 
 /* Does a node with a new data directory have its name? An address would prove nothing. */
@@ -182,8 +184,9 @@ has_newer_rival(const struct member *m)
     const struct sentinel *s = g->sentinel;
     for (const struct member *x = NULL; (x = member_next(g, x));) {
         const struct other_sentinel *agent = x == m ? NULL : agent_of(x);
-        bool is_compared = g->failover.state == FAILOVER_PROMISING ? x->state.held == g->failover.epoch
-                                                           : candidates_answers(x);
+        bool is_compared = g->failover.state == FAILOVER_PROMISING
+            ? x->state.held == g->failover.epoch
+            : candidates_answers(x);
         if (!agent || is_compared || !consensus_is_alive(s, agent) ||
             down_is_missed(s, node_at(s, &x->at)))
             continue;
@@ -201,7 +204,7 @@ describe_replica(const struct member *m, struct eligibility_server *facts)
     facts->has_unreached_rival = has_newer_rival(m);
 }
 
-/* This node's server, if it could lead without an order; else NULL. */
+/* This node's server, if it could be the primary without a manual failover; else NULL. */
 static struct member *
 own_candidate(const struct sentinel *s)
 {
@@ -233,16 +236,17 @@ is_strange(const struct member *m)
     const struct other_sentinel *agent = n ? other_find(s, n->id) : NULL;
     int64_t up_ms = m->info ? (int64_t)lines_number(m->info, "uptime_in_seconds") * 1000 : 0;
     return n && strcmp(n->id, s->id) != 0 &&
-        address_reuse_detected(
-            &(struct address_reuse_facts){.knows_primary = o->managed && (o->leads || o->led || o->data),
-                .is_known = m->info_ms != 0,
-                .began_ms = m->info_ms - up_ms,
-                .agent_seen_ms = agent ? agent->seen_ms : 0,
-                .late_ms = 2 * consensus_period_ms(s)});
+        address_reuse_detected(&(struct address_reuse_facts){
+            .knows_primary = o->managed && (o->leads || o->led || o->data),
+            .is_known = m->info_ms != 0,
+            .began_ms = m->info_ms - up_ms,
+            .agent_seen_ms = agent ? agent->seen_ms : 0,
+            .late_ms = 2 * consensus_period_ms(s)});
 }
 
-/* By what it said last. All others of the group are to be known: one may have newer data. A change
- * stays open in etcd if its agent has stopped, and only an election can end it then. */
+/* Does the recorded primary wait for its role, according to its last report? The agent must know
+ * the state of all other servers of the shard, because one may have newer data. A failover stays
+ * open in etcd if its agent has stopped, and only an election can end it then. */
 static bool
 awaits_promotion(const struct group *g)
 {
@@ -262,7 +266,7 @@ is_idle(const struct member *m)
     struct group *g = m->group;
     if (m != g->primary)
         return false;
-    if (g->failover.state != FAILOVER_IDLE) /* it is being changed, perhaps for this reason */
+    if (g->failover.state != FAILOVER_IDLE) /* a failover runs, perhaps for this reason */
         return m->down && g->failover.state < FAILOVER_RECONFIGURING;
     if (!awaits_promotion(g))
         g->idle_ms = 0;
@@ -292,7 +296,7 @@ node_shard_set_hooks(struct node_hooks *hooks)
     hooks->find = find_agent;
 }
 
-/* ---- the group itself ------------------------------------------------------------------------- */
+/* ---- the monitored group --------------------------------------------------------------------- */
 
 static struct group *
 begin_group(struct sentinel *s, const struct stored_node *own)
@@ -302,8 +306,8 @@ begin_group(struct sentinel *s, const struct stored_node *own)
     const struct stored_node *primary = node_primary(s, own->group);
     struct endpoint at;
     const char *wrong;
-    /* A leader that has got another address since its last start says so, if nobody else could
-     * lead. Else the others hold it for down at the old one, and choose. */
+    /* A primary with a new address updates the record itself if the shard has no other node.
+     * Otherwise the others consider it down at the old address, and elect a primary. */
     bool lost = l && !node_is_at(s, primary, &l->at);
     bool moved = lost && stored_map_shard_size(&n->map, own->group) == 1;
     node_endpoint(s, primary, &at);
@@ -320,9 +324,9 @@ begin_group(struct sentinel *s, const struct stored_node *own)
     return g;
 }
 
-/* The group's record lists the replicas that may lead by their addresses, and only a leader renews
- * it. So a replica that has moved keeps the place of its old address there, unless another node of
- * the group has that now: then the leader could still get that node's acknowledgements. */
+/* The shard's record lists the promotable replicas by their addresses, and only a primary renews
+ * it. So a replica that has moved still counts under its old address, unless another node of the
+ * shard has that now: then the primary could still get that node's acknowledgements. */
 static void
 note_former(const struct stored_node *n, struct member *m)
 {
@@ -333,7 +337,7 @@ note_former(const struct stored_node *n, struct member *m)
         endpoint_text(&at, false, m->former);
 }
 
-/* The group has the members that the roster has. */
+/* Adds and removes members so that the group matches the cluster map. */
 static void
 keep_members(struct sentinel *s, struct group *g)
 {
@@ -357,15 +361,16 @@ keep_members(struct sentinel *s, struct group *g)
     }
 }
 
-/* The cluster has lost the primary, but this replica still follows it. So it takes over as for
- * CLUSTER FAILOVER, which loses no write. */
+/* The cluster cannot reach the primary, but this replica still replicates it. So it takes over as
+ * for CLUSTER FAILOVER, which loses no write. */
 static void
 take_over(struct sentinel *s, struct group *g)
 {
     struct node *n = s->node;
     struct member *own = is_primary_down(g) ? own_candidate(s) : NULL;
     if (!own || own == g->primary || !own->link_up || g->primary->down ||
-        !candidates_answers(g->primary) || g->failover.state != FAILOVER_IDLE || g->record.changing) {
+        !candidates_answers(g->primary) || g->failover.state != FAILOVER_IDLE ||
+        g->record.changing) {
         n->takeover_ms = 0;
     } else if (!n->takeover_ms) {
         n->takeover_ms = clock_ms();

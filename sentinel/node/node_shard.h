@@ -1,8 +1,8 @@
-/* node_group.h - the group to which the node's server belongs, watched as sentinels do it.
+/* node_shard.h - monitors this node's shard, and fails it over, with the code of sentinel/groups.
  *
- * Its members are those of the roster. Here stands, too, what the cluster adds to the rules of
- * sentinel/groups: when the primary is down, which replica may replace it, and which server is a
- * stranger at a node's address.
+ * The shard is a group whose members come from the cluster map. This file also has the rules that a
+ * cluster adds: when the primary is down, which replica may replace it, and when the server at a
+ * node's address is not that node.
  *
  * Process: sentinel, as a cluster's node.
  */
@@ -11,9 +11,9 @@
 
 #include "sentinel/node/node.h"
 
-/* Sets what sentinel/groups asks of a member. */
+/* Sets the hooks through which sentinel/groups asks about the shard's servers. */
 void node_shard_set_hooks(struct node_hooks *hooks);
-/* Each turn of a member: the group is that of the roster. */
+/* Each turn in NODE_MEMBER: makes the monitored group match the cluster map. */
 void node_shard_turn(struct sentinel *s);
 
 #endif

@@ -17,7 +17,7 @@
 #include "sentinel/need.h"
 
 #define WORDS 8      /* before the slots */
-#define SAVE_MS 1000 /* changes follow each other while slots move */
+#define SAVE_MS 1000 /* batches the many changes while slots move */
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
@@ -33,8 +33,8 @@ write_marks(const struct sentinel *s, const struct stored_map *r, const char *gr
 }
 
 static void
-write_node(
-    const struct sentinel *s, const struct stored_map *r, const struct stored_node *n, struct buf *to)
+write_node(const struct sentinel *s, const struct stored_map *r, const struct stored_node *n,
+    struct buf *to)
 {
     const struct stored_node *primary = node_primary(s, n->group);
     bool own = strcmp(n->id, s->id) == 0, is_primary = !primary || strcmp(primary->id, n->id) == 0;
@@ -81,7 +81,7 @@ split(char **line, char *words[WORDS])
     return n;
 }
 
-/* "10.0.0.1:7000@17000,name": the address alone. */
+/* Takes only the IP address from "10.0.0.1:7000@17000,name". */
 static void
 take_address(struct stored_node *n, const char *word)
 {
@@ -92,7 +92,7 @@ take_address(struct stored_node *n, const char *word)
         snprintf(n->ip, sizeof n->ip, "%.*s", (int)len - 1, word);
 }
 
-/* The own line. */
+/* Parses the line with the flag "myself". */
 static bool
 take_line(struct sentinel *s, char **words, char *slots)
 {
@@ -116,8 +116,8 @@ take_line(struct sentinel *s, char **words, char *slots)
     return true;
 }
 
-/* Its server listens at another port now, and so this node's engine would not be found: alone it would serve
- * slots that a replica has taken over. Returns the old port; 0: it has not moved. */
+/* Returns the former cluster port if it has changed, else 0. With another port the node would not
+ * find its etcd directory. It would start alone, and serve slots that a replica has taken over. */
 static int
 moved_from(const struct sentinel *s)
 {
@@ -193,7 +193,7 @@ nodes_conf_each_other(
     free(text);
 }
 
-/* ---- the file of this node --------------------------------------------------------------------- */
+/* ---- the file of this node ------------------------------------------------------------------- */
 
 bool
 nodes_conf_save(struct sentinel *s)

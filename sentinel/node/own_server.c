@@ -1,4 +1,4 @@
-/* home.c - see home.h. */
+/* own_server.c - see own_server.h. */
 #include "sentinel/node/own_server.h"
 
 #include <inttypes.h>
@@ -23,28 +23,28 @@
 #include "lib/topology/slot_rules.h"
 
 #define CONNECT_MS 300
-#define LOOK_MS 500 /* who is down changes without a new roster */
+#define LOOK_MS 500 /* nodes go down without a change of the stored map */
 #define STATE_MS 1000
-#define REFUSED_MS 1000 /* from a map that was refused to the next */
+#define REFUSED_MS 1000 /* the delay after the server has rejected a map */
 #define DIGITS 24
 
 struct own_server {
     struct peer *peer;
     int64_t tried_ms, looked_ms, refused_ms, stated_ms;
-    uint64_t generation;          /* of the next map */
-    uint64_t version, acked, sent; /* the newest; the one that the server has; the one under way */
-    char group[SENTINEL_ID + 1];  /* the own one, by the newest map */
-    struct buf text, next;        /* the map that it has, empty: none; the one under way */
-    uint64_t status_digest;               /* node_signs, as the newest map tells them */
-    bool busy;                    /* a map is under way */
-    bool fenced, is_fencing; /* since this connection began: see awaits_strike; it is under way */
-    bool only_reads;     /* instead of a strike: the newest roster is to be read, and that is enough */
-    uint64_t as_primary; /* its group, under this token, by what was known then; 0: it does not; */
-    bool again;     /* since then another strike is due, behind the one under way */
-    bool has_warned; /* the log was told that it refuses maps */
-    bool was_replica;  /* until this process gave it free */
-    bool must_flush;   /* as soon as it is free */
-    bool waits;     /* it is given free only when its lease is over */
+    uint64_t generation;           /* of the next map */
+    uint64_t version, acked, sent; /* the newest; the server's; the one in flight */
+    char group[SENTINEL_ID + 1];   /* this node's shard in the newest map */
+    struct buf text, next;         /* the server's map (empty: none); the one in flight */
+    uint64_t status_digest;        /* node_status_digest when the newest map was made */
+    bool busy;                     /* a map is in flight */
+    bool fenced, is_fencing;       /* awaits_fence: done for this connection; in progress */
+    bool only_reads;               /* it is enough to read the newest map, without fencing */
+    uint64_t as_primary;           /* the last result of primary_token; 0: not the primary */
+    bool again;                    /* the agent must fence again after the current attempt */
+    bool has_warned;               /* the rejection of a map was logged */
+    bool was_replica;              /* it was a replica until this process released it */
+    bool must_flush;               /* flush its data as soon as it is released */
+    bool waits;                    /* it lacks LEAVE, so its release waits for its lease to end */
 };
 
 struct peer *
@@ -90,7 +90,7 @@ own_server_send_slots(struct sentinel *s, peer_answer *answer, void *arg, const 
     return true;
 }
 
-/* Another node's data. */
+/* Deletes the data that the server replicated from another node. */
 static void
 flush_replicated_data(struct own_server *h)
 {
@@ -129,7 +129,7 @@ log_in(const struct node *n, struct peer *p, peer_answer *answer)
         peer_ask(p, answer, NULL, "AUTH", n->password, NULL);
 }
 
-/* The log has the first refusal. */
+/* Does not log a failure, because the first AUTH has done so. */
 static void
 log_in_quietly(void *arg, struct peer *p)
 {
@@ -156,7 +156,7 @@ connection_lost(void *arg, const char *why)
     peer_close(h->peer);
     h->peer = NULL;
     h->busy = h->fenced = h->only_reads = false;
-    buf_clear(&h->text, SIZE_MAX); /* it may have been started anew, without a map */
+    buf_clear(&h->text, SIZE_MAX); /* the server may have restarted without a map */
     release_lost(s);
     migration_abort_lost(s);
 }
@@ -184,24 +184,29 @@ fenced(struct sentinel *s, void *arg, const char *wrong)
     struct own_server *h = s->node->own_server;
     (void)arg;
     h->is_fencing = false;
-    h->fenced = !wrong && !h->again; /* else again in a later turn */
+    h->fenced = !wrong && !h->again; /* else a later turn tries again */
     h->again = false;
     if (!wrong)
         send_map(s);
 }
 
-/* Under which token does this node lead its group? 0: it does not. */
+/* Returns 1 plus the token under which this node is its shard's primary; 0 if it is not the
+ * primary. */
 static uint64_t
 primary_token(const struct sentinel *s)
 {
-    return node_is_primary(s) ? 1 + node_epoch_of(s, stored_map_find(&s->node->map, s->id)->group) : 0;
+    return node_is_primary(s) ? 1 + node_epoch_of(s, stored_map_find(&s->node->map, s->id)->group)
+                              : 0;
 }
 
-/* The server, or the agent before this one, may have let slots go and not know of it any more. Who was
- * to get them must not enter itself once the server has a map again. The same holds for a replica that
- * begins to lead: the last master may have let slots go, or marked them, and this node's roster may be
- * older. The transaction reads the newest one. So does a master with another token: somebody else may have
- * led in between while this process hung. True: that is not sure yet. */
+/* Raises the fencing counter if necessary. Returns true while the server must not get a map yet.
+ *
+ * The server or the previous agent may have released slots and forgotten that. The node that was to
+ * get them must not become their owner once the server has a map again. The same holds for a
+ * replica that becomes the primary: the last primary may have released or marked slots, and this
+ * node's map may be older. The transaction reads the newest map. A primary whose token has changed
+ * reads it too: another node may have been the primary while this process hung.
+ */
 static bool
 awaits_fence(struct sentinel *s)
 {
@@ -239,7 +244,7 @@ map_answered(void *arg, const struct resp_value *v)
     uint64_t newer;
     h->busy = false;
     if (v->type == RESP_ERROR && sscanf(v->text, "STALE %" SCNu64, &newer) == 1) {
-        h->generation = newer + 1; /* of an agent before this one */
+        h->generation = newer + 1; /* a previous agent got that far */
         send_map(s);
         return;
     }
@@ -280,11 +285,11 @@ send_map(struct sentinel *s)
 {
     struct own_server *h = s->node->own_server;
     char generation[DIGITS];
-    /* before it has joined it keeps the map that it has: what this node knew may be old */
+    /* Until the node has joined, the server keeps its map: the agent's may be outdated. */
     if (!h->peer || h->busy || s->node->state == NODE_JOINS ||
         (h->refused_ms && clock_ms() - h->refused_ms < REFUSED_MS) || awaits_fence(s))
         return;
-    do { /* a node may count as dead from one moment to the next */
+    do { /* a node's status may change while the text is written */
         h->status_digest = node_status_digest(s);
         write_map(s, &h->next);
     } while (h->status_digest != node_status_digest(s));
@@ -306,16 +311,16 @@ own_server_update_map(struct sentinel *s)
     uint64_t version = ++h->version;
     release_forget(s);
     if (!own || strcmp(own->group, h->group) != 0)
-        h->stated_ms = 0; /* at once: it has come to another group */
+        h->stated_ms = 0; /* it is in another shard now: check the server at once */
     snprintf(h->group, sizeof h->group, "%s", own ? own->group : "");
     send_map(s);
     return version;
 }
 
-/* ---- whose it is ----------------------------------------------------------------------------- */
+/* ---- releasing the server from a former shard ------------------------------------------------ */
 
-/* Now it takes orders from its new group, which need not wait for its next regular look. A server of an
- * earlier version does not know LEAVE. */
+/* The server now accepts a role in its new shard, so the agent polls that shard's servers at once.
+ * A server of an earlier version does not know LEAVE. */
 static void
 server_released(void *arg, const struct resp_value *v)
 {
@@ -326,8 +331,9 @@ server_released(void *arg, const struct resp_value *v)
             watch_request_info(m);
 }
 
-/* A server that was another group's, or another cluster's, is given free. It need not wait for the end of its
- * lease once it goes by a map in which this node is not in that group. One without a cluster leads. */
+/* Releases a server that still belongs to another shard or cluster. It need not wait for the end of
+ * its lease once it uses a map in which this node is not in that shard. A server without a cluster
+ * becomes a primary. */
 static void
 take_state(void *arg, const struct resp_value *v)
 {
@@ -358,7 +364,8 @@ take_state(void *arg, const struct resp_value *v)
         flush_replicated_data(h);
 }
 
-/* The text of a large map is long, so it is only made when it says something else. */
+/* The text of a large map is long, so the agent builds it only when the status of a node has
+ * changed. */
 static void
 check_status(struct sentinel *s)
 {

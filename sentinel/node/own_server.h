@@ -1,9 +1,11 @@
-/* home.h - the node's own server: it is told each new map, and asked for tasks.
+/* own_server.h - the agent's connection to its own server, over which it sends each new cluster
+ * map.
  *
- * Maps are numbered in the order in which they are made here (`version`). Who takes a slot away from
- * the own server waits until that goes by the map without it.
+ * The agent numbers the maps in the order in which it makes them (`version`). Code that takes a
+ * slot away from the server waits until the server uses the version without that slot. tasks.h
+ * fetches CLUSTER commands over the same connection.
  *
- * Process: sentinel, as a cluster's node. Fails: logged; it goes on trying.
+ * Process: sentinel, as a cluster's node. Fails: logged; it keeps trying.
  */
 #ifndef KVSTASH_SENTINEL_NODE_OWN_SERVER_H
 #define KVSTASH_SENTINEL_NODE_OWN_SERVER_H
@@ -15,26 +17,30 @@ void own_server_open(struct sentinel *s);
 void own_server_close(struct sentinel *s);
 /* Each turn. */
 void own_server_turn(struct sentinel *s);
-/* The map has changed: tells it. Returns its version. */
+/* Call this when the map has changed: it sends the map as soon as possible. Returns the new
+ * version. */
 uint64_t own_server_update_map(struct sentinel *s);
-/* The version of all that this node knows now. */
+/* The version of the newest map, which the server may not have yet. */
 uint64_t own_server_map_version(const struct sentinel *s);
-/* Does the server go by this version, or a newer one? */
+/* Does the server use this version, or a newer one? */
 bool own_server_has_map(const struct sentinel *s, uint64_t version);
-/* Will it, before it reads what it is told next? It takes one command after the other, so an answer that is
- * sent now is given behind the map. */
+/* Will the server use this version before it reads the agent's next command? It runs commands in
+ * order, so the result of a task that is sent now arrives after the map. */
 bool own_server_map_is_sent(const struct sentinel *s, uint64_t version);
 /* The connection; NULL: there is none now. */
 struct peer *own_server_peer(const struct sentinel *s);
-/* KVSTASH what slots word, to the own server; word: NULL: none. False: there is no connection now. */
+/* Sends `KVSTASH what slots word` to the server; `word` may be NULL. Returns false if there is no
+ * connection now. */
 bool own_server_send_slots(struct sentinel *s, peer_answer *answer, void *arg, const char *what,
     const struct slot_set *slots, const char *word);
-/* A connection to another node's server or agent; tls: over TLS. It has logged in. */
+/* Opens a connection to any server or agent of the cluster, and sends AUTH if there is a
+ * password. */
 struct peer *node_connect(struct sentinel *s, const struct endpoint *to, bool tls,
     const struct peer_callbacks *callbacks);
-/* A change of the roster is about to raise its strikes, so that the server may have maps behind it. */
+/* Notes that a map edit is about to raise the fencing counter. The server may then get maps without
+ * a separate transaction for that. */
 void own_server_note_fence(struct sentinel *s);
-/* If its data are copies of another node's, which this one has left, it is to give them up. */
+/* Makes the server delete its data if it replicated them in a cluster that this node has left. */
 void own_server_flush(struct sentinel *s);
 
 #endif

@@ -1,4 +1,4 @@
-/* mesh.c - see mesh.h. */
+/* peer_links.c - see peer_links.h. */
 #include "sentinel/node/peer_links.h"
 
 #include <inttypes.h>
@@ -13,20 +13,20 @@
 #include "sentinel/node/node_primaries.h"
 #include "sentinel/need.h"
 
-#define KEPT_MS 60000     /* without a message */
-#define READ_MS 50        /* from one look at the engine to the next, however much is told */
-#define UNREAD_MAX 10000u /* messages that a node has not answered */
-#define MAP_BYTES_MAX 16384u /* bytes of a roster that is sent to all: that of some 60 nodes */
+#define KEPT_MS 60000        /* then an idle connection is closed */
+#define READ_MS 50           /* between two reads of the map, however many notices come */
+#define UNREAD_MAX 10000u    /* messages that a node has not answered */
+#define MAP_BYTES_MAX 16384u /* the largest map that is sent: about 60 nodes */
 
 struct peer_link {
     struct peer_link *next;
     char id[SENTINEL_ID + 1];
-    struct peer *peer; /* NULL: it was lost; when the node answered last still counts */
+    struct peer *peer; /* NULL: disconnected; answered_ms stays valid */
     int64_t used_ms;
-    int64_t answered_ms; /* the last PING; 0: none */
+    int64_t answered_ms; /* the last reply to PING; 0: none */
 };
 
-/* ---- telling --------------------------------------------------------------------------------- */
+/* ---- sending --------------------------------------------------------------------------------- */
 
 static void
 link_lost(void *arg, const char *why)
@@ -53,8 +53,8 @@ link_to(struct sentinel *s, const struct stored_node *to)
     l->used_ms = clock_ms();
     endpoint_set(&at, to->ip, to->bus, false);
     if (!l->peer)
-        l->peer = node_connect(
-            s, &at, s->settings.tls_port != 0, &(struct peer_callbacks){.lost = link_lost, .arg = l});
+        l->peer = node_connect(s, &at, s->settings.tls_port != 0,
+            &(struct peer_callbacks){.lost = link_lost, .arg = l});
     return l;
 }
 
@@ -96,13 +96,14 @@ peer_links_send_map(struct sentinel *s, const json_t *map, int64_t revision)
     int e = snprintf(etcd_id, sizeof etcd_id, "%" PRIu64, consensus_etcd_id(s));
     int r = snprintf(digits, sizeof digits, "%" PRId64, revision);
     if (n <= MAP_BYTES_MAX)
-        peer_links_broadcast(s, 6, (const char *const[]){"SENTINEL", "NODE", "ROSTER", etcd_id, digits, text},
+        peer_links_broadcast(s, 6,
+            (const char *const[]){"SENTINEL", "NODE", "ROSTER", etcd_id, digits, text},
             (const size_t[]){8, 4, 6, (size_t)e, (size_t)r, n});
     free(text);
     peer_links_notify(s, revision);
 }
 
-/* ---- who lives ------------------------------------------------------------------------------- */
+/* ---- pings ----------------------------------------------------------------------------------- */
 
 static void
 ping_answered(void *arg, const struct resp_value *v)
@@ -167,7 +168,7 @@ peer_links_close(struct sentinel *s)
     s->node->links = NULL;
 }
 
-/* ---- hearing --------------------------------------------------------------------------------- */
+/* ---- receiving ------------------------------------------------------------------------------- */
 
 static void
 map_was_read(struct sentinel *s, void *arg, const char *wrong)

@@ -1,4 +1,4 @@
-/* roster.c - see roster.h. */
+/* stored_map.c - see stored_map.h. */
 #include "sentinel/node/stored_map.h"
 
 #include <stdio.h>
@@ -122,7 +122,7 @@ stored_map_move(struct stored_map *r, const char *id, const char *group)
     struct stored_node n = *stored_map_find(r, id);
     snprintf(n.group, sizeof n.group, "%s", group);
     n.former_ip[0] = '\0';
-    stored_map_remove(r, id); /* an old group without members is no more */
+    stored_map_remove(r, id); /* this also removes a shard that becomes empty */
     stored_map_put(r, &n);
     stored_map_claim_address(r, &n);
 }
@@ -148,7 +148,7 @@ stored_map_forget(struct stored_map *r, const char *id)
 
 /* ---- slots ----------------------------------------------------------------------------------- */
 
-/* The group's place, from 1 on; 0: it has none. */
+/* The shard's index in r->groups plus 1; 0: it is not there. */
 static unsigned
 group_index(const struct stored_map *r, const char *group)
 {
@@ -158,7 +158,7 @@ group_index(const struct stored_map *r, const char *group)
     return 0;
 }
 
-/* The same; it gets one if it has none. */
+/* The same, but adds a shard that is missing. */
 static unsigned
 ensure_group_index(struct stored_map *r, const char *group)
 {
@@ -498,7 +498,7 @@ take_node(struct stored_map *r, const char *id, const json_t *value)
     return true;
 }
 
-/* Gives them to the group, or notes that they have left something there. */
+/* Assigns the slots to the shard, or with `left` records them as its leftovers. */
 static bool
 take_slots(struct stored_map *r, const char *group, const json_t *text, bool left)
 {

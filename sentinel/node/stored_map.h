@@ -1,11 +1,11 @@
-/* roster.h - the nodes of a cluster, and which group of them owns which key slot.
+/* stored_map.h - the cluster map that agents store: all nodes, and which shard owns each hash slot.
  *
- * A group is a leader with its followers, and has the id of the node that founded it. So a slot keeps
- * its owner when another node leads. The engine has the roster as one key, in JSON; a node that knows
- * no other has it in memory and in a file (conf.h).
+ * A shard (`group` in the code) is a primary with its replicas, and has the ID of the node that
+ * created it. So a failover does not change a slot's owner. etcd stores the map as one key, in
+ * JSON. A node that knows no other keeps it in memory and in a file (nodes_conf.h).
  *
- * Process: sentinel, as a cluster's node. Fails: without memory the process ends; what comes from
- * outside is checked.
+ * Process: sentinel, as a cluster's node. Fails: without memory the process exits; it checks all
+ * input from outside.
  */
 #ifndef KVSTASH_SENTINEL_NODE_STORED_MAP_H
 #define KVSTASH_SENTINEL_NODE_STORED_MAP_H
@@ -26,21 +26,21 @@
 struct stored_node {
     char id[SENTINEL_ID + 1], group[SENTINEL_ID + 1];
     char ip[INET6_ADDRSTRLEN];        /* "": not known */
-    char former_ip[INET6_ADDRSTRLEN]; /* the one before it; "": none */
-    char host[STORED_MAP_HOST];           /* a name that clients may be told; "": none */
+    char former_ip[INET6_ADDRSTRLEN]; /* its previous address; "": none */
+    char host[STORED_MAP_HOST];       /* the name announced to clients; "": none */
     int port, tls_port, bus;          /* 0: none */
-    bool no_failover, copies;         /* see facts.h */
+    bool no_failover, copies;         /* see node_settings.h */
 };
 
-/* A slot moves key by key: both sides are marked until one of them has it whole. Agents of an earlier version mark
- * only their own side. */
+/* The MIGRATING or IMPORTING state of a slot that moves key by key. Both shards have a mark until
+ * one of them has the whole slot. Agents of an earlier version mark only their own side. */
 struct stored_map_mark {
     int slot;
-    bool imports; /* else the group gives it away */
+    bool imports; /* false: MIGRATING */
     char group[SENTINEL_ID + 1], other[SENTINEL_ID + 1];
 };
 
-/* Keys that a move has left at a group which does not serve their slots, or may leave there. */
+/* Slots in which a move has left, or may leave, keys on a shard that does not serve them. */
 struct stored_map_leftover {
     char group[SENTINEL_ID + 1];
     struct slot_set slots;
@@ -49,68 +49,71 @@ struct stored_map_leftover {
 /* A finished move whose target has not saved the keys yet (slots/moves_saved.h). */
 #define STORED_MAP_RECEIPT 96
 struct stored_map_unsaved {
-    char id[SENTINEL_ID + 1];     /* of the move */
+    char id[SENTINEL_ID + 1];         /* of the move */
     char receipt[STORED_MAP_RECEIPT]; /* of the target's server */
-    struct slot_set slots;        /* never empty; a slot leaves it with its next owner */
+    struct slot_set slots;            /* never empty; a slot is removed when its owner changes */
 };
 
 struct stored_map {
-    int64_t revision; /* of the engine's key; 0: there is none */
-    int64_t fence;  /* raised to make transactions fail that others have begun */
+    int64_t revision; /* of the key in etcd; 0: there is none */
+    int64_t fence;    /* the fencing counter: raising it fails transactions in progress */
     struct stored_node *nodes;
     unsigned count;
     char **groups;
-    uint16_t owner[STORED_MAP_SLOTS]; /* place in `groups`, from 1 on; 0: nobody */
+    uint16_t owner[STORED_MAP_SLOTS]; /* index in `groups` plus 1; 0: no owner */
     struct stored_map_mark *marks;
     unsigned marked;
-    struct stored_map_leftover *leftovers; /* one for each group that has some */
+    struct stored_map_leftover *leftovers; /* one for each shard that has some */
     unsigned left;
     struct stored_map_unsaved *unsaved;
     unsigned unsaved_count;
-    char **forgotten; /* ids of nodes that were told to leave, the newest last */
+    char **forgotten; /* IDs of removed nodes, the newest last */
 };
 
 void stored_map_clear(struct stored_map *r);
 void stored_map_copy(struct stored_map *to, const struct stored_map *from);
-/* The same but for the revision? */
+/* Are the maps equal, apart from their revisions? */
 bool stored_map_is_same(const struct stored_map *a, const struct stored_map *b);
 
 struct stored_node *stored_map_find(const struct stored_map *r, const char *id);
-/* Adds it, or changes the one with its id. */
+/* Adds the node, or replaces the one with its ID. */
 void stored_map_put(struct stored_map *r, const struct stored_node *n);
-/* Takes it out. The last one of its group leaves its slots to nobody. */
+/* Removes the node. If it was the last one of its shard, the slots become unassigned. */
 void stored_map_remove(struct stored_map *r, const char *id);
-/* It becomes a member of another group, which there is. */
+/* Moves the node to another shard. */
 void stored_map_move(struct stored_map *r, const char *id, const char *group);
-/* The node has come to its address or its group. From now on the group's record means this node by
- * that address, so no other member keeps it as its previous one. */
+/* Call this when a node has got a new address or shard. From now on that address in the shard's
+ * record means this node, so no other node of the shard keeps it as its former_ip. */
 void stored_map_claim_address(struct stored_map *r, const struct stored_node *by);
 unsigned stored_map_shard_size(const struct stored_map *r, const char *group);
-/* It was told to leave; or it may come back. */
+/* Adds the ID to the forgotten nodes, which rejoin only after a MEET. */
 void stored_map_forget(struct stored_map *r, const char *id);
 
-/* The group; NULL: nobody. */
+/* The shard that owns the slot; NULL: none. */
 const char *stored_map_owner(const struct stored_map *r, int slot);
 bool stored_map_is_owner(const struct stored_map *r, int slot, const char *group);
 void stored_map_slots(const struct stored_map *r, const char *group, struct slot_set *slots);
-/* group: NULL: nobody. Marks of the slot go; what the group has there is no leftover any more. */
+/* Assigns the slot to the shard, or to none for NULL. Removes the slot's marks; that shard's keys
+ * in the slot are no leftovers any more. */
 void stored_map_assign(struct stored_map *r, int slot, const char *group);
 unsigned stored_map_count_slots(const struct stored_map *r, const char *group);
 /* Has any slot an owner? */
 bool stored_map_has_slots(const struct stored_map *r);
-void stored_map_mark(struct stored_map *r, int slot, const char *group, const char *other, bool imports);
-/* The slot begins to leave its owner for that group, which takes keys unless old copies are to be deleted there
- * first. If that group is the owner, the slot stays without a mark. */
+void stored_map_mark(
+    struct stored_map *r, int slot, const char *group, const char *other, bool imports);
+/* Marks the slot as MIGRATING at its owner, and as IMPORTING at `to`, unless that shard must delete
+ * leftovers first. If `to` is the owner, this only removes the owner's mark. */
 void stored_map_open_slot(struct stored_map *r, int slot, const char *to);
-/* The group neither gives nor takes keys of the slot any more. A group that took keys from it keeps
- * its mark, as it may have some. slot: -1: of any. group: NULL: nobody does. */
+/* The shard no longer migrates or imports the slot. A shard that imported from it keeps its mark,
+ * as it may have some keys. Slot -1 means all slots, and a NULL group all shards. */
 void stored_map_unmark(struct stored_map *r, int slot, const char *group);
-/* NULL: none. */
-const struct stored_map_mark *stored_map_find_mark(const struct stored_map *r, int slot, const char *group);
-/* The group to which the slot leaves its owner key by key. NULL: it does not. */
+/* The shard's mark for the slot; NULL: none. */
+const struct stored_map_mark *stored_map_find_mark(
+    const struct stored_map *r, int slot, const char *group);
+/* The shard to which the owner migrates the slot key by key; NULL: none. */
 const char *stored_map_migrates_to(const struct stored_map *r, int slot);
 
-/* NULL: the group has none. */
+/* NULL: the shard has none. */
 const struct slot_set *stored_map_leftovers(const struct stored_map *r, const char *group);
 bool stored_map_has_leftover(const struct stored_map *r, const char *group, int slot);
 void stored_map_add_leftover(struct stored_map *r, const char *group, unsigned slot);
@@ -128,7 +131,7 @@ void stored_map_write_slots(const struct stored_map *r, const char *group, struc
 bool stored_map_read_range(const char *word, int *first, int *last);
 
 json_t *stored_map_json(const struct stored_map *r);
-/* False: it is no roster; r is as it was. */
+/* Reads a map from JSON. If it is invalid, returns false and leaves r unchanged. */
 bool stored_map_parse(struct stored_map *r, const json_t *value, int64_t revision);
 
 #endif

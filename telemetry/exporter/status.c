@@ -238,7 +238,8 @@ tell_links(const struct engine *e)
                 json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "replica", "host",
                     shown(f->ip, strnlen(f->ip, sizeof f->ip), 0), "port", (json_int_t)f->port,
                     "state", state == DOWNSTREAM_ONLINE ? "connected" : "receiving a full sync",
-                    "behind", state == DOWNSTREAM_ONLINE && end > has ? (json_int_t)(end - has) : 0));
+                    "behind",
+                    state == DOWNSTREAM_ONLINE && end > has ? (json_int_t)(end - has) : 0));
     }
     return all;
 }

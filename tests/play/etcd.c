@@ -40,7 +40,7 @@ struct store_txn {
     int64_t until;
     struct store_item found[ITEMS];
     struct store_answer answer;
-    bool late;     /* give_up comes, and has not yet */
+    bool late;     /* give_up is scheduled, and has not run yet */
     bool given_up; /* nobody waits for the answer any more */
 };
 
@@ -140,7 +140,7 @@ read_range(const struct etcd *e, struct store_txn *t, const struct op *o)
                 need_copy(x->key), json_incref(x->value), x->revision};
 }
 
-/* In their order: a read before a write gets the previous value. */
+/* Runs the operations in order, so a read before a write gets the previous value. */
 static void
 run_ops(struct etcd *e, struct store_txn *t)
 {
@@ -175,7 +175,7 @@ finish(void *arg)
     struct store_txn *t = arg;
     if (play_defers(t->from.from, finish, t))
         return;
-    if (t->late) { /* its sender has hung, and gives it up first */
+    if (t->late) { /* the sender was hung, and must time out first */
         play_at(play_now + MS, finish, t);
         return;
     }
@@ -232,7 +232,7 @@ store_send(struct store_txn *t, long timeout_ms, store_done *done, void *arg)
     play_at(play_now + delay, transact, t);
 }
 
-/* ---- for the play itself --------------------------------------------------------------------- */
+/* ---- direct access for tests ----------------------------------------------------------------- */
 
 struct etcd *
 etcd_create(void)

@@ -1,7 +1,7 @@
-/* etcd.h - the transactions of an etcd, in the place of sentinel/engine/store.c.
+/* etcd.h - a simulated etcd with keys and transactions; it stands in for sentinel/etcd/store.c.
  *
- * Each play says when its etcds answer, and how long that takes. A transaction may be done after
- * its sender has given up.
+ * Each play decides when its etcd clusters answer, and how long that takes. A transaction may be
+ * committed after its sender has timed out.
  */
 #ifndef KVSTASH_TESTS_PLAY_ETCD_H
 #define KVSTASH_TESTS_PLAY_ETCD_H
@@ -13,25 +13,24 @@
 struct etcd; /* keys, with a revision each */
 struct etcd *etcd_create(void);
 void etcd_destroy(struct etcd *e);
-/* A backup, or its restore. bump: by how much the revision rises. */
+/* Takes or restores a backup. `bump` is added to the revision. */
 void etcd_copy(struct etcd *to, const struct etcd *from, int64_t bump);
-/* In the play's own name. NULL: there is no such key. */
+/* Direct access for the test, without delays or faults. NULL: there is no such key. */
 void etcd_put(struct etcd *e, const char *key, json_t *value);
 json_t *etcd_get(struct etcd *e, const char *key, int64_t *revision);
 
 struct store {
     struct etcd *etcd;
-    int from;       /* node */
-    unsigned life;  /* which process of it */
-    unsigned which; /* etcd */
+    int from;       /* the client's node */
+    unsigned life;  /* the number of its process */
+    unsigned which; /* the number of the etcd cluster */
 };
 
-/* ---- what each play has ---- */
+/* ---- functions that each play defines ---- */
 
-bool store_works(const struct store *s);    /* does it answer that node? */
+bool store_works(const struct store *s);    /* does etcd answer that node? */
 bool store_is_used(const struct store *s);  /* does that process still run? */
-int64_t store_delay(const struct store *s); /* until it does what it is told, in ns */
-void play_settle(
-    int node); /* an answer has come: turns that cannot wait for the next regular one */
+int64_t store_delay(const struct store *s); /* until etcd runs a transaction, in ns */
+void play_settle(int node);                 /* runs the node's urgent turns after a reply */
 
 #endif

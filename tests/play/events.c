@@ -18,12 +18,12 @@ int play_actor;
 bool play_traces;
 
 static uint64_t state;
-static int speed[PLAY_NODES]; /* of its clock, in percent */
+static int speed[PLAY_NODES]; /* of each node's clock, in percent */
 static int64_t hangs_until[PLAY_NODES];
 
 struct event {
     int64_t at;
-    uint64_t number; /* of two at the same time the first one comes first */
+    uint64_t number; /* orders events that have the same time */
     play_event *event;
     void *arg;
 };
@@ -89,7 +89,7 @@ play_at(int64_t when, play_event *event, void *arg)
 {
     static uint64_t number;
     if (count == EVENTS_MAX)
-        abort(); /* something asks again and again */
+        abort(); /* some code sends requests without end */
     heap[count] = (struct event){when, number++, event, arg};
     for (unsigned i = count++; i && is_before(&heap[i], &heap[(i - 1) / 2]); i = (i - 1) / 2)
         swap(i, (i - 1) / 2);
@@ -141,7 +141,7 @@ play_defers(int node, play_event *event, void *arg)
     return play_hangs(node);
 }
 
-/* ---- in the place of base/clock.c and lib/base/log/log.c ---------------------------------------------- */
+/* ---- stand-ins for base/clock.c and lib/base/log/log.c --------------------------------------- */
 
 int64_t
 clock_ns(void)

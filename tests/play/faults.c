@@ -21,7 +21,7 @@ one_stops(int i, enum comes_back how)
     group.server[i].stopped = true;
 }
 
-/* In one direction, or in both; some servers hear it all the same. */
+/* Cuts one direction or both. Some of the server's links may keep working. */
 static void
 one_is_cut_off(int i, enum comes_back how)
 {
@@ -91,12 +91,12 @@ static void
 another_is_promoted(int i, enum comes_back how)
 {
     (void)how;
-    for (int k = 0; k < group.n; k++) /* or several, by sentinels that do not agree */
+    for (int k = 0; k < group.n; k++) /* or several, if the sentinels disagree */
         if (k == (i + 1) % group.n || odds(30))
             voter_order(k);
 }
 
-/* The others restart at that moment, and one of them is told to lead. */
+/* The others may restart at that moment, and one of them gets the order to become primary. */
 static void
 primary_is_cut_off(int i, enum comes_back how)
 {
@@ -113,7 +113,7 @@ primary_is_cut_off(int i, enum comes_back how)
     voter_order((i + 1) % group.n);
 }
 
-/* The one that has the data comes last. */
+/* The server that still has the data starts last. */
 static void
 most_lose_their_disks(int i, enum comes_back how)
 {
@@ -142,7 +142,7 @@ a_partition(int i, enum comes_back how)
                 world_cut(a, b, true);
 }
 
-/* The one with the newest data dies while it is about to lead. */
+/* A candidate dies while it is about to become primary. */
 static void
 winner_dies(int i, enum comes_back how)
 {
@@ -154,7 +154,8 @@ winner_dies(int i, enum comes_back how)
     play_restart_in(i, between(2 * MS, 200 * MS));
 }
 
-/* It keeps voting with the data that it has, and may be told to lead. */
+/* The replica is out of memory. It keeps voting with the data that it has, and may get the order to
+ * become primary. */
 static void
 a_replica_is_full(int i, enum comes_back how)
 {
@@ -215,9 +216,9 @@ void
 faults_play(void)
 {
     static void (*const faults[])(int, enum comes_back) = {one_ends, one_ends, one_stops,
-        one_is_cut_off, one_is_cut_off, all_end_at_once, all_restart_in_turn,
-        another_is_promoted, primary_is_cut_off, most_lose_their_disks, a_partition, winner_dies,
-        a_replica_is_full, one_link_breaks, one_link_breaks, stale_member_meets_new_disk};
+        one_is_cut_off, one_is_cut_off, all_end_at_once, all_restart_in_turn, another_is_promoted,
+        primary_is_cut_off, most_lose_their_disks, a_partition, winner_dies, a_replica_is_full,
+        one_link_breaks, one_link_breaks, stale_member_meets_new_disk};
     int primary = play_primary();
     int i = primary >= 0 && odds(60) ? primary : (int)between(0, group.n);
     enum comes_back how = (enum comes_back)between(0, odds(25) ? 4 : 3);

@@ -1,17 +1,17 @@
-/* groups.h - a group of three data servers under three sentinels, played in one thread.
+/* groups.h - simulates three data servers under three sentinels or cluster agents, in one thread.
  *
- * The sentinels are the program's own code (sentinel/groups); time, network, data servers and the
- * engine are the play's. Everything follows from one seed, so a failure comes again with its seed.
+ * The sentinels run the real code (sentinel/groups). Time, network, data servers and etcd are
+ * simulated. One seed determines a whole run (a "play"), so the seed reproduces a failure.
  *
- *     groups_net.c       questions of sentinels to servers, and their answers (sentinel/peer.h)
- *     groups_server.c    data servers: their disks, and their replies to sentinels
- *     groups_link.c      their replication links
- *     groups_writes.c    their single writes and their lists, for write-quorum in-sync
- *     groups_votes.c     their elections, if they vote
- *     groups_engine.c    engines, each of which answers while most of its members are there (etcd.h)
- *     groups_names.c     a name server, which may tell new addresses late
- *     groups_nodes.c     sentinels that are the agents of a cluster's nodes, with sentinel/node's code
- *     groups_world.c     begins, faults, and what must hold at each moment
+ *     groups_net.c: the sentinels' requests to servers, and the replies (sentinel/peer.h)
+ *     groups_server.c: data servers, their disks, and their replies to sentinels
+ *     groups_link.c: their replication links
+ *     groups_writes.c: their individual writes and their lists, for write-quorum in-sync
+ *     groups_votes.c: their elections, if they vote
+ *     groups_etcd_cluster.c: etcd clusters, which answer while they have a majority
+ *     groups_dns.c: a DNS server, which may learn new addresses late
+ *     groups_agents.c: sentinels as the agents of cluster nodes, with the code of sentinel/node
+ *     groups_world.c: setup, restarts of sentinels, and the check for two primaries
  */
 #ifndef KVSTASH_TESTS_PLAY_GROUPS_H
 #define KVSTASH_TESTS_PLAY_GROUPS_H
@@ -26,7 +26,7 @@
 #include "sentinel/sentinel.h"
 #include "tests/play/events.h"
 
-#define SENTINELS 6 /* three from the beginning; the others come where a play wants them */
+#define SENTINELS 6 /* three run from the start; some plays start the others */
 #define FIRST_SENTINELS 3
 #define SERVERS 3
 #define NODES (SENTINELS + SERVERS) /* sentinels come first */
@@ -34,7 +34,7 @@
 #define SERVER_PORT 7000
 #define SENTINEL_PORT 26379
 #define DOWN_AFTER_MS 3000
-#define LEASE_MAX_MS 86400000 /* servers take no longer ones */
+#define LEASE_MAX_MS 86400000 /* servers refuse longer leases */
 
 /* ---- network (groups_net.c) ---- */
 
@@ -48,8 +48,8 @@ enum link_fault {
     LINK_FIREWALL, /* only the connections that `from` makes */
 };
 void play_break(int from, int to, enum link_fault fault);
-void play_heal(void);                            /* all links */
-void play_publish(int server, const char *text); /* to the sentinels that listen there */
+void play_heal(void);                            /* repairs all links */
+void play_publish(int server, const char *text); /* to the sentinels that subscribe there */
 
 /* ---- data servers (groups_server.c) ---- */
 
@@ -61,37 +61,37 @@ void play_publish(int server, const char *text); /* to the sentinels that listen
 
 struct server {
     bool dead, stopped;
-    bool full;        /* it is at maxclients, and closes new connections */
+    bool full;          /* it is at maxclients, and closes new connections */
     bool zero_priority; /* replica-priority 0 */
-    bool unlisted;    /* quorum-members does not name it, which it finds out when it is to lead */
-    bool old;         /* 6b70a199, which keeps no members for sentinels that have lost everything */
-    bool redis;       /* a redis-server: it knows no leases, and never leads where others can */
-    bool stalled;    /* its replicator stands still: it believes to be linked, and copies nothing */
-    int moves;    /* how often it has got another address */
-    int networks; /* how often it has got another IP address, with the same port, as a pod does */
-    bool has_two_addresses; /* addresses: it names another one than its group does */
-    unsigned process; /* which one: no connection outlives it */
+    bool unlisted;      /* it is not in quorum-members, and notices that at its promotion */
+    bool old;           /* version 6b70a199, which stores no member list for new sentinels */
+    bool redis;   /* a redis-server: it has no leases, and is promoted only as a last resort */
+    bool stalled; /* its replicator hangs: the link seems up, but no data arrive */
+    int moves;    /* how often its port has changed */
+    int networks; /* how often its IP address has changed, as a pod's does */
+    bool has_two_addresses; /* it announces another address than its group uses */
+    unsigned process;       /* the number of its process; a change ends all connections */
     char run_id[SENTINEL_ID + 1];
     struct token_file disk;
     struct votes_sh v;
     struct lease_state lease;
     uint64_t pings,
-        acked;   /* PINGs that it has sent; those of its primary that it has acknowledged */
-    int role;    /* LEADS, ALONE, or whom it follows, */
-    int follows; /* and the port that it was told, */
-    char primary_host[INET6_ADDRSTRLEN]; /* and the address */
-    bool ends;                         /* it has got SIGTERM */
-    uint64_t held;                     /* by this token's order it may lead */
-    uint64_t offset;                   /* of its data in the stream */
-    int content;                       /* which data it has */
-    bool linked;                       /* it follows a leader that answers */
-    int64_t spoken; /* own clock: until when its engine's sentinels had something to say */
+        acked;   /* PINGs that it has sent; its primary's PINGs that it has acknowledged */
+    int role;    /* PRIMARY, ALONE, or the index of its primary */
+    int follows; /* the port that it was given for its primary */
+    char primary_host[INET6_ADDRSTRLEN]; /* the host that it was given */
+    bool ends;                           /* it has got SIGTERM */
+    uint64_t held;   /* the token of the last HOLD, under which it may be promoted */
+    uint64_t offset; /* of its data in the stream */
+    int content;     /* which data it has */
+    bool linked;     /* its replication link is up */
+    int64_t spoken;  /* on its own clock: the last order of a sentinel, or the end of its lease */
     int64_t down, began, held_at;
-    int64_t paused; /* until then a redis-server takes no writes (CLIENT PAUSE), */
-    int pauser;     /* by this sentinel's order, */
-    bool stuck;     /* which then sent PUBLISH: that waits, too, and its next orders behind it */
+    int64_t paused; /* it takes no writes until then (CLIENT PAUSE) */
+    int pauser;     /* the sentinel that has paused it */
+    bool stuck;     /* that sentinel then sent PUBLISH, which blocks its later orders */
     int64_t looked; /* when a sentinel last asked for its state */
-    bool knows;     /* its lease goes on while those of `other` acknowledge */
+    bool knows;     /* it renews its lease while the servers in `other` acknowledge */
     struct replica_role other[MEMBER_LIST_MOST];
     unsigned others;
     /* ---- its settings and files ---- */
@@ -99,10 +99,10 @@ struct server {
     struct token_position snapshot; /* token 0: it has none */
     bool is_0_9_0; /* 0.9.0, which reports no durability, and whose files state no position */
     /* ---- write-quorum in-sync ---- */
-    unsigned write;        /* the last one that it has (groups_writes.c); 0: none */
+    unsigned write;        /* the last write that it has (groups_writes.c); 0: none */
     unsigned saved_write;  /* the last one in its snapshot */
-    unsigned lag;          /* its link delivers all but so many writes */
-    uint64_t acked_offset; /* as its primary has heard */
+    unsigned lag;          /* it stays this many writes behind its primary */
+    uint64_t acked_offset; /* the offset that it has acknowledged to its primary */
     struct server_list {
         struct in_sync_version version;
         struct in_sync_list nodes;
@@ -113,111 +113,114 @@ struct server {
     /* ---- if the servers vote ---- */
     struct elector elector;
     uint64_t order;   /* as in struct elector_facts */
-    bool foreign;     /* a server of another group answers at its address, */
-    unsigned meddled; /* and has got so many orders and hello messages */
+    bool foreign;     /* a server of another group answers at its address */
+    unsigned meddled; /* the orders and hello messages that this foreign server got */
 };
 extern struct server servers[SERVERS];
-/* They are of quorum-members: sentinels give them no lease, and order a promotion as redis-sentinel does. */
+/* The servers have quorum-members: sentinels give them no lease, and order a promotion as
+ * redis-sentinel does. */
 extern bool servers_vote;
 
-/* Those that are not there when a play begins: bits. */
+/* A bit for each server that is down when a play begins. */
 extern unsigned servers_late;
 
 /* The settings of all servers; set before a play begins. By default they have a log. */
 extern struct durability servers_durability;
 
-/* KEPT_FILES: after a power cut, which leaves most of a log, or else the last snapshot.
- * KEPT_ALL_FILES: after an orderly end. */
+/* The data that survive a restart. KEPT_FILES: a power cut leaves most of the log, or else the last
+ * snapshot. KEPT_ALL_FILES: a clean shutdown leaves complete files. */
 enum kept { KEPT_REGION, KEPT_FILES, KEPT_NOTHING, KEPT_ALL_FILES };
 void server_end(int i);
-void server_save(int i); /* a snapshot */
+void server_save(int i); /* saves a snapshot */
 void server_set_role(int i, int role);
 struct votes_store server_disk(struct server *x);
 void server_promise(struct server *x, uint64_t token);
-/* It leads under the token that it has promised. */
+/* Makes the server primary under the token that it has promised. */
 void server_promote(struct server *x);
 bool server_needs_lease(const struct server *x);
-/* promise_describe; the caller has set the list. */
+/* Calls promise_describe. The caller has set the list. */
 void server_describe(int i, struct votes_answer *a);
 const char *server_host(int i); /* as it announces itself */
 void server_vote(int i);        /* 10 ms pass for its elector */
-/* Servers that vote change their leader without a sentinel. */
+/* Voting servers fail over without a sentinel. */
 void server_hand_over(int from, int to);
 void server_start(int i, enum kept kept);
-/* It has another port from now on, and is not told where that is known. */
+/* Gives the server a new port, and informs no other node. */
 void server_move(int i);
 int server_port(int i);
 /* Valid until the next call for the same server. */
 const char *server_ip(int i);
-/* As it says itself. */
+/* Returns the port that the server announces. */
 int server_own_port(int i);
-/* Who has it; -1: nobody any more. */
+/* Returns the server with this port, or -1 if none has it any more. */
 int server_at(int port);
-/* It begins with a backup (--restore-from); new_disk: without a kvstash.token. */
+/* Starts the server from a backup (--restore-from). new_disk: it has no kvstash.token. */
 void server_restore(int i, bool new_disk);
 bool server_runs(int i);
-bool server_answers(int i); /* clients */
-void servers_tick(void);     /* 10 ms pass: followers copy, leases end */
-/* A command of a sentinel. Returns the reply's type (resp_read.h); the text has room for 4,096 bytes. */
+bool server_answers(int i); /* does it serve clients as a primary? */
+void servers_tick(void);    /* 10 ms pass: replicas get data, and leases expire */
+/* Runs a sentinel's command. Returns the reply's type (resp_read.h). `text` must have room for
+ * 4,096 bytes. */
 int server_run_command(int i, int argc, char *const argv[], char *text);
 
 /* ---- writes (groups_writes.c) ---- */
 
 extern struct writes {
-    bool are_played;        /* set after world_begin; otherwise only offsets stand for them */
-    bool are_lost;          /* a primary has replied without a write that it had to have */
-    unsigned count, owed;   /* all so far; the last acknowledged one of which a copy is left */
-    int64_t replied, pause; /* when `owed` last grew; the longest time until it did, in ns */
+    bool are_played;        /* set after world_begin; otherwise only offsets are tracked */
+    bool are_lost;          /* a primary has replied while it lacked an acknowledged write */
+    unsigned count, owed;   /* all writes so far; the last acknowledged one that still has a copy */
+    int64_t replied, pause; /* when `owed` last grew; the longest wait for that, in ns */
 } writes;
 void writes_add(int i);     /* a client has written to this primary */
-void writes_confirm(int i); /* it sends the replies that its list allows */
+void writes_confirm(int i); /* sends the replies that its in-sync list allows */
 /* A replica with a link gets its primary's writes. is_new: the link has just begun. */
 void writes_copy(int i, bool is_new);
 void writes_restart(int i, enum kept kept); /* after the server has got its new offset */
 const char *writes_node_id(int i);
-/* KVSTASH IN-SYNC. False: the server refuses it. */
+/* Runs KVSTASH IN-SYNC. Returns false if the server refuses it. */
 bool writes_take_list(int i, char *const argv[]);
-/* More lines for KVSTASH STATE. */
+/* Writes the in-sync lines of KVSTASH STATE. */
 void writes_describe(int i, char *text, size_t size);
 
-/* ---- names (groups_names.c) ---- */
+/* ---- DNS (groups_dns.c) ---- */
 
-/* Servers announce the names "p0", "p1" and "p2", and sentinels use them; set before a play begins. */
+/* Servers announce the names "p0", "p1" and "p2", and sentinels use them; set before a play
+ * begins. */
 extern bool servers_named;
-/* The name server learns the present addresses. */
+/* The DNS server learns the current addresses. */
 void dns_update(void);
 
-/* ---- nodes (groups_nodes.c) ---- */
+/* ---- nodes (groups_agents.c) ---- */
 
-/* Sentinel i is the agent of server i, and so many of these nodes are one shard; the others only run
- * a member of the engine. 0: there is no cluster. Set before a play begins. */
+/* The number of nodes in the shard; the other nodes only run an etcd member. Sentinel i is the
+ * agent of server i. 0: there is no cluster. Set before a play begins. */
 extern int shard_nodes;
 void agent_open(struct sentinel *s, bool new);
 void agent_close(struct sentinel *s);
 void agent_turn(struct sentinel *s);
-/* Asks the agent whether its server may end now, as a server does after SIGTERM. */
+/* Asks the agent whether its server may shut down now, as a server does after SIGTERM. */
 bool agent_allows_stop(int i);
 
-/* ---- engines (groups_engine.c) ---- */
+/* ---- etcd clusters (groups_etcd_cluster.c) ---- */
 
-extern bool etcd_is_external; /* somebody else runs one, which never fails; set before a play begins */
+extern bool etcd_is_external; /* etcd is external and never fails; set before a play begins */
 void etcd_clusters_begin(void);
-bool etcd_works(int sentinel); /* does the engine that it uses answer it? */
-void etcd_lose_member(int sentinel);  /* its part of the engine is gone with its disk */
+bool etcd_works(int sentinel);       /* does its etcd cluster answer it? */
+void etcd_lose_member(int sentinel); /* it loses its disk, and with it its etcd member */
 
-/* ---- the whole (groups_world.c) ---- */
+/* ---- setup and sentinels (groups_world.c) ---- */
 
 extern struct sentinel sentinels[SENTINELS];
 extern bool sentinel_runs[SENTINELS];
-extern bool sentinel_old[SENTINELS]; /* 6b70a199: it does not ask what servers keep for new ones */
+extern bool sentinel_old[SENTINELS]; /* version 6b70a199, which ignores the servers' member lists */
 void world_begin(uint64_t seed);
 void sentinel_end(int i);
 /* new: with an empty disk, a new id, and a file that names server 0. */
 void sentinel_start(int i, bool new);
-/* Who answers clients; -1: nobody. */
+/* Returns the server that serves clients as the primary, or -1. */
 int world_primary(void);
-/* Milliseconds until somebody answers; -1: nobody does within that time. */
+/* Runs until a primary serves clients. Returns the milliseconds that took, or -1 after `ms`. */
 int64_t world_wait_primary(int64_t ms);
-extern unsigned world_split_brain; /* moments in which two servers answered */
+extern unsigned world_split_brain; /* ticks in which two primaries served clients */
 
 #endif

@@ -1,8 +1,8 @@
-/* groups_nodes.c - sentinels as the agents of a cluster's nodes (see groups.h).
+/* groups_agents.c - runs the simulated sentinels as the agents of cluster nodes (see groups.h).
  *
  * They enter the cluster map, learn their addresses, watch their shard and hand over with the code
- * of sentinel/node. This file stands in for node_process.c, and for what has to do with slots,
- * with the links between agents, and with the members of the engine.
+ * of sentinel/node. This file stands in for node_process.c, and for the code that handles slots,
+ * peer links and etcd members.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +33,8 @@
 int shard_nodes;
 static struct node nodes[FIRST_SENTINELS];
 static struct task tasks[FIRST_SENTINELS];
-static char saved_ip[FIRST_SENTINELS][INET6_ADDRSTRLEN]; /* the own address in cluster-config-file */
+/* each node's address in its cluster-config-file */
+static char saved_ip[FIRST_SENTINELS][INET6_ADDRSTRLEN];
 
 static void
 take_item(struct sentinel *s, const struct store_item *item)
@@ -62,7 +63,8 @@ node_of(int i)
     return n;
 }
 
-/* A new node has just met all others. A restarted one knows only itself until it has read the map. */
+/* A new node has just met all others. A restarted one knows only itself until it has read the
+ * map. */
 void
 agent_open(struct sentinel *s, bool new)
 {
@@ -121,7 +123,7 @@ agent_allows_stop(int i)
     return strcmp(tasks[i].how, "done") == 0;
 }
 
-/* ---- what else the agent's modules call ------------------------------------------------------ */
+/* ---- stubs for other functions that the agent calls ------------------------------------------ */
 
 bool
 route_source(const char *other, char ip[INET6_ADDRSTRLEN])
@@ -220,7 +222,8 @@ etcd_health_get(struct sentinel *s)
 }
 
 unsigned
-transport_count_unreachable(const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others)
+transport_count_unreachable(
+    const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others)
 {
     abort();
 }

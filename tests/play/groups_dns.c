@@ -1,4 +1,4 @@
-/* groups_names.c - the name server of a play, in the place of the C library's (see groups.h). */
+/* groups_dns.c - simulated DNS; it stands in for the C library's getaddrinfo (see groups.h). */
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <stdio.h>

@@ -1,9 +1,11 @@
-/* groups_engine.c - the engines in which sentinels agree, in the place of sentinel/engine (see groups.h).
+/* groups_etcd_cluster.c - simulates how sentinels create, join and leave etcd clusters; it stands
+ * in for sentinel/etcd (see groups.h).
  *
- * An engine has up to three members, each on the disk of a sentinel. It answers a sentinel that reaches
- * most of them, and forgets everything when most are lost. Sentinels without one join the others', or
- * found one; of two engines that meet the one that has servers stays. One that has been silent for long is
- * no engine to join, and is left for one that answers.
+ * An etcd cluster has up to three members, each on a sentinel's disk. It answers a sentinel that
+ * reaches a majority of them, and its data are gone when a majority is lost. A sentinel without a
+ * cluster joins that of the others, or creates one. When two clusters meet, the one that manages
+ * servers stays. Sentinels do not join a cluster that has been silent for long, and leave it for
+ * one that answers.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,14 +23,14 @@
 #include "tests/play/groups.h"
 
 #define CLUSTERS_MAX 4096u
-#define QUIET_MS 3000 /* a sentinel listens so long for others before it founds */
+#define QUIET_MS 3000 /* a sentinel looks for others this long before it creates a cluster */
 #define GROWS_MS 1000
-#define BROKEN_MS 10000 /* an engine that has been silent for so long may be lost */
-#define PLACES 3u       /* an engine's members */
+#define BROKEN_MS 10000 /* a cluster that is silent for this long may be lost */
+#define PLACES 3u       /* members of an etcd cluster, at most */
 
 struct place {
     int sentinel;
-    unsigned disk; /* which one of that sentinel */
+    unsigned disk; /* the number of that sentinel's disk */
 };
 
 struct simulated_cluster {
@@ -42,8 +44,8 @@ static struct simulated_cluster *clusters[CLUSTERS_MAX];
 static unsigned founded;
 static unsigned disk[SENTINELS], life[SENTINELS];
 static struct store store[SENTINELS];
-static int64_t worked[SENTINELS];     /* when the engine of this sentinel last did */
-static struct etcd_cluster file[SENTINELS]; /* what engine.json has of owner.c's */
+static int64_t worked[SENTINELS];           /* when each sentinel's etcd last answered */
+static struct etcd_cluster file[SENTINELS]; /* the fields that owner.c keeps in engine.json */
 
 void
 etcd_clusters_begin(void)
@@ -109,7 +111,7 @@ store_is_used(const struct store *s)
     return s->life == life[s->from];
 }
 
-/* ---- who has which engine (sentinel/engine/engine.h) ------------------------------------------ */
+/* ---- etcd membership (sentinel/etcd/etcd_cluster.h) ------------------------------------------ */
 
 struct etcd_cluster *
 etcd_of(const struct sentinel *s)
@@ -129,7 +131,7 @@ number(const struct sentinel *s)
     return (int)(s - sentinels);
 }
 
-/* The one that the sentinel's disk has a member of, as after a restart; ENGINES: none. */
+/* Returns the cluster that has a member on the sentinel's disk, or CLUSTERS_MAX if none has. */
 static unsigned
 own_cluster(int sentinel)
 {
@@ -150,7 +152,7 @@ use(struct sentinel *s, unsigned which)
     s->etcd->store = &store[i];
 }
 
-/* Returns which one. */
+/* Returns the new cluster's index. */
 static unsigned
 add_cluster(unsigned places)
 {
@@ -194,7 +196,7 @@ create_cluster(struct sentinel *s)
     use(s, which);
 }
 
-/* Has the engine of this sentinel no majority without it? */
+/* Would this sentinel's etcd cluster lose its majority without it? */
 static bool
 ends_with(int sentinel)
 {
@@ -202,15 +204,15 @@ ends_with(int sentinel)
     return own_cluster(sentinel) == which && clusters[which]->places <= 2;
 }
 
-/* Has the engine of this sentinel been silent for long? */
+/* Has this sentinel's etcd cluster been silent for long? */
 static bool
 is_broken(int sentinel)
 {
     return play_now - worked[sentinel] > BROKEN_MS * MS;
 }
 
-/* Does a sentinel tell others of its engine? One that has no member of it, and gets no answer either, would
- * hand on a lost one for ever. */
+/* Does this sentinel advertise its etcd cluster? It must not if it neither runs a member nor gets
+ * answers, or sentinels would pass on a lost cluster for ever. */
 static bool
 advertises(int sentinel)
 {
@@ -219,11 +221,12 @@ advertises(int sentinel)
         (etcd_works(sentinel) || own_cluster(sentinel) == e->store->which);
 }
 
-/* Is that one to be kept, of two that meet? */
+/* When these two clusters meet, is `other` the one that stays? */
 static bool
 is_better(const struct etcd_cluster *other, const struct etcd_cluster *own)
 {
-    const struct simulated_cluster *a = clusters[other->store->which], *b = clusters[own->store->which];
+    const struct simulated_cluster *a = clusters[other->store->which],
+                                   *b = clusters[own->store->which];
     if (other->owns != own->owns)
         return other->owns;
     return a->places != b->places ? a->places > b->places : other->store->which < own->store->which;
@@ -238,7 +241,8 @@ leave(struct sentinel *s)
     consensus_restart(s);
 }
 
-/* Leaves the own engine for a better one, or joins the first. Returns whether others may have one. */
+/* Leaves the current cluster for a better one, or joins the first that it finds. Returns whether it
+ * reaches a sentinel with a lower index, which is to create a cluster first. */
 static bool
 look_at_others(struct sentinel *s)
 {
@@ -260,7 +264,7 @@ look_at_others(struct sentinel *s)
     return waits;
 }
 
-/* Has another sentinel none? */
+/* Does a reachable sentinel have no etcd cluster? */
 static bool
 is_wanted(int from)
 {
@@ -270,8 +274,8 @@ is_wanted(int from)
     return false;
 }
 
-/* An engine that has been silent for long is given up by those who have no member of it; and by the others
- * as soon as somebody needs one. */
+/* Leaves a cluster that has been silent for long. A sentinel that runs a member of it does so only
+ * when another sentinel needs a cluster. */
 static void
 give_up(struct sentinel *s)
 {
@@ -283,8 +287,8 @@ give_up(struct sentinel *s)
     s->etcd->since_ms = clock_ms();
 }
 
-/* Three members, as soon as there are three sentinels. Who has lost its disk takes its old place; a new
- * sentinel takes that of one that is away. */
+/* Adds this sentinel as a member if the cluster has fewer than three. A sentinel that has lost its
+ * disk replaces its old member. A new sentinel replaces a member that is down. */
 static void
 grow(struct sentinel *s)
 {
@@ -304,7 +308,7 @@ grow(struct sentinel *s)
     e->places += i == e->places;
 }
 
-/* What the engine's key `engine` says of its members. */
+/* Builds the member list that the etcd key `engine` would hold. */
 static void
 record_members(struct etcd_cluster *x)
 {
@@ -340,7 +344,7 @@ etcd_discovery_add(struct sentinel *s, const char *id, const char *ip, int port)
     (void)s;
     (void)id;
     (void)ip;
-    (void)port; /* each sees the others without being told */
+    (void)port; /* simulated sentinels need no discovery */
 }
 
 void
@@ -348,7 +352,7 @@ etcd_members_set_record(struct sentinel *s, const json_t *value, int64_t revisio
 {
     (void)s;
     (void)value;
-    (void)revision; /* nobody writes it here */
+    (void)revision; /* no play writes this key */
 }
 
 json_t *

@@ -1,5 +1,6 @@
-/* groups_lost.c - groups that new sentinels have to find, and to take over from an engine that is lost (see
- * groups.h). Like test_groups.c, of whose program it is a part.
+/* groups_etcd_lost.c - tests that new sentinels find a group and take it over after the old etcd
+ * cluster is lost (see groups.h). It also tests restored servers and changes of the lease time.
+ * Part of test_groups.
  */
 #include <criterion/criterion.h>
 #include <stdlib.h>
@@ -11,8 +12,8 @@
 #define ROUNDS 10
 #define BEGIN_MS 15000
 #define SOON_MS (DOWN_AFTER_MS + 2000)
-#define PAUSE_MS 500   /* until a leader has a lease from the new engine */
-#define FOUND_MS 20000 /* a new engine is founded, and servers have told it of the group */
+#define PAUSE_MS 500   /* until a primary has a lease from the new etcd cluster */
+#define FOUND_MS 20000 /* until a new etcd cluster exists, and servers have reported the group */
 
 static uint64_t seed, last;
 
@@ -55,8 +56,8 @@ expect_primary(int64_t ms)
         (unsigned long)seed);
 }
 
-/* The sentinels' files name a server that never returns. After ten minutes the others have given it up, and the
- * leader goes on without sentinels. */
+/* The sentinels' files name a server that never returns. After ten minutes the group has dropped
+ * it, so the primary can go on without sentinels. */
 static void
 find_group_with_primary(void)
 {
@@ -100,7 +101,7 @@ Test(groups_lost, the_first_server_is_gone_and_another_leads_by_vote)
     find_group_with_primary();
 }
 
-/* Servers may not have heard of the first new engine yet when that is lost, too. */
+/* The servers may not know the first new etcd cluster yet when that is lost, too. */
 Test(groups_lost, sentinels_lose_their_disks_twice)
 {
     while (next_seed()) {
@@ -114,7 +115,8 @@ Test(groups_lost, sentinels_lose_their_disks_twice)
     }
 }
 
-/* Two new sentinels have an engine, and the third one has just begun: it is no member yet. */
+/* Two new sentinels have formed an etcd cluster. The third has just started, and is not a member
+ * yet. */
 static void
 begin_third_member(void)
 {
@@ -126,14 +128,14 @@ begin_third_member(void)
     sentinel_start(1, true);
 }
 
-/* The leader's machine dies, and has one of the engine's two members. The sentinel with the other one may be restarted
- * until it has given that engine up, or has a new one. */
+/* The primary's machine dies with one of etcd's two members. The sentinel with the other member may
+ * restart before or after it has left that cluster or joined a new one. */
 static void
 lose_half_an_etcd(bool restarts)
 {
     while (next_seed()) {
         begin_third_member();
-        play_run_ms(play_between(200, 2000)); /* the leader has told it who follows */
+        play_run_ms(play_between(200, 2000)); /* the new sentinel learns the replicas */
         server_end(0);
         sentinel_end(0);
         play_run_ms(100);
@@ -162,8 +164,8 @@ Test(groups_lost, half_an_engine_dies_with_the_leader_of_voting_servers)
     lose_half_an_etcd(false);
 }
 
-/* The engine has just got its third member, and goes on with that and the leader on one side. On the other are its
- * second one, a new sentinel and the followers. */
+/* The network splits just when etcd gets its third member. One side has the first and third members
+ * and the primary. The other has the second member, a new sentinel and the replicas. */
 Test(groups_lost, an_engine_grows_and_its_second_member_is_cut_off)
 {
     while (next_seed()) {
@@ -184,13 +186,13 @@ Test(groups_lost, an_engine_grows_and_its_second_member_is_cut_off)
     }
 }
 
-/* All servers are ended, and the first one to begin again has a backup. Sentinels are there all the time, or were
- * restarted too, or have lost their disks. */
+/* All servers stop, and the first one restarts from a backup. The sentinels keep running, or
+ * restart too, or lose their disks. */
 static void
 restore_backup(bool new_disk)
 {
     while (next_seed()) {
-        if (seed % 2) { /* another one leads when the data are spoilt */
+        if (seed % 2) { /* another server is the primary before the restore */
             server_end(0);
             play_run_ms(100);
             expect_primary(SOON_MS);
@@ -235,7 +237,8 @@ set_down_after(int64_t ms)
         sentinels[i].groups->down_after_ms = ms;
 }
 
-/* As in an upgrade. The leader's lease ends, since a follower is away, and the sentinels would wait long for it. */
+/* This happens in an upgrade. The primary's lease expires because a replica is down, and the
+ * sentinels must not wait for the long down-after-milliseconds. */
 Test(groups_lost, most_sentinels_are_away_for_longer_than_a_lease)
 {
     while (next_seed()) {
@@ -250,12 +253,12 @@ Test(groups_lost, most_sentinels_are_away_for_longer_than_a_lease)
             sentinel_start(i, false);
         set_down_after(10 * DOWN_AFTER_MS);
         expect_primary(2 * SOON_MS);
-        play_run_ms(60000); /* and it stays */
+        play_run_ms(60000); /* the group keeps a primary */
         expect_primary(0);
     }
 }
 
-/* SENTINEL SET made leases long, and the files of the new sentinels do not say it. */
+/* SENTINEL SET has made leases longer, and the new sentinels' files lack that setting. */
 static void
 lengthen_leases(void)
 {
@@ -279,11 +282,12 @@ Test(groups_lost, leases_were_longer_than_the_new_sentinels_know)
 
 Test(groups_lost, leases_are_made_longer_while_one_is_renewed)
 {
-    etcd_is_external = true; /* the new sentinels find there what the last lease was to be */
+    etcd_is_external = true; /* the new sentinels read the last lease time from etcd */
     lengthen_leases();
 }
 
-/* Whatever down-after-milliseconds says: the servers are told who may lead next, and for how long. */
+/* However large down-after-milliseconds is, the servers must get the list of successors and the
+ * lease time. */
 Test(groups_lost, leases_are_no_longer_than_servers_take)
 {
     while (next_seed()) {
@@ -296,7 +300,7 @@ Test(groups_lost, leases_are_no_longer_than_servers_take)
     }
 }
 
-/* Leases get longer and shorter while engines are lost and leaders are cut off. */
+/* Leases get longer and shorter while etcd clusters are lost and primaries are cut off. */
 Test(groups_lost, leases_change_while_engines_are_lost)
 {
     while (next_seed())
@@ -309,10 +313,12 @@ Test(groups_lost, leases_change_while_engines_are_lost)
             if (primary >= 0)
                 play_isolate(SERVER(primary), true);
             play_run_ms(play_between(0, 100000));
-            cr_assert(world_split_brain == 0, "seed %lu: two servers answered", (unsigned long)seed);
+            cr_assert(
+                world_split_brain == 0, "seed %lu: two servers answered", (unsigned long)seed);
             for (int i = 0; i < SERVERS; i++)
                 play_isolate(SERVER(i), false);
             play_run_ms(play_between(10000, 60000));
-            cr_assert(world_split_brain == 0, "seed %lu: two servers answered", (unsigned long)seed);
+            cr_assert(
+                world_split_brain == 0, "seed %lu: two servers answered", (unsigned long)seed);
         }
 }

@@ -1,5 +1,5 @@
-/* groups_etcd.c - somebody restores the etcd of a group from a backup (see groups.h). A part of
- * test_groups.c's program.
+/* groups_etcd_restore.c - tests that a group still fails over after its etcd was restored from a
+ * backup (see groups.h). Part of test_groups.
  */
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* groups_in_sync.c - a shard with write-quorum in-sync loses no acknowledged write of which a copy
- * is left (see groups.h). Server 0 is its first primary. These plays are a part of test_groups.
+/* groups_in_sync.c - tests that a shard with write-quorum in-sync loses no acknowledged write of
+ * which a copy is left (see groups.h). Server 0 is the first primary. Part of test_groups.
  */
 #include <criterion/criterion.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 #define BEGIN_MS 20000
 #define BACK_MS 60000
 #define WAIT_MS 20000
-#define IN_SYNC 0 /* as write_quorum */
+#define IN_SYNC 0 /* a value of write_quorum */
 #define LAG 30    /* writes, of 10 ms each */
 
 #define EXPECT(condition, what) cr_assert(condition, "seed %lu: " what, (unsigned long)seed)
@@ -32,7 +32,7 @@ state_of(int i, int agent)
     return g ? in_sync_state_of(&g->record.in_sync, writes_node_id(i)) : IN_SYNC_UNLISTED;
 }
 
-/* As /ready on each node. */
+/* Would /ready succeed on each node? */
 static bool
 all_are_synced(void)
 {
@@ -129,7 +129,7 @@ drop_replica(int i)
     EXPECT(state_of(i, 0) == IN_SYNC_UNLISTED, "a silent replica stays listed");
 }
 
-/* Whoever leads meanwhile must have all acknowledged writes. */
+/* A server that becomes primary meanwhile must have all acknowledged writes. */
 static void
 lose_primary_for_a_while(int i)
 {
@@ -142,7 +142,7 @@ lose_primary_for_a_while(int i)
     expect_recovery();
 }
 
-/* ---- the list ---- */
+/* ---- the in-sync list ---- */
 
 Test(in_sync, a_dead_replica_pauses_writes_for_less_than_three_seconds)
 {
@@ -352,7 +352,7 @@ Test(in_sync, the_list_stays_if_the_winner_dies_before_etcd_records_it)
     }
 }
 
-/* The snapshot has writes of the first term that only the third one acknowledges. */
+/* The snapshot has writes of the first term that are acknowledged only in the third term. */
 Test(in_sync, an_abandoned_promotion_does_not_outrank_newer_data)
 {
     while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
@@ -374,7 +374,7 @@ Test(in_sync, an_abandoned_promotion_does_not_outrank_newer_data)
     }
 }
 
-/* ---- drawn faults ---- */
+/* ---- random faults ---- */
 
 static void
 restart_somehow(int i)

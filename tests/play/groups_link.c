@@ -1,7 +1,8 @@
-/* groups_link.c - replication between the servers under the played sentinels (see groups.h).
+/* groups_link.c - simulates replication and lease renewal between the data servers of test_groups
+ * (see groups.h).
  *
- * The stream takes no time here. lib/topology decides whom a replica accepts, and how long a lease
- * lasts. Leases count a primary's PINGs, because `offset` stands for the clients' writes alone.
+ * The stream takes no time here. lib/topology decides which primary a replica accepts, and how long
+ * a lease lasts. Leases count a primary's PINGs, because `offset` counts only the clients' writes.
  */
 #include <string.h>
 
@@ -10,9 +11,9 @@
 #include "tests/play/groups.h"
 
 #define WRITES 10                /* bytes in each step */
-#define AWAITS_ORDER (1000 * MS) /* a replica that was told to hold does not dial for so long */
+#define AWAITS_ORDER (1000 * MS) /* a replica does not reconnect for this long after HOLD */
 
-/* The first messages on a link from replica i to k. */
+/* Simulates the handshake of replica i with primary k. */
 static bool
 accepts_primary(int i, int k)
 {

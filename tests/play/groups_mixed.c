@@ -1,6 +1,6 @@
-/* groups_mixed.c - groups whose members differ or change: redis-servers beside kv-stash, sentinels of the last
- * version beside new ones, servers that come back empty or with other addresses (see groups.h). A part of
- * test_groups.c's program.
+/* groups_mixed.c - tests groups with mixed or changing members: redis-servers beside kv-stash, old
+ * sentinels beside new ones, and servers that return empty or at new addresses (see groups.h). Part
+ * of test_groups.
  */
 #include <criterion/criterion.h>
 #include <stdlib.h>
@@ -13,11 +13,12 @@
 #define BEGIN_MS 15000 /* until a new group has leases */
 #define SOON_MS (DOWN_AFTER_MS + 2000)
 #define START_MS (SOON_MS + 10000)
-#define COPY_MS 30000 /* until all follow, and have the data */
+#define COPY_MS 30000 /* until all replicas have synced */
 
 static uint64_t seed, last;
 
-/* Begins the next group, whose third server may be a redis-server. False: there was none to begin. */
+/* Starts a group for the next seed; its third server may be a redis-server. Returns false after the
+ * last seed. */
 static bool
 next_group(bool redis, int64_t begin_ms)
 {
@@ -59,9 +60,10 @@ expect_replicas(void)
             "seed %lu: server %d does not follow, or has other data", (unsigned long)seed, i);
 }
 
-/* ---- redis-servers among the followers ------------------------------------------------------------ */
+/* ---- redis-servers among the replicas -------------------------------------------------------- */
 
-/* Its connections to the leader may just have been closed, as by one that begins to lead. */
+/* The sentinel's connections to the primary may just have been closed, as happens at a
+ * promotion. */
 Test(groups_mixed, redis_servers_lose_no_write_when_their_leader_is_changed_by_order)
 {
     while (next_group(true, 0)) {
@@ -79,7 +81,8 @@ Test(groups_mixed, redis_servers_lose_no_write_when_their_leader_is_changed_by_o
     }
 }
 
-/* It has caught up, and gets the order to lead later than the first pause of the writers ends. */
+/* The chosen replica has caught up, but gets its promotion only after the first pause of writes
+ * would have ended. */
 Test(groups_mixed, redis_servers_lose_no_write_when_the_next_leader_stands_still)
 {
     while (next_group(true, 0)) {
@@ -124,7 +127,7 @@ Test(groups_mixed, a_redis_server_follows_whoever_leads)
     }
 }
 
-/* ---- an upgrade of the sentinels ------------------------------------------------------------------- */
+/* ---- an upgrade of the sentinels ------------------------------------------------------------- */
 
 Test(groups_mixed, sentinels_are_upgraded_one_by_one_while_leaders_die)
 {
@@ -152,7 +155,7 @@ Test(groups_mixed, sentinels_are_upgraded_one_by_one_while_leaders_die)
     }
 }
 
-/* One of the last version does not ask the others who follows. */
+/* A sentinel of the previous version does not ask the others for the replicas. */
 static void
 lose_primary_with_new_sentinel(void)
 {
@@ -179,9 +182,9 @@ Test(groups_mixed, a_sentinel_of_a_given_engine_has_just_come_when_the_leader_di
     lose_primary_with_new_sentinel();
 }
 
-/* ---- servers that come back with less, or elsewhere -------------------------------------------------- */
+/* ---- servers that return empty, or at new addresses ------------------------------------------ */
 
-/* Whichever it is, and however fast it is back. */
+/* The data survive, whichever server is emptied and however fast it returns. */
 Test(groups_mixed, servers_are_emptied_one_after_the_other)
 {
     while (next_group(seed % 2 == 0, BEGIN_MS))
@@ -195,13 +198,13 @@ Test(groups_mixed, servers_are_emptied_one_after_the_other)
         }
 }
 
-/* A follower is found again by what its leader says. It may lead next. */
+/* Sentinels find a moved replica in its primary's INFO, and can then promote it. */
 Test(groups_mixed, followers_get_new_addresses)
 {
     while (next_group(false, BEGIN_MS)) {
         for (int i = 1; i < SERVERS; i++) {
             server_move(i);
-            play_run_ms(play_between(12000, 20000)); /* the leader is asked every ten seconds */
+            play_run_ms(play_between(12000, 20000)); /* sentinels send INFO every ten seconds */
         }
         expect_replicas();
         server_end(0);
@@ -212,8 +215,8 @@ Test(groups_mixed, followers_get_new_addresses)
     }
 }
 
-/* One after the other, as when machines are replaced. Sentinels know the old address of the leader, which learns
- * from nobody else that another one leads now. */
+/* The primaries move in turn, as when machines are replaced. Sentinels know only the old address,
+ * and nobody else informs the moved server of the failover. */
 Test(groups_mixed, leaders_get_new_addresses)
 {
     while (next_group(false, BEGIN_MS))
@@ -226,8 +229,8 @@ Test(groups_mixed, leaders_get_new_addresses)
         }
 }
 
-/* Whoever is of the last version, another server leads. The moved one is found again if it is new, and one of the
- * sentinels was. */
+/* The group fails over with any mix of versions. The moved server is found again if it and at least
+ * one sentinel had the new version. */
 Test(groups_mixed, a_leader_gets_a_new_address_during_an_upgrade)
 {
     while (next_group(false, 0)) {
@@ -254,7 +257,7 @@ Test(groups_mixed, a_leader_gets_a_new_address_during_an_upgrade)
     }
 }
 
-/* As behind a router, or with two networks. Nobody is told to follow itself. */
+/* This happens with NAT, or with two networks. No server may be ordered to replicate itself. */
 Test(groups_mixed, servers_name_another_address_than_their_group)
 {
     while (next_group(false, BEGIN_MS)) {
@@ -277,7 +280,7 @@ Test(groups_mixed, servers_name_another_address_than_their_group)
     }
 }
 
-/* SENTINEL REMOVE and SENTINEL MONITOR, at each sentinel. */
+/* Runs SENTINEL REMOVE and SENTINEL MONITOR on each sentinel. */
 static void
 monitor_again(int primary)
 {
@@ -292,7 +295,7 @@ monitor_again(int primary)
     }
 }
 
-/* No sentinel knows a server that runs, until they say where they are. Somebody may help. */
+/* No sentinel reaches a server until the servers announce their addresses. An operator may help. */
 Test(groups_mixed, all_servers_get_new_addresses)
 {
     while (next_group(false, BEGIN_MS)) {
@@ -308,7 +311,8 @@ Test(groups_mixed, all_servers_get_new_addresses)
     }
 }
 
-/* Nobody has told the servers where the others are now, and the new sentinels know the first one's old address. */
+/* No server knows the others' new addresses, and the new sentinels know only the old address of
+ * server 0. */
 Test(groups_mixed, all_servers_get_new_addresses_and_all_sentinels_are_lost)
 {
     while (next_group(false, BEGIN_MS)) {
@@ -329,7 +333,8 @@ Test(groups_mixed, all_servers_get_new_addresses_and_all_sentinels_are_lost)
     }
 }
 
-/* The engine has the group's first record, and nobody has had a lease. There is no majority without the leader. */
+/* etcd has the group's first record, and no server has had a lease. There is no majority without
+ * the primary. */
 static void
 lose_first_primary(bool redis)
 {
@@ -357,7 +362,7 @@ Test(groups_mixed, one_of_two_servers_dies_before_its_first_lease)
     lose_first_primary(false);
 }
 
-/* No follower has heard of the leader's first token when that one dies with its first lease. */
+/* The primary dies during its first lease, before any replica has received its token. */
 Test(groups_mixed, the_leader_dies_with_its_first_lease)
 {
     while (next_group(false, 0)) {

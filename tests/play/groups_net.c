@@ -1,7 +1,8 @@
-/* groups_net.c - what sentinels ask servers, in the place of sentinel/peer.c (see groups.h).
+/* groups_net.c - the simulated network between sentinels and data servers; it stands in for
+ * sentinel/peer.c (see groups.h).
  *
- * As with TCP, a message that cannot pass waits until it can, and those of one connection keep their
- * order. A dead server's machine refuses the connection.
+ * As with TCP, a message waits while its link is broken, and the messages of one connection keep
+ * their order. A dead server's machine refuses the connection.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -17,8 +18,8 @@
 #define PEERS_MAX 4096u
 #define WORDS_MAX 12
 #define TEXT 4096
-#define RETRY (50 * MS) /* TCP sends again what got lost */
-#define GONE UINT32_MAX /* process of an address that nobody has any more */
+#define RETRY (50 * MS) /* the interval of TCP retransmissions */
+#define GONE UINT32_MAX /* as `process`: no server has this address any more */
 
 struct peer {
     int from, to;     /* nodes */
@@ -26,7 +27,7 @@ struct peer {
     struct peer_callbacks callbacks;
     bool closed, listens;
     bool accepted, admitted; /* by the server's machine; as a client */
-    unsigned waits, busy;    /* answers to come; events that have it */
+    unsigned waits, busy;    /* pending replies; events that refer to this peer */
     int64_t asked, answered; /* when the last message of each direction arrives */
 };
 
@@ -36,7 +37,7 @@ struct message {
     void *arg;
     int argc;
     char *argv[WORDS_MAX];
-    bool is_pushed; /* nobody asked for it */
+    bool is_pushed; /* a Pub/Sub message, not a reply */
     int type;
     char text[TEXT];
 };
@@ -109,7 +110,7 @@ later(int64_t *last)
     return *last;
 }
 
-/* ---- answers --------------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
 
 static void
 run_callback(const struct message *m)
@@ -163,9 +164,10 @@ play_publish(int server, const char *text)
     }
 }
 
-/* ---- questions ------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
-/* What an earlier sentinel does not read in a reply, and a redis-server does not say. */
+/* Removes text that an old sentinel would not read, or a redis-server would not send: n bytes
+ * starting with `from`, or all the rest if n is 0. */
 static void
 leave_out(char *text, const char *from, size_t n)
 {
@@ -239,7 +241,7 @@ peer_open(struct ev_loop *loop, const struct endpoint *to, const char *source, S
     while (i < PEERS_MAX && peers[i])
         i++;
     if (i == PEERS_MAX)
-        abort(); /* connections are made and never closed */
+        abort(); /* the code under test leaks connections */
     struct peer *p = peers[i] = need(sizeof *p);
     const struct sentinel *s = (const struct sentinel *)(const void *)loop; /* groups_world.c */
     p->from = (int)(s - sentinels);

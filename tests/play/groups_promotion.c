@@ -1,7 +1,8 @@
-/* groups_copies.c - which copy leads after failures, and when a shard or group waits (see groups.h).
+/* groups_promotion.c - tests which server becomes primary after failures, and when a shard or group
+ * waits for newer data instead (see groups.h).
  *
- * These plays follow the table of lib/topology/README.md. Server 0 is the primary, and takes a
- * write every 10 ms. They are a part of the program test_groups.
+ * These plays check the table in lib/topology/README.md. Server 0 is the primary, and takes a write
+ * every 10 ms. They are part of test_groups.
  */
 #include <criterion/criterion.h>
 #include <stdlib.h>
@@ -35,7 +36,7 @@ next_seed(int nodes, enum persistence persistence, unsigned write_quorum)
         return false;
     }
     play_traces = getenv("PLAY_TELLS") != NULL;
-    for (int i = 0; i < SENTINELS; i++) /* while shard_nodes still tells what they are */
+    for (int i = 0; i < SENTINELS; i++) /* before shard_nodes changes */
         if (sentinel_runs[i])
             sentinel_end(i);
     shard_nodes = nodes;

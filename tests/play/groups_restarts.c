@@ -1,8 +1,9 @@
-/* groups_restarts.c - servers that are restarted in turn and come back with new addresses, as pods
- * do (see groups.h). Like test_groups.c, of whose program it is a part.
+/* groups_restarts.c - tests rolling restarts in which servers return at new addresses, as pods do
+ * (see groups.h): first in a cluster's shard, then in a voting group whose sentinels must track
+ * the servers by host name. Part of test_groups.
  *
- * The leader takes a write every 10 ms. In these plays no disk is lost, so every write that a leader
- * has acknowledged must be there when the next one answers.
+ * The primary takes a write every 10 ms. The shard's tests lose no disk, so each new primary must
+ * have every acknowledged write.
  */
 #include <criterion/criterion.h>
 #include <stdlib.h>
@@ -16,11 +17,11 @@
 #define SEEDS 20
 #define BEGIN_MS 20000
 #define STEP_MS 10
-#define PATIENCE_MS 5000 /* a master waits so long for a successor; less than the default */
-#define BACK_MS 30000    /* until a shard whose nodes all run has a master again */
+#define PATIENCE_MS 5000 /* a primary waits this long for a successor; less than the default */
+#define BACK_MS 30000    /* until a shard whose nodes all run has a primary again */
 
 static uint64_t seed, last_seed;
-static uint64_t acknowledged; /* the offset behind the last write */
+static uint64_t acknowledged; /* the offset after the last write */
 
 #define EXPECT(condition, what) cr_assert(condition, "seed %lu: " what, (unsigned long)seed)
 
@@ -75,7 +76,8 @@ kill_node(int i)
     sentinel_end(i);
 }
 
-/* SIGTERM, as master/supervise/ending.c takes it: the agent hands over, and then replicas get the rest. */
+/* Handles SIGTERM as master/supervise/ending.c does: the agent hands over, and then the replicas
+ * get the remaining writes. */
 static void
 end_node(int i, int64_t patience_ms)
 {
@@ -96,14 +98,14 @@ start_node(int i, enum kept kept, bool moves)
     sentinel_start(i, false);
 }
 
-/* What /ready says. */
+/* Would /ready succeed? */
 static bool
 is_ready(int i)
 {
     return server_answers(i) || (servers[i].linked && !servers[i].v.from_files);
 }
 
-/* Nobody waits until a node is ready: the next one ends at any time. */
+/* The next node stops at any time, whether or not the previous one is ready. */
 Test(restarts, nodes_restart_in_turn_and_lose_no_write)
 {
     for (shard_nodes = 2; next_seed(); shard_nodes = 2 + (int)(seed % 2)) {
@@ -126,7 +128,8 @@ Test(restarts, a_master_hands_over_to_a_replica_that_has_just_moved)
         start_node(1, KEPT_ALL_FILES, true);
         run(1000);
         end_node(0, PATIENCE_MS);
-        EXPECT(node_is_primary(&sentinels[1]), "the master has ended, and the next one does not know");
+        EXPECT(
+            node_is_primary(&sentinels[1]), "the master has ended, and the next one does not know");
         run(500);
         EXPECT(server_answers(1), "the master has ended, and its replica does not lead");
     }
@@ -161,7 +164,7 @@ Test(restarts, a_replica_that_ended_first_waits_for_its_master)
     }
 }
 
-/* The master's files may lack its last writes, but the replica's lack more. */
+/* The primary's files may lack its last writes, but the replica's lack more. */
 Test(restarts, a_replica_that_ended_first_yields_to_a_master_that_was_killed)
 {
     for (shard_nodes = 2; next_seed();) {
@@ -175,7 +178,7 @@ Test(restarts, a_replica_that_ended_first_yields_to_a_master_that_was_killed)
     }
 }
 
-/* The master ends before anybody holds the replica for down. */
+/* The primary shuts down before any node considers the replica down. */
 Test(restarts, a_replica_that_was_killed_waits_for_a_master_that_ended_in_order)
 {
     for (shard_nodes = 2; next_seed();) {
@@ -199,7 +202,7 @@ Test(restarts, a_replica_leads_if_its_master_does_not_return_from_their_power_cu
     }
 }
 
-/* ---- a group with names ---------------------------------------------------------------------- */
+/* ---- a group with host names ----------------------------------------------------------------- */
 
 static bool
 lists_a_server_twice(const struct group *g)
@@ -211,18 +214,18 @@ lists_a_server_twice(const struct group *g)
     return false;
 }
 
-/* Sentinels do not reach the server under its name, so it tells them its address. */
+/* Sentinels do not reach the server under its name, so it sends them its address. */
 Test(restarts, the_name_server_tells_a_new_address_late)
 {
     servers_named = servers_vote = true;
-    next_seed(); /* only one: endpoint.c would keep its answers for the next world */
+    next_seed(); /* only one: endpoint.c would keep its DNS cache for the next seed */
     for (int round = 0; round < SEEDS; round++) {
         int i = 1 + round % 2;
         server_end(i);
         servers[i].networks++;
         server_start(i, KEPT_ALL_FILES);
         play_run_ms(play_between(5000, 20000));
-        bool is_down = round % 4 >= 2; /* then no run id tells that the entries are one server */
+        bool is_down = round % 4 >= 2; /* then no run id shows that the entries are one server */
         if (is_down)
             server_end(i);
         dns_update();
@@ -240,7 +243,8 @@ Test(restarts, the_name_server_tells_a_new_address_late)
     }
 }
 
-/* As in Kubernetes. In a rolling update this server leads a few seconds later. */
+/* Old addresses drop packets, as in Kubernetes. In a rolling update this server becomes primary a
+ * few seconds later. */
 Test(restarts, a_sentinel_does_not_wait_at_a_silent_old_address)
 {
     servers_named = servers_vote = old_addresses_are_silent = true;
@@ -259,14 +263,15 @@ Test(restarts, a_sentinel_does_not_wait_at_a_silent_old_address)
     }
 }
 
-/* The leader is down, and one sentinel has forgotten the followers: the others tell it of them. */
+/* The primary is down, and one sentinel has forgotten the replicas. It learns them from the
+ * others. */
 Test(restarts, sentinels_tell_each_other_names)
 {
     servers_named = servers_vote = true;
     next_seed();
-    servers[1].zero_priority = servers[2].zero_priority = true; /* so the leader stays down */
+    servers[1].zero_priority = servers[2].zero_priority = true; /* prevents a failover */
     play_run_ms(11000);
-    servers[1].old = servers[2].old = true; /* they name no members themselves */
+    servers[1].old = servers[2].old = true; /* they report no members themselves */
     server_end(0);
     play_run_ms(2000);
     struct group *g = sentinels[0].groups;

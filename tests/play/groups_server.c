@@ -1,4 +1,4 @@
-/* groups_server.c - data servers as sentinels see them (see groups.h).
+/* groups_server.c - simulated data servers that answer the sentinels' commands (see groups.h).
  *
  * lib/topology decides which orders and leases they accept. This file has their addresses, their
  * disks, and the text of their commands and replies.
@@ -13,7 +13,7 @@
 #include "tests/play/groups.h"
 
 #define TEXT 4096
-#define NOT_FLUSHED 50 /* bytes of the stream that a power cut takes at most */
+#define NOT_FLUSHED 50 /* a power cut loses at most this many bytes of the stream */
 
 struct server servers[SERVERS];
 bool servers_vote;
@@ -74,7 +74,9 @@ int
 server_at(int port)
 {
     int i = (port - SERVER_PORT) % SERVERS;
-    return port == server_port(i) || (servers[i].has_two_addresses && port == server_own_port(i)) ? i : -1;
+    return port == server_port(i) || (servers[i].has_two_addresses && port == server_own_port(i))
+        ? i
+        : -1;
 }
 
 void
@@ -84,7 +86,7 @@ server_move(int i)
     servers[i].process++; /* its connections end */
 }
 
-/* ---- starts and ends ------------------------------------------------------------------------- */
+/* ---- starting and stopping ------------------------------------------------------------------- */
 
 static bool
 write_file(void *file, const struct token_file *next)
@@ -174,7 +176,7 @@ has_log(void)
     return servers_durability.persistence >= PERSISTENCE_LOG;
 }
 
-/* Returns how far the files reach. */
+/* Drops the data in shared memory. Returns the position up to which the files have data. */
 static struct token_position
 lose_region(struct server *x, enum kept kept)
 {
@@ -189,7 +191,7 @@ lose_region(struct server *x, enum kept kept)
     return files;
 }
 
-/* Files have one log sequence number here: they are whole or they are not. */
+/* Simulated files have only one log sequence number: they are either complete or incomplete. */
 static void
 load_files(struct server *x, struct token_position position, bool whole, int64_t now)
 {
@@ -210,7 +212,7 @@ void
 server_start(int i, enum kept kept)
 {
     struct server *x = &servers[i];
-    int role = i == 0 ? PRIMARY : 0; /* as its configuration says, which sentinels rewrite: */
+    int role = i == 0 ? PRIMARY : 0; /* as configured; sentinels rewrite that only for Redis */
     role = x->redis && x->began ? x->role : role;
     int64_t now = play_clock(SERVER(i));
     for (int k = 0; k < SENTINEL_ID; k++)
@@ -218,7 +220,7 @@ server_start(int i, enum kept kept)
     const bool shut_down = x->ends && x->v.complete;
     x->dead = x->stopped = x->ends = false;
     x->began = x->looked = play_now;
-    x->spoken = now; /* not known: it may have been a moment ago */
+    x->spoken = now; /* unknown, so assume a moment ago */
     if (kept == KEPT_NOTHING) {
         x->disk = (struct token_file){0};
         x->content = DATA_NONE;
@@ -251,7 +253,7 @@ server_restore(int i, bool new_disk)
     x->offset = 1;
 }
 
-/* ---- what it tells --------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
 
 void
 server_describe(int i, struct votes_answer *a)
@@ -387,7 +389,7 @@ take_role(int i, char *const argv[], char *text)
         int port = atoi(argv[5]), primary = (port - SERVER_PORT) % SERVERS;
         if (x->role != primary || x->follows != port)
             reset_role(x, primary);
-        x->follows = port; /* nobody may be there any more */
+        x->follows = port; /* the address may be out of date */
         snprintf(x->primary_host, sizeof x->primary_host, "%s", argv[4]);
         x->held = 0;
     } else if (strcmp(what, "HOLD") == 0) {
@@ -432,8 +434,7 @@ take_etcd(int i, int argc, char *const argv[], char *text)
     if (strcmp(x->disk.memory.etcd, argv[2]) != 0)
         return put_error(text, "STALE The engine is another one");
     snprintf(x->disk.memory.etcd, sizeof x->disk.memory.etcd, "%s", argv[3]);
-    snprintf(
-        x->disk.memory.etcd_at, sizeof x->disk.memory.etcd_at, "%s", argc > 4 ? argv[4] : "");
+    snprintf(x->disk.memory.etcd_at, sizeof x->disk.memory.etcd_at, "%s", argc > 4 ? argv[4] : "");
     if (!argv[3][0]) {
         x->disk.memory.members[0] = x->disk.memory.known_as[0] = x->disk.memory.sentinels[0] = '\0';
         x->disk.memory.leases_ms = 0;
@@ -479,7 +480,8 @@ run_kvstash(int i, int argc, char *const argv[], char *text)
     return put_error(text, "ERR unknown subcommand");
 }
 
-/* A redis-server leads at once, and lacks what the last leader takes then. */
+/* A redis-server becomes primary at once, and loses the writes that it has not received from the
+ * old one. */
 static void
 promote_unmanaged(struct server *x)
 {

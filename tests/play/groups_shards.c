@@ -1,8 +1,8 @@
-/* groups_shards.c - a cluster's shard in a network with single and one-way broken links (see
- * groups.h). Like test_groups.c, of whose program it is a part.
+/* groups_shards.c - tests failovers of a cluster's shard while single links are broken, in one
+ * direction or both (see groups.h). Part of test_groups.
  *
  * There are three nodes; the shard has two of them with an even seed, else all. The primary takes a
- * write every 10 ms. A write is confirmed when all replicas have it, and no loss of one is excused.
+ * write every 10 ms. A write is confirmed when all replicas have it, and must then never be lost.
  */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -23,7 +23,7 @@ static uint64_t seed, last_seed;
 static struct history {
     int primary;
     uint64_t acknowledged, confirmed; /* offsets */
-    unsigned failovers, losses;       /* the latter of acknowledged writes */
+    unsigned failovers, losses;       /* losses: of acknowledged writes */
     int64_t unserved_ms;
 } seen;
 
@@ -33,7 +33,7 @@ static struct history {
             cr_assert_fail("seed %lu: " what, (unsigned long)seed);                                \
     } while (0)
 
-/* nodes: of the shard; 0: by the seed. */
+/* `nodes` is the size of the shard; with 0 the seed decides. */
 static bool
 next_seed(int nodes)
 {
@@ -55,7 +55,7 @@ next_seed(int nodes)
     return true;
 }
 
-/* ---- the judge ---- */
+/* ---- invariants ---- */
 
 static bool
 all_replicate(int primary)
@@ -115,7 +115,7 @@ is_flagged_by(int i)
 
 /* ---- faults ---- */
 
-/* For the agents and the servers of two nodes. */
+/* Breaks the links between two nodes, for both their agents and their servers. */
 static void
 break_link(int from, int to, enum link_fault fault)
 {
@@ -133,7 +133,8 @@ cut_nodes(int a, int b)
 static void
 break_any_link(void)
 {
-    const int from = (int)play_between(0, FIRST_SENTINELS), to = (from + (int)play_between(1, FIRST_SENTINELS)) % FIRST_SENTINELS;
+    const int from = (int)play_between(0, FIRST_SENTINELS),
+              to = (from + (int)play_between(1, FIRST_SENTINELS)) % FIRST_SENTINELS;
     const int64_t kind = play_between(0, 3);
     if (kind == 0)
         cut_nodes(from, to);
@@ -185,7 +186,7 @@ Test(shards, one_broken_link_deposes_no_primary)
     }
 }
 
-/* As when the broken link also carried the primary's requests to etcd: its lease ends. */
+/* The primary's lease expires, as it would if the broken link also carried its requests to etcd. */
 Test(shards, a_primary_keeps_its_writes_if_etcd_pauses_while_a_link_is_broken)
 {
     while (next_seed(2)) {

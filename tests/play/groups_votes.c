@@ -1,6 +1,6 @@
-/* groups_votes.c - elections among the voting servers under the played sentinels (see groups.h).
+/* groups_votes.c - simulates elections among the voting servers of test_groups (see groups.h).
  *
- * Each server runs topology/elector.h. Questions and copies between servers take no time here;
+ * Each server runs topology/elector.h. Requests and syncs between servers take no time here;
  * tests/play/play delays and loses them.
  */
 #include <string.h>

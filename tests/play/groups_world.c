@@ -1,4 +1,6 @@
-/* groups_world.c - begins a play, ends and starts sentinels, and looks at what must hold (see groups.h). */
+/* groups_world.c - sets up the simulation of test_groups, starts and stops its sentinels, and
+ * checks for two primaries at each tick (see groups.h).
+ */
 #include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,7 +39,7 @@ static unsigned process[SENTINELS];
 
 /* ---- sentinels ------------------------------------------------------------------------------- */
 
-/* As sentinel_main.c has it. */
+/* Runs one turn of the loop, as sentinel_main.c does. */
 static void
 turn(struct sentinel *s)
 {
@@ -62,7 +64,7 @@ play_settle(int i)
         turn(s);
 }
 
-/* Which process of which sentinel a turn is for. */
+/* Identifies the sentinel and the process that a timer belongs to. */
 struct timer {
     int sentinel;
     unsigned process;
@@ -82,7 +84,7 @@ on_time(void *arg)
     play_at(play_now + (failover_is_urgent(s) ? URGENT : TURN), on_time, t);
 }
 
-/* What sentinel.conf keeps of a group. */
+/* The state of a group that is saved in sentinel.conf. */
 struct kept_group {
     char id[SENTINEL_ID + 1];
     struct endpoint primary, replica[SERVERS];
@@ -141,8 +143,7 @@ sentinel_start(int i, bool new)
     struct timer *t = calloc(1, sizeof *t);
     const char *wrong;
     play_actor = i;
-    *s = (struct sentinel){
-        .loop = (void *)s}; /* groups_net.c knows by that whose connection it is */
+    *s = (struct sentinel){.loop = (void *)s}; /* groups_net.c finds a connection's owner by this */
     s->settings.port = SENTINEL_PORT;
     s->periods = (struct periods){.info = 10000,
         .ping = 1000,
@@ -174,10 +175,10 @@ sentinel_start(int i, bool new)
     play_at(play_now + play_between(0, TURN), on_time, t);
 }
 
-/* ---- what must hold -------------------------------------------------------------------------- */
+/* ---- invariants ------------------------------------------------------------------------------ */
 
-/* One that has lost its disk knows of no group, and answers as its configuration says until a sentinel sees
- * it. */
+/* A server that has lost its disk does not count: it knows no group, and acts as configured until a
+ * sentinel sees it. */
 static bool
 is_group_primary(int i)
 {
@@ -202,13 +203,14 @@ world_wait_primary(int64_t ms)
     return world_primary() < 0 ? -1 : (play_now - began) / MS;
 }
 
-/* A server without a leader, or that no sentinel asks, names its group to those that it knows
- * (replicator/greet.c). */
+/* A server that has no primary, or that no sentinel polls, announces its group to the sentinels
+ * that it knows (replicator/greet.c). */
 static void
 greet(int i)
 {
     const struct server *x = &servers[i];
-    char text[STORED_GROUP_TEXT], name[IDENTITY_MAX + 1], own[96], *words[STORED_GROUP_GREET_WORDS], *rest = NULL;
+    char text[STORED_GROUP_TEXT], name[IDENTITY_MAX + 1], own[96], *words[STORED_GROUP_GREET_WORDS],
+        *rest = NULL;
     int n = 0;
     bool alone = x->role != PRIMARY && !x->linked;
     if (!server_runs(i) || (!alone && play_now - x->looked < UNSEEN))
@@ -252,7 +254,7 @@ tick(void *arg)
     play_at(play_now + TICK, tick, arg);
 }
 
-/* PLAY_RULE */
+/* Parses the value of PLAY_RULE. */
 static enum rule
 rule_of(const char *name)
 {
@@ -295,12 +297,12 @@ world_begin(uint64_t seed)
     play_at(play_now, greet_all, NULL);
 }
 
-/* ---- what else the sentinel's modules call ---------------------------------------------------- */
+/* ---- stubs for other functions that the sentinel calls --------------------------------------- */
 
 bool
 config_save_file(struct sentinel *s)
 {
-    (void)s; /* it is written when the sentinel ends */
+    (void)s; /* sentinel_end saves the file */
     return true;
 }
 

@@ -1,7 +1,8 @@
-/* groups_writes.c - single writes, and the replies that wait for them (see groups.h).
+/* groups_writes.c - tracks each simulated write and its acknowledgement, to detect lost writes
+ * under write-quorum in-sync (see groups.h).
  *
- * Each write knows the one before it, so the histories of all primaries form a tree. A server has
- * one write and all its ancestors. This file stands in for replication/replica/awaited.c.
+ * Each write points to the one before it, so the histories of all primaries form a tree. A server
+ * has one write and all its ancestors. This file stands in for replication/replica/awaited.c.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 static struct {
     int parent;
     uint64_t token;
-    int64_t base; /* it begins behind so many writes */
+    int64_t base;      /* the number of writes before this term */
     int64_t confirmed; /* its primary has confirmed its own writes up to here */
 } terms[TERMS];
 static int count = 1;

@@ -1,7 +1,8 @@
-/* history.h - data of the played servers: a list of writes, of which only the length is kept.
+/* history.h - models the data of a simulated voting server as a sequence of writes, of which only
+ * the term and the length are stored.
  *
- * Each leader begins a term behind the data that it had. So two histories are the same up to the place
- * where one of them took another leader's term.
+ * Each primary begins a new term at the end of its data. So two histories are equal up to the point
+ * where their terms diverge.
  */
 #ifndef KVSTASH_PLAY_HISTORY_H
 #define KVSTASH_PLAY_HISTORY_H
@@ -9,17 +10,17 @@
 #include <stdint.h>
 
 struct history {
-    int term;    /* 0: that of the first leader */
-    int64_t end; /* so many writes */
+    int term;    /* 0: the initial term */
+    int64_t end; /* the number of writes */
 };
 
 /* Forgets all terms. */
 void history_begin(void);
-/* A new leader goes on behind these data. */
+/* Begins the term of a new primary at the end of these data. */
 struct history history_begin_term(struct history h, uint64_t token);
-/* The token of the leader that wrote the end of these data; 0: none did. */
+/* Returns the token of the primary that wrote the end of these data, or 0 if none did. */
 uint64_t history_token(struct history h);
-/* So many writes from the front are the same. */
+/* Returns the length of the common prefix, in writes. */
 int64_t history_shared(struct history a, struct history b);
 struct history history_truncate(struct history h, int64_t end);
 /* The primary of this term has confirmed its writes up to h.end. */

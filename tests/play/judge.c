@@ -73,14 +73,15 @@ judge_has(struct history log)
     return history_shared(log, confirmed) == confirmed.end;
 }
 
-/* One of these servers that has more confirmed writes, whether it runs or not; -1: none. */
+/* Returns a server in `among`, running or not, that has more confirmed writes; -1: none. */
 static int
 who_has_more(int64_t than, unsigned among)
 {
     for (int k = 0; k < group.n; k++) {
         const struct voter *x = &group.server[k];
         if ((among >> k & 1) && !(x->dead && x->comes == WITH_NOTHING) &&
-            history_confirmed(history_truncate(confirmed, history_shared(x->log, confirmed))) > than)
+            history_confirmed(history_truncate(confirmed, history_shared(x->log, confirmed))) >
+                than)
             return k;
     }
     return -1;
@@ -109,14 +110,15 @@ judge_elected(int i, bool may_lack)
 {
     const struct voter *x = &group.server[i];
     int64_t has = history_shared(x->log, confirmed), lacks = confirmed.end - has;
-    /* If it claims to lack nothing, a later primary may have overtaken it: judge_answers tells. */
+    /* If it claims to lack nothing, a later primary may have overtaken it. judge_answers checks
+     * that. */
     if (lacks == 0 || (!may_lack && x->v.data != 0))
         return;
     unsigned voters = voter_nodes(x->asked, x->elector.vote.elected.here);
     /* docs/details/group.md: an election does not wait for a server that a primary has removed */
     int other = who_has_more(has, x->asked | members);
     if (other >= 0 && (!x->elector.forced || who_has_more(has, voters) >= 0)) {
-        if (!is_overtaken(x, voters)) /* else judge_answers tells */
+        if (!is_overtaken(x, voters)) /* else judge_answers checks it */
             judge_fail(&tally.lost, "%d leads without confirmed writes that %d has", i, other);
         return;
     }

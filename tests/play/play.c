@@ -1,8 +1,10 @@
-/* play.c - groups of servers that vote live through faults (scripts/play).
+/* play.c - drives simulated groups of voting servers through faults and membership changes, and
+ * acts as their sentinels and operator (scripts/play).
  *
- * After each few faults two things are checked. Safe: never two servers answer clients, and no confirmed
- * write is lost that a member's disk has, unless an operator forced that. Alive: somebody leads within
- * down-after + 2 s whenever a majority with whole data runs, and soon after all members do.
+ * It checks two properties after every few faults. Safety: two primaries never serve clients at
+ * once, and no confirmed write is lost that a member's disk has, unless an operator forced that.
+ * Liveness: the group has a primary within down-after + 2 s whenever a majority with complete data
+ * runs, and soon after all members run.
  */
 #include "tests/play/play.h"
 
@@ -19,23 +21,23 @@
 #define FAILOVER_TIMEOUT (180 * SECOND)
 #define PLANNED (SECOND / 2)
 #define GUIDED (SECOND / 2)
-#define SETTLES (60 * SECOND)      /* a list of members becomes the wish, if all servers run */
-#define ELECTS_AGAIN (11 * SECOND) /* members have lost data or promises */
+#define SETTLES (60 * SECOND)      /* until a new quorum-members is in force, if all servers run */
+#define ELECTS_AGAIN (11 * SECOND) /* extra time if members have lost data or promises */
 #define TAKEOVERS 4
 #define ROUNDS 50
-#define SENTINELS NODES /* their timer */
+#define SENTINELS NODES /* the index of their timer */
 #define ALL UINT_MAX
 
-/* ---- time passes ----------------------------------------------------------------------------- */
+/* ---- simulated sentinels and the event loop -------------------------------------------------- */
 
-static int64_t primary_seen_at;     /* somebody led */
-static int64_t ordered_at; /* somebody was told to lead: */
-static int chosen;         /* who; -1: nobody yet */
+static int64_t primary_seen_at; /* when sentinels last saw a primary */
+static int64_t ordered_at;      /* when they last ordered a promotion */
+static int chosen;              /* the server that got that order; -1: none */
 static unsigned chosen_life;
-static int64_t guided_at; /* sentinels looked whom each server follows */
-static int64_t back_at;   /* a server started again */
-static unsigned side;     /* those that reach each other, and sentinels reach them: bits */
-static bool no_orders;    /* sentinels give none while the servers can choose a leader themselves */
+static int64_t guided_at; /* when they last checked each server's primary */
+static int64_t back_at;   /* when a server last restarted */
+static unsigned side;     /* bits: the servers on the sentinels' side of a partition */
+static bool no_orders; /* sentinels order no promotion while the servers can elect on their own */
 
 static bool
 is_here(int i)
@@ -47,7 +49,7 @@ int
 play_primary(void)
 {
     for (int i = 0; i < group.n; i++)
-        if (is_here(i) && voter_answers(i)) /* one that was cut off may have a lease yet */
+        if (is_here(i) && voter_answers(i)) /* a cut-off primary may still have a lease */
             return i;
     return -1;
 }
@@ -72,7 +74,7 @@ are_foreign(int a, int b)
     return id != other && id != 0 && other != 0;
 }
 
-/* It was removed without hearing of that, and has missed a takeover since. */
+/* Was server i removed without learning of it, and has it missed a takeover since? */
 static bool
 is_left_behind(int i, int primary)
 {
@@ -81,7 +83,7 @@ is_left_behind(int i, int primary)
         ancestry_misses(v->ancestry, group.server[primary].v.ancestry);
 }
 
-/* Do most members hear it, and it them? */
+/* Does server i have working links, in both directions, to a majority of the members? */
 static bool
 is_seen(int i)
 {
@@ -93,7 +95,8 @@ is_seen(int i)
     return voter_runs(i) && is_here(i) && others >= __builtin_popcount(members) / 2;
 }
 
-/* Its log says that it cannot know the members or the data, so the operator does what sentinels would. */
+/* Does the server log that it cannot determine the members or the newest data? The operator then
+ * acts in place of the sentinels. */
 static bool
 asks_for_operator(int i)
 {
@@ -107,8 +110,8 @@ may_get_order(int i)
     return voter_runs(i) && is_here(i) && ((group.members | group.former) >> i & 1);
 }
 
-/* Sentinels give their order once, and wait for what comes of it, as long as that server lives, and does not say
- * that it has no vote. */
+/* Sentinels order a promotion once. They wait for the result as long as that server runs and does
+ * not report that it has no vote. */
 static bool
 is_awaited(void)
 {
@@ -123,8 +126,8 @@ is_awaited(void)
         (x->asked >> chosen & 1 || x->elector.vote.since_ms * MS < x->ordered_at);
 }
 
-/* Does a server look for a leader by itself? One that follows a dead leader waits for an order, and so does one that
- * still believes to lead. */
+/* Is a server looking for a primary on its own? A replica of a dead primary waits for an order, and
+ * so does a server that still considers itself the primary. */
 static bool
 can_choose(void)
 {
@@ -140,8 +143,8 @@ can_choose(void)
     return looks;
 }
 
-/* As sentinels do it: when no leader was seen for a while, they tell a server that runs to lead. A leader
- * that waits for a follower's copy is left alone. */
+/* Orders a running server to become primary when none was seen for a while, as sentinels do. A
+ * primary that waits for a replica's full sync is left alone. */
 static void
 look_for_primary(void)
 {
@@ -151,9 +154,10 @@ look_for_primary(void)
         if (group.server[k].role == PRIMARY && is_seen(k))
             primary_seen_at = now;
     if (chosen >= 0 && group.server[chosen].role == PRIMARY)
-        chosen = -1; /* this change has ended, whatever others tell that server later */
+        chosen = -1; /* this failover is over, whatever orders that server gets later */
     /* a series of unlucky draws must not use up the time that the servers have */
-    for (int k = 0; k < group.n && now - primary_seen_at > DOWN_AFTER + SECOND / 5 && !may_get_order(i); k++)
+    for (int k = 0;
+         k < group.n && now - primary_seen_at > DOWN_AFTER + SECOND / 5 && !may_get_order(i); k++)
         i = (i + 1) % group.n;
     if (now - primary_seen_at < DOWN_AFTER || now - ordered_at < DOWN_AFTER || !may_get_order(i) ||
         is_awaited() || (no_orders && can_choose()))
@@ -164,7 +168,7 @@ look_for_primary(void)
     voter_order(i);
 }
 
-/* The leader with the highest token that sentinels see; -1: none. */
+/* Returns the primary with the highest token that sentinels see, or -1. */
 static int
 newest_primary(void)
 {
@@ -176,7 +180,7 @@ newest_primary(void)
     return newest;
 }
 
-/* As sentinels do it: who follows or is a leader of the past is told to follow the new one. */
+/* Orders former primaries and their replicas to replicate the new primary, as sentinels do. */
 static void
 repoint_replicas(void)
 {
@@ -186,7 +190,8 @@ repoint_replicas(void)
     guided_at = world_now();
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
-        bool strays = x->role == ALONE ? !group.unguided : x->role == PRIMARY || x->primary != primary;
+        bool strays = x->role == ALONE ? !group.unguided
+                                       : x->role == PRIMARY || x->primary != primary;
         bool stands = voter_insists(i) && x->elector.vote.why != CANDIDACY_UNKNOWN &&
             !asks_for_operator(i);
         if (i != primary && strays && !stands && is_seen(i) && !are_foreign(i, primary))
@@ -239,7 +244,8 @@ tick(int i)
         choose_ancestry();
         restores_tick();
         bool idle = primary_seen_at == world_now() && guided_at == world_now();
-        primary_seen_at += idle ? GUIDED - 100 * MS : 0; /* the skipped looks must not hasten an order */
+        /* the skipped checks must not hasten an order */
+        primary_seen_at += idle ? GUIDED - 100 * MS : 0;
         world_set_timer(i, idle ? GUIDED : between(80 * MS, 120 * MS));
     } else if (voter_runs(i)) {
         voter_tick(i);
@@ -330,7 +336,8 @@ count_alive(void)
     return alive;
 }
 
-/* Most members, whatever state they are in, and sentinels on one side; the others on the other one. */
+/* Partitions the network. A quorum of the members, in whatever state, stays on the sentinels'
+ * side. */
 static void
 split(void)
 {
@@ -343,7 +350,8 @@ split(void)
     trace("the network splits: %x can go on", side);
 }
 
-/* The faults are over, or only a split is left. On this side a majority runs, or more. */
+/* Ends all faults except a partition. Afterwards at least a majority runs on the sentinels'
+ * side. */
 static void
 end_faults(void)
 {
@@ -364,7 +372,8 @@ end_faults(void)
     trace("the faults are over; %d of %d run", count_alive(), count_members());
 }
 
-/* Has a running member a token that does not order its data and another one's? */
+/* Have the data of two running members diverged, so that their tokens do not show which are
+ * newer? */
 static bool
 have_diverged(void)
 {
@@ -378,7 +387,7 @@ have_diverged(void)
     return false;
 }
 
-/* Has a running server, which is no member, a higher token from another group? It can follow only
+/* Does a running non-member have a higher token from another group? It can become a replica only
  * after one more election. */
 static bool
 has_outside_token(void)
@@ -394,8 +403,9 @@ has_outside_token(void)
     return outside > members;
 }
 
-/* How long may it take until somebody leads? Longer if those that run may lack writes, or have lost their
- * promises, so that an old leader gets no lease and has to be elected anew; or if they find it themselves. */
+/* Returns the time within which the group must have a primary. It is longer if the running members
+ * may lack writes, or have lost their promises, so that an old primary gets no lease and must be
+ * elected again. It is also longer if they must find the primary without sentinels. */
 static int64_t
 limit(void)
 {
@@ -435,7 +445,8 @@ running_members(void)
     return running & group.members;
 }
 
-/* The operator sends KVSTASH TAKEOVER to this member, or to the one that its last reply has named. */
+/* The operator sends KVSTASH TAKEOVER to this member, or to the one that its last reply has
+ * named. */
 static void
 send_takeover(int i)
 {
@@ -479,7 +490,7 @@ expect_primary(void)
     if (play_primary() < 0 && most == NEVER && side != ALL)
         return;
     if (play_primary() < 0 && most == NEVER) {
-        if (odds(30)) /* nobody must lead meanwhile who lacks what the others have */
+        if (odds(30)) /* no server may become primary without the absent members' writes */
             play_run(20 * SECOND);
         if (odds(30))
             take_over();
@@ -494,7 +505,8 @@ expect_primary(void)
         tally.longest_us = world_now() - since;
 }
 
-/* The leader lives, and another server is told to lead: nobody need wait for the end of a lease. */
+/* Tests a planned failover. The old primary runs, so its successor must not have to wait until a
+ * lease expires. */
 static void
 planned_failover(void)
 {
@@ -512,11 +524,11 @@ planned_failover(void)
     play_run(until - world_now());
     /* a server that has returned meanwhile may bring a higher token */
     if (play_primary() < 0 && !play_has_full_sync() && back_at < until - PLANNED)
-        judge_fail(
-            &tally.nobody, "nobody leads %d ms after a planned change", (int)(PLANNED / MS));
+        judge_fail(&tally.nobody, "nobody leads %d ms after a planned change", (int)(PLANNED / MS));
 }
 
-/* Do all members follow the leader, which has the last list, and have its data? */
+/* Does the primary have the newest member list, and do all other members replicate it and have its
+ * data? */
 static bool
 is_healthy(int primary)
 {
@@ -530,7 +542,8 @@ is_healthy(int primary)
     return primary >= 0 && voter_members(primary) == group.members && !play_has_full_sync();
 }
 
-/* Have all members stored the newest wish as their list in force, which is not to grow? */
+/* Have all members stored the newest quorum-members as their list in force, with no further growth
+ * pending? */
 static bool
 is_settled(void)
 {
@@ -552,7 +565,8 @@ static void
 empty_former_members(int64_t waited)
 {
     int primary = play_primary();
-    bool blocked = primary < 0 && waited > SETTLES / 2; /* by its old list, whose members are gone */
+    /* by its old list, whose members are gone */
+    bool blocked = primary < 0 && waited > SETTLES / 2;
     for (int i = 0; i < group.n; i++)
         blocked &= !(group.former >> i & 1) || group.server[i].v.list.version.token == 0;
     for (int i = 0; i < group.n && (primary >= 0 || blocked); i++) {
@@ -567,7 +581,7 @@ empty_former_members(int64_t waited)
     }
 }
 
-/* docs/details/group.md: some members have founded a new group, and others have followed a removed
+/* docs/details/group.md: some members have founded a new group, and others replicate a removed
  * primary. The operator empties the side that does not serve, or else the old one. */
 static void
 empty_split_members(void)
@@ -634,8 +648,8 @@ take_over_at_survivor(unsigned compared)
 }
 
 /* A member without a disk votes only for its own quorum-members, unless all members run. So the
- * change is complete only when all servers are back. The operator has written the new line on these
- * of them. */
+ * membership change is complete only when all servers are back. `written` has the servers on which
+ * the operator has set the new list. */
 static void
 expect_list(unsigned written)
 {
@@ -663,14 +677,14 @@ expect_list(unsigned written)
     if (!is_settled())
         judge_fail(&tally.nobody, "the list in force does not become %x", group.members);
     for (int i = 0; i < group.n; i++)
-        if (is_member(i)) /* nobody tells those that were taken out */
+        if (is_member(i)) /* removed servers keep their setting */
             voter_set_members(i, group.members);
     group.former = 0;
     group.joins = false;
     returning_id = 0;
 }
 
-/* For a while these servers do not reach the others, and sentinels tell them to lead. */
+/* For a while these servers do not reach the others, and sentinels order them to become primary. */
 static void
 cut_off(unsigned some, int64_t us)
 {
@@ -685,7 +699,8 @@ cut_off(unsigned some, int64_t us)
     world_heal();
 }
 
-/* Only the leader gets the new line, and at about that moment it loses the other old members. */
+/* Only the primary gets the new list, and at about that moment it is cut off from the other old
+ * members. */
 static void
 change_at_primary(int primary)
 {
@@ -695,8 +710,8 @@ change_at_primary(int primary)
     expect_list(group.members | group.former);
 }
 
-/* One member ends at about the moment at which the list grows. Later it returns, and meets only the
- * other old members, which have new disks and the old line. */
+/* One member stops at about the moment at which the list grows. Later it returns, and reaches only
+ * the other old members, which have new disks and the old quorum-members. */
 static void
 grow_past_a_member(int primary)
 {
@@ -737,7 +752,8 @@ remove_dead_servers(int primary)
     expect_list(group.members);
 }
 
-/* All servers of a shorter list restart with it and with new disks, apart from the others. */
+/* All servers of a shorter list restart with that list and with new disks, cut off from the
+ * others. */
 static void
 shrink_with_new_disks(void)
 {
@@ -752,8 +768,8 @@ shrink_with_new_disks(void)
     expect_list(group.members | group.former);
 }
 
-/* New members that have neither the group's ID nor a related quorum-members. The group is right to
- * refuse them until they get the new line. */
+/* Returns the new members that have neither the group's ID nor a related quorum-members. The group
+ * is right to refuse them until they get the new list. */
 static unsigned
 strangers(int primary)
 {
@@ -768,13 +784,14 @@ strangers(int primary)
     return set & group.members & ~group.former;
 }
 
-/* Somebody writes another list into the servers' configurations, while the next faults happen. It
- * may add, remove and replace several servers at once. Or only one server gets it, and nothing else
- * happens. */
+/* The operator changes quorum-members on the servers while the next faults happen. The new list may
+ * add, remove and replace several servers at once. In some runs only one server gets it, and no
+ * fault happens. */
 static void
 change_list(void)
 {
-    int primary = play_primary(), who = odds(50) && primary >= 0 ? primary : (int)between(0, group.n);
+    int primary = play_primary(),
+        who = odds(50) && primary >= 0 ? primary : (int)between(0, group.n);
     unsigned next = odds(40) ? group.members ^ 1u << who : (unsigned)between(0, 1 << group.n);
     if (group.quorum || group.mixed || group.unguided || next == group.members ||
         __builtin_popcount(next & group.members) < 2 || !is_healthy(primary))
@@ -809,7 +826,7 @@ change_list(void)
                 next;
 }
 
-/* No sentinel does anything, and the leader dies. */
+/* The primary stops while all sentinels are down. */
 static void
 lose_sentinels(void)
 {
@@ -830,7 +847,7 @@ lose_sentinels(void)
     primary_seen_at = world_now();
 }
 
-/* One part of the network has to do without the other one, and without sentinels if it can. */
+/* One side of a partition must get a primary, without the sentinels' help if it can. */
 static void
 play_split(void)
 {
@@ -841,8 +858,8 @@ play_split(void)
     side = ALL;
 }
 
-/* Two members have returned: one gets a copy from the leader, and the other one looks for its leader. Then the
- * leader is cut off. */
+/* Two members have restarted: one is in a full sync, and the other is looking for the primary. Then
+ * the primary is cut off. */
 static void
 split_during_sync(void)
 {
@@ -893,7 +910,8 @@ restart_with_list(int i, enum comes_back comes)
     start(i);
 }
 
-/* Nobody tells a restarted server whom to follow, and the next one ends only when it does. */
+/* A restarted server must find its primary without sentinels, because a rolling restart waits for
+ * that. */
 static void
 expect_replica(int i, int primary)
 {
@@ -919,8 +937,8 @@ split_by_list(void)
     world_heal();
 }
 
-/* A StatefulSet of three becomes one of five: the new servers start with the long list, and then the
- * old ones are restarted with it in turn. */
+/* A StatefulSet of three becomes one of five: the new servers start with the long list, and then
+ * the old ones are restarted with it in turn. */
 static void
 grow_by_two(void)
 {
@@ -952,7 +970,7 @@ grow_by_two(void)
     world_calm(false);
 }
 
-/* Does something go on that may yet change the leader? */
+/* Is a full sync or an ordered promotion pending, which may still cause a failover? */
 static bool
 is_unsettled(void)
 {
@@ -995,8 +1013,8 @@ replace_pod(void)
         faults_hand_over(primary);
 }
 
-/* A disk from another group may have a higher token. Its server deposes the leader when it begins
- * to follow, which may be seconds after its start. */
+/* A disk from another group may have a higher token. Its server deposes the primary when it
+ * connects as a replica, which may be seconds after its start. */
 static bool
 is_outranked_from_outside(int primary)
 {
@@ -1007,7 +1025,7 @@ is_outranked_from_outside(int primary)
     return false;
 }
 
-/* Nothing happens, and nothing changes. */
+/* Checks that no failover happens without a fault. Then runs some special scenarios at random. */
 static void
 rest(void)
 {
@@ -1017,7 +1035,8 @@ rest(void)
     int64_t since = world_now();
     bool unsettled = is_unsettled() || (primary >= 0 && is_outranked_from_outside(primary));
     play_run(between(SECOND / 2, 5 * SECOND));
-    if (primary >= 0 && !unsettled && !play_has_full_sync() && back_at < since && play_primary() != primary)
+    if (primary >= 0 && !unsettled && !play_has_full_sync() && back_at < since &&
+        play_primary() != primary)
         judge_fail(&tally.restless, "the leader changes, and nothing has happened");
     if (odds(10) && back_at < since)
         planned_failover();

@@ -1,19 +1,20 @@
-/* play.h - lets time pass in the played world. */
+/* play.h - runs the simulation of a group of voting servers. */
 #ifndef KVSTASH_PLAY_PLAY_H
 #define KVSTASH_PLAY_PLAY_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Plays the group of this seed, or until tally.faults reaches `faults`. */
+/* Simulates the group of this seed. Stops early when tally.faults reaches `faults`. */
 void play_group(uint64_t seed, uint64_t faults);
-/* Everything that happens in so many microseconds. */
+/* Runs all events of the next `us` microseconds. */
 void play_run(int64_t us);
-/* Who answers clients; -1: nobody. */
+/* Returns the server that serves clients as the primary, or -1. */
 int play_primary(void);
-/* Does a server get a full copy now? With held replies nothing may be confirmed before that has ended. */
+/* Is a full sync running? Replies wait for replicas, so writes may stay unconfirmed until it
+ * ends. */
 bool play_has_full_sync(void);
-/* A server that has ended starts again after so many microseconds. */
+/* Restarts a dead server after `us` microseconds. */
 void play_restart_in(int server, int64_t us);
 
 #endif

@@ -1,11 +1,11 @@
-/* play_main.c - the command line of the voting servers' play (scripts/play).
+/* play_main.c - the command line of the simulator for voting servers (scripts/play).
  *
- *     play seeds COUNT FIRST [RULE]   plays so many groups, and lists each one that fails
- *     play FAULTS FIRST [RULE]        plays so many faults, up to the first failure
+ *     play seeds COUNT FIRST [RULE]   simulates COUNT groups, and lists each one that fails
+ *     play FAULTS FIRST [RULE]        injects this many faults, up to the first failure
  *     play show SEED [RULE]           prints what happens to one group
  *     play rules [PLAY]               the rules of this play, or of sentinels, clusters, formation
  *
- * RULE is left out (topology/tbl_rules.h), so that something must go wrong.
+ * FIRST is the first seed. RULE (topology/tbl_rules.h) is switched off, so that a check must fail.
  */
 #include <inttypes.h>
 #include <setjmp.h>
@@ -21,7 +21,7 @@
 #include "tests/play/play.h"
 #include "tests/play/world.h"
 
-#define PROGRESS 1000 /* seeds between two lines */
+#define PROGRESS 1000 /* seeds between two lines of progress */
 
 enum rule rule_left_out;
 

@@ -9,7 +9,7 @@
 #include "tests/play/play.h"
 #include "tests/play/voter.h"
 
-#define TEXTS 12 /* of arguments; fewer than the data have receipts for */
+#define TEXTS 12 /* distinct arguments; fewer than the receipts that the data can hold */
 #define ORDERS 64
 #define WRITES 4096
 #define OPERATOR NODES /* the tool of kvstash-cli restore */
@@ -18,7 +18,7 @@
 
 /* ---- data ------------------------------------------------------------------------------------ */
 
-/* What a log holds after one write of a restore. */
+/* The state of the data after one write of a restore. */
 struct content {
     struct history at;
     struct restore_receipts receipts;
@@ -27,7 +27,7 @@ struct content {
     uint64_t closed;   /* orders that must not replace these data; bits */
     uint64_t restored; /* those of them that were carried out */
     unsigned marker;   /* the disk of the member that has set the mark; 0: the operator has */
-    unsigned order;    /* for which it did */
+    unsigned order;    /* the order for which the mark was set */
 };
 static struct content writes[WRITES];
 static unsigned written;
@@ -62,7 +62,7 @@ static struct path {
     unsigned order;
 } paths[TEXTS + 1];
 static unsigned texts, orders, disks;
-static uint64_t numbers; /* for files and receipts */
+static uint64_t numbers; /* the last ID given to a file or a receipt */
 
 enum step { ENDED, LOOKS, CHECKS, IMPORTS, AWAITS };
 
@@ -75,7 +75,8 @@ static struct tool {
         uint64_t argument, receipt, file;
     } note;
     /* ---- its process ---- */
-    int64_t served_at, served_world; /* by its own clock, and the world's; 0: it has not served */
+    /* since when it serves, on its own clock and in true time; 0: it has not served */
+    int64_t served_at, served_world;
     bool undecided;
     struct backup_order order;
     struct restore_receipts stated;
@@ -328,8 +329,8 @@ restores_tick(void)
 
 /* ---- operators ------------------------------------------------------------------------------- */
 
-/* A new backup of other servers gets this name. These members and all that have the argument
- * already end, and have it at their next start. */
+/* Stores a new backup of other servers under the path `text`. Stops the members in `some`, and all
+ * that already have this argument; they use it at their next start. Returns the order's number. */
 static unsigned
 give_order(unsigned text, unsigned some)
 {

@@ -1,10 +1,12 @@
-/* restores.h - operators restore a played group, by the command and by --restore-from.
+/* restores.h - simulates and checks restores of a voting group from backups, by kvstash-cli restore
+ * and by --restore-from.
  *
- * A restore is some writes among the primary's others, so judge.h excuses no loss for it. The
- * members' tools decide by lib/topology/backup_rule.h. The model here knows nothing of receipts:
- * it numbers what the operator has ordered, and keeps the numbers with the data. It checks that
+ * A restore consists of ordinary writes on the primary, so judge.h allows no loss for it. The
+ * members' restore tools decide with lib/topology/backup_rule.h. The model that checks them uses no
+ * receipts: it numbers the operator's orders, and keeps the numbers with the data. An "argument" is
+ * a value of --restore-from. The model checks that
  *
- *     no order replaces data that it has been carried out on, or has come too late for
+ *     no order replaces data that it was already applied to, or came too late for
  *     no argument replaces the data of a primary that has served for much more than a minute
  *     a member finishes a restore that it has begun
  *     a group that starts with a new argument gets the backup, in any order of starts
@@ -15,14 +17,14 @@
 #include <stdbool.h>
 
 void restores_begin(void);
-/* A server's process begins, or ends. */
+/* Called when a server's process starts or stops. */
 void restores_note_start(int i, bool new_disk);
 void restores_note_end(int i);
-/* The tools take a step. */
+/* Advances each restore tool by one step. */
 void restores_tick(void);
-/* An operator or a cron job does something, by chance, whatever state the group is in. */
+/* An operator or a cron job takes a random action, whatever state the group is in. */
 void restores_play(void);
-/* All end, and start with a new argument while no fault happens. */
+/* Restarts all servers without faults, some with a new argument, and expects the backup's data. */
 void restores_start_from_backup(void);
 
 #endif

@@ -1,19 +1,19 @@
-/* slots.h - slots of a cluster move while its nodes live through faults, played in one thread.
+/* slots.h - simulates slot migration in a cluster whose nodes suffer faults, in one thread.
  *
- * Three groups have a master and a replica each. The nodes' agents are the program's own code
- * (sentinel/node), and servers judge keys by topology/key_rules.h. Time, network, etcd, servers and
- * redis-cli are the play's. Everything follows from one seed.
+ * Three shards ("groups") have a primary and a replica each. The nodes' agents run the real code
+ * (sentinel/node), and servers route keys with topology/key_rules.h. Time, network, etcd, servers
+ * and redis-cli are simulated. One seed determines a whole run.
  *
- *     slots_net.c       questions to agents and servers, and their answers (sentinel/peer.h)
- *     slots_agents.c    agents begin and end, and look into the etcd
- *     slots_others.c    what the agents' modules call, and is not played
- *     slots_servers.c   the maps that servers go by, and what clients order with CLUSTER SETSLOT
- *     slots_keys.c      keys: clients use them, MIGRATE moves them
- *     slots_tools.c     redis-cli --cluster reshard and fix, as they plan and order
- *     test_slots.c      faults, and what must hold
+ *     slots_net.c: requests to agents and servers, and the replies (sentinel/peer.h)
+ *     slots_agents.c: starts and stops agents, and polls etcd for them
+ *     slots_stubs.c: stubs for functions that are not simulated
+ *     slots_servers.c: the servers' cluster maps, and CLUSTER SETSLOT
+ *     slots_keys.c: keys, the clients that use them, and MIGRATE
+ *     slots_cli.c: redis-cli --cluster reshard and fix
+ *     test_slots.c: faults and invariants
  *
- * A group's master and its replica have the same keys at any time: how data get lost when a master
- * dies is played elsewhere (play.c).
+ * A primary and its replica always have the same keys here. play.c simulates how data get lost when
+ * a primary dies.
  */
 #ifndef KVSTASH_TESTS_PLAY_SLOTS_H
 #define KVSTASH_TESTS_PLAY_SLOTS_H
@@ -27,7 +27,7 @@
 #include "tests/play/events.h"
 
 #define GROUPS 3
-#define SERVERS (2 * GROUPS) /* i and i + GROUPS are one group's */
+#define SERVERS (2 * GROUPS) /* i and i + GROUPS form one shard */
 #define TOOL SERVERS         /* the machine of redis-cli */
 #define SLOTS 2
 #define KEYS 3 /* of each slot */
@@ -37,7 +37,7 @@
 
 int group_of(int node);
 int partner_of(int node);
-/* Node i's name. */
+/* Returns the ID of node i. */
 const char *node_id(int i);
 int node_of(const char *id);
 
@@ -50,16 +50,16 @@ struct question {
     int argc;
     char **argv;
     struct buf reply;
-    struct resp_out out; /* writes it */
+    struct resp_out out; /* writes to `reply` */
 };
 
-/* The reply is complete. */
+/* Sends the finished reply. */
 void question_answer(struct question *q);
-/* The connection ends instead. */
+/* Closes the connection instead of replying. */
 void question_fail(struct question *q);
-/* Does somebody wait for the answer? */
+/* Does the sender still wait for the reply? */
 bool question_waits(const struct question *q);
-/* Which process asks. */
+/* Returns the number of the sender's process; 0 for redis-cli. */
 unsigned question_life(const struct question *q);
 struct peer *tool_peer(int server, const struct peer_callbacks *callbacks);
 
@@ -69,7 +69,7 @@ extern bool etcd_silent;
 void agents_begin(void);
 void agent_start(int i);
 void agent_end(int i);
-/* It does nothing for so long, and its server goes on. */
+/* Suspends the agent for this long. Its server keeps running. */
 void agent_hang(int i, int64_t ms);
 bool agent_runs(int i);
 unsigned agent_life(int i);
@@ -77,8 +77,8 @@ void agent_run_command(int i, struct question *q);
 /* Asks as SENTINEL NODE YIELD does, or as the agent does before it offers an empty slot. True: the
  * agent consents that the slot goes to that group. */
 bool agent_releases(int i, int slot, int group, bool offers);
-int64_t agents_fencing_counter(void); /* of the etcd's roster */
-/* Writes who leads the group. Returns its token. */
+int64_t agents_fencing_counter(void); /* the fencing counter of the cluster map in etcd */
+/* Records the group's primary in etcd. Returns its token. */
 uint64_t agents_set_primary(int group, int leads);
 
 /* ---- slots_servers.c ---- */
@@ -86,18 +86,18 @@ uint64_t agents_set_primary(int group, int leads);
 struct server {
     bool dead, cut; /* cut: from all other machines */
     unsigned life;
-    bool mapped;                    /* it has a map, and by that: */
-    int master;                     /* whom it follows; NOBODY: it is a master */
-    int owner[SLOTS], other[SLOTS]; /* nodes; other: of a slot that moves key by key */
+    bool mapped;                    /* it has a cluster map, which sets the next fields */
+    int master;                     /* its primary; NOBODY: it is a primary */
+    int owner[SLOTS], other[SLOTS]; /* nodes; other: the peer in a key-by-key migration */
     bool is_master[SERVERS];
     uint64_t generation;
-    uint64_t token, began; /* the last that its agent knew; under which it began to lead */
-    bool hands[SLOTS];     /* clients of the slot wait */
+    uint64_t token, began; /* the last token that its agent knew; that of its promotion */
+    bool hands[SLOTS];     /* the slot is being handed over, so its clients wait */
     int64_t hands_ms;
-    unsigned handed_by; /* the agent that said so */
+    unsigned handed_by; /* the agent process that began the handover */
 };
 extern struct server servers[SERVERS];
-extern int primary[GROUPS]; /* whose server takes writes */
+extern int primary[GROUPS]; /* the node that takes each group's writes */
 
 void servers_begin(void);
 void server_start(int i);
@@ -109,41 +109,45 @@ void server_run_command(int i, struct question *q);
 /* ---- slots_keys.c ---- */
 
 void keys_begin(void);
-/* Of a slot, at this group's master. */
+/* Counts the slot's keys on this group's primary. */
 int keys_count(int group, int slot);
 void keys_list(int group, int slot, int most, struct resp_out *out);
 void keys_migrate(int i, struct question *q);
-/* A client reads the key, and may write it. NULL: all is well, or it got no answer. */
+/* A client reads the key, and may write it. Returns an error text if it read a wrong value, else
+ * NULL, also if it got no answer. */
 const char *keys_use(int slot, int key, bool may_delete);
-/* Who answers a client that begins anywhere; NOBODY: it is to come later. */
+/* Returns the node that serves the key, after redirections from a random node. NOBODY: the client
+ * must retry. */
 int keys_find(int slot, int key);
-/* The other group's master has the key, and nobody knows. */
+/* Moves the key to the other group's primary, without any change of the cluster map. */
 void keys_misplace(int slot, int key, int owner, int other);
-/* A move has broken off when the key, which was just written, had arrived at the other group's master. */
+/* Writes the key, and leaves a copy on the other group's primary, as an interrupted MIGRATE
+ * does. */
 void keys_copy(int slot, int key, int owner, int other);
 /* Do two nodes take writes of one key? */
 bool keys_have_two_writers(void);
-/* Is there a copy of the key, or was there one when a move broke off? */
+/* Does more than one group have the key? */
 bool keys_are_duplicated(int slot, int key);
 
-/* ---- slots_tools.c ---- */
+/* ---- slots_cli.c ---- */
 
 void redis_cli_begin(void);
-/* They begin and go on; mends: fix alone. */
+/* Starts or advances reshard and fix. With `only_fix`, reshard does not run. */
 void redis_cli_turn(bool only_fix);
-/* CLUSTER SETSLOT IMPORTING, and MIGRATE of all keys, until they have an answer. */
+/* These send CLUSTER SETSLOT IMPORTING, or MIGRATE for all keys, and wait for the replies. */
 void redis_cli_import(int slot, int at, int from);
 void redis_cli_move(int slot, int from, int to);
-/* Both send all keys to the other at the same time. */
+/* Two nodes migrate all keys of the slot to each other at the same time. */
 void redis_cli_cross(int slot, int one, int other);
-/* CLUSTER SETSLOT with this word; other: a node, or NOBODY. It does not wait for the answer. */
+/* Sends CLUSTER SETSLOT with this subcommand, and does not wait for the reply. `other` is a node,
+ * or NOBODY. */
 void redis_cli_setslot(const char *word, int slot, int at, int other);
-bool redis_cli_waits(void);       /* does that order still wait for its answer? */
-void redis_cli_stop(int one_in); /* each of them is killed with that chance */
+bool redis_cli_waits(void);      /* does that command still wait for its reply? */
+void redis_cli_stop(int one_in); /* kills each redis-cli with that probability */
 bool redis_cli_see_open_slots(void);
 bool redis_cli_is_fixing(void); /* does fix run? */
 
-/* Below `percent` of a hundred? */
+/* Returns true with a probability of `percent` in 100. */
 bool odds(int percent);
 
 #endif

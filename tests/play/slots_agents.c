@@ -1,4 +1,6 @@
-/* slots_agents.c - the agents of a cluster's nodes, with the program's own code (see slots.h). */
+/* slots_agents.c - runs the real code of the cluster agents in the simulation of slot migration
+ * (see slots.h).
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,24 +25,24 @@
 #include "tests/play/slots.h"
 
 #define TURN (100 * MS)
-#define LOOK_MS 1000 /* from one look into the etcd to the next */
+#define LOOK_MS 1000 /* between two polls of etcd */
 #define LATE (8000 * MS)
-#define HANGS 1 /* in a hundred looks */
+#define HANGS 1 /* the agent hangs after this percentage of polls */
 #define HANGS_MS 6000
 
 bool etcd_silent;
 static struct etcd *etcd;
 
 static struct agent {
-    int number; /* the first: the loop is known by it */
+    int number; /* must be first: peer_open reads it through the loop pointer */
     bool runs, hurries;
     unsigned life;
-    int64_t looked, gone; /* gone: since when it does nothing */
+    int64_t looked, gone; /* when it last polled etcd; when it stopped or hung */
     struct sentinel sentinel;
     struct node node;
     struct store store;
     ev_timer *timer;
-    unsigned timed; /* how often that was set */
+    unsigned timed; /* how often the timer was set */
 } agents[SERVERS];
 
 static struct agent *
@@ -61,7 +63,7 @@ agent_life(int i)
     return agents[i].life;
 }
 
-/* ---- the etcd -------------------------------------------------------------------------------- */
+/* ---- etcd ------------------------------------------------------------------------------------ */
 
 bool
 store_works(const struct store *s)
@@ -75,7 +77,7 @@ store_is_used(const struct store *s)
     return agents[s->from].runs && agents[s->from].life == s->life;
 }
 
-/* One may be done when its sender has given up. */
+/* Some transactions are committed after their sender has timed out. */
 int64_t
 store_delay(const struct store *s)
 {
@@ -160,7 +162,7 @@ agents_begin(void)
 
 /* ---- turns ----------------------------------------------------------------------------------- */
 
-/* Which process a turn is for. */
+/* Identifies the process that a turn belongs to. */
 struct turn {
     struct agent *agent;
     unsigned life, timed;
@@ -174,7 +176,7 @@ turn_of(struct agent *a, unsigned timed)
     return t;
 }
 
-/* As node_process.c has it. */
+/* Runs one turn of the loop, as node_process.c does. */
 static void
 take_turn(void *arg)
 {
@@ -310,7 +312,7 @@ agents_fencing_counter(void)
     return json_integer_value(json_object_get(etcd_get(etcd, NODE_MAP_KEY, &revision), "strikes"));
 }
 
-/* ---- who lives (sentinel/groups/agree.h) ------------------------------------------------------ */
+/* ---- failure detection (sentinel/groups/consensus.h) ----------------------------------------- */
 
 int64_t
 consensus_away_ms(const struct sentinel *s, const char *id)

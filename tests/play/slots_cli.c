@@ -1,7 +1,7 @@
-/* slots_tools.c - redis-cli --cluster reshard and fix (see slots.h).
+/* slots_cli.c - simulates redis-cli --cluster reshard and fix (see slots.h).
  *
- * Each looks at the cluster, plans its orders by that, and gives them one by one, however old its
- * facts are by then.
+ * Each reads the cluster's state once, plans its commands, and sends them one by one, however stale
+ * that state is by then.
  */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -27,8 +27,8 @@ static struct tool {
         int slot, at, other; /* nodes */
     } plan[PLAN];
     int orders, next;
-    struct peer *peer;      /* of the order under way; NULL: none is */
-    char busy[PIPELINE][8]; /* keys that the other node has, too */
+    struct peer *peer;      /* for the running command; NULL: there is none */
+    char busy[PIPELINE][8]; /* the keys of the current MIGRATE */
     int keys;
     bool replace;
 } tools[TOOLS];
@@ -107,7 +107,8 @@ redis_cli_see_open_slots(void)
     return some;
 }
 
-/* Several masters have keys: that with the most is to own the slot, and the others send theirs there. */
+/* Several primaries have keys. The one with the most gets the slot, and the others migrate theirs
+ * to it. */
 static void
 plan_claim(struct tool *t, int slot, int owner)
 {
@@ -138,7 +139,7 @@ plan_fix(struct tool *t, int slot, int owner)
         plan_claim(t, slot, owner);
     else if (s->other[slot] != NOBODY && odds(70))
         plan_move(t, slot, primary[owner], s->other[slot]);
-    else /* by what it has read the other master does not import, or nobody gives the slot away */
+    else /* fix saw no importing node, or no migrating one */
         for (int g = 0; g < GROUPS; g++)
             if (servers[primary[g]].other[slot] != NOBODY)
                 plan(t, STABLE, slot, primary[g], NOBODY);
@@ -151,7 +152,7 @@ begin(struct tool *t, bool only_fix)
         to = (int)play_between(0, GROUPS);
     for (int g = 0; g < GROUPS; g++)
         if (primary[g] == NOBODY || servers[primary[g]].cut || !servers[primary[g]].mapped)
-            return; /* it says so, and ends */
+            return; /* redis-cli reports an error and exits */
     if (owner == NOBODY)
         return;
     if (only_fix)
@@ -160,7 +161,7 @@ begin(struct tool *t, bool only_fix)
         plan_move(t, slot, primary[owner], primary[to]);
 }
 
-/* ---- orders ---------------------------------------------------------------------------------- */
+/* ---- commands -------------------------------------------------------------------------------- */
 
 static void
 lose(void *arg, const char *why)
@@ -187,7 +188,7 @@ set(void *arg, const struct resp_value *v)
     if (play_traces)
         printf("%9.3f redis-cli %d: order %d for slot %d to %d, %d: %s\n", play_seconds(),
             (int)(t - tools), (int)o->what, o->slot, o->at, o->other, v->text ? v->text : "");
-    /* nobody would say it again: the node has to wait itself */
+    /* redis-cli does not retry, so the node itself must wait */
     cr_assert(
         v->type != RESP_ERROR || !v->text || strncmp(v->text, "TRYAGAIN", 8) != 0, "%s", v->text);
     if (v->type == RESP_ERROR)
@@ -206,7 +207,7 @@ moved(void *arg, const struct resp_value *v)
     bool busy = v->type == RESP_ERROR && strncmp(v->text, "BUSYKEY", 7) == 0;
     if (play_traces)
         printf("%9.3f redis-cli %d: moves keys: %s\n", play_seconds(), (int)(t - tools), v->text);
-    if (busy && !t->replace) { /* fix compares the values, and has one replaced by the other */
+    if (busy && !t->replace) { /* fix compares the values, and retries with REPLACE */
         t->replace = true;
         migrate(t);
     } else if (v->type == RESP_ERROR) {

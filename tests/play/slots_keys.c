@@ -1,6 +1,7 @@
-/* slots_keys.c - the keys of a cluster's servers, clients, and MIGRATE (see slots.h).
+/* slots_keys.c - simulates the keys of a cluster, the clients that use them, and MIGRATE (see
+ * slots.h).
  *
- * Which node has a key stands in topology/key_rules.h. Values are numbers that ascend.
+ * topology/key_rules.h decides which node serves a key. Values are increasing numbers.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,20 +12,20 @@
 #include "lib/topology/key_rules.h"
 #include "lib/topology/slot_rules.h"
 
-#define HOPS 6       /* that a client is sent on */
+#define HOPS 6       /* the most nodes that a client tries */
 #define BACK_MS 1000 /* DEPARTURE_BACK_MS */
-#define ASKING_MS 5  /* until a client that was sent has come */
+#define ASKING_MS 5  /* the longest time until a redirected client arrives */
 
-static int value[GROUPS][SLOTS][KEYS]; /* 0: there is none */
+static int value[GROUPS][SLOTS][KEYS]; /* 0: the key does not exist */
 static int departs[GROUPS][SLOTS][KEYS];
-static bool broken[SLOTS][KEYS];              /* a copy of it did not come to its end */
+static bool broken[SLOTS][KEYS];              /* a MIGRATE of the key was interrupted */
 static int64_t returned[GROUPS][SLOTS][KEYS]; /* when it last went back to the owner */
 static int written[SLOTS][KEYS], last;
 
-/* A client that was sent to a node by the slot's owner, and has not come yet. */
+/* A client that got ASK from the slot's owner, and has not reached the target yet. */
 static struct {
     int node, slot, key;
-    int64_t comes; /* 0: there is none */
+    int64_t comes; /* when it arrives; 0: there is no such client */
 } sent;
 
 void
@@ -38,7 +39,7 @@ keys_begin(void)
     sent.comes = last = 0;
 }
 
-/* One whose copy is on the way counts, though a client may have deleted it. */
+/* A key whose copy is in transit counts, even if a client has deleted it. */
 static bool
 is_here(int group, int slot, int key)
 {
@@ -191,9 +192,9 @@ keys_use(int slot, int key, bool may_delete)
 
 struct migration {
     struct question *client;
-    int from, to, next; /* next: of the words that name keys */
+    int from, to, next; /* next: the index of the next key in argv */
     enum { SETS_OUT, ARRIVES, ANSWERED, DELETED } step;
-    int slot, key, sent, before; /* before: what was sent first, if it has changed since */
+    int slot, key, sent, before; /* before: the value sent earlier, if it has changed since */
     bool replace;
 };
 
@@ -206,8 +207,9 @@ wait(struct migration *m)
         go_on, m);
 }
 
-/* If a client has deleted the key meanwhile, the copy goes, too. A server whose MIGRATE breaks off leaves
- * it, and the old value is there again; that is not played (test_slots.c). */
+/* If a client has deleted the key meanwhile, this deletes the copy, too. A real server whose
+ * MIGRATE is interrupted leaves the copy, so the old value reappears; that is not simulated
+ * (test_slots.c). */
 static void
 end_copy(struct migration *m, bool breaks)
 {
@@ -234,7 +236,7 @@ end(struct migration *m, const char *error)
     free(m);
 }
 
-/* RESTORE-ASKING at the other server. */
+/* Runs RESTORE-ASKING on the target. */
 static const char *
 arrive(struct migration *m)
 {
@@ -251,7 +253,8 @@ arrive(struct migration *m)
         return "TRYAGAIN This key is on its way";
     if (own && moves && key_is_outdated(*there != 0))
         return NULL;
-    /* redis-cli compares the values first; an owner's agent knows that its own counts */
+    /* redis-cli compares the values first; the owner's agent knows that its value is the valid
+     * one */
     bool may = m->replace && (*there == m->sent || question_life(m->client) != 0);
     if (*there && !may && *there != m->before)
         return "BUSYKEY";
@@ -262,20 +265,22 @@ arrive(struct migration *m)
     return NULL;
 }
 
-/* DEL at the other server, if it takes that. */
+/* Runs DEL on the target. Returns false if the target refuses it. */
 static bool
 delete_there(const struct migration *m)
 {
     const struct server *s = &servers[m->to];
     int group = group_of(m->to);
-    bool takes = server_is_primary(m->to) && (s->owner[m->slot] == m->to || s->other[m->slot] != NOBODY);
+    bool takes = server_is_primary(m->to) &&
+        (s->owner[m->slot] == m->to || s->other[m->slot] != NOBODY);
     bool done = takes && departs[group][m->slot][m->key] == 0;
     if (done)
         value[group][m->slot][m->key] = 0;
     return done;
 }
 
-/* It has arrived. Returns why it cannot go. */
+/* Deletes the key on the source after its copy has arrived, or updates the target if the key has
+ * changed. Returns an error if the key must stay. */
 static const char *
 finish_key(struct migration *m)
 {
@@ -305,7 +310,8 @@ finish_key(struct migration *m)
     return NULL;
 }
 
-/* The next key, if it is here and nobody else sends it. True: there was none. */
+/* Sends the next key, if it exists and no other MIGRATE is sending it. Returns true if no key is
+ * left. */
 static bool
 send_next_key(struct migration *m)
 {

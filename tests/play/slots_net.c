@@ -1,6 +1,7 @@
-/* slots_net.c - questions and answers, in the place of sentinel/peer.c (see slots.h).
+/* slots_net.c - the simulated network between agents, servers and redis-cli; it stands in for
+ * sentinel/peer.c (see slots.h).
  *
- * As with TCP, a message that cannot pass waits until it can, or the connection ends; and those of one
+ * As with TCP, a message waits until its link works or the connection ends, and the messages of one
  * connection keep their order.
  */
 #include <stdarg.h>
@@ -12,7 +13,7 @@
 #include "sentinel/sentinel.h"
 #include "tests/play/slots.h"
 
-#define RETRY (50 * MS) /* TCP sends again what got lost */
+#define RETRY (50 * MS) /* the interval of TCP retransmissions */
 #define WORDS 128
 
 struct peer {
@@ -21,7 +22,7 @@ struct peer {
     unsigned from_life, to_life; /* processes */
     struct peer_callbacks callbacks;
     bool closed;
-    unsigned waits, busy;    /* answers to come; events that have it */
+    unsigned waits, busy;    /* pending replies; events that refer to this peer */
     int64_t asked, answered; /* when the last message of each direction arrives */
 };
 
@@ -48,13 +49,13 @@ drop(struct question *q)
 static int64_t
 later(const struct peer *p, int64_t *last)
 {
-    bool late = p->from != p->to && play_between(0, 500) == 0; /* something was lost on the way */
+    bool late = p->from != p->to && play_between(0, 500) == 0; /* a packet was lost */
     int64_t most = late ? 2000 * MS : 2 * MS;
     *last = (*last > play_now ? *last : play_now) + play_between(MS / 10, most);
     return *last;
 }
 
-/* ---- answers --------------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
 
 static void
 deliver(void *arg)
@@ -119,7 +120,7 @@ question_life(const struct question *q)
     return q->peer->from_life;
 }
 
-/* ---- questions ------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static void
 arrive(void *arg)
@@ -161,7 +162,7 @@ tool_peer(int server, const struct peer_callbacks *callbacks)
     return open_from(TOOL, SERVER_PORT + server, callbacks);
 }
 
-/* The loop is the agent's, and has its number. */
+/* `loop` points to the simulated agent, whose first field is its number. */
 struct peer *
 peer_open(struct ev_loop *loop, const struct endpoint *to, const char *source, SSL_CTX *tls,
     const struct peer_callbacks *callbacks)
@@ -219,7 +220,7 @@ peer_pending(const struct peer *p)
     return p ? p->waits : 0;
 }
 
-/* Only whether there is a connection: nobody asks here for the address. */
+/* Reports only whether the connection is open. No caller needs the address here. */
 bool
 peer_own_address(const struct peer *p, char ip[INET6_ADDRSTRLEN])
 {

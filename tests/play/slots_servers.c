@@ -1,4 +1,6 @@
-/* slots_servers.c - data servers of a cluster (see slots.h): what cluster/ does with maps and orders. */
+/* slots_servers.c - simulated data servers that handle cluster maps, slot handovers and CLUSTER
+ * SETSLOT, as cluster/ does (see slots.h).
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,17 +8,17 @@
 #include "sentinel/need.h"
 #include "tests/play/slots.h"
 
-#define TASKS 8              /* that a server has at a time */
-#define TASK_MS 10000        /* CLUSTER_TASK_MS */
-#define HANDS_MS 5000        /* CLUSTER_HANDS_MS */
-#define FIRST_SLOT_FIELD 8 /* of a node's line: its slots */
+#define TASKS 8            /* pending on one server, at most */
+#define TASK_MS 10000      /* CLUSTER_TASK_MS */
+#define HANDS_MS 5000      /* CLUSTER_HANDOVER_MS */
+#define FIRST_SLOT_FIELD 8 /* the field at which the slots begin in a node's line */
 
 struct server servers[SERVERS];
 int primary[GROUPS];
 
-/* What a client has ordered, and the agent does. */
+/* A client's command that the agent carries out. */
 struct task {
-    struct question *client; /* NULL: a free place */
+    struct question *client; /* NULL: the entry is free */
     unsigned id, given_to;   /* the agent's process; 0: nobody */
     int64_t since;
     char words[160];
@@ -172,14 +174,14 @@ report_stuck(int i, struct question *q)
     resp_out_bulk_str(&q->out, text);
 }
 
-/* ---- what clients order ---------------------------------------------------------------------- */
+/* ---- clients' commands for the agent --------------------------------------------------------- */
 
 static void
 give_up(void *arg)
 {
     struct task *t = arg;
     if (!t->client || play_now - t->since < TASK_MS * MS)
-        return; /* another one has its place */
+        return; /* the task is done, or its entry was reused */
     resp_out_error(&t->client->out, "ERR It takes too long");
     question_answer(t->client);
     t->client = NULL;
@@ -199,7 +201,7 @@ order(int i, struct question *q, const char *words)
     play_at(play_now + TASK_MS * MS, give_up, t);
 }
 
-/* As cmd_cluster_change.c has it. True: it is answered. */
+/* Runs CLUSTER SETSLOT as cmd_cluster_change.c does. Returns true if the reply is ready. */
 static bool
 set_slot(int i, struct question *q)
 {

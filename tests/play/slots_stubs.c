@@ -1,4 +1,6 @@
-/* slots_others.c - what the agents' modules call besides (see slots.h). What no play comes to ends it. */
+/* slots_stubs.c - stubs for the functions that agents call and test_slots does not simulate (see
+ * slots.h).
+ */
 #include <stdlib.h>
 
 #include "lib/base/conf/conf.h"
@@ -22,7 +24,7 @@
 #include "sentinel/node/tasks/tasks_own.h"
 #include "sentinel/tls.h"
 
-/* ---- nothing to say or do -------------------------------------------------------------------- */
+/* ---- stubs that do nothing ------------------------------------------------------------------- */
 
 #define ANSWERS(type, name, value, ...)                                                            \
     type name(__VA_ARGS__)                                                                         \
@@ -48,7 +50,7 @@ ANSWERS(void, ev_timer_stop, , struct ev_loop *loop, ev_timer *timer)
 ANSWERS(void, ev_io_start, , struct ev_loop *loop, ev_io *io)
 ANSWERS(void, ev_io_stop, , struct ev_loop *loop, ev_io *io)
 
-/* ---- no play comes here ---------------------------------------------------------------------- */
+/* ---- stubs that no play may reach ------------------------------------------------------------ */
 
 #define ABORTS(type, name, ...)                                                                    \
     type name(__VA_ARGS__)                                                                         \

@@ -1,11 +1,11 @@
-/* test_formation.c - clusters form themselves, replace nodes and move their engine's members, with
+/* test_formation.c - simulates how clusters form, replace nodes and move their etcd members, with
  * the rules of lib/topology/formation.h and placement.h. Nodes act in a random order.
  *
- * There is never a second cluster. No node that lives or has a shard's last keys is replaced. An
- * orchestrator that waits for ready nodes can take all disks, one after the other, and the engine
- * keeps its majority. Afterwards the engine's members are in the best places.
+ * There is never a second cluster. No node that is alive or has a shard's last keys is replaced. An
+ * orchestrator that waits for ready nodes can replace all disks in turn, and etcd keeps its
+ * majority. Afterwards the etcd members are on the best nodes.
  *
- *     PLAY_SEED=7 PLAY_SEEDS=1000 tests/play/test_formation    so many clusters, from this seed on
+ *     PLAY_SEED=7 PLAY_SEEDS=1000 tests/play/test_formation    1000 clusters, from seed 7 on
  *     PLAY_RULE=ALL_ANSWER tests/play/test_formation           without that rule of tbl_rules.h
  */
 #include <criterion/criterion.h>
@@ -52,7 +52,7 @@ play_seeds(void (*play)(void))
     }
 }
 
-/* ---- founding -------------------------------------------------------------------------------- */
+/* ---- bootstrap ------------------------------------------------------------------------------- */
 
 struct founder {
     unsigned cluster; /* 0: none */
@@ -118,7 +118,7 @@ Test(formation, nodes_found_one_cluster)
     play_seeds(play_founding);
 }
 
-/* ---- the deal -------------------------------------------------------------------------------- */
+/* ---- assigning nodes to shards --------------------------------------------------------------- */
 
 static void
 play_assignment(void)
@@ -148,9 +148,9 @@ Test(formation, the_deal_spreads_each_shard)
     play_seeds(play_assignment);
 }
 
-/* Nodes join as masters, and get their first lease, and with it a token, some time later. Sentinels
- * let no server without a token lead one that has a token (BLANK), and a new replica has no copy
- * with which it could lead. */
+/* Nodes join as primaries, and get their first lease and token some time later. Sentinels never
+ * make a server without a token the primary of one that has a token (BLANK), and a new replica has
+ * no data with which it could be promoted. */
 static void
 play_first_leases(void)
 {
@@ -189,12 +189,12 @@ Test(formation, a_new_node_goes_to_the_shard_that_needs_it_most)
 
 /* ---- nodes that are replaced ----------------------------------------------------------------- */
 
-/* One name of the list: the node that the roster has under it, and perhaps a successor. */
+/* One name of the node list: the node that has it in the cluster map, and perhaps a successor. */
 static struct pod {
     const char *domain;
     unsigned shard;
     bool is_master, has_keys;
-    int down_from, down_until; /* ticks in which the roster's node does not run */
+    int down_from, down_until; /* ticks in which the node of the cluster map is down */
     bool has_successor;        /* a new node answers under the name; the old one never returns */
     enum { NO_MEMBER, OWN_MEMBER, SUCCESSORS_MEMBER } member;
 } pods[NODES_MAX];
@@ -339,8 +339,8 @@ replace(struct pod *p)
     p->down_from = now + (below(4) ? 0 : (int)below(10));
 }
 
-/* One node is replaced. Without members of the engine, the others of its shard may be down or
- * replaced at the same time. */
+/* Replaces one node. The other nodes of its shard that run no etcd member may be down or replaced
+ * at the same time. */
 static void
 inject_fault(void)
 {
@@ -361,7 +361,7 @@ inject_fault(void)
     }
 }
 
-/* Any three nodes would be no better. */
+/* Checks that no other three nodes would be better etcd members. */
 static void
 expect_best_members(void)
 {
@@ -418,7 +418,8 @@ Test(formation, all_disks_are_replaced_in_turn)
     play_seeds(play_replacements);
 }
 
-/* Any node has founded the engine. If the others join by merit, only the founder has to move. */
+/* A random node has created the etcd cluster. If the others join in order of merit, only the first
+ * member may have to move. */
 static void
 play_first_members(void)
 {
@@ -450,7 +451,7 @@ Test(formation, the_best_nodes_join_first)
     play_seeds(play_first_members);
 }
 
-/* ---- the list -------------------------------------------------------------------------------- */
+/* ---- parsing the node list ------------------------------------------------------------------- */
 
 Test(node_list, reads_names_ports_and_ranges)
 {

@@ -1,10 +1,12 @@
-/* test_groups.c - what a group under sentinels survives, played (see groups.h).
+/* test_groups.c - tests that a simulated group under sentinels survives crashes, partitions and
+ * lost disks (see groups.h).
  *
- * After each fault: never two servers that answer clients, and soon one that does and has the data.
+ * Two primaries must never serve clients at once. Soon after each fault one must serve, and have
+ * the data.
  *
- *     PLAY_TELLS=1 PLAY_SEED=7 tests/play/test_groups --filter 'groups/any*'     what the sentinels log
- *     PLAY_SEED=1000 PLAY_SEEDS=500 tests/play/test_groups                       other seeds
- *     PLAY_RULE=KNOWN tests/play/test_groups --fail-fast     without that rule of topology/tbl_rules.h
+ *     PLAY_TELLS=1 PLAY_SEED=7 tests/play/test_groups --filter 'groups/any*'  the sentinels' logs
+ *     PLAY_SEED=1000 PLAY_SEEDS=500 tests/play/test_groups                    other seeds
+ *     PLAY_RULE=KNOWN tests/play/test_groups --fail-fast  without that rule of topology/tbl_rules.h
  */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -20,7 +22,7 @@
 #define SEEDS 20       /* for each play */
 #define BEGIN_MS 15000 /* until a new group has leases */
 #define SOON_MS (DOWN_AFTER_MS + 2000)
-#define START_MS (SOON_MS + 10000) /* a new engine is founded, and sentinels find the group */
+#define START_MS (SOON_MS + 10000) /* sentinels also create an etcd cluster and find the group */
 
 static uint64_t seed;
 
@@ -56,7 +58,7 @@ begin(void)
     world_split_brain = 0;
 }
 
-/* Somebody leads within that time and has the data, and there were never two. */
+/* Checks that a primary with the data serves within that time, and that there were never two. */
 static void
 expect_primary(int64_t ms)
 {
@@ -67,7 +69,7 @@ expect_primary(int64_t ms)
         (unsigned long)seed);
 }
 
-/* All that run follow the leader, and have its data. */
+/* Checks that all other running servers replicate the primary, and have its data. */
 static void
 expect_replicas(int content)
 {
@@ -92,7 +94,7 @@ start_sentinels(int from, int to, bool new)
         sentinel_start(i, new);
 }
 
-/* All machines are switched off; after a while the servers that `back` names come back from files. */
+/* Switches all servers off. After a while those in the bit set `back` restart from their files. */
 static void
 restart_servers(unsigned back, enum kept kept)
 {
@@ -124,7 +126,8 @@ PLAY(the_leader_dies)
     expect_primary(SOON_MS);
 }
 
-/* The leader says for a moment that it leads no more, so another one leads. That one stays. */
+/* The restarted server briefly reports that it is not the primary, which causes one failover. There
+ * must be no second one. */
 PLAY(a_leader_restarts_and_is_replaced_once)
 {
     server_end(0);
@@ -139,7 +142,7 @@ PLAY(a_leader_restarts_and_is_replaced_once)
         "seed %lu: server %d led, and then %d", (unsigned long)seed, primary, world_primary());
 }
 
-/* The sentinel that tells followers of the next leader; -1: none does. */
+/* Returns the sentinel that points the replicas to the new primary, or -1. */
 static int
 repointing_sentinel(void)
 {
@@ -149,12 +152,12 @@ repointing_sentinel(void)
     return -1;
 }
 
-/* As when another sentinel takes a server into the record. A real leader would step down for a follower with a
- * higher token than its own. */
+/* This happens when another sentinel adds a server to the record. A real primary would step down if
+ * a replica had a higher token than its own. */
 PLAY(the_record_gets_a_new_token_before_a_follower_is_told)
 {
     for (int i = 0; i < FIRST_SENTINELS; i++)
-        sentinels[i].groups->parallel_syncs = 0; /* none is told yet */
+        sentinels[i].groups->parallel_syncs = 0; /* no replica is reconfigured yet */
     server_end(0);
     while (repointing_sentinel() < 0)
         play_run_ms(1);
@@ -248,7 +251,7 @@ PLAY(all_sentinels_are_replaced_and_the_leader_dies_at_any_time)
     expect_primary(START_MS + 10000);
 }
 
-/* It knows nothing of its own then of who may lead next. */
+/* The new etcd cluster has no record of the possible successors yet. */
 PLAY(a_new_engine_has_just_got_the_leader_which_dies)
 {
     char last[sizeof servers[0].disk.memory.etcd];
@@ -315,7 +318,8 @@ PLAY(sentinels_are_replaced_one_by_one)
     expect_primary(SOON_MS);
 }
 
-/* The old engine with the leader on one side, new sentinels with the followers on the other. */
+/* One side of a partition has the old etcd cluster and the primary. The other has new sentinels and
+ * the replicas. */
 PLAY(a_new_engine_beside_the_old_one)
 {
     for (int a = 0; a < NODES; a++)
@@ -346,7 +350,7 @@ PLAY(the_leader_is_emptied_while_sentinels_are_new)
     expect_replicas(DATA_FIRST);
 }
 
-/* ---- groups of a cluster: their sentinels are agents of nodes (sentinel/node) ---- */
+/* ---- shards of a cluster, whose sentinels are the nodes' agents (sentinel/node) ---- */
 
 static bool
 never(const struct member *m)
@@ -406,7 +410,7 @@ read_nothing(const struct sentinel *s, struct report *to, const json_t *value)
     (void)value;
 }
 
-/* groups_shards.c plays the real verdict. */
+/* groups_shards.c tests the real failure detection. */
 static bool
 confirm_down(const struct group *g)
 {
@@ -428,8 +432,9 @@ make_agents(void)
     play_run_ms(5000);
 }
 
-/* The emptied server has an agent of its own, which knows no cluster yet: it has a server lead that some other
- * node's agent manages, under a token of its own, and gives it free (home.c). */
+/* Acts as the emptied server's own agent, which knows no cluster yet. If another node's agent
+ * manages the server, it promotes the server under a token of its own, and then makes it unmanaged
+ * (home.c). */
 static void
 promote_alone(struct server *x)
 {
@@ -441,7 +446,7 @@ promote_alone(struct server *x)
     x->disk.managed = false;
 }
 
-/* Its files do not say which leader wrote them (votes_loaded). */
+/* Its files do not record which primary wrote them (votes_loaded). */
 PLAY(a_master_with_its_files_leads_when_its_replicas_are_dead)
 {
     make_agents();
@@ -471,11 +476,11 @@ PLAY(an_emptied_master_never_leads_while_its_replicas_stand_still)
     play_run_ms(START_MS);
     cr_assert(servers[1].content == DATA_FIRST && servers[2].content == DATA_FIRST,
         "seed %lu: the replicas have copied the emptiness", (unsigned long)seed);
-    cr_assert(servers[1].role == PRIMARY || servers[2].role == PRIMARY, "seed %lu: no replica leads",
-        (unsigned long)seed);
+    cr_assert(servers[1].role == PRIMARY || servers[2].role == PRIMARY,
+        "seed %lu: no replica leads", (unsigned long)seed);
 }
 
-/* These nodes reach each other, and the others reach each other. */
+/* Partitions the network into the nodes of the bit set `side` and all others. */
 static void
 split_network(unsigned side)
 {
@@ -484,7 +489,7 @@ split_network(unsigned side)
             play_cut(a, b, (side >> a & 1) != (side >> b & 1));
 }
 
-/* Its lease goes on when the next one is ready to lead. */
+/* The old primary still has its lease when the successor is ready. */
 PLAY(a_leader_that_is_cut_off_is_changed_by_order)
 {
     play_isolate(SERVER(0), true);
@@ -513,7 +518,8 @@ PLAY(a_follower_with_priority_0_never_leads)
     expect_primary(START_MS + 10000); /* its files may lack what the other one has */
 }
 
-/* The old leader has its first follower, and does not hear that the new one leads. */
+/* The old primary still reaches its first replica, and would not learn of the new server's
+ * promotion. */
 PLAY(joining_server_is_cut_off_with_the_sentinels)
 {
     server_start(2, KEPT_NOTHING);
@@ -527,7 +533,7 @@ PLAY(joining_server_is_cut_off_with_the_sentinels)
     expect_replicas(DATA_FIRST);
 }
 
-/* A leader that has a new token answers nobody until it has a lease under it, too. */
+/* A primary with a new token serves no client until it has a lease under that token. */
 PLAY(joining_server_is_cut_off_when_the_leader_has_just_heard_of_it)
 {
     uint64_t token = servers[0].disk.promised;
@@ -543,8 +549,7 @@ PLAY(joining_server_is_cut_off_when_the_leader_has_just_heard_of_it)
 PLAY(joining_server_leads_when_the_others_are_gone)
 {
     server_start(2, KEPT_NOTHING);
-    play_run_ms(
-        play_between(15000, 20000)); /* sentinels look for new followers every ten seconds */
+    play_run_ms(play_between(15000, 20000)); /* sentinels look for new replicas every ten seconds */
     server_end(0);
     play_run_ms(100);
     expect_primary(SOON_MS);
@@ -554,7 +559,7 @@ PLAY(joining_server_leads_when_the_others_are_gone)
     expect_primary(SOON_MS);
 }
 
-/* Somebody says SENTINEL RESET to each sentinel. */
+/* Runs SENTINEL RESET on each sentinel. */
 static void
 reset_sentinels(void)
 {
@@ -595,7 +600,7 @@ PLAY(voting_servers_forget_a_dead_one)
     forget_dead_server();
 }
 
-/* Nobody has told sentinels that one of them was taken out of quorum-members. */
+/* The sentinels do not know that one server was removed from quorum-members. */
 PLAY(voting_servers_lose_their_leader_and_one_has_no_vote)
 {
     servers[1 + seed % 2].unlisted = true;
@@ -608,15 +613,17 @@ static void
 expect_all_name(int primary)
 {
     for (int i = 0; i < FIRST_SENTINELS; i++)
-        cr_assert(!sentinel_runs[i] || sentinels[i].groups->primary->at.port == server_port(primary),
+        cr_assert(
+            !sentinel_runs[i] || sentinels[i].groups->primary->at.port == server_port(primary),
             "seed %lu: sentinel %d names another leader", (unsigned long)seed, i);
 }
 
-/* SENTINEL RESET comes to the sentinel that makes a failover, at any step of it. */
+/* The sentinel that runs a failover gets SENTINEL RESET at a random step of it. */
 static void
 reset_during_failover(void)
 {
-    enum failover_step step = (enum failover_step)play_between(FAILOVER_CLAIMING, FAILOVER_RECONFIGURING + 1);
+    enum failover_step step = (enum failover_step)play_between(
+        FAILOVER_CLAIMING, FAILOVER_RECONFIGURING + 1);
     int acting = -1;
     server_end(0);
     for (int ms = 0; acting < 0 && ms < SOON_MS; ms++) {
@@ -624,7 +631,7 @@ reset_during_failover(void)
         for (int i = 0; i < FIRST_SENTINELS; i++)
             acting = sentinels[i].groups->failover.state >= step ? i : acting;
     }
-    if (acting >= 0) { /* else the servers have elected one before any sentinel acted */
+    if (acting >= 0) { /* else the servers elected a primary before any sentinel acted */
         play_actor = acting;
         failover_reset(sentinels[acting].groups);
     }
@@ -643,8 +650,8 @@ PLAY(voting_servers_have_a_sentinel_that_is_reset_during_its_failover)
     reset_during_failover();
 }
 
-/* The sentinels tell their clients long before down-after-milliseconds, also if the engine is lost,
- * and none of them orders the new leader back. */
+/* The sentinels report the new primary long before down-after-milliseconds, even if etcd is lost,
+ * and none of them demotes it. */
 PLAY(voting_servers_hand_over_before_their_leader_ends)
 {
     int next = 1 + (int)(seed % 2);
@@ -661,7 +668,7 @@ PLAY(voting_servers_hand_over_before_their_leader_ends)
     cr_assert(world_primary() == next, "seed %lu: the leader was changed", (unsigned long)seed);
 }
 
-/* The leader names one of its addresses, and an administrator has named the other one. */
+/* The primary reports one address of a replica, and an operator has configured the other. */
 PLAY(voting_servers_with_two_addresses_are_listed_once)
 {
     const char *wrong;
@@ -674,10 +681,11 @@ PLAY(voting_servers_with_two_addresses_are_listed_once)
             (unsigned long)seed);
 }
 
-/* After ten minutes the group does without it; it returns at that moment, and is cut off with the sentinels. */
+/* The group drops a dead server after ten minutes. The server returns at that moment, and is cut
+ * off together with the sentinels. */
 PLAY(a_server_returns_when_the_group_gives_it_up)
 {
-    if (seed % 4) /* ten minutes take long here, too */
+    if (seed % 4) /* ten minutes are slow to simulate */
         return;
     server_end(2);
     play_run_ms(play_between(600000, 610000));
@@ -692,7 +700,7 @@ PLAY(a_server_returns_when_the_group_gives_it_up)
     expect_replicas(DATA_FIRST);
 }
 
-/* During an upgrade some servers are of the last version. */
+/* During an upgrade some servers run the previous version. */
 PLAY(old_and_new_servers_lose_their_leader)
 {
     for (int i = 0; i < SERVERS; i++)
@@ -712,7 +720,7 @@ PLAY(old_and_new_servers_lose_their_leader)
     expect_replicas(DATA_FIRST);
 }
 
-/* ---- any faults ---------------------------------------------------------------------------------- */
+/* ---- random faults --------------------------------------------------------------------------- */
 
 #define ROUNDS 40
 
@@ -729,7 +737,7 @@ enum fault {
 
 static bool has_moved;
 
-/* Servers of the last version do not tell sentinels where they are now. */
+/* Skips servers of the previous version, which do not announce a new address to sentinels. */
 static void
 move(int i)
 {
@@ -739,7 +747,7 @@ move(int i)
     server_move(i);
 }
 
-/* The old address counts as a server until then. */
+/* The old address counts as a server until SENTINEL RESET. */
 static void
 forget_old_address(void)
 {
@@ -777,7 +785,8 @@ make_fault(enum fault what, unsigned *lost)
     }
 }
 
-/* new: sentinels may have lost their disks, and servers of the last version do not know their group. */
+/* new: stopped sentinels return with empty disks. That needs servers that store their group, which
+ * those of the previous version do not. */
 static void
 repair(unsigned lost, bool new)
 {
@@ -808,7 +817,7 @@ Test(groups, any_faults)
                 play_run_ms(play_between(1, 8000));
             }
             repair(lost, !mixed && play_random() % 2);
-            expect_primary(45000); /* the engine may be lost, and that takes long to see */
+            expect_primary(45000); /* etcd may be lost, which takes long to detect */
             play_run_ms(play_between(5000, 30000));
             forget_old_address();
         }

@@ -1,16 +1,18 @@
-/* test_slots.c - slots of a cluster move while its nodes live through faults (see slots.h).
+/* test_slots.c - tests slot migration in a simulated cluster whose nodes suffer faults (see
+ * slots.h).
  *
- * At each moment one node takes writes of a key, and a client that gets an answer finds what was
- * written last. Soon after the faults each key is served. When nobody moves slots any more,
+ * At any moment at most one node takes writes of a key, and a client that gets a reply reads the
+ * last value written. Soon after the faults each key is served. Once resharding has stopped,
  * redis-cli --cluster fix brings all keys of each slot together.
  *
- * Not played: a copy that a broken move has left at the other master counts again if a client deletes
- * the key at the owner, while it is on its way or later, before MIGRATE sends it again
- * (docs/details/cluster.md). So no such key is deleted here, and none while fix brings keys back.
+ * One case is not simulated. An interrupted MIGRATE can leave a copy on the target. That copy
+ * becomes valid again if a client deletes the key on the owner, during the transfer or later,
+ * before MIGRATE sends it again (docs/details/cluster.md). So clients delete no such key here, and
+ * none while fix moves keys back.
  *
- *     PLAY_SEED=7 PLAY_SEEDS=1000 tests/play/test_slots      so many clusters, from this seed on
- *     PLAY_RULE=STRUCK tests/play/test_slots                without that rule of topology/tbl_rules.h
- *     PLAY_TELLS=1 PLAY_SEED=7 PLAY_SEEDS=1 ...             what the nodes log
+ *     PLAY_SEED=7 PLAY_SEEDS=1000 tests/play/test_slots  1000 clusters, from seed 7 on
+ *     PLAY_RULE=STRUCK tests/play/test_slots             without that rule of topology/tbl_rules.h
+ *     PLAY_TELLS=1 PLAY_SEED=7 PLAY_SEEDS=1 ...          the nodes' logs
  */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -25,12 +27,12 @@
 #define TICK 5 /* ms */
 #define DOWN_AFTER_MS 3000
 #define BEGIN_MS 3000
-#define SERVED_MS 20000 /* behind faults: an old master may have let slots go */
+#define SERVED_MS 20000 /* after faults; an old primary may have released slots */
 #define FIXED_MS 120000
 
 enum rule rule_left_out;
 static uint64_t seed;
-static int64_t missed[GROUPS]; /* since when the group's master is away; 0: it is not */
+static int64_t missed[GROUPS]; /* since when the group's primary is unreachable; 0: it is not */
 
 bool
 odds(int percent)
@@ -64,7 +66,7 @@ node_of(const char *id)
     return atoi(id + SENTINEL_ID - 2) - 1;
 }
 
-/* ---- who leads ------------------------------------------------------------------------------- */
+/* ---- failovers ------------------------------------------------------------------------------- */
 
 static bool
 is_here(int i)
@@ -81,14 +83,14 @@ promote(int group, int i)
         printf("%9.3f node %d leads\n", play_seconds(), i);
 }
 
-/* It leads by the order of an agent of its group. */
+/* A promotion needs etcd and a running agent of the group. */
 static bool
 may_promote(int i)
 {
     return is_here(i) && (agent_runs(i) || agent_runs(partner_of(i))) && !etcd_silent;
 }
 
-/* A master that is away has no lease any more when its replica leads. */
+/* Promotes the replica of an unreachable primary, whose lease has expired by then. */
 static void
 elect(void)
 {
@@ -104,14 +106,14 @@ elect(void)
     }
 }
 
-/* ---- what must hold -------------------------------------------------------------------------- */
+/* ---- invariants ------------------------------------------------------------------------------ */
 
 static void
 use(void)
 {
     int slot = (int)play_between(0, SLOTS), key = (int)play_between(0, KEYS);
     bool may_delete = odds(slot ? 60 : 20) && !keys_are_duplicated(slot, key) &&
-        !redis_cli_is_fixing(); /* one is often empty */
+        !redis_cli_is_fixing(); /* one slot is often empty */
     const char *wrong = keys_use(slot, key, may_delete);
     cr_assert(!wrong, "seed %lu, %.3f s: %s", (unsigned long)seed, play_seconds(), wrong);
     cr_assert(!keys_have_two_writers(), "seed %lu, %.3f s: two nodes take writes of a key",
@@ -165,7 +167,8 @@ begin_node(int i)
     agent_start(i);
 }
 
-/* It leads, perhaps not for the first time, and its agent has not seen what became of the slots. */
+/* Promotes node i, perhaps not for the first time, while its agent hangs and has missed changes of
+ * the slots. */
 static void
 promote_with_stale_map(int i)
 {
@@ -294,7 +297,8 @@ await_open_slot(void)
         play_run_ms(1);
 }
 
-/* As nodes of earlier versions have left it: the slot is closed, and a master that is not its owner has a key. */
+/* Earlier versions could leave this state: the slot is stable, and a primary that does not own it
+ * has a key. */
 Test(slots, keys_that_another_master_has_are_found)
 {
     uint64_t first = first_seed(), last = first + SEEDS;
@@ -309,7 +313,7 @@ Test(slots, keys_that_another_master_has_are_found)
     }
 }
 
-/* Clients have written the key at the slot's owner since. */
+/* Clients have written the key on the slot's owner since the copy was made. */
 Test(slots, old_copies_go_when_they_are_sent_back)
 {
     uint64_t first = first_seed(), last = first + SEEDS;
@@ -326,7 +330,7 @@ Test(slots, old_copies_go_when_they_are_sent_back)
     }
 }
 
-/* Each would delete its key because the other one has it. */
+/* Each node might delete its key because the other one has it. */
 Test(slots, copies_that_cross_leave_one)
 {
     uint64_t first = first_seed(), last = first + SEEDS;
@@ -344,7 +348,7 @@ Test(slots, copies_that_cross_leave_one)
     }
 }
 
-/* Its owner does not know that it is to go, so it would tell clients that the keys are gone. */
+/* The owner has not marked the slot as migrating, so it would report moved keys as missing. */
 Test(slots, keys_stay_when_the_slot_is_marked_at_the_other_master_alone)
 {
     uint64_t first = first_seed(), last = first + SEEDS;
@@ -358,7 +362,7 @@ Test(slots, keys_stay_when_the_slot_is_marked_at_the_other_master_alone)
     }
 }
 
-/* CLUSTER SETSLOT for slot 0, until it has an answer. */
+/* Sends CLUSTER SETSLOT for slot 0, and waits for the reply. */
 static void
 setslot(const char *word, int at, int other)
 {
@@ -379,8 +383,8 @@ Test(slots, a_slot_that_is_to_leave_for_its_owner_stays)
     }
 }
 
-/* The key has come without MIGRATING, as from an owner of an earlier version. Only the mark tells
- * redis-cli --cluster fix of it. */
+/* The key has arrived without MIGRATING, as from an owner of an earlier version. redis-cli
+ * --cluster fix finds it only by the IMPORTING mark. */
 Test(slots, a_master_that_has_keys_goes_on_importing)
 {
     uint64_t first = first_seed(), last = first + SEEDS;
@@ -396,7 +400,7 @@ Test(slots, a_master_that_has_keys_goes_on_importing)
     }
 }
 
-/* The owner cannot ask the other master for its keys, and closes its own side. */
+/* The owner cannot ask the other primary for its keys, and closes only its own side. */
 Test(slots, a_master_that_was_down_shows_that_it_imports)
 {
     uint64_t first = first_seed(), last = first + SEEDS;
@@ -415,7 +419,7 @@ Test(slots, a_master_that_was_down_shows_that_it_imports)
     }
 }
 
-/* The first order ends when the owner has marked the slot, and before a key has gone. */
+/* The first command fails after the owner has marked the slot, and before a key has moved. */
 Test(slots, a_slot_is_given_away_after_an_attempt_that_broke_off)
 {
     uint64_t first = first_seed(), last = first + SEEDS;
@@ -436,8 +440,8 @@ Test(slots, a_slot_is_given_away_after_an_attempt_that_broke_off)
     }
 }
 
-/* Group 2 asks for the empty slot 0 again and again, and does not take it. The owner may serve the
- * slot again only when a strike has made the last consent void. */
+/* Group 2 keeps asking for the empty slot 0, and does not take it. The owner may serve the slot
+ * again only after a rise of the fencing counter has revoked its last consent. */
 static void
 expect_consents_kept(int64_t ms)
 {
@@ -450,7 +454,7 @@ expect_consents_kept(int64_t ms)
     }
 }
 
-/* The etcd has the strike, and the owner's agent has not heard of that yet. */
+/* The fencing counter has risen in etcd, and the owner's agent has not got the reply yet. */
 Test(slots, no_consent_comes_between_a_strike_and_its_answer)
 {
     uint64_t first = first_seed(), last = first + SEEDS;
@@ -460,7 +464,8 @@ Test(slots, no_consent_comes_between_a_strike_and_its_answer)
     }
 }
 
-/* MIGRATING finds the slot free, but the agent releases it to a third master before it obeys. */
+/* MIGRATING finds the slot free, but the agent releases it to a third primary before it runs that
+ * command. */
 Test(slots, an_offer_that_fails_ends_no_other_consent_without_a_strike)
 {
     uint64_t first = first_seed(), last = first + SEEDS;

@@ -1,4 +1,6 @@
-/* voter.c - a played server's loop: it carries out the actions of lib/topology (voter.h). */
+/* voter.c - the event loop of a simulated voting server, which carries out the decisions of
+ * lib/topology (voter.h).
+ */
 #include <inttypes.h>
 #include <string.h>
 
@@ -141,7 +143,7 @@ voter_replicate(int i, int primary)
     set_role(i, REPLICA);
 }
 
-/* ---- a member that is asked ------------------------------------------------------------------ */
+/* ---- answering candidates -------------------------------------------------------------------- */
 
 static bool
 vote(int i, const struct message *m)
@@ -190,7 +192,8 @@ answer(int i, const struct message *m)
         a->leads = a->ancestry = 0;
 }
 
-/* A candidate copies, unless this server holds for another one or has lost something since. */
+/* Sends the data to a candidate, unless this server has since promised another token or lost
+ * writes. */
 static void
 send_data(int i, const struct message *m)
 {
@@ -216,8 +219,8 @@ facts_of(int i)
         .wish = text_of(x->wish),
         .write_quorum = group.quorum,
         .role = x->role == PRIMARY ? ELECTOR_PRIMARY
-            : x->role == ALONE   ? ELECTOR_ALONE
-                                 : ELECTOR_REPLICA,
+            : x->role == ALONE     ? ELECTOR_ALONE
+                                   : ELECTOR_REPLICA,
         .promised = x->v.promised,
         .data = x->v.data,
         .leads = x->v.leads,
@@ -272,7 +275,7 @@ voter_trace_all(void)
     for (int i = 0; i < group.n && world_traces; i++) {
         const struct voter *x = &group.server[i];
         trace("    %d has data %" PRIu64 " up to %" PRId64 ", ancestry %" PRIx64
-             ", list %x of %" PRIu64 "%s, wish %x, ID %" PRIx64,
+              ", list %x of %" PRIu64 "%s, wish %x, ID %" PRIx64,
             i, x->v.data, x->log.end, x->v.ancestry, x->members, x->v.list.version.token,
             x->v.list.named ? "" : " without it", x->wish, x->v.list.id);
     }
@@ -446,7 +449,8 @@ voter_tick(int i)
             run_list_change(i);
         link_write(i);
     }
-    world_set_timer(i, x->role == PRIMARY ? x->writes_at - world_now() : between(80 * MS, 120 * MS));
+    world_set_timer(
+        i, x->role == PRIMARY ? x->writes_at - world_now() : between(80 * MS, 120 * MS));
     if (x->role == REPLICA)
         link_watch(i);
     run_elector(i);

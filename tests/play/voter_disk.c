@@ -1,4 +1,6 @@
-/* voter_disk.c - a played server's files, and what each kind of death leaves of them (voter.h). */
+/* voter_disk.c - simulates a voting server's files, and what a shutdown, a crash or a power cut
+ * leaves of them (voter.h).
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -114,12 +116,12 @@ voter_set_members(int i, unsigned members)
     if (x->v.list.version.token == 0)
         apply_list(i);
     if (x->role != PRIMARY)
-        link_drop(i); /* the next link carries the wish */
+        link_drop(i); /* the next link carries the new quorum-members */
 }
 
-/* ---- starts and ends ------------------------------------------------------------------------- */
+/* ---- starting and stopping ------------------------------------------------------------------- */
 
-/* Files have one log sequence number here: they are whole or they are not. */
+/* Simulated files have only one log sequence number: they are either complete or incomplete. */
 static void
 load_files(int i)
 {
@@ -199,7 +201,7 @@ voter_end(int i, enum comes_back comes)
     }
 }
 
-/* It has led a group of its own, with more elections than this one. */
+/* The disk comes from the primary of another group, which has had more elections than this one. */
 static void
 insert_foreign_disk(int i)
 {

@@ -1,4 +1,6 @@
-/* voter_parts.h - what the files of a played server share (voter.h). `i` is its node. */
+/* voter_internal.h - internal functions that the files of a simulated voting server share
+ * (voter.h). `i` is the server's node.
+ */
 #ifndef KVSTASH_PLAY_VOTER_INTERNAL_H
 #define KVSTASH_PLAY_VOTER_INTERNAL_H
 
@@ -18,11 +20,11 @@ own_ms(int i)
 
 /* ---- voter_disk.c ---- */
 
-/* A set of nodes as a list of members, and back. Node 2 has the address "c:1". */
+/* These convert a set of nodes to a member list, and back. Node 2 has the address "c:1". */
 const char *text_of(unsigned nodes);
 unsigned nodes_of(const char *text);
 const struct replica_role *address_of(int i);
-/* Its place in such a list, from 1 on; 0: none. */
+/* Returns the position of node i in such a list, from 1 on; 0: it is not listed. */
 unsigned place_of(int i, unsigned nodes);
 
 struct votes_store disk_of(int i);
@@ -36,9 +38,9 @@ void disk_adopt(int i, const struct member_list *list);
 struct message *link_send(int from, int to, enum message_kind kind, uint64_t link);
 /* Does the receiver take the sender for a server of its own group? */
 bool link_is_own_group(const struct message *m);
-/* A message from HELLO to ACK. */
+/* Handles the messages from HELLO to ACK. */
 void link_hear(const struct message *m);
-/* A replica notices a closed link, and dials. */
+/* A replica notices a closed link, and reconnects. */
 void link_watch(int i);
 void link_drop(int i);
 /* A primary writes, and sends its stream. */

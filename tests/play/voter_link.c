@@ -1,7 +1,7 @@
-/* voter_link.c - the replication links of played servers (voter.h).
+/* voter_link.c - the replication links of simulated voting servers (voter.h).
  *
- * A link has a number, and messages with another one belong to a connection that is closed. One end
- * notices that the other has closed it as soon as the network lets it.
+ * Each link has a number, and messages with another number belong to a closed connection. One end
+ * notices that the other has closed the link as soon as the network allows.
  */
 #include <string.h>
 
@@ -165,7 +165,8 @@ link_drop(int i)
     x->syncs_until = 0;
 }
 
-/* A link that is down dials its name again. An open one outlives changes of names. */
+/* A link that is down resolves the primary's name and connects again. An open link survives DNS
+ * changes. */
 void
 link_watch(int i)
 {
@@ -225,7 +226,8 @@ hear_offer(struct voter *x, const struct message *m)
     sync->wish_since_ms = x->wishes[m->to].since_ms;
 }
 
-/* A full copy replaces what the leader lacks. Until it has come the old data stay. */
+/* A full sync discards the writes that the primary lacks. The old data stay until it is
+ * complete. */
 static void
 begin_full_sync(int i)
 {

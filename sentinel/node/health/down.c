@@ -9,7 +9,8 @@
 #include "sentinel/node/peer_links.h"
 #include "sentinel/node/node_primaries.h"
 
-#define LATE_MS 15000 /* and twice cluster-node-timeout: then no replica comes without an order */
+/* after this plus twice cluster-node-timeout, no automatic failover is expected */
+#define LATE_MS 15000
 
 static int64_t
 shorter(int64_t a_ms, int64_t b_ms)

@@ -23,7 +23,7 @@ struct server_probe {
     char id[SENTINEL_ID + 1];
     struct endpoint at;
     struct peer *peer;  /* NULL: not connected */
-    int64_t chosen_ms;  /* the last choice that included this server */
+    int64_t chosen_ms;  /* when choose_servers last selected it */
     int64_t pinged_ms;  /* the last PING */
     int64_t waiting_ms; /* the first PING without a reply; 0: none */
     enum probe_result result;
@@ -89,7 +89,7 @@ probe_judge(struct sentinel *s, struct server_probe *p)
     p->result = result;
 }
 
-/* ---- which servers ---- */
+/* ---- choosing the servers ---- */
 
 static void
 choose_server(struct sentinel *s, const struct stored_node *n)

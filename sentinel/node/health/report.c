@@ -23,8 +23,8 @@ report_write(struct sentinel *s, const struct member *own)
         (json_int_t)o->offset, "in_sync", true, "replaces", replaces));
 }
 
-/* The heartbeat was written since the previous read. If that was long ago, the writer's clock tells
- * how much later than the previous heartbeat. */
+/* The heartbeat was written since the previous read. If that was long ago, the writer's clock shows
+ * how long after the previous heartbeat. */
 static int64_t
 estimate_written_ms(const struct sentinel *s, const struct report *previous, int64_t time_ms)
 {

@@ -1,11 +1,13 @@
-/* report.h - what a node adds to its heartbeat in etcd (sentinel/groups/agree.h), as "node":
+/* report.h - writes and reads the health report in a node's heartbeat in etcd.
  *
- *     "time"            its wall clock in milliseconds; readers use only differences
+ * It is the field "node" of the heartbeat (sentinel/groups/consensus.h):
+ *
+ *     "time"            the node's wall clock in milliseconds; readers use only differences
  *     "missed"          the servers that do not reply to it (probes.h)
  *     "serves"          its server is a primary with a lease
- *     "data", "offset"  the token and the offset of its server's data, if that server could lead
- *     "in_sync"         true: its version has write-quorum in-sync
- *     "replaces"        the silent node whose place this new one waits for (succession.h)
+ *     "data", "offset"  the token and the offset of its server's data, if that could be primary
+ *     "in_sync"         true: its version supports write-quorum in-sync
+ *     "replaces"        the silent node that this new one waits to replace (replacement.h)
  *
  * Agents up to version 0.6.0 write none of this, and ignore it.
  *
@@ -16,7 +18,7 @@
 
 #include "sentinel/node/node.h"
 
-/* A new object. own: the node's server, if it could lead; else NULL. */
+/* Returns a new object. own: the node's server if it could be the primary; else NULL. */
 json_t *report_write(struct sentinel *s, const struct member *own);
 /* Takes the report of a heartbeat that was just read; NULL: the heartbeat has none. */
 void report_read(const struct sentinel *s, struct report *to, const json_t *value);

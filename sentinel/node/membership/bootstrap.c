@@ -1,4 +1,4 @@
-/* founding.c - see founding.h. */
+/* bootstrap.c - see bootstrap.h. */
 #include "sentinel/node/membership/bootstrap.h"
 
 #include <string.h>
@@ -18,7 +18,7 @@
 #include "sentinel/node/membership/etcd_placement.h"
 
 #define STEP_MS 250
-#define QUIET_MS 3000 /* after a start the log is not told of nodes that have not answered yet */
+#define QUIET_MS 3000 /* for so long after a start, missing nodes are not logged */
 
 static bool
 must_assign_slots(const struct sentinel *s, const struct stored_map *r)
@@ -51,11 +51,12 @@ log_delay(struct sentinel *s, unsigned place, enum listed_state state)
     };
     xassert(state != LISTED_IN_CLUSTER);
     if (clock_ms() - s->started_ms > QUIET_MS)
-        listed_nodes_log(s, "waiting for cluster-members to form a cluster: %s (cluster port %d) %s",
+        listed_nodes_log(s,
+            "waiting for cluster-members to form a cluster: %s (cluster port %d) %s",
             s->node->listed->list.nodes[place].host, listed_nodes_bus(s, place), reasons[state]);
 }
 
-/* The way to the last listed node tells this one its own address. */
+/* This node learns its own address from the route to the last listed node. */
 static void
 create_cluster(struct sentinel *s)
 {
@@ -96,9 +97,9 @@ seek_cluster(struct sentinel *s)
     }
 }
 
-/* ---- the deal -------------------------------------------------------------------------------- */
+/* ---- assigning slots and roles --------------------------------------------------------------- */
 
-/* The listed node at this place. NULL: it has not joined yet. */
+/* The node at this index of cluster-members. NULL: it has not joined yet. */
 static const struct stored_node *
 find_joined(const struct sentinel *s, const struct stored_map *r, unsigned place)
 {
@@ -107,7 +108,8 @@ find_joined(const struct sentinel *s, const struct stored_map *r, unsigned place
     if (!n)
         return NULL;
     const struct other_sentinel *agent = other_find(s, n->id);
-    const struct joiner_facts sight = {.lives = place == 0 || (agent && consensus_is_alive(s, agent)),
+    const struct joiner_facts sight = {
+        .lives = place == 0 || (agent && consensus_is_alive(s, agent)),
         .is_alone = strcmp(n->group, n->id) == 0 && stored_map_shard_size(r, n->id) == 1,
         .has_lease = node_has_lease(s, n->id)};
     return formation_has_joined(&sight) ? n : NULL;
@@ -126,10 +128,11 @@ assign_slots(struct sentinel *s, struct stored_map *r, void *arg)
         const struct stored_node *n = find_joined(s, r, i);
         if (!n)
             return "a listed node is missing";
-        ids[i] = i ? l->answers[i].id : s->id; /* the roster's own copies move with their nodes */
+        ids[i] = i ? l->answers[i].id : s->id; /* not n->id: stored_map_move shifts entries */
         domains[i] = etcd_placement_domain(s, n);
     }
-    unsigned shards = formation_assign(domains, count, l->replicas, primary_of), slot = 0, assigned = 0;
+    unsigned shards = formation_assign(domains, count, l->replicas, primary_of), slot = 0,
+             assigned = 0;
     for (unsigned i = 0; i < count; i++) {
         if (primary_of[i] != i) {
             stored_map_move(r, ids[i], ids[primary_of[i]]);

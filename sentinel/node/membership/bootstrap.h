@@ -1,7 +1,9 @@
-/* founding.h - a node of cluster-members founds or joins its cluster, and the first one deals out
- * the slots. lib/topology/formation.h decides; listed.h has the facts.
+/* bootstrap.h - forms a cluster from the nodes of cluster-members, without any CLUSTER command.
  *
- * Process: sentinel, as a cluster's node. Fails: the log says what it waits for; it tries again.
+ * The first listed node creates the cluster, the others join it, and the first one then assigns
+ * slots and roles. lib/topology/formation.h decides; listed_nodes.h has the state of each node.
+ *
+ * Process: sentinel, as a cluster's node. Fails: it logs what it waits for, and tries again.
  */
 #ifndef KVSTASH_NODE_MEMBERSHIP_BOOTSTRAP_H
 #define KVSTASH_NODE_MEMBERSHIP_BOOTSTRAP_H

@@ -21,16 +21,16 @@
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/nodes_conf.h"
 
-#define BEGIN_MS 2000    /* a silent engine has elected another leader by then */
-#define WARN_MS 10000    /* most outages are over by then */
-#define ASK_MS 1000      /* from one question at an address to the next */
-#define PATIENCE_MS 5000 /* for an answer, the connection included */
-#define LOOKUP_MS 2000   /* from one lookup of a name to the next */
-#define ADDRESSES_MAX 16u     /* addresses of members in one answer */
+#define BEGIN_MS 2000     /* etcd has elected a new leader by then */
+#define WARN_MS 10000     /* most outages are over by then */
+#define ASK_MS 1000       /* between two requests to one address */
+#define PATIENCE_MS 5000  /* for an answer, the connection included */
+#define LOOKUP_MS 2000    /* from one lookup of a name to the next */
+#define ADDRESSES_MAX 16u /* addresses of members in one answer */
 /* The old address, the name and the new address of each node. */
 #define CANDIDATES_MAX (3 * STORED_MAP_NODES_MAX)
 
-/* A place where another node may be. */
+/* An address at which another node may be. */
 struct candidate {
     struct candidate *next;
     struct sentinel *sentinel;
@@ -43,10 +43,10 @@ struct candidate {
 struct discovery {
     struct candidate *first;
     unsigned count;
-    struct candidate *looks_up; /* the name server is asked for it; NULL: for none */
-    int64_t added_ms;           /* when the node last heard of a place */
+    struct candidate *looks_up; /* its DNS lookup is in progress; NULL: none */
+    int64_t added_ms;           /* the last call of discovery_add */
     int64_t listed_ms;          /* when the nodes of cluster-members were last added */
-    bool is_on;                 /* it looks for the engine's members */
+    bool is_on;                 /* the node is searching for etcd's members */
     bool has_warned;
 };
 
@@ -79,7 +79,7 @@ forget_all(struct discovery *d)
     *d = (struct discovery){0};
 }
 
-/* ---- the own questions ----------------------------------------------------------------------- */
+/* ---- requests to other nodes ----------------------------------------------------------------- */
 
 static void
 hang_up(struct candidate *c)
@@ -95,7 +95,7 @@ lose_candidate(void *arg, const char *why)
     hang_up(arg);
 }
 
-/* Reads "ip port" and moves *text behind it. */
+/* Reads "ip port" and advances *text past it. */
 static bool
 read_address(const char **text, struct endpoint *at)
 {
@@ -200,15 +200,16 @@ look_up_names(struct discovery *d)
         hang_up(c);
 }
 
-/* Is the engine silent, and an address of one of its members perhaps wrong? */
+/* Is etcd silent, and the address of one of its members perhaps wrong? */
 static bool
 misses_members(const struct sentinel *s)
 {
     unsigned others;
-    return consensus_silent_ms(s) > BEGIN_MS && transport_count_unreachable(s, INT64_MAX, INT64_MAX, &others) > 0;
+    return consensus_silent_ms(s) > BEGIN_MS &&
+        transport_count_unreachable(s, INT64_MAX, INT64_MAX, &others) > 0;
 }
 
-/* Begins to look for the members when the engine has been silent for a while. */
+/* Begins to search for the members when etcd has been silent for a while. */
 static void
 note_silence(struct sentinel *s)
 {
@@ -225,7 +226,7 @@ note_silence(struct sentinel *s)
     d->is_on = true;
 }
 
-/* Again and again, because CONFIG SET may change the list. */
+/* Adds the nodes of cluster-members periodically, because CONFIG SET may change the list. */
 static void
 add_listed(struct sentinel *s)
 {
@@ -253,7 +254,7 @@ discovery_turn(struct sentinel *s)
         for (struct candidate *c = d->first; c; c = c->next)
             ask_candidate(c);
     } else if (!is_cut_off && consensus_silent_ms(s) < clock_ms() - d->added_ms) {
-        forget_all(d); /* not at once: the engine counts as fresh for seconds after a move */
+        forget_all(d); /* not at once: etcd seems reachable for seconds after a move */
     }
 }
 

@@ -1,4 +1,4 @@
-/* seats.c - see seats.h. */
+/* etcd_placement.c - see etcd_placement.h. */
 #include "sentinel/node/membership/etcd_placement.h"
 
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 #include "sentinel/node/node_primaries.h"
 
 #define LOOK_MS 500
-#define SETTLE_MS 30000 /* a rolling update has taken the next member away by then */
+#define SETTLE_MS 30000 /* a rolling update has stopped the next member by then */
 #define FIRST_SETTLE_MS 1000
 
 const char *
@@ -52,7 +52,8 @@ describe_node(const struct sentinel *s, const struct stored_node *n)
         .is_member = etcd_members_include(s, n->id),
         .is_master = node_primary(s, n->group) == n &&
             stored_map_count_slots(&s->node->map, n->group) > 0,
-        .is_up = is_own ? !advert_is_unfit(s) : agent && consensus_is_alive(s, agent) && !agent->is_unfit};
+        .is_up = is_own ? !advert_is_unfit(s)
+                        : agent && consensus_is_alive(s, agent) && !agent->is_unfit};
 }
 
 static bool
@@ -61,7 +62,7 @@ may_place(const struct sentinel *s)
     return s->node->state == NODE_MEMBER && consensus_is_fresh(s) && !has_earlier_version(s);
 }
 
-/* Tells the engine which nodes should take its free places first. */
+/* Rates the nodes for etcd_members.h, so that the best ones join first while etcd lacks members. */
 static void
 rate_nodes(struct sentinel *s)
 {
@@ -101,9 +102,9 @@ own_step(const struct sentinel *s)
     return is_own ? step.action : PLACEMENT_STAY;
 }
 
-/* For how long the step must stay the same before this node joins. In a rolling update the masters
- * change all the time, and members that followed each change would only load the engine. A master
- * that has just founded its shard need not wait for that. */
+/* For how long the step must stay the same before this node joins etcd. In a rolling update the
+ * primaries change all the time, and moving a member after each failover would only load etcd. A
+ * primary that has just created its shard need not wait that long. */
 static int64_t
 settle_ms(const struct sentinel *s)
 {
@@ -116,7 +117,7 @@ etcd_placement_turn(struct sentinel *s)
 {
     struct node *n = s->node;
     int64_t now = clock_ms();
-    if (now - n->placement_ms < LOOK_MS * (1 + n->map.count / 50)) /* a look reads all slots */
+    if (now - n->placement_ms < LOOK_MS * (1 + n->map.count / 50)) /* each check reads all slots */
         return;
     n->placement_ms = now;
     rate_nodes(s);

@@ -1,10 +1,11 @@
-/* seats.h - moves the engine's members to masters, and into different failure domains.
+/* etcd_placement.h - moves etcd's members onto primaries, and into different failure domains.
  *
- * Each node asks lib/topology/placement.h for the next step, and takes it if it is its own. The
- * engine's record lets one node join or leave at a time (sentinel/engine/grow.h). Nothing moves
- * while a node of an earlier version lives: its member would not leave.
+ * Each node asks lib/topology/placement.h for the next step, and takes it if the step is its own.
+ * The record of members in etcd lets one node join or leave at a time
+ * (sentinel/etcd/etcd_members.h). Nothing moves while a node of an earlier version is up, because
+ * its member would not leave.
  *
- * Process: sentinel, as a cluster's node. Fails: never; the engine logs its own trouble.
+ * Process: sentinel, as a cluster's node. Fails: never; sentinel/etcd logs its own errors.
  */
 #ifndef KVSTASH_NODE_MEMBERSHIP_ETCD_PLACEMENT_H
 #define KVSTASH_NODE_MEMBERSHIP_ETCD_PLACEMENT_H

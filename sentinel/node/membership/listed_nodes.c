@@ -1,4 +1,4 @@
-/* listed.c - see listed.h. */
+/* listed_nodes.c - see listed_nodes.h. */
 #include "sentinel/node/membership/listed_nodes.h"
 
 #include <stdarg.h>
@@ -15,7 +15,7 @@
 #include "sentinel/node/own_server.h"
 #include "sentinel/route.h"
 
-#define COUNT_MS 500  /* from one question for the own server's keys to the next */
+#define COUNT_MS 500  /* between two checks whether the server has keys */
 #define VALID_MS 5000 /* an answer counts for so long; nodes ask each second */
 #define REPEAT_MS 60000
 
@@ -41,7 +41,7 @@ listed_nodes_set(struct sentinel *s, const char *text)
 {
     struct listed_nodes *l = s->node->listed;
     struct node_list list;
-    l->is_stale = true; /* the file that has this fact also has the node's host name */
+    l->is_stale = true; /* the same file may also have changed the node's host name */
     if (strcmp(l->text ?: "", text) == 0)
         return true;
     if (node_list_read(&list, text))
@@ -88,7 +88,7 @@ is_only_one_on_host(const struct node_list *list, unsigned place)
     return true;
 }
 
-/* The roster has no ports for a node whose address another one has taken. */
+/* The cluster map has no ports for a node whose address another one has taken. */
 bool
 listed_nodes_match(const struct sentinel *s, unsigned place, const struct stored_node *n)
 {
@@ -125,7 +125,7 @@ find_own_entry(struct sentinel *s)
             s->node->self.bus);
 }
 
-/* ---- what they have -------------------------------------------------------------------------- */
+/* ---- the state of each node ------------------------------------------------------------------ */
 
 static void
 take_keys(void *arg, const struct resp_value *v)
@@ -175,7 +175,7 @@ listed_nodes_state(const struct sentinel *s, unsigned place)
     return a->id[0] && clock_ms() - a->heard_ms < VALID_MS ? a->state : LISTED_SILENT;
 }
 
-/* A node that its own list lacks may still be in the asker's, as while a cluster grows. */
+/* A node that is not in its own list may still be in the sender's, as while a cluster grows. */
 void
 listed_nodes_answer_who(struct client *c, const struct request *q)
 {

@@ -1,4 +1,5 @@
-/* meet.c - see meet.h. It has the command SENTINEL NODE, too. */
+/* meet.c - see meet.h. It also dispatches SENTINEL NODE, the command that agents send each other.
+ */
 #include "sentinel/node/membership/meet.h"
 
 #include <inttypes.h>
@@ -28,8 +29,8 @@
 #include "sentinel/node/slots/offers.h"
 
 #define AGAIN_MS 200
-#define PATIENCE_MS 6000 /* the client waits little longer */
-#define SLOW_MS 60000    /* a node that is there, and too busy to answer, is asked for so long */
+#define PATIENCE_MS 6000 /* the client's timeout is a little longer */
+#define SLOW_MS 60000    /* the limit for a node that is reachable but too busy to answer */
 #define WHY_MAX 800
 
 struct meeting {
@@ -37,14 +38,14 @@ struct meeting {
     struct endpoint at;
     struct peer *peer;
     int64_t since_ms, asked_ms;
-    int64_t there_ms; /* when the other node was last there, though it may be busy */
-    bool joins;       /* the engine is known; it is to begin */
+    int64_t there_ms; /* when the other node was last reachable, even if busy */
+    bool joins;       /* this node knows its etcd, and waits for it to start */
     meet_done *done;
     char why[WHY_MAX];
 };
 
-/* How many nodes share the engine, as far as another one is concerned: those that were told of it may
- * have joined. */
+/* Counts the nodes that use this node's etcd, for a MEET with the node `id`. Other nodes that were
+ * sent its address count too, because they may have joined. */
 static unsigned
 count_for(const struct sentinel *s, const char *id)
 {
@@ -57,7 +58,7 @@ count_for(const struct sentinel *s, const char *id)
     return guests > known ? guests : known;
 }
 
-/* ---- the own question ------------------------------------------------------------------------ */
+/* ---- sending MEET ---------------------------------------------------------------------------- */
 
 static void
 hang_up(struct meeting *m)
@@ -66,12 +67,13 @@ hang_up(struct meeting *m)
     m->peer = NULL;
 }
 
-/* A client was promised that this node is met, so the next process knows of it, too. port 0: nobody is. */
+/* Records a MEET for which a client got OK, so that a restarted agent continues it. Port 0 clears
+ * it. */
 static void
 save_pending_meet(struct sentinel *s, const struct endpoint *at)
 {
     s->node->meets = *at;
-    /* Until the engine has given the roster, saving would drop the other nodes from the file. */
+    /* Until the map was read from etcd, saving would drop the other nodes from the file. */
     if (s->node->unread_nodes == 0)
         nodes_conf_save(s);
 }
@@ -111,13 +113,13 @@ meet_lost(void *arg, const char *why)
         m->at.host, m->at.port, why);
 }
 
-/* Both have engines. */
+/* Takes the reply to COME: each of the two nodes has its own etcd. */
 static void
 take_decision(void *arg, const struct resp_value *v)
 {
     struct sentinel *s = arg;
     if (v->type == RESP_SIMPLE && strcmp(v->text, "GO") == 0)
-        node_begin_leave(s, true); /* the order to meet is handed to the next process again */
+        node_begin_leave(s, true); /* the restarted agent gets the CLUSTER MEET again */
     else if (v->type == RESP_ERROR)
         meet_fail(s, v->text);
     else
@@ -140,7 +142,7 @@ take_answer(void *arg, const struct resp_value *v)
     struct node *n = s->node;
     struct meeting *m = n->meeting;
     bool simple = v->type == RESP_SIMPLE;
-    if (simple && strcmp(v->text, "OK") != 0) { /* it is to join, or to wait for something else */
+    if (simple && strcmp(v->text, "OK") != 0) { /* JOINS or WAIT */
         m->there_ms = clock_ms();
         hang_up(m);
     } else if (simple) {
@@ -155,7 +157,7 @@ take_answer(void *arg, const struct resp_value *v)
         else
             meet_fail(s, "it did not report its etcd address");
     } else if (etcd_cluster_is_same(s, v)) {
-        transport_decode(s, etcd_discovery_field(v, "ways")); /* to the engine's members */
+        transport_decode(s, etcd_discovery_field(v, "ways")); /* the addresses of etcd's members */
         discovery_add(s, m->at.host, m->at.port);
         meet_finish(s, NULL);
     } else {
@@ -170,8 +172,8 @@ send_meet(struct sentinel *s)
     char port[16], count[16];
     m->asked_ms = clock_ms();
     node_address_learn(s, m->at.ip);
-    m->peer = node_connect(
-        s, &m->at, s->settings.tls_port != 0, &(struct peer_callbacks){.lost = meet_lost, .arg = s});
+    m->peer = node_connect(s, &m->at, s->settings.tls_port != 0,
+        &(struct peer_callbacks){.lost = meet_lost, .arg = s});
     snprintf(port, sizeof port, "%d", s->node->self.bus);
     snprintf(count, sizeof count, "%u", count_for(s, ""));
     peer_ask(m->peer, take_answer, s, "SENTINEL", "NODE", "MEET", s->id, s->node->self.ip, port,
@@ -190,7 +192,7 @@ meet_begin(struct sentinel *s, const struct endpoint *at, meet_done *done)
     return true;
 }
 
-/* As in Redis the client is told OK, and the nodes come together later. */
+/* As in Redis, the client gets OK and the nodes meet later. */
 static void
 continue_in_background(struct sentinel *s)
 {
@@ -209,14 +211,14 @@ meet_turn(struct sentinel *s)
     char ip[INET6_ADDRSTRLEN];
     int64_t now = clock_ms();
     if (!m->is_on && promised.port)
-        meet_begin(s, &promised, NULL); /* the process before this one has begun it */
+        meet_begin(s, &promised, NULL); /* the previous agent began it */
     if (!m->is_on)
         return;
     if (m->peer && peer_own_address(m->peer, ip))
         m->there_ms = now;
     int64_t took_ms = now - m->since_ms, away_ms = now - m->there_ms;
     if (m->joins && (s->node->state == NODE_MEMBER || took_ms > PATIENCE_MS)) {
-        meet_finish(s, NULL); /* an engine that needs longer is waited for all the same */
+        meet_finish(s, NULL); /* if etcd needs longer, the node still keeps waiting for it */
     } else if (!m->joins && (away_ms > PATIENCE_MS || took_ms > SLOW_MS)) {
         meet_finish(s, m->why[0] ? m->why : "ERR The other node did not answer in time");
     } else if (!m->joins) {
@@ -251,7 +253,7 @@ reply_with_etcd(struct client *c, const struct request *q, const char *id)
     cmd_etcd(c, q);
 }
 
-/* The other one has an engine, and this one has none. */
+/* The sender has an etcd, and this node has none. */
 static void
 join_asker(struct client *c, const char *ip, int port)
 {
@@ -274,7 +276,7 @@ answer_meet(struct client *c, const struct request *q)
     endpoint_host_of(c->peer, ip);
     node_address_learn(s, ip);
     if (strcmp(id, s->id) == 0) {
-        resp_out_ok(&c->out); /* it was told its own address */
+        resp_out_ok(&c->out); /* CLUSTER MEET named this node's own address */
     } else if (n->state != NODE_ALONE) {
         discovery_add(s, asker, atoi(q->argv[5]));
         reply_with_etcd(c, q, id);
@@ -308,7 +310,8 @@ answer_come(struct client *c, const struct request *q)
     }
 }
 
-/* The slot in the fourth word. False: it is none, which was answered. */
+/* Parses the slot in the fourth argument. If it is invalid, replies with an error and returns
+ * false. */
 static bool
 read_slot(struct client *c, const struct request *q, int *slot)
 {
@@ -358,13 +361,15 @@ answer_close(struct client *c, const struct request *q)
     resp_out_simple(&c->out, text);
 }
 
-/* While a map is on its way the server may go by the one before: 0. */
+/* Replies with the revision of the server's map, or with 0 while the server may lack the newest
+ * one. */
 static void
 answer_knows(struct client *c, const struct request *q)
 {
     struct sentinel *s = c->sentinel;
     (void)q;
-    resp_out_int(&c->out, own_server_has_map(s, own_server_map_version(s)) ? s->node->map.revision : 0);
+    resp_out_int(
+        &c->out, own_server_has_map(s, own_server_map_version(s)) ? s->node->map.revision : 0);
 }
 
 static void
@@ -377,7 +382,8 @@ answer_changed(struct client *c, const struct request *q)
 static void
 answer_map(struct client *c, const struct request *q)
 {
-    if (peer_links_take_map(c->sentinel, strtoull(q->argv[3], NULL, 10), atoll(q->argv[4]), q->argv[5]))
+    if (peer_links_take_map(
+            c->sentinel, strtoull(q->argv[3], NULL, 10), atoll(q->argv[4]), q->argv[5]))
         resp_out_ok(&c->out);
     else
         resp_out_error(&c->out, "ERR Invalid cluster map");
@@ -390,9 +396,9 @@ cmd_node(struct client *c, const struct request *q)
         const char *name;
         int words;
         cmd_function *answer;
-    } subcommands[] = {{"meet", 7, answer_meet}, {"come", 5, answer_come}, {"yield", 5, answer_yield},
-        {"close", 4, answer_close}, {"knows", 3, answer_knows}, {"offer", 7, answer_offer},
-        {"changed", 4, answer_changed}, {"roster", 6, answer_map},
+    } subcommands[] = {{"meet", 7, answer_meet}, {"come", 5, answer_come},
+        {"yield", 5, answer_yield}, {"close", 4, answer_close}, {"knows", 3, answer_knows},
+        {"offer", 7, answer_offer}, {"changed", 4, answer_changed}, {"roster", 6, answer_map},
         {"take", 6, moves_answer_take}, {"leaves", 4, moves_answer_leaves},
         {"where", 5, discovery_answer}, {"members", 4, discovery_answer_members},
         {"who", 3, listed_nodes_answer_who}};

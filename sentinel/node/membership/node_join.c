@@ -19,11 +19,11 @@
 #include "sentinel/node/nodes_conf.h"
 #include "sentinel/node/tasks/tasks.h"
 
-#define LEAVE_LAST_MS 1500 /* they look each second */
-#define AGAIN_MS 250       /* from a refused entry to the next attempt */
+#define LEAVE_LAST_MS 1500 /* the other nodes read etcd each second */
+#define AGAIN_MS 250       /* between two attempts to join */
 #define FORGOTTEN "this node was asked to leave the cluster"
 
-/* A node whose address another one has now is not there any more. */
+/* Clears the address of any other node whose address this node has now. */
 static void
 clear_address(struct stored_map *r, const struct stored_node *own)
 {
@@ -37,7 +37,7 @@ clear_address(struct stored_map *r, const struct stored_node *own)
     }
 }
 
-/* The own slots come along, as far as nobody has them. */
+/* The node keeps those of its slots that have no owner in the cluster. */
 static void
 bring_slots(const struct sentinel *s, struct stored_map *r)
 {
@@ -57,13 +57,14 @@ bring_slots(const struct sentinel *s, struct stored_map *r)
             lost);
 }
 
-/* Each start does this, since the address may be another one. */
+/* Runs at each start, since the address may have changed. */
 const char *
 node_enter(struct sentinel *s, struct stored_map *r, void *arg)
 {
     struct node *n = s->node;
     (void)arg;
-    if (stored_map_find(r, s->id) && RULE(OWN_ADDRESS)) /* a new node has just learned it (meet.h) */
+    /* a new node has just learned its address (meet.h) */
+    if (stored_map_find(r, s->id) && RULE(OWN_ADDRESS))
         node_address_check(s, r);
     struct stored_node own = n->self;
     if (names_have(r->forgotten, s->id) && !n->invited) {
@@ -71,7 +72,7 @@ node_enter(struct sentinel *s, struct stored_map *r, void *arg)
         return FORGOTTEN;
     }
     names_drop(&r->forgotten, s->id);
-    if (r->count == 0 && n->map.count > 1) { /* the engine has lost what it had */
+    if (r->count == 0 && n->map.count > 1) { /* etcd has lost its data */
         int64_t revision = r->revision;
         stored_map_copy(r, &n->map);
         r->revision = revision;
@@ -89,7 +90,7 @@ node_enter(struct sentinel *s, struct stored_map *r, void *arg)
     clear_address(r, &own);
     if (!stored_map_find(r, s->id) && r->count == STORED_MAP_NODES_MAX)
         return "the cluster has reached its limit of 1000 nodes";
-    r->fence++; /* else that would be a change of its own, of which all nodes hear, too */
+    r->fence++; /* saves a second edit, which all nodes would have to read too */
     own_server_note_fence(s);
     stored_map_put(r, &own);
     stored_map_claim_address(r, &own);
@@ -147,7 +148,7 @@ node_begin_leave(struct sentinel *s, bool with_slots)
     struct stored_map lone = {0};
     struct stored_node own = n->self;
     const struct stored_node *known = stored_map_find(&n->map, s->id);
-    const char *group = known ? known->group : s->id; /* another node may have founded it */
+    const char *group = known ? known->group : s->id; /* another node may have created the shard */
     n->others_remain |= n->map.count > (known ? 1 : 0);
     memcpy(own.group, s->id, sizeof own.group);
     stored_map_put(&lone, &own);
@@ -163,7 +164,8 @@ node_begin_leave(struct sentinel *s, bool with_slots)
     nodes_conf_save(s);
 }
 
-/* What this process knows of engine, group and servers is void; a new one begins with the files. */
+/* All that this process knows of etcd, its shard and the servers is obsolete. A new one starts from
+ * the files. */
 static _Noreturn void
 restart_alone(struct sentinel *s)
 {
@@ -172,11 +174,11 @@ restart_alone(struct sentinel *s)
     tasks_close_fds(s);
     execl("/proc/self/exe", "kvstash-sentinel", "--node", s->settings.file, (char *)NULL);
     log_warning("cannot restart as a new node: %s", strerror(errno));
-    _exit(1); /* the server's agent starts another one */
+    _exit(1); /* the server's process "agent" starts a new one */
 }
 
-/* Its member leaves the engine first, however long that takes. If no other node is left, the
- * engine ends with it, so those that were told to leave are to have read that before. */
+/* The node first removes its etcd member, however long that takes. If no other node is left, etcd
+ * stops with this one, so it gives removed nodes the time to read of their removal. */
 void
 node_leave_turn(struct sentinel *s)
 {

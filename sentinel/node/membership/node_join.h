@@ -1,7 +1,7 @@
-/* node_join.h - how a node enters a cluster, and leaves it.
+/* node_join.h - adds this node to a cluster's map, and makes it leave a cluster.
  *
- * It enters itself in the roster at each start, since its address may be another one. When it
- * leaves, its member of the engine goes first; then the program begins anew, alone.
+ * The node writes its entry in the cluster map at each start, since its address may have changed.
+ * When it leaves, it first removes its etcd member; then the agent restarts without a cluster.
  *
  * Process: sentinel, as a cluster's node.
  */
@@ -10,19 +10,19 @@
 
 #include "sentinel/node/node.h"
 
-/* Joins the engine that it has now. */
+/* Begins to join the cluster whose etcd the node now uses. */
 void node_join(struct sentinel *s);
-/* The program begins anew, without engine, as soon as the other nodes' engine can do without it;
- * the roster keeps the own slots or none. */
+/* Begins to leave: the agent restarts without etcd as soon as the other nodes' etcd can do without
+ * it. The node keeps its slots only if with_slots is set. */
 void node_begin_leave(struct sentinel *s, bool with_slots);
 
-/* Each turn: enters the roster, if it is about to join. */
+/* Each turn: a joining node writes its entry in the cluster map. */
 void node_join_turn(struct sentinel *s);
-/* Each turn of one that leaves. */
+/* Each turn while the node is leaving. */
 void node_leave_turn(struct sentinel *s);
-/* While this node leaves, the others may do so, too: the engine's newest roster tells. */
+/* Notes whether etcd's newest map still has nodes: the others may leave while this one does. */
 void node_check_others_remain(struct node *n, const struct store_item *map);
-/* The change by which it enters: it alone may run before the node is a member. */
+/* The map edit that adds this node. It is the only edit that may run while the node is joining. */
 const char *node_enter(struct sentinel *s, struct stored_map *r, void *arg);
 
 #endif

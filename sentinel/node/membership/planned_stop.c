@@ -1,4 +1,4 @@
-/* away.c - see away.h. */
+/* planned_stop.c - see planned_stop.h. */
 #include "sentinel/node/membership/planned_stop.h"
 
 #include <stdio.h>
@@ -22,31 +22,31 @@
 
 #define AWAY_KEY "away"
 #define TIMEOUT_MS 3000L
-#define ANSWER_MS 500   /* then the server learns that it is to ask again, */
-#define ASKS_MS 2000    /* and within that it does */
-#define ORDER_MS 300    /* from one order to a replica to lead to the next */
-#define TOGETHER_MS 400 /* a node that has gone so lately ends together with this one, */
-#define GRACE_MS 1000   /* and one that is about to do so has gone by then */
-#define READ_MS 300     /* an agent's look at the engine takes less */
-#define STATE_MS 50     /* between two questions whether the server is shutting down */
+#define ANSWER_MS 500   /* then the agent answers "try again" */
+#define ASKS_MS 2000    /* the server asks again within this time */
+#define ORDER_MS 300    /* between two attempts to start a failover */
+#define TOGETHER_MS 400 /* a node that stopped so recently shuts down with this one */
+#define GRACE_MS 1000   /* replicas that are shutting down too have stopped by then */
+#define READ_MS 300     /* an agent reads etcd in less time */
+#define STATE_MS 50     /* between two checks whether the server is shutting down */
 #define UNLIST_MS 3000  /* a working primary has dropped a replica from its list by then */
-#define LOCK_MS 20000   /* a node that has its turn for so long does not come back */
-#define KEPT_MS 60000   /* whose server stayed as it was gives its turn back */
-#define BACK_MS 15000   /* a node that is started again is back by then */
+#define LOCK_MS 20000   /* the lock expires: its holder will not come back */
+#define KEPT_MS 60000   /* a node that was not upgraded after all releases the lock */
+#define BACK_MS 15000   /* a node that restarts is back by then */
 
 struct planned_stop {
-    char holder[SENTINEL_ID + 1]; /* whose turn it is; "": nobody's */
-    int64_t revision, since_ms;   /* of that; when this node read it */
-    int64_t taken_ms;             /* when this process took its turn; 0: never */
-    int64_t transferred_ms;          /* when the own member was last told to lead the engine no more, */
-    int64_t role_sent_ms;         /* and a replica to lead */
-    int64_t was_primary_ms;             /* when it last led during such a change */
-    int64_t begun_ms, asked_ms; /* when the server asked first, and last */
-    bool served_slots;          /* at begun_ms */
-    bool writes, transfers;        /* a question about these is under way */
+    char holder[SENTINEL_ID + 1]; /* of the upgrade lock; "": nobody */
+    int64_t revision, since_ms;   /* of its key; when this node read it */
+    int64_t taken_ms;             /* when this process took the lock; 0: never */
+    int64_t transferred_ms;       /* when the last transfer of Raft leadership ended */
+    int64_t role_sent_ms;         /* when this node last requested a failover */
+    int64_t was_primary_ms;       /* when it last was the primary during a failover */
+    int64_t begun_ms, asked_ms;   /* when the server asked first, and last */
+    bool served_slots;            /* at begun_ms */
+    bool writes, transfers;       /* in flight: a write of the lock; a Raft transfer */
 };
 
-/* ---- whose turn it is ------------------------------------------------------------------------ */
+/* ---- the upgrade lock ------------------------------------------------------------------------ */
 
 void
 planned_stop_take(struct sentinel *s, const struct store_item *item)
@@ -112,10 +112,11 @@ planned_stop_turn(struct sentinel *s)
         write_holder(s, "");
 }
 
-/* ---- the engine ------------------------------------------------------------------------------ */
+/* ---- etcd ------------------------------------------------------------------------------------ */
 
-/* Do the other members run? Nobody waits for one that is away for longer than its turn would last. A node that
- * ends does not wait for those that end together with it, nor if none runs: mostly everything ends then. */
+/* Do the other etcd members run? No node waits for a member that has been down for longer than the
+ * lock lasts. A node that shuts down does not wait for those that shut down with it, nor if none
+ * runs: usually the whole cluster is shutting down then. */
 static bool
 others_run(const struct sentinel *s, bool shuts_down)
 {
@@ -129,14 +130,15 @@ static void
 transfer_answered(void *arg, long status, const json_t *answer, const char *why)
 {
     struct sentinel *s = arg;
-    (void)status; /* if it failed, the others elect a leader when this one has gone */
+    (void)status; /* after a failure, etcd elects a leader when this member has stopped */
     (void)answer;
     (void)why;
     s->node->planned_stop->transfers = false;
     s->node->planned_stop->transferred_ms = clock_ms();
 }
 
-/* An engine whose leader is killed answers nobody for some seconds. False: not yet. */
+/* Transfers the Raft leadership to another member, because etcd does not answer for some seconds if
+ * its leader is killed. Returns false while the caller has to wait. */
 static bool
 transfer_raft_leadership(struct sentinel *s)
 {
@@ -170,12 +172,13 @@ etcd_tolerates_stop(struct sentinel *s, bool shuts_down)
     const struct etcd_cluster *e = etcd_of(s);
     if (s->node->state == NODE_ALONE || !e->member || e->learner[0])
         return true;
-    return (shuts_down || take_lock(s)) && others_run(s, shuts_down) && (shuts_down || transfer_raft_leadership(s));
+    return (shuts_down || take_lock(s)) && others_run(s, shuts_down) &&
+        (shuts_down || transfer_raft_leadership(s));
 }
 
-/* ---- a master ends --------------------------------------------------------------------------- */
+/* ---- a primary shuts down -------------------------------------------------------------------- */
 
-/* Does another node of the group live, or did it a moment ago? It may just be starting. */
+/* Is another node of the shard up, or was it a moment ago? It may just be starting. */
 static bool
 has_successor(const struct sentinel *s)
 {
@@ -188,7 +191,7 @@ has_successor(const struct sentinel *s)
     return false;
 }
 
-/* By what it has said since it last began. */
+/* Uses only the INFO that the replica has sent over the current connection. */
 static bool
 is_promotable(const struct member *m)
 {
@@ -196,16 +199,18 @@ is_promotable(const struct member *m)
         tasks_primary_knows(m) && !candidates_is_out_of_sync(m);
 }
 
-/* The new master serves its slots when its agent has read the change. The engine may be without a
- * leader for some seconds when this node has ended, so all agents get the time for one look. */
+/* The new primary serves its slots once its agent has read of the failover. etcd may have no leader
+ * for some seconds after this node has stopped, so all agents get the time for one read. */
 static bool
 is_failover_unread(const struct sentinel *s)
 {
     const struct planned_stop *x = s->node->planned_stop;
-    return x->was_primary_ms && clock_ms() - x->was_primary_ms < consensus_period_ms(s) + READ_MS && RULE(STAYS);
+    return x->was_primary_ms && clock_ms() - x->was_primary_ms < consensus_period_ms(s) + READ_MS &&
+        RULE(STAYS);
 }
 
-/* True: not yet. If all nodes are told to end, its replicas go first, and the server waits no longer. */
+/* Fails over to a replica. Returns true while the server has to wait. If all nodes are shut down at
+ * once, the replicas stop first, and the server waits no longer. */
 static bool
 hands_over(struct sentinel *s)
 {
@@ -227,7 +232,7 @@ hands_over(struct sentinel *s)
     if (ready && consensus_is_fresh(s) && now - x->begun_ms > GRACE_MS &&
         now - x->role_sent_ms > ORDER_MS) {
         x->role_sent_ms = x->was_primary_ms = now;
-        failover_request(g, NULL, false); /* if it is refused, again */
+        failover_request(g, NULL, false); /* a later call repeats it if it is refused */
     }
     bool names_replicas = names_count(g->renewal.linked) > 0 && consensus_is_fresh(s); /* lease.c */
     return ready || has_successor(s) || names_replicas;
@@ -252,7 +257,8 @@ tasks_planned_stop(struct sentinel *s)
         !etcd_members_hand_over(s, x->begun_ms, x->served_slots);
     bool is_awaited = shuts_down && s->groups && now - x->begun_ms < UNLIST_MS &&
         in_sync_keeper_is_awaited(s->groups);
-    bool may = !(shuts_down && hands_over(s)) && !is_awaited && !gives_member && etcd_tolerates_stop(s, shuts_down);
+    bool may = !(shuts_down && hands_over(s)) && !is_awaited && !gives_member &&
+        etcd_tolerates_stop(s, shuts_down);
     t->step = may || now - t->since_ms > ANSWER_MS ? STEP_ANSWERS : STEP_POLLS;
     t->how = may ? "done" : "failed";
     snprintf(t->text, sizeof t->text, "%s", may ? "" : "ERR The node is not ready yet: try again");

@@ -1,17 +1,19 @@
-/* away.h - the node's server is about to end, or to become another program: the cluster is to bear that.
+/* planned_stop.h - prepares the cluster for a shutdown or an upgrade of this node's server.
  *
- *     AWAY        another program takes over: clients wait for a moment
- *     AWAY END    the server ends: if it is a master, one of its replicas leads before
+ *     AWAY        a new binary takes over: clients wait for a moment
+ *     AWAY END    the server shuts down: a primary first fails over to one of its replicas
  *
- * The server asks for this as for a client's order (tasks.h). While the answer is "failed" it asks again, but not
- * for ever. If it stays after all, it asks no more, and no replica is told to lead.
+ * The server sends these as tasks (tasks.h). While the answer is "failed" it asks again, for a
+ * limited time. If it keeps running after all, it stops asking, and the agent promotes no replica.
  *
- * With the server the engine's member is away for some seconds, and the engine bears the absence of one. So the
- * node waits until the others run. Of several nodes that get another program at once one goes after the other: the
- * engine's key `away` names the one whose turn it is. Who ends does not wait for its turn, since all may end.
- * It may never return, so it gives its member up if etcd needs that (grow_hand_over).
+ * The node's etcd member stops with the server for some seconds, and etcd tolerates one missing
+ * member. So the node waits until the other members run. Nodes that are upgraded at once go one
+ * after the other: the etcd key `away` is a lock, and names its holder. A node that shuts down does
+ * not wait for the lock, since all may be shutting down. It may never return, so it gives its
+ * member up if etcd needs that (etcd_members_hand_over).
  *
- * Process: sentinel, as a cluster's node. Crash: a turn that is not given back is over after some seconds.
+ * Process: sentinel, as a cluster's node. Crash: a lock that nobody releases expires after some
+ * seconds.
  */
 #ifndef KVSTASH_NODE_MEMBERSHIP_PLANNED_STOP_H
 #define KVSTASH_NODE_MEMBERSHIP_PLANNED_STOP_H
@@ -21,13 +23,13 @@
 
 void planned_stop_open(struct sentinel *s);
 void planned_stop_close(struct sentinel *s);
-/* The engine's item, if it is this one. */
+/* Takes an item that was read from etcd. Ignores all keys but the lock. */
 void planned_stop_take(struct sentinel *s, const struct store_item *item);
-/* The engine has lost its data, or is another one. */
+/* Forgets the lock, because etcd was replaced or has lost its data. */
 void planned_stop_restart(struct sentinel *s);
-/* Is it some node's turn to become another program? */
+/* Does any node hold the upgrade lock? */
 bool planned_stop_is_locked(const struct sentinel *s);
-/* Each turn: gives the turn back. */
+/* Each turn: releases the lock after this node's upgrade, or if none took place. */
 void planned_stop_turn(struct sentinel *s);
 
 #endif

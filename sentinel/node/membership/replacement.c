@@ -1,4 +1,4 @@
-/* succession.c - see succession.h. */
+/* replacement.c - see replacement.h. */
 #include "sentinel/node/membership/replacement.h"
 
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "sentinel/node/node_primaries.h"
 #include "sentinel/node/membership/etcd_placement.h"
 
-#define SILENT_PERIODS 3 /* a living agent writes into the engine once in each */
+#define SILENT_PERIODS 3 /* a running agent writes one heartbeat to etcd per period */
 
 static bool
 is_silent(const struct sentinel *s, const struct stored_node *n)
@@ -33,7 +33,7 @@ is_replaced(const struct sentinel *s, const struct stored_node *n)
     return false;
 }
 
-/* A shard's founder leads it until the engine has a record. */
+/* The node that created a shard is its primary until etcd has a record of the shard. */
 static bool
 is_primary(const struct sentinel *s, const struct stored_node *n)
 {
@@ -44,7 +44,8 @@ is_primary(const struct sentinel *s, const struct stored_node *n)
 /* This node may not have seen the lease's last renewal, so the silence must be as long as a lease,
  * too; clocks differ by a fifth at most. */
 static struct predecessor_facts
-describe_predecessor(const struct sentinel *s, const struct stored_map *r, const struct stored_node *old)
+describe_predecessor(
+    const struct sentinel *s, const struct stored_map *r, const struct stored_node *old)
 {
     struct predecessor_facts sight = {.is_silent = is_silent(s, old),
         .etcd_is_weak = etcd_members_wait_for(s, old->id),
@@ -60,8 +61,9 @@ describe_predecessor(const struct sentinel *s, const struct stored_map *r, const
     return sight;
 }
 
-/* The old shard's record of its master must not count for a node without data, so the slots go to
- * a new shard. The other old nodes come along, and their successors follow this node. */
+/* The old shard's record of its primary must not apply to a node without data, so the slots go to a
+ * new shard. The other old nodes move there too, and their replacements will replicate this
+ * node. */
 static void
 take_slots(const struct sentinel *s, struct stored_map *r, const char *group)
 {
@@ -77,13 +79,14 @@ take_slots(const struct sentinel *s, struct stored_map *r, const char *group)
 }
 
 static const char *
-replace_node(struct sentinel *s, struct stored_map *r, const struct stored_node *of, struct stored_node *own)
+replace_node(
+    struct sentinel *s, struct stored_map *r, const struct stored_node *of, struct stored_node *own)
 {
     static const char *const delays[] = {
         [SUCCESSION_WAIT_FOR_SILENCE] = "when the old node stops answering",
         [SUCCESSION_WAIT_FOR_ETCD] = "when etcd has all its members again",
         [SUCCESSION_WAIT_FOR_PRIMARY] = "when its shard has a primary. If no replica takes over, "
-                                       "start the shard's nodes, or run CLUSTER FAILOVER FORCE",
+                                        "start the shard's nodes, or run CLUSTER FAILOVER FORCE",
     };
     const struct stored_node old = *of;
     const struct predecessor_facts sight = describe_predecessor(s, r, of);
@@ -95,7 +98,8 @@ replace_node(struct sentinel *s, struct stored_map *r, const struct stored_node 
     if (step == SUCCESSION_REPLICATE) {
         xassert(stored_map_shard_size(r, old.group) > 1);
         memcpy(own->group, old.group, sizeof own->group);
-        listed_nodes_log(s, "this node replaces the node %s of the same name, as a replica", old.id);
+        listed_nodes_log(
+            s, "this node replaces the node %s of the same name, as a replica", old.id);
     } else if (step == SUCCESSION_TAKE_SLOTS) {
         if (stored_map_count_slots(r, old.group) > 0)
             log_warning("this node replaces the node %s of the same name. All nodes of that shard "
@@ -148,7 +152,7 @@ replacement_place(struct sentinel *s, struct stored_map *r, struct stored_node *
     for (const struct stored_node *n = r->nodes; n < r->nodes + r->count; n++)
         if (listed_nodes_match(s, (unsigned)l->self, n))
             return replace_node(s, r, n, own);
-    if (stored_map_has_slots(r)) /* else the first node deals soon */
+    if (stored_map_has_slots(r)) /* else the first listed node assigns all roles soon */
         choose_shard(s, r, own);
     return NULL;
 }

@@ -1,4 +1,4 @@
-/* orphans.c - see orphans.h. */
+/* replica_migration.c - see replica_migration.h. */
 #include "sentinel/node/membership/replica_migration.h"
 
 #include <stdio.h>
@@ -13,17 +13,17 @@
 #include "sentinel/node/node_primaries.h"
 
 #define LOOK_MS 1000
-#define DELAY_MS 5000 /* a replica that was started anew is back by then */
+#define DELAY_MS 5000 /* a restarted replica is back by then */
 
-/* A group, and what lives of it. */
+/* A shard and its live replicas. */
 struct shard {
     const char *group;
     const struct stored_node *primary;
-    unsigned members, living; /* replicas that live */
-    const char *spare;        /* the one with the lowest id; NULL: there is none */
+    unsigned members, living; /* all nodes; live replicas */
+    const char *spare;        /* the live replica with the lowest ID; NULL: none */
 };
 
-/* Returns how many there are; `all` has room for one a node. */
+/* Returns the number of shards. `all` must have room for one per node. */
 static unsigned
 collect_shards(const struct sentinel *s, struct shard *all)
 {
@@ -59,7 +59,7 @@ static const char *
 find_spare(const struct sentinel *s, const struct shard *all, unsigned shards)
 {
     unsigned most = s->node->barrier > 1 ? s->node->barrier
-                                         : 1; /* nobody gives its only one away */
+                                         : 1; /* a shard keeps its only replica */
     const char *spare = NULL;
     for (const struct shard *x = all; x < all + shards; x++) {
         if (x->living > most || (x->living == most && spare && strcmp(x->spare, spare) < 0))
@@ -73,7 +73,8 @@ static const char *
 move_to_orphan(struct sentinel *s, struct stored_map *r, void *arg)
 {
     (void)arg;
-    if (!stored_map_find(r, s->id) || node_is_primary(s) || stored_map_shard_size(r, s->node->orphan) == 0)
+    if (!stored_map_find(r, s->id) || node_is_primary(s) ||
+        stored_map_shard_size(r, s->node->orphan) == 0)
         return "the cluster has changed meanwhile";
     stored_map_move(r, s->id, s->node->orphan);
     return NULL;
@@ -89,7 +90,8 @@ moved_to_orphan(struct sentinel *s, void *arg, const char *wrong)
             "this replica is moving to the primary %s, whose own replicas are down", master->id);
 }
 
-/* An orphan that is there for long gets this node, if that is the one to go. */
+/* Moves this node to a primary that has been an orphan for DELAY_MS, if this node is the chosen
+ * replica. */
 static void
 migrate_if_chosen(struct sentinel *s, const struct shard *all, unsigned shards)
 {
@@ -105,7 +107,7 @@ migrate_if_chosen(struct sentinel *s, const struct shard *all, unsigned shards)
     const char *spare = group[0] ? find_spare(s, all, shards) : NULL;
     if (!spare || strcmp(spare, s->id) != 0 || clock_ms() - n->orphan_ms < DELAY_MS)
         return;
-    n->orphan_ms = clock_ms(); /* if it is still one, later again */
+    n->orphan_ms = clock_ms(); /* delays the next attempt */
     map_edit(s, move_to_orphan, moved_to_orphan, NULL);
 }
 
@@ -114,7 +116,7 @@ replica_migration_turn(struct sentinel *s)
 {
     struct node *n = s->node;
     if (!n->migrates || n->state != NODE_MEMBER || !consensus_is_fresh(s)) {
-        n->orphan[0] = '\0'; /* who lives is not known: the delay begins anew */
+        n->orphan[0] = '\0'; /* the nodes' status is unknown: the delay starts again */
         return;
     }
     if (clock_ms() - n->orphan_check_ms < LOOK_MS)

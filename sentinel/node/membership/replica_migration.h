@@ -1,13 +1,15 @@
-/* orphans.h - a master whose replicas have all died gets one from a master that has several.
+/* replica_migration.h - moves a spare replica to a primary whose replicas are all down (an orphan).
  *
- * So a cluster outlives one machine after the other, as far as there are replicas to spare. A master keeps
- * cluster-migration-barrier of them, and one at least; with cluster-allow-replica-migration no its replicas stay.
+ * So a cluster survives the loss of one machine after another, as long as it has spare replicas. A
+ * primary keeps cluster-migration-barrier replicas, and at least one. With
+ * cluster-allow-replica-migration no, a replica never moves.
  *
- * All nodes know who lives, and reckon alike which replica goes: of the groups with most living ones that with
- * the lowest id. Its own agent enters it into the other group, as with CLUSTER REPLICATE. Where two go at
- * once, because one of them saw something late, there is one more than needed, and no harm.
+ * All nodes know which nodes are up, and choose the same replica: the one with the lowest ID in the
+ * shards with the most live replicas. Its own agent moves it to the other shard, as for CLUSTER
+ * REPLICATE. If two move at once because one had outdated information, the orphan gets one more
+ * than it needs, which is harmless.
  *
- * Process: sentinel, as a cluster's node. Fails: without the engine nobody goes.
+ * Process: sentinel, as a cluster's node. Fails: without etcd no replica moves.
  */
 #ifndef KVSTASH_NODE_MEMBERSHIP_REPLICA_MIGRATION_H
 #define KVSTASH_NODE_MEMBERSHIP_REPLICA_MIGRATION_H

@@ -13,24 +13,24 @@
 #include "sentinel/node/node_primaries.h"
 
 #define KEYS 100          /* in one MIGRATE */
-#define WORDS (11 + KEYS) /* of it */
-#define MIGRATE_MS "2000" /* without an answer */
-#define LEFT_MS 1000      /* nobody asks for it any more */
+#define WORDS (11 + KEYS) /* arguments of one MIGRATE */
+#define MIGRATE_MS "2000" /* MIGRATE's time-out */
+#define LEFT_MS 1000      /* a drain that nobody polls for so long is abandoned */
 #define DIGITS 16
 
 enum step { IDLE, MARKS, AWAITS_MAP, MOVES, DONE, FAILED };
 
 struct drain {
     struct sentinel *sentinel;
-    struct peer *peer; /* to the own server; NULL: none */
+    struct peer *peer; /* to this node's server; NULL: none */
     enum step step;
     int slot;
     char to[SENTINEL_ID + 1];
-    bool knows_tls;   /* the own server's MIGRATE */
+    bool knows_tls;   /* that server's MIGRATE supports TLS */
     uint64_t version; /* of the map that has the mark */
-    int64_t asked_ms; /* when somebody asked for it last */
-    unsigned moved;   /* keys; */
-    unsigned going;   /* and under way */
+    int64_t asked_ms; /* when a caller last polled */
+    unsigned moved;   /* keys that were migrated */
+    unsigned going;   /* keys in the pending MIGRATE */
     char why[160];
 };
 
@@ -52,7 +52,7 @@ static void
 drain_end(struct drain *d, enum step step, const char *why)
 {
     snprintf(d->why, sizeof d->why, "cannot migrate the slot's keys: %s",
-        why); /* it may be the peer's */
+        why); /* first, because `why` may point into the peer */
     peer_close(d->peer);
     d->peer = NULL;
     d->step = step;
@@ -79,7 +79,7 @@ moved(void *arg, const struct resp_value *v)
         d->moved += d->going;
         ask_keys(d);
     } else {
-        /* its agent may not know the mark yet: then again in the next turn */
+        /* The target's agent may not know the mark yet; then the next turn tries again. */
         drain_end(d, strstr(v->text, "MOVED ") ? AWAITS_MAP : FAILED, v->text);
     }
 }
@@ -129,7 +129,8 @@ ask_keys(struct drain *d)
 {
     char slot[DIGITS], most[DIGITS];
     snprintf(slot, sizeof slot, "%d", d->slot);
-    snprintf(most, sizeof most, "%d", d->moved > 0 ? KEYS : 1); /* refused: none has gone */
+    /* One key goes first, so that a refusal leaves all keys here. */
+    snprintf(most, sizeof most, "%d", d->moved > 0 ? KEYS : 1);
     peer_ask(d->peer, listed, d, "CLUSTER", "GETKEYSINSLOT", slot, most, NULL);
 }
 
@@ -142,7 +143,7 @@ mark(struct sentinel *s, struct stored_map *r, void *arg)
     const char *to = stored_map_migrates_to(r, d->slot);
     if (!stored_map_is_owner(r, d->slot, node_group_in(s, r)) || !node_is_primary(s))
         return "the slot has another owner now";
-    if (to && strcmp(to, d->to) != 0) /* which may have keys */
+    if (to && strcmp(to, d->to) != 0) /* that node may have keys */
         return "the slot is migrating to another node: run CLUSTER SETSLOT STABLE first";
     if (!to)
         stored_map_open_slot(r, d->slot, d->to);
@@ -169,7 +170,7 @@ drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to)
     map_edit_guarded(s, node_own_group(s), mark, marked, d);
 }
 
-/* ---- who asks -------------------------------------------------------------------------------- */
+/* ---- the entry point ------------------------------------------------------------------------- */
 
 enum request_result
 drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
@@ -182,7 +183,7 @@ drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const c
         drain_end(d, IDLE, "");
     d->asked_ms = clock_ms();
     d->knows_tls = knows_tls;
-    /* STABLE may have taken the mark away since, and the new master takes no key without it */
+    /* SETSLOT STABLE may have removed the mark, and the target accepts no key without it. */
     if (d->step == IDLE || (d->step == AWAITS_MAP && !stored_map_migrates_to(&s->node->map, slot)))
         drain_begin(s, d, slot, to);
     if (d->step == AWAITS_MAP && own_server_has_map(s, d->version)) {

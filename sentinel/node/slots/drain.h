@@ -1,19 +1,19 @@
-/* drain.h - before a slot leaves this node, the keys that it still has there go to the new master.
+/* drain.h - migrates a slot's remaining keys to the new owner before this node gives the slot up.
  *
- * Mostly it has none: who moves a slot key by key gives it away when it is empty. But `redis-cli
- * --cluster fix` gives a slot whose move was broken off to the node with the most keys. If the
- * others were left here, clients of the new master would not see them, and would write them anew.
+ * Usually there are none, because resharding tools reassign a slot when it is empty. But `redis-cli
+ * --cluster fix` gives a slot whose migration was interrupted to the node with the most keys. If
+ * the other keys stayed here, clients of the new owner would miss them, and would create them
+ * again.
  *
- * The slot is marked as migrating, so clients of keys that have gone are sent to the new master,
- * which takes them by a mark of its own. A key that both nodes have was being copied when a move
- * broke off. It was served here since, so this node's value replaces the other one.
+ * The slot is marked as migrating, so requests for keys that have left go to the target, which
+ * accepts them by its IMPORTING mark. A key on both nodes was being copied when a migration was
+ * interrupted. This node has served it since, so its value replaces the target's.
  *
- *     1. the mark, unless it is there; the own server knows it
- *     2. over a connection of their own, CLUSTER GETKEYSINSLOT and MIGRATE, until none is left
+ *     1. mark the slot if necessary, and wait until this node's server has the mark
+ *     2. on a separate connection, send CLUSTER GETKEYSINSLOT and MIGRATE until no key is left
  *
  * Process: sentinel, as a cluster's node. Crash: the marks stay, and so do the keys, each at one
- * node.
- * Fails: told to who wanted the slot, which stays.
+ * node. Fails: the requester gets the error, and the slot stays.
  */
 #ifndef KVSTASH_SENTINEL_DRAIN_H
 #define KVSTASH_SENTINEL_DRAIN_H
@@ -22,8 +22,8 @@
 
 void drain_open(struct sentinel *s);
 void drain_close(struct sentinel *s);
-/* To be called until it is done, or refused: *why. One slot at a time: others wait. knows_tls:
- * the own server's MIGRATE does; that of 6b70a199 does not. */
+/* Call this until it is done, or refused with *why. It drains one slot at a time, and others wait.
+ * knows_tls: MIGRATE of this node's server supports TLS; that of 6b70a199 does not. */
 enum request_result drain_slot(
     struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why);
 

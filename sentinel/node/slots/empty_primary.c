@@ -1,4 +1,4 @@
-/* emptied.c - see emptied.h. */
+/* empty_primary.c - see empty_primary.h. */
 #include "sentinel/node/slots/empty_primary.h"
 
 #include <string.h>
@@ -11,20 +11,22 @@
 #include "sentinel/node/node_primaries.h"
 #include "sentinel/lines.h"
 
-#define QUIET_MS 3000 /* without a new roster; redis-cli --cluster reshard has ended by then */
+#define QUIET_MS 3000 /* without a new map; redis-cli --cluster reshard has ended by then */
 
 /* A slot of the group; -1: it has none. */
 static int
 find_slot(const struct stored_map *r, const char *group)
 {
     int slot = STORED_MAP_SLOTS - 1;
-    while (slot >= 0 && (!stored_map_owner(r, slot) || strcmp(stored_map_owner(r, slot), group) != 0))
+    while (
+        slot >= 0 && (!stored_map_owner(r, slot) || strcmp(stored_map_owner(r, slot), group) != 0))
         slot--;
     return slot;
 }
 
-/* Slots may be on their way to the group, or have left keys there. redis-cli says of each that moves key by key
- * who got it, to all that were masters at first; and a server that becomes a replica closes its connections. */
+/* Does the group import slots or have leftovers, or is any slot migrating key by key? redis-cli
+ * sends SETSLOT NODE for each such slot to all nodes that were primaries when it began, and a
+ * server that becomes a replica closes its connections. */
 static bool
 is_moving(const struct stored_map *r, const char *group)
 {
@@ -32,7 +34,8 @@ is_moving(const struct stored_map *r, const char *group)
     return r->marked > 0 || (left && slot_set_count(left) > 0);
 }
 
-/* The group that has the own one's last slot now. NULL: there is none, or it is too early. */
+/* Returns the group that now owns this group's last slot. NULL: there is none, or it is too
+ * early. */
 static const char *
 find_new_owner(const struct sentinel *s, const struct stored_map *r)
 {
@@ -52,7 +55,7 @@ join(struct sentinel *s, struct stored_map *r, void *arg)
     (void)arg;
     if (!new_owner)
         return "the cluster has changed meanwhile";
-    memcpy(group, new_owner, sizeof group); /* places in the roster change with each node that goes */
+    memcpy(group, new_owner, sizeof group); /* each stored_map_move may shift the map's entries */
     for (unsigned i = 0; i < r->count;) {
         if (strcmp(r->nodes[i].group, s->node->served) != 0) {
             i++;
@@ -77,7 +80,7 @@ joined(struct sentinel *s, void *arg, const char *wrong)
             primary->id);
 }
 
-/* INFO of the own server's keys has come: it names only databases that have some. */
+/* Handles the reply to INFO keyspace, which lists only databases that have keys. */
 static void
 counted(void *arg, const struct resp_value *v)
 {
@@ -100,7 +103,7 @@ empty_primary_note_map(struct sentinel *s)
     n->emptied_ms = clock_ms();
     if (slot < 0) {
         if (!stored_map_owner(&n->map, n->served_slot))
-            n->served[0] = '\0'; /* nobody got it */
+            n->served[0] = '\0'; /* the last slot is unassigned */
         return;
     }
     memcpy(n->served, own->group, sizeof n->served);

@@ -13,7 +13,7 @@ struct import {
     int slot;
     char from[SENTINEL_ID + 1];
     char owner[SENTINEL_ID + 1]; /* of the slot; "": nobody */
-    char group[SENTINEL_ID + 1]; /* that takes the keys: the own one at that time */
+    char group[SENTINEL_ID + 1]; /* this node's group at that time */
 };
 
 static const char *
@@ -28,7 +28,7 @@ imports_note(struct sentinel *s, int slot, const char *from)
 {
     imports_drop(s, slot);
     if (stored_map_is_owner(&s->node->map, slot, node_own_group(s)))
-        return; /* it has come meanwhile */
+        return; /* this group already owns it */
     struct import *i = need(sizeof *i);
     *i = (struct import){.next = s->node->imports, .slot = slot};
     snprintf(i->from, sizeof i->from, "%s", from);
@@ -72,7 +72,7 @@ imports_add_marks(const struct sentinel *s, struct stored_map *shown)
     for (const struct import *i = s->node->imports; i; i = i->next)
         show(shown, i->slot, own, i->from);
     for (unsigned i = 0, n = shown->marked; i < n; i++) {
-        const struct stored_map_mark m = shown->marks[i]; /* they may move */
+        const struct stored_map_mark m = shown->marks[i]; /* a copy, because the array may move */
         if (!m.imports && strcmp(m.other, own) == 0)
             show(shown, m.slot, own, m.group);
     }

@@ -14,7 +14,7 @@
 
 #define COPY_MS 4000 /* CLUSTER SETSLOT waits twice as long */
 #define IDLE_MS 2000 /* connections stay for the next slot of a reshard */
-/* A reshard asks for each slot. So much code is not compared again for a while. */
+/* A reshard asks for a copy with each slot. More code than this is compared once in LARGE_MS. */
 #define LARGE_BYTES (64u << 10)
 #define LARGE_MS 1000
 
@@ -87,7 +87,7 @@ abandon_copy(void *arg, const char *why)
 
 /* ---- replies --------------------------------------------------------------------------------- */
 
-/* Of one element of FUNCTION LIST. NULL: it has no such string. */
+/* Returns a field of one element of FUNCTION LIST. NULL: it has no such string. */
 static const struct resp_value *
 field_of(const struct resp_value *library, const char *name)
 {

@@ -1,9 +1,9 @@
-/* libraries.h - libraries of functions travel with slots.
+/* libraries.h - copies function libraries (FUNCTION LOAD) to the target of a slot migration.
  *
  * Before either kind of migration lets this node serve a key, its server loads the source's
  * libraries that it lacks. If both have a library with different code, a node without slots takes
- * the source's, and a node with slots keeps its own. FUNCTION LOAD reaches replicas and files.
- * A node that sends restored keys away (restore.h) copies in the other direction.
+ * the source's, and a node with slots keeps its own. FUNCTION LOAD reaches replicas and files. A
+ * node that sends restored keys away (restore.h) copies in the other direction.
  *
  * Process: sentinel, as a cluster's node. Fails: logged, and the migration goes on, because its
  * source may be dead, or a restricted masteruser may lack the right to FUNCTION.

@@ -1,4 +1,4 @@
-/* closing.c - see closing.h. */
+/* migration_abort.c - see migration_abort.h. */
 #include "sentinel/node/slots/migration_abort.h"
 
 #include <inttypes.h>
@@ -16,7 +16,7 @@
 #include "sentinel/node/tasks/tasks.h"
 #include "lib/topology/key_rules.h"
 
-#define ANSWER_MS 1000 /* then nobody asks for a result any more, or no answer comes */
+#define ANSWER_MS 1000 /* time-out for a caller's next poll, and for the owner's answer */
 #define DIGITS 24
 
 struct migration_abort {
@@ -24,11 +24,11 @@ struct migration_abort {
 
     enum { IDLE, REFUSES, COUNTS, WRITES, AWAITS_OWNER, ENDED } step;
     int slot;
-    int64_t wanted_ms; /* when somebody asked for the result last */
-    bool unsure;       /* a transaction that takes the marks away may still happen */
-    uint64_t version;  /* of the first map by which the server refuses them */
-    int64_t revision;  /* of the first roster without the marks */
-    int64_t asked_ms;   /* when the owner was asked whether it has that; 0: it is to be asked */
+    int64_t wanted_ms; /* when a caller last polled */
+    bool unsure;       /* a transaction that removes the marks may still commit */
+    uint64_t version;  /* of the first map with which the server refuses keys */
+    int64_t revision;  /* of the first cluster map without the marks */
+    int64_t asked_ms;  /* when KNOWS was sent to the owner; 0: it is due */
     int64_t keys, ended_ms;
 };
 
@@ -46,7 +46,7 @@ migration_abort_close(struct sentinel *s)
     s->node->migration_abort = NULL;
 }
 
-/* ---- the master that was to get it ----------------------------------------------------------- */
+/* ---- at the target --------------------------------------------------------------------------- */
 
 static void
 end_abort(struct migration_abort *c, int64_t keys)
@@ -58,7 +58,7 @@ end_abort(struct migration_abort *c, int64_t keys)
     tasks_turn(c->sentinel);
 }
 
-/* An owner of an earlier version does not know the question. */
+/* An owner of an earlier version answers KNOWS with an error. */
 static void
 owner_answered(void *arg, const struct resp_value *v)
 {
@@ -77,7 +77,7 @@ ask_owner(struct migration_abort *c)
     const char *owner = stored_map_owner(&s->node->map, c->slot);
     const struct stored_node *primary = owner ? node_primary(s, owner) : NULL;
     if (!primary || strcmp(primary->id, s->id) == 0) {
-        end_abort(c, 0); /* it has another owner since */
+        end_abort(c, 0); /* the slot's owner has changed */
         return;
     }
     c->asked_ms = clock_ms();
@@ -89,12 +89,12 @@ unmark(struct sentinel *s, struct stored_map *r, void *arg)
 {
     const struct migration_abort *c = arg;
     const struct stored_node *own = stored_map_find(r, s->id);
-    if (!own || !node_is_primary(s)) /* the master may take keys again */
+    if (!own || !node_is_primary(s)) /* the new primary may accept keys again */
         return "this node is no longer a primary";
     if (stored_map_is_owner(r, c->slot, own->group))
-        return NULL; /* it has got the slot, and may be marked as giving it away */
+        return NULL; /* this shard now owns the slot, and may be migrating it elsewhere */
     stored_map_unmark(r, c->slot, own->group);
-    r->fence++; /* a change under way may be about to mark it for this node */
+    r->fence++; /* a pending transaction may be about to mark the slot for this node */
     return NULL;
 }
 
@@ -111,8 +111,8 @@ unmarked(struct sentinel *s, void *arg, const char *wrong)
     migration_abort_turn(s);
 }
 
-/* A transaction that a silent engine gets may happen much later: until then the server could take no keys. So it is
- * only sent when the engine has just answered. */
+/* An unresponsive etcd may commit a transaction much later, and until then the server could accept
+ * no keys. So the agent sends it only when etcd has just answered. */
 static void
 map_was_read(struct sentinel *s, void *arg, const char *wrong)
 {
@@ -155,7 +155,8 @@ fenced(struct sentinel *s, void *arg, const char *wrong)
     c->step = REFUSES;
 }
 
-/* The server takes keys again, but none while the marks may still go: nobody would find it. */
+/* Lets the server accept keys again. If a late transaction may still remove the marks, it fences
+ * that first, or no client would find those keys. */
 static void
 give_up(struct migration_abort *c)
 {
@@ -202,7 +203,7 @@ migration_abort_here(struct sentinel *s, int slot)
     if (!node_is_primary(s))
         return MIGRATION_ABORT_WAITS;
     if (stored_map_is_owner(&s->node->map, slot, node_own_group(s)))
-        return 0; /* the question is an old one */
+        return 0; /* the request is outdated */
     if (c->step == ENDED && fresh) {
         c->step = IDLE;
         return c->keys;
@@ -219,7 +220,7 @@ migration_abort_here(struct sentinel *s, int slot)
     return MIGRATION_ABORT_WAITS;
 }
 
-/* ---- another node is asked ------------------------------------------------------------------- */
+/* ---- asking the target ----------------------------------------------------------------------- */
 
 int64_t
 migration_abort_at(struct sentinel *s, int slot, const char *group)
@@ -231,7 +232,8 @@ migration_abort_at(struct sentinel *s, int slot, const char *group)
         return migration_abort_here(s, slot);
     if (!primary || node_is_down(s, primary, false))
         return MIGRATION_ABORT_SILENT;
-    enum request_result result = agent_request_send(s, primary, "CLOSE", slot, (const char *const[3]){NULL}, &answer);
+    enum request_result result = agent_request_send(
+        s, primary, "CLOSE", slot, (const char *const[3]){NULL}, &answer);
     if (result == REQUEST_DONE)
         sscanf(answer, "%*d %" SCNd64, &keys);
     return result == REQUEST_DONE || result == REQUEST_REFUSED ? keys : MIGRATION_ABORT_WAITS;

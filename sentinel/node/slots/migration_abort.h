@@ -1,18 +1,19 @@
-/* closing.h - a slot that has begun to leave key by key stays with its owner, and is marked no more.
+/* migration_abort.h - aborts a key-by-key migration: the slot stays with its owner, and loses its
+ * MIGRATING and IMPORTING marks.
  *
- * The master that was to get it may have some keys by then, which clients find by the marks alone. So
- * that one decides:
+ * The target may already have keys, which clients find only through the marks. So the target
+ * decides:
  *
  *     1. its server refuses further keys, and then counts those that it has
- *     2. if there are some, the marks stay until the keys have come back, or the slot has followed them
- *     3. else its agent takes the marks out of the engine
- *     4. and only when the owner's server has heard of that, this one may take keys again: nobody is
- *        sent to it by an old map
+ *     2. if it has some, the marks stay until the keys have gone back, or the target owns the slot
+ *     3. otherwise its agent removes the marks from etcd
+ *     4. its server may accept keys again only when the owner's server has the new map, so that no
+ *        old map redirects a client to it
  *
- *     SENTINEL NODE CLOSE slot     said to its agent, which answers "slot keys"; -1: ask again
- *     SENTINEL NODE KNOWS          said to the owner's: the revision of the roster by which its server goes
+ *     SENTINEL NODE CLOSE slot     to the target's agent, which answers "slot keys"; -1: ask again
+ *     SENTINEL NODE KNOWS          to the owner's agent: the revision of its server's cluster map
  *
- * Process: sentinel, as a cluster's node. Crash: the marks are there as before, or gone.
+ * Process: sentinel, as a cluster's node. Crash: the marks are either unchanged or removed.
  */
 #ifndef KVSTASH_NODE_SLOTS_MIGRATION_ABORT_H
 #define KVSTASH_NODE_SLOTS_MIGRATION_ABORT_H
@@ -22,16 +23,17 @@
 void migration_abort_open(struct sentinel *s);
 void migration_abort_close(struct sentinel *s);
 
-#define MIGRATION_ABORT_WAITS (-1)  /* to be called again */
-#define MIGRATION_ABORT_SILENT (-2) /* a node is down, or of an earlier version: the marks are there */
-/* How many keys this group's master has. 0: the marks are gone. One slot at a time: others wait. */
+#define MIGRATION_ABORT_WAITS (-1)  /* call again */
+#define MIGRATION_ABORT_SILENT (-2) /* the target is down or too old; the marks stay */
+/* Asks this group's primary, the target, to abort. Returns its number of keys in the slot; 0: the
+ * marks are removed. It handles one slot at a time, and others wait. */
 int64_t migration_abort_at(struct sentinel *s, int slot, const char *group);
-/* The same for the own one. */
+/* The same if this node is the target. */
 int64_t migration_abort_here(struct sentinel *s, int slot);
 
-/* Shows the own server a roster by which it refuses the keys. */
+/* Removes the IMPORTING mark from the map for this node's server, so that it refuses the keys. */
 void migration_abort_apply(const struct sentinel *s, struct stored_map *shown);
-/* The connection to the own server has ended. */
+/* The connection to this node's server was lost. */
 void migration_abort_lost(struct sentinel *s);
 /* Each turn. */
 void migration_abort_turn(struct sentinel *s);

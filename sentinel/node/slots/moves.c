@@ -29,36 +29,37 @@
 #define KEPT 32u /* moves that have ended */
 #define RETRIES_MAX 5u
 #define RETRY_MS 2000
-#define SAVED_MS 100    /* between two looks at whether the owner has saved */
-#define REPORT_MS 200     /* from one message to the other node's agent to the next, */
-#define REPORT_END_MS 60000   /* and for so long after the end */
-#define UNREAD_MAX 100u /* messages that it has not answered */
+#define SAVED_MS 100        /* between two checks whether the owner has saved */
+#define REPORT_MS 200       /* between two reports to the source's agent */
+#define REPORT_END_MS 60000 /* a move's end is reported for so long at most */
+#define UNREAD_MAX 100u     /* reports that the source has not answered */
 
 struct slot_move {
     struct slot_move *next; /* an older one */
     struct sentinel *sentinel;
     struct moves_status status;
     char from[SENTINEL_ID + 1]; /* the group that has the slots */
-    int64_t handover_ms;           /* since when clients wait; this and what follows: monotonic */
+    int64_t handover_ms;        /* since when clients wait; all times here are monotonic */
     int64_t not_before_ms;
-    int64_t near_ms;       /* since when the program waits for `go`; 0: it does not */
-    int64_t reported_ms;       /* when the other node's agent was last told of it, */
-    enum moves_state reported; /* and what */
-    bool known;            /* that one knows how it ended */
-    /* of the roster, and of the other and the own group, before clients waited: if they have changed
-     * since, the other node may have served the slots again, or another one may lead here */
+    int64_t near_ms;           /* since when the program waits for `go`; 0: it does not */
+    int64_t reported_ms;       /* when the last report went to the source */
+    enum moves_state reported; /* the state in that report */
+    bool known;                /* the source knows the outcome */
+    /* The map's fencing counter, and the epochs of the source and of this group, from before the
+     * pause. If one has changed, the source may have served the slots again, or this group may have
+     * another primary. */
     int64_t fence;
     uint64_t epoch, own_epoch;
-    bool notes;       /* the engine is asked to note that copies may stay here */
-    bool proposed;    /* the engine may have been asked to give the slots to this group */
-    uint64_t version; /* of the map that has the slots here */
+    bool notes;       /* etcd is being asked to record possible leftovers here */
+    bool proposed;    /* etcd may have been asked to assign the slots to this group */
+    uint64_t version; /* of the map that gives this node the slots */
     struct moves_program program;
     char receipt[STORED_MAP_RECEIPT]; /* "": the source need not wait for a save (moves_saved.h) */
 };
 
 struct moves {
-    struct slot_move *first; /* the newest */
-    struct moves_export *exports; /* the other way round */
+    struct slot_move *first;      /* the newest */
+    struct moves_export *exports; /* moves whose source is this node */
     struct moves_cleanup *cleanup;
     struct moves_saved *saved;
     bool asks;         /* other nodes have been asked to take slots, */
@@ -85,7 +86,7 @@ end_move(struct slot_move *m, enum moves_state state)
 
 /* ---- the program ----------------------------------------------------------------------------- */
 
-/* Some times; then it has failed. */
+/* After RETRIES_MAX retries the move fails. */
 static void
 try_again(struct slot_move *m)
 {
@@ -105,14 +106,14 @@ program_ended(void *arg, const char *why)
 {
     struct slot_move *m = arg;
     if (is_over(m))
-        return; /* the reason is known, and the program only says what it was told */
+        return; /* the reason is known, and the program would only repeat it */
     if (why)
         moves_set_error(&m->status, "%s", why);
     if (m->status.state == MOVES_ENDS)
         end_move(m, MOVES_DONE);
     else if (m->status.state < MOVES_COMMITS)
         try_again(m);
-    /* else the change that is under way decides */
+    /* else the pending etcd transaction decides */
 }
 
 static const char *
@@ -149,7 +150,7 @@ static void
 slots_assigned(struct sentinel *s, void *arg, const char *wrong)
 {
     struct slot_move *m = arg;
-    if (wrong && m->proposed) /* the engine may have taken it all the same */
+    if (wrong && m->proposed) /* etcd may have committed it all the same */
         moves_cleanup_require_fence(s->node->moves->cleanup);
     if (wrong) {
         moves_program_send_last(&m->program, m->proposed ? "" : "stop\n");
@@ -174,7 +175,8 @@ take_receipt(void *arg, const struct resp_value *v)
                 m->receipt, sizeof m->receipt, "%.*s", has ? (int)v->len : 0, has ? v->text : "");
 }
 
-/* Only now the other node lets clients wait: so whatever takes the slots back comes later. */
+/* The source pauses its clients only after `go`. So any fencing that resumes the slots comes after
+ * the values that are noted here. */
 static void
 begin_handover(struct slot_move *m)
 {
@@ -186,7 +188,8 @@ begin_handover(struct slot_move *m)
     moves_set_state(&m->status, MOVES_PAUSES);
     snprintf(
         m->receipt, sizeof m->receipt, "0"); /* if the answer is late, the source still waits */
-    own_server_send_slots(m->sentinel, take_receipt, m->sentinel, "RECEIVED", &m->status.slots, NULL);
+    own_server_send_slots(
+        m->sentinel, take_receipt, m->sentinel, "RECEIVED", &m->status.slots, NULL);
     moves_program_send(&m->program, "go\n");
 }
 
@@ -213,7 +216,7 @@ begin_commit(struct slot_move *m)
     map_edit_guarded(m->sentinel, m->from, assign_slots, slots_assigned, m);
 }
 
-/* What the program says (cli/transfer/take_slots.h). */
+/* Handles a line of the program's output (cli/transfer/take_slots.h). */
 static void
 take_line(void *arg, const char *line)
 {
@@ -295,16 +298,18 @@ start(struct slot_move *m, const struct stored_node *source)
     return good;
 }
 
-/* ---- the list -------------------------------------------------------------------------------- */
+/* ---- beginning and ending moves -------------------------------------------------------------- */
 
-/* Before the first key comes: if all dies then, the next agent knows what was left here (moves_sweep.h). */
+/* Records the slots as leftovers before the first key arrives, so that after a crash the next agent
+ * knows which keys to delete (moves_cleanup.h). */
 static const char *
 record_leftovers(struct sentinel *s, struct stored_map *r, void *arg)
 {
     const struct slot_move *m = arg;
     const char *own = node_group_in(s, r);
     for (int slot = -1; (slot = slot_set_next(&m->status.slots, slot)) >= 0;) {
-        if (stored_map_migrates_to(r, slot)) /* keys that came so would be deleted with the copies */
+        /* the cleanup would delete keys that came by MIGRATE */
+        if (stored_map_migrates_to(r, slot))
             return "some of the slots are now being migrated key by key";
         if (stored_map_owner(r, slot) && !stored_map_is_owner(r, slot, own))
             stored_map_add_leftover(r, own, (unsigned)slot);
@@ -334,7 +339,8 @@ has_only_saved_copy(const struct sentinel *s, const struct slot_set *slots)
 {
     const struct stored_map *r = &s->node->map;
     for (int slot = -1; (slot = slot_set_next(slots, slot)) >= 0;)
-        if (stored_map_is_unsaved(r, (unsigned)slot) && stored_map_has_leftover(r, node_own_group(s), slot))
+        if (stored_map_is_unsaved(r, (unsigned)slot) &&
+            stored_map_has_leftover(r, node_own_group(s), slot))
             return true;
     return false;
 }
@@ -375,7 +381,7 @@ begin_move(struct slot_move *m)
     map_edit(m->sentinel, record_leftovers, leftovers_recorded, m);
 }
 
-/* The own server goes by the new map: the program sends the waiting clients here. */
+/* This node's server has the new map, so the program has the paused clients redirected here. */
 static void
 finish_move(struct slot_move *m)
 {
@@ -403,7 +409,7 @@ forget_old(struct moves *all)
     }
 }
 
-/* The slots of one group, in a move of their own. */
+/* Adds a move for those of the slots that the group `from` owns. */
 static struct slot_move *
 add(struct sentinel *s, const char *from, const struct slot_set *slots)
 {
@@ -445,7 +451,7 @@ moves_may_write(const struct sentinel *s, unsigned slot)
     return false;
 }
 
-/* What speaks against it; NULL: nothing. */
+/* Returns the error reply if this node cannot import the slots, or NULL. */
 static const char *
 refusal(const struct sentinel *s, const struct slot_set *slots)
 {
@@ -501,9 +507,9 @@ static bool
 cancel(struct slot_move *m)
 {
     if (m->status.state >= MOVES_COMMITS)
-        return false; /* it is nearly done */
+        return false; /* it is already committing */
     end_move(m, MOVES_CANCELED);
-    moves_program_send_last(&m->program, "stop\n"); /* it may be about to ask */
+    moves_program_send_last(&m->program, "stop\n"); /* the program may be about to wait for input */
     moves_program_stop(&m->program);
     return true;
 }
@@ -522,7 +528,7 @@ moves_cancel(struct sentinel *s, const char *id, bool leave, unsigned *n)
     return !all->cancels;
 }
 
-/* ---- the nodes that have the slots ----------------------------------------------------------- */
+/* ---- messages between source and target ------------------------------------------------------ */
 
 bool
 moves_begin_export(struct sentinel *s, char *const *words, char *why, size_t size)
@@ -534,7 +540,7 @@ moves_begin_export(struct sentinel *s, char *const *words, char *why, size_t siz
     return !all->asks;
 }
 
-/* The other node's agent has noted how far it is. */
+/* Handles the source's answer to a progress report. */
 static void
 reported(void *arg, const struct resp_value *v)
 {
@@ -555,7 +561,8 @@ report_to_source(struct slot_move *m)
     struct sentinel *s = m->sentinel;
     const struct stored_node *source = stored_map_find(&s->node->map, m->status.source);
     struct buf line;
-    if (m->known || !source || (m->reported == m->status.state && clock_ms() - m->reported_ms < REPORT_MS))
+    if (m->known || !source ||
+        (m->reported == m->status.state && clock_ms() - m->reported_ms < REPORT_MS))
         return;
     struct peer *to = peer_links_get(s, source);
     m->known = is_over(m) && clock_wall_ms() - m->status.ended_ms > REPORT_END_MS;
@@ -580,7 +587,7 @@ moves_answer_leaves(struct client *c, const struct request *q)
         resp_out_error(&c->out, "ERR Invalid slot migration status line");
 }
 
-/* The slots that the asker has; NULL: *why. */
+/* Adds a move that its source has requested. NULL: *why is the error reply. */
 static struct slot_move *
 take_from(struct sentinel *s, const char *source, const struct slot_set *slots, const char **why)
 {
@@ -588,7 +595,7 @@ take_from(struct sentinel *s, const char *source, const struct slot_set *slots, 
     const struct stored_node *from = stored_map_find(r, source);
     const struct stored_node *primary = from ? node_primary(s, from->group) : NULL;
     *why = primary && primary == from ? refusal(s, slots)
-                                    : "ERR The requesting node is not a primary";
+                                      : "ERR The requesting node is not a primary";
     for (int slot = -1; !*why && (slot = slot_set_next(slots, slot)) >= 0;)
         if (!stored_map_is_owner(r, slot, from->group))
             *why = "ERR Some slots belong to another node";
@@ -618,14 +625,14 @@ moves_answer_take(struct client *c, const struct request *q)
     buf_destroy(&line);
 }
 
-/* ---- the list -------------------------------------------------------------------------------- */
+/* ---- listing moves --------------------------------------------------------------------------- */
 
 struct shown {
     const struct moves_status *status;
     bool leaves;
 };
 
-/* Those that are not over come first: a list that is too long ends early. */
+/* Unfinished moves come first, because a long list is truncated. */
 static int
 compare(const void *one, const void *two)
 {
@@ -669,7 +676,8 @@ moves_turn(struct sentinel *s)
         try_handover(m);
         if (m->status.state == MOVES_SENDS_MAP && own_server_has_map(s, m->version))
             finish_move(m);
-        s->hurries |= m->status.state == MOVES_SENDS_MAP; /* clients wait: a turn behind each event */
+        /* clients wait: run a turn after each event */
+        s->hurries |= m->status.state == MOVES_SENDS_MAP;
         runs |= m->program.pid != 0 || m->notes ||
             (m->status.state > MOVES_WAITS && m->status.state < MOVES_DONE);
         if (m->status.state == MOVES_WAITS && clock_ms() >= m->not_before_ms)

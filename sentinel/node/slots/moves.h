@@ -1,16 +1,18 @@
-/* moves.h - slots come to this node's group with their keys, while both nodes serve.
+/* moves.h - runs atomic slot migrations ("moves") at the target, which imports slots with their
+ * keys while both nodes serve.
  *
- *     COPIES    kvstash-cli take-slots copies the keys, and follows what changes; at last the other node
- *               lets clients of the slots wait
- *     CHANGES   all keys are here: the roster gives the slots to this group
- *     TELLS     the own server is told the new map; then the waiting clients are sent here
+ *     1. kvstash-cli take-slots copies the keys and replicates later writes; at the end the source
+ *        pauses the slots' clients
+ *     2. when all keys are here, the agent assigns the slots to this group in etcd
+ *     3. this node's server gets the new map, and the source redirects the paused clients here
  *
- * One runs at a time, the others wait. One that fails is tried again some times.
+ * One move runs at a time, and the others wait. A move whose copying fails is retried a few times.
  *
- * The agent of the node that has the slots is told how far it is, and may end it or ask for it
- * (moves_away.h). Keys that a move leaves behind, at either node, are deleted there (moves_sweep.h).
+ * The source's agent gets progress reports, and may request or cancel a move (moves_export.h). Each
+ * node deletes the keys that a move leaves on it (moves_cleanup.h).
  *
- * Process: sentinel, as a cluster's node. Crash: the program ends with it, and the slots stay.
+ * Process: sentinel, as a cluster's node. Crash: kvstash-cli dies with it, and the slots stay where
+ * they are.
  */
 #ifndef KVSTASH_SENTINEL_MOVES_H
 #define KVSTASH_SENTINEL_MOVES_H
@@ -19,30 +21,31 @@
 #include "sentinel/front/commands.h"
 #include "sentinel/node/node.h"
 
-#define MOVES_CONSENT_MS 4500 /* from `go` to the change; clients wait little longer */
+#define MOVES_CONSENT_MS 4500 /* from `go` to the commit; clients wait little longer */
 
 void moves_open(struct sentinel *s);
 void moves_close(struct sentinel *s);
 /* Each turn. */
 void moves_turn(struct sentinel *s);
 
-/* The own group is to get these slots ("0-100", ended by NULL). Returns the move's name, which is valid
- * until the next call; NULL: *why, as clients are told. */
+/* Begins to import these slots ("0-100", ended by NULL). Returns the move's ID, which is valid
+ * until the next call. NULL: *why is the error reply. */
 const char *moves_begin_import(struct sentinel *s, char *const *ranges, const char **why);
-/* Is the slot on its way here? */
+/* Does an unfinished move import the slot? */
 bool moves_has(const struct sentinel *s, unsigned slot);
 /* May keys of it still arrive? The program of a cancelled move waits for its last writes. */
 bool moves_may_write(const struct sentinel *s, unsigned slot);
 
-/* Other nodes are to get own slots: their names, each followed by ranges, ended by NULL. To be called
- * until it returns true: they have answered. why: "": they take them; or as clients are told. */
+/* Asks other nodes to import slots of this one. words: node IDs, each followed by ranges, ended by
+ * NULL. Call it until it returns true: they have answered. `why` is then the error reply, or "" if
+ * they accept. */
 bool moves_begin_export(struct sentinel *s, char *const *words, char *why, size_t size);
 
-/* Ends all moves, or the one with this name, as far as they are not nearly done; leave: only those by
- * which slots leave this node. To be called until it returns true: *n are to end. */
+/* Cancels all moves, or the one with this ID, unless they are already committing. leave: only
+ * exports. Call it until it returns true; *n is the number of moves that were asked to stop. */
 bool moves_cancel(struct sentinel *s, const char *id, bool leave, unsigned *n);
-/* Appends a line for each (moves_text.h), those that are not over first, then the newest first. id:
- * NULL: all. */
+/* Appends a status line (moves_status.h) for the move with this ID, or with NULL for all:
+ * unfinished ones first, then the newest first. */
 void moves_describe(const struct sentinel *s, const char *id, struct buf *out);
 
 /* SENTINEL NODE TAKE, and LEAVES */

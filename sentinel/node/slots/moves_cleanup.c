@@ -1,4 +1,4 @@
-/* moves_sweep.c - see moves_sweep.h. */
+/* moves_cleanup.c - see moves_cleanup.h. */
 #include "sentinel/node/slots/moves_cleanup.h"
 
 #include <inttypes.h>
@@ -17,20 +17,19 @@
 #include "sentinel/need.h"
 
 #define LOOK_MS 500
-#define UNREAD_MAX 16u /* questions that the own server has not answered */
+#define UNREAD_MAX 16u /* requests that this node's server has not answered */
 
 struct moves_cleanup {
     struct sentinel *sentinel;
-    int64_t looked_ms; /* or when it last deleted */
-    bool asks;         /* the engine is asked; */
-    bool must_fence;       /* next time the roster must be changed, not only read */
+    int64_t looked_ms; /* time of the last check or deletion */
+    bool asks;         /* a request to etcd is pending */
+    bool must_fence;   /* the next round must raise the fencing counter */
     int64_t fills;     /* the last client that copied slots, when the server was asked */
-    /* what may be cleared, unless another client than this one copies slots */
+    /* These slots may be cleared while the client `since` is the last that sent FILL. */
     struct slot_set slots;
     int64_t since;
-    int64_t left; /* keys there, as answered last */
-    uint64_t
-        version; /* of the map that the server must know before; 0: it clears, or nothing is due */
+    int64_t left;     /* keys in them, by the last reply */
+    uint64_t version; /* of the map that the server needs first; 0: none is awaited */
 };
 
 struct moves_cleanup *
@@ -53,9 +52,9 @@ moves_cleanup_require_fence(struct moves_cleanup *w)
     w->must_fence = true;
 }
 
-/* ---- what is due ----------------------------------------------------------------------------- */
+/* ---- finding the slots to clear -------------------------------------------------------------- */
 
-/* As long as the new master is down, the old copy may be the only one. */
+/* While the slot's owner is down, the old copy may be the only one. */
 static bool
 is_due(const struct sentinel *s, const char *group, unsigned slot)
 {
@@ -66,7 +65,7 @@ is_due(const struct sentinel *s, const char *group, unsigned slot)
         !moves_may_write(s, slot) && !node_is_down(s, primary, false);
 }
 
-/* False: nothing is. */
+/* False: no slot is due. */
 static bool
 find_due(const struct moves_cleanup *w, struct slot_set *due)
 {
@@ -80,14 +79,14 @@ find_due(const struct moves_cleanup *w, struct slot_set *due)
     return slot_set_count(due) > 0;
 }
 
-/* ---- 4. off the list ------------------------------------------------------------------------- */
+/* ---- 4. take the slots off the list ---------------------------------------------------------- */
 
 static const char *
 drop_leftovers(struct sentinel *s, struct stored_map *r, void *arg)
 {
     const struct moves_cleanup *w = arg;
     for (int slot = -1; (slot = slot_set_next(&w->slots, slot)) >= 0;)
-        if (!moves_may_write(s, (unsigned)slot)) /* else a new copy comes */
+        if (!moves_may_write(s, (unsigned)slot)) /* else a new move is copying it */
             stored_map_drop_leftover(r, node_group_in(s, r), (unsigned)slot);
     return NULL;
 }
@@ -107,7 +106,7 @@ leftovers_dropped(struct sentinel *s, void *arg, const char *wrong)
 
 static void clear(struct moves_cleanup *w);
 
-/* How many are left. An error: another client copies slots now. */
+/* The reply is the number of keys that are left, or an error if another client now copies slots. */
 static void
 cleared(void *arg, const struct resp_value *v)
 {
@@ -120,7 +119,7 @@ cleared(void *arg, const struct resp_value *v)
     } else if (v->integer < w->left) {
         w->left = v->integer;
         clear(w);
-    } /* else others hold the keys, and a later turn tries again */
+    } /* else the keys are locked, and a later turn tries again */
 }
 
 static void
@@ -132,7 +131,7 @@ clear(struct moves_cleanup *w)
     own_server_send_slots(w->sentinel, cleared, w, "CLEAR", &w->slots, since);
 }
 
-/* ---- 2. what is certain ---------------------------------------------------------------------- */
+/* ---- 2. read the newest map ------------------------------------------------------------------ */
 
 static void
 map_was_read(struct sentinel *s, void *arg, const char *wrong)
@@ -155,9 +154,9 @@ fenced(struct sentinel *s, void *arg, const char *wrong)
     map_was_read(s, arg, wrong);
 }
 
-/* ---- 1. look --------------------------------------------------------------------------------- */
+/* ---- 1. ask the server ----------------------------------------------------------------------- */
 
-/* Who was the last to copy slots, and how many keys there are. */
+/* The reply has the last client that copied slots, and the number of keys in foreign slots. */
 static void
 take_last(void *arg, const struct resp_value *v)
 {
@@ -167,7 +166,7 @@ take_last(void *arg, const struct resp_value *v)
     w->fills = v->child[0].integer;
     w->asks = true;
     if (w->must_fence) {
-        w->must_fence = false; /* unless there is a new reason meanwhile */
+        w->must_fence = false; /* before the request, because it may be set again meanwhile */
         map_edit_fence(w->sentinel, fenced, w);
     } else {
         map_edit_refresh(w->sentinel, map_was_read, w);

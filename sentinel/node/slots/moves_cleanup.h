@@ -1,24 +1,25 @@
-/* moves_sweep.h - deletes the copies that moves leave behind: at the node that had the slots, or, if a
- * move was broken off, at the one that was to get them.
+/* moves_cleanup.h - deletes the keys that a slot move leaves at its source, or at its target if it
+ * was interrupted.
  *
- * The roster lists them (roster_leftovers): a move is noted there for its target before the first key is
- * copied, and for its source by the change that gives the slots away. Nothing else that a node has of other
- * nodes' slots is deleted: keys that were moved one by one, for instance, may be the only copy.
+ * The cluster map lists these slots (stored_map_leftovers): for the target before the first key is
+ * copied, and for the source in the transaction that reassigns them. No other keys in foreign slots
+ * are deleted: those that were migrated one by one, for instance, may be the only copy.
  *
- * Of these, only what no transaction can give to this node any more is deleted:
+ * The agent clears a slot only if no pending transaction can still assign it to this node:
  *
- *     1. the agent asks its server who was the last to copy slots to it
- *     2. it reads the newest roster. The transactions of an agent before this one are void: this one has
- *        changed the roster since, to enter itself. So are those of another leader of the group, which
- *        compare the group's record. If the engine has not answered the last attempt of this agent to
- *        take slots, it may still do it: then the roster is not read but changed (node_strike), and the
- *        late transaction fails
- *     3. when the server goes by that roster, it clears the slots whose new master lives and has saved
- *        them (moves_saved.h, KVSTASH CLEAR); then it saves too
- *     4. the slots are taken off the list
+ *     1. it asks its server which client was the last to copy slots to it
+ *     2. it reads the newest cluster map. Transactions of an earlier agent fail, because this one
+ *        has changed the map to register itself. So do those of another primary of the group,
+ *        which compare the group's record. If etcd has not answered this agent's last attempt to
+ *        take slots, that may still commit: the agent then raises the fencing counter instead of
+ *        reading (map_edit_fence), and the late transaction fails
+ *     3. once the server has that map, it clears the slots whose owner is up and has saved them
+ *        (moves_saved.h, KVSTASH CLEAR); then it saves too
+ *     4. the agent takes the slots off the list
  *
- * If a new move begins meanwhile, its program first says that it copies slots. Then the server refuses to
- * clear by what it answered before (cluster/handover.h). If the agent dies, the next one goes on.
+ * If a new move begins meanwhile, its program first sends KVSTASH FILL. The server then refuses a
+ * CLEAR with the client id of step 1 (cluster/handover.h). If the agent dies, the next one
+ * continues.
  *
  * Process: sentinel, as a cluster's node. Fails: it tries again.
  */
@@ -33,7 +34,7 @@ struct moves_cleanup *moves_cleanup_open(struct sentinel *s);
 void moves_cleanup_close(struct moves_cleanup *w);
 /* Each turn. */
 void moves_cleanup_turn(struct moves_cleanup *w);
-/* The engine may still give slots to this group: it has not answered in time. */
+/* etcd has not answered in time, and may still assign slots to this group. */
 void moves_cleanup_require_fence(struct moves_cleanup *w);
 
 #endif

@@ -1,4 +1,4 @@
-/* moves_away.c - see moves_away.h. */
+/* moves_export.c - see moves_export.h. */
 #include "sentinel/node/slots/moves_export.h"
 
 #include <stdio.h>
@@ -12,16 +12,16 @@
 #include "sentinel/node/node_primaries.h"
 #include "sentinel/need.h"
 
-#define KEPT 32u       /* that are over */
-#define SILENT_MS 8000 /* the other node speaks of it several times a second */
+#define KEPT 32u       /* moves that have ended */
+#define SILENT_MS 8000 /* the target reports several times a second */
 
 struct leaving {
-    struct moves_status status; /* the first: facts are their move */
-    struct leaving *next;     /* an older one */
-    int64_t heard_ms;         /* monotonic */
-    bool asked;               /* the task under way is about it, */
-    bool waits;               /* and the other node has not answered */
-    bool cancels;             /* it is to stop */
+    struct moves_status status; /* must be first: moves_export_next casts it */
+    struct leaving *next;       /* an older one */
+    int64_t heard_ms;           /* monotonic */
+    bool asked;                 /* the current task has requested it */
+    bool waits;                 /* the target has not answered yet */
+    bool cancels;               /* it is to be cancelled */
 };
 
 struct moves_export {
@@ -87,9 +87,9 @@ fail(struct leaving *l, const char *why)
     l->waits = false;
 }
 
-/* ---- what the other node says ---------------------------------------------------------------- */
+/* ---- the target's reports -------------------------------------------------------------------- */
 
-/* NULL: it is no line. */
+/* NULL: the line is invalid. */
 static struct leaving *
 take_line(struct moves_export *a, const char *line)
 {
@@ -119,7 +119,7 @@ moves_export_take_status(struct moves_export *a, const char *line, char text[MOV
     return l != NULL;
 }
 
-/* An error does not say which move is meant: then none is begun. */
+/* An error does not name its move, so all unanswered moves fail. */
 static void
 answered(void *arg, const struct resp_value *v)
 {
@@ -134,7 +134,7 @@ answered(void *arg, const struct resp_value *v)
                     : "the other node does not support this kind of slot migration");
 }
 
-/* ---- what clients want ----------------------------------------------------------------------- */
+/* ---- clients' requests ----------------------------------------------------------------------- */
 
 /* The next node of the task, and the slots that it is to take. */
 static char *const *
@@ -158,7 +158,7 @@ leaves(const struct moves_export *a, unsigned slot)
     return false;
 }
 
-/* False: why, as Valkey says it where it knows the case. */
+/* False: `why` is the error reply, in Valkey's words where it has the same case. */
 static bool
 check_export(const struct moves_export *a, const struct moves_status *f, char *why, size_t size)
 {
@@ -193,8 +193,8 @@ send_take(struct moves_export *a, struct moves_status *f)
     buf_init(&slots);
     slot_set_write(&f->slots, &slots);
     buf_append(&slots, "", 1);
-    peer_ask(peer_links_get(s, stored_map_find(&s->node->map, f->dest)), answered, a, "SENTINEL", "NODE",
-        "TAKE", f->id, s->id, buf_head(&slots), NULL);
+    peer_ask(peer_links_get(s, stored_map_find(&s->node->map, f->dest)), answered, a, "SENTINEL",
+        "NODE", "TAKE", f->id, s->id, buf_head(&slots), NULL);
     buf_destroy(&slots);
 }
 
@@ -225,7 +225,7 @@ moves_export_answered(struct moves_export *a, char *why, size_t size)
             snprintf(why, size, "ERR Node %s: %s", l->status.dest, l->status.why);
     }
     for (struct leaving *l = a->first; l; l = l->next) {
-        l->cancels |= l->asked && why[0]; /* also one that may have been taken after all */
+        l->cancels |= l->asked && why[0]; /* also one that its target may have accepted after all */
         l->asked = false;
     }
     return true;

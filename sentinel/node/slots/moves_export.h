@@ -1,18 +1,19 @@
-/* moves_away.h - own slots that other nodes bring to themselves (moves.h), as far as their agents tell.
+/* moves_export.h - the source's side of atomic slot migration (moves.h): requests moves, tracks the
+ * target's reports, and cancels.
  *
- *     SENTINEL NODE TAKE id source slots     said to the agent of the node that is to have them, which
- *                                            answers with the move's line (moves_text.h), or an error
- *     SENTINEL NODE LEAVES line              said by that agent, again and again until the move is over:
- *                                            `id state`, which this one has noted now; or `id cancel`
+ *     SENTINEL NODE TAKE id source slots     to the target's agent, which answers with the move's
+ *                                            status line (moves_status.h), or an error
+ *     SENTINEL NODE LEAVES line              from that agent, repeatedly until the move is over.
+ *                                            The answer is `id state`, or `id cancel`
  *
- * So both nodes can begin a move and end it, and the node that takes the slots decides. A message that
- * gets lost is followed by the next one.
+ * So either node can begin or cancel a move, and the target decides. The next report replaces one
+ * that was lost.
  *
- * The own node serves the slots again only behind a strike (release.h), when the other node's program has gone,
- * or has said nothing for some seconds.
+ * If the target's program has disconnected, or is silent for some seconds, this node serves the
+ * slots again, but only after it has raised the fencing counter (release.h).
  *
- * Process: sentinel, as a cluster's node. Fails: a move of which nothing is heard any more is taken for
- * failed, until something is heard.
+ * Process: sentinel, as a cluster's node. Fails: a move without reports counts as failed until
+ * another report arrives.
  */
 #ifndef KVSTASH_NODE_SLOTS_MOVES_EXPORT_H
 #define KVSTASH_NODE_SLOTS_MOVES_EXPORT_H
@@ -27,22 +28,24 @@ void moves_export_close(struct moves_export *a);
 /* Each turn. */
 void moves_export_turn(struct moves_export *a);
 
-/* Asks nodes to take own slots: their names, each followed by ranges, ended by NULL. False: nobody was
- * asked; why, as clients are told. */
+/* Asks other nodes to import slots of this one. words: node IDs, each followed by ranges, ended by
+ * NULL. False: no node was asked, and `why` is the error reply. */
 bool moves_export_ask(struct moves_export *a, char *const *words, char *why, size_t size);
-/* Have all that were asked answered? why: "": they take the slots. If one refuses, all are to stop. */
+/* Have all targets answered? `why` is "" if they accept. If one refuses, all these moves are
+ * cancelled. */
 bool moves_export_answered(struct moves_export *a, char *why, size_t size);
 
-/* A line has come. Puts the answer into text. False: it is no line. */
+/* Handles a target's status line, and puts the answer into `text`. False: the line is invalid. */
 #define MOVES_ANSWER (SENTINEL_ID + 16)
 bool moves_export_take_status(struct moves_export *a, const char *line, char text[MOVES_ANSWER]);
 
-/* All, or the one with this name, are to stop, as far as they are not over. Returns how many. */
+/* Asks to cancel all unfinished moves, or the one with this ID. Returns how many. */
 unsigned moves_export_cancel(struct moves_export *a, const char *id);
-/* Has another node not said yet that it has stopped? */
+/* Is a cancellation still waiting for its target's confirmation? */
 bool moves_export_cancels(const struct moves_export *a);
 
-/* The newest, or the next older one; NULL: there is none. */
-const struct moves_status *moves_export_next(const struct moves_export *a, const struct moves_status *f);
+/* Returns the next older move after `f`, or with NULL the newest. NULL: there is none. */
+const struct moves_status *moves_export_next(
+    const struct moves_export *a, const struct moves_status *f);
 
 #endif

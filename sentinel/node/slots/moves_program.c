@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define ERROR_MAX 512u /* bytes of what it complains of */
-#define NOT_FOUND 127  /* a shell's status for that */
+#define ERROR_MAX 512u /* bytes of its standard error */
+#define NOT_FOUND 127  /* a shell's exit status for a missing program */
 
 static void
 hang_up(struct moves_program *p)
@@ -50,13 +50,13 @@ moves_program_close(struct moves_program *p)
     buf_destroy(&p->error);
 }
 
-/* ---- what is said ---------------------------------------------------------------------------- */
+/* ---- input and output ------------------------------------------------------------------------ */
 
 void
 moves_program_send(struct moves_program *p, const char *word)
 {
     ssize_t n = p->in >= 0 ? write(p->in, word, strlen(word)) : 0;
-    (void)n; /* a program that has ended is heard of */
+    (void)n; /* the child watcher reports a program that has exited */
 }
 
 void
@@ -110,11 +110,11 @@ read_error(struct ev_loop *loop, ev_io *io, int events)
         buf_append(&p->error, text, (size_t)n);
 }
 
-/* What it said last, without its name. */
+/* Returns the child's error message, without the program's name. */
 static const char *
 last_error(struct moves_program *p, int status, char text[2 * ERROR_MAX])
 {
-    read_error(p->loop, &p->err_io, EV_READ); /* what came with the end */
+    read_error(p->loop, &p->err_io, EV_READ); /* output from just before the exit */
     size_t n = buf_pending(&p->error);
     if (status == NOT_FOUND)
         return "cannot find the program " MOVES_PROGRAM;
@@ -139,9 +139,9 @@ ended(struct ev_loop *loop, ev_child *child, int events)
     p->ended(p->arg, why);
 }
 
-/* ---- its start ------------------------------------------------------------------------------- */
+/* ---- starting the child ---------------------------------------------------------------------- */
 
-/* The program stands beside this one, or where the user's programs are. */
+/* Looks for the program in the directory of this executable, and then in PATH. */
 static _Noreturn void
 exec_program(char **argv, const char *password, const int fd[3], pid_t parent)
 {
@@ -169,7 +169,8 @@ exec_program(char **argv, const char *password, const int fd[3], pid_t parent)
 }
 
 static void
-listen_to(struct moves_program *p, ev_io *io, int fd, void (*on_output)(struct ev_loop *, ev_io *, int))
+listen_to(
+    struct moves_program *p, ev_io *io, int fd, void (*on_output)(struct ev_loop *, ev_io *, int))
 {
     fcntl(fd, F_SETFL, O_NONBLOCK);
     ev_io_init(io, on_output, fd, EV_READ);

@@ -23,7 +23,7 @@ struct moves_saved {
     struct sentinel *sentinel;
     struct checked_move *all; /* of this round */
     unsigned count, checked;
-    uint64_t epoch; /* of the own group when the round began */
+    uint64_t epoch; /* of this node's group when the round began */
     int64_t number; /* of the save that contains them all */
     int64_t asked_ms;
     bool asks, changes; /* an answer of the server is due; one of etcd */
@@ -123,7 +123,8 @@ moves_saved_ask(struct moves_saved *w)
     w->asked_ms = clock_ms();
     if (w->checked < w->count) {
         const struct stored_map_unsaved *move = &w->all[w->checked].move;
-        own_server_send_slots(w->sentinel, moves_saved_answered, w, "RECEIVED", &move->slots, move->receipt);
+        own_server_send_slots(
+            w->sentinel, moves_saved_answered, w, "RECEIVED", &move->slots, move->receipt);
     } else if (own_server) {
         peer_ask(own_server, moves_saved_answered, w, "KVSTASH", "RECEIVED", NULL);
     }

@@ -1,17 +1,18 @@
 /* moves_saved.h - the target of a move tells the source when the keys are on its disk.
  *
- * The change that gives the slots to the target also lists them as unsaved (roster_unsaved), and no
- * node deletes copies of such slots (moves_sweep.h). The agent of the target's primary then
+ * The change that gives the slots to the target also lists them as unsaved (stored_map_unsaved),
+ * and no node deletes copies of such slots (moves_cleanup.h). The agent of the target's primary
+ * then
  *
  *     1. shows its server the receipt of each such move (replication/cluster/slot_saves.h)
  *     2. waits until the server has saved
  *     3. takes these moves off the list, all in one change
  *
  * If the shard has lost the keys meanwhile, only former owners have them. Step 3 then also ends
- * their leftovers, so that they keep the keys and report them as strays (strays.h).
+ * their leftovers, so that they keep the keys and report them as strays (stray_keys.h).
  *
  * Agents of 0.9.0 ignore the list and drop it when they write the roster, as each new primary does
- * (home.c); nobody waits then.
+ * (own_server.c); nobody waits then.
  *
  * Process: sentinel, as a cluster's node. Crash: the next agent or primary begins at step 1.
  */

@@ -1,4 +1,4 @@
-/* moves_text.c - see moves_text.h. */
+/* moves_status.c - see moves_status.h. */
 #include "sentinel/node/slots/moves_status.h"
 
 #include <inttypes.h>

@@ -1,20 +1,21 @@
-/* offers.h - a slot without keys has its new master as soon as its move begins.
+/* offers.h - takes over an empty slot from its owner as soon as its key-by-key migration begins.
  *
- * A program that moves a slot says IMPORTING to the new master and MIGRATING to the old one, moves the keys,
- * and then tells all masters who has the slot. With keys that takes two transactions: the mark, and the new
- * owner. Without keys MIGRATING does it all, in one:
+ * A resharding tool sends IMPORTING to the target and MIGRATING to the source, moves the keys, and
+ * then sends the new owner to all primaries. With keys that takes two etcd transactions: one for
+ * the mark, one for the owner. For an empty slot MIGRATING does it all in one:
  *
- *     1. the old master releases the slot (release.h), and offers it to the new one (tasks_slots.c)
- *     2. the new master, if it was told IMPORTING, enters itself as the owner, serves, and tells all nodes
- *     3. the old master sends the waiting clients there, and answers the order
+ *     1. the source releases the slot (release.h), and offers it to the target (tasks_slots.c)
+ *     2. the target, if it got IMPORTING, records itself as owner, serves, and notifies all nodes
+ *     3. the source redirects the paused clients there, and replies to the command
  *
- * If anything speaks against it, the slot is marked like any other, and the change that does so strikes: an offer
- * that is late is void then. Only behind that the old master serves the slot again.
+ * If that fails, the slot is marked like any other. That transaction raises the fencing counter,
+ * which voids a late offer. Only then does the source serve the slot again.
  *
- *     SENTINEL NODE OFFER slot group strikes record     its consent (release.h). OK: the slot is taken; WAIT: ask
- *                                                       again; or an error
+ *     SENTINEL NODE OFFER slot group fence record     the source's consent (release.h). OK: the
+ *                                                     slot is taken; WAIT: ask again; or an error
  *
- * Process: sentinel, as a cluster's node. Crash: if the old master's agent dies, the next one has its server go on.
+ * Process: sentinel, as a cluster's node. Crash: if the source's agent dies, the next one has its
+ * server resume the slot.
  */
 #ifndef KVSTASH_SENTINEL_OFFERS_H
 #define KVSTASH_SENTINEL_OFFERS_H

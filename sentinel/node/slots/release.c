@@ -15,26 +15,25 @@
 #include "sentinel/node/tasks/tasks.h"
 #include "lib/topology/slot_rules.h"
 
-#define LEFT_MS 1000   /* nobody asks for it any more */
-#define WATCH_MS 300   /* from one look for slots that wait in vain to the next */
-#define UNREAD_MAX 16u /* questions that the own server has not answered */
+#define LEFT_MS 1000   /* a release that nobody polls for so long is abandoned */
+#define WATCH_MS 300   /* between two checks for stuck handovers */
+#define UNREAD_MAX 16u /* requests that this node's server has not answered */
 
 struct release {
     struct release *next;
     struct sentinel *sentinel;
-    struct slot_set slots;    /* one; or all that are to be nobody's */
-    char to[SENTINEL_ID + 1]; /* the group that gets it; the own one: nobody */
+    struct slot_set slots;    /* one slot, or all that become unassigned */
+    char to[SENTINEL_ID + 1]; /* the target group; this node's group: unassigned */
     enum {
-        SERVED, /* the server is to have the slots' clients wait, and to count the keys, */
-        PAUSES,  /* and has been told so */
-        DRAINS, /* it has some, serves them, and they go first (drain.h) */
+        SERVED, /* the server has yet to pause the slots and count their keys */
+        PAUSES, /* KVSTASH RELEASE was sent */
+        DRAINS, /* the server has keys, and serves them while they migrate (drain.h) */
         READY,
     } step;
-    bool marked;     /* the server cannot let clients wait; by the mark no new key comes */
-    unsigned unread; /* answers of the server that are still to come */
-    uint64_t
-        epoch; /* under which it leads: once another one has led, it does not hold them any more */
-    int64_t asked_ms; /* when somebody asked for it last */
+    bool marked;      /* the server cannot pause slots; the MIGRATING mark keeps new keys out */
+    unsigned unread;  /* answers of the server that are still to come */
+    uint64_t epoch;   /* of this primary; a failover ends the pause */
+    int64_t asked_ms; /* when a caller last polled */
 };
 
 /* ---- the list -------------------------------------------------------------------------------- */
@@ -56,7 +55,7 @@ release_forget(struct sentinel *s)
     }
 }
 
-/* Another process may serve there now, without a map, or is about to keep the slots. */
+/* The server may have restarted without a map, or may be about to resume the slots. */
 void
 release_lost(struct sentinel *s)
 {
@@ -75,10 +74,10 @@ release_keep(struct sentinel *s, const struct slot_set *slots)
     own_server_send_slots(s, NULL, NULL, "KEEP", slots, NULL);
 }
 
-/* ---- clients wait ---------------------------------------------------------------------------- */
+/* ---- pausing slots --------------------------------------------------------------------------- */
 
-/* How many keys the server has there. A server of an earlier version does not know the order. It ceases to serve
- * slots that are to be nobody's when it gets the map. */
+/* The reply is the number of keys in the slots. A server of an earlier version does not know the
+ * command; it stops serving unassigned slots when it gets the map. */
 static void
 release_answered(void *arg, const struct resp_value *v)
 {
@@ -89,17 +88,17 @@ release_answered(void *arg, const struct resp_value *v)
         return;
     r->marked = v->type == RESP_ERROR && strstr(v->text, "unknown subcommand");
     if (v->type != RESP_INT && !r->marked) {
-        r->step = SERVED; /* it is to be asked again, as they may wait already */
+        r->step = SERVED; /* ask again: the slots may be in another handover */
     } else if (drops || (!r->marked && !slot_must_drain(v->integer))) {
         r->step = READY;
     } else {
         r->step = DRAINS;
         own_server_send_slots(s, NULL, NULL, "KEEP", &r->slots, NULL);
     }
-    tasks_turn(s); /* it may wait for that */
+    tasks_turn(s); /* a task may be waiting for this */
 }
 
-/* NULL: another group is to get them. */
+/* NULL: the slots are being released to another group. */
 static struct release *
 release(struct sentinel *s, const struct slot_set *slots, const char *to)
 {
@@ -118,7 +117,8 @@ release(struct sentinel *s, const struct slot_set *slots, const char *to)
     if (strcmp(r->to, to) != 0)
         return NULL;
     r->asked_ms = clock_ms();
-    if (r->step == SERVED && primary && own_server_send_slots(s, release_answered, r, "RELEASE", slots, primary->id)) {
+    if (r->step == SERVED && primary &&
+        own_server_send_slots(s, release_answered, r, "RELEASE", slots, primary->id)) {
         r->step = PAUSES;
         r->unread++;
     }
@@ -138,8 +138,9 @@ release_one(struct sentinel *s, int slot, const char *to)
     return release(s, &slots, to);
 }
 
-/* A change under way may be a strike, behind which the server serves the slots again. Other nodes
- * can read it before this one has the answer, and would take a consent for newer than that. */
+/* A pending transaction may raise the fencing counter, after which the server serves the slots
+ * again. Other nodes can read the new counter before this one has etcd's answer, and would take a
+ * consent for newer than the fencing. */
 static bool
 is_ready(const struct release *r)
 {
@@ -155,7 +156,7 @@ release_slot(struct sentinel *s, int slot, const char *to, const char **why)
         enum request_result result = drain_slot(s, slot, to, !r->marked, why);
         if (result != REQUEST_DONE)
             return result;
-        r->step = r->marked ? READY : SERVED; /* once more, without keys */
+        r->step = r->marked ? READY : SERVED; /* pause again, now without keys */
     }
     return !r ? REQUEST_REFUSED : is_ready(r) ? REQUEST_DONE : REQUEST_WAITS;
 }
@@ -184,9 +185,9 @@ release_dropped(struct sentinel *s, const struct stored_map *next)
     return !r || r->step != READY;
 }
 
-/* ---- clients that wait in vain --------------------------------------------------------------- */
+/* ---- stuck handovers ------------------------------------------------------------------------- */
 
-/* Nobody can take them any more by what the server has promised. */
+/* After the fencing no node can take the slots on the strength of the earlier release. */
 static void
 fenced(struct sentinel *s, void *arg, const char *wrong)
 {
@@ -197,13 +198,13 @@ fenced(struct sentinel *s, void *arg, const char *wrong)
     stored_map_slots(&n->map, node_own_group(s), &own);
     slot_set_keep(&n->stuck, &own);
     if (wrong || slot_set_count(&n->stuck) == 0)
-        return; /* again in a later turn */
+        return; /* a later turn tries again */
     log_notice("%u slots that were being handed over stay on this node: no other node took them",
         slot_set_count(&n->stuck));
     release_keep(s, &n->stuck);
 }
 
-/* The slots whose clients have waited for too long; nothing: there are none. */
+/* The reply lists the slots whose handover is stuck, or is empty. */
 static void
 take_stuck(void *arg, const struct resp_value *v)
 {
@@ -228,8 +229,8 @@ release_turn(struct sentinel *s)
 
 /* ---- consent --------------------------------------------------------------------------------- */
 
-/* It counts only if nobody has struck since before it was asked for: its owner's agent may have been restarted
- * meanwhile, and serve the slot again. So may another master of its group. */
+/* A consent is valid only if the fencing counter is the same as before the request: the owner's
+ * agent may have restarted and resumed the slot. A new primary of that group may serve it too. */
 void
 consent_begin(const struct sentinel *s, int slot, struct consent *c)
 {

@@ -25,7 +25,7 @@
 
 struct restore {
     struct sentinel *sentinel;
-    struct peer *server; /* during a pass; MIGRATE would block the connection of home.h */
+    struct peer *server; /* during a pass; MIGRATE would block the connection of own_server.h */
     int64_t found_ms;    /* when the file was found; 0: it was not */
     int64_t next_ms, warned_ms;
     int slot;
@@ -186,7 +186,8 @@ restore_turn(struct restore *r)
     struct sentinel *s = r->sentinel;
     if (r->awaits_libraries)
         send_libraries(r);
-    if (r->server || clock_ms() < r->next_ms || s->node->state != NODE_MEMBER || !node_is_primary(s))
+    if (r->server || clock_ms() < r->next_ms || s->node->state != NODE_MEMBER ||
+        !node_is_primary(s))
         return;
     if (access(KEPT_RESTORED_KEYS, F_OK) != 0) {
         end_pass(r);
@@ -194,7 +195,8 @@ restore_turn(struct restore *r)
     }
     if (!r->found_ms)
         r->found_ms = clock_ms();
-    if (!stray_keys_are_counted(s, r->found_ms)) /* an earlier count may have seen half of the load */
+    /* an earlier count may have seen half of the load */
+    if (!stray_keys_are_counted(s, r->found_ms))
         return;
     r->slot = -1;
     r->failed[0] = '\0';

@@ -1,4 +1,4 @@
-/* restore.h - after --restore-from, sends stray keys (strays.h) to the owners of their slots.
+/* restore.h - after --restore-from, sends stray keys (stray_keys.h) to the owners of their slots.
  *
  * The server leaves the file KEPT_RESTORED_KEYS when it has loaded a backup. While that exists, the
  * primary goes through the slots with stray keys, and has its server MIGRATE them without REPLACE.

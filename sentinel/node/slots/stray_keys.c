@@ -1,4 +1,4 @@
-/* strays.c - see strays.h. */
+/* stray_keys.c - see stray_keys.h. */
 #include "sentinel/node/slots/stray_keys.h"
 
 #include <inttypes.h>
@@ -88,7 +88,8 @@ stray_keys_are_counted(struct sentinel *s, int64_t since_ms)
     if (x->counted_ms >= since_ms)
         return true;
     /* after a reconnection no answer is due, whatever `asks` says */
-    if (own_server && own_server_has_map(s, own_server_map_version(s)) && !(x->asks && peer_pending(own_server) > 0)) {
+    if (own_server && own_server_has_map(s, own_server_map_version(s)) &&
+        !(x->asks && peer_pending(own_server) > 0)) {
         x->asks = true;
         x->asked_ms = clock_ms();
         peer_ask(own_server, take_foreign, s, "KVSTASH", "CLEAR", NULL);

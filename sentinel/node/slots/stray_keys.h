@@ -1,4 +1,5 @@
-/* strays.h - finds keys of other nodes' slots that no migration has left on the own server.
+/* stray_keys.h - finds and reports keys on this node that belong to other nodes' slots, and that no
+ * migration explains.
  *
  * They come from a file that is older than a migration, such as a restored backup. Clients cannot
  * reach them, and only an administrator knows whether they are the only copy or outdated. So they

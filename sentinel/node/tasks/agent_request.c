@@ -1,4 +1,4 @@
-/* ask.c - see ask.h. */
+/* agent_request.c - see agent_request.h. */
 #include "sentinel/node/tasks/agent_request.h"
 
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "sentinel/node/tasks/tasks.h"
 
 #define ANSWER_MS 3000
-#define AGAIN_MS 30 /* at most, from an answer to the next question */
+#define AGAIN_MS 30 /* the longest delay from a reply to the next request */
 
 static void
 request_end(struct agent_request *a, enum request_result result, const char *text)
@@ -25,7 +25,7 @@ request_lost(void *arg, const char *why)
 {
     struct agent_request *a = &((struct sentinel *)arg)->node->ask;
     if (a->asked_ms)
-        request_end(a, REQUEST_LOST, why); /* it may be the peer's */
+        request_end(a, REQUEST_LOST, why); /* first, because the peer may own `why` */
     peer_close(a->peer);
     a->peer = NULL;
 }
@@ -52,8 +52,8 @@ connect_to(struct sentinel *s, const struct stored_node *to)
     struct endpoint at;
     endpoint_set(&at, to->ip, to->bus, false);
     snprintf(a->id, sizeof a->id, "%s", to->id);
-    a->peer = node_connect(
-        s, &at, s->settings.tls_port != 0, &(struct peer_callbacks){.lost = request_lost, .arg = s});
+    a->peer = node_connect(s, &at, s->settings.tls_port != 0,
+        &(struct peer_callbacks){.lost = request_lost, .arg = s});
 }
 
 void
@@ -97,7 +97,7 @@ agent_request_send(struct sentinel *s, const struct stored_node *to, const char 
         connect_to(s, to);
     a->asked_ms = clock_ms();
     snprintf(digits, sizeof digits, "%d", slot);
-    peer_ask(
-        a->peer, request_answered, s, "SENTINEL", "NODE", what, digits, more[0], more[1], more[2], NULL);
+    peer_ask(a->peer, request_answered, s, "SENTINEL", "NODE", what, digits, more[0], more[1],
+        more[2], NULL);
     return REQUEST_WAITS;
 }

@@ -1,7 +1,9 @@
-/* ask.h - the agent of another node is asked about a slot, for the order under way (tasks.h).
+/* agent_request.h - sends a request about a slot to another node's agent, for the current task
+ * (tasks.h).
  *
- * One question at a time. It is asked again as long as the answer is WAIT: at once, then less often. An answer to an earlier question
- * never counts: the connection is closed before the next one.
+ * One request runs at a time. The agent repeats it as long as the reply is WAIT: at once, then less
+ * often. A reply to an earlier request never counts: if one is outstanding, the agent closes the
+ * connection first.
  *
  * Process: sentinel, as a cluster's node. Fails: returned.
  */
@@ -11,30 +13,30 @@
 #include "sentinel/node/stored_map.h"
 #include "sentinel/peer.h"
 
-/* How something goes that is called again and again until it does not wait. */
+/* The result of a function that the caller repeats as long as it returns REQUEST_WAITS. */
 enum request_result {
     REQUEST_WAITS,
     REQUEST_DONE,
     REQUEST_REFUSED,
-    REQUEST_LOST, /* nobody has answered */
+    REQUEST_LOST, /* no reply came */
 };
 
 struct agent_request {
     struct peer *peer;
-    char id[SENTINEL_ID + 1]; /* the node to which it leads */
-    const char *what;         /* the question; */
-    int64_t begun_ms;         /* when it was first asked, */
-    int64_t asked_ms;         /* and last; 0: the answer to that has come: */
+    char id[SENTINEL_ID + 1]; /* the node at the other end */
+    const char *what;         /* the subcommand */
+    int64_t begun_ms;         /* when it was first sent */
+    int64_t asked_ms;         /* when it was last sent; 0: the reply has come */
     int64_t answered_ms;
     enum request_result result;
     char text[160];
 };
 
-/* SENTINEL NODE what slot more ... to that node. more: three words, or fewer, ended by NULL. text: what it has
- * answered, or why it has not. */
-enum request_result agent_request_send(struct sentinel *s, const struct stored_node *to, const char *what, int slot,
-    const char *const more[3], const char **text);
-/* A new order begins. */
+/* Sends `SENTINEL NODE what slot more ...` to that node. more: three words, or fewer and then NULL.
+ * *text gets the reply, or the reason why none came. */
+enum request_result agent_request_send(struct sentinel *s, const struct stored_node *to,
+    const char *what, int slot, const char *const more[3], const char **text);
+/* Forgets the previous request, as when a new task begins. */
 void agent_request_reset(struct sentinel *s);
 
 #endif

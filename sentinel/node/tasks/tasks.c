@@ -19,14 +19,14 @@
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 
-#define WAKE "KVSTASH_WAKE" /* number of the eventfd; also in agent/program.h */
+#define WAKE "KVSTASH_WAKE" /* number of the eventfd; also in agent/subprocess.h */
 #define IDLE_S 0.1
-#define BUSY_S 0.004     /* redis-cli orders the next one at once, */
-#define BUSY_MS 1000     /* for so long behind the last one; */
-#define MOVING_S 0.001   /* and several for each slot that it moves, */
-#define MOVING_MS 50     /* with less than that in between */
-#define PATIENCE_MS 9000 /* the server waits little longer, */
-#define LEAVE_MS 30000 /* also for nodes that leave: another one may have to take the engine over */
+#define BUSY_S 0.004   /* the poll interval after a task: redis-cli sends the next at once */
+#define BUSY_MS 1000   /* BUSY_S applies for so long after a task */
+#define MOVING_S 0.001 /* the poll interval while redis-cli moves slots, with several tasks each */
+#define MOVING_MS 50   /* such tasks come less than this apart */
+#define PATIENCE_MS 9000 /* of a task; the server waits a little longer */
+#define LEAVE_MS 30000 /* the same for RESET and FORGET: another node may have to take etcd over */
 #define REFUSED_MS 2000
 
 static void run_task(struct sentinel *s);
@@ -75,16 +75,17 @@ fetch_task(struct sentinel *s)
 {
     struct task *t = s->node->task;
     struct peer *own_server = own_server_peer(s);
-    if (!own_server || t->step != STEP_NONE || (t->refused_ms && clock_ms() - t->refused_ms < REFUSED_MS))
+    if (!own_server || t->step != STEP_NONE ||
+        (t->refused_ms && clock_ms() - t->refused_ms < REFUSED_MS))
         return;
     if (t->asks && peer_pending(own_server) > 0)
-        return; /* behind a new connection no answer comes */
+        return; /* a request is outstanding, and no reconnect has dropped it */
     t->asks = true;
     t->woken = false;
     peer_ask(own_server, take_task, s, "KVSTASH", "TASK", NULL);
 }
 
-/* Tells the server how it went, and asks for the next one. */
+/* Sends the result to the server, and fetches the next task. */
 static void
 answer_task(struct sentinel *s, const char *how)
 {
@@ -95,8 +96,9 @@ answer_task(struct sentinel *s, const char *how)
     t->step = STEP_ANSWERS;
     t->how = how;
     if (!own_server || s->node->leaves_ms)
-        return; /* in a later turn, or process */
-    peer_ask(own_server, NULL, NULL, "KVSTASH", "TASK", t->id, how, t->text[0] ? t->text : NULL, NULL);
+        return; /* a later turn answers, or the restarted agent */
+    peer_ask(
+        own_server, NULL, NULL, "KVSTASH", "TASK", t->id, how, t->text[0] ? t->text : NULL, NULL);
     t->step = STEP_NONE;
     t->since_ms = clock_ms();
     fetch_task(s);
@@ -109,7 +111,7 @@ tasks_fail(struct sentinel *s, const char *format, ...)
     char text[TEXT_MAX];
     va_list ap;
     va_start(ap, format);
-    vsnprintf(text, sizeof text, format, ap); /* it may have parts of t->text */
+    vsnprintf(text, sizeof text, format, ap); /* the arguments may point into t->text */
     va_end(ap);
     memcpy(t->text, text, sizeof text);
     log_notice("CLUSTER %s: %s", t->words[0], t->text);
@@ -117,7 +119,7 @@ tasks_fail(struct sentinel *s, const char *format, ...)
     answer_task(s, "failed");
 }
 
-/* It is through; the answer waits for the server's new map. */
+/* The answer waits until the new map was sent to the server. */
 void
 tasks_succeed(struct sentinel *s)
 {
@@ -140,7 +142,7 @@ tasks_edited(struct sentinel *s, void *arg, const char *wrong)
     if (wrong) {
         tasks_fail(s, "%s", wrong);
     } else {
-        s->node->task->text[0] = '\0'; /* by an older roster it was refused */
+        s->node->task->text[0] = '\0'; /* an attempt on an older map may have left an error */
         tasks_succeed(s);
     }
 }
@@ -180,18 +182,20 @@ static void
 caught_up(struct sentinel *s, void *arg, const char *wrong)
 {
     (void)arg;
-    (void)wrong; /* then it begins with what this node has, and each step looks anew */
+    (void)wrong; /* then the task starts with this node's map; each step checks again */
     run_task(s);
 }
 
-/* redis-cli orders one step after the other from all nodes. This one has heard then that the map
- * has changed, and need not try in vain with an old one, which would cost the engine a write. */
+/* Reads the map before a task if another node has announced a newer one. That is common, because
+ * redis-cli sends each step to all nodes in turn. An attempt with the old map would fail, and cost
+ * etcd a write. */
 static bool
 is_behind(struct sentinel *s)
 {
     struct task *t = s->node->task;
     const struct node *n = s->node;
-    bool behind = !t->now.begun && n->state == NODE_MEMBER && n->notified_revision > n->map.revision;
+    bool behind = !t->now.begun && n->state == NODE_MEMBER &&
+        n->notified_revision > n->map.revision;
     t->now.begun = true;
     if (behind) {
         t->step = STEP_RUNS;
@@ -260,7 +264,7 @@ tasks_turn(struct sentinel *s)
     }
 }
 
-/* How soon the next turn comes. */
+/* Sets the time until the next call of tasks_turn. */
 static void
 set_pace(struct sentinel *s)
 {
@@ -321,7 +325,7 @@ tasks_close_fds(struct sentinel *s)
             close((int)first);
         first += (int)first == wake->fd;
     } else {
-        unsetenv(WAKE); /* its number will be another file's */
+        unsetenv(WAKE); /* another file will get that descriptor */
     }
     close_range(first, ~0U, 0);
 }

@@ -1,18 +1,20 @@
-/* tasks.h - what clients order with CLUSTER commands: the own server hands it over, and gets the answer.
+/* tasks.h - fetches clients' CLUSTER commands (tasks) from the server, runs them, and answers.
  *
- *     KVSTASH TASK                 id and words of the next one; nothing: there is none
- *     KVSTASH TASK id done [text]  or: failed text
+ *     KVSTASH TASK                 returns ID and arguments of the next task, if there is one
+ *     KVSTASH TASK id done [text]  sends the result; or: failed text
  *
- * The server says through an eventfd that it has one (agent/program.h). Without that, as with a server of an
- * earlier version, the agent asks again and again.
+ * Changes of search indexes and ACL users, and the server's planned stops, are tasks too.
  *
- * One is done after the other. The answer goes out when the own server goes by the new map, so the client sees
- * what it has done.
+ * The server signals a new task through an eventfd (agent/subprocess.h). Without that, as with a
+ * server of an earlier version, the agent polls.
  *
- * A node that is about to leave takes and answers none: the next process does, which begins then.
+ * The agent runs one task at a time. The server gets the result after the new map, so the client
+ * sees the effect of its command.
  *
- * Process: sentinel, as a cluster's node. Crash: tasks without an answer are handed over again, so each
- * may begin a second time.
+ * A node that is leaving its cluster neither fetches nor answers tasks; the restarted agent does.
+ *
+ * Process: sentinel, as a cluster's node. Crash: the server hands unanswered tasks over again, so
+ * each may begin a second time.
  */
 #ifndef KVSTASH_SENTINEL_TASKS_H
 #define KVSTASH_SENTINEL_TASKS_H
@@ -21,10 +23,10 @@
 
 void tasks_open(struct sentinel *s);
 void tasks_close(struct sentinel *s);
-/* Goes on with the task, if something has changed that it may wait for. */
+/* Continues the current task. Call it when something has changed that the task may wait for. */
 void tasks_turn(struct sentinel *s);
-/* Before this process becomes the next one: closes all descriptors but the standard ones and the
- * server's eventfd, which the environment names to that one, too. */
+/* Before exec: closes all descriptors but the standard ones and the server's eventfd, which the new
+ * program also finds through the environment. */
 void tasks_close_fds(struct sentinel *s);
 
 #endif

@@ -1,11 +1,13 @@
-/* tasks_catalog.c - a client changes a search index of the cluster, or has flushed a shard.
+/* tasks_catalog.c - applies a client's change of a search index, or a flush, to the cluster's
+ * catalog.
  *
  *     CATALOG digest command    applies the command, in base64, if the catalog has this digest.
- *                               If not, the answer is OUTDATED, once the own server has caught up
- *     CATALOG 0                 drops all indexes if all shards were flushed within the node timeout
+ *                               If not, answers OUTDATED once this node's server has caught up
+ *     CATALOG 0                 drops all indexes if all shards were flushed no longer than
+ *                               cluster-node-timeout ago
  *
- * The agent asks all living servers before the change, because an older version must not get an
- * index, and after it, so that the client finds the change on any node.
+ * The agent asks all live servers for their catalog's digest before the change, because an older
+ * version must not get an index, and after it, so that the client finds the change on any node.
  *
  * Process: sentinel, as a cluster's node. Crash: the catalog names the task that wrote it last.
  */
@@ -22,18 +24,18 @@
 #include "sentinel/node/node_primaries.h"
 #include "sentinel/node/tasks/tasks_own.h"
 
-/* From the task's beginning; a silent server does not hold it up for longer. */
+/* Both count from the task's start. A silent server delays the task no longer. */
 #define CHECK_MS 3000
 #define SPREAD_MS 7000
 
-/* What one server has answered to KVSTASH CATALOG. */
+/* One server's reply to KVSTASH CATALOG. */
 struct probe {
-    struct peer *peer; /* NULL: it is away */
+    struct peer *peer; /* NULL: it is down, or has replied with an error */
     struct endpoint at;
     bool is_own, has_slots;
     bool has_answered, is_old;
     uint64_t digest;
-    int64_t flushed_ms; /* ago; -1: never */
+    int64_t flushed_ms; /* the time since its last flush; -1: never */
 };
 
 struct catalog_change {
@@ -41,7 +43,7 @@ struct catalog_change {
     uint64_t base;      /* the digest that the server has checked the command against */
     struct buf command; /* empty for a flush */
     char name[CATALOG_TASK_BYTES];
-    uint64_t awaited; /* a transaction */
+    uint64_t awaited; /* the number of the transaction that it waits for */
     bool has_sent, is_outdated;
     unsigned count;
     struct probe probes[];

@@ -1,4 +1,4 @@
-/* tasks_moves.c - see tasks_own.h. */
+/* tasks_moves.c - runs CLUSTER MIGRATION: starts, cancels and lists slot moves. See tasks_own.h. */
 #include "sentinel/node/tasks/tasks_own.h"
 
 #include <stdio.h>
@@ -6,7 +6,7 @@
 
 #include "sentinel/node/slots/moves.h"
 
-/* Other nodes take own slots, and have to agree. */
+/* EXPORT: other nodes import slots of this node, and have to agree. */
 static void
 give_slots(struct sentinel *s)
 {
@@ -21,7 +21,7 @@ give_slots(struct sentinel *s)
         tasks_succeed(s);
 }
 
-/* Answers how many moves end. */
+/* Answers with the number of cancelled moves. */
 static void
 cancel_moves(struct sentinel *s, const char *id, bool leave)
 {

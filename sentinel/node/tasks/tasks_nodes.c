@@ -1,4 +1,4 @@
-/* tasks_nodes.c - see tasks_own.h. */
+/* tasks_nodes.c - runs CLUSTER MEET, FORGET, REPLICATE and FAILOVER. See tasks_own.h. */
 #include "sentinel/node/tasks/tasks_own.h"
 
 #include <stdlib.h>
@@ -14,10 +14,11 @@
 #include "sentinel/node/membership/meet.h"
 #include "sentinel/node/node_primaries.h"
 
-#define FORCE_MS 8000 /* a master that has just died is not known to be down yet */
-#define LINK_MS 7000  /* a replica that has just started is told its master, and syncs */
+#define FORCE_MS 8000 /* a primary that has just died is not known to be down yet */
+#define LINK_MS 7000  /* a replica that has just started learns its primary and syncs by then */
 
-/* A node that looks for its cluster gets a map only when it has met enough others. */
+/* A node that is searching for its cluster gets a map only when it has met enough others, so its
+ * answer does not wait for one. */
 static void
 met(struct sentinel *s, const char *wrong)
 {
@@ -39,10 +40,10 @@ tasks_meet(struct sentinel *s)
         tasks_fail(s, "ERR Invalid node address specified: %s:%s", t->words[1] ? t->words[1] : "",
             t->words[1] && t->words[2] ? t->words[2] : "");
     else if (!meet_begin(s, &at, met))
-        t->step = STEP_POLLS; /* another node meets this one just now */
+        t->step = STEP_POLLS; /* another MEET is in progress */
 }
 
-/* Orders of FORGET go to all nodes, one after the other: the first one has done it for all. */
+/* Clients send FORGET to all nodes in turn, but the first node has already done it for all. */
 static const char *
 forget(struct sentinel *s, struct stored_map *r, void *arg)
 {
@@ -89,7 +90,8 @@ has_copy_to_delete(const struct sentinel *s, const char *group)
     for (int slot = -1; left && (slot = slot_set_next(left, slot)) >= 0;) {
         const char *owner = stored_map_owner(r, slot);
         const struct stored_node *primary = owner ? node_primary(s, owner) : NULL;
-        if (stored_map_is_unsaved(r, (unsigned)slot) || (primary && !node_is_down(s, primary, false)))
+        if (stored_map_is_unsaved(r, (unsigned)slot) ||
+            (primary && !node_is_down(s, primary, false)))
             return true;
     }
     return false;
@@ -106,13 +108,15 @@ awaits_deletion(struct sentinel *s, const char *id)
         stored_map_count_slots(r, n->group) > 0 || node_is_down(s, n, true))
         return false;
     struct progress *now = &s->node->task->now;
-    /* After the deletion it joins another shard, and takes its replicas along (slots/emptied.h). */
-    const bool joins = now->awaits_save && s->node->migrates && stored_map_shard_size(r, n->group) > 1;
+    /* After the deletion it joins another shard, and takes its replicas along
+     * (slots/empty_primary.h). */
+    const bool joins = now->awaits_save && s->node->migrates &&
+        stored_map_shard_size(r, n->group) > 1;
     now->awaits_save = joins || has_copy_to_delete(s, n->group);
     return now->awaits_save;
 }
 
-/* The answer waits until the engine can do without the node: mostly it is switched off next. */
+/* The answer waits until etcd can do without the node, because it is usually switched off next. */
 void
 tasks_forget(struct sentinel *s)
 {
@@ -147,7 +151,7 @@ replicate(struct sentinel *s, struct stored_map *r, void *arg)
     if (node_is_primary(s) && stored_map_shard_size(r, own->group) > 1)
         return "ERR Other nodes replicate this one: have them replicate another one first";
     char group[SENTINEL_ID + 1];
-    memcpy(group, primary->group, sizeof group); /* its place may be another one then */
+    memcpy(group, primary->group, sizeof group); /* stored_map_move shifts the entries */
     stored_map_move(r, s->id, group);
     return NULL;
 }
@@ -168,30 +172,29 @@ tasks_primary_knows(const struct member *m)
     return member_is_in(m->group->record.members, m);
 }
 
-/* The engine refuses a change of the master if the group's record has just been written anew, as
- * when another replica has come or gone. True: it has refused, and nobody else changes the
- * master. */
+/* etcd refuses a failover's claim if the shard's record has just been rewritten, as when another
+ * replica has come or gone. Returns true if it has refused, and no other agent runs a failover. */
 static bool
 was_refused(const struct group *g)
 {
     return g->failover.state == FAILOVER_IDLE && !g->record.changing;
 }
 
-/* FORCE and TAKEOVER need the engine's consent as well: it is what keeps an old master from
- * answering. The answer waits for that consent. */
+/* FORCE and TAKEOVER also need etcd to accept the claim, because that keeps an old primary from
+ * serving. The answer waits for it. */
 void
 tasks_failover(struct sentinel *s)
 {
     struct task *t = s->node->task;
     t->step = STEP_POLLS;
     if (s->node->state == NODE_JOINS)
-        return; /* an agent that has just started knows only itself, and would seem to lead */
+        return; /* a newly started agent knows only itself, and would seem to be a primary */
     struct group *g = s->groups;
     struct endpoint at;
     const struct stored_node *own = stored_map_find(&s->node->map, s->id);
     struct member *m = NULL;
     if (!g && own && own->ip[0])
-        return; /* the next turn makes the group */
+        return; /* the next turn creates the group */
     if (own)
         node_endpoint(s, own, &at);
     if (g && own)
@@ -203,8 +206,9 @@ tasks_failover(struct sentinel *s)
     }
     if (m && m != g->primary && !tasks_primary_knows(m))
         return;
-    bool force = t->words[1] != NULL; /* or TAKEOVER */
-    /* It cannot catch up without a link, and nobody tells it its master while a change is open. */
+    bool force = t->words[1] != NULL; /* FORCE or TAKEOVER */
+    /* The replica cannot catch up without a link, and no agent points it to its primary during a
+     * failover. */
     if (m && m != g->primary && !m->link_up && !force) {
         if (clock_ms() - t->since_ms > LINK_MS)
             tasks_fail(s,
@@ -222,7 +226,7 @@ tasks_failover(struct sentinel *s)
     const char *wrong = m ? failover_request(g, m, force)
                           : "ERR You should send CLUSTER FAILOVER to a replica";
     if (node_is_primary(s))
-        tasks_succeed(s); /* by itself, meanwhile: the server takes the order only for a replica */
+        tasks_succeed(s); /* it was promoted meanwhile: only a replica accepts the command */
     else if (wrong && force && m && clock_ms() - t->since_ms < FORCE_MS)
         return;
     else if (wrong)

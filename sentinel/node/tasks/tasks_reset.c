@@ -1,4 +1,5 @@
-/* tasks_reset.c - see tasks_own.h. */
+/* tasks_reset.c - runs CLUSTER RESET, SET-CONFIG-EPOCH, BUMPEPOCH and SAVECONFIG. See tasks_own.h.
+ */
 #include "sentinel/node/tasks/tasks_own.h"
 
 #include <inttypes.h>
@@ -19,10 +20,11 @@
 #include "sentinel/node/node_primaries.h"
 #include "sentinel/node/nodes_conf.h"
 
-#define SILENT_PERIODS 3       /* looks at all nodes, in which each that lives has given a sign */
-#define HANDOVER_MS 5000 /* mostly the group has just got another leader, or node */
+#define SILENT_PERIODS 3 /* every running agent writes a heartbeat within so many periods */
+/* to retry a failover: usually the shard has just got a new primary or node */
+#define HANDOVER_MS 5000
 
-/* While the engine is silent, and in the first moments behind that, nobody is known to be down. */
+/* While etcd is silent, and for a moment afterwards, no node is known to be down. */
 static bool
 lives(const struct sentinel *s, const struct stored_node *n)
 {
@@ -30,7 +32,8 @@ lives(const struct sentinel *s, const struct stored_node *n)
         consensus_away_ms(s, n->id) <= SILENT_PERIODS * consensus_period_ms(s);
 }
 
-/* The engine's other nodes need another member than this one's. True: not yet, or it has failed. */
+/* Hands this node's etcd member over to the remaining nodes. Returns true if the task has to wait,
+ * or has failed. */
 static bool
 etcd_needs_member(struct sentinel *s)
 {
@@ -48,8 +51,8 @@ etcd_needs_member(struct sentinel *s)
     return true;
 }
 
-/* Has the own group a replica that is not known to be down? One whose agent lives may only be out
- * of this node's reach. */
+/* Has this node's shard a replica that is not known to be down? One whose agent runs may only be
+ * out of this node's reach. */
 static bool
 has_replicas(const struct sentinel *s, const struct stored_map *r)
 {
@@ -67,8 +70,8 @@ has_replicas(const struct sentinel *s, const struct stored_map *r)
     return false;
 }
 
-/* A master that leaves hands its replicas over to one of them, which keeps the slots. True: not
- * yet, or it has failed. */
+/* A primary that leaves first fails over to a replica, which keeps the slots and the other
+ * replicas. Returns true if the task has to wait, or has failed. */
 static bool
 hands_over(struct sentinel *s)
 {
@@ -98,8 +101,9 @@ take_out(struct stored_map *r, const char *id)
     stored_map_remove(r, id);
 }
 
-/* Replicas of a master that leaves without handing over are down: nobody would ever lead them. The
- * engine may have been silent since that was decided, so it is looked at again. */
+/* If a primary leaves without a failover, its replicas are down. This edit removes them too,
+ * because they would never get a primary. etcd may have been silent since that decision, so the
+ * edit checks them again. */
 static const char *
 leave(struct sentinel *s, struct stored_map *r, void *arg)
 {
@@ -109,7 +113,7 @@ leave(struct sentinel *s, struct stored_map *r, void *arg)
         return "ERR Other nodes replicate this one";
     snprintf(group, sizeof group, "%s", node_group_in(s, r));
     for (unsigned i = r->count; node_is_primary(s) && i-- > 0;) {
-        memcpy(id, r->nodes[i].id, sizeof id); /* its place is another one's then */
+        memcpy(id, r->nodes[i].id, sizeof id); /* the removal shifts the entries */
         if (strcmp(r->nodes[i].group, group) == 0)
             take_out(r, id);
     }
@@ -117,8 +121,8 @@ leave(struct sentinel *s, struct stored_map *r, void *arg)
     return NULL;
 }
 
-/* The task is handed over once more to the process that begins then, which is alone. Without an
- * engine the others do not learn that it has left, and see it fail. */
+/* The restarted agent, which is alone, gets the task once more. Without etcd the other nodes do not
+ * learn that this one has left, and see it fail. */
 static void
 left(struct sentinel *s, void *arg, const char *wrong)
 {
@@ -180,7 +184,7 @@ tasks_set_epoch(struct sentinel *s)
     tasks_succeed(s);
 }
 
-/* Epochs are the engine's, and no two groups dispute about one. */
+/* Changes nothing: epochs come from etcd, and shards never have a conflict about one. */
 void
 tasks_bump_epoch(struct sentinel *s)
 {

@@ -1,4 +1,4 @@
-/* tasks_slots.c - see tasks_own.h. */
+/* tasks_slots.c - runs CLUSTER ADDSLOTS, DELSLOTS, FLUSHSLOTS and SETSLOT. See tasks_own.h. */
 #include "sentinel/node/tasks/tasks_own.h"
 
 #include <inttypes.h>
@@ -63,16 +63,16 @@ tasks_add_slots(struct sentinel *s)
     tasks_edit_map(s, add_slots);
 }
 
-/* Does its server serve nobody any more? Its agent alone may have died. */
+/* A server whose agent has died may serve until its lease ends. */
 bool
 tasks_is_gone(const struct sentinel *s, const struct stored_node *primary)
 {
     return node_is_down(s, primary, true) && !node_has_lease(s, primary->group);
 }
 
-/* What DELSLOTS names, and all own ones for FLUSHSLOTS. Slots of a master that does not live may
- * be taken from it, too. Those of one that lives stay: a node of Redis would forget whose they
- * are, and hear it again in the next moment. */
+/* Unassigns the slots that DELSLOTS names, or all of this node's for FLUSHSLOTS. DELSLOTS may also
+ * take slots from a dead primary. Those of another live primary stay: a Redis node would forget
+ * their owner, and learn it again a moment later. */
 static const char *
 drop_slots(struct sentinel *s, struct stored_map *r, void *arg)
 {
@@ -88,7 +88,7 @@ drop_slots(struct sentinel *s, struct stored_map *r, void *arg)
             const char *owner = stored_map_owner(r, slot);
             const struct stored_node *primary = owner ? node_primary(s, owner) : NULL;
             bool has = is_primary &&
-                stored_map_is_owner(r, slot, own); /* else they are another master's now */
+                stored_map_is_owner(r, slot, own); /* else another primary has them now */
             if (has || (some && (!primary || tasks_is_gone(s, primary))))
                 stored_map_assign(r, slot, NULL);
         }
@@ -96,7 +96,7 @@ drop_slots(struct sentinel *s, struct stored_map *r, void *arg)
     return NULL;
 }
 
-/* Is the master of a slot that DELSLOTS names down, but may still have a lease? That is over
+/* Is the primary of a slot that DELSLOTS names down, but may still have a lease? That lease ends
  * soon. */
 static bool
 awaits_lease_end(const struct sentinel *s, char *const *words)
@@ -122,7 +122,7 @@ dropped(struct sentinel *s, void *arg, const char *wrong)
     tasks_edited(s, arg, wrong);
 }
 
-/* The own server releases them first. */
+/* This node's server releases the slots first. */
 void
 tasks_drop_slots(struct sentinel *s)
 {
@@ -143,7 +143,7 @@ tasks_drop_slots(struct sentinel *s)
     }
 }
 
-/* The group that SETSLOT names; NULL: there is no such node, or it does not lead. */
+/* Commands name a shard by the ID of its primary. */
 const char *
 tasks_named_group(const struct sentinel *s, const struct stored_map *r, const char *id)
 {
@@ -152,7 +152,7 @@ tasks_named_group(const struct sentinel *s, const struct stored_map *r, const ch
     return primary && strcmp(primary->id, id) == 0 ? n->group : NULL;
 }
 
-/* NULL, if the slot can be marked so. */
+/* Returns NULL if SETSLOT may set this state; else the error. */
 static const char *
 refuse_mark(struct sentinel *s, const struct stored_map *r, char *const *words)
 {
@@ -170,7 +170,8 @@ refuse_mark(struct sentinel *s, const struct stored_map *r, char *const *words)
     return NULL;
 }
 
-/* The order would end that a slot goes key by key to the group that is returned. NULL: to none. */
+/* Returns the target shard of the key-by-key migration that this command would cancel; NULL:
+ * none. */
 static const char *
 cancelled_target(const struct sentinel *s, const struct stored_map *r, char *const *words)
 {
@@ -186,8 +187,8 @@ cancelled_target(const struct sentinel *s, const struct stored_map *r, char *con
     return other && owns && strcmp(words[2], "MIGRATING") == 0 ? to : NULL;
 }
 
-/* As long as that group has some of the keys, the slot goes on leaving (closing.h). True: it does, or that is not
- * known yet. */
+/* The slot keeps migrating as long as that shard has some of its keys (migration_abort.h). Returns
+ * true if so, or if that is not known yet. */
 static bool
 keeps_migrating(struct sentinel *s)
 {
@@ -209,8 +210,8 @@ keeps_migrating(struct sentinel *s)
     return true;
 }
 
-/* The slot is to go to `to` alone; NULL: to nobody. Another group for which it is marked may have keys, and has to be
- * asked first. */
+/* Returns an error if the slot is migrating to another shard than `to`, which may be NULL. That
+ * shard may have keys, so the agent has to ask it first. */
 static const char *
 refuse_end(struct sentinel *s, const struct stored_map *r, int slot, const char *to)
 {
@@ -222,8 +223,8 @@ refuse_end(struct sentinel *s, const struct stored_map *r, int slot, const char 
     return tasks_refuse(s, "TRYAGAIN Slot %d is migrating to another node", slot);
 }
 
-/* redis-cli ends at the first error, and leaves its work half done. So if other nodes have changed the slot since
- * this one asked them, it asks them again. */
+/* redis-cli stops at the first error, and leaves its work half done. So if other nodes have changed
+ * the slot since this one asked them, it asks them again. */
 static void
 edited(struct sentinel *s, void *arg, const char *wrong)
 {
@@ -239,7 +240,7 @@ edited(struct sentinel *s, void *arg, const char *wrong)
 
 /* ---- STABLE, IMPORTING, MIGRATING ------------------------------------------------------------ */
 
-/* Is this IMPORTING, and has the own server said that it has keys of the slot? */
+/* Is this IMPORTING, and has this node's server reported keys in the slot? */
 static bool
 holds_keys(char *const *words)
 {
@@ -266,7 +267,7 @@ set_mark(struct sentinel *s, struct stored_map *r, void *arg)
     now->outdated = comes && stored_map_has_leftover(r, own, slot);
     if (now->outdated)
         return tasks_refuse(s, "TRYAGAIN Old keys of slot %d are still being deleted", slot);
-    r->fence += now->offer != OFFER_NONE; /* the server will serve it again: see marked */
+    r->fence += now->offer != OFFER_NONE; /* the server will serve the slot again: see marked() */
     if (!other)
         stored_map_unmark(r, slot, own);
     else if (!comes)
@@ -287,16 +288,17 @@ marked(struct sentinel *s, void *arg, const char *wrong)
     slot_set_add(&slots, (unsigned)slot);
     if (!wrong && other && strcmp(words[2], "IMPORTING") == 0)
         imports_note(s, slot, other);
-    if (!wrong && !words[3]) /* STABLE; for a slot without an owner no closing has done it */
+    /* STABLE; migration_abort.c has not done this for an unassigned slot */
+    if (!wrong && !words[3])
         imports_drop(s, slot);
-    if (!wrong && now->offer != OFFER_NONE) /* it is void now */
+    if (!wrong && now->offer != OFFER_NONE) /* the offer is void now */
         release_keep(s, &slots);
     bool taken = other && now->offer != OFFER_NONE &&
-        stored_map_is_owner(&s->node->map, slot, other); /* faster than the mark */
+        stored_map_is_owner(&s->node->map, slot, other); /* the target took the offer first */
     edited(s, arg, taken ? NULL : wrong);
 }
 
-/* The server says so if it has no key in a slot that is to leave. */
+/* The server appends EMPTY to MIGRATING if it has no key in the slot. */
 static bool
 may_offer(struct sentinel *s)
 {
@@ -307,7 +309,8 @@ may_offer(struct sentinel *s)
         !refuse_mark(s, r, words) && !stored_map_find_mark(r, atoi(words[1]), node_own_group(s));
 }
 
-/* The slot is offered to its new master (offers.h). False: it is to be marked. */
+/* Offers an empty slot to its new primary (offers.h). Returns false if the caller must mark the
+ * slot instead. */
 static bool
 offer(struct sentinel *s)
 {
@@ -336,7 +339,7 @@ offer(struct sentinel *s)
     }
     if (result >= REQUEST_REFUSED)
         now->offer = OFFER_ENDED;
-    return now->offer == OFFER_GOES; /* if it is taken, the roster tells */
+    return now->offer == OFFER_GOES; /* the map will show if the target takes it */
 }
 
 static bool
@@ -348,7 +351,8 @@ awaits_libraries(struct sentinel *s)
         libraries_copy_from(s, tasks_named_group(s, r, t->words[3]), t->since_ms) == NULL;
 }
 
-/* Old keys of the slot would come back to life. True: the order waits, or has failed. */
+/* IMPORTING would bring old keys of the slot back. Returns true if the task has to wait, or has
+ * failed. */
 static bool
 meets_old_keys(struct sentinel *s)
 {
@@ -374,7 +378,7 @@ meets_old_keys(struct sentinel *s)
     return true;
 }
 
-/* A master that another one has replaced marks nothing. */
+/* The edit is guarded, so a primary that was replaced marks nothing. */
 static void
 mark(struct sentinel *s)
 {
@@ -415,7 +419,7 @@ set_owner(struct sentinel *s, struct stored_map *r, void *arg)
     return NULL;
 }
 
-/* The owner may be another one by now. */
+/* The slot may have another owner by now. */
 static void
 looked(struct sentinel *s, void *arg, const char *wrong)
 {

@@ -1,9 +1,9 @@
-/* tasks_users.c - a client changes the users of a cluster with acl-replicate (acl_spread.h).
+/* tasks_users.c - applies a client's ACL change to the whole cluster (acl-replicate, acl_sync.h).
  *
- *     USERS version [change]    applies the change, in base64, if the list has this version. If not,
- *                               the answer is OUTDATED, once the own server has caught up
+ *     USERS version [change]    applies the change, in base64, if the list has this version.
+ *                               If not, answers OUTDATED once this node's server has caught up
  *
- * The answer waits until all living servers with the setting have the list in force and in their
+ * The answer waits until all live servers with the setting have the list in force and in their
  * files, so that the client finds the change on any node. A node that knows no other has no etcd,
  * and changes its server's list.
  *
@@ -27,8 +27,8 @@
 
 /* One server that is to get the list. */
 struct users_probe {
-    struct peer *peer; /* NULL: it is away, or lacks the setting */
-    uint64_t filed;    /* the version that it has */
+    struct peer *peer; /* NULL: it is down, or lacks the setting */
+    uint64_t filed;    /* the version that it has saved in its file */
 };
 
 struct users_change {
@@ -38,7 +38,7 @@ struct users_change {
     uint64_t sent;    /* the transaction that writes it; 0: none */
     bool is_written;
     unsigned count;
-    struct users_probe probes[]; /* the own server first */
+    struct users_probe probes[]; /* this node's server first */
 };
 
 /* ---- the servers ---- */

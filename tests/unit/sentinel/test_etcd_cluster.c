@@ -1,4 +1,4 @@
-/* test_engine.c - when a sentinel gives its engine up, and what it does with that one's answers.
+/* test_etcd_cluster.c - when a sentinel gives its engine up, and what it does with that one's answers.
  *
  * A socket of the test stands for the engine.
  */

@@ -1,4 +1,4 @@
-/* test_starved.c - when a replica that lacks memory may give up its data for a full sync. */
+/* test_oom_resync.c - when a replica that lacks memory may give up its data for a full sync. */
 #include <criterion/criterion.h>
 
 #include "replication/replicator/oom_resync.h"
@@ -18,7 +18,7 @@ fits(struct oom_resync_room room, const char *const *lines)
 #define FITS(room, ...) fits(room, (const char *const[]){__VA_ARGS__, NULL})
 
 static const struct oom_resync_room plain = {0}, of_redis = {.primary_is_redis = true},
-                                 compressing = {.compresses = true};
+                                    compressing = {.compresses = true};
 
 Test(starved, an_unknown_size_does_not_fit)
 {

@@ -1,4 +1,4 @@
-/* test_roster.c - a cluster's nodes and slots, as JSON and as Redis's nodes.conf. */
+/* test_stored_map.c - a cluster's nodes and slots, as JSON and as Redis's nodes.conf. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
