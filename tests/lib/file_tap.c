@@ -42,6 +42,7 @@
 
 #define FDS_MAX 4096
 #define JOURNAL_FD 900 /* out of the way of the server's own numbers */
+#define RATE_HANGS 1   /* tap.HANGS */
 #define MAGIC 0x3150414bu
 
 /* What a record tells, and what a fault can be armed for; the order is known to tests/lib/tap.py. */
@@ -321,14 +322,22 @@ closedir(DIR *d)
 
 /* ---- content ------------------------------------------------------------------------------------------------------------------ */
 
-/* Reads the rate again and again, so that a test can end a write that hangs. */
+static double
+now_s(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
+/* Reads the rate again and again, so that a test can end a write that hangs. It goes by the clock, because a busy machine sleeps longer. */
 static void
 delay_write(int fd, size_t n)
 {
     char room[PATH_MAX];
     if (page->write_rate == 0 || fnmatch("*temp-*", path_of(fd, room), 0) != 0)
         return;
-    for (size_t done = 0, rate; done < n && (rate = page->write_rate) != 0; done += rate / 200)
+    for (double began_s = now_s(), rate; (rate = page->write_rate) != 0 && (rate == RATE_HANGS || (now_s() - began_s) * rate < (double)n);)
         nanosleep(&(struct timespec){.tv_nsec = 1000000000 / 200}, NULL);
 }
 
