@@ -143,7 +143,8 @@ ask_housekeeper(struct cmd *c, uint64_t bytes)
 
 /* True: the command waits for a snapshot's memory. It never ends a snapshot that works, because the
  * next one would meet the same load. A replica's stream waits as long as the snapshot works: if it
- * were refused, the replica would ask for a full sync. */
+ * were refused, the replica would ask for a full sync. So does a restore, which has deleted the
+ * former data. */
 static bool
 ask_snapshot(struct cmd *c, bool has_hope, int64_t now_ns)
 {
@@ -151,7 +152,7 @@ ask_snapshot(struct cmd *c, bool has_hope, int64_t now_ns)
     if (!shm_cut_has_leavings(e->region) ||
         (room_is_tended(e) && !has_hope && !c->tx->urgent && !is_displaced_by_snapshot(e->region)))
         return false;
-    if (room_ask_snapshot(e) && e->exec.applies)
+    if (room_ask_snapshot(e) && (e->exec.applies || restoring_is_marked(e->control)))
         c->session->short_ns = MAX(c->session->short_ns, now_ns - ROOM_PATIENCE_NS);
     return true;
 }
