@@ -33,6 +33,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/fallback.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
@@ -56,6 +57,7 @@ _Static_assert(offsetof(struct statx, stx_dio_mem_align) == DIO_ALIGN_AT, "statx
 #define PIECE_BYTES (64u << 10)   /* written at once through the cache: 20 us */
 #define BEGIN_BYTES (256u << 10)  /* given to the disk at once: 45 us; half of it takes 30, and the disk's answers cost more than that saves */
 #define SYNC_EVERY (4u << 20)
+#define WRITE_NS 2000000000u      /* a direct write should take no longer, or a slow disk would seem to hang */
 #define SPARE_BYTES (512u << 10)  /* a larger buffer is not kept for the next append */
 #define FORGET_BYTES (128u << 10) /* 15 us */
 #define TEMP_PREFIX "temp-"
@@ -78,14 +80,17 @@ struct file_aside {
     /* the thread's */
     int fd;
     bool direct;       /* blocks go past the cache */
+    bool syncs_ranges; /* the system offers sync_file_range */
     char *block;       /* memory for one; NULL: all goes through the cache */
     size_t block_size;
+    size_t write_size; /* of the next direct write, at most */
     size_t filled;     /* bytes of the block that are to be written */
     uint64_t bytes, begun, synced; /* written; of these, given to the disk, and on it */
     struct slice_work work;
     int error;
     char why[FILE_ASIDE_WHY_MAX];
     _Atomic bool failed;
+    _Atomic bool progressed; /* the main thread clears it */
     /* the end */
     _Atomic bool keep; /* looked at last right before the rename */
     bool kept;         /* the thread's, as is the next */
@@ -157,6 +162,7 @@ begin_direct(struct file_aside *f)
 {
     bool huge = has_huge_pages();
     f->block_size = huge ? HUGE_PAGE : SMALL_PAGES;
+    f->write_size = SMALL_PAGES;
     f->block = aligned_alloc(huge ? HUGE_PAGE : BLOCK_ALIGN, f->block_size);
     if (f->block && huge)
         madvise(f->block, HUGE_PAGE, MADV_HUGEPAGE); /* refused: requests are a little longer */
@@ -168,14 +174,20 @@ begin_direct(struct file_aside *f)
 static void
 begin_sync(struct file_aside *f)
 {
-    (void)sync_file_range(f->fd, (off_t)f->begun, (off_t)(f->bytes - f->begun), SYNC_FILE_RANGE_WRITE);
+    f->syncs_ranges = sync_file_range(f->fd, (off_t)f->begun, (off_t)(f->bytes - f->begun), SYNC_FILE_RANGE_WRITE) == 0;
     f->begun = f->bytes;
     slice_yield(&f->work);
 }
 
+/* Waits piece by piece first, to see progress. The kernel reports a failed write only once, so that counts here already. */
 static int
 sync_all(struct file_aside *f)
 {
+    for (uint64_t at = f->synced; f->syncs_ranges && at < f->begun; at += BEGIN_BYTES) {
+        if (sync_file_range(f->fd, (off_t)at, BEGIN_BYTES, SYNC_FILE_RANGE_WAIT_BEFORE) != 0)
+            return fail(f, "sync the file", f->temp);
+        atomic_store_explicit(&f->progressed, true, memory_order_relaxed);
+    }
     f->begun = f->synced = f->bytes;
     return fdatasync(f->fd) != 0 ? fail(f, "sync the file", f->temp) : 0;
 }
@@ -208,7 +220,19 @@ write_some(struct file_aside *f, const char *bytes, size_t n)
     }
     slice_yield(&f->work);
     f->bytes += did > 0 ? (size_t)did : 0;
+    atomic_store_explicit(&f->progressed, true, memory_order_relaxed);
     return did > 0 ? (size_t)did : 0;
+}
+
+/* As write_some. The speed of this write decides the size of the next. */
+static size_t
+write_pages(struct file_aside *f, const char *bytes, size_t n)
+{
+    const int64_t began_ns = clock_ns();
+    const size_t did = write_some(f, bytes, min_size(n, f->write_size));
+    const size_t in_time = did * WRITE_NS / (size_t)(clock_ns() - began_ns + 1);
+    f->write_size = in_time - in_time % SMALL_PAGES + SMALL_PAGES;
+    return did;
 }
 
 /* Writes what is in the block. Past the cache go only whole pages: not the file's last bytes, nor what a short write left. */
@@ -220,8 +244,10 @@ write_block(struct file_aside *f)
         size_t left = f->filled - at, pages = at % BLOCK_ALIGN == 0 ? left - left % BLOCK_ALIGN : 0;
         if (f->direct && pages == 0)
             end_direct(f);
+        else if (f->direct)
+            at += write_pages(f, f->block + at, pages);
         else
-            at += write_some(f, f->block + at, f->direct ? pages : min_size(left, PIECE_BYTES));
+            at += write_some(f, f->block + at, min_size(left, PIECE_BYTES));
     }
     f->filled = 0;
 }
@@ -453,6 +479,12 @@ bool
 file_aside_failed(const struct file_aside *f)
 {
     return f->short_of_memory || atomic_load_explicit(&f->failed, memory_order_relaxed);
+}
+
+bool
+file_aside_take_progress(struct file_aside *f)
+{
+    return atomic_exchange_explicit(&f->progressed, false, memory_order_relaxed);
 }
 
 void

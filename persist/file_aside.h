@@ -45,6 +45,8 @@ struct file_aside *file_aside_begin(struct file_thread *t, int dir, const char *
 bool file_aside_append(struct file_aside *f, struct buf *bytes);
 /* Has something failed? Then going on is of no use. Known a little late. */
 bool file_aside_failed(const struct file_aside *f);
+/* Has the disk taken bytes since the last call? One append may take a slow disk many seconds. */
+bool file_aside_take_progress(struct file_aside *f);
 /* The end: keep puts the file in its place, otherwise it is removed. `finished` is called from file_thread_collect, once, and
  * the file is gone behind it. */
 void file_aside_finish(struct file_aside *f, bool keep, file_aside_finished_fn *finished, void *arg);

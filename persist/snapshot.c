@@ -60,6 +60,7 @@
 #define CHUNK_BYTES (256u << 10) /* given to the file thread at once */
 #define TELL_NS 5000000000LL     /* from one line of progress to the next */
 #define HANGS_NS 8000000000LL    /* without progress; less than a write waits (WAIT_REGION_LIMIT_MS), so that it still succeeds */
+#define POLL_S 0.25              /* between two looks at the file's progress */
 #define HANGS_DOUBLINGS 3u
 #define CLEAN_BLOCKS 512u
 #define SLOW_BUDGET 64u          /* bytes a step where tests want it slow */
@@ -74,6 +75,7 @@ struct snapshot {
     struct file_thread *thread;
     ev_idle more;    /* started: steps are to be made */
     ev_timer again;  /* started: a little later */
+    ev_timer poll;   /* runs while there is a file */
     ev_io finished;  /* jobs of the file thread */
     ev_io rested;    /* a nap is over: its descriptor is the timer's, finer than the loop's own */
     uint64_t served; /* commands of all workers, when they were looked at last */
@@ -148,12 +150,20 @@ nap(struct snapshot *s)
         rest(s);
 }
 
+/* Is the stream kept for a replica that waits for this snapshot? A backup needs none, and an older part is a lagging replica's. */
+static bool
+has_waiting_replica(const struct snapshot *s)
+{
+    const struct replica_sh *r = replica_shared(s->engine->control);
+    return s->order.purpose == SNAPSHOT_COPY && atomic_load(&r->needed) == atomic_load(&r->copy.offset);
+}
+
 /* A disk may stall for some time during each snapshot. So the next one gets longer when one was given up. */
 static void
 note_progress(struct snapshot *s)
 {
     s->progress_ns = clock_ns();
-    room_note_snapshot_progress(s->engine, HANGS_NS << s->given_up, s->order.purpose == SNAPSHOT_COPY);
+    room_note_snapshot_progress(s->engine, HANGS_NS << s->given_up, has_waiting_replica(s));
 }
 
 /* ---- the end --------------------------------------------------------------------------------------------------------------- */
@@ -198,6 +208,7 @@ on_file_end(void *arg, const struct file_aside_end *end)
     r.file_ticket = s->file_ticket;
     r.fingerprint = end->fingerprint;
     s->file = NULL;
+    ev_timer_stop(s->loop, &s->poll);
     report(s, &r);
 }
 
@@ -344,6 +355,7 @@ begin_walk(struct snapshot *s)
         return;
     }
     PROBE(snapshot__start);
+    ev_timer_again(s->loop, &s->poll);
     s->step = WALKS;
     s->work = (struct slice_work){0};
     slice_set(SLICE_LONG);
@@ -640,6 +652,16 @@ on_finished(struct ev_loop *loop, ev_io *w, int events)
 }
 
 static void
+on_poll(struct ev_loop *loop, ev_timer *w, int events)
+{
+    struct snapshot *s = w->data;
+    (void)loop;
+    (void)events;
+    if (file_aside_take_progress(s->file))
+        note_progress(s);
+}
+
+static void
 on_rested(struct ev_loop *loop, ev_io *w, int events)
 {
     struct snapshot *s = w->data;
@@ -672,9 +694,10 @@ snapshot_open(struct ev_loop *loop, struct engine *e, struct feed *feed)
     ev_idle_init(&s->more, on_more);
     ev_set_priority(&s->more, EV_MAXPRI); /* above everything else: its turn comes although the loop always has events */
     ev_timer_init(&s->again, on_again, AGAIN_S, 0.);
+    ev_timer_init(&s->poll, on_poll, 0., POLL_S);
     ev_io_init(&s->finished, on_finished, file_thread_event(s->thread), EV_READ);
     ev_io_init(&s->rested, on_rested, timer, EV_READ);
-    s->more.data = s->again.data = s->finished.data = s->rested.data = s;
+    s->more.data = s->again.data = s->poll.data = s->finished.data = s->rested.data = s;
     ev_io_start(loop, &s->finished);
     ev_io_start(loop, &s->rested);
     return s;

@@ -241,7 +241,8 @@ replica_trim(const struct replica_sh *r, struct shm_stream *s, uint64_t backlog)
     uint64_t needed = atomic_load(&r->needed), copy = copy_needs(&r->copy);
     const struct shm_region *region = s->region;
     struct control_sh *control = region->shared;
-    needed = copy < needed ? copy : needed;
+    if (copy < needed && copy >= atomic_load(&s->sh->first)) /* else the stream has a gap */
+        needed = copy;
     uint64_t kept = room_stream_keeps(region, backlog, needed < s->at ? s->at - needed : 0);
     shm_stream_trim(s, s->at > kept ? s->at - kept : 0);
     atomic_store_explicit(&control->stream_bytes, shm_stream_memory(s->sh), memory_order_relaxed);

@@ -7,10 +7,13 @@ import contextlib
 import os
 import random
 import shutil
+import subprocess
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import restoring  # noqa: E402
 import tap  # noqa: E402
 from aof_server import Tapped  # noqa: E402
 
@@ -89,6 +92,15 @@ def a_save_outlasts_a_write():
         assert work_on_queue(c)
 
 
+def a_slow_disk_does_not_hang():
+    with small_server() as server, server.connect() as c:
+        fill_queue(c)
+        digest = c.command("DEBUG", "DIGEST")
+        begin(server, SLOW // 8)
+        outwait(server, c)
+        assert saved_digest(server) == digest
+
+
 def a_rewrite_outlasts_a_write():
     options = "--appendonly", "yes", "--auto-aof-rewrite-percentage", 0
     with small_server(*options) as server, server.connect() as c:
@@ -110,6 +122,51 @@ def a_full_sync_outlasts_a_write():
         check_equal(server, replica)
 
 
+@contextlib.contextmanager
+def slow_full_sync(is_backup=False):
+    """Yields a server with a few megabytes of room, a client, and the link that awaits the file."""
+    with small_server() as server, server.connect() as c, server.connect() as link:
+        for _ in range(380):
+            push(c)
+        server.tap.set_write_rate(SLOW // 2)
+        assert link.command("REPLCONF", "rdb-only", int(is_backup)) == "OK"
+        link.send("SYNC")
+        wait_for_info(server, current_save_keys_total="1")
+        try:
+            yield server, c, link
+            assert server.info()["rdb_bgsave_in_progress"] == "1"
+        finally:
+            server.tap.set_write_rate(0)
+
+
+def pass_jobs(c):
+    """Needs no old version, but more of the replication stream than the region can hold."""
+    for _ in range(200):
+        assert c.command("RPUSH", "jobs", bytes(100000)) == 1
+        assert c.command("DEL", "jobs") == 1
+
+
+def a_backup_refuses_no_write():
+    with slow_full_sync(is_backup=True) as (_, c, _):
+        pass_jobs(c)
+
+
+def a_replica_that_left_refuses_no_write():
+    with slow_full_sync() as (server, c, link):
+        link.close()
+        wait_for_info(server, connected_slaves="0")
+        pass_jobs(c)
+
+
+def a_stream_with_a_gap_is_freed():
+    with slow_full_sync() as (server, c, _):
+        for _ in range(300):  # these need no memory, so the stream overwrites its oldest bytes
+            assert c.pipeline([("SET", "hot", bytes(7000))] * 10) == ["OK"] * 10
+        harness.wait_for("a short stream",
+                         lambda: int(server.info()["mem_total_replication_buffers"]) < 2 * MB)
+        pass_jobs(c)
+
+
 def a_replica_waits_for_its_save():
     with harness.Kvstash() as primary, primary.connect() as c, small_server() as replica:
         replica.command("REPLICAOF", "127.0.0.1", primary.port)
@@ -123,6 +180,23 @@ def a_replica_waits_for_its_save():
         assert saved_digest(replica) == digest
         check_equal(primary, replica)
         assert primary.info()["sync_partial_ok"] == "0", "it has dropped its link"
+
+
+def a_restore_waits_for_a_save():
+    with small_server() as server, server.connect() as c:
+        fill_queue(c)
+        length = c.command("LLEN", "queue")
+        assert c.command("SAVE") == "OK"
+        backup = shutil.copy(server.dir + "/dump.rdb", server.dir + "/backup.rdb")
+        begin(server, SLOW // 2)
+        line = restoring.CLI, "-p", str(server.port), "restore", "--no-keep", backup
+        with subprocess.Popen(line, stdin=subprocess.DEVNULL) as tool:
+            used = None
+            while used != (used := int(server.info()["region_bytes"])) and tool.poll() is None:
+                time.sleep(11)  # longer than other writes wait
+            has_waited = restoring.is_loading(c.command("LLEN", "queue"))
+            server.tap.set_write_rate(0)
+        assert has_waited and tool.returncode == 0 and c.command("LLEN", "queue") == length
 
 
 def a_large_set_changes_in_place():
@@ -208,7 +282,9 @@ def main():
     for case in (a_save_outlasts_a_write, a_rewrite_outlasts_a_write, a_full_sync_outlasts_a_write,
                  a_replica_waits_for_its_save, a_full_server_deletes_while_the_disk_hangs,
                  a_cache_takes_writes_while_the_disk_hangs, a_save_takes_turns_with_slow_scripts,
-                 a_save_passes_short_scripts, a_large_set_changes_in_place):
+                 a_save_passes_short_scripts, a_large_set_changes_in_place,
+                 a_slow_disk_does_not_hang, a_backup_refuses_no_write, a_restore_waits_for_a_save,
+                 a_replica_that_left_refuses_no_write, a_stream_with_a_gap_is_freed):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)
 

@@ -43,6 +43,17 @@ fsync(int fd)
     return syncs_fail ? -1 : (int)syscall(SYS_fsync, fd);
 }
 
+static _Atomic enum { RANGES_WORK, RANGES_ABSENT, RANGES_FAIL } ranges;
+
+int
+sync_file_range(int fd, off_t at, off_t n, unsigned flags)
+{
+    errno = ranges == RANGES_ABSENT ? ENOSYS : EIO;
+    if (ranges == RANGES_ABSENT || (ranges == RANGES_FAIL && (flags & SYNC_FILE_RANGE_WAIT_BEFORE)))
+        return -1;
+    return (int)syscall(SYS_sync_file_range, fd, at, n, flags);
+}
+
 static char path[] = "/tmp/kvstash-test-XXXXXX";
 static int dir;
 static struct file_thread *thread;
@@ -236,6 +247,17 @@ Test(file_aside, a_file_whose_sync_fails_is_closed, .init = start, .fini = end)
     syncs_fail = false;
     cr_assert(seen.error == ENOSPC && !seen.kept && strstr(seen.why, "cannot sync the file temp-"), "%s", seen.why);
     cr_assert_eq(open_files(), before);
+    cr_assert_eq(letter_of_file(), 'a');
+}
+
+/* The kernel reports a lost write to the first call that waits for it, and not again to fsync. */
+Test(file_aside, a_failed_wait_for_a_range_fails_the_file, .init = start, .fini = end)
+{
+    takes = TAKES_NONE_DIRECTLY;
+    ranges = RANGES_ABSENT;
+    cr_assert(write_file('a', true).kept);
+    ranges = RANGES_FAIL;
+    cr_assert_eq(write_file('b', true).error, EIO);
     cr_assert_eq(letter_of_file(), 'a');
 }
 
