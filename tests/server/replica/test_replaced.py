@@ -403,6 +403,8 @@ def diskless_sync_gets_room_if_it_fits():
             assert replica.kept() == [path]
             assert redis.command("SET", "huge", os.urandom(11 * MB)) == "OK"
             harness.wait_for("the copy", lambda: replica.command("STRLEN", "huge") == 11 * MB)
+            assert redis.command("DEL", "huge") == 1  # a second snapshot of it would not fit
+            harness.wait_for("the deletion", lambda: replica.command("EXISTS", "huge") == 0)
         assert path not in replica.kept()
 
 
