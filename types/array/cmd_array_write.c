@@ -2,6 +2,7 @@
  *
  * They count their steps before the first change, so a long one moves with nothing to undo.
  */
+#include "runtime/memory/room_command.h"
 #include "types/array/cmd_array.h"
 
 static bool
@@ -98,6 +99,7 @@ delete_ranges(struct cmd *c, int width, const char *event)
     if (!cmd_array_check_indexes(c, 1) || !cmd_array_open(c, true, &key))
         return;
     const uint64_t before = type_array_count(&key.value);
+    room_command_limit_growth(c); /* a pack with a gap stores each index */
     for (int i = 2; i < c->argc; i += width) {
         const uint64_t a = cmd_array_checked_index(c, i);
         const uint64_t b = width == 1 ? a : cmd_array_checked_index(c, i + 1);

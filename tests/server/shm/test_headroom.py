@@ -278,6 +278,7 @@ ENLARGING = (
     ([], HASH, "HEXPIRE {key} 9999 FIELDS 5 0 1 2 3 4"),
     ([], HASH, "HGETEX {key} EX 9999 FIELDS 5 0 1 2 3 4"),
     ([], ("JSON.SET", "$", str([0] * 200)), "JSON.NUMINCRBY {key} $[*] 0.1234567"),
+    ([], ("ARSET", 0, *[1] * 200), "ARDEL {key} 1"),
     ([], ("XADD", "1-1", "f", 1), "XCFGSET {key} IDMP-MAXSIZE 9"),
     ([], ("TS.CREATE",), "TS.CREATERULE key:{even} key:{odd} AGGREGATION avg 9"),
     (VECTORS, PLAIN, 'VSETATTR v {n} {{"a":"%s"}}' % ("y" * 1500)),
@@ -288,7 +289,7 @@ ENLARGING = (
     (STREAM, PLAIN, "XNACK s g FAIL IDS 4 {n}-0 {n}-1 {n}-2 {n}-3 FORCE"))
 # Other cases have these, or they share their code with one above.
 ENLARGING_TOO = """expireat pexpire pexpireat renamenx move smove hexpireat hpexpire hpexpireat
-    json.nummultby json.numpowby""".split()
+    json.nummultby json.numpowby ardelrange""".split()
 # These remove, or replace by something of the same size.
 NOT_ENLARGING = """blmpop blpop brpop bzmpop bzpopmax bzpopmin cf.compact cf.del del delex delifeq
     flushall flushdb ft.aliasdel ft.aliasdelifx _ft._aliasdelifx ft._aliasdelifx ft.dictdel ft.drop
@@ -296,7 +297,7 @@ NOT_ENLARGING = """blmpop blpop brpop bzmpop bzpopmax bzpopmin cf.compact cf.del
     hdel hgetdel hpersist json.arrpop json.arrtrim json.clear json.del json.forget json.toggle lmpop
     lpop lrem ltrim migrate persist rpop spersist spop srem swapdb ts.del ts.deleterule unlink vrem
     xack xackdel xdel xdelex xgroup|delconsumer xgroup|destroy xgroup|setid xtrim zmpop zpopmax
-    zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore""".split()
+    zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore arseek cluster|flushslot""".split()
 
 
 def each_write_without_denyoom_is_judged():
