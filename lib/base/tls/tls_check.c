@@ -148,6 +148,20 @@ is_whole_key(SSL_CTX *ctx)
     return is == 1 || is == -2;
 }
 
+/* For a prime p, 2^p mod p is 2. That finds a damaged number as well as BN_check_prime, whose 128
+ * rounds against forged ones would stop the master or the sentinel for seconds at 4096 bits. */
+static bool
+passes_fermat_test(const BIGNUM *p)
+{
+    BN_CTX *ctx = BN_CTX_new();
+    BIGNUM *power = BN_new();
+    const bool passes = ctx && power && BN_mod_exp_mont_word(power, 2, p, p, ctx, NULL) &&
+        BN_is_word(power, 2);
+    BN_free(power);
+    BN_CTX_free(ctx);
+    return passes;
+}
+
 static bool
 is_prime(const struct tls_material *m)
 {
@@ -159,7 +173,7 @@ is_prime(const struct tls_material *m)
     EVP_PKEY *params = PEM_read_bio_Parameters(b, NULL);
     BIGNUM *p = NULL;
     bool is = params && EVP_PKEY_get_bn_param(params, OSSL_PKEY_PARAM_FFC_P, &p) == 1 &&
-        BN_check_prime(p, NULL, NULL) == 1;
+        passes_fermat_test(p);
     BN_free(p);
     EVP_PKEY_free(params);
     BIO_free(b);

@@ -30,6 +30,8 @@ class Files(tls_parts.Authority):
     def __init__(self, directory):
         super().__init__(directory)
         self.live = pathlib.Path(directory, "live")
+        tls_parts.openssl(
+            "genpkey -genparam -algorithm DH -pkeyopt group:ffdhe4096 -out " + self.path("dh"))
         self.mount()
 
     def read(self, name):
@@ -49,7 +51,7 @@ class Files(tls_parts.Authority):
         names = {"cert": "server.crt", "key": "server.key", "ca-cert": "ca.crt",
                  "client-cert": "client.crt", "client-key": "client.key"}
         return ["tls-port %d" % port, "tls-replication yes",
-                "tls-auto-reload-interval %d" % interval,
+                "tls-auto-reload-interval %d" % interval, "tls-dh-params-file " + self.path("dh"),
                 *("tls-%s-file %s" % (kind, self.live / name) for kind, name in names.items())]
 
     def dated(self, name, *days):
@@ -178,6 +180,15 @@ def links_use_a_new_authority(files, primary, ports):
     harness.wait_for("the sentinel", lambda: b"name=sentinel" in primary.command("CLIENT", "LIST"))
 
 
+def a_renewal_takes_little_time(files, programs, ports):
+    """All sentinels of a group get it at once, and renew no lease while they check it."""
+    pids = [p.process.pid for p in programs]
+    before = harness.busy_s(pids)
+    files.mount(days=60)
+    harness.wait_for("new certificates", lambda: files.is_shown_at(*ports))
+    assert harness.busy_s(pids) - before < len(pids)
+
+
 def servers_and_a_sentinel(files):
     ports, pages = [harness.free_port() for _ in range(3)], [harness.free_port() for _ in range(2)]
     with contextlib.ExitStack() as stack:
@@ -197,6 +208,7 @@ def servers_and_a_sentinel(files):
         harness.case(links_use_a_new_authority, files, primary, ports)
         harness.case(dates_are_reported, files, primary, pages)
         assert counts(LOADED, programs) == [1, 1, 1]
+        harness.case(a_renewal_takes_little_time, files, programs, ports)
         harness.case(only_a_late_renewal_alarms, files, programs, pages)
         harness.case(a_new_intermediate_must_come_along, files, programs)
 
