@@ -9,14 +9,16 @@
 #include "lib/base/fallback.h"
 #include "lib/base/xassert.h"
 #include "master/start/limits.h"
+#include "runtime/connections/descriptors.h"
 
 #define WORKER_WORTH_BYTES (64ull << 20) /* a worker takes 2 % of this from the region */
 #define WORKERS_LEAST 2u                 /* one serves while the other runs a long command */
 /* The housekeeper, the persister and its four threads, the replicator and its helper, the standby,
  * and a loader. */
 #define BASIC_TASKS 10u
-#define SPARE_TASKS 14u /* for loaders, offload workers, indexers, the exporter and the like */
-#define GROUP_TASKS 32u /* for the built-in sentinel and etcd */
+#define OPTIONAL_TASKS 2u /* a server serves and saves without the last two */
+#define SPARE_TASKS 14u   /* for loaders, offload workers, indexers, the exporter and the like */
+#define GROUP_TASKS 32u   /* for the built-in sentinel and etcd */
 #define TASKS_MAX (2 * SHM_SLOTS_MAX + BASIC_TASKS + SPARE_TASKS + GROUP_TASKS)
 
 static unsigned default_workers; /* 0: not chosen yet */
@@ -124,7 +126,8 @@ needed_tasks(const struct settings *s, const struct heritage *h)
 bool
 headcount_check(const struct settings *s, const struct heritage *h, char *error)
 {
-    const unsigned needed = needed_tasks(s, h);
+    /* A refused upgrade leaves the server running, so it may ask for more than a start. */
+    const unsigned needed = needed_tasks(s, h) - (has_counted ? OPTIONAL_TASKS : 0);
     const unsigned found = has_counted ? free_tasks : count_free_tasks(needed);
     return needed <= found ||
         settings_fail(error,
@@ -162,9 +165,9 @@ headcount_refusal(unsigned now, unsigned wanted)
 {
     if (wanted <= now)
         return NULL;
-    if (count_free_tasks(wanted - now + 1) <= wanted - now) /* one stays free, as at a start */
+    if (count_free_tasks(wanted - now + 1) <= wanted - now) /* one stays free for a loader */
         return "the limit on processes is too low: raise it (pids.max, TasksMax, ulimit -u)";
-    if (now <= sharing_workers && wanted > sharing_workers)
+    if (descriptors_are_shared() && wanted > sharing_workers)
         return "the open file limit is too low, so clients would be disconnected: raise it "
                "(ulimit -n) and restart the server";
     return NULL;

@@ -22,7 +22,7 @@ void headcount_inherit(struct settings *s, unsigned workers);
 /* At a start: finds out how many processes there can be, and lowers the default in s to that. */
 void headcount_fit_processes(struct settings *s);
 
-/* False, with the remedy: the limit does not allow h's processes. */
+/* False, with the remedy: the limit does not allow the processes that serve and save. */
 bool headcount_check(const struct settings *s, const struct heritage *h, char *error);
 /* The most loaders that may run beside h's processes; at least 1. */
 unsigned headcount_loaders(const struct settings *s, const struct heritage *h);

@@ -35,6 +35,13 @@ def set_workers(server, n):
     harness.wait_for("%d workers" % n, lambda: server.count_workers() == n)
 
 
+def number_returns_without_shared_descriptors():
+    with Server(["prlimit", "--nofile=256"], workers=5) as server:
+        assert "shared_descriptors" in server.fallbacks()
+        set_workers(server, 2)
+        set_workers(server, 5)
+
+
 def number_stays():
     """A new region-size would give another default. Only a number that somebody set is saved."""
     def configure(text):
@@ -117,12 +124,22 @@ def starts_whole_or_not_at_all(tasks, given, expected):
         server.kill_workers()
         server.upgrade(harness.KVSTASH)
         server.stop()
-        server.machine = limited((given or 1) + 10)
-        assert "needs %d processes and threads" % ((given or 1) + 11) in server.refusal()
+        server.machine = limited((given or 1) + 8)
+        assert "needs %d processes and threads" % ((given or 1) + 9) in server.refusal()
         server.machine = limited(tasks)
         server.start()
         assert server.command("DBSIZE") == 20000
         assert "cannot start" not in server.read_log()
+
+
+def saves_without_spare_processes():
+    """10 leave no room for the standby, and 11 none for a loader beside it."""
+    with with_limit(10, workers=None) as server:
+        assert server.command("SET", "a", 1) == "OK" and server.command("SAVE") == "OK"
+        server.stop()
+        server.machine = limited(11)
+        server.start()
+        assert server.command("INCR", "a") == 2 and server.command("SAVE") == "OK"
 
 
 def set_limit(server, tasks):
@@ -166,11 +183,13 @@ def persister_cannot_return(has_standby, status, *options):
 
 def main():
     harness.case(default_follows_the_scarcest)
+    harness.case(number_returns_without_shared_descriptors)
     harness.case(number_stays)
     harness.case(default_returns)
     harness.case(number_of_a_release_stays)
     for numbers in (12, None, 1), (50, None, 12), (19, 8, 8):
         harness.case(starts_whole_or_not_at_all, *numbers)
+    harness.case(saves_without_spare_processes)
     harness.case(persister_cannot_return, True, "rdb_last_bgsave_status")
     harness.case(persister_cannot_return, False, "aof_last_write_status",
                  "--save", "", "--appendonly", "yes")
