@@ -7,6 +7,7 @@
  * Process: workers. Locks: exec.c took the key's. Crash: changes are the transaction's.
  */
 #include "lib/base/keyslot.h"
+#include "lib/format/rdb_dragonfly.h"
 #include "replication/cluster/cluster.h"
 #include "runtime/value/type_append.h"
 #include "runtime/value/type_cold.h"
@@ -38,12 +39,30 @@ error_bad_format(struct cmd *c)
 
 /* ---- DUMP ------------------------------------------------------------------------------------------------------- */
 
+/* Makes a value's payload; if `leaves`, it drops the lock before it compresses. False: out of process memory. */
+static bool
+make_payload(struct cmd *c, const struct type_at *v, bool leaves, struct buf *payload)
+{
+    struct buf raw = {0};
+    enum rdb_dialect dialect = (enum rdb_dialect)config_number(c->engine, PARAM_RDB_DIALECT);
+    rdb_out_byte(payload, rdb_form_byte(type_save_form(v->entry, false, dialect)));
+    type_save_value(&raw, v, dialect);
+    if (leaves)
+        cmd_leave_read(c);
+    type_save_write_watched(payload, raw.data, raw.len,
+        config_yes(c->engine, PARAM_RDBCOMPRESSION), c->engine->region);
+    type_rdb_save_footer(payload);
+    const bool ok = !buf_failed(payload) && !buf_failed(&raw);
+    buf_destroy(&raw);
+    return ok;
+}
+
 void
 cmd_dump_reply(struct cmd *c, bool with_links)
 {
     struct key_ref ref;
     struct type_at v;
-    struct buf raw, payload;
+    struct buf payload = {0};
     if (!keyspace_read(c, 0, &ref)) {
         resp_out_null(c->out);
         return;
@@ -53,25 +72,16 @@ cmd_dump_reply(struct cmd *c, bool with_links)
         cmd_error(c, "ERR " TYPE_FLAT_NO_DUMP);
         return;
     }
-    buf_init(&raw);
-    buf_init(&payload);
     v.alone = !with_links;
-    enum rdb_dialect dialect = (enum rdb_dialect)config_number(c->engine, PARAM_RDB_DIALECT);
-    rdb_out_byte(&payload, rdb_form_byte(type_save_form(ref.place.entry, false, dialect)));
-    type_save_value(&raw, &v, dialect);
-    cmd_leave_read(c);
-    type_save_write_watched(&payload, raw.data, raw.len,
-        config_yes(c->engine, PARAM_RDBCOMPRESSION), c->engine->region);
-    type_rdb_save_footer(&payload);
+    const bool is_made = make_payload(c, &v, true, &payload);
     if (type_cold_has_failed()) { /* MIGRATE in a script would send the payload at once */
         cmd_error(c, "IOERR a compressed value cannot be read");
-    } else if (buf_failed(&payload) || buf_failed(&raw)) {
+    } else if (!is_made) {
         refusals_count(c->engine->region, REFUSAL_PROCESS);
         cmd_error(c, "OOM command not allowed when used memory > 'maxmemory'.");
     } else {
         resp_out_bulk(c->out, buf_head(&payload), buf_pending(&payload));
     }
-    buf_destroy(&raw);
     buf_destroy(&payload);
 }
 
@@ -195,17 +205,15 @@ build_value(struct restore *r, struct type_rdb *d)
 
 /* RESTORE with an absolute time, and with what its options came to, however often each was said. */
 static void
-restore_effect(struct restore *r)
+restore_effect(struct restore *r, struct shm_effect_arg payload)
 {
     struct cmd *c = r->c;
     struct shm_effect_arg args[RESTORE_ARGS_MAX] = {{"RESTORE", 7}};
     char when[TYPE_STRING_DIGITS], used[TYPE_STRING_DIGITS];
     int n = 4;
-    if (r->when_ms == -1 || r->absttl)
-        return;
     args[1] = (struct shm_effect_arg){cmd_arg(c, 1), cmd_arg_len(c, 1)};
-    args[2] = (struct shm_effect_arg){when, type_string_render_int(r->when_ms, when)};
-    args[3] = (struct shm_effect_arg){cmd_arg(c, 3), cmd_arg_len(c, 3)};
+    args[2] = (struct shm_effect_arg){when, type_string_render_int(r->when_ms == -1 ? 0 : r->when_ms, when)};
+    args[3] = payload;
     if (r->replace)
         args[n++] = (struct shm_effect_arg){"REPLACE", 7};
     if (r->idle_s >= 0 || r->freq >= 0) { /* one rules the other out */
@@ -214,6 +222,20 @@ restore_effect(struct restore *r)
     }
     args[n++] = (struct shm_effect_arg){"ABSTTL", 6}; /* behind the others, as Redis writes it */
     cmd_effect(c, n, args);
+}
+
+/* Logs the restored value as DUMP gives it. A Redis replica would drop a payload of Dragonfly, and stay online without the key. */
+static void
+restore_effect_as_dumped(struct restore *r, unsigned type)
+{
+    struct type_at v;
+    struct buf payload = {0};
+    keyspace_value(r->c, &r->ref, type, &v);
+    if (make_payload(r->c, &v, false, &payload))
+        restore_effect(r, (struct shm_effect_arg){payload.data, payload.len});
+    else
+        r->c->tx->want = SHM_WANT_HEAP;
+    buf_destroy(&payload);
 }
 
 /* A few bytes of a roaring bitmap can stand for a string of 512 MiB. False: see cmd_step. */
@@ -260,7 +282,10 @@ restore_value(struct restore *r, struct type_rdb *d)
         return;
     keyspace_changed(c, &r->ref, KEYSPACE_GENERIC, "restore", 1);
     keyspace_overwritten(c, &r->ref, was, d->type);
-    restore_effect(r);
+    if (rdb_dragonfly_is(d->form) && shm_tx_logging(c->tx))
+        restore_effect_as_dumped(r, d->type);
+    else if (r->when_ms != -1 && !r->absttl)
+        restore_effect(r, (struct shm_effect_arg){cmd_arg(c, 3), cmd_arg_len(c, 3)});
     resp_out_ok(c->out);
 }
 

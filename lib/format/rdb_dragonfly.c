@@ -5,6 +5,7 @@
 
 #define EXPIRY_BASE_S 1675209600u /* 2023-02-01 */
 #define JSON_AS_TEXT 3u           /* the version of RedisJSON's encoding */
+#define FILE_BLOCK_BYTES 4096u
 
 enum { OP_ZSTD = 201, OP_LZ4 = 202, OP_KEY_FLAGS = 220 };
 enum { KEY_IS_STICKY = 1, KEY_HAS_MEMCACHED_FLAGS = 2 };
@@ -170,4 +171,17 @@ rdb_dragonfly_read_record(struct rdb_in *in, unsigned opcode)
         return rdb_read_fail(&in->r, "a key of Dragonfly has unknown flags");
     in->protected_keys += flags & KEY_IS_STICKY;
     return !(flags & KEY_HAS_MEMCACHED_FLAGS) || skip_bytes(&in->r, sizeof flags);
+}
+
+/* Dragonfly writes no checksum, and names itself only since November 2024. Any other such file may
+ * be an append-only file of Redis 5 or 6, whose commands follow. */
+bool
+rdb_dragonfly_skip_padding(struct rdb_in *in)
+{
+    struct rdb_read *r = &in->r;
+    const size_t left = rdb_read_left(r);
+    const bool is_padding = in->version == RDB_VERSION_DRAGONFLY && in->sum == 0 && left > 0 &&
+        left < FILE_BLOCK_BYTES && r->n % FILE_BLOCK_BYTES == 0 &&
+        (in->names_dragonfly || r->bytes[r->at] != '*');
+    return !is_padding || skip_bytes(r, left);
 }

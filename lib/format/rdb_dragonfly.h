@@ -80,5 +80,8 @@ bool rdb_dragonfly_take_aux(struct rdb_in *in);
 bool rdb_dragonfly_is_opcode(const struct rdb_in *in, unsigned byte);
 /* Reads the rest of that record. */
 bool rdb_dragonfly_read_record(struct rdb_in *in, unsigned opcode);
+/* Steps over any padding after the checksum. Dragonfly writes with O_DIRECT, and fills the last
+ * block with the old contents of its buffer. */
+bool rdb_dragonfly_skip_padding(struct rdb_in *in);
 
 #endif

@@ -32,10 +32,11 @@ INFO = (b"# Server\r\nredis_version:7.4.0\r\ndragonfly_version:df-v1.35.0\r\n"
         b"# Keyspace\r\ndb0:keys=4,expires=0\r\n")
 
 
-def snapshot(server, before=b"", head=b"\xfa\6df-ver\4df-v"):
+def snapshot(server, before=b"", head=b"\xfa\6df-ver\4df-v", padding=b"\0"):
     records = (value[:1] + bytes([len(key)]) + key + value[1:] for key, value in VALUES.items())
     path = pathlib.Path(server.dir, "dump.rdb")
-    path.write_bytes(b"REDIS0009" + head + before + STICKY + b"".join(records) + b"\xff" + bytes(8))
+    image = b"REDIS0009" + head + before + STICKY + b"".join(records) + b"\xff" + bytes(8)
+    path.write_bytes((image + padding * 4096)[:4096])
     return path
 
 
@@ -65,6 +66,33 @@ def snapshots_and_payloads_load(server):
     assert_whole_and_flush(server)
     for words in ("import",), ("restore", "--no-keep"):
         tool(words[0], server, *words[1:], snapshot(server).rename(server.dir + "/copy.rdb"))
+        assert_whole_and_flush(server)
+
+
+def padding_is_no_log(server):
+    command = harness.encode("SET", "after", 1)
+    for form in {"padding": b""}, {"padding": command}, {"padding": b"old", "head": b""}:
+        path = snapshot(server, **form)
+        assert "append-only" not in tool("check", server, path)
+        tool("import", server, path)
+        assert_whole_and_flush(server)
+    assert "append-only" in tool("check", server, snapshot(server, head=b"", padding=command),
+                                 status=1)
+
+
+def payloads_are_logged_as_dumped(_server):
+    values = {**VALUES, b"old hash": b"\x1f\1\1a\1x" + OVER, b"old set": b"\x20\1\1a" + OVER}
+    with harness.Kvstash("--appendonly", "yes", workers=1) as server:
+        for key, value in values.items():
+            for ttl, *options in (0,), (10**9, "REPLACE"), (LATER_S * 1000, "REPLACE", "ABSTTL"):
+                assert server.command("RESTORE", key, ttl, payload(value, 9), *options) == "OK"
+        assert server.command("RESTORE", "j", 0, payload(VALUES[b"j"], 9), "REPLACE") == "OK"
+        assert server.command("DEBUG", "LOADAOF") == "OK"
+        log = b"".join(p.read_bytes() for p in pathlib.Path(server.dir).glob("*/*.incr.aof"))
+        assert not any(payload(value, 9) in log for value in values.values())
+        assert server.command("DUMP", "j") in log
+        assert [server.command("EXPIRETIME", key) for key in "jh"] == [-1, LATER_S]
+        harness.wait_for("the old keys are gone", lambda: server.command("DBSIZE") == 4)
         assert_whole_and_flush(server)
 
 
@@ -116,8 +144,8 @@ def a_server_is_exported_and_checked(server):
 
 def main():
     with harness.Kvstash() as server:
-        for case in (snapshots_and_payloads_load, the_rest_is_refused_by_name,
-                     a_server_is_exported_and_checked):
+        for case in (snapshots_and_payloads_load, padding_is_no_log, payloads_are_logged_as_dumped,
+                     the_rest_is_refused_by_name, a_server_is_exported_and_checked):
             harness.case(case, server)
 
 
