@@ -113,9 +113,26 @@ pass_group_head(struct scanner *s)
     return take(s, ":)");
 }
 
+/* Passes an assertion of ARGREP's \<, \> or \B. These look at one character at most. */
+static bool
+pass_word_assertion(struct scanner *s)
+{
+    static const char *const assertions[] = {"(?=\\w)", "(?<=\\w)", "(?!^|$)"};
+    for (size_t i = 0; i < sizeof assertions / sizeof assertions[0]; i++) {
+        const size_t n = strlen(assertions[i]);
+        if ((size_t)(s->end - s->at) >= n && memcmp(s->at, assertions[i], n) == 0) {
+            s->at += n;
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool
 pass_item(struct scanner *s)
 {
+    if (pass_word_assertion(s))
+        return true;
     if (take(s, "\\"))
         return pass_escape(s);
     if (take(s, "["))

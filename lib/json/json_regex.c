@@ -218,8 +218,9 @@ static int
 count_automaton(pcre2_callout_block *at, void *arg)
 {
     struct attempt *a = arg;
-    a->states = at->current_position == a->position ? a->states + 1 : 0;
-    a->position = at->current_position;
+    const bool advances = at->current_position > a->furthest; /* an assertion may look back */
+    a->states = advances ? 0 : a->states + 1;
+    a->furthest = advances ? at->current_position : a->furthest;
     uint64_t steps = STEPS_PER_STATE + a->regex->class_bytes / CLASS_BYTES_PER_STEP +
         a->states / STATES_PER_STEP;
     return json_work_add(a->work, steps) ? 0 : PCRE2_ERROR_CALLOUT;
@@ -244,6 +245,7 @@ run_automaton(struct attempt *a)
     int *workspace = malloc(ints * sizeof *workspace);
     if (!workspace)
         return PCRE2_ERROR_NOMEMORY;
+    a->furthest = 0;
     pcre2_set_callout(a->context, count_automaton, a);
     int found = pcre2_dfa_match(a->regex->automaton, a->text, a->n, 0,
         PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST, a->result, a->context, workspace, ints);

@@ -157,7 +157,7 @@ translate_quoted(struct translator *t)
 static void
 translate_escape(struct translator *t)
 {
-    /* TRE takes both ends of a text for word boundaries. */
+    /* TRE takes both ends of a text for word boundaries. json_pattern.c knows these assertions. */
     static const char *const assertions[][2] = {{"b", "(?:\\b|^|$)"}, {"B", "(?:(?!^|$)\\B)"},
         {"<", "(?:\\b(?=\\w))"}, {">", "(?:\\b(?<=\\w))"}};
     for (size_t i = 0; i < sizeof assertions / sizeof assertions[0]; i++) {

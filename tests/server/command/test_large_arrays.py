@@ -64,7 +64,10 @@ def patterns_have_a_bound(server, c):
     """The server has one worker and one shard, so a write needs both while the search runs. The
     cheap long element must not pay for the costly one."""
     c.command("ARSET", "k", 0, "match", "b" * 4 * MB, "a" * 60000 + "!")
-    for predicate in ("GLOB", "*" + "a" * 30000 + "b"), ("RE", r"\<(a+)+$"):
+    for pattern in r"\<(a+)+$", r"(a+)+\>$", r"(\Ba+)+$":  # only backtracking would explode
+        assert c.command("ARGREP", "k", 2, 2, "RE", pattern) == []
+        assert c.command("ARGREP", "k", 2, 2, "RE", pattern + r"|\Ba\>!") == [2]
+    for predicate in ("GLOB", "*" + "a" * 30000 + "b"), ("RE", r"(a{1,255}\B){1,4}$"):
         with server.connect() as searcher:
             searcher.send("ARGREP", "k", "-", "+", "EXACT", "match", *predicate)
             c.command("DEL", "writes")
