@@ -58,7 +58,7 @@ notices_settings(const struct settings *s)
     if (load_foreign_is_named(
             &(struct load_foreign){.module = "array"}, settings_text(s, PARAM_RDB_SKIP_MODULES)))
         log_warning("%s: rdb-skip-modules names array, but arrays are now loaded. If an older "
-                    "version has skipped some on this replica, they get wrong contents until a "
+                    "version has skipped some on this replica, they are missing until a "
                     "full sync: send REPLICAOF NO ONE, then REPLICAOF again",
             s->where[PARAM_RDB_SKIP_MODULES]);
     if (users_doubt()[0])

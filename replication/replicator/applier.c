@@ -324,6 +324,21 @@ skip_failed(struct applier *a, const struct cmd *c, const struct resp_request *q
     return got == APPLIED ? skip(a, q, &f, end) : got;
 }
 
+static bool
+has_had_arrays(const struct applier *a)
+{
+    const uint32_t *version = &a->r->engine.region->header->core_version;
+    return __atomic_load_n(version, __ATOMIC_RELAXED) >= SHM_CORE_ARRAYS;
+}
+
+/* Versions before 0.10.0 may have left out arrays of Redis, so a write would make only a part of
+ * one. The region's first array then needs a full sync, unless it came with one. */
+static bool
+may_lack_arrays(const struct applier *a, const struct cmd *c)
+{
+    return !replay_is_from_kvstash(c) && is_skipped(a, &(struct load_foreign){.module = "array"});
+}
+
 enum applied
 applier_run(struct applier *a, const struct resp_request *q, uint64_t end)
 {
@@ -353,6 +368,9 @@ applier_run(struct applier *a, const struct resp_request *q, uint64_t end)
         return refuse(a, q, "%s", why);
     if (multi_queues(&a->session, c.row))
         return collect(a, &c, q);
+    const bool had_arrays = has_had_arrays(a);
     const enum applied got = apply_command(a, &c, q, end);
+    if (!had_arrays && has_had_arrays(a) && may_lack_arrays(a, &c))
+        return refuse(a, q, "%s", "writes to an array, which an older version may have skipped");
     return got == APPLIED_NOT ? skip_failed(a, &c, q, end) : got;
 }

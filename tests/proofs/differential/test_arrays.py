@@ -14,6 +14,8 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import released  # noqa: E402
+import successor  # noqa: E402
 from array_draws import END, Round, encoded  # noqa: E402
 
 REDIS88 = os.environ.get("REDIS88")
@@ -154,6 +156,28 @@ def data_go_from(first, second):
             assert_same(reader)
 
 
+def skipped_arrays_arrive_whole(*setting):
+    """After an upgrade, the first write costs one full sync. Later ones cost none."""
+    def full_syncs():
+        mark = b"%d" % c.command("INCR", "mark")
+        harness.wait_for("the replica follows", lambda: replica.command("GET", "mark") == mark)
+        return int(primary.info("stats")["sync_full"])
+
+    older = released.program(released.commits()["0.9.0"])
+    with redis("--repl-diskless-sync-delay", 0) as primary, primary.connect() as c, \
+            successor.Upgradable("--replicaof", "127.0.0.1", primary.port, *setting,
+                                 program=older) as replica:
+        c.command("ARINSERT", "k", "a", "b")
+        assert full_syncs() == 1
+        replica.upgrade(harness.KVSTASH)
+        assert full_syncs() == 1
+        for value in "cd":
+            c.pipeline([["MULTI"], ["ARINSERT", "k", value], ["INCR", "n"], ["EXEC"]])
+            assert full_syncs() == 2
+        assert replica.command("ARGETRANGE", "k", 0, 3) == [b"a", b"b", b"c", b"d"]
+        assert replica.command("GET", "n") == b"2"
+
+
 def main():
     if not REDIS88:
         raise harness.Skip("REDIS88 does not name a redis-server 8.8")
@@ -162,6 +186,8 @@ def main():
             harness.case(case, ours, theirs)
     harness.case(data_go_from, kvstash, redis)
     harness.case(data_go_from, redis, kvstash)
+    harness.case(skipped_arrays_arrive_whole, "--rdb-skip-modules", "array")
+    harness.case(skipped_arrays_arrive_whole, "--rdb-skip-unknown", "yes")
 
 
 harness.run(main)
