@@ -24,6 +24,7 @@
 #include "master/start/limits.h"
 #include "master/supervise/resize.h"
 #include "persist/last_save.h"
+#include "replication/replica/emptied.h"
 #include "replication/replica/remedy.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
@@ -345,6 +346,13 @@ keys_of(const struct shm_region *r)
     return keys;
 }
 
+/* A failed full sync has left the data in the files alone, just as a kill during its load does. */
+static bool
+is_emptied(const struct shm_region *r)
+{
+    return !handover_has_come() && emptied_by_full_sync(r->shared) && keys_of(r) == 0;
+}
+
 /* Is nothing wrong with it but cluster-enabled? */
 static bool
 is_of_other_order(const struct shm_region *r, const struct region_wish *w)
@@ -414,6 +422,8 @@ region_open_look(struct shm_region *r, const struct region_wish *w, struct regio
     found->alive_ns = r->base ? alive_ns(r) : 0;
     if (found->found == BOOT_FOUND_VALID && !upgrade(r, w, &why))
         found->found = BOOT_FOUND_USELESS;
+    if (found->found == BOOT_FOUND_VALID && is_emptied(r))
+        found->found = BOOT_FOUND_NONE;
     snprintf(found->why, sizeof found->why, "%s", why.text);
     if (found->found == BOOT_FOUND_FOREIGN)
         shm_region_close(r, false);

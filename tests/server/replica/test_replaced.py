@@ -269,6 +269,15 @@ def emptied_replica_spares_its_files(*options):
         assert replica.command("GET", "old") == b"1" and not replica.kept()
 
 
+def killed_replica_starts_from_its_files(*options):
+    with emptied(*options) as (_, replica):
+        cut_off(replica)
+        replica.kill_everything()
+        replica.options = list(options)
+        replica.start()
+        assert replica.command("GET", "old") == b"1" and not replica.kept()
+
+
 def expect_old_key_kept(replica, copies=1):
     assert len(replica.kept()) == copies, replica.kept()
     for path in replica.kept():
@@ -410,7 +419,8 @@ def diskless_sync_gets_room_if_it_fits():
 
 def main():
     for case in (empty_primary, older_primary, ordinary_restarts, ordinary_failover,
-                 emptied_replica_spares_its_files, promoted_replica_follows_an_empty_primary):
+                 emptied_replica_spares_its_files, promoted_replica_follows_an_empty_primary,
+                 killed_replica_starts_from_its_files):
         harness.case(case)
         harness.case(case, *LOG)
     for is_undone in False, True:
