@@ -229,9 +229,19 @@ drop_unsaved(struct stored_map *r, unsigned slot)
         *move = r->unsaved[--r->unsaved_count];
 }
 
+/* The slot's owner has lost its keys, so no former owner may delete its copy. */
+static void
+spare_copies(struct stored_map *r, unsigned slot)
+{
+    for (unsigned left = r->left; left-- > 0;)
+        stored_map_drop_leftover(r, r->leftovers[left].group, slot);
+}
+
 void
 stored_map_assign(struct stored_map *r, int slot, const char *group)
 {
+    if (!group && stored_map_is_unsaved(r, (unsigned)slot))
+        spare_copies(r, (unsigned)slot);
     drop_unsaved(r, (unsigned)slot);
     r->owner[slot] = group ? (uint16_t)ensure_group_index(r, group) : 0;
     stored_map_unmark(r, slot, NULL);
@@ -365,8 +375,7 @@ stored_map_end_unsaved(struct stored_map *r, const char *id, bool is_lost)
         if (strcmp(move->id, id) != 0)
             continue;
         for (int slot = -1; is_lost && (slot = slot_set_next(&move->slots, slot)) >= 0;)
-            for (unsigned left = r->left; left-- > 0;)
-                stored_map_drop_leftover(r, r->leftovers[left].group, (unsigned)slot);
+            spare_copies(r, (unsigned)slot);
         *move = r->unsaved[--r->unsaved_count];
         return;
     }

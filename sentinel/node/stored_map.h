@@ -94,7 +94,7 @@ const char *stored_map_owner(const struct stored_map *r, int slot);
 bool stored_map_is_owner(const struct stored_map *r, int slot, const char *group);
 void stored_map_slots(const struct stored_map *r, const char *group, struct slot_set *slots);
 /* Assigns the slot to the shard, or to none for NULL. Removes the slot's marks; that shard's keys
- * in the slot are no leftovers any more. */
+ * in the slot are no leftovers any more. Nor is any copy of an unsaved slot that goes to none. */
 void stored_map_assign(struct stored_map *r, int slot, const char *group);
 unsigned stored_map_count_slots(const struct stored_map *r, const char *group);
 /* Has any slot an owner? */

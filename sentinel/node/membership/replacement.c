@@ -68,9 +68,12 @@ static void
 take_slots(const struct sentinel *s, struct stored_map *r, const char *group)
 {
     xassert(strcmp(group, s->id) != 0);
-    for (int slot = 0; slot < STORED_MAP_SLOTS; slot++)
-        if (stored_map_is_owner(r, slot, group))
-            stored_map_assign(r, slot, s->id);
+    for (int slot = 0; slot < STORED_MAP_SLOTS; slot++) {
+        if (!stored_map_is_owner(r, slot, group))
+            continue;
+        stored_map_assign(r, slot, NULL); /* no keys come along, so a move's source keeps its own */
+        stored_map_assign(r, slot, s->id);
+    }
     for (unsigned i = r->count; i-- > 0;) { /* a node that moves goes to the end */
         const struct stored_node n = r->nodes[i];
         if (strcmp(n.group, group) == 0)
