@@ -22,6 +22,7 @@
 #define AT_ONCE 128u   /* keys in one transaction, */
 #define CALL_KEYS 1024 /* and in one call, about */
 #define PATIENCE_US 1000
+#define ADDED_KEYS_MAX 32768u /* that one run of FLUSHSLOT deletes beyond CALL_KEYS */
 
 struct names {
     struct shm_region *region;
@@ -82,6 +83,19 @@ delete_some(struct cmd *w, uint64_t *from, const char *event)
     return f.n;
 }
 
+/* How many keys this process's last run of FLUSHSLOT has left in each slot. */
+static uint32_t keys_left[CLUSTER_SLOTS];
+
+/* A run also deletes as many keys as clients have added since the last one. Otherwise fast writers
+ * would keep the command from ending. */
+static unsigned
+keys_for_run(const struct shm_region *r, unsigned slot)
+{
+    const uint32_t now = r->keyslots[slot], left = keys_left[slot];
+    const uint32_t added = left > 0 && now > left ? now - left : 0;
+    return CALL_KEYS + (added < ADDED_KEYS_MAX ? added : ADDED_KEYS_MAX);
+}
+
 /* The log gets a DEL for each key, which older replicas and the target of a slot move understand.
  * For a large slot the command runs again, and passes all checks again. In MULTI, a script or a log
  * it is part of one transaction. */
@@ -94,14 +108,18 @@ flush_slot(struct cmd *c, unsigned slot)
     bool has_more = true;
     if (!cmd_begin(c, shard) || (is_atomic && !cmd_step(c, c->engine->region->keyslots[slot])))
         return;
-    for (unsigned gone = 0; has_more && (is_atomic || gone < CALL_KEYS); gone += AT_ONCE)
+    const unsigned most = keys_for_run(c->engine->region, slot);
+    for (unsigned gone = 0; has_more && (is_atomic || gone < most); gone += AT_ONCE)
         has_more = delete_some(c, &from, "del") == AT_ONCE && c->tx->want == SHM_WANT_NOTHING;
+    const uint32_t left = c->engine->region->keyslots[slot];
+    keys_left[slot] = 0; /* if this run is undone, the next one is a small one */
     cmd_effect_none(c);
     if (!has_more) {
         resp_out_ok(c->out);
     } else if (cmd_commit(c)) {
         c->engine->exec.changes += c->dirty;
         c->dirty = 0;
+        keys_left[slot] = left;
         c->again = true;
     }
 }

@@ -1,7 +1,9 @@
 """cases_scan.py - CLUSTERSCAN and CLUSTER FLUSHSLOT."""
+import contextlib
 import glob
 
 import harness
+import workers
 from cluster_agent import key_slot, started
 
 KEYS = [b"", *(b"k%d" % i for i in range(300)), *(b"{a}%d" % i for i in range(900))]
@@ -98,6 +100,28 @@ def flushes_a_large_slot(cluster):
                            ["CLUSTER", "COUNTKEYSINSLOT", slot], ["EXEC"]])[-1] == ["OK", 0]
 
 
+def a_flush_ends_beside_writers(cluster):
+    """In each turn of the worker, they add more keys than a run of the flush deletes by itself."""
+    fill(cluster)
+    server, turns = cluster.nodes[1].server, 40
+    with server.connect() as c, contextlib.ExitStack() as stack:
+        requests = {stack.enter_context(server.connect()): harness.encode(
+            "MSET", *(word for i in range(1000) for word in ("{a}%d.%d" % (n, i), 1)))
+            for n in range(6)}
+        # This gives the test the time to send the next requests.
+        requests[stack.enter_context(server.connect())] = harness.encode("DEBUG", "SLEEP", 0.03)
+        for turn in range(turns):
+            for writer, request in requests.items():
+                writer.send_raw(request if turn else request * 4)
+            assert {writer.read() for writer in requests} == {"OK"}
+            if turn == 0:
+                c.send("CLUSTER", "FLUSHSLOT", key_slot("a"))
+            if workers.has_answer(c):
+                break
+        assert turn < turns - 1 and c.read() == "OK"
+        assert {writer.read() for writer in requests for _ in range(3)} == {"OK"}
+
+
 def flushes_are_replayed(_):
     """Valkey logs the command itself."""
     with started(1, "--appendonly", "yes", "--appendfsync", "always") as cluster:
@@ -114,5 +138,6 @@ def flushes_are_replayed(_):
         assert server.command("KEYS", "*") == [b"c"]
 
 
-CASES = scans_all_nodes, flushes_one_slot, flushes_a_large_slot, flushes_are_replayed
+CASES = (scans_all_nodes, flushes_one_slot, flushes_a_large_slot, a_flush_ends_beside_writers,
+         flushes_are_replayed)
 NODES = 3
