@@ -165,6 +165,9 @@ check_commands(struct survey *s, const char *info)
         char name[128];
         uint64_t calls = number_after(at, ":calls=");
         snprintf(name, sizeof name, "%.*s", (int)strcspn(at, ":\r\n"), at);
+        char *blank = strchr(name, ' '); /* Dragonfly writes "acl list" */
+        if (blank)
+            *blank = '|';
         if (s->is_dragonfly && calls > 0 && strcasecmp(name, "hsetex") == 0)
             report(s, NOTE, "hsetex works only in its form with FIELDS");
         if (s->is_dragonfly && calls > 0 && strcasecmp(name, "saddex") == 0)
@@ -436,6 +439,10 @@ check_settings(struct survey *s, const char *info)
 static void
 check_users(struct survey *s, const char *info)
 {
+    if (s->is_dragonfly) { /* it lists shortened hashes, and a rule of its own for each user */
+        report(s, NOTE, "Dragonfly's users are not checked; create them again: see dragonfly.md");
+        return;
+    }
     struct resp_value *all = ask(s, RESP_ARRAY, "ACL", "LIST");
     struct buf lines = {0};
     (void)info;

@@ -28,7 +28,7 @@ SKETCHES = (("Bloom filter", b"\x21" + BLOOM + b"\7\2ab" * 2),
             ("cuckoo filter", b"\x25\2\x14\1\4\1\0\2" + CHUNKS * 2))
 STICKY = b"\xdc\3\0\0\0flag"
 INFO = (b"# Server\r\nredis_version:7.4.0\r\ndragonfly_version:df-v1.35.0\r\n"
-        b"cmdstat_saddex:calls=3\r\ncmdstat_fieldttl:calls=1\r\n"
+        b"cmdstat_saddex:calls=3\r\ncmdstat_fieldttl:calls=1\r\ncmdstat_acl list:calls=1\r\n"
         b"# Keyspace\r\ndb0:keys=4,expires=0\r\n")
 
 
@@ -118,7 +118,7 @@ def answer(listener):
 
     replies = {b"INFO": bulk(INFO), b"SCAN": b"*2\r\n" + bulk(b"0") + harness.encode(*VALUES),
                b"PEXPIRETIME": b":-1\r\n", b"TYPE": b"+MBbloom--\r\n", b"SELECT": b"+OK\r\n",
-               b"ACL": b"*0\r\n"}
+               b"ACL": b"*1\r\n+user default on nopass ~* &* +@all $all\r\n"}
     with contextlib.suppress(OSError):
         while True:
             with listener.accept()[0] as client, client.makefile("rb") as asked:
