@@ -241,6 +241,9 @@ fill_control(void)
     c->workers = heritage_workers(&heritage);
     for (unsigned kind = 0; kind < SHM_PROC_KINDS; kind++)
         c->first_slot[kind] = heritage_first(&heritage, kind);
+    /* A worker clears its slot's gauges, but a killed server may have had more workers. */
+    for (unsigned slot = (unsigned)settings_number(&settings, PARAM_WORKERS); slot < region.nslots; slot++)
+        control_clear_gauges(c, slot);
     c->descriptors = limits_own_descriptors(&settings);
     c->ns_per_tick = ticks_measure();
     bool users_stay = carried_users_begin(c, &settings.values, handover_has_come());
@@ -382,7 +385,8 @@ fill_slots(void)
             snprintf(why, sizeof why, "the region %s has no memory for another process: %s; free space in its file system", region.path, strerror(errno));
             abandon(why);
         }
-        atomic_store(&region.slots[s].state, SHM_PROC_VACANT);
+        if (atomic_exchange(&region.slots[s].state, SHM_PROC_VACANT) != SHM_PROC_VACANT)
+            atomic_fetch_add(&region.slots[s].generation, 1); /* the housekeeper then removes its clients' observers */
     }
 }
 

@@ -40,11 +40,21 @@ forget_dead_script(struct engine *e)
     script_busy_end(e, false);
 }
 
+/* A killed offload worker gets no successor, nor does a worker beyond the new number. */
+static void
+forget_all_scripts(struct control_sh *c)
+{
+    struct script_busy_sh *all = part_shared(c, PART_script_busy);
+    for (unsigned slot = 0; slot < SHM_SLOTS_MAX; slot++)
+        atomic_store(&all[slot].state, SCRIPT_IDLE);
+}
+
 /* A dead worker's script may have run: its heir says that none does. */
 const struct part part_script_busy = {.name = "script_busy",
     .shared = SHM_SLOTS_MAX * sizeof(struct script_busy_sh),
     .session = sizeof(struct kill_wait),
     .request_end = forget_kill_wait,
+    .start = forget_all_scripts,
     .inherit = forget_dead_script};
 
 static struct script_busy_sh *

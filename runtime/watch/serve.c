@@ -245,6 +245,8 @@ static bool
 still_waits(struct serving *s, const struct shm_observer_sh *o)
 {
     struct engine *e = s->cmd->engine;
+    if (o->slot >= e->control->workers) /* a killed server with more workers has left it */
+        return false;
     const volatile uint64_t *cell = wait_cell(e, o->slot, wait_cell_of(o->state));
     const uint64_t waits = wait_word(o->id, WAIT_LASTS);
     if (!shm_observe_lives(e->region, o) || shm_proc_is_dead(e->region, o->slot) ||

@@ -102,6 +102,46 @@ def number_of_a_release_stays():
             assert server.count_workers() == 6
 
 
+def fewer_workers_after_a_kill(program):
+    """The region still has the records of the former workers' clients."""
+    with Server([], workers=16, program=program) as server:
+        server.command("XGROUP", "CREATE", "stream", "g", "$", "MKSTREAM")
+        clients = []
+        for request in ("BLPOP list unused 0", "BZPOPMIN zset 0",
+                        "XREADGROUP GROUP g c BLOCK 0 STREAMS stream >"):
+            for c in server.connect_all():
+                c.pipeline([("HELLO", 3), ("CLIENT", "TRACKING", "on"), ("GET", "a"),
+                            ("WATCH", "a")])
+                c.send(*request.split())
+                clients.append(c)
+        harness.wait_for("they block", lambda: server.info()["blocked_clients"] == "48")
+        server.kill_everything()
+        server.replace(harness.KVSTASH)
+        server.options += ["--workers", "2"]
+        server.start()
+        assert server.count_workers() == 2 and server.info()["blocked_clients"] == "0"
+        with server.connect() as c:
+            server.wait_alone(c)
+            c.send("BLPOP", "list", 0)
+            harness.wait_for("it blocks", lambda: server.info()["blocked_clients"] == "1")
+            assert server.command("RPUSH", "list", "x") == 1 and c.read() == [b"list", b"x"]
+        for request in "ZADD zset 1 x", "ZCARD zset", "DEL stream", "INCR a":
+            assert server.command(*request.split()) == 1, request
+        harness.wait_for("no key is awaited", lambda: server.info()["total_blocking_keys"] == "0")
+
+
+def script_of_a_former_worker_is_over():
+    with Server([], "--busy-reply-threshold", 10, workers=8) as server:
+        clients = server.connect_all()
+        clients[-1].send("EVAL", "while true do end", 1, "a")
+        server.expect_logged("a script has been running")
+        server.kill_everything()
+        server.options += ["--workers", "1"]
+        server.start()
+        assert server.command("SAVE") == "OK"
+        assert server.command("SCRIPT", "KILL").text.startswith("NOTBUSY")
+
+
 def limited(tasks):
     """The helper of an earlier server's replicator counts until process 1 has reaped it."""
     harness.wait_for("the user has no process", lambda: subprocess.call(
@@ -187,6 +227,9 @@ def main():
     harness.case(number_stays)
     harness.case(default_returns)
     harness.case(number_of_a_release_stays)
+    for program in harness.KVSTASH, released.program(released.commits()["0.9.0"]):
+        harness.case(fewer_workers_after_a_kill, program)
+    harness.case(script_of_a_former_worker_is_over)
     for numbers in (12, None, 1), (50, None, 12), (19, 8, 8):
         harness.case(starts_whole_or_not_at_all, *numbers)
     harness.case(saves_without_spare_processes)
