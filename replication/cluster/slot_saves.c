@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "replication/cluster/handover.h"
-#include "replication/replica/replica.h"
+#include "replication/replica/replica_info.h"
 #include "runtime/server/received.h"
 #include "shm/tx/shm_mode.h"
 
@@ -90,16 +90,17 @@ reply_receipt(struct cmd *c, uint64_t keys)
         resp_out_null(c->out);
 }
 
+/* The number of keys alone proves nothing: clients add and delete keys, and an old snapshot may have
+ * former ones. It only confirms a log's offset, which stands still while there is no stream. */
 static bool
-continues(const struct replica_sh *r, const struct history_end *then)
+continues(const struct replica_sh *r, const struct history_end *then, bool has_as_many)
 {
     struct history_list h = history_get(&r->history);
     history_add(&h, replica_end(r));
     const struct history_end *now = history_find(&h, then->id);
-    return now && now->offset >= then->offset && (now->is_exact || now->offset > 0);
+    return now && now->offset >= then->offset && (now->is_exact || has_as_many);
 }
 
-/* Fewer keys alone mean nothing, because clients delete keys. */
 static void
 check_receipt(struct cmd *c, uint64_t keys)
 {
@@ -109,9 +110,9 @@ check_receipt(struct cmd *c, uint64_t keys)
         memcpy(text, cmd_arg(c, 3), cmd_arg_len(c, 3));
     const uint64_t had = strtoull(text, &place, 10);
     const struct history_list then = history_read(place);
-    if (place == text || (had > 0 && then.count != 1))
+    if (place == text || then.count != 1)
         cmd_error(c, "ERR The receipt must be a reply of KVSTASH RECEIVED");
-    else if (keys < had && !continues(replica_shared(control), &then.end[0]))
+    else if (!continues(replica_shared(control), &then.end[0], keys >= had))
         resp_out_int(c->out, -1);
     else
         resp_out_int(c->out, (int64_t)atomic_load(&control->persist.received.asked));
@@ -123,6 +124,8 @@ cmd_kvstash_received(struct cmd *c)
     const struct engine *e = c->engine;
     struct slot_set slots;
     if (!cluster_is_on(c) || (c->argc > 2 && !handover_slots(c, &slots)))
+        return;
+    if (c->argc == 3 && !replica_info_wait(c)) /* the receipt's offset must include the keys */
         return;
     if (c->argc > 4)
         cmd_error_syntax(c);

@@ -5,7 +5,7 @@
  *     KVSTASH RECEIVED slots           a receipt for their keys: "KEYS ID=OFFSET", with the place
  *                                      in the replication stream. Null: no keys, or no data files
  *     KVSTASH RECEIVED slots receipt   the number of the save that will contain them
- *                                      (runtime/server/received.h); -1: this shard has lost keys
+ *                                      (runtime/server/received.h); -1: keys may have been lost
  *     KVSTASH RECEIVED                 the number up to which all is saved
  *
  * The source of a move key by key does not save: MIGRATE waits for no disk, so the source's last

@@ -54,6 +54,7 @@ struct slot_move {
     bool proposed;    /* etcd may have been asked to assign the slots to this group */
     uint64_t version; /* of the map that gives this node the slots */
     struct moves_program program;
+    bool awaits_receipt;
     char receipt[STORED_MAP_RECEIPT]; /* "": the source need not wait for a save (moves_saved.h) */
 };
 
@@ -96,6 +97,7 @@ try_again(struct slot_move *m)
     }
     m->status.retries++;
     m->near_ms = 0;
+    m->awaits_receipt = false;
     m->status.left = 0;
     moves_set_state(&m->status, MOVES_WAITS);
     m->not_before_ms = clock_ms() + RETRY_MS;
@@ -163,18 +165,6 @@ slots_assigned(struct sentinel *s, void *arg, const char *wrong)
     s->hurries = true;
 }
 
-/* One move runs at a time. A server of 0.9.0 answers with an error. */
-static void
-take_receipt(void *arg, const struct resp_value *v)
-{
-    const struct sentinel *s = arg;
-    const bool has = v->type == RESP_BULK && v->len < STORED_MAP_RECEIPT;
-    for (struct slot_move *m = s->node->moves->first; m; m = m->next)
-        if (m->status.state == MOVES_PAUSES || m->status.state == MOVES_COMMITS)
-            snprintf(
-                m->receipt, sizeof m->receipt, "%.*s", has ? (int)v->len : 0, has ? v->text : "");
-}
-
 /* The source pauses its clients only after `go`. So any fencing that resumes the slots comes after
  * the values that are noted here. */
 static void
@@ -186,11 +176,21 @@ begin_handover(struct slot_move *m)
     m->epoch = node_epoch_of(s, m->from);
     m->own_epoch = node_epoch_of(s, node_own_group(s));
     moves_set_state(&m->status, MOVES_PAUSES);
-    snprintf(
-        m->receipt, sizeof m->receipt, "0"); /* if the answer is late, the source still waits */
-    own_server_send_slots(
-        m->sentinel, take_receipt, m->sentinel, "RECEIVED", &m->status.slots, NULL);
     moves_program_send(&m->program, "go\n");
+}
+
+/* One move runs at a time. A server of 0.9.0 answers with an error. */
+static void
+take_receipt(void *arg, const struct resp_value *v)
+{
+    const struct sentinel *s = arg;
+    const bool has = v->type == RESP_BULK && v->len < STORED_MAP_RECEIPT;
+    for (struct slot_move *m = s->node->moves->first; m; m = m->next) {
+        if (m->status.state != MOVES_REPLICATES || !m->awaits_receipt)
+            continue;
+        snprintf(m->receipt, sizeof m->receipt, "%.*s", has ? (int)v->len : 0, has ? v->text : "");
+        begin_handover(m);
+    }
 }
 
 /* Libraries come last, so that those are included which were loaded during the copy. */
@@ -199,13 +199,17 @@ try_handover(struct slot_move *m)
 {
     if (m->status.state != MOVES_REPLICATES || m->near_ms == 0)
         return;
+    const struct peer *own_server = own_server_peer(m->sentinel);
+    if (m->awaits_receipt && own_server && peer_pending(own_server) > 0)
+        return; /* else a reconnection has lost the answer */
     const char *error = libraries_copy_from(m->sentinel, m->from, m->near_ms);
     if (!error)
         return;
     if (error[0])
         moves_set_error(&m->status,
             "the target may lack function libraries (run FUNCTION LOAD there): %s", error);
-    begin_handover(m);
+    m->awaits_receipt = own_server_send_slots(
+        m->sentinel, take_receipt, m->sentinel, "RECEIVED", &m->status.slots, NULL);
 }
 
 /* The keys are here, and clients wait. */

@@ -89,8 +89,9 @@ released_sources(struct sentinel *s, void *arg, const char *wrong)
         return;
     for (unsigned i = 0; i < w->count; i++)
         if (w->all[i].is_lost)
-            log_warning("this shard has lost keys of %u imported slots before it could save them. "
-                        "Their former owner keeps its copy: run " STRAY_KEYS_REMEDY,
+            log_warning(
+                "this shard may have lost keys of %u imported slots before it saved them. "
+                "Their former owner keeps its copy: if keys are missing, run " STRAY_KEYS_REMEDY,
                 slot_set_count(&w->all[i].move.slots));
     w->count = 0;
 }

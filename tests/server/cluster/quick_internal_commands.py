@@ -29,8 +29,9 @@ def receipts_tell_of_lost_keys(two):
         receipt = two.server.command(*ask)
     assert two.server.command("DEL", "a") == 1
     assert two.server.command(*ask, receipt) >= two.server.command("KVSTASH", "RECEIVED")
-    assert two.server.command(*ask, "1 %s=0" % ("f" * 40)) == -1
-    for wrong in "", "x", "1", "1 f=0", "1 %s=" % ("f" * 40), "1" * 5000:
+    for keys in 0, 1:  # as many keys as before may be other keys
+        assert two.server.command(*ask, "%d %s=0" % (keys, "f" * 40)) == -1
+    for wrong in "", "x", "0", "1", "1 f=0", "1 %s=" % ("f" * 40), "1" * 5000:
         reply = two.server.command(*ask, wrong)
         error(reply, "ERR The receipt must be a reply of KVSTASH RECEIVED")
 

@@ -159,6 +159,17 @@ def slot_moves_on_unsaved(first, second, third):
     assert [count(node, 60) for node in (first, second, third)] == [KEYS, 0, 0]
 
 
+def receipt_includes_the_last_write(source, *_):
+    """Otherwise a snapshot from before a move seems to have its keys."""
+    key = keys_of(70)[0]
+    with source.connect() as c:
+        for _ in range(20):
+            before = int(source.info("replication")["master_repl_offset"])
+            receipt = c.pipeline([("SET", key, "x" * 1000), ("KVSTASH", "RECEIVED", 70)])[1]
+            assert int(receipt.split(b"=")[1]) > before + 1000, (before, receipt)
+    assert source.command("DEL", key) == 1
+
+
 def log_is_synced(source, target, _):
     fill(source, 20)
     with harness.settings({"appendfsync": "no", "appendonly": "yes"}, target):
@@ -173,7 +184,7 @@ def source_keeps_what_the_target_loses(source, target, _):
     with harness.settings(SLOW, target):
         cluster.import_slots(target, 30, 30)
         reboot(target)
-    target.expect_logged("has lost keys of 1 imported slots")
+    target.expect_logged("may have lost keys of 1 imported slots")
     source.expect_logged("clients cannot reach %d keys" % KEYS)
     agree(source, target)
     tool("fix", source.at, "--cluster-search-multiple-owners")
@@ -218,7 +229,8 @@ def main():
         for case in (source_waits_for_one_save, replica_of_the_target_saves,
                      failed_save_stops_nobody, log_is_synced, source_keeps_what_the_target_loses,
                      deleted_keys_stay_deleted, new_shard_leaves_no_file,
-                     move_back_waits_for_the_save, fix_waits_for_the_save):
+                     move_back_waits_for_the_save, fix_waits_for_the_save,
+                     receipt_includes_the_last_write):
             harness.case(case, source, target, replica)
     with cluster_nodes.started(3, saving_node) as nodes:
         for node, slots in zip(nodes, ((0, 99), (100, 199), (200, 16383))):
