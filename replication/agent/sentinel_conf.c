@@ -130,8 +130,9 @@ put_tls(struct conf_writer *f)
     put_text(f, "tls-protocols", PARAM_TLS_PROTOCOLS);
     put_text(f, "tls-ciphers", PARAM_TLS_CIPHERS);
     put_text(f, "tls-ciphersuites", PARAM_TLS_CIPHERSUITES);
-    buf_printf(f->to, "tls-auto-reload-interval %ld\n",
-        (long)config_number(f->e, PARAM_TLS_AUTO_RELOAD_INTERVAL));
+    const long reload_s = (long)config_number(f->e, PARAM_TLS_AUTO_RELOAD_INTERVAL);
+    if (reload_s != 0) /* older sentinels refuse this line */
+        buf_printf(f->to, "tls-auto-reload-interval %ld\n", reload_s);
     buf_printf(
         f->to, "tls-auth-clients %s\n", clients[config_number(f->e, PARAM_TLS_AUTH_CLIENTS) % 3]);
 }

@@ -357,8 +357,13 @@ config_read_changes(struct sentinel *s)
     seen = file.st_mtim;
     unsigned renewals = 0;
     bool good = load_lines(s->settings.file, none, &lines, why);
-    for (const struct line *l = lines; l && good; l = l->next)
+    bool has_interval = false; /* the server leaves that line out for 0 */
+    for (const struct line *l = lines; l && good; l = l->next) {
+        has_interval |= begins_with(l, "tls-auto-reload-interval ");
         good = !is_to_reload(l) || reload_line(s, l, &renewals, why);
+    }
+    if (good && !has_interval)
+        tls_set_reload_interval(s, 0);
     renew_network(s, renewals);
     free_lines(in_force);
     in_force = lines;
