@@ -261,6 +261,53 @@ memory_remedy(const struct replay *r)
     return loader_memory_remedy(l, (double)shm_region_used(l->engine->region) / part);
 }
 
+static const struct resp_arg *
+first_array_key(const struct cmd *c)
+{
+    for (const struct cmd_key *k = c->keys; k < c->keys + c->nkeys; k++) {
+        const struct shm_tree tree = shm_tree_of_db(c->engine->region, k->shard, c->db);
+        const struct resp_arg *name = &c->argv[k->arg];
+        struct shm_place place;
+        if (shm_table_find(&tree, k->position, name->data, name->len, &place) && shm_entry_type(place.entry) == SHM_TYPE_ARRAY)
+            return name;
+    }
+    return NULL;
+}
+
+/* A version before 0.10.0 may have skipped an array of this log, and then used its key for another value. A kv-stash logs only
+ * writes that succeed. So if an array now keeps a write of another type from any change, that server did not have the array.
+ * Returns its key, or NULL. */
+static const struct resp_arg *
+skipped_array_key(const struct replay *r, const struct cmd *c)
+{
+    if (c->dirty != 0 || !r->now->grouped || !(c->row->flags & CMD_WRITE) || c->tx->want != SHM_WANT_NOTHING || c->tx->broken)
+        return NULL;
+    const bool takes_arrays = (c->row->acl & (ACL_ARRAY | ACL_KEYSPACE)) && strncmp(c->row->name, "restore", 7) != 0;
+    return takes_arrays ? NULL : first_array_key(c);
+}
+
+/* Runs a command in the place of *c, and of its reply. */
+static enum exec_result
+replay_instead(struct loader *l, struct cmd *c, int argc, const struct resp_arg *argv)
+{
+    buf_truncate(&l->replies, l->replies.len - buf_pending(&l->replies));
+    return exec_replay_open(c, l->engine, &l->session, argc, argv, c->out) == EXEC_REPLAY_READY ? exec_replay(c) : EXEC_CLOSE;
+}
+
+static enum exec_result
+replay_over_skipped_arrays(struct replay *r, struct cmd *c)
+{
+    const struct resp_request *q = &r->now->request;
+    const struct resp_arg *key;
+    enum exec_result result = exec_replay(c);
+    for (unsigned left = c->nkeys; left > 0 && result == EXEC_DONE && (key = skipped_array_key(r, c)); left--) {
+        result = replay_instead(r->l, c, 2, (struct resp_arg[]){{.data = "DEL", .len = 3}, *key});
+        if (result == EXEC_DONE && c->tx->want == SHM_WANT_NOTHING)
+            result = replay_instead(r->l, c, q->argc, q->argv);
+    }
+    return result;
+}
+
 static enum load_result
 run_now(struct replay *r, struct cmd *c)
 {
@@ -270,7 +317,7 @@ run_now(struct replay *r, struct cmd *c)
     if ((c->row->flags & CMD_WRITE) && !loader_make_room(l, r->alone, r->now->end - r->now->offset))
         return tx->want == SHM_WANT_LIMIT ? refuse_for(r, "does not fit the region", memory_remedy(r))
                                           : refuse_for(r, "needs more private memory than there is", "free memory");
-    enum exec_result result = exec_replay(c);
+    enum exec_result result = replay_over_skipped_arrays(r, c);
     if (tx->want == SHM_WANT_LIMIT && l->parts > 1 && l->attempt == 1)
         return begin_anew_alone(l);
     if (tx->want == SHM_WANT_LIMIT || tx->want == SHM_WANT_HEAP || buf_failed(&l->replies)) {

@@ -59,7 +59,8 @@ notices_settings(const struct settings *s)
             &(struct load_foreign){.module = "array"}, settings_text(s, PARAM_RDB_SKIP_MODULES)))
         log_warning("%s: rdb-skip-modules names array, but arrays are now loaded. If an older "
                     "version has skipped some on this replica, they are missing until a "
-                    "full sync: send REPLICAOF NO ONE, then REPLICAOF again",
+                    "full sync: send REPLICAOF NO ONE, then REPLICAOF again. If it has skipped "
+                    "some in the append-only file, a load brings them back until BGREWRITEAOF",
             s->where[PARAM_RDB_SKIP_MODULES]);
     if (users_doubt()[0])
         log_warning("%s", users_doubt());
