@@ -331,12 +331,21 @@ has_had_arrays(const struct applier *a)
     return __atomic_load_n(version, __ATOMIC_RELAXED) >= SHM_CORE_ARRAYS;
 }
 
+static bool
+writes_array(const struct cmd *c)
+{
+    return (c->row->acl & ACL_ARRAY) ||
+        (c->argc > 3 && cmd_arg_len(c, 3) > 0 && cmd_arg(c, 3)[0] == RDB_FORM_ARRAY &&
+            strncmp(c->row->name, "restore", 7) == 0);
+}
+
 /* Versions before 0.10.0 may have left out arrays of Redis, so a write would make only a part of
- * one. The region's first array then needs a full sync, unless it came with one. */
+ * one. The region's first array then has to come with a full sync, or after one. */
 static bool
 may_lack_arrays(const struct applier *a, const struct cmd *c)
 {
-    return !replay_is_from_kvstash(c) && is_skipped(a, &(struct load_foreign){.module = "array"});
+    return !a->has_full_sync && writes_array(c) && !has_had_arrays(a) &&
+        !replay_is_from_kvstash(c) && is_skipped(a, &(struct load_foreign){.module = "array"});
 }
 
 enum applied
@@ -362,15 +371,14 @@ applier_run(struct applier *a, const struct resp_request *q, uint64_t end)
     case EXEC_REPLAY_NO_MEMORY:
         return lack_memory(a, q);
     case EXEC_REPLAY_READY:
+        if (may_lack_arrays(a, &c))
+            why = "writes to an array, which an older version may have skipped";
         break;
     }
     if (why)
         return refuse(a, q, "%s", why);
     if (multi_queues(&a->session, c.row))
         return collect(a, &c, q);
-    const bool had_arrays = has_had_arrays(a);
     const enum applied got = apply_command(a, &c, q, end);
-    if (!had_arrays && has_had_arrays(a) && may_lack_arrays(a, &c))
-        return refuse(a, q, "%s", "writes to an array, which an older version may have skipped");
     return got == APPLIED_NOT ? skip_failed(a, &c, q, end) : got;
 }

@@ -104,6 +104,7 @@ upstream_settle(struct upstream *l)
     if (copied)
         adopt_copy(l);
     if (awaited && copied) {
+        l->applier.has_full_sync = true;
         history_set(&l->r->sh->history, &l->history);
         if (!votes_needs_lease(&l->r->engine))
             token_store_drop_backup(l->r);

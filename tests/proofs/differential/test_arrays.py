@@ -171,11 +171,25 @@ def skipped_arrays_arrive_whole(*setting):
         assert full_syncs() == 1
         replica.upgrade(harness.KVSTASH)
         assert full_syncs() == 1
+        c.command("CONFIG", "SET", "repl-diskless-sync-delay", 600)
+        c.command("ARSET", "k", 1, "b")
+        replica.says("may have skipped")
+        assert replica.command("EXISTS", "k") == 0  # no reader sees a part of it
+        c.command("CONFIG", "SET", "repl-diskless-sync-delay", 0)
         for value in "cd":
             c.pipeline([["MULTI"], ["ARINSERT", "k", value], ["INCR", "n"], ["EXEC"]])
             assert full_syncs() == 2
         assert replica.command("ARGETRANGE", "k", 0, 3) == [b"a", b"b", b"c", b"d"]
         assert replica.command("GET", "n") == b"2"
+
+
+def a_new_replica_needs_no_second_sync():
+    with redis("--repl-diskless-sync-delay", 0) as primary, \
+            kvstash("--replicaof", "127.0.0.1", primary.port, "--rdb-skip-unknown", "yes") as new:
+        for write in ("SET", "s", 1), ("ARSET", "k", 0, 1):
+            primary.command(*write)
+            harness.wait_for("the key arrives", lambda w=write: new.command("EXISTS", w[1]) == 1)
+        assert primary.info("stats")["sync_full"] == "1"
 
 
 def main():
@@ -188,6 +202,7 @@ def main():
     harness.case(data_go_from, redis, kvstash)
     harness.case(skipped_arrays_arrive_whole, "--rdb-skip-modules", "array")
     harness.case(skipped_arrays_arrive_whole, "--rdb-skip-unknown", "yes")
+    harness.case(a_new_replica_needs_no_second_sync)
 
 
 harness.run(main)
