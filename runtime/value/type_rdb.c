@@ -142,6 +142,18 @@ plain_count(unsigned form, struct rdb_read r)
     return plain && rdb_read_length(&r, &count) && count <= rdb_read_left(&r) ? count : 0;
 }
 
+/* Dragonfly keeps its form for expiries after the last one is gone. A usual set takes less memory, and every Redis reads it. */
+static bool
+is_timed_set(unsigned form, struct rdb_read r)
+{
+    uint64_t count, ms = 0;
+    if (form != RDB_FORM_DRAGONFLY_SET)
+        return form == RDB_FORM_SET_LISTPACK_EX || form == RDB_FORM_SET_METADATA;
+    for (bool ok = rdb_read_length(&r, &count); ok && ms == 0 && count > 0; count--)
+        ok = rdb_read_skip_string(&r) && rdb_dragonfly_read_expiry(&r, &ms);
+    return ms != 0;
+}
+
 bool
 type_rdb_free_outgrown(struct shm_tx *tx)
 {
@@ -204,7 +216,7 @@ type_rdb_build_with_progress(struct type_take *t, struct rdb_value *v, unsigned 
     struct building b = {.take = t, .cursor = r, .report_at = progress ? at + PROGRESS_BYTES : SIZE_MAX, .progress = progress, .arg = arg};
     t->version = RDB_MODULE_VERSION(module_of(form, *r));
     t->packed = is_packed(form);
-    t->timed = form == RDB_FORM_SET_LISTPACK_EX || form == RDB_FORM_SET_METADATA || form == RDB_FORM_DRAGONFLY_SET;
+    t->timed = is_timed_set(form, *r);
     t->count = plain_count(form, *r);
     v->fn = take_piece;
     v->arg = &b;

@@ -42,6 +42,7 @@ def snapshot(server, before=b"", head=b"\xfa\6df-ver\4df-v", padding=b"\0"):
 
 def assert_whole_and_flush(server):
     with server.connect() as c:
+        assert c.command("DUMP", "untimed")[:-10] == b"\2\1\1b"  # a usual set, as Redis reads it
         assert c.pipeline([line.split() for line in (
             "JSON.GET j", "HMGET h a b c", "HEXPIRETIME h FIELDS 3 a b c",
             "SEXPIRETIME s MEMBERS 3 a b c", "SMEMBERS untimed", "DBSIZE", "FLUSHALL")]) == [
