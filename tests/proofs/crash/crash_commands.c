@@ -439,7 +439,7 @@ check_complete(void)
         const struct command_row *row = command_at(r);
         bool found = !(row->flags & CMD_WRITE) || !row->run || row->run == cmd_migrate; /* it runs DELs */
         found |= strncmp(row->name, "kvstash|", 8) == 0; /* these run FT.* commands */
-        found |= strcmp(row->name, "cluster|flushslot") == 0; /* it needs a cluster, and deletes as DEL does */
+        found |= strcmp(row->name, "cluster|flushslot") == 0; /* it needs a cluster: test_flushslot_deaths.py */
         for (unsigned i = 0; i < crash_cases_count() && !found; i++)
             found = is_about(crash_case_at(i), row->name);
         if (!found)
