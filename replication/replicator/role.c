@@ -149,8 +149,12 @@ become_replica(struct replicator *r, const struct replica_role *role)
         l->applied = replica_offset(r->sh);
         l->applied_db = 0;
         r->demoted = replica_end(r->sh);
-        if (l->applied == 0 && !atomic_load(&r->sh->wanted)) /* its data belong to no stream */
+        if (l->applied == 0 && !atomic_load(&r->sh->wanted)) { /* its data belong to no stream */
+            struct history_list h = history_get(&r->sh->history);
+            history_add(&h, r->demoted); /* a slot move's receipt may name it (slot_saves.h) */
+            history_set(&r->sh->history, &h);
             atomic_store(&l->data, UPSTREAM_DATA_NONE);
+        }
     }
     atomic_store(&v->leads, 0); /* its final offset is known now */
     atomic_store(&v->forced_ns, 0);
