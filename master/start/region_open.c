@@ -28,6 +28,7 @@
 #include "replication/replica/remedy.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
+#include "runtime/server/received.h"
 #include "runtime/server/control_lasts.h"
 #include "runtime/server/part.h"
 #include "shm/shm_damage.h"
@@ -350,7 +351,8 @@ keys_of(const struct shm_region *r)
 static bool
 is_emptied(const struct shm_region *r)
 {
-    return !handover_has_come() && emptied_by_full_sync(r->shared) && keys_of(r) == 0;
+    return !handover_has_come() && received_has_files(r->shared) &&
+        emptied_by_full_sync(r->shared) && keys_of(r) == 0;
 }
 
 /* Is nothing wrong with it but cluster-enabled? */

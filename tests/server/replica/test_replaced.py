@@ -278,6 +278,15 @@ def killed_replica_starts_from_its_files(*options):
         assert replica.command("GET", "old") == b"1" and not replica.kept()
 
 
+def killed_cache_keeps_its_role():
+    with emptied("--save", "") as (_, replica):
+        cut_off(replica)
+        port = replica.info("replication")["master_port"]
+        replica.kill_everything()
+        replica.start()
+        assert replica.info("replication").get("master_port") == port
+
+
 def expect_old_key_kept(replica, copies=1):
     assert len(replica.kept()) == copies, replica.kept()
     for path in replica.kept():
@@ -423,6 +432,7 @@ def main():
                  killed_replica_starts_from_its_files):
         harness.case(case)
         harness.case(case, *LOG)
+    harness.case(killed_cache_keeps_its_role)
     for is_undone in False, True:
         harness.case(two_primaries_for_a_moment, is_undone, False)
         harness.case(two_primaries_for_a_moment, is_undone, True)
