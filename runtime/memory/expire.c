@@ -167,8 +167,10 @@ fill_batch(struct engine *e, struct expire_sweep *sweep, struct expire_batch *b)
 static bool
 delete_batch(struct engine *e, struct expire_sweep *sweep, struct expire_batch *b)
 {
-    bool deleted = expire_keys_delete(e, sweep, b);
-    if (!deleted && sweep->starved && !b->keys_only) { /* the keys must not wait for the fields */
+    /* DEBUG SET-ACTIVE-EXPIRE 0 also ends a round that is under way. */
+    const bool is_on = !atomic_load(&e->control->active_expire_off);
+    bool deleted = is_on && expire_keys_delete(e, sweep, b);
+    if (is_on && !deleted && sweep->starved && !b->keys_only) { /* keys must not wait for fields */
         b->keys_only = true;
         deleted = expire_keys_delete(e, sweep, b);
     }

@@ -13,6 +13,7 @@ import harness  # noqa: E402
 SOON_S = 5  # less than the ten seconds after which every shard gets a pass anyway
 FILL = "for i = 1, ARGV[2] do redis.call('set', ARGV[1] .. i, 'v', 'px', ARGV[3]) end"
 LASTING = 20000
+BATCH = 32  # keys that one step deletes at most
 
 
 def each_expiry_wakes_the_sweep(server, c):
@@ -72,6 +73,20 @@ def stopped_housekeeper(server):
             os.kill(pid, signal.SIGCONT)
 
 
+def a_running_round_stops_when_told():
+    with harness.Kvstash("--active-expire-effort", 10) as server, server.connect() as c:
+        c.command("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        c.command("EVAL", FILL, 0, "short", 100000, 1)
+        for _ in range(5):
+            keys, end = c.command("DBSIZE"), time.monotonic() + harness.REPLY_S
+            c.command("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+            while 0 < keys == c.command("DBSIZE"):
+                assert time.monotonic() < end, "no round begins"
+            left = c.pipeline([("DEBUG", "SET-ACTIVE-EXPIRE", 0), ("DBSIZE",)])[1]
+            time.sleep(0.2)
+            assert left - c.command("DBSIZE") <= BATCH, left - c.command("DBSIZE")
+
+
 def writers_sweep(server, c):
     c.command("DEBUG", "SET-ACTIVE-EXPIRE", 0)
     c.command("EVAL", FILL, 0, "short", 20000, 1)
@@ -119,6 +134,7 @@ def main():
         "EVAL redis.call('select',1);redis.call('hsetex','a','px',100,'fields',1,'f','v');"
         "redis.call('move','a',0) 0")
     a_far_expiry_delays_no_near_one()
+    a_running_round_stops_when_told()
     for shape in (40, 60), (2, 1000), (500, 100):  # a pack; trees of one step, and of several
         writers_sweep_fields_before_they_evict(*shape)
 
