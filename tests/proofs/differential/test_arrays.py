@@ -168,6 +168,9 @@ def skipped_arrays_arrive_whole(*setting):
             successor.Upgradable("--replicaof", "127.0.0.1", primary.port, *setting,
                                  program=older) as replica:
         c.command("ARINSERT", "k", "a", "b")
+        # An upgrade before the end of a full sync would repeat it.
+        harness.wait_for("the link",
+                         lambda: replica.info("replication")["master_link_status"] == "up")
         assert full_syncs() == 1
         replica.upgrade(harness.KVSTASH)
         assert full_syncs() == 1
