@@ -182,6 +182,8 @@ children_keep(struct children *c)
             c->not_before_ns = clock_ns() + BACKOFF_MAX_NS;
             return;
         }
+        if (c->watch.orphan_ns != 0) /* the new standby gets its full time to take a slot */
+            c->watch.orphan_ns = clock_ns();
         have++;
     }
 }
