@@ -8,7 +8,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from cluster import SLOTS, import_slots, is_late, slot_of  # noqa: E402
-from cluster_nodes import follow, info, started, three_vote  # noqa: E402
+from cluster_nodes import follow, forget, info, started, three_vote  # noqa: E402
 
 LOOKS_S = 5  # an agent looks every three seconds
 DELAY_S = 9  # a replica would have gone by then: an agent waits 5 s
@@ -64,6 +64,7 @@ def master_without_replicas(rich, poor, stays, late, dies):
     follow(dies, poor)
     stays.command("CONFIG", "SET", "cluster-migration-barrier", 0)
     three_vote(nodes)  # an etcd of two members would stop with this node
+    dead = dies.id()
     dies.kill_everything()
     time.sleep(DELAY_S)
     assert replicas(nodes, rich) == [stays], "a master has given its only replica away"
@@ -82,6 +83,8 @@ def master_without_replicas(rich, poor, stays, late, dies):
     harness.wait_for("its copy", lambda: gone.info("replication").get(link) == "up")
     harness.wait_for("the other one knows", lambda: len(replicas(nodes, rich)) == 1)
     gone.expect_logged("is moving to the primary " + poor.id())
+    # A later move to this shard would wait for its dead replica.
+    harness.wait_for("FORGET", lambda: forget(poor, dead) == "OK")
     return gone
 
 
