@@ -12,7 +12,8 @@
 
 /* ---- the list ---- */
 
-enum in_sync_state
+/* Where gcc 12 inlines this for a list on the stack, it wrongly warns of a read beyond an ID. */
+__attribute__((noinline)) enum in_sync_state
 in_sync_state_of(const struct in_sync_list *list, const char *id)
 {
     for (unsigned i = 0; i < list->count; i++)
