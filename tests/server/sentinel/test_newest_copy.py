@@ -33,7 +33,7 @@ def break_link(primary, replica):
 def the_empty_first_snapshot_is_no_copy(sentinel, primary, replica):
     harness.wait_for("a write", lambda: ask(primary, "SET", "k", "first") == "OK")
     harness.wait_for("the token", lambda: state(replica)["complete"] == "1")
-    harness.wait_for("the snapshot", lambda: os.path.exists(replica.dir + "/dump.rdb"))
+    assert os.path.exists(replica.dir + "/dump.rdb")
     primary.kill()
     replica.kill()
     replica.forget()
@@ -87,6 +87,7 @@ def main():
         primary.start()
         replica.start(primary)
         harness.wait_for("its link", lambda: follows(replica, primary))
+        assert replica.command("SAVE") == "OK"  # it does not save an empty full sync by itself
         timeout = f"sentinel down-after-milliseconds {NAME} 10000"  # longer than a restart
         sentinel = Sentinel(primary, own=True, more=[timeout])
         stack.callback(sentinel.end)
