@@ -16,6 +16,7 @@
 
 #define REPLACES_MS 10000 /* a new cluster node waits so long for a member that is away */
 #define AWAY_MS 5000      /* without a heartbeat for so long, a member counts as dead */
+#define JOINER_MS 15000   /* a sentinel that joins keeps its place so long without a heartbeat */
 
 static bool
 is_loopback(const char *ip)
@@ -134,6 +135,10 @@ etcd_members_free_place(const struct sentinel *s)
     const char *leaves = former_own(s);
     if (leaves)
         return leaves;
+    /* The start of its etcd delays a busy machine's heartbeats. The next sentinel would remove that
+     * learner, and then be late itself. */
+    if (joining && !joining->is_unfit && consensus_away_ms(s, joining->id) < JOINER_MS)
+        return NULL;
     if (e->move == PLACEMENT_JOIN && json_array_size(etcd_members_recorded(e)) == PLACEMENT_MEMBERS)
         return "";
     leaves = json_array_size(etcd_members_recorded(e)) < PLACEMENT_MEMBERS ? "" : gone_member(s);

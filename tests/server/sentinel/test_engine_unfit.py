@@ -3,12 +3,15 @@
 an engine. One that cannot join the others, as one of an older version, leaves its place to another.
 One whose disk is full says so once, and joins when it has room. A sentinel that has got another
 one's file, with its ID, takes a new ID. A new member that hangs is replaced, but not a slow one.
+A sentinel that joins keeps its place through some missed heartbeats, but not through its death.
 """
 import contextlib
 import os
 import pathlib
 import shutil
+import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -34,6 +37,16 @@ case "$*" in *--initial-cluster-state=existing*)
 esac
 exec %s "$@"
 """
+# A new member makes progress, but does not answer while the file "etcd.wait" exists.
+WAITS = """#!/bin/sh
+case "$*" in *--initial-cluster-state=existing*)
+    mkdir -m 700 -p data data/member/snap
+    while [ -e "$0.wait" ]; do touch data/member/snap/db; sleep 0.5; done
+    rm -f data/member/snap/db
+esac
+exec %s "$@"
+"""
+LATE_S = 8
 
 
 class Place:
@@ -65,6 +78,40 @@ def a_slow_member_keeps_its_data():
             stack.callback(last.end)
         harness.wait_for("its vote", lambda: "now a voting" in last.log(), 150)
         assert last.log().count("was not promoted") == 1, last.log()
+
+
+def only_a_dead_joiner_loses_its_place():
+    def joiners():
+        return [s for s in sentinels if "joining the etcd cluster as" in s.log()]
+
+    def counts_all(sentinel):
+        return "4 usable" in sentinel.command("SENTINEL", "CKQUORUM", NAME).text
+
+    with contextlib.ExitStack() as stack:
+        server, sentinels = Member("redis-server"), []
+        stack.callback(server.end)
+        server.start()
+        program, wait = pathlib.Path(server.dir, "etcd"), pathlib.Path(server.dir, "etcd.wait")
+        program.write_text(WAITS % etcd_path(), encoding="utf-8")
+        program.chmod(0o755)
+        wait.touch()
+        for number in 1, 2, 3, 4:
+            place = Place(server.dir, number)
+            lines = "sentinel announce-ip " + place.address, "sentinel myid %040x" % number
+            sentinels.append(Sentinel(server, place=place, own=True, more=lines))
+            stack.callback(sentinels[-1].end)
+        harness.wait_for("one joins", joiners)
+        harness.wait_for("four sentinels", lambda: all(map(counts_all, sentinels)))
+        (late,) = joiners()
+        late.process.send_signal(signal.SIGSTOP)
+        time.sleep(LATE_S)
+        meanwhile = joiners()
+        late.kill()
+        assert meanwhile == [late], "another sentinel took its place at once"
+        wait.unlink()
+        harness.wait_for(
+            "two others vote", lambda: sum("now a voting" in s.log() for s in sentinels) == 2, 120
+        )
 
 
 def unfit_members_give_way():
@@ -140,6 +187,7 @@ def can_engine(sentinel):
 def main():
     harness.case(unfit_members_give_way)
     harness.case(a_slow_member_keeps_its_data)
+    harness.case(only_a_dead_joiner_loses_its_place)
 
 
 harness.run(main)
