@@ -6,6 +6,7 @@
  */
 #include "runtime/exec/refusal_text.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -114,9 +115,9 @@ refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL
         return;
     case REFUSAL_LOG:
         snprintf(text, REFUSAL_TEXT_MAX,
-            "the append-only file cannot be written (%s); free disk space, and writes resume "
-            "automatically",
-            error ? strerror(error) : "a moment ago");
+            "the append-only file cannot be written (%s); %s, and writes resume automatically",
+            error ? strerror(error) : "a moment ago",
+            error == ENOSPC || error == EDQUOT ? "free disk space" : "correct that");
         return;
     case REFUSAL_DATABASE:
         snprintf(text, REFUSAL_TEXT_MAX,
