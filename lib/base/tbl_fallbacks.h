@@ -27,6 +27,9 @@ FALLBACK(SHARED_BUFFERS, "shared_buffers", WARNING,
     "raise the limit on address space (ulimit -v)")
 FALLBACK(MAXCLIENTS, "maxclients", WARNING, "fewer clients can connect than were configured",
     "raise the open file limit (ulimit -n)")
+FALLBACK(PROCESSES, "processes", WARNING,
+    "the server runs with fewer processes than it wants, so it has no standby and cannot upgrade",
+    "raise the limits on processes (pids.max, TasksMax, ulimit -u), open files and memory")
 FALLBACK(SEAL, "seal_workers", WARNING,
     "cannot restrict the workers' system calls, running as with seal-workers no",
     "allow the system call seccomp, and use a build with libseccomp")

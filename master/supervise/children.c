@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fallback.h"
 #include "lib/base/log/log.h"
 #include "lib/base/test_record.h"
 #include "master/handover.h"
@@ -168,6 +169,8 @@ void
 children_keep(struct children *c)
 {
     unsigned have = count_well(c), wanted = c->wanted - c->vacant;
+    if (have >= wanted)
+        fallback_end(FALLBACK_PROCESSES);
     if (have >= wanted || clock_ns() < c->not_before_ns)
         return;
     for (unsigned i = 0; i < CHILDREN_MAX && have < wanted; i++) {
@@ -178,6 +181,7 @@ children_keep(struct children *c)
         handover_hold_alarm(false);
         c->fork_errno = started ? 0 : errno;
         if (!started) {
+            fallback_use(FALLBACK_PROCESSES, "%s", strerror(errno));
             log_warning("cannot start a process: %s; trying again: " CHILDREN_FORK_REMEDY, strerror(errno));
             c->not_before_ns = clock_ns() + BACKOFF_MAX_NS;
             return;

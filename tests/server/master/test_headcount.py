@@ -188,6 +188,21 @@ def set_limit(server, tasks):
                        check=pid == server.process.pid)
 
 
+def reports_the_missing_standby():
+    with with_limit(10, workers=None) as server, server.connect() as c:
+        c.command("SET", "a", 1)
+        server.expect_logged("fallback processes: ")
+        server.kill_workers()
+        assert c.command("INCR", "a") == 2 and c.command("SAVE") == "OK"
+        assert "processes" in server.fallbacks()
+        server.process.send_signal(signal.SIGUSR2)
+        server.expect_logged("the server keeps running unchanged")
+        set_limit(server, 100)
+        harness.wait_for("its end", lambda: "processes" not in server.fallbacks())
+        server.upgrade(harness.KVSTASH)
+        assert c.command("GET", "a") == b"2"
+
+
 def kill_standbys(server):
     for pid in harness.children_of(server.process.pid):
         with contextlib.suppress(FileNotFoundError), open("/proc/%d/cmdline" % pid, "rb") as f:
@@ -233,6 +248,7 @@ def main():
     for numbers in (12, None, 1), (50, None, 12), (19, 8, 8):
         harness.case(starts_whole_or_not_at_all, *numbers)
     harness.case(saves_without_spare_processes)
+    harness.case(reports_the_missing_standby)
     harness.case(persister_cannot_return, True, "rdb_last_bgsave_status")
     harness.case(persister_cannot_return, False, "aof_last_write_status",
                  "--save", "", "--appendonly", "yes")
