@@ -340,14 +340,15 @@ kill_standbys(struct children *c)
 void
 children_watch(struct children *c, int64_t timeout_ms)
 {
-    pid_t stuck = watchdog_look(&c->watch, timeout_ms);
-    char who[DEATHS_WHO];
+    char who[DEATHS_WHO], state = '?';
+    pid_t stuck = watchdog_look(&c->watch, timeout_ms, &state);
     for (unsigned i = 0; i < CHILDREN_MAX && stuck; i++) {
         if (c->child[i].pid != stuck)
             continue;
         deaths_who(c->heritage, &c->report[i], who); /* before its end */
         if (kill_child(c, i, "killed by the master, made no progress"))
-            log_warning("process %d blocked other processes and made no progress for %ld ms: killed. It was %s", (int)stuck, (long)timeout_ms, who);
+            log_warning("process %d blocked other processes and made no progress for %ld ms: killed. It was %s, in process state %c",
+                (int)stuck, (long)timeout_ms, who, state);
     }
     if (c->watch.orphan_ns != 0 && count_well(c) < c->wanted - c->vacant)
         c->watch.orphan_ns = clock_ns(); /* a standby that is yet to be forked gets its full time */

@@ -141,13 +141,12 @@ has_moved(struct watchdog *w, unsigned slot, int64_t when_ns)
     return true;
 }
 
-/* The processor time that a process has used, and whether it would run now if it got a turn: /proc/PID/stat (proc(5)). -1: not known. */
+/* The processor time that a process has used, and its state: /proc/PID/stat (proc(5)). -1: not known. */
 static int64_t
-ran_ms(uint32_t pid, bool *ready)
+ran_ms(uint32_t pid, char *state)
 {
     char path[64], text[1024];
     unsigned long user, kernel;
-    char state;
     snprintf(path, sizeof path, "/proc/%u/stat", pid);
     FILE *f = fopen(path, "re");
     size_t n = f ? fread(text, 1, sizeof text - 1, f) : 0;
@@ -156,20 +155,20 @@ ran_ms(uint32_t pid, bool *ready)
     text[n] = '\0';
     const char *behind_name = strrchr(text, ')'); /* which may hold anything */
     if (!behind_name ||
-        sscanf(behind_name + 1, " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", &state,
+        sscanf(behind_name + 1, " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", state,
             &user, &kernel) != 3)
         return -1;
-    *ready = state == 'R';
     return (int64_t)(user + kernel) * 1000 / sysconf(_SC_CLK_TCK);
 }
 
 /* Did it want to run all the time, and get too few turns to show whether it moves? */
 static bool
-had_no_turn(struct watchdog_slot *seen, int64_t timeout_ms)
+had_no_turn(struct watchdog_slot *seen, int64_t timeout_ms, char *state)
 {
-    bool ready = false;
-    int64_t ran = ran_ms(seen->owner, &ready);
-    return ran >= 0 && seen->ran_ms >= 0 && ready && ran - seen->ran_ms < timeout_ms / RAN_PART;
+    *state = '?';
+    int64_t ran = ran_ms(seen->owner, state);
+    return ran >= 0 && seen->ran_ms >= 0 && *state == 'R' &&
+        ran - seen->ran_ms < timeout_ms / RAN_PART;
 }
 
 /* When did a slot move that has moved since the look before? In a doze that look is long ago, and
@@ -184,7 +183,7 @@ moved_ns(const struct watchdog *w, unsigned slot, int64_t before_ns, int64_t now
 }
 
 pid_t
-watchdog_look(struct watchdog *w, int64_t timeout_ms)
+watchdog_look(struct watchdog *w, int64_t timeout_ms, char *state)
 {
     int64_t now = clock_ns(), before_ns = w->looked_ns;
     bool late = now - before_ns > LATE_NS;
@@ -193,15 +192,14 @@ watchdog_look(struct watchdog *w, int64_t timeout_ms)
         if (late)
             w->slot[s].owner = 0; /* judge nobody: as if it had just moved */
         struct watchdog_slot *seen = &w->slot[s];
-        bool ready;
         /* An idle child stands still between its timers, and reading /proc is expensive. */
         if (has_moved(w, s, moved_ns(w, s, before_ns, now)) ||
             now - seen->since_ns < timeout_ms * MS / RAN_PART)
             continue;
         if (seen->ran_ms < 0)
-            seen->ran_ms = ran_ms(seen->owner, &ready);
+            seen->ran_ms = ran_ms(seen->owner, state);
         if (now - seen->since_ns < timeout_ms * MS || !in_the_way(w, s) ||
-            had_no_turn(seen, timeout_ms))
+            had_no_turn(seen, timeout_ms, state))
             continue;
         seen->since_ns = now; /* and one at a time */
         suspect_shards(w->heritage->region, seen->owner);

@@ -32,8 +32,9 @@ struct watchdog {
 };
 
 void watchdog_init(struct watchdog *w, const struct heritage *h, unsigned slots);
-/* A child to be killed, which made no progress for timeout_ms; 0: none. Call it several times a second. */
-pid_t watchdog_look(struct watchdog *w, int64_t timeout_ms);
+/* A child to be killed, which made no progress for timeout_ms; 0: none. Call it several times a second.
+ * *state is then that child's state as ps shows it, such as 'D', or '?'. */
+pid_t watchdog_look(struct watchdog *w, int64_t timeout_ms, char *state);
 /* Is a child in the way that has made no progress for a quarter of the timeout? */
 bool watchdog_suspects_any(const struct watchdog *w);
 /* True if a slot has been waiting for an heir for so long that the standbys cannot be well. */
