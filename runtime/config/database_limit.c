@@ -7,6 +7,7 @@
 
 #include "lib/base/decimal.h"
 #include "lib/base/xassert.h"
+#include "runtime/config/database_rows.h"
 #include "runtime/config/param_check.h"
 #include "shm/shm_layout.h"
 
@@ -37,16 +38,8 @@ read_triple(const struct param_arg word[WORDS], struct database_limit *to)
 static bool
 put(struct database_limits *all, const struct database_limit *limit)
 {
-    unsigned i = 0;
-    while (i < all->n && all->at[i].db < limit->db)
-        i++;
-    if (i == all->n || all->at[i].db != limit->db) {
-        if (all->n == DATABASE_LIMITS_MAX)
-            return false;
-        memmove(&all->at[i + 1], &all->at[i], (all->n++ - i) * sizeof *all->at);
-    }
-    all->at[i] = *limit;
-    return true;
+    _Static_assert(offsetof(struct database_limit, db) == 0, "database_rows_put");
+    return database_rows_put(all->at, &all->n, DATABASE_LIMITS_MAX, limit, sizeof *limit);
 }
 
 /* False: the text is too long. */
@@ -101,10 +94,5 @@ database_limit_fits(const char *text, unsigned databases, char error[PARAM_ERROR
 {
     struct database_limits all;
     database_limit_read(text, &all);
-    if (all.n == 0 || all.at[all.n - 1].db < databases)
-        return true;
-    snprintf(error, PARAM_ERROR_MAX,
-        "there is no database %u: name one from 0 to %u, or raise the parameter databases",
-        all.at[all.n - 1].db, databases - 1);
-    return false;
+    return all.n == 0 || database_rows_fit(all.at[all.n - 1].db, databases, error, PARAM_ERROR_MAX);
 }

@@ -6,6 +6,7 @@
 
 #include "lib/base/decimal.h"
 #include "lib/base/xassert.h"
+#include "runtime/config/database_rows.h"
 
 #define DB_MAX 999999
 
@@ -38,16 +39,8 @@ read_triple(const char *const *word, const size_t *len, struct database_ttl *to)
 static bool
 put(struct database_ttls *all, const struct database_ttl *ttl)
 {
-    unsigned i = 0;
-    while (i < all->n && all->at[i].db < ttl->db)
-        i++;
-    if (i == all->n || all->at[i].db != ttl->db) {
-        if (all->n == DATABASE_TTLS_MAX)
-            return false;
-        memmove(&all->at[i + 1], &all->at[i], (all->n++ - i) * sizeof *all->at);
-    }
-    all->at[i] = *ttl;
-    return true;
+    _Static_assert(offsetof(struct database_ttl, db) == 0, "database_rows_put");
+    return database_rows_put(all->at, &all->n, DATABASE_TTLS_MAX, ttl, sizeof *ttl);
 }
 
 const char *
@@ -94,12 +87,7 @@ database_ttl_fits(const char *text, unsigned databases, char *error, size_t size
 {
     struct database_ttls all;
     database_ttl_read(text, &all);
-    if (all.n == 0 || all.at[all.n - 1].db < databases)
-        return true;
-    snprintf(error, size,
-        "there is no database %u: name one from 0 to %u, or raise the parameter databases",
-        all.at[all.n - 1].db, databases - 1);
-    return false;
+    return all.n == 0 || database_rows_fit(all.at[all.n - 1].db, databases, error, size);
 }
 
 const struct database_ttl *
