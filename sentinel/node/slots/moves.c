@@ -437,22 +437,26 @@ add(struct sentinel *s, const char *from, const struct slot_set *slots)
     return m;
 }
 
-bool
-moves_has(const struct sentinel *s, unsigned slot)
+/* until_exit: a move that is over counts while its program still runs. */
+static bool
+is_moving(const struct sentinel *s, unsigned slot, bool until_exit)
 {
     for (const struct slot_move *m = s->node->moves->first; m; m = m->next)
-        if (!is_over(m) && slot_set_has(&m->status.slots, slot))
+        if ((!is_over(m) || (until_exit && m->program.pid)) && slot_set_has(&m->status.slots, slot))
             return true;
     return false;
 }
 
 bool
+moves_has(const struct sentinel *s, unsigned slot)
+{
+    return is_moving(s, slot, false);
+}
+
+bool
 moves_may_write(const struct sentinel *s, unsigned slot)
 {
-    for (const struct slot_move *m = s->node->moves->first; m; m = m->next)
-        if ((!is_over(m) || m->program.pid) && slot_set_has(&m->status.slots, slot))
-            return true;
-    return false;
+    return is_moving(s, slot, true);
 }
 
 /* Returns the error reply if this node cannot import the slots, or NULL. */
