@@ -352,13 +352,14 @@ static void
 take_stream(struct load *d, struct loading_stream *s)
 {
     const struct rdb_string *value = &d->in.value;
-    if (is_named(&d->in.key, "repl-id") && value->len < sizeof s->id)
+    if (is_named(&d->in.key, "repl-id") && value->len < sizeof s->id) {
         memcpy(s->id, rdb_string_bytes(value), value->len);
-    else if (is_named(&d->in.key, "repl-offset"))
+    } else if (is_named(&d->in.key, "repl-offset")) {
         s->offset = loader_read_number(rdb_string_bytes(value), value->len);
-    else if (is_named(&d->in.key, "repl-stream-db"))
+        s->has_offset = true;
+    } else if (is_named(&d->in.key, "repl-stream-db")) {
         s->db = loader_read_number(rdb_string_bytes(value), value->len);
-    s->has_offset |= is_named(&d->in.key, "repl-offset");
+    }
 }
 
 static void
