@@ -88,13 +88,17 @@ def serving(*options, **more):
             yield server, asker, client
 
 
-@contextlib.contextmanager
-def stopped(server, process):
+def pid_of(server, process):
     def line():
         return server.info("processes").get(process, "")
 
     harness.wait_for(process, lambda: "state=up" in line())
-    pid = int(re.search(r"pid=(\d+)", line())[1])
+    return int(re.search(r"pid=(\d+)", line())[1])
+
+
+@contextlib.contextmanager
+def stopped(server, process):
+    pid = pid_of(server, process)
     stop = harness.stop_at_rest if process.startswith("worker") else harness.suspend
     stop(pid)
     try:
@@ -119,7 +123,7 @@ def begin_save(server):
 def start_script(server, runner):
     """A script that turns out to be slow lets older requests go first, and waits for the lock
     itself. This returns after that moment, which depends on the script's processor time."""
-    pid = int(re.search(r"pid=(\d+)", server.info("processes")["worker1"])[1])
+    pid = pid_of(server, "worker1")
     before_s = harness.busy_s([pid])
     runner.send("EVAL", ENDLESS, 1, "key")
     harness.wait_for("the script is slow", lambda: harness.busy_s([pid]) - before_s > 0.2)
