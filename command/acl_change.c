@@ -24,7 +24,7 @@
 #include "runtime/server/check.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/persist.h"
-#include "runtime/server/process.h"
+#include "shm/alloc/shm_span.h"
 
 #define REFUSAL_BYTES 512
 
@@ -172,7 +172,7 @@ change_commit(struct cmd *c, struct user_text after, uint64_t version, struct ch
         return false;
     e->exec.changes++;
     engine_publish(e);
-    process_wake_housekeeper(e->region);
+    shm_span_wake_housekeeper(e->region);
     return true;
 }
 
@@ -359,7 +359,7 @@ users_take(struct cmd *c, bool is_forced)
         acl_list_keep_former(e);
     if (!cmd_commit(c))
         return;
-    process_wake_housekeeper(e->region);
+    shm_span_wake_housekeeper(e->region);
     users_reply_version(c);
 }
 

@@ -26,6 +26,7 @@
 #include "runtime/server/loading.h"
 #include "runtime/server/doze.h"
 #include "runtime/server/process.h"
+#include "shm/alloc/shm_span.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/shm_proc.h"
 
@@ -397,7 +398,7 @@ order_drain(struct children *c)
         ssize_t n = write(c->child[i].orders, &order, 1);
         (void)n;
     }
-    process_wake_housekeeper(c->heritage->region); /* it reads orders only between two sleeps */
+    shm_span_wake_housekeeper(c->heritage->region); /* it reads orders only between two sleeps */
 }
 
 void

@@ -8,6 +8,7 @@
 #include "runtime/server/doze.h"
 #include "runtime/server/process.h"
 #include "shm/alloc/shm_epoch.h"
+#include "shm/alloc/shm_span.h"
 #include "shm/shm_proc.h"
 
 #define MS INT64_C(1000000)
@@ -46,7 +47,7 @@ wake_children(const struct heritage *h)
     for (unsigned slot = 0; slot < heritage_slots(h); slot++)
         if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
             process_want(h, slot, 0);
-    process_wake_housekeeper(h->region);
+    shm_span_wake_housekeeper(h->region);
 }
 
 int

@@ -10,7 +10,7 @@
 #include "runtime/lua/function_store.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/restoring.h"
-#include "runtime/server/process.h"
+#include "shm/alloc/shm_span.h"
 #include "shm/tx/shm_gate.h"
 #include "shm/tx/shm_mode.h"
 
@@ -118,7 +118,7 @@ users_library_note_partial_sync(struct engine *e)
     if (a->loaded != ACL_LOADED_COUNTS)
         a->loaded = ACL_LOADED_IF_NEWER;
     channels_unlock(e);
-    process_wake_housekeeper(e->region);
+    shm_span_wake_housekeeper(e->region);
 }
 
 /* The setting was turned on while the data had the primary's list. */

@@ -1,10 +1,7 @@
 /* room.c - see room.h. */
 #include "runtime/memory/room.h"
 
-#include <linux/futex.h>
-#include <sys/syscall.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
@@ -58,8 +55,7 @@ room_is_tended(const struct engine *e)
 void
 room_wake(const struct engine *e)
 {
-    atomic_fetch_add(&e->region->header->commit_wanted, 1);
-    syscall(SYS_futex, &e->region->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0);
+    shm_span_want_more(e->region);
 }
 
 uint64_t

@@ -2,12 +2,10 @@
 #include "runtime/server/process.h"
 
 #include <errno.h>
-#include <linux/futex.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -167,10 +165,4 @@ process_want(const struct heritage *h, unsigned slot, uint32_t bits)
         &h->region->slots[slot].wanted, bits); /* seq_cst; pairs with the owner's exchange */
     ssize_t n = write(h->wake[slot], &one, sizeof one);
     (void)n; /* full is awake enough */
-}
-
-void
-process_wake_housekeeper(struct shm_region *r)
-{
-    syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0);
 }

@@ -43,7 +43,5 @@ _Noreturn void process_end(const struct heritage *h, unsigned slot);
 
 /* Asks the owner of another slot to look at its wanted bits: store, fence (the atomic or), wake. Any process. */
 void process_want(const struct heritage *h, unsigned slot, uint32_t bits);
-/* Ends the housekeeper's sleep without asking it for memory. One that is about to sleep misses that. Any process. */
-void process_wake_housekeeper(struct shm_region *r);
 
 #endif

@@ -128,6 +128,19 @@ claim_first(struct shm_region *r, unsigned slot, unsigned class, uint64_t rover,
     return span;
 }
 
+void
+shm_span_wake_housekeeper(struct shm_region *r)
+{
+    syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0);
+}
+
+void
+shm_span_want_more(struct shm_region *r)
+{
+    atomic_fetch_add(&r->header->commit_wanted, 1);
+    shm_span_wake_housekeeper(r);
+}
+
 /* The housekeeper sleeps for long where nothing happens, and keeps little ahead there: now and then a claim has it look. */
 static void
 tell_growth(struct shm_region *r, uint64_t span)
@@ -136,7 +149,7 @@ tell_growth(struct shm_region *r, uint64_t span)
     if (span % WAKE_SPANS != 0 || clock_ns() - told_ns < WAKE_NS)
         return;
     told_ns = clock_ns();
-    syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0);
+    shm_span_wake_housekeeper(r);
 }
 
 uint64_t
@@ -150,8 +163,7 @@ shm_span_claim(struct shm_region *r, unsigned slot, unsigned class, uint64_t *ro
         tell_growth(r, s);
         return s;
     }
-    atomic_fetch_add(&r->header->commit_wanted, 1);
-    syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0); /* the housekeeper; rare */
+    shm_span_want_more(r);
     return UINT64_MAX;
 }
 

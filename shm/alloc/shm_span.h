@@ -12,6 +12,10 @@
 /* Claims a free span for a slot, to be cut into blocks of a class (SHM_CLASS_WHOLE: not cut); *word gets its word.
  * UINT64_MAX if none is free (commit_wanted is raised). */
 uint64_t shm_span_claim(struct shm_region *r, unsigned slot, unsigned class, uint64_t *rover, uint64_t *word);
+/* Ends the housekeeper's sleep without asking it for memory. One that is about to sleep misses that. Any process. */
+void shm_span_wake_housekeeper(struct shm_region *r);
+/* Asks the housekeeper for memory: raises commit_wanted, and wakes it. Any process. */
+void shm_span_want_more(struct shm_region *r);
 /* Is the span in one of the last extents, which the housekeeper wants to fall empty so that they can be given back? Others then take new
  * blocks there only if there is no room elsewhere. */
 static inline bool
