@@ -17,12 +17,12 @@ average(const uint64_t sample[RATES_SAMPLES])
 }
 
 void
-rates_take(struct rates *r, struct control_slot_sh *s, int64_t now_ns)
+rates_take(struct rates *r, struct control_slot_sh *s, int64_t now_ns, int64_t length_ns)
 {
     _Atomic uint64_t *const total[RATES_KINDS] = {&s->commands, &s->bytes_in, &s->bytes_out, &s->turns, &s->turn_ns};
     _Atomic uint64_t *const rate[RATES_KINDS] = {&s->ops_a_second, &s->in_a_second, &s->out_a_second,
         &s->turns_a_second, &s->turn_ns_a_second};
-    int64_t passed = now_ns - r->last_ns;
+    int64_t passed = length_ns ? length_ns : now_ns - r->last_ns;
     if (passed <= 0)
         return;
     for (unsigned k = 0; k < RATES_KINDS; k++) {

@@ -17,7 +17,8 @@ struct rates {
     unsigned next;
 };
 
-/* A sample, from the worker's regular work; publishes the averages in its slot. */
-void rates_take(struct rates *r, struct control_slot_sh *s, int64_t now_ns);
+/* A sample, from the worker's regular work; publishes the averages in its slot.
+ * length_ns: the time that the sample stands for; 0: the time since the last one. */
+void rates_take(struct rates *r, struct control_slot_sh *s, int64_t now_ns, int64_t length_ns);
 
 #endif

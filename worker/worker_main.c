@@ -163,10 +163,9 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     if (beside_runs(w))
         return;
     /* The sample that ends a doze weighs as much as the others, so it gets their length. */
-    if (w->dozed && !doze_is_on(w->engine.control))
-        w->rates.last_ns = now_ns - DOZE_CRON_MS * 1000000LL;
+    const int64_t length_ns = w->dozed && !doze_is_on(w->engine.control) ? DOZE_CRON_MS * 1000000LL : 0;
     w->dozed = doze_is_on(w->engine.control);
-    rates_take(&w->rates, &w->engine.control->slot[w->engine.slot], now_ns);
+    rates_take(&w->rates, &w->engine.control->slot[w->engine.slot], now_ns, length_ns);
     for (unsigned n = doze_rounds(w->engine.control, t); n > 0; n--)
         do_round(w);
     shm_tx_vacate(&w->engine.tx);
