@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "lib/base/test_record.h"
 #include "lib/base/xassert.h"
@@ -398,9 +399,7 @@ prepare_return(int program)
 static bool
 is_self(const char *name)
 {
-    struct stat its, own;
-    return stat(name, &its) == 0 && stat("/proc/self/exe", &own) == 0 && its.st_dev == own.st_dev &&
-        its.st_ino == own.st_ino;
+    return fd_is_same_file(name, "/proc/self/exe");
 }
 
 /* After a search in the PATH, argv[0] lacks the folder, but the argument of execve has it. */

@@ -17,6 +17,7 @@
 #include "cli/transfer/import.h"
 #include "cli/transfer/import_links.h"
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/base/keyslot.h"
 #include "lib/format/rdb_out.h"
 
@@ -330,14 +331,13 @@ static bool
 check_not_own_file(struct restore_servers *s, struct restore_server *server, const char *path)
 {
     char dir[PATH_MAX], name[PATH_MAX], own[2 * PATH_MAX];
-    struct stat a, b;
+    struct stat file;
     if (!link_is_local(&server->link.address))
         return true;
     restore_servers_parameter(s, server, "dir", dir);
     restore_servers_parameter(s, server, "dbfilename", name);
     snprintf(own, sizeof own, "%s/%s", dir, name);
-    if (stat(path, &a) != 0 || stat(own, &b) != 0 || a.st_dev != b.st_dev || a.st_ino != b.st_ino ||
-        a.st_nlink > 1)
+    if (!fd_is_same_file(path, own) || stat(path, &file) != 0 || file.st_nlink > 1)
         return true;
     return restore_servers_fail(s,
         "%s may overwrite %s with its next save: restore a copy of the file", server->name, path);

@@ -121,3 +121,11 @@ fd_sync_parent(const char *path)
     }
     return fd_sync_directory(dirname(copy));
 }
+
+bool
+fd_is_same_file(const char *path, const char *other)
+{
+    struct stat a, b;
+    return stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
+        a.st_ino == b.st_ino;
+}

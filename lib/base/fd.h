@@ -27,6 +27,8 @@ bool fd_sync_names(int dir);
 bool fd_sync_directory(const char *path);
 /* Syncs the directory that the path, of at most PATH_MAX bytes, is in. */
 bool fd_sync_parent(const char *path);
+/* Do both paths lead to one file or directory? False too if either cannot be reached. */
+bool fd_is_same_file(const char *path, const char *other);
 /* Does this errno of flock mean that the file system has no locks? */
 bool fd_has_no_locks(int error);
 /* Does this errno mean that the disk, or the user's quota, is full? */

@@ -111,14 +111,6 @@ convert(struct member_backup *b, struct settings *s)
 
 /* ---- the argument and its file --------------------------------------------------------------- */
 
-static bool
-is_same_file(const char *path, const char *other)
-{
-    struct stat a, b;
-    return stat(path, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
-        a.st_ino == b.st_ino;
-}
-
 /* May the member replace this file? It also reuses the names in its log's folder. */
 static bool
 is_own_file(const char *path, const struct survey *own, const struct survey_names *names)
@@ -127,8 +119,8 @@ is_own_file(const char *path, const struct survey *own, const struct survey_name
     const char *slash = strrchr(path, '/');
     snprintf(folder, sizeof folder, "%.*s.", slash ? (int)(slash - path + 1) : 0, path);
     snprintf(log_folder, sizeof log_folder, "%s/%s", names->dir, names->appenddirname);
-    return is_same_file(path, own->rdb.path) || is_same_file(path, own->log.path) ||
-        is_same_file(folder, log_folder);
+    return fd_is_same_file(path, own->rdb.path) || fd_is_same_file(path, own->log.path) ||
+        fd_is_same_file(folder, log_folder);
 }
 
 /* Later starts prefer the second name to a corrected file, so a damaged one must not get it. */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "master/start/hugetlb.h"
 
 #define BLOCK_BYTES 512   /* of st_blocks */
@@ -113,9 +114,7 @@ ask_there(const struct region_file *f)
 static bool
 leads_here(const struct region_file *f, const struct region_seeker *s)
 {
-    struct stat former, own;
-    return stat(s->home.dir, &own) == 0 && stat(f->home.dir, &former) == 0 &&
-        former.st_dev == own.st_dev && former.st_ino == own.st_ino;
+    return fd_is_same_file(f->home.dir, s->home.dir);
 }
 
 enum boot_home

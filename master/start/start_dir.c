@@ -4,9 +4,9 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/fd.h"
 #include "master/start/data_dir.h"
 
 /* Where the server was started; as soon as somebody asks, which is before it goes elsewhere. */
@@ -30,12 +30,9 @@ bool
 start_dir_is_same(const char *a, const char *b)
 {
     char path_a[2 * PATH_MAX], path_b[2 * PATH_MAX];
-    struct stat x, y;
     start_dir_path(path_a, sizeof path_a, a);
     start_dir_path(path_b, sizeof path_b, b);
-    if (stat(path_a, &x) != 0 || stat(path_b, &y) != 0)
-        return strcmp(path_a, path_b) == 0;
-    return x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+    return strcmp(path_a, path_b) == 0 || fd_is_same_file(path_a, path_b);
 }
 
 /* "-" is no name. */
