@@ -91,6 +91,10 @@ enum rdb_form {
 };
 #define RDB_TYPE_HASH_VALKEY 22u
 
+/* As in Redis 7.4: the latest expiry of a field in ms, and the least expiry of a hash that has none. */
+#define RDB_FIELD_EXPIRY_MAX ((1ull << 48) - 2)
+#define RDB_FIELD_EXPIRY_NONE (RDB_FIELD_EXPIRY_MAX + 1)
+
 /* An AUX field behind a stream, which belongs to it: what producers have sent, as form 4 has it. Other servers
  * step over it. */
 #define RDB_AUX_IDMP "kvstash-idmp"

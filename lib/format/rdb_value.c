@@ -14,7 +14,6 @@
 #include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_value_parts.h"
 
-#define FIELD_EXPIRY_MAX ((1ull << 48) - 2) /* of 7.4 */
 #define NODE_PLAIN 1u /* a quicklist's node: one element */
 #define NODE_PACKED 2u
 
@@ -81,7 +80,7 @@ static bool
 set_expiry(struct rdb_value *v, struct rdb_read *r, uint64_t ms)
 {
     v->piece.expires_ms = ms ? (int64_t)ms : -1;
-    return ms <= FIELD_EXPIRY_MAX || rdb_read_fail(r, "a field's expiry is out of range");
+    return ms <= RDB_FIELD_EXPIRY_MAX || rdb_read_fail(r, "a field's expiry is out of range");
 }
 
 /* ---- collections of plain strings --------------------------------------------------------------------------------- */
@@ -147,7 +146,7 @@ read_expiry(struct rdb_value *v, struct rdb_read *r, uint64_t base)
     uint64_t ms;
     if (!rdb_read_length(r, &ms))
         return false;
-    if (ms && ms <= FIELD_EXPIRY_MAX)
+    if (ms && ms <= RDB_FIELD_EXPIRY_MAX)
         ms += base;
     return set_expiry(v, r, ms);
 }
@@ -172,8 +171,8 @@ read_field_with_expiry(struct rdb_value *v, struct rdb_read *r, uint64_t base)
     (void)base;
     if (!read_name(v, r) || !read_value(v, r) || !rdb_read_u64(r, &ms))
         return false;
-    if (ms > FIELD_EXPIRY_MAX)
-        ms = ms == UINT64_MAX ? 0 : FIELD_EXPIRY_MAX;
+    if (ms > RDB_FIELD_EXPIRY_MAX)
+        ms = ms == UINT64_MAX ? 0 : RDB_FIELD_EXPIRY_MAX;
     return set_expiry(v, r, ms) && deliver_field(v, r);
 }
 
@@ -430,7 +429,7 @@ read_collection(struct rdb_value *v, unsigned form, enum rdb_family family, stru
     uint64_t least = 1;
     if (forms[form].based && !rdb_read_u64(r, &least))
         return false;
-    if (least > FIELD_EXPIRY_MAX + 1) /* which stands for none */
+    if (least > RDB_FIELD_EXPIRY_NONE)
         return rdb_read_fail_at(r, r->at - sizeof least, "a field's expiry is out of range");
     if (forms[form].one) /* 1 stands for the least expiry, because 0 is none */
         return read_counted(v, r, forms[form].one, least - 1);

@@ -357,8 +357,7 @@ has_times_in_front(unsigned form)
 void
 type_save_timed_head(struct buf *raw, unsigned form, int64_t due_ms)
 {
-    const int64_t least_ms = due_ms == SHM_ENTRY_NEVER ? (INT64_C(1) << 48) - 1
-                                                       : due_ms; /* that stands for none */
+    const int64_t least_ms = due_ms == SHM_ENTRY_NEVER ? (int64_t)RDB_FIELD_EXPIRY_NONE : due_ms;
     if (has_times_in_front(form))
         type_save_bytes(raw, &least_ms, sizeof least_ms);
 }
