@@ -17,6 +17,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
+#include "lib/format/restore_pieces.h"
 #include "persist/feed.h"
 #include "replication/replica/emptied.h"
 #include "runtime/server/order.h"
@@ -25,7 +26,7 @@
 #include "runtime/server/usage.h"
 
 #define AGAIN_NS 200000000LL         /* after a failure of a base that is needed */
-#define RESTORE_FRAME_BYTES 45u      /* that a key takes more as a RESTORE than in a base */
+#define BASE_FRAME_BYTES 3u          /* of a key in a base: its type, and its name's length */
 #define PATIENCE_NS 2000000000LL     /* replies wait so long for a base that replaces a lost file */
 #define AUTO_AGAIN_NS 60000000000LL  /* of one that growth asked for */
 #define AUTO_AGAIN_MAX 10u           /* times that, after as many failures: each may fill the disk */
@@ -286,7 +287,7 @@ makes_room(const struct aof *a, uint64_t log_bytes)
     uint64_t saved = 0;
     for (unsigned i = 0; i < e->region->databases; i++) {
         usage_database(e, i, 0, &db);
-        saved += db.keys * RESTORE_FRAME_BYTES;
+        saved += db.keys * (RESTORE_LOG_BYTES - BASE_FRAME_BYTES);
     }
     /* The log also has all that the restore has deleted. */
     const uint64_t base_bytes = MIN(

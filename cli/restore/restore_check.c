@@ -20,15 +20,13 @@
 #include "lib/base/fd.h"
 #include "lib/base/keyslot.h"
 #include "lib/format/rdb_out.h"
+#include "lib/format/restore_pieces.h"
 
-#define KEY_BYTES 16u     /* that the smallest key takes beside its name and value */
-#define RESTORE_BYTES 48u /* of the shortest RESTORE in a log, beside its key and value */
-#define EXPIRY_BYTES 25u  /* that a time to live adds there */
-#define DIGITS_BYTES 3u   /* that the lengths of a longer key and value add */
-#define SHORT_BYTES 20u   /* of a key and its value whose lengths add nothing */
-#define REQUEST_FRAME_BYTES 128u
-#define NAME_SHOWN 100u /* bytes of a key in a message */
-#define TRIAL_PARTS 32u /* the check compresses one of so many bytes */
+#define KEY_BYTES 16u    /* that the smallest key takes beside its name and value */
+#define EXPIRY_BYTES 25u /* that a time to live adds to RESTORE_LOG_BYTES */
+#define DIGITS_BYTES 3u  /* that the lengths of a longer key and value add */
+#define SHORT_BYTES 20u  /* of a key and its value whose lengths add nothing */
+#define TRIAL_PARTS 32u  /* the check compresses one of so many bytes */
 #define TRIAL_MAX_BYTES (64u << 10)
 #define PACKED_MAX_BYTES (16u << 20) /* a snapshot compresses no longer string */
 
@@ -75,7 +73,7 @@ static uint64_t
 bytes_in_log(const struct item *key)
 {
     const uint64_t bytes = key->key.len + key->value.len;
-    return RESTORE_BYTES + bytes + (bytes > SHORT_BYTES ? DIGITS_BYTES : 0) +
+    return RESTORE_LOG_BYTES + bytes + (bytes > SHORT_BYTES ? DIGITS_BYTES : 0) +
         (key->expires_ms >= 0 ? EXPIRY_BYTES : 0);
 }
 
@@ -156,7 +154,7 @@ count_item(struct restore_servers *s, struct contents *c, const struct item *ite
         plain_printf(stderr,
             "kvstash-cli: the compaction rule into '%.*s' joins different slots, and ends when "
             "these are on different nodes\n",
-            (int)MIN(item->key.len, NAME_SHOWN), item->key.data);
+            (int)MIN(item->key.len, RESTORE_NAME_SHOWN), item->key.data);
     return count_key(s, c, item);
 }
 
@@ -380,7 +378,7 @@ restore_check(struct restore_servers *s, const struct tool_options *o, struct so
         return restore_servers_fail(s, "out of memory");
     restore_requests_begin(&c.requests, s);
     const uint64_t payload_max = MIN(
-        c.requests.word_max, c.requests.request_max - REQUEST_FRAME_BYTES);
+        c.requests.word_max, c.requests.request_max - RESTORE_FRAME_BYTES);
     bool ok = restore_values_begin(&c.values, s, plan, file->total, payload_max) &&
         read_file(s, &c, file, path, o->quiet);
     for (unsigned i = 0; i < s->count && ok; i++)

@@ -5,8 +5,8 @@
 
 #include "cli/transfer/field_times.h"
 #include "lib/base/bytes.h"
+#include "lib/format/restore_pieces.h"
 
-#define HOLE_BYTES 8192u /* SHM_BLOB_LEAF of the server */
 #define JSON_TEXT_VERSION 3u
 
 /* The least that the server's layouts take beside the text. */
@@ -27,8 +27,9 @@ static uint64_t
 bytes_of_string(const struct rdb_string *text, bool has_holes)
 {
     uint64_t bytes = text->len;
-    for (size_t at = 0; has_holes && at + HOLE_BYTES <= text->len; at += HOLE_BYTES)
-        bytes -= bytes_are_zeros(rdb_string_bytes(text) + at, HOLE_BYTES) ? HOLE_BYTES : 0;
+    for (size_t at = 0; has_holes && at + RESTORE_HOLE_BYTES <= text->len; at += RESTORE_HOLE_BYTES)
+        if (bytes_are_zeros(rdb_string_bytes(text) + at, RESTORE_HOLE_BYTES))
+            bytes -= RESTORE_HOLE_BYTES;
     return bytes;
 }
 

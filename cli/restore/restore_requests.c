@@ -11,8 +11,6 @@
 #include "lib/format/restore_pieces.h"
 
 #define REQUEST_DEFAULT_MAX (1ull << 30) /* of client-query-buffer-limit */
-#define FRAME_BYTES 128u                 /* of a request, beside its key and value */
-#define NAME_SHOWN 100u                  /* bytes of a key in a message */
 
 static uint64_t
 lowest_limit(struct restore_servers *s, const char *name, uint64_t usual)
@@ -109,7 +107,7 @@ static bool
 measure(void *arg, int argc, const struct resp_arg *argv)
 {
     struct restore_sent *sent = arg;
-    uint64_t request = FRAME_BYTES;
+    uint64_t request = RESTORE_FRAME_BYTES;
     for (int i = 0; i < argc; i++) {
         sent->word = MAX(sent->word, argv[i].len);
         request += argv[i].len;
@@ -149,7 +147,7 @@ measure_item(struct restore_requests *q, struct restore_servers *s, const struct
         value_to_commands(&q->value, item, measure, &q->sent, why))
         return;
     q->sent.word = MAX(payload, item->key.len);
-    q->sent.request = FRAME_BYTES + item->key.len + payload;
+    q->sent.request = RESTORE_FRAME_BYTES + item->key.len + payload;
 }
 
 bool
@@ -167,7 +165,7 @@ restore_requests_add(struct restore_requests *q, struct restore_servers *s, cons
     const struct resp_arg name = item->kind == ITEM_KEY ? item->key
                                                         : import_text("a library or index");
     return restore_servers_fail(s, "'%.*s' is too long for one request: raise %s above %" PRIu64,
-        (int)MIN(name.len, NAME_SHOWN), name.data,
+        (int)MIN(name.len, RESTORE_NAME_SHOWN), name.data,
         word_fits ? "client-query-buffer-limit" : "proto-max-bulk-len",
         word_fits ? longest.request : longest.word);
 }

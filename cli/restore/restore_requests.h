@@ -12,6 +12,8 @@
 #include "cli/transfer/item.h"
 #include "lib/format/rdb_value.h"
 
+#define RESTORE_FRAME_BYTES 128u /* of a request, beside its key and value */
+
 /* What one item becomes. */
 struct restore_sent {
     uint64_t word, request; /* bytes of the longest */

@@ -14,6 +14,7 @@
 #include "lib/format/restore_receipts.h"
 
 #define RESTORE_SILENT_MAX 64u
+#define RESTORE_NAME_SHOWN 100u /* bytes of a key in a message */
 #define RESTORE_ERROR_MAX (3 * LINK_ERROR_MAX)
 
 struct restore_server {

@@ -14,14 +14,13 @@
 #define SURE_SHARE 0.8              /* of an estimate */
 #define BATCH 1024u                 /* requests */
 #define BATCH_BYTES (64u << 10)
-#define NAME_SHOWN 100u /* bytes of a key in a message */
-#define TOLD_MAX 10u    /* keys that are left out; more are only counted */
+#define TOLD_MAX 10u /* keys that are left out; more are only counted */
 
 struct question {
     uint64_t place, db, name_bytes, least_bytes;
     double weight; /* it stands for so many keys; 0: it is no sample */
     double scale;  /* see restore_values_add */
-    char name[NAME_SHOWN + 1];
+    char name[RESTORE_NAME_SHOWN + 1];
 };
 
 struct restore_batch {
@@ -168,7 +167,8 @@ restore_values_add(struct restore_values *v, unsigned primary, const struct item
         add_sample(b, q, 0);
         return true;
     }
-    snprintf(q->name, sizeof q->name, "%.*s", (int)MIN(key->key.len, NAME_SHOWN), key->key.data);
+    snprintf(
+        q->name, sizeof q->name, "%.*s", (int)MIN(key->key.len, RESTORE_NAME_SHOWN), key->key.data);
     put_request(&b->out, key, weighs);
     return (++b->count < BATCH && buf_pending(&b->out) < BATCH_BYTES) || send_batch(v, primary);
 }

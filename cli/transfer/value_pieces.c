@@ -4,7 +4,6 @@
 #include "cli/transfer/value_pieces_parts.h"
 #include "lib/base/bytes.h"
 
-#define HOLE_BYTES 8192u          /* SHM_BLOB_LEAF of the server */
 #define COLD_MAX_BYTES (1u << 20) /* the server may compress so long a string if it comes whole */
 
 static struct resp_arg
@@ -57,7 +56,8 @@ pieces_append(struct pieces *p, size_t least)
 static bool
 is_hole(const struct rdb_string *s, size_t at)
 {
-    return at + HOLE_BYTES < s->len && bytes_are_zeros(rdb_string_bytes(s) + at, HOLE_BYTES);
+    return at + RESTORE_HOLE_BYTES < s->len &&
+        bytes_are_zeros(rdb_string_bytes(s) + at, RESTORE_HOLE_BYTES);
 }
 
 struct resp_arg
@@ -65,9 +65,9 @@ pieces_next_range(const struct rdb_string *s, size_t *at)
 {
     size_t n = 0;
     while (is_hole(s, *at))
-        *at += HOLE_BYTES;
+        *at += RESTORE_HOLE_BYTES;
     while (n < RESTORE_PIECE_BYTES && !is_hole(s, *at + n))
-        n += HOLE_BYTES;
+        n += RESTORE_HOLE_BYTES;
     return (struct resp_arg){.data = rdb_string_bytes(s) + *at, .len = MIN(n, s->len - *at)};
 }
 

@@ -36,6 +36,8 @@ enum restore_piece_record {
 #define RESTORE_PIECES_PART 64u
 #define RESTORE_PIECES_FROM_BYTES (256u << 10) /* and above this size */
 #define RESTORE_PIECE_BYTES (64u << 10)
+#define RESTORE_HOLE_BYTES 8192u /* so many aligned zeros of a string take no memory in a server */
+#define RESTORE_LOG_BYTES 48u    /* of the shortest RESTORE in a log, beside its key and value */
 
 /* The ordinary commands. During a restore, the right to RESTORE a key covers them. */
 #define RESTORE_PIECES_COMMANDS                                                                    \

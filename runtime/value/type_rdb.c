@@ -20,6 +20,8 @@
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
 
+_Static_assert(RESTORE_HOLE_BYTES == SHM_BLOB_LEAF, "a restore leaves out whole leaves of zeros");
+
 #define PROGRESS_BYTES (64u << 10)
 
 /* ---- payloads ------------------------------------------------------------------------------------------------- */
