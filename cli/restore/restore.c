@@ -73,9 +73,7 @@ find_syncing_replica(
     const bool needs_all = s->primaries || !has_quorum(s, info);
     bool syncs = false;
     for (unsigned i = 0; !syncs && needs_all; i++) {
-        char field[24];
-        snprintf(field, sizeof field, "slave%u", i);
-        const char *value = restore_servers_field(info, field);
+        const char *value = restore_servers_replica_line(info, i);
         if (!value[0])
             break;
         snprintf(line, LINE_SHOWN, "%.*s", (int)strcspn(value, "\r\n"), value);

@@ -220,6 +220,20 @@ check_replica(struct restore_servers *s, struct restore_replica *replica)
             replica->server.name);
 }
 
+/* remedy: begins with the parameter that the user can raise. */
+static bool
+check_fit(struct restore_servers *s, const char *what, uint64_t bytes, const char *where,
+    uint64_t limit, const char *remedy)
+{
+    char needs[24], has[24];
+    if (bytes <= limit)
+        return true;
+    progress_bytes(needs, (double)bytes);
+    progress_bytes(has, (double)limit);
+    return restore_servers_fail(
+        s, "%s need at least %s on %s, which has %s: raise %s", what, needs, where, has, remedy);
+}
+
 /* A replica obeys no maxmemory. Without room it confirms nothing, and a group then stops. */
 static bool
 check_replica_memory(struct restore_servers *s, struct restore_replica *replica, uint64_t bytes)
@@ -227,17 +241,13 @@ check_replica_memory(struct restore_servers *s, struct restore_replica *replica,
     struct resp_value *info = replica->is_open && bytes > 0
         ? restore_servers_ask(s, &replica->server, RESTORE_WORDS("INFO"))
         : NULL;
-    const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
-    char needs[24], has[24];
+    const uint64_t region = restore_servers_number(info, "region_limit_bytes");
     resp_value_destroy(info);
-    if (region == 0 || bytes <= region)
-        return true;
-    progress_bytes(needs, (double)bytes);
-    progress_bytes(has, (double)region);
-    return restore_servers_fail(s,
-        "the keys need at least %s on the replica %s, which has %s: raise region-size there too, "
-        "or use --ignore-memory if you know that they fit",
-        needs, replica->server.name, has);
+    char where[sizeof "the replica " + sizeof replica->server.name];
+    snprintf(where, sizeof where, "the replica %s", replica->server.name);
+    return region == 0 ||
+        check_fit(s, "the keys", bytes, where, region,
+            "region-size there too, or use --ignore-memory if you know that they fit");
 }
 
 /* bytes: that the keys need; 0: do not check. */
@@ -285,20 +295,15 @@ static bool
 check_memory(struct restore_servers *s, struct restore_server *server,
     const struct resp_value *info, uint64_t bytes, bool as_start)
 {
-    const uint64_t maxmemory = strtoull(restore_servers_field(info, "maxmemory"), NULL, 10);
-    const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
+    const uint64_t maxmemory = restore_servers_number(info, "maxmemory");
+    const uint64_t region = restore_servers_number(info, "region_limit_bytes");
     const bool by_maxmemory = !as_start && maxmemory != 0 && maxmemory < region;
-    const uint64_t limit = by_maxmemory ? maxmemory : region;
-    char needs[24], has[24];
-    if (bytes <= limit)
-        return true;
-    progress_bytes(needs, (double)bytes);
-    progress_bytes(has, (double)limit);
-    return restore_servers_fail(s, "the keys need at least %s on %s, which has %s: raise %s%s",
-        needs, server->name, has, by_maxmemory ? "maxmemory" : "region-size",
+    char remedy[160];
+    snprintf(remedy, sizeof remedy, "%s%s", by_maxmemory ? "maxmemory" : "region-size",
         as_start ? ""
                  : ", or use --ignore-memory if you know that they fit (cold-compression can take "
                    "less), or if the server may evict some");
+    return check_fit(s, "the keys", bytes, server->name, by_maxmemory ? maxmemory : region, remedy);
 }
 
 /* The log and the replication stream copy each request into the region. The snapshot for the kept
@@ -307,21 +312,15 @@ static bool
 check_room_for_copies(struct restore_servers *s, const struct tool_options *o, unsigned primary,
     const struct contents *c, const struct resp_value *info, uint64_t bytes)
 {
-    const uint64_t region = strtoull(restore_servers_field(info, "region_limit_bytes"), NULL, 10);
+    const uint64_t region = restore_servers_number(info, "region_limit_bytes");
     const uint64_t counted = c->bytes[primary].names + c->bytes[primary].values;
     const uint64_t peak = c->bytes[primary].peak - counted + MIN(bytes, counted);
     const bool copies = !o->no_keep || restore_servers_field(info, "aof_enabled")[0] == '1' ||
         restore_servers_field(info, "repl_backlog_active")[0] == '1';
-    char needs[24], has[24];
-    if (bytes == 0 || !copies || peak <= region)
-        return true;
-    progress_bytes(needs, (double)peak);
-    progress_bytes(has, (double)region);
-    return restore_servers_fail(s,
-        "the keys and a copy of a large value need at least %s on %s, which has %s: raise "
-        "region-size, start a single server with --restore-from, or use --ignore-memory if you "
-        "know that they fit",
-        needs, s->all[primary].name, has);
+    return bytes == 0 || !copies ||
+        check_fit(s, "the keys and a copy of a large value", peak, s->all[primary].name, region,
+            "region-size, start a single server with --restore-from, or use --ignore-memory if you "
+            "know that they fit");
 }
 
 /* A save in the middle of the restore would replace the backup with incomplete data. */
@@ -407,7 +406,7 @@ uint64_t
 restore_check_evicted(struct restore_servers *s, struct restore_server *server)
 {
     struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "stats"));
-    const uint64_t keys = strtoull(restore_servers_field(info, "evicted_keys"), NULL, 10);
+    const uint64_t keys = restore_servers_number(info, "evicted_keys");
     resp_value_destroy(info);
     return keys;
 }
@@ -423,8 +422,8 @@ restore_check_limits(struct restore_servers *s, struct restore_server *server)
     struct resp_value *info = limit->type == RESP_ERROR
         ? restore_servers_ask(s, server, RESTORE_WORDS("INFO", "memory"))
         : NULL;
-    const uint64_t maxmemory = strtoull(restore_servers_field(info, "maxmemory"), NULL, 10);
-    const uint64_t used = strtoull(restore_servers_field(info, "used_memory"), NULL, 10);
+    const uint64_t maxmemory = restore_servers_number(info, "maxmemory");
+    const uint64_t used = restore_servers_number(info, "used_memory");
     if (limit->type == RESP_SIMPLE || (maxmemory != 0 && used > maxmemory))
         plain_printf(stderr,
             "kvstash-cli: warning: %s is above %.100s, so it may evict keys or refuse writes: "

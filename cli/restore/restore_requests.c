@@ -38,8 +38,7 @@ large_bytes(struct restore_servers *s)
     uint64_t least = UINT64_MAX;
     for (unsigned i = 0; i < s->count; i++) {
         struct resp_value *info = restore_servers_ask(s, &s->all[i], RESTORE_WORDS("INFO"));
-        const uint64_t region = strtoull(
-            restore_servers_field(info, "region_limit_bytes"), NULL, 10);
+        const uint64_t region = restore_servers_number(info, "region_limit_bytes");
         const uint64_t bytes = MAX(region / RESTORE_PIECES_PART, RESTORE_PIECES_FROM_BYTES);
         least = takes_pieces(info) ? MIN(least, bytes) : 0;
         resp_value_destroy(info);

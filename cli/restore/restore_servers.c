@@ -80,6 +80,20 @@ restore_servers_field(const struct resp_value *info, const char *name)
     return at ? at + strlen(key) : "";
 }
 
+uint64_t
+restore_servers_number(const struct resp_value *info, const char *name)
+{
+    return strtoull(restore_servers_field(info, name), NULL, 10);
+}
+
+const char *
+restore_servers_replica_line(const struct resp_value *info, unsigned number)
+{
+    char field[24];
+    snprintf(field, sizeof field, "slave%u", number);
+    return restore_servers_field(info, field);
+}
+
 bool
 restore_servers_parameter(struct restore_servers *s, struct restore_server *server,
     const char *name, char value[PATH_MAX])
@@ -224,9 +238,7 @@ restore_servers_open_replica(struct restore_replica *replica, const struct resto
     const struct resp_value *info, unsigned number)
 {
     struct link_address address = primary->link.address;
-    char field[24];
-    snprintf(field, sizeof field, "slave%u", number);
-    const char *line = restore_servers_field(info, field), *port = strstr(line, ",port=");
+    const char *line = restore_servers_replica_line(info, number), *port = strstr(line, ",port=");
     *replica = (struct restore_replica){0};
     if (!port)
         return false;

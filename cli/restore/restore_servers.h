@@ -71,6 +71,10 @@ bool restore_servers_tell_receipt(
 
 /* The value of a field in a reply to INFO, up to the reply's end; "": it has none. */
 const char *restore_servers_field(const struct resp_value *info, const char *name);
+/* The same as a number; 0: it has none. */
+uint64_t restore_servers_number(const struct resp_value *info, const char *name);
+/* As restore_servers_field, for the line about the replica with this number. */
+const char *restore_servers_replica_line(const struct resp_value *info, unsigned number);
 /* The value of a parameter. False, and "": the server does not tell it to this user. */
 bool restore_servers_parameter(struct restore_servers *s, struct restore_server *server,
     const char *name, char value[PATH_MAX]);
