@@ -86,6 +86,14 @@ history_set(struct history_sh *sh, const struct history_list *h)
 }
 
 void
+history_remember(struct history_sh *sh, struct history_end end)
+{
+    struct history_list h = history_get(sh);
+    history_add(&h, end);
+    history_set(sh, &h);
+}
+
+void
 history_clear(struct history_sh *sh)
 {
     atomic_store(&sh->loaded_changes, 0);

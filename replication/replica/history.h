@@ -54,6 +54,8 @@ struct history_list history_read(const char *text);
 
 struct history_list history_get(const struct history_sh *sh);
 void history_set(struct history_sh *sh, const struct history_list *h);
+/* Does history_add on the shared list. */
+void history_remember(struct history_sh *sh, struct history_end end);
 /* The data are about to be replaced. */
 void history_clear(struct history_sh *sh);
 /* Where the data end, if they have not changed since the start loaded them; else NULL.

@@ -47,19 +47,11 @@ replica_end(const struct replica_sh *r)
     return history_make_end(ids.id, offset, true);
 }
 
-static void
-remember(struct replica_sh *r, struct history_end end)
-{
-    struct history_list h = history_get(&r->history);
-    history_add(&h, end);
-    history_set(&r->history, &h);
-}
-
 void
 replica_set_ids(struct replica_sh *r, const struct replica_ids *ids)
 {
     if (ids->second != UINT64_MAX)
-        remember(r, history_make_end(ids->id2, ids->second - 1, true));
+        history_remember(&r->history, history_make_end(ids->id2, ids->second - 1, true));
     uint64_t next = atomic_load(&r->ids_now) + 1;
     r->ids[next % 2] = *ids;
     atomic_store(&r->ids_now, next); /* pairs with replica_ids */
@@ -163,7 +155,8 @@ replica_shift_ids(struct replica_sh *r)
     struct replica_ids ids;
     if (atomic_load(&r->upstream.data) != UPSTREAM_DATA_APPLIED) {
         reset_ids(r); /* a full sync has failed: the data match no stream */
-        remember(r, history_make_end(replica_end(r).id, 0, true)); /* ends the state of emptied.h */
+        /* ends the state of emptied.h */
+        history_remember(&r->history, history_make_end(replica_end(r).id, 0, true));
         return;
     }
     replica_ids(r, &ids);
@@ -271,7 +264,7 @@ replica_rewritten(struct control_sh *c)
 void
 replica_forget(struct replica_sh *r)
 {
-    remember(r, replica_end(r));
+    history_remember(&r->history, replica_end(r));
     atomic_store(&r->wanted, 0);
     reset_ids(r);
 }

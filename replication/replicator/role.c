@@ -150,9 +150,8 @@ become_replica(struct replicator *r, const struct replica_role *role)
         l->applied_db = 0;
         r->demoted = replica_end(r->sh);
         if (l->applied == 0 && !atomic_load(&r->sh->wanted)) { /* its data belong to no stream */
-            struct history_list h = history_get(&r->sh->history);
-            history_add(&h, r->demoted); /* a slot move's receipt may name it (slot_saves.h) */
-            history_set(&r->sh->history, &h);
+            /* a slot move's receipt may name it (slot_saves.h) */
+            history_remember(&r->sh->history, r->demoted);
             atomic_store(&l->data, UPSTREAM_DATA_NONE);
         }
     }
