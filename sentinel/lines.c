@@ -1,9 +1,12 @@
 /* lines.c - see lines.h. */
 #include "sentinel/lines.h"
 
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "lib/base/xassert.h"
 
 const char *
 line_value(const char *line, const char *name, size_t *len)
@@ -16,12 +19,17 @@ line_value(const char *line, const char *name, size_t *len)
     return line;
 }
 
+/* A sentinel searches the INFO of each server ten times a second. strstr does that much faster than
+ * a comparison with each of its hundreds of lines. */
 const char *
 lines_value(const char *text, const char *name, size_t *len)
 {
-    for (const char *line = text; line; line = strchr(line, '\n')) {
-        line += *line == '\n';
-        const char *value = line_value(line, name, len);
+    xassert(name[0] != '\0');
+    if (!text)
+        return NULL;
+    for (const char *at = strstr(text, name); at; at = strstr(at + 1, name)) {
+        const bool begins_line = at == text || at[-1] == '\n';
+        const char *value = begins_line ? line_value(at, name, len) : NULL;
         if (value)
             return value;
     }

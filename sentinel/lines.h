@@ -1,6 +1,6 @@
 /* lines.h - parses the "name:value" lines of INFO and KVSTASH STATE.
  *
- * A value ends before \r or \n. Returned pointers point into the text.
+ * A name is not empty. A value ends before \r or \n. Returned pointers point into the text.
  *
  * Process: sentinel.
  */
