@@ -246,8 +246,6 @@ copy_plain(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *
     const uint8_t *run = type_list_leaf_run(f) + at;
     const size_t left = type_list_leaf_used(f) - at;
     size_t bytes = 0, count = b->count;
-    if (!t->at.entry || b->stride || f->stride || f->head.refers)
-        return 0;
     while (bytes < left) {
         const size_t with = bytes + type_elements_size(run + bytes);
         if (!fits_leaf(t->at.region, b->used + with, count + 1))
@@ -260,6 +258,26 @@ copy_plain(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *
     b->used += bytes;
     b->count = count;
     return bytes;
+}
+
+/* The same if the next leaf is uniform. It stops at an element of another size. */
+static size_t
+copy_equal_sizes(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f, size_t at)
+{
+    const uint8_t *run = type_list_leaf_run(f);
+    const size_t stride = b->stride, all = type_list_leaf_used(f);
+    size_t end = at, used = b->used, count = b->count;
+    while (end < all && type_elements_size(run + end) == stride + 1 &&
+        fits_leaf(t->at.region, used + stride, count + 1)) {
+        bytes_copy((char *)b->run + used, (const char *)run + end, stride);
+        end += stride + 1;
+        used += stride;
+        count++;
+    }
+    xassert(used <= sizeof b->run);
+    b->used = used;
+    b->count = count;
+    return end - at;
 }
 
 /* Adds the elements of a uniform leaf from offset `at` on; the waiting ones have the same stride.
@@ -294,12 +312,14 @@ copy_uniform(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh
 static bool
 copy_leaf(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f)
 {
-    for (size_t at = 0; at < type_list_leaf_used(f); at += copy_plain(t, b, f, at)) {
+    for (size_t at = 0; at < type_list_leaf_used(f);) {
         if (t->at.entry && f->stride && (b->count == 0 || b->stride == f->stride))
             return copy_uniform(t, b, f, at);
         if (!copy_element(t, b, f, at))
             return false;
         at += type_list_leaf_step(f, at);
+        if (t->at.entry && !f->stride && !f->head.refers)
+            at += b->stride ? copy_equal_sizes(t, b, f, at) : copy_plain(t, b, f, at);
     }
     return true;
 }

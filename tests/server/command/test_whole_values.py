@@ -272,6 +272,23 @@ def runs_of_one_length(both):
         both.same("DEL", key)
 
 
+def edited_lists(both):
+    """Elements of one size lie in leaves of both forms after others have come and gone."""
+    for width in 6, 17, 40, 125, 126:
+        key = both.new_key("list")
+        elements = [(b"%dx" % i).ljust(width, b"y") for i in range(1000)]
+        both.same("RPUSH", key, *elements)
+        for pivot in random.sample(elements, 12):
+            both.same("LINSERT", key, "BEFORE", pivot, "odd")
+        for _ in range(3):
+            both.same("LREM", key, 4, "odd")
+            copy = both.new_key("list")
+            both.same("COPY", key, copy)
+            both.compare(copy, memory=False)
+            both.same("DEL", copy)
+        both.same("DEL", key)
+
+
 def repeated_members(both):
     """RESTORE refuses a payload in which a member stands twice, and leaves no key."""
     for form, behind in ((b"\x02", b""), (b"\x04", b"\x01v"), (b"\x05", bytes(8))):
@@ -320,6 +337,7 @@ def main():
             harness.case(each_size_of_leaves, both)
             harness.case(repeated_members, both)
             harness.case(runs_of_one_length, both)
+            harness.case(edited_lists, both)
             harness.case(drawn_values, both, server)
             harness.case(loads, both, server, old)
         harness.case(unions_of_equal_integers, server)
