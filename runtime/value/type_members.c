@@ -252,6 +252,7 @@ static void
 segment_visit(void *arg, struct shm_segment_sh *s)
 {
     const struct tree_walk *w = arg;
+    segment_prefetch(w->value->region, s);
     for (unsigned b = 0; b < s->buckets; b++) {
         for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
             const shm_off off = s->bucket[b].slot[i] << 16 >> 16;

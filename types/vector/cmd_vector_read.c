@@ -330,9 +330,13 @@ struct range {
     bool failed;
 };
 
-static int
+static inline int
 compare_views(const struct string_view *a, const struct string_view *b)
 {
+    if (a->bytes && b->bytes) {
+        const int order = memcmp(a->bytes, b->bytes, a->len < b->len ? a->len : b->len);
+        return order ? order : (a->len > b->len) - (a->len < b->len);
+    }
     if (b->bytes)
         return type_string_compare(a, b->bytes, b->len);
     if (a->bytes)

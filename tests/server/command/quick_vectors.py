@@ -228,7 +228,7 @@ def check_copies_of_few(c):
 def check_ranges(c):
     """The set's index has several segments, and a few names are too long for an entry."""
     names = sorted({b"%d" % random.randrange(5000) + b"x" * random.choice([0] * 99 + [9000])
-                    for _ in range(1200)})
+                    for _ in range(1200)} | {b"a", b"a\0", b"a\0a", b"a\0b", b"a\xff", b"\x80"})
     assert set(c.pipeline([("VADD", "k", "VALUES", "2", 1, i, name, "M", "4")
                            for i, name in enumerate(names)])) == {1}
     assert c.command("VRANGE", "k", "-", "+") == names
