@@ -100,6 +100,7 @@ struct restore {
     int64_t idle_s; /* -1: not told */
     int64_t freq;   /* -1: not told */
     int64_t when_ms; /* -1: no expiry */
+    bool is_expired; /* that time has passed, so RESTORE builds no value */
 };
 
 static bool
@@ -147,6 +148,7 @@ restore_ttl(struct restore *r)
     if (ttl > 0 && !r->absttl)
         ttl = ttl > INT64_MAX - cmd_now(c) ? INT64_MAX : ttl + cmd_now(c); /* an overflow would delete the key */
     r->when_ms = ttl ? ttl : -1;
+    r->is_expired = ttl && cmd_is_over(c, ttl);
     return true;
 }
 
@@ -255,7 +257,7 @@ restore_value(struct restore *r, struct type_rdb *d)
     struct cmd *c = r->c;
     struct shm_savepoint before;
     bool found = keyspace_write(c, 0, &r->ref);
-    if (r->when_ms != -1 && cmd_is_over(c, r->when_ms)) {
+    if (r->is_expired) {
         if (found) {
             if (!keyspace_delete(c, &r->ref))
                 return;
@@ -363,6 +365,15 @@ cmd_dump_checks_deeply(const struct engine *e)
     return config_number(e, PARAM_SANITIZE_DUMP_PAYLOAD) != SANITIZE_NO;
 }
 
+/* RESTORE leaves checks to the builder only if that will run, and only for clients: a loader cannot undo its work. */
+static enum type_rdb_check
+restore_check(const struct restore *r)
+{
+    if (cmd_dump_checks_deeply(r->c->engine))
+        return TYPE_RDB_CHECK_DEEP;
+    return r->is_expired || replay_is(r->c) ? TYPE_RDB_CHECK_HEADS : TYPE_RDB_CHECK_BEFORE_BUILD;
+}
+
 void
 cmd_restore(struct cmd *c)
 {
@@ -390,8 +401,7 @@ cmd_restore(struct cmd *c)
         cmd_error(c, "ERR DUMP payload version or checksum are wrong");
         return;
     }
-    bool deep = cmd_dump_checks_deeply(c->engine);
-    switch (type_rdb_open(&d, cmd_arg(c, 3), cmd_arg_len(c, 3), deep)) {
+    switch (type_rdb_open(&d, cmd_arg(c, 3), cmd_arg_len(c, 3), restore_check(&r))) {
     case TYPE_RDB_OK:
         if (count_expansion(c, &d))
             restore_value(&r, &d);

@@ -122,7 +122,9 @@ reply_value(struct cmd *c, bool weighs)
         return;
     }
     weighs = weighs && !e->exec.follows && !config_yes(e, PARAM_COLD_COMPRESSION);
-    switch (type_rdb_open(&d, cmd_arg(c, 3), cmd_arg_len(c, 3), cmd_dump_checks_deeply(e))) {
+    const enum type_rdb_check check = cmd_dump_checks_deeply(e) ? TYPE_RDB_CHECK_DEEP
+                                                                : TYPE_RDB_CHECK_HEADS;
+    switch (type_rdb_open(&d, cmd_arg(c, 3), cmd_arg_len(c, 3), check)) {
     case TYPE_RDB_OK:
         if (!weighs || weigh(c, &d, &bytes))
             resp_out_int(c->out, (int64_t)bytes);

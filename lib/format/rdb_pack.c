@@ -42,7 +42,13 @@ listpack_next(struct rdb_pack *p, struct rdb_string *s)
     uint8_t back[LISTPACK_BACK_MAX];
     const uint8_t *at = p->bytes + p->at;
     size_t left = p->n - 1 - p->at; /* without the end mark */
-    size_t size = listpack_head_read(at, left, &h) ? take(&h, at, left, s) : 0;
+    size_t size = (at[0] & 0xC0) == 0x80 ? listpack_short_size(at, left) : 0;
+    if (size != 0) { /* the usual element: a short string */
+        rdb_string_set(s, at + 1, size - 2);
+        p->at += size;
+        return true;
+    }
+    size = listpack_head_read(at, left, &h) ? take(&h, at, left, s) : 0;
     if (size == 0)
         return false;
     size_t n = listpack_back_write(size, back);

@@ -98,7 +98,7 @@ pack_number(struct rdb_pack *pack, uint64_t *v)
     return true;
 }
 
-static bool
+static inline bool
 skip_strings(struct rdb_pack *pack, uint64_t n)
 {
     struct rdb_string s;

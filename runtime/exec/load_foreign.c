@@ -103,7 +103,8 @@ load_foreign_restore(const struct resp_request *q, struct load_foreign *f)
     struct type_rdb d;
     if (!is_restore(q) || !type_rdb_verify(q->argv[3].data, q->argv[3].len, true))
         return false;
-    const enum type_rdb_result got = type_rdb_open(&d, q->argv[3].data, q->argv[3].len, true);
+    const enum type_rdb_result got = type_rdb_open(
+        &d, q->argv[3].data, q->argv[3].len, TYPE_RDB_CHECK_DEEP);
     struct rdb_in in = {.r = d.r, .type = d.form, .from = d.r.at, .to = d.r.n};
     const char *type = d.type_name ? d.type_name : "unknown";
     type_rdb_close(&d);

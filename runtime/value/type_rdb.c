@@ -237,6 +237,13 @@ type_rdb_build_with_progress(struct type_take *t, struct rdb_value *v, unsigned 
 
 /* ---- looking through a payload -------------------------------------------------------------------------------------- */
 
+static enum type_rdb_result
+check_lengths(const struct type_rdb *d)
+{
+    struct rdb_read r = d->r;
+    return rdb_form_skip(&r, d->form) ? TYPE_RDB_OK : TYPE_RDB_BAD;
+}
+
 /* Its length, if the heads of a pack do not tell it, needs the deep look. */
 static enum type_rdb_result
 check_value(struct type_rdb *d, bool deep)
@@ -252,7 +259,7 @@ check_value(struct type_rdb *d, bool deep)
 }
 
 enum type_rdb_result
-type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, bool deep)
+type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, enum type_rdb_check check)
 {
     const unsigned version = n >= TYPE_RDB_FOOTER ? version_of(bytes, n) : 0;
     bool valkey = version >= RDB_VERSION_VALKEY;
@@ -267,7 +274,9 @@ type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, bool deep)
     bool known = type_rdb_type(d->form, module_of(d->form, d->r), &d->type);
     d->limit = known ? payload_exceeds(d) : NULL;
     known = known && !d->limit;
-    enum type_rdb_result got = check_value(d, deep || !known);
+    if (known && check == TYPE_RDB_CHECK_BEFORE_BUILD && (row->family == RDB_LIST || row->family == RDB_STREAM))
+        return check_lengths(d);
+    enum type_rdb_result got = check_value(d, check == TYPE_RDB_CHECK_DEEP || !known);
     d->value.depth = RDB_HEADS; /* what is built is looked at all the same */
     return got == TYPE_RDB_OK && !known ? TYPE_RDB_UNKNOWN : got;
 }

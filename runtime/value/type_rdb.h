@@ -57,14 +57,22 @@ struct type_rdb {
     unsigned form, type;
     const char *type_name; /* as TYPE answers */
     const char *limit;     /* what type_rdb_exceeds says */
-    uint64_t count;        /* elements; as the value says, if it was not checked deeply */
+    uint64_t count;        /* elements; as the value says, if it was not checked deeply; 0 if only lengths were */
     struct rdb_read r;     /* at the value */
     struct rdb_value value;
 };
 
-/* Reads the type byte and checks the value behind it; deep: to the bottom, and that nothing stands twice
- * (sanitize-dump-payload). After OK the value may be built; type_rdb_close in any case. */
-enum type_rdb_result type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, bool deep);
+/* How much type_rdb_open checks. */
+enum type_rdb_check {
+    /* For a caller that will build the value, and can undo that. As HEADS, but of a list or a stream only the lengths, so
+     * that its nodes are decompressed once. type_rdb_build checks the rest. */
+    TYPE_RDB_CHECK_BEFORE_BUILD,
+    TYPE_RDB_CHECK_HEADS, /* lengths, and the heads of packs */
+    TYPE_RDB_CHECK_DEEP,  /* each element, and that none appears twice (sanitize-dump-payload) */
+};
+
+/* Reads the type byte and checks the value behind it. After OK the value may be built; type_rdb_close in any case. */
+enum type_rdb_result type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, enum type_rdb_check check);
 void type_rdb_close(struct type_rdb *d);
 
 #endif

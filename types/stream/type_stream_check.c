@@ -29,8 +29,8 @@ check_element(const uint8_t *p, size_t n)
     return size + nback <= n && memcmp(p + size, back, nback) == 0 ? size + nback : 0;
 }
 
-/* Most elements are short, and their first bytes show that they have the one form: a number that
- * needs its size, or a string that cannot be a number. Returns the size; 0 says nothing. */
+/* Most elements are short, and have the one form if they are a number that needs its size, or a
+ * string that is no integer. Returns the size; 0 says nothing. */
 static inline size_t
 check_short(const uint8_t *p, size_t n)
 {
@@ -39,7 +39,8 @@ check_short(const uint8_t *p, size_t n)
         return size;
     if (p[0] >= 0xC0)
         return p[0] != 0xC0 || p[1] >= 0x80 ? size : 0;
-    return p[1] != '-' && (p[1] < '0' || p[1] > '9') ? size : 0;
+    int64_t number;
+    return p[1] > '9' || !decimal_read((const char *)p + 1, size - 2, &number) ? size : 0;
 }
 
 static inline const uint8_t *
@@ -58,14 +59,19 @@ static inline int64_t
 scan_number(struct scan *s)
 {
     int64_t number = 0;
-    const uint8_t *p = scan_element(s);
+    const uint8_t *p = s->run + s->at;
+    if (!s->wrong && s->used - s->at >= 2 && p[0] < 0x80 && p[1] == 1) { /* most are 0 to 127 */
+        s->at += 2;
+        return p[0];
+    }
+    scan_element(s);
     if (!s->wrong)
         s->wrong = !(
             p[0] < 0xE0 ? listpack_short_number(p, &number) : type_elements_int(p, &number));
     return number;
 }
 
-static void
+static inline void
 scan_strings(struct scan *s, uint64_t n)
 {
     for (; n > 0 && !s->wrong; n--)

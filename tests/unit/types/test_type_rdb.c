@@ -60,7 +60,7 @@ round_trip(const char *bytes, size_t n, bool compress)
     buf_init(&out);
     rdb_out_byte(&out, RDB_FORM_STRING);
     rdb_out_string(&out, bytes, n, compress);
-    cr_assert_eq(type_rdb_open(&d, out.data, out.len, true), TYPE_RDB_OK);
+    cr_assert_eq(type_rdb_open(&d, out.data, out.len, TYPE_RDB_CHECK_DEEP), TYPE_RDB_OK);
     cr_assert(d.type == SHM_TYPE_STRING && d.count == 1);
     each(&d, is_expected, &(struct expected){bytes, n});
     type_rdb_close(&d);
@@ -105,7 +105,7 @@ reads_as(const char *bytes, size_t n, const char *text)
 {
     struct type_rdb d;
     struct pairs p = {0};
-    cr_assert_eq(type_rdb_open(&d, bytes, n, true), TYPE_RDB_OK, "%s", text);
+    cr_assert_eq(type_rdb_open(&d, bytes, n, TYPE_RDB_CHECK_DEEP), TYPE_RDB_OK, "%s", text);
     each(&d, list_pair, &p);
     cr_assert_eq(p.n, d.count);
     cr_assert_str_eq(p.text, text);
@@ -147,7 +147,7 @@ Test(rdb, hash_from_the_region)
     rdb_out_byte(&out, type_save_form(p.entry, false, RDB_DIALECT_REDIS));
     type_save_value(&raw, &h, RDB_DIALECT_REDIS);
     type_save_write(&out, raw.data, raw.len, true);
-    cr_assert_eq(type_rdb_open(&d, out.data, out.len, true), TYPE_RDB_OK);
+    cr_assert_eq(type_rdb_open(&d, out.data, out.len, TYPE_RDB_CHECK_DEEP), TYPE_RDB_OK);
     cr_assert_eq(d.form, RDB_FORM_HASH_LISTPACK);
     each(&d, list_pair, &seen);
     cr_assert_str_eq(seen.text, "a=1 b=-300 c=text ");
@@ -176,7 +176,7 @@ survives(const char *bytes, size_t n)
     char sum = 0;
     char *own = malloc(n ? n : 1); /* so that one byte too far is seen */
     memcpy(own, bytes, n);
-    enum type_rdb_result got = type_rdb_open(&d, own, n, true);
+    enum type_rdb_result got = type_rdb_open(&d, own, n, TYPE_RDB_CHECK_DEEP);
     if (got == TYPE_RDB_OK) {
         cr_assert_gt(d.count, 0);
         each(&d, touch_piece, &sum);
@@ -225,4 +225,21 @@ Test(rdb, promises_are_not_believed)
     static const size_t sizes[] = {10, 6, 7, 9};
     for (size_t i = 0; i < 4; i++)
         cr_assert_not(survives(lies[i], sizes[i]));
+}
+
+/* A reader allocates its buffer when it first decompresses a node. */
+Test(type_rdb, only_the_builder_decompresses_nodes)
+{
+#define NODE "\xc3\x0b\x0a\x09\x0a\0\0\0\1\0\x81x\2\xff"
+    static const char values[][64] = {"\x12\1\2" NODE, "\x0f\1\x10sixteen bytes id" NODE};
+#undef NODE
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+        struct type_rdb d;
+        cr_assert_eq(type_rdb_open(&d, values[i], sizeof values[i], TYPE_RDB_CHECK_HEADS), TYPE_RDB_OK);
+        cr_assert_gt(d.value.scratch[0].room, 0);
+        type_rdb_close(&d);
+        cr_assert_eq(type_rdb_open(&d, values[i], sizeof values[i], TYPE_RDB_CHECK_BEFORE_BUILD), TYPE_RDB_OK);
+        cr_assert_eq(d.value.scratch[0].room, 0);
+        type_rdb_close(&d);
+    }
 }

@@ -10,6 +10,7 @@
 #include "lib/format/rdb.h"
 #include "lib/format/rdb_out.h"
 #include "lib/format/rdb_pack.h"
+#include "types/stream/type_stream_parts.h"
 
 #define ENTRIES 40u
 #define FIELDS 4u
@@ -215,4 +216,45 @@ Test(type_stream_node, bytes_are_redis_servers)
     }
     cr_assert_eq(used, sizeof wanted - 1);
     cr_assert_eq(memcmp(run, wanted, used), 0);
+}
+
+/* Does the check accept a node of one entry with this value? */
+static bool
+accepts_value(const char *text)
+{
+    static const uint8_t before[] = {1, 1, 0x81, 'f', 2, 0, 1, 2, 1, 0, 1, 0, 1};
+    const uint8_t n = (uint8_t)strlen(text), after[] = {n + 1, 4, 1};
+    uint64_t count, deleted;
+    uint8_t *to = mempcpy(run, before, sizeof before);
+    *to++ = 0x80 | n;
+    to = mempcpy(mempcpy(to, text, n), after, sizeof after);
+    used = (size_t)(to - run);
+    return type_stream_node_check((struct rdb_id){1, 0}, run, used, &count, &deleted);
+}
+
+Test(type_stream_node, an_integer_must_not_be_stored_as_text)
+{
+    static const char *const texts[] = {
+        "", "a", "19.8", "-", "-0", "007", "+1", " 1", "1 ", "2027-01-02", "9223372036854775808"};
+    static const char *const integers[] = {
+        "0", "9", "-1", "198", "9223372036854775807", "-9223372036854775808"};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        cr_assert(accepts_value(texts[i]), "%s", texts[i]);
+    for (size_t i = 0; i < sizeof integers / sizeof *integers; i++)
+        cr_assert_not(accepts_value(integers[i]), "%s", integers[i]);
+}
+
+Test(type_stream_node, the_check_finds_cut_nodes_and_wrong_sizes)
+{
+    const struct rdb_id id = {1, 0};
+    uint64_t count, deleted;
+    cr_assert(accepts_value("19.8"));
+    for (size_t n = 0; n < used; n++)
+        cr_assert_not(type_stream_node_check(id, run, n, &count, &deleted), "%zu bytes", n);
+    for (size_t end = 0; end < used;) {
+        end += type_elements_size(run + end);
+        run[end - 1]++;
+        cr_assert_not(type_stream_node_check(id, run, used, &count, &deleted), "before %zu", end);
+        run[end - 1]--;
+    }
 }
