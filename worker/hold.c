@@ -95,7 +95,7 @@ bool
 hold_has_lease(const struct worker *w)
 {
     const struct engine *e = &w->engine;
-    return managed_on(e) && e->exec.quorum && persist_quorum(e) <= 1 && votes_has_lease(e) &&
+    return managed_on(e) && e->exec.quorum && awaited_quorum(e) <= 1 && votes_has_lease(e) &&
         awaited_count(e) == 0 && !leads_anew(w, e->exec.led);
 }
 

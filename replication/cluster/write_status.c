@@ -78,7 +78,7 @@ write_status_of(const struct engine *e)
     s.catches_up = !s.synced && (list.count > 0 || (is_wanted && !is_known)) &&
         votes_priority(e) != 0 && s.copies < IN_SYNC_NODES;
     s.waits = !replica_role(replica_shared(e->control)).host[0] &&
-        1 + count_links(e, NULL) < quorum;
+        1 + count_links(e, NULL) < awaited_quorum(e);
     if (e->cluster)
         find_missing_nodes(e, &list, &s);
     return s;

@@ -6,6 +6,7 @@
 
 #include "replication/replica/managed.h"
 #include "runtime/config/config.h"
+#include "runtime/server/persist.h"
 
 _Static_assert(IN_SYNC_ID == REPLICA_ID, "struct follower_sh has room for a node ID");
 
@@ -40,6 +41,24 @@ bool
 awaited_is_received(const struct engine *e)
 {
     return atomic_load(&awaited_shared(e)->received) != 0;
+}
+
+void
+awaited_note_number_locked(struct engine *e)
+{
+    const int64_t number = config_number(e, PARAM_WRITE_QUORUM);
+    if (number != PARAM_QUORUM_IN_SYNC)
+        atomic_store(&awaited_shared(e)->number, (uint32_t)number);
+}
+
+unsigned
+awaited_quorum(const struct engine *e)
+{
+    const unsigned quorum = persist_quorum(e); /* first, because CONFIG SET may run meanwhile */
+    if (config_number(e, PARAM_WRITE_QUORUM) != PARAM_QUORUM_IN_SYNC)
+        return quorum;
+    const unsigned before = atomic_load(&awaited_shared(e)->number);
+    return before > 1 && awaited_count(e) == 0 ? before : quorum;
 }
 
 static void

@@ -30,6 +30,7 @@ struct awaited_sh {
     _Atomic uint64_t received;
     uint64_t ticket;  /* replies up to this log sequence number may have used an older list */
     uint64_t barrier; /* an offset after that transaction; 0: not known yet */
+    _Atomic uint32_t number; /* the last numeric write-quorum that CONFIG SET has replaced */
 };
 
 struct awaited_copy awaited_read(const struct engine *e);
@@ -37,6 +38,12 @@ struct awaited_copy awaited_read(const struct engine *e);
 unsigned awaited_count(const struct engine *e);
 /* Has an agent sent the list since the server's start? An older one may be outdated. */
 bool awaited_is_received(const struct engine *e);
+
+/* CONFIG SET is about to change write-quorum. Needs CONFIG. */
+void awaited_note_number_locked(struct engine *e);
+/* As persist_quorum. But after a change to in-sync, the number from before counts while no list is
+ * in force. */
+unsigned awaited_quorum(const struct engine *e);
 
 /* Replaces the list, unless the server has a newer one. */
 void awaited_take(struct engine *e, const struct awaited_copy *next);

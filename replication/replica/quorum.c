@@ -52,14 +52,14 @@ awaited_replicas_have(const struct engine *e, struct quorum_goal *goal)
 bool
 quorum_needs_replicas(const struct engine *e)
 {
-    return persist_quorum(e) > 1 || awaited_count(e) > 1;
+    return awaited_quorum(e) > 1 || awaited_count(e) > 1;
 }
 
 bool
 quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own)
 {
     const struct replica_sh *r = replica_shared(e->control);
-    unsigned all = votes_on(e) ? votes_others(e) + 1 : persist_quorum(e);
+    unsigned all = votes_on(e) ? votes_others(e) + 1 : awaited_quorum(e);
     const bool opts_out = own == 1;
     if (own == QUORUM_CONNECTED) {
         unsigned connected = 1 + quorum_count_connected(r);

@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -174,6 +175,19 @@ def a_number_shows_that_it_stops_the_shard(primary, replica, _):
     primary.expect("waiting", "waiting 1", "writes are waiting for %s: start" % replica.at)
     primary.set_quorum("in-sync")
     replica.start()
+
+
+def a_number_counts_until_the_list_is_in_force(primary, replica, _):
+    primary.set_quorum(3)
+    harness.wait_for("no list", lambda: primary.status("copies") is None)
+    with suspended(replicator(replica)), primary.connect() as c:
+        with suspended(process_of(primary, "kvstash-sentinel")):
+            primary.set_quorum("in-sync")
+            c.send("SET", "k", "awaited")
+            assert not select.select([c.sock], [], [], 0.5)[0], "the reply has not waited"
+        assert c.read() == "OK"
+    for value in 1, "in-sync":  # later cases run beside 0.9.0, where the number would count again
+        primary.set_quorum(value)
 
 
 def a_dead_replica_pauses_writes_briefly(primary, replica, _):
@@ -347,6 +361,7 @@ def main():
         for case in (it_is_switched_off_and_on, a_reply_waits_until_etcd_has_dropped_the_replica,
                      a_pipeline_that_opts_out_in_part_waits,
                      a_late_list_is_ignored, a_number_shows_that_it_stops_the_shard,
+                     a_number_counts_until_the_list_is_in_force,
                      a_dead_replica_pauses_writes_briefly, a_rolling_restart_hardly_pauses_writes,
                      a_planned_failover_keeps_all_copies, the_list_outlives_an_upgrade,
                      a_replica_with_another_address_takes_over,
