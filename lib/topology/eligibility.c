@@ -177,8 +177,10 @@ judge_server(const struct eligibility_group *g, const struct eligibility_server 
     const bool is_stale = !r.is_in_sync && !s->was_primary && awaits_primary(g, s);
     const bool is_out = awaits_synced_node(g, s);
     r.is_recent = r.is_in_sync || (!is_out && !is_stale && !lost_link_early(g, s));
-    /* `listed` goes by addresses, and guards a lease. If all nodes hold, none has one. */
-    const bool is_known = s->listed || (r.is_in_sync && g->all_compared);
+    /* `listed` goes by addresses, and guards a lease. If all nodes hold, none has one. Nor can a
+     * primary acknowledge a write without a synced node, which is enough for FORCE. */
+    const bool is_known = s->listed || (r.is_in_sync && g->all_compared) ||
+        (s->synced && s->forced);
     if (is_out && !s->forced)
         r.obstacles |= OBSTACLE_OUT_OF_SYNC;
     if (!s->obeys || (s->priority == 0 && RULE(PRIORITY)) ||

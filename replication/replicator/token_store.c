@@ -257,6 +257,20 @@ token_store_promise(struct replicator *r, uint64_t token)
     return true;
 }
 
+/* A shard without a primary still lists a node as in sync that has left it. If that node returns,
+ * it has the data of another shard, or none. It may also still load a full sync from there. */
+static void
+enter_shard(struct replicator *r)
+{
+    const struct votes_store s = token_store_handle(r);
+    if (config_number(&r->engine, PARAM_WRITE_QUORUM) != PARAM_QUORUM_IN_SYNC)
+        return;
+    r->sh->upstream.copy.token = 0;
+    r->sh->upstream.copy.whole = false;
+    if (data_token_is_outside(&s))
+        data_token_drop_outside(&s);
+}
+
 /* Stores a promise for a sentinel's token, and turns management on or off. False: the server has
  * promised a higher token, or cannot read or write the file. */
 static bool
@@ -266,6 +280,8 @@ manage(struct replicator *r, const struct managed_order *by, bool on)
     const struct managed_sh *m = managed_of(r);
     if (!load_promise(r) || by->token < atomic_load(&v->promised))
         return false;
+    if (on && !atomic_load(&m->on))
+        enter_shard(r);
     struct token_file f = {0}; /* outside a group the data have no token */
     if (on)
         f = stored(r);

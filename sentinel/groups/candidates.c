@@ -242,6 +242,19 @@ name_awaited_primary(const struct group *g, unsigned obstacles, char *text, size
         is_cluster ? "replica" : "sentinel");
 }
 
+static void
+name_synced_node(const struct member *m, char *text, size_t size)
+{
+    const bool is_barred = m->state.priority == 0;
+    const char *reason = candidates_is_listed(m)
+        ? "cluster-replica-no-failover is set, or most nodes do not reach it"
+        : "its address has changed";
+    snprintf(text, size,
+        "The replica %s has every acknowledged write, but %s. To promote it, run %s there", m->name,
+        is_barred ? "its replica-priority is 0" : reason,
+        is_barred ? "CONFIG SET replica-priority 100" : "CLUSTER FAILOVER FORCE");
+}
+
 bool
 candidates_explain_wait(const struct group *g, char *text, size_t size)
 {
@@ -263,18 +276,16 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
         if (candidates_was_primary(m) &&
             (judged.obstacles & (OBSTACLE_WRITE_QUORUM | OBSTACLE_STALE)))
             primary = m;
-        if (judged.is_in_sync && (judged.obstacles & OBSTACLE_MANUAL))
+        if (judged.is_in_sync && (judged.obstacles & (OBSTACLE_MANUAL | OBSTACLE_EXCLUDED)) &&
+            (!candidates_was_primary(m) || m->state.priority == 0))
             synced = m;
         all |= judged.obstacles & (OBSTACLE_STALE | OBSTACLE_MANUAL);
     }
     if (synced)
-        snprintf(text, size,
-            "The replica %s has every acknowledged write, but cluster-replica-no-failover is set, "
-            "or most nodes do not reach it. To promote it, run CLUSTER FAILOVER FORCE there",
-            synced->name);
+        name_synced_node(synced, text, size);
     else if (primary && (silent_replica(g) || g->record.in_sync.count == 0))
         name_awaited_replica(primary, text, size);
     else if (all)
         name_awaited_primary(g, all, text, size);
-    return primary || all;
+    return synced || primary || all;
 }

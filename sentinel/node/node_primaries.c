@@ -40,6 +40,8 @@ node_primaries_take(struct sentinel *s, const char *group, const struct store_it
     l->revision = item->revision;
     l->epoch = (uint64_t)json_integer_value(json_object_get(item->value, "epoch"));
     endpoint_set(&l->at, host, json_integer_value(json_object_get(item->value, "port")), false);
+    snprintf(l->id, sizeof l->id, "%.*s", (int)SENTINEL_ID, /* the list begins with the primary */
+        json_string_value(json_object_get(item->value, "synced")) ?: "");
     const char *by = json_string_value(json_object_get(item->value, "by"));
     if (by && strcmp(by, s->id) == 0)
         peer_links_notify(s, 0);
@@ -115,7 +117,8 @@ node_primary(const struct sentinel *s, const char *group)
             continue;
         if (at && node_is_at(s, n, at))
             return n;
-        if (!first || strcmp(n->id, group) == 0) /* its creator, until etcd has a record */
+        /* a primary that has moved; or the shard's creator, until etcd has a record */
+        if (!first || strcmp(n->id, l && l->id[0] ? l->id : group) == 0)
             first = n;
     }
     return first;

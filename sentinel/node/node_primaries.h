@@ -15,6 +15,7 @@ struct shard_primary {
     struct shard_primary *next;
     char group[SENTINEL_ID + 1];
     struct endpoint at;
+    char id[SENTINEL_ID + 1]; /* etcd has it only with write-quorum in-sync; else "" */
     uint64_t epoch;
     int64_t revision;
     int64_t renewed_ms, lease_ms; /* when this node saw a lease renewal; the lease's length */

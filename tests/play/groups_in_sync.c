@@ -287,6 +287,40 @@ Test(in_sync, a_dropped_replica_leads_only_by_force)
     }
 }
 
+Test(in_sync, the_operator_learns_that_priority_0_bars_the_only_node_in_sync)
+{
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        stop(0);
+        servers[1].zero_priority = true;
+        if (seed % 2)
+            start(0, KEPT_FILES);
+        expect_wait(1, "CONFIG SET replica-priority");
+        servers[1].zero_priority = false;
+        expect_writes();
+    }
+}
+
+Test(in_sync, force_promotes_a_replica_in_sync_that_has_moved_twice)
+{
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        stop(0), stop(1);
+        for (int n = 0; n < 2; n++) {
+            servers[1].networks++;
+            start(1, KEPT_REGION);
+            servers[1].zero_priority = n == 0;
+            expect_wait(1, n == 0 ? "replica-priority" : "its address has changed");
+            if (n == 0)
+                stop(1);
+        }
+        struct group *g = sentinels[1].groups;
+        struct member *own = g->replicas;
+        while (!candidates_answers(own))
+            own = own->next;
+        EXPECT(!failover_request(g, own, true), "FORCE is refused");
+        expect_writes();
+    }
+}
+
 Test(in_sync, after_a_power_cut_each_node_waits_for_the_other)
 {
     while (next_seed(2, PERSISTENCE_LOG)) {

@@ -9,6 +9,7 @@
 #include "lib/base/log/log.h"
 #include "sentinel/groups/consensus.h"
 #include "sentinel/need.h"
+#include "sentinel/node/health/down.h"
 #include "sentinel/node/map_edit.h"
 #include "sentinel/node/node_primaries.h"
 
@@ -54,6 +55,14 @@ is_orphan(const struct sentinel *s, const struct shard *x)
         stored_map_count_slots(&s->node->map, x->group) > 0;
 }
 
+/* With write-quorum in-sync, the replica may have the only copy of acknowledged writes. */
+static bool
+needs_all_replicas(const struct sentinel *s, const struct shard *x)
+{
+    const struct shard_primary *l = node_primary_record(s->node, x->group);
+    return l && l->id[0] && down_verdict(s, x->primary) != VERDICT_UP;
+}
+
 /* The replica that can be spared best. NULL: none can. */
 static const char *
 find_spare(const struct sentinel *s, const struct shard *all, unsigned shards)
@@ -62,6 +71,8 @@ find_spare(const struct sentinel *s, const struct shard *all, unsigned shards)
                                          : 1; /* a shard keeps its only replica */
     const char *spare = NULL;
     for (const struct shard *x = all; x < all + shards; x++) {
+        if (needs_all_replicas(s, x))
+            continue;
         if (x->living > most || (x->living == most && spare && strcmp(x->spare, spare) < 0))
             spare = x->spare;
         most = x->living > most ? x->living : most;

@@ -204,9 +204,10 @@ tasks_failover(struct sentinel *s)
             tasks_succeed(s);
         return;
     }
-    if (m && m != g->primary && !tasks_primary_knows(m))
-        return;
     bool force = t->words[1] != NULL; /* FORCE or TAKEOVER */
+    if (m && m != g->primary && !tasks_primary_knows(m) &&
+        !(force && in_sync_state_of(&g->record.in_sync, s->id) == IN_SYNC_SYNCED))
+        return;
     /* The replica cannot catch up without a link, and no agent points it to its primary during a
      * failover. */
     if (m && m != g->primary && !m->link_up && !force) {
