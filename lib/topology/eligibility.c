@@ -99,6 +99,18 @@ awaits_replica(const struct eligibility_group *g, const struct eligibility_serve
 
 /* ---- may a server that answers have more? ---- */
 
+/* Are a's data certainly newer than b's? This is a strict order, so not all candidates can lose. */
+static bool
+is_newer(const struct eligibility_server *a, const struct eligibility_server *b)
+{
+    const bool a_has_all = a->wrote_data && a->complete, b_has_all = b->wrote_data && b->complete;
+    if (!(a->complete || a->stated) || !RULE(NEWEST))
+        return false;
+    if (a->token != b->token)
+        return a->token > b->token;
+    return a_has_all != b_has_all ? a_has_all : a->offset > b->offset;
+}
+
 static bool
 has_doubtful_data(const struct eligibility_group *g, const struct eligibility_server *s)
 {
@@ -147,6 +159,14 @@ is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s
         (s->complete || !RULE(STILL_COMPLETE));
 }
 
+/* Step 2 compares only candidates, but a node that has just returned is none until the others have
+ * probed it again. cluster-replica-no-failover does not keep a primary from going on. */
+static bool
+would_pass_over(const struct eligibility_server *s, const struct eligibility_server *x)
+{
+    return x->synced && (s->was_primary ? x->missed : x->manual) && is_newer(x, s);
+}
+
 /* Must this server leave the shard to a node that is in sync, or may be? If all nodes answer and
  * none is, the other rules find the newest data, unless an order excludes those of the primary. */
 static bool
@@ -155,7 +175,7 @@ awaits_synced_node(const struct eligibility_group *g, const struct eligibility_s
     if (!g->in_sync || is_in_sync(g, s) || s->restored)
         return false;
     for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
-        if (x->answers && is_in_sync(g, x))
+        if (x->answers && (is_in_sync(g, x) || would_pass_over(s, x)))
             return true;
     return (!g->all_compared && RULE(ALL_COMPARED)) || g->replaces_primary;
 }
@@ -179,8 +199,7 @@ judge_server(const struct eligibility_group *g, const struct eligibility_server 
     r.is_recent = r.is_in_sync || (!is_out && !is_stale && !lost_link_early(g, s));
     /* `listed` goes by addresses, and guards a lease. If all nodes hold, none has one. Nor can a
      * primary acknowledge a write without a synced node, which is enough for FORCE. */
-    const bool is_known = s->listed || (r.is_in_sync && g->all_compared) ||
-        (s->synced && s->forced);
+    const bool is_known = s->listed || (s->synced && (g->all_compared || s->forced));
     if (is_out && !s->forced)
         r.obstacles |= OBSTACLE_OUT_OF_SYNC;
     if (!s->obeys || (s->priority == 0 && RULE(PRIORITY)) ||
@@ -200,18 +219,6 @@ judge_server(const struct eligibility_group *g, const struct eligibility_server 
 }
 
 /* ---- step 2: the newest data win ---- */
-
-/* Are a's data certainly newer than b's? This is a strict order, so not all candidates can lose. */
-static bool
-is_newer(const struct eligibility_server *a, const struct eligibility_server *b)
-{
-    const bool a_has_all = a->wrote_data && a->complete, b_has_all = b->wrote_data && b->complete;
-    if (!(a->complete || a->stated) || !RULE(NEWEST))
-        return false;
-    if (a->token != b->token)
-        return a->token > b->token;
-    return a_has_all != b_has_all ? a_has_all : a->offset > b->offset;
-}
 
 /* A comparison changes the results of two servers that have promised the token; `b` is a
  * candidate. */

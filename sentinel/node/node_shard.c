@@ -200,6 +200,8 @@ has_newer_rival(const struct member *m)
 static void
 describe_replica(const struct member *m, struct eligibility_server *facts)
 {
+    const struct stored_node *n = node_at(m->group->sentinel, &m->at);
+    facts->missed = n && down_is_missed(m->group->sentinel, n);
     facts->manual = is_manual(m);
     facts->has_unreached_rival = has_newer_rival(m);
 }

@@ -50,6 +50,36 @@ decide(void)
     return set;
 }
 
+Test(eligibility, in_sync_the_newest_data_win_at_an_unknown_address_too)
+{
+    begin(true, PERSISTENCE_SYNCED_LOG, 0);
+    g.in_sync = g.all_answer = g.all_compared = true;
+    answer(REPLICA, RAN, 100);
+    answer(OTHER, POWER_CUT, 200);
+    s[OTHER].synced = true;
+    s[OTHER].listed = s[OTHER].was_linked = false;
+    cr_expect_eq(decide(), 1u << OTHER);
+}
+
+Test(eligibility, in_sync_older_data_wait_until_a_returned_node_is_reached)
+{
+    for (unsigned n = 0; n < 4; n++) {
+        const unsigned older = n & 1 ? PRIMARY : REPLICA;
+        begin(true, PERSISTENCE_SYNCED_LOG, 0);
+        g.in_sync = g.all_answer = g.all_compared = true;
+        answer(older, older == PRIMARY ? POWER_CUT : RAN, 100);
+        answer(OTHER, POWER_CUT, 200);
+        s[OTHER].was_primary = n == 2;
+        s[OTHER].listed = n < 2;
+        s[OTHER].synced = s[OTHER].missed = s[OTHER].manual = true;
+        cr_expect_eq(decide(), 0, "case %u", n);
+        s[OTHER].missed = false;
+        cr_expect_eq(decide(), older == PRIMARY ? 1u << PRIMARY : 0, "case %u", n);
+        s[OTHER].manual = false;
+        cr_expect_eq(decide(), 1u << OTHER, "case %u", n);
+    }
+}
+
 Test(eligibility, in_sync_only_a_synced_and_complete_node_leads_alone)
 {
     for (unsigned n = 0; n < 2 * 2 * HISTORIES; n++) {
