@@ -32,18 +32,26 @@ is_durable(const struct conn *c)
         (!c->session.wrote && atomic_load_explicit(&p->aof_errno, memory_order_relaxed) != 0);
 }
 
+/* The replies of a pipeline leave together, so the strictest choice among them applies. */
+static bool
+has_quorum(struct conn *c)
+{
+    const struct session *s = &c->session;
+    const struct engine *e = &c->worker->engine;
+    unsigned own = s->quorum > s->quorum_before ? s->quorum : s->quorum_before;
+    if (own == QUORUM_SHARD)
+        return shard_acks_has(e, &c->goal);
+    return quorum_has(e, &c->goal, own) &&
+        (own == 0 || !s->needs_setting || quorum_has(e, &c->goal, 0));
+}
+
 static bool
 may_leave(struct conn *c)
 {
     const struct session *s = &c->session;
-    unsigned own = s->quorum > s->quorum_before ? s->quorum : s->quorum_before;
-    const struct engine *e = &c->worker->engine;
-    if (own == 1 && s->quorum_before == 1 && awaited_count(e) > 0)
-        own = 0; /* only a part of this pipeline has opted out of write-quorum in-sync */
     if (!c->held || c->goal.ticket != s->confirmed)
         c->goal = (struct quorum_goal){.ticket = s->confirmed, .offset = UINT64_MAX};
-    return (s->durable == 0 || is_durable(c)) &&
-        (s->confirmed == 0 || (own == QUORUM_SHARD ? shard_acks_has(e, &c->goal) : quorum_has(e, &c->goal, own)));
+    return (s->durable == 0 || is_durable(c)) && (s->confirmed == 0 || has_quorum(c));
 }
 
 static void

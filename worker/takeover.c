@@ -444,7 +444,7 @@ hold_again(struct conn *c)
         s->durable = newest;
     /* also if this server leads no more: then nothing confirms them */
     if (persist_quorum(e) > 1 || s->quorum > 1 || atomic_load(&e->control->managed) != 0)
-        s->confirmed = newest > 0 ? newest : 1;
+        session_await_quorum(s, newest);
 }
 
 /* ---- going on ------------------------------------------------------------------------------------------- */

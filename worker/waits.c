@@ -102,7 +102,7 @@ hold(struct conn *c)
     if (e->exec.log_always)
         s->durable = newest;
     if (needs_others(c))
-        s->confirmed = newest > 0 ? newest : 1;
+        session_await_quorum(s, newest);
 }
 
 /* The session waits no longer. */

@@ -118,6 +118,7 @@ struct session {
     uint64_t confirmed;
     unsigned quorum;        /* as many as that instead: CLIENT WRITE-QUORUM; 0: it has not chosen */
     unsigned quorum_before; /* the most that it had chosen for replies that have not left yet */
+    bool needs_setting;     /* it had chosen nothing for one of them, so write-quorum applies */
     uint8_t popped; /* enum cmd_popped: what the only reply that waits for servers has taken */
     unsigned popped_db;
     bool wrote; /* some of these are of writing commands */
@@ -155,6 +156,16 @@ struct session {
     /* buffers, as of the last regular look */
     uint64_t in_bytes, in_free, out_bytes, memory;
 };
+
+/* The next replies wait until enough servers have this ticket. With 0, nobody has written there
+ * yet, as far as this server knows; they still wait until it is confirmed as the primary. */
+static inline void
+session_await_quorum(struct session *s, uint64_t ticket)
+{
+    s->needs_setting = s->quorum == 0 || (s->confirmed != 0 && s->needs_setting);
+    if (ticket >= s->confirmed)
+        s->confirmed = ticket > 0 ? ticket : 1;
+}
 
 /* Does it listen to anything? In RESP2 it can say little else then. */
 static inline bool

@@ -69,8 +69,6 @@ choose_quorum(struct engine *e, struct session *s, unsigned servers)
     e->exec.notes_tickets |= servers > 1; /* also for what was sent together with the command */
     if (s->confirmed != 0 && s->quorum > s->quorum_before)
         s->quorum_before = s->quorum;
-    if (s->confirmed != 0 && servers == 1 && s->quorum_before == 0)
-        s->quorum_before = 1; /* the waiting replies have not opted out (worker/hold.c) */
     s->quorum = servers;
 }
 

@@ -84,11 +84,8 @@ exec_note_ticket(const struct cmd *c)
         s->durable = ticket > s->durable ? ticket : s->durable;
         s->wrote |= (c->row->flags & CMD_WRITE) || c->dirty > 0;
     }
-    bool confirms = cmd_needs_others(c);
-    if (confirms && ticket > s->confirmed)
-        s->confirmed = ticket;
-    else if (confirms && s->confirmed == 0 && looks_at_data(c))
-        s->confirmed = 1; /* nobody has written there yet, as far as this server knows */
+    if (cmd_needs_others(c) && looks_at_data(c))
+        session_await_quorum(s, ticket);
     if (c->row->flags & CMD_MAY_REPLICATE) /* PUBLISH has no keys */
         ticket = atomic_load(&c->engine->region->header->ticket) - 1;
     s->written = ticket > s->written ? ticket : s->written;

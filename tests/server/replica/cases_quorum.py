@@ -77,6 +77,22 @@ def one_chooses(s):
         freeze(b, signal.SIGCONT)
 
 
+def an_opt_out_covers_only_its_own_commands(s):
+    opt_out, opt_in = (("CLIENT", "WRITE-QUORUM", n) for n in (1, 0))
+    a, write = s.begin_anew().ours, ("SET", "k", 1)
+    with harness.settings(QUORUM, a):
+        with a.connect() as c:
+            assert c.pipeline([opt_out, write, opt_in]) == ["OK"] * 3
+        for requests in ([write, opt_out], [opt_out, write, opt_in, write],
+                         [opt_out, write, ("RESET",), write, opt_out, write]):
+            with a.connect(greets=False, timeout=SHORT_S) as c:
+                try:
+                    c.pipeline(requests)
+                    raise AssertionError("no replica has confirmed %r" % requests)
+                except TimeoutError:
+                    pass
+
+
 def held_until_another_has_it(s):
     a, b = s.ours, s.second
     with harness.settings(QUORUM, a, b):
@@ -130,4 +146,5 @@ def a_replica_that_is_always_behind_confirms(_):
             assert waits.read() == "OK"
 
 
-CASES = held_until_another_has_it, who_waits, one_chooses, a_replica_that_is_always_behind_confirms
+CASES = (held_until_another_has_it, who_waits, one_chooses, an_opt_out_covers_only_its_own_commands,
+         a_replica_that_is_always_behind_confirms)
