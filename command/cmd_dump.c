@@ -170,16 +170,19 @@ add_needed_bytes(void *arg, const struct rdb_piece *p)
     return true;
 }
 
-/* The region is full. A payload is compressed, so its length does not tell whether eviction helps. */
-static void
+/* The region is full. A payload is compressed, so its length does not tell whether eviction helps.
+ * False: the payload is damaged, so it must evict nothing. */
+static bool
 note_needed_bytes(struct shm_tx *tx, unsigned form, struct rdb_read payload)
 {
     struct rdb_value value = {.fn = add_needed_bytes, .arg = tx, .nodes = true};
     const uint64_t last_piece = tx->needed_bytes;
     tx->needed_bytes = 0;
-    if (!rdb_value_read(&value, form, &payload) || tx->needed_bytes < last_piece)
+    const bool is_read = rdb_value_read(&value, form, &payload);
+    if (!is_read || tx->needed_bytes < last_piece)
         tx->needed_bytes = last_piece;
     rdb_value_free(&value);
+    return is_read || payload.wrong == rdb_no_memory;
 }
 
 /* 1 done, 0 the value is wrong, -1 tx->want. */
@@ -197,8 +200,8 @@ build_value(struct restore *r, struct type_rdb *d)
     case TYPE_RDB_NO_MEMORY:
         if (c->tx->want == SHM_WANT_NOTHING)
             c->tx->want = SHM_WANT_HEAP;
-        if (c->tx->want == SHM_WANT_LIMIT)
-            note_needed_bytes(c->tx, d->form, payload);
+        if (c->tx->want == SHM_WANT_LIMIT && !note_needed_bytes(c->tx, d->form, payload))
+            return 0;
         return -1;
     default:
         return 0;

@@ -78,7 +78,20 @@ def builder_refuses_what_precheck_does(c):
         assert refused > 20, (key, refused)
 
 
+def damage_evicts_nothing():
+    """The list does not fit, so the region is full before the damaged node is read."""
+    cache = "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru"
+    with harness.Kvstash(*cache, workers=1, region_size=64 << 20) as server, server.connect() as c:
+        c.command("RPUSH", "list", *["x" * 1000] * 7)
+        compressed, nodes = c.command("DUMP", "list")[2:-FOOTER], 12000
+        c.command("SET", "old", "kept")
+        head = b"\x12" + (0x4000 + nodes + 1).to_bytes(2, "big")
+        assert_refused(c, head + compressed * nodes + b"\x02\xc3\x02\x0a\x20\x05")
+        assert server.info("stats")["evicted_keys"] == "0"
+
+
 def main():
+    harness.case(damage_evicts_nothing)
     with harness.Kvstash() as server, server.connect() as c:
         c.command("SET", "old", "kept")
         harness.case(no_client_notices, server, c)
