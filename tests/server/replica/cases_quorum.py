@@ -1,11 +1,13 @@
 """cases_quorum.py - with write-quorum a reply leaves only when enough servers have what it tells:
 not without followers, not while they stand still, and not at a leader that has become a follower
 meanwhile. With CLIENT WRITE-QUORUM one connection chooses that for itself."""
+import os
 import select
 import signal
 import time
 
 import harness
+import workers
 from replica_group import SHORT_S, freeze, is_held
 
 QUORUM = {"write-quorum": 2}
@@ -93,6 +95,22 @@ def an_opt_out_covers_only_its_own_commands(s):
                     pass
 
 
+def a_workers_death_extends_no_opt_out(_):
+    opt_out = "CLIENT", "WRITE-QUORUM", 1
+    with harness.Kvstash("--write-quorum", "2", workers=1) as server:
+        with server.connect() as c, server.connect() as observer:
+            observer.command(*opt_out)
+            c.send_raw(harness.encode("SET", "k", "v") + harness.encode(*opt_out))
+            harness.wait_for("the write", lambda: observer.command("GET", "k") == b"v")
+            pid = workers.pid_by_name(server, 0)
+            os.kill(pid, signal.SIGKILL)
+            harness.wait_for("its end", lambda: harness.is_gone(pid))
+            assert server.command("PING") == "PONG"
+            assert not select.select([c.sock], [], [], SHORT_S)[0], "no replica has confirmed it"
+            assert server.command("CONFIG", "SET", "write-quorum", 1) == "OK"
+            assert [c.read(), c.read()] == ["OK", "OK"]
+
+
 def held_until_another_has_it(s):
     a, b = s.ours, s.second
     with harness.settings(QUORUM, a, b):
@@ -147,4 +165,4 @@ def a_replica_that_is_always_behind_confirms(_):
 
 
 CASES = (held_until_another_has_it, who_waits, one_chooses, an_opt_out_covers_only_its_own_commands,
-         a_replica_that_is_always_behind_confirms)
+         a_workers_death_extends_no_opt_out, a_replica_that_is_always_behind_confirms)
