@@ -206,7 +206,7 @@ judge_server(const struct eligibility_group *g, const struct eligibility_server 
         (s->was_primary ? g->replaces_primary : !is_known && RULE(KNOWN)))
         r.obstacles |= OBSTACLE_EXCLUDED;
     if (!s->ordered) {
-        r.obstacles |= s->manual ? OBSTACLE_MANUAL : 0;
+        r.obstacles |= (g->in_sync && s->was_primary ? s->missed : s->manual) ? OBSTACLE_MANUAL : 0;
         r.obstacles |= is_stale ? OBSTACLE_STALE : 0;
         r.obstacles |= s->has_unreached_rival && RULE(VERDICT) ? OBSTACLE_UNREACHED_RIVAL : 0;
         r.obstacles |= s->was_primary && awaits_replica(g, s) ? OBSTACLE_WRITE_QUORUM : 0;

@@ -94,6 +94,7 @@ awaited_forget(struct engine *e)
     struct awaited_sh *a = awaited_shared(e);
     config_enter(e);
     atomic_store(&a->received, 0);
+    atomic_store(&a->number, 0);
     if (atomic_load(&a->now) != 0)
         publish_locked(a, &(struct awaited_copy){0});
     config_leave(e);

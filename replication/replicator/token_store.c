@@ -263,7 +263,9 @@ static void
 enter_shard(struct replicator *r)
 {
     const struct votes_store s = token_store_handle(r);
-    if (config_number(&r->engine, PARAM_WRITE_QUORUM) != PARAM_QUORUM_IN_SYNC)
+    /* a shard follows its primary's setting, whatever this node has */
+    const bool had_list = atomic_load(&managed_of(r)->awaited.now) != 0;
+    if (!had_list && config_number(&r->engine, PARAM_WRITE_QUORUM) != PARAM_QUORUM_IN_SYNC)
         return;
     r->sh->upstream.copy.token = 0;
     r->sh->upstream.copy.whole = false;

@@ -249,8 +249,8 @@ name_synced_node(const struct member *m, char *text, size_t size)
     const char *reason = candidates_is_listed(m)
         ? "cluster-replica-no-failover is set, or most nodes do not reach it"
         : "its address has changed";
-    snprintf(text, size,
-        "The replica %s has every acknowledged write, but %s. To promote it, run %s there", m->name,
+    snprintf(text, size, "The replica %s has %s, but %s. To promote it, run %s there", m->name,
+        m->state.complete ? "every acknowledged write" : "the newest data",
         is_barred ? "its replica-priority is 0" : reason,
         is_barred ? "CONFIG SET replica-priority 100" : "CLUSTER FAILOVER FORCE");
 }
@@ -276,7 +276,9 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
         if (candidates_was_primary(m) &&
             (judged.obstacles & (OBSTACLE_WRITE_QUORUM | OBSTACLE_STALE)))
             primary = m;
-        if (judged.is_in_sync && (judged.obstacles & (OBSTACLE_MANUAL | OBSTACLE_EXCLUDED)) &&
+        const bool is_awaited = judged.is_in_sync ||
+            (judged.obstacles == OBSTACLE_MANUAL && describe_server(m).synced);
+        if (is_awaited && (judged.obstacles & (OBSTACLE_MANUAL | OBSTACLE_EXCLUDED)) &&
             (!candidates_was_primary(m) || m->state.priority == 0))
             synced = m;
         all |= judged.obstacles & (OBSTACLE_STALE | OBSTACLE_MANUAL);

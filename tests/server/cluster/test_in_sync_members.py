@@ -79,6 +79,11 @@ def a_replica_returns_after_a_reset(primary, replica, outside):
         meet(replica, outside)
 
 
+def a_replica_without_the_setting_returns(primary, replica, outside):
+    with harness.settings({"write-quorum": 1}, replica):
+        a_replica_returns_after_a_reset(primary, replica, outside)
+
+
 def no_replica_migrates_from_a_waiting_shard(primary, replica, outside):
     with new_node() as spare, new_node() as lost:
         for node, its_primary in (spare, primary), (lost, outside):
@@ -138,6 +143,7 @@ def main():
         follow(second, first)
         harness.wait_for("a write", lambda: first.ask("SET", "k", "kept") == "OK")
         for case in (a_replica_returns_from_another_shard, a_replica_returns_after_a_reset,
+                     a_replica_without_the_setting_returns,
                      no_replica_migrates_from_a_waiting_shard,
                      force_promotes_a_replica_at_an_unknown_address,
                      a_moved_primary_forgets_the_founder):

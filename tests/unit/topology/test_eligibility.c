@@ -74,7 +74,8 @@ Test(eligibility, in_sync_older_data_wait_until_a_returned_node_is_reached)
         s[OTHER].synced = s[OTHER].missed = s[OTHER].manual = true;
         cr_expect_eq(decide(), 0, "case %u", n);
         s[OTHER].missed = false;
-        cr_expect_eq(decide(), older == PRIMARY ? 1u << PRIMARY : 0, "case %u", n);
+        const unsigned primary = older == PRIMARY ? PRIMARY : OTHER;
+        cr_expect_eq(decide(), s[primary].was_primary ? 1u << primary : 0, "case %u", n);
         s[OTHER].manual = false;
         cr_expect_eq(decide(), 1u << OTHER, "case %u", n);
     }
