@@ -16,6 +16,7 @@
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/crc.h"
 #include "lib/base/log/log.h"
 #include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_in.h"
@@ -44,6 +45,7 @@
 #define EXPIRY_BYTES 9u
 #define PRESIZE_MIN 64u  /* keys of a shard that the index is made for at once */
 #define TOLD_EVERY 1024u /* records between two looks at the others */
+#define SUM_BYTES (256u << 10) /* of the file are added to the checksum at a time */
 #define NAMED_MAX 20u    /* of what a loader leaves out, the log names so many, and counts the rest */
 
 struct load {
@@ -61,6 +63,9 @@ struct load {
     uint64_t records, skipped, empty;
     uint64_t stored; /* bytes of the file that this part has turned into keys */
     uint64_t sized; /* keys that the index was made for */
+    bool checks_sum; /* only the last part does */
+    uint64_t sum;    /* of the file's first `summed` bytes */
+    size_t summed;
     uint8_t lineage[16]; /* as the file says */
     bool has_lineage;
     uint64_t ticket;
@@ -562,13 +567,23 @@ take(struct load *d, enum rdb_in_item item)
 
 /* ---- the image -------------------------------------------------------------------------------------------------------------------- */
 
-/* The checksum is looked at by the last part, while the others still load. */
+/* Follows the reader, because a container's page cache has no room to keep the file for a second pass. */
+static void
+extend_sum(struct load *d, size_t end)
+{
+    xassert(end >= d->summed);
+    d->sum = crc64(d->sum, d->f->bytes + d->summed, end - d->summed);
+    d->summed = end;
+}
+
 static enum load_result
 check_sum(struct load *d)
 {
     struct buf text;
-    bool checked = config_yes(d->l->engine, PARAM_RDBCHECKSUM) && d->l->own == d->l->parts - 1;
-    if (!checked || rdb_in_sum_fits(&d->in))
+    if (!d->checks_sum || d->in.sum == 0)
+        return LOAD_DONE;
+    extend_sum(d, d->in.summed);
+    if (d->sum == d->in.sum)
         return LOAD_DONE;
     buf_init(&text);
     buf_printf(&text, "byte %lu: the checksum does not match: the file is damaged", (unsigned long)d->in.summed);
@@ -583,6 +598,8 @@ each(struct load *d)
     enum rdb_in_item item;
     while (result == LOAD_DONE && (item = rdb_in_next(&d->in)) != RDB_IN_END) {
         result = take(d, item);
+        if (result == LOAD_DONE && d->checks_sum && d->in.r.at >= d->summed + SUM_BYTES)
+            extend_sum(d, d->in.r.at);
         if (result != LOAD_DONE || ++d->records % TOLD_EVERY)
             continue;
         loader_at(l, d->n ? d->batch[0].from : d->in.r.at);
@@ -613,6 +630,7 @@ load_rdb(struct loader *l, const struct load_file *f, bool in_aof, size_t *end)
 {
     static struct load d; /* the process's only one; too large for the stack */
     d = (struct load){.l = l, .f = f, .in_aof = in_aof, .now_ms = clock_wall_ms(), .wrong_at = SIZE_MAX,
+        .checks_sum = config_yes(l->engine, PARAM_RDBCHECKSUM) && l->own == l->parts - 1,
         .skip_foreign = config_yes(l->engine, PARAM_RDB_SKIP_UNKNOWN)};
     config_read_text(l->engine, PARAM_RDB_SKIP_MODULES, d.skip_modules);
     load_keys_init(&d.keys, l->engine, &l->session, f->bytes, f->n);

@@ -7,6 +7,8 @@ loads what it saved on any other when it was full. Limits are real; processors a
     test_node_sizes.py MIB ...     these limits, with 2 to 256 processors
 """
 import os
+import resource
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -46,6 +48,28 @@ def moves(limit_mib, nodes):
                 assert (pod.command("DBSIZE"), pod.command("GET", 0)) == (keys, value)
 
 
+def a_load_reads_its_file_once():
+    """The data leave no room for the file in the page cache. The checksum still covers all."""
+    with Pod(512 << 20, workers=None) as pod:
+        pod.fill(VALUE_BYTES)
+        value, path = pod.command("GET", 0), pod.dir + "/dump.rdb"
+        assert pod.command("SAVE") == "OK"
+        pod.move(1)
+        before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock
+        pod.stop()  # the kernel now adds the blocks that this server's processes have read
+        read = 512 * (resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock - before)
+        size = os.path.getsize(path)
+        assert read < 1.5 * size, (read, size)
+        with open(path, "r+b") as f:
+            f.seek(f.read(size // 2).rindex(value))
+            f.write(value[::-1])
+        done = subprocess.run(pod.arguments(), capture_output=True, text=True,
+                              timeout=harness.START_S, check=False)
+        assert done.returncode == 1 and "checksum does not match" in done.stderr, done
+        os.unlink(path)
+        pod.start()
+
+
 def page_tables_take_no_room():
     """Before Linux 6.1 each worker has page tables for all data. A load may borrow 5 %."""
     with Pod(4096 << 20, workers=None) as pod:
@@ -61,6 +85,7 @@ def main():
     if not sys.argv[1:]:
         harness.case(moves, 64, (2, 256))
         harness.case(moves, 256, (2, 256))
+        harness.case(a_load_reads_its_file_once)
         harness.case(page_tables_take_no_room)
     for limit_mib in LIMITS_MIB if sys.argv[1:] == ["all"] else map(int, sys.argv[1:]):
         harness.case(moves, limit_mib, PROCESSORS)
