@@ -189,15 +189,18 @@ hold_release(struct worker *w)
     }
 }
 
-/* Asks to be woken when more is durable than now. */
+/* Asks to be woken whenever more is durable. Nobody has woken this worker for what the disk or the
+ * replicas confirmed before it asked, so it then checks its replies once more. */
 static void
 ask_for_more(struct worker *w)
 {
-    struct persist_sh *p = persist_of(w);
-    uint64_t seen = atomic_load(&p->durable);
-    atomic_store(&p->wanted[w->engine.slot], seen + 1); /* seq_cst; pairs with the persister's look behind its store of durable */
-    if (atomic_load(&p->durable) != seen)
-        ev_idle_start(w->loop, &w->more); /* it came in between: no sleep */
+    _Atomic uint64_t *wanted = &persist_of(w)->wanted[w->engine.slot];
+    /* Each durable ticket is at least 1. seq_cst; pairs with the look in aof_wake_workers */
+    if (atomic_exchange(wanted, 1) == 1)
+        return;
+    for (struct conn *c = w->held.first; c; c = c->held_next)
+        if (may_leave(c))
+            ev_idle_start(w->loop, &w->more);
 }
 
 void
