@@ -159,12 +159,26 @@ is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s
         (s->complete || !RULE(STILL_COMPLETE));
 }
 
-/* Step 2 compares only candidates, but a node that has just returned is none until the others have
- * probed it again. cluster-replica-no-failover does not keep a primary from going on. */
+/* A primary with data does not wait for a replica with cluster-replica-no-failover. The other
+ * replicas must not wait then either, or it would replace their newer data. */
 static bool
-would_pass_over(const struct eligibility_server *s, const struct eligibility_server *x)
+primary_goes_on(const struct eligibility_group *g)
 {
-    return x->synced && (s->was_primary ? x->missed : x->manual) && is_newer(x, s);
+    for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
+        if (x->was_primary && x->synced && x->answers && x->priority != 0 &&
+            (x->token != 0 || x->offset != 0))
+            return true;
+    return false;
+}
+
+/* Step 2 compares only candidates, but a node that has just returned is none until the others have
+ * probed it again. */
+static bool
+would_pass_over(const struct eligibility_group *g, const struct eligibility_server *s,
+    const struct eligibility_server *x)
+{
+    const bool is_barred = s->was_primary || primary_goes_on(g) ? x->missed : x->manual;
+    return x->synced && is_barred && is_newer(x, s);
 }
 
 /* Must this server leave the shard to a node that is in sync, or may be? If all nodes answer and
@@ -175,7 +189,7 @@ awaits_synced_node(const struct eligibility_group *g, const struct eligibility_s
     if (!g->in_sync || is_in_sync(g, s) || s->restored)
         return false;
     for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
-        if (x->answers && (is_in_sync(g, x) || would_pass_over(s, x)))
+        if (x->answers && (is_in_sync(g, x) || would_pass_over(g, s, x)))
             return true;
     return (!g->all_compared && RULE(ALL_COMPARED)) || g->replaces_primary;
 }

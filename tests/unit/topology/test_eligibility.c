@@ -81,6 +81,22 @@ Test(eligibility, in_sync_older_data_wait_until_a_returned_node_is_reached)
     }
 }
 
+Test(eligibility, in_sync_a_manual_replica_does_not_let_the_oldest_data_win)
+{
+    for (unsigned n = 0; n < 4; n++) {
+        begin(true, PERSISTENCE_LOG, 0);
+        g.in_sync = g.all_answer = g.all_compared = true;
+        answer(PRIMARY, POWER_CUT, n & 2 ? 250 : 100);
+        answer(REPLICA, n & 1 ? POWER_CUT : RAN, 200);
+        answer(OTHER, POWER_CUT, 300);
+        s[REPLICA].synced = n & 1;
+        s[PRIMARY].synced = s[OTHER].synced = s[OTHER].manual = true;
+        cr_expect_eq(decide(), 1u << (n & 2 ? PRIMARY : REPLICA), "case %u", n);
+        s[PRIMARY].token = s[PRIMARY].offset = 0;
+        cr_expect_eq(decide() & 1u << REPLICA, 0, "case %u", n);
+    }
+}
+
 Test(eligibility, in_sync_only_a_synced_and_complete_node_leads_alone)
 {
     for (unsigned n = 0; n < 2 * 2 * HISTORIES; n++) {
