@@ -411,12 +411,20 @@ switch_to(struct group *g, const struct endpoint *primary)
     watch_hello(g);
 }
 
+/* No replica can finish its sync then, and the shard needs this agent for its next election. */
+static bool
+has_lost_new_primary(const struct group *g)
+{
+    const struct member *m = g->failover.chosen;
+    return g->sentinel->node && g->record.leases && (m->down || m->state.leads == 0);
+}
+
 static void
 reconfigure_servers(struct group *g)
 {
     demote_old_primary(g);
     bool writes = is_unguarded(g) && !g->failover.deposed && !g->primary->down && !took_too_long(g);
-    if (!reconf_replicas(g) || writes)
+    if ((!reconf_replicas(g) && !has_lost_new_primary(g)) || writes)
         return;
     event_member(LOG_LEVEL_WARNING, "+failover-end", g->primary);
     switch_to(g, &g->failover.chosen->at);

@@ -3,15 +3,18 @@
 nodes leave it, return, or get new addresses. Three other primaries run etcd."""
 import contextlib
 import os
+import signal
 import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import harness  # noqa: E402
-from cluster_nodes import follow, forget, has_copy, meet, reset, started, three_vote  # noqa: E402
+from cluster_nodes import (  # noqa: E402
+    follow, forget, has_copy, meet, process_of, reset, started, three_vote)
 
 MIGRATES, MANUAL = "cluster-allow-replica-migration", "cluster-replica-no-failover"
+ETCD_NODES = []
 
 
 def new_node():
@@ -46,6 +49,16 @@ def set_manual(value, primary, *replicas):
         assert node.ask("CONFIG", "SET", MANUAL, value) == "OK"
         harness.wait_for("the flag", lambda n=node: (
             "nofailover" in primary.nodes()[n.id()][1]) == (value == "yes"))
+
+
+@contextlib.contextmanager
+def etcd_suspended():
+    with contextlib.ExitStack() as resume:
+        for node in ETCD_NODES:
+            for pid in harness.children_of(process_of(node, "kvstash-sentinel")):
+                harness.suspend(pid)
+                resume.callback(os.kill, pid, signal.SIGCONT)
+        yield
 
 
 @contextlib.contextmanager
@@ -105,6 +118,24 @@ def no_replica_migrates_from_a_waiting_shard(primary, replica, outside):
         assert forget(outside, name) == "OK"
 
 
+def a_new_primary_loses_its_lease_before_all_replicas_follow(primary, replica, outside):
+    with new_node() as slow:
+        meet(slow, outside)
+        follow(slow, primary)
+        name = slow.id()
+        in_sync(primary, replica, slow)
+        assert slow.ask("CONFIG", "SET", "masteruser", "nobody", "masterauth", "wrong") == "OK"
+        since = len(replica.read_log())
+        assert replica.ask("CLUSTER", "FAILOVER") == "OK"
+        replica.expect_logged("+slave-reconf-inprog", since)
+        expect_key(replica)
+        with etcd_suspended():
+            harness.wait_for("it steps down", lambda: replica.ask("ROLE")[0] == b"slave")
+        expect_key(primary, replica)
+        assert "+failover-end-for-timeout" not in replica.read_log()[since:]
+    assert forget(outside, name) == "OK"
+
+
 def force_promotes_a_replica_at_an_unknown_address(primary, replica, _):
     for node in primary, replica:
         node.kill_everything()
@@ -137,6 +168,7 @@ def main():
         for slot, node in enumerate(others):
             assert node.ask("CLUSTER", "ADDSLOTS", slot) == "OK"
         three_vote(others)
+        ETCD_NODES.extend(others)
         for node in first, second:
             meet(node, others[0])
         assert first.ask("CLUSTER", "ADDSLOTSRANGE", len(others), cluster.SLOTS - 1) == "OK"
@@ -145,6 +177,7 @@ def main():
         for case in (a_replica_returns_from_another_shard, a_replica_returns_after_a_reset,
                      a_replica_without_the_setting_returns,
                      no_replica_migrates_from_a_waiting_shard,
+                     a_new_primary_loses_its_lease_before_all_replicas_follow,
                      force_promotes_a_replica_at_an_unknown_address,
                      a_moved_primary_forgets_the_founder):
             if case.__name__ in sys.argv or not sys.argv[1:]:
