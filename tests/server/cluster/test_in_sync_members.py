@@ -150,7 +150,7 @@ def force_promotes_a_replica_at_an_unknown_address(primary, replica, _):
 def a_moved_primary_forgets_the_founder(primary, replica, _):
     if b"group:" + primary.id().encode() in primary.ask("KVSTASH", "STATE"):
         assert replica.ask("CLUSTER", "FAILOVER") == "OK"
-        harness.wait_for("the failover", lambda: not primary.leads())
+        harness.wait_for("the failover", lambda: replica.leads() and not primary.leads())
         primary, replica = in_sync(primary, replica)
     name = replica.id()
     primary.kill_everything()
