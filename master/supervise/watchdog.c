@@ -155,8 +155,8 @@ ran_ms(uint32_t pid, char *state)
     text[n] = '\0';
     const char *behind_name = strrchr(text, ')'); /* which may hold anything */
     if (!behind_name ||
-        sscanf(behind_name + 1, " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", state,
-            &user, &kernel) != 3)
+        sscanf(behind_name + 1, " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", state, &user,
+            &kernel) != 3)
         return -1;
     return (int64_t)(user + kernel) * 1000 / sysconf(_SC_CLK_TCK);
 }
