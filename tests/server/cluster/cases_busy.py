@@ -38,7 +38,8 @@ def slow_script(cluster):
         assert node.read() == 1
         assert listener.read() == [b"message", b"news", b"text"]
         assert over or not early, "answered in the middle of the script"
-        assert harness.children_of(server.process.pid) == serve
+        now = harness.children_of(server.process.pid)
+        assert now == serve, (serve, now, server.info("processes"), server.read_log()[since:])
         for c in listener, slow, agent, node:
             c.close()
 
