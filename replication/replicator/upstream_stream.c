@@ -47,15 +47,21 @@ static uint64_t
 offset_to_ack(struct upstream *l)
 {
     struct persist_sh *p = &l->r->engine.control->persist;
+    _Atomic uint64_t *wanted = &p->wanted[l->r->engine.slot];
+    const bool is_durable = token_store_is_durable(l->r);
+    /* Before the look at the disk: the persister wakes this process when the disk has more. */
+    atomic_store(wanted, is_durable);
     uint64_t synced = atomic_load(&p->synced);
     fsync_offset_advance(&l->synced, synced); /* usually the disk already has everything */
-    bool all = votes_on(&l->r->engine) && token_store_is_durable(l->r);
+    if (is_durable && l->synced.marks > 0)
+        persist_wake(&l->r->engine);
+    else
+        atomic_store(wanted, 0);
+    bool all = votes_on(&l->r->engine) && is_durable;
     if (!all)
         l->told = l->sh->applied;
     if (!all || l->synced.offset < l->told)
         return token_store_clear_end(l->r) ? l->told : 0;
-    /* the persister wakes this process when the disk has more */
-    atomic_store(&p->wanted[l->r->engine.slot], l->synced.marks > 0);
     return synced != 0 && token_store_save_end(l->r, &l->synced) ? l->synced.offset : 0;
 }
 

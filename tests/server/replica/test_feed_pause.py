@@ -53,7 +53,20 @@ def held_replies_end_the_pause(*settings):
         wait_for_count(replica, n)
 
 
+def a_replica_syncs_without_a_timer():
+    always = "--appendonly", "yes", "--appendfsync", "always"
+    with harness.Kvstash() as primary, stepped_clock.Kvstash(*always) as replica:
+        pair.catch_up(replica, primary)
+        write = [("INCR", "n"), ("WAITAOF", 0, 1, 0)]
+        with primary.connect() as c:
+            assert c.pipeline(write)[1] == [0, 1]
+            with replica.stopped_clock([]):
+                for _ in range(WRITES):
+                    assert c.pipeline(write)[1] == [0, 1]
+
+
 def main():
+    harness.case(a_replica_syncs_without_a_timer)
     harness.case(dense_writes_share_a_wake_up, "appendonly", "no")
     harness.case(dense_writes_share_a_wake_up, "appendfsync", "everysec")
     harness.case(held_replies_end_the_pause, "appendfsync", "always")
