@@ -20,7 +20,9 @@ def slow_script(cluster):
     cluster.tell()
     server = other.server
     with harness.settings({"busy-reply-threshold": 50}, server):
-        serve = harness.children_of(server.process.pid)
+        # An earlier case has started an offload worker, which ends after ten idle seconds.
+        idle = {workers.pid_by_name(server, 2)}
+        serve = set(harness.children_of(server.process.pid)) - idle
         listener, slow, agent, node = (workers.connect_to(server, 0) for _ in range(4))
         since = len(server.read_log())
         listener.command("SUBSCRIBE", "news")
@@ -38,7 +40,7 @@ def slow_script(cluster):
         assert node.read() == 1
         assert listener.read() == [b"message", b"news", b"text"]
         assert over or not early, "answered in the middle of the script"
-        now = harness.children_of(server.process.pid)
+        now = set(harness.children_of(server.process.pid)) - idle
         assert now == serve, (serve, now, server.info("processes"), server.read_log()[since:])
         for c in listener, slow, agent, node:
             c.close()
