@@ -73,6 +73,8 @@ show_spool(struct upstream *l)
 static void
 hang_up(struct upstream *l)
 {
+    /* Otherwise each fsync would still wake this process after a promotion. */
+    atomic_store(&l->r->engine.control->persist.wanted[l->r->engine.slot], 0);
     applier_yield(&l->applier);
     ev_timer_stop(l->r->loop, &l->again);
     client_entry_end(l->r, &l->applier.session);

@@ -4,6 +4,7 @@
 The primary's clock stands, so a pause lasts until the test ends it."""
 import contextlib
 import os
+import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -65,7 +66,32 @@ def a_replica_syncs_without_a_timer():
                     assert c.pipeline(write)[1] == [0, 1]
 
 
+def fsyncs_wake_no_promoted_replicator():
+    always = "--appendonly", "yes", "--appendfsync", "always"
+    with harness.Kvstash() as primary, stepped_clock.Kvstash(*always) as replica:
+        pair.catch_up(replica, primary)
+        pids = pair.pids(replica)
+        with primary.connect() as c:
+            assert c.pipeline([("INCR", "n"), ("WAITAOF", 0, 1, 0)])[1] == [0, 1]
+            harness.suspend(pids["persister"])
+            assert c.pipeline([("INCR", "n"), ("WAIT", 1, 0)])[1] == 1
+        # The link ends while the replicator waits for the disk.
+        assert primary.command("ACL", "SETUSER", "default", "-psync") == "OK"
+        assert primary.command("CLIENT", "KILL", "TYPE", "replica") == 1
+        harness.wait_for("no link", lambda: "trying again" in replica.read_log())
+        os.kill(pids["persister"], signal.SIGCONT)
+        assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        assert replica.command("INCR", "n") == 3
+        with replica.stopped_clock([pids["replicator"]]):
+            before = replica.wakeups(pids["replicator"])
+            for n in range(WRITES):
+                assert replica.command("INCR", "m") == n + 1
+                replica.settle()
+            assert replica.wakeups(pids["replicator"]) - before < WRITES // 5
+
+
 def main():
+    harness.case(fsyncs_wake_no_promoted_replicator)
     harness.case(a_replica_syncs_without_a_timer)
     harness.case(dense_writes_share_a_wake_up, "appendonly", "no")
     harness.case(dense_writes_share_a_wake_up, "appendfsync", "everysec")
