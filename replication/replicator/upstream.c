@@ -210,6 +210,8 @@ handle_input(struct upstream *l)
     if (l->link.fd >= 0 && state_of(l) == UPSTREAM_CONNECTED) {
         upstream_stream_run(l);
         applier_flush_stats(&l->applier);
+        if (l->owes_ack && state_of(l) == UPSTREAM_CONNECTED)
+            upstream_stream_acknowledge(l);
     } else if (l->link.fd >= 0 && l->line == LINE_COPY && !l->loads && l->file.fd >= 0) {
         upstream_sync_take(l);
     }

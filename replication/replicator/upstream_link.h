@@ -41,6 +41,7 @@ struct upstream {
     int64_t damage_looked_ns;             /* the last check for damage in the region */
     int64_t copy_pause_ns;                /* before the last full sync for a divergence */
     struct fsync_offset synced;           /* how much of the stream is on this server's disk */
+    bool owes_ack;                        /* a GETACK gets its answer after the rest of link.in */
     char why[UPSTREAM_FAULT];             /* why the link last broke; "": it has worked since */
     struct spool spool;                   /* the stream between link.in and the socket */
     struct sync_file file;

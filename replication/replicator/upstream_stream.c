@@ -26,6 +26,7 @@
 #include "runtime/memory/cold.h"
 
 #define DAMAGE_LOOK_NS 100000000
+#define SHARED_ACK_NS 100000000
 #define TURN_BYTES (4u << 20) /* of the stream, before other connections have their turn */
 
 /* ---- acknowledgements ------------------------------------------------------------------------ */
@@ -136,8 +137,21 @@ upstream_stream_acknowledge(struct upstream *l)
     peer_request_add(
         &l->link.out, (const char *const[]){"REPLCONF", "ACK", offset, fack, synced, NULL});
     l->acked_ns = clock_ns();
+    l->owes_ack = false;
     client_entry_update(l->r, &l->applier.session);
     upstream_flush(l);
+}
+
+/* In a group with appendfsync always, an acknowledgement may wait for the token file. If each
+ * GETACK got its own, the replica would run only one write for each such wait. So those that have
+ * arrived together share one, unless slow commands lie between them. */
+static void
+answer_getack(struct upstream *l)
+{
+    l->owes_ack = votes_on(&l->r->engine) && token_store_is_durable(l->r) &&
+        clock_ns() - l->acked_ns < SHARED_ACK_NS;
+    if (!l->owes_ack)
+        upstream_stream_acknowledge(l);
 }
 
 /* ---- the stream ------------------------------------------------------------------------------ */
@@ -272,7 +286,7 @@ run_command(struct upstream *l, const struct resp_request *q, size_t place)
     l->why[0] = '\0';
     if (asks) {
         applier_flush_stats(&l->applier); /* a client of WAIT may read INFO next */
-        upstream_stream_acknowledge(l);   /* the offset excludes this GETACK */
+        answer_getack(l);                 /* an immediate answer excludes this GETACK */
         l->sh->applied = end;
     }
     return true;
