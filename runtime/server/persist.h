@@ -121,8 +121,8 @@ struct persist_sh {
     _Atomic uint32_t aof_errno;            /* S: why the append-only file cannot be written now; 0: it can */
     _Atomic uint32_t aof_state;            /* S: enum persist_aof_state */
     _Atomic uint64_t crash_asked;          /* C: builds with crash points: die at so many points from now (DEBUG CRASH-POINT) */
-    /* Ticket that replies of a worker wait for to become durable; 0: none. S of the worker: stored, then durable is looked at
-     * again; the persister stores durable, then looks here */
+    /* 1: the worker or replicator of this slot wants a wake-up when the disk has more; else 0. That process stores it, and then
+     * reads `durable` or `synced` again; the persister stores those, and then reads this. */
     _Alignas(64) _Atomic uint64_t wanted[SHM_SLOTS_MAX];
     /* ---- the append-only file ---- */
     _Alignas(64) struct persist_place_sh place[2]; /* S: written in turns; place_now tells which one is whole */
