@@ -161,6 +161,15 @@ set_paused(struct conn *c, bool paused)
     atomic_store_explicit(waiting, paused ? now + 1 : now - 1, memory_order_relaxed);
 }
 
+/* A request that a pause lets through may wait for something else, as INFO does for the stream. */
+static bool
+waits_for_pause(const struct worker *w, enum wait_event event)
+{
+    const bool has_passed =
+        event == WAIT_LOCK || event == WAIT_OFFLOAD || event == WAIT_COMMAND || event == WAIT_OUTPUT;
+    return !has_passed && write_hold_is_paused(&w->engine);
+}
+
 /* Takes the connection out of the list of those that are tried again. */
 static void
 unqueue(struct conn *c)
@@ -256,7 +265,7 @@ park(struct conn *c, const struct resp_request *request, int next, int end, enum
         ev_timer_again(w->loop, &w->retry);
     }
     wait_clock_start(&w->engine, &c->parked->wait, event);
-    set_paused(c, write_hold_is_paused(&w->engine) || order_awaited(&c->session) == ORDER_SHUTDOWN);
+    set_paused(c, waits_for_pause(w, event) || order_awaited(&c->session) == ORDER_SHUTDOWN);
     return RAN_PARKED;
 }
 

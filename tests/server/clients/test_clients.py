@@ -9,6 +9,8 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import crashes  # noqa: E402
 import harness  # noqa: E402
+import replica_pair  # noqa: E402
+from frozen import frozen  # noqa: E402
 
 
 def listed(c, *args):
@@ -192,7 +194,23 @@ def nobody_waits_for_a_worker_that_stands_still(server):
         c.close()
 
 
+def a_reader_that_waits_in_a_pause_is_not_blocked():
+    """INFO waits until the persister has put the last write into the replication stream."""
+    with harness.Kvstash() as server, harness.Kvstash() as replica:
+        replica_pair.catch_up(replica, server)
+        persister = int(server.info("processes")["persister"].split("pid=")[1].split(",")[0])
+        with server.connect() as c:
+            with frozen(persister):
+                assert c.command("SET", "k", 1) == "OK"
+                c.send_raw(harness.encode("CLIENT", "PAUSE", 60000, "WRITE") +
+                           harness.encode("INFO", "clients"))
+                assert c.read() == "OK"
+            assert b"\nblocked_clients:0\r" in c.read()
+            assert c.command("CLIENT", "UNPAUSE") == "OK"
+
+
 def main():
+    a_reader_that_waits_in_a_pause_is_not_blocked()
     with harness.Kvstash(workers=2) as server:
         clients_of_all_workers(server)
         kill_means_killed(server)
