@@ -198,7 +198,7 @@ def a_reader_that_waits_in_a_pause_is_not_blocked():
     """INFO waits until the persister has put the last write into the replication stream."""
     with harness.Kvstash() as server, harness.Kvstash() as replica:
         replica_pair.catch_up(replica, server)
-        persister = int(server.info("processes")["persister"].split("pid=")[1].split(",")[0])
+        persister = replica_pair.pids(server)["persister"]
         with server.connect() as c:
             with frozen(persister):
                 assert c.command("SET", "k", 1) == "OK"

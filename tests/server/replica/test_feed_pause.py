@@ -22,7 +22,7 @@ def stopped_primary(*settings):
         pair.catch_up(replica, primary)
         with primary.connect() as c:
             assert c.command("CONFIG", "SET", *settings) == "OK"
-            pid = int(primary.info("processes")["persister"].split("pid=")[1].split(",")[0])
+            pid = pair.pids(primary)["persister"]
             with primary.stopped_clock([pid]):
                 primary.advance(200)
                 yield primary, c, replica, lambda: primary.wakeups(pid)
