@@ -263,6 +263,12 @@ take_option(struct cmd *c, struct link *l, int i)
             return false;
         }
         set_option(l, SYNC_HANDOFF_SLOTS, true);
+    } else if (c->engine->cluster && cmd_arg_is(c, i, "kvstash-node")) {
+        if (cmd_arg_len(c, i + 1) != REPLICA_ID) {
+            cmd_error(c, "ERR REPLCONF kvstash-node must be a node ID of 40 characters");
+            return false;
+        }
+        memcpy(l->handoff.node, cmd_arg(c, i + 1), REPLICA_ID);
     } else if (cmd_arg_is(c, i, "version")) {
         set_option(l, SYNC_HANDOFF_VALKEY, true);
     } else if (cmd_arg_is(c, i, "kvstash-server")) {

@@ -38,6 +38,7 @@ struct sync_handoff {
     char id[REPLICA_ID + 1];        /* the requested replication ID */
     char ip[64];                    /* of the replica, as others reach it */
     uint32_t port;                  /* on which it listens */
+    char node[REPLICA_ID + 1];      /* its ID in a cluster; "": it has sent none */
     char peer[64], local[64];       /* the connection's ends, for CLIENT LIST */
     struct membership_version list; /* with SYNC_HANDOFF_VOTES: of the list that it got */
     uint64_t group_id;              /* with SYNC_HANDOFF_MEMBER; 0: it has none */

@@ -530,13 +530,22 @@ member_of(const struct downstream *f)
                                                  : 0;
 }
 
+/* Behind NAT, a cluster's nodes can share an address. A node that connects before it knows its ID
+ * still replaces the other's link; both then reconnect with their IDs. */
+static bool
+may_be_same_replica(const struct sync_handoff *a, const struct sync_handoff *b)
+{
+    const bool ids_differ = a->node[0] && b->node[0] && strcmp(a->node, b->node) != 0;
+    return a->port == b->port && strcmp(a->ip, b->ip) == 0 && !ids_differ;
+}
+
 /* A member has one vote, even if it reconnects before its old link is found dead. */
 static void
 drop_earlier(struct replicator *r, const struct sync_handoff *p)
 {
     for (struct downstream *f = r->replicas; f; f = f->next)
-        if ((p->options & f->asked.options & SYNC_HANDOFF_VOTES) && f->asked.port == p->port &&
-            strcmp(f->asked.ip, p->ip) == 0)
+        if ((p->options & f->asked.options & SYNC_HANDOFF_VOTES) &&
+            may_be_same_replica(&f->asked, p))
             drop_and_reserve(f, "it opened a new connection");
     sweep(r);
 }

@@ -58,6 +58,9 @@ upstream_handshake_begin(struct upstream *l)
             "REPLCONF", "capa", "eof", "capa", "psync2", "capa", "kvstash-history", NULL});
     l->confs++;
     conf(l, "version", VALKEY_VERSION);
+    const char *node = managed_shared(e->control)->awaited.node;
+    if (e->cluster && in_sync_is_id(node))
+        conf(l, "kvstash-node", node);
     unsigned common = l->confs;
     if (!l->copies) /* detects a server that was given its own address as the primary */
         conf(l, "kvstash-server", e->control->run_id);

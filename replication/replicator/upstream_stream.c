@@ -104,7 +104,7 @@ send_rules(struct upstream *l)
             &l->link.out, (const char *const[]){"REPLCONF", "kvstash-change-stream", rules, NULL});
 }
 
-/* For write-quorum in-sync. This is no part of the handshake, because a node learns its ID from its
+/* For write-quorum in-sync. The handshake is not enough, because a node learns its ID from its
  * first cluster map, which may come later. Versions up to 0.9.0 ignore it. */
 static void
 send_node_id(struct upstream *l)
