@@ -49,9 +49,10 @@ take_file(struct persister *p)
 static bool
 give(struct persister *p)
 {
-    const struct sync_handoff message = {.kind = SYNC_HANDOFF_SNAPSHOT,
+    struct sync_handoff message = {.kind = SYNC_HANDOFF_SNAPSHOT,
         .number = atomic_load(&shared(p)->asked),
         .from = feed_place(p->feed)->offset};
+    memcpy(message.id, feed_place(p->feed)->id, REPLICA_ID);
     int fd = take_file(p);
     bool ok = fd >= 0 && sync_handoff_send(p->heritage->passage.give, &message, fd);
     if (!ok)

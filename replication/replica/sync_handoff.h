@@ -35,7 +35,7 @@ struct sync_handoff {
     uint64_t number; /* of the client, or of the snapshot */
     /* The first requested byte, counted from 1; 0: a full sync. For a snapshot: its offset. */
     uint64_t from;
-    char id[REPLICA_ID + 1];        /* the requested replication ID */
+    char id[REPLICA_ID + 1];        /* the requested replication ID, or the snapshot's */
     char ip[64];                    /* of the replica, as others reach it */
     uint32_t port;                  /* on which it listens */
     char node[REPLICA_ID + 1];      /* its ID in a cluster; "": it has sent none */
