@@ -351,16 +351,26 @@ has_stream(struct cmd *c, const struct link *l)
     return has;
 }
 
+static bool
+is_ahead(const struct replica_sh *r, const struct sync_handoff *p)
+{
+    struct replica_ids ids;
+    replica_ids(r, &ids);
+    return strcmp(p->id, ids.id) == 0 && p->from > replica_offset(r) + 1;
+}
+
 /* A replica whose link is down may have started from files that are older than the requester's
- * data. */
+ * data. So may one whose link leads to such a replica. */
 static bool
 may_replace_newer(const struct cmd *c, const struct link *l)
 {
     const struct replica_sh *r = replica_shared(c->engine->control);
     const uint32_t state = atomic_load(&r->upstream.state);
-    return state != UPSTREAM_NONE && state != UPSTREAM_CONNECTED && !l->copies &&
-        !(l->handoff.options & SYNC_HANDOFF_RDB_ONLY) &&
-        !replica_has_all_before(r, l->handoff.id, l->handoff.from);
+    if (state == UPSTREAM_NONE || l->copies || (l->handoff.options & SYNC_HANDOFF_RDB_ONLY))
+        return false;
+    if (state == UPSTREAM_CONNECTED)
+        return is_ahead(r, &l->handoff);
+    return !replica_has_all_before(r, l->handoff.id, l->handoff.from);
 }
 
 /* The replicator gets the connection as soon as the worker has sent all its replies. */

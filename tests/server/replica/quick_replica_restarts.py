@@ -142,6 +142,30 @@ def older_files_replace_nothing():
             pair.wait_for_all(last, leader)
 
 
+def older_files_replace_nothing_down_a_chain():
+    """The second replica has a link, but only to one that has returned from older files too."""
+    with (Again() as primary, Again("--replicaof", "127.0.0.1 %d" % primary.port) as first,
+          Again("--replicaof", "127.0.0.1 %d" % first.port) as second,
+          Again("--replicaof", "127.0.0.1 %d" % second.port) as last):
+        pair.wait_for_all(last, primary)
+        assert second.command("SAVE") == "OK"
+        older = pathlib.Path(second.dir, "dump.rdb").read_bytes()
+        assert primary.command("SET", "k", "newer") == "OK"
+        pair.wait_for_all(last, primary)
+        for server in primary, first, second:
+            server.end(False)
+        for server in first, second:
+            pathlib.Path(server.dir, "dump.rdb").write_bytes(older)
+            server.start()
+        harness.wait_for("its link", lambda: pair.has_link(second))
+        assert second.command("CONFIG", "RESETSTAT") == "OK"
+        harness.wait_for("an attempt", lambda: pair.has_link(last)
+                         or "errorstat_NOMASTERLINK" in second.info("errorstats"))
+        assert last.command("GET", "k") == b"newer"
+        primary.start()
+        pair.wait_for_all(last, primary)
+
+
 def from_files(*options):
     """Neither has a region: a follower asks for the byte behind what its files have, and a leader's
     followers may go on."""
@@ -172,6 +196,7 @@ def main():
     nothing_to_pass_on()
     a_restart_is_no_copy()
     older_files_replace_nothing()
+    older_files_replace_nothing_down_a_chain()
     from_files()
     from_files("--appendonly", "yes")
 
