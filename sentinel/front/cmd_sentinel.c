@@ -153,12 +153,23 @@ cmd_ckquorum(struct client *c, const struct request *q)
         resp_out_error(&c->out, text);
 }
 
-/* The state of a client that waits for the result of SENTINEL FAILOVER. */
+/* The state of a client that waits in SENTINEL FAILOVER or REMOVE. */
 struct failover_order {
     char group[GROUP_NAME_MAX + 1];
     uint64_t epoch;
     int64_t since_ms;
 };
+
+static void
+await_failover(struct client *c, const struct group *g, bool (*reply)(struct client *c))
+{
+    struct failover_order *o = need(sizeof *o);
+    *o = (struct failover_order){.epoch = g->failover.epoch, .since_ms = clock_ms()};
+    snprintf(o->group, sizeof o->group, "%s", g->name);
+    c->awaited = o;
+    c->awaits = reply;
+    wire_pause_reads(&c->wire, true);
+}
 
 static bool
 reply_outcome(struct client *c)
@@ -196,14 +207,8 @@ cmd_failover(struct client *c, const struct request *q)
     const char *wrong = g ? failover_request(g, wanted, force) : NULL;
     if (wrong)
         resp_out_error(&c->out, wrong);
-    if (wrong || !g)
-        return;
-    struct failover_order *o = need(sizeof *o);
-    *o = (struct failover_order){.epoch = g->failover.epoch, .since_ms = clock_ms()};
-    snprintf(o->group, sizeof o->group, "%s", g->name);
-    c->awaited = o;
-    c->awaits = reply_outcome;
-    wire_pause_reads(&c->wire, true);
+    else if (g)
+        await_failover(c, g, reply_outcome);
 }
 
 void
@@ -257,16 +262,39 @@ cmd_monitor(struct client *c, const struct request *q)
     }
 }
 
-void
-cmd_remove(struct client *c, const struct request *q)
+static void
+remove_and_reply(struct client *c, struct group *g)
 {
-    struct group *g = cmd_group(c, q->argv[2]);
-    if (!g)
-        return;
     event_member(LOG_LEVEL_WARNING, "-monitor", g->primary);
     unwatch_begin(g);
     cmd_save_and_reply(c);
     consensus_sync_now(c->sentinel);
+}
+
+static bool
+remove_after_failover(struct client *c)
+{
+    const struct failover_order *o = c->awaited;
+    struct group *g = cmd_group(c, o->group);
+    if (g && unwatch_should_wait(g) && clock_ms() - o->since_ms < FAILOVER_MS)
+        return false;
+    if (g && unwatch_must_wait(g))
+        resp_out_error(&c->out,
+            "INPROG The servers would have no primary, because a failover is still in progress: "
+            "try again");
+    else if (g)
+        remove_and_reply(c, g);
+    return true;
+}
+
+void
+cmd_remove(struct client *c, const struct request *q)
+{
+    struct group *g = cmd_group(c, q->argv[2]);
+    if (g && unwatch_should_wait(g))
+        await_failover(c, g, remove_after_failover);
+    else if (g)
+        remove_and_reply(c, g);
 }
 
 void

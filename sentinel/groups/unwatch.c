@@ -7,12 +7,31 @@
 #include "sentinel/groups/consensus.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/lease_time.h"
 #include "sentinel/groups/server_state.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/etcd/store.h"
 
 #define WAIT_MS 4000 /* sentinels write and read heartbeats once a second */
 #define TIMEOUT_MS 3000
+#define RELEASE_MS 1000 /* enough for a server to store its release */
+
+bool
+unwatch_should_wait(const struct group *g)
+{
+    const struct member *m = g->primary;
+    const bool awaits_lease = !m->down && m->state.leads != 0 && m->state.lease_ms == 0;
+    return g->record.leases && (g->failover.state != FAILOVER_IDLE || awaits_lease);
+}
+
+bool
+unwatch_must_wait(const struct group *g)
+{
+    const enum failover_step step = g->failover.state;
+    if (step == FAILOVER_PROMISING)
+        return !g->primary->down;
+    return g->record.leases && (step == FAILOVER_PROMOTING || step == FAILOVER_RECORDING);
+}
 
 void
 unwatch_begin(struct group *g)
@@ -73,11 +92,23 @@ unwatch_finish(struct group *g)
     group_remove(g);
 }
 
+/* The primary can extend its own lease only while all its successors replicate it. */
+static bool
+is_lease_ending(const struct group *g)
+{
+    const struct member *primary = group_current_primary(g);
+    bool lacks_replica = false;
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        lacks_replica |= m != primary && (m->down || !m->commands || !m->link_up);
+    return g->record.leases && lacks_replica && lease_time_left(&primary->state) < RELEASE_MS;
+}
+
 void
 unwatch_turn(struct sentinel *s)
 {
     for (struct group **place = &s->unwatched, *g; (g = *place);) {
-        if (clock_ms() - g->unwatched_ms < WAIT_MS) {
+        const bool is_urgent = is_lease_ending(g) && consensus_is_alone(g);
+        if (clock_ms() - g->unwatched_ms < WAIT_MS && !is_urgent) {
             place = &g->next;
             continue;
         }

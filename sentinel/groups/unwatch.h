@@ -12,6 +12,11 @@
 
 #include "sentinel/sentinel.h"
 
+/* Does this sentinel still have to give the servers their roles, or the primary its lease? */
+bool unwatch_should_wait(const struct group *g);
+/* Is it between stopping a primary and recording the next one? An election that waits for a primary
+ * which is down does not count, because it may never end. */
+bool unwatch_must_wait(const struct group *g);
 /* Stops watching the group. */
 void unwatch_begin(struct group *g);
 /* Each turn. */
