@@ -257,15 +257,29 @@ cmd_kvstash_keep(struct cmd *c)
 /* Makes this client the one that may write to other nodes' slots. False: a newer client, with a
  * higher id, already is. */
 static bool
-take_right(struct engine *e, const struct session *s)
+take_right(struct engine *e, uint64_t client)
 {
     struct cluster_sh *shared = cluster_shared(e->control);
     config_enter(e);
-    bool newest = atomic_load(&shared->fills) <= s->id;
+    bool newest = atomic_load(&shared->fills) <= client;
     if (newest)
-        atomic_store(&shared->fills, s->id);
+        atomic_store(&shared->fills, client);
     config_leave(e);
     return newest;
+}
+
+/* Gives the right to a new id, which no client has. */
+static void
+revoke_right(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    if (!c->session->awaits) {
+        take_right(e, atomic_fetch_add(&e->control->next_client, 1) + 1);
+        e->exec.fills = atomic_load(&cluster_shared(e->control)->fills);
+        cluster_change_await(c);
+    }
+    if (cluster_change(c, NULL))
+        resp_out_ok(c->out);
 }
 
 void
@@ -273,12 +287,16 @@ cmd_kvstash_fill(struct cmd *c)
 {
     if (!cluster_is_on(c))
         return;
+    if (c->argc == 3 && cmd_arg_is(c, 2, "revoke")) {
+        revoke_right(c);
+        return;
+    }
     if (c->argc > 3 || (c->argc == 3 && !cmd_arg_is(c, 2, "nowait"))) {
         cmd_error_syntax(c);
         return;
     }
     if (!c->session->awaits) {
-        if (!take_right(c->engine, c->session)) {
+        if (!take_right(c->engine, c->session->id)) {
             cmd_error(c, "ERR Another client is copying slots to this node");
             return;
         }

@@ -14,6 +14,7 @@
  *     KVSTASH FILL [NOWAIT]      lets this connection write to other nodes' slots, and replies
  *                                its client id. Later replies wait for the replicas, as 0.7.0's
  *                                tool expects; with NOWAIT the client checks that (shard_acks.h)
+ *     KVSTASH FILL REVOKE        takes that right from all current connections
  *     KVSTASH CLEAR              replies the id of the last client that sent FILL, and the number
  *                                of local keys in other nodes' slots
  *     KVSTASH CLEAR slots n      deletes such keys, if client n is still the last that sent FILL.

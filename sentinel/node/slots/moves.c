@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +30,7 @@
 #define KEPT 32u /* moves that have ended */
 #define RETRIES_MAX 5u
 #define RETRY_MS 2000
+#define STOP_MS 2000        /* then the program of a move that is over is killed */
 #define SAVED_MS 100        /* between two checks whether the owner has saved */
 #define REPORT_MS 200       /* between two reports to the source's agent */
 #define REPORT_END_MS 60000 /* a move's end is reported for so long at most */
@@ -41,6 +43,7 @@ struct slot_move {
     char from[SENTINEL_ID + 1]; /* the group that has the slots */
     int64_t handover_ms;        /* since when clients wait; all times here are monotonic */
     int64_t not_before_ms;
+    int64_t over_ms;           /* when it ended */
     int64_t near_ms;           /* since when the program waits for `go`; 0: it does not */
     int64_t reported_ms;       /* when the last report went to the source */
     enum moves_state reported; /* the state in that report */
@@ -66,6 +69,9 @@ struct moves {
     bool asks;         /* other nodes have been asked to take slots, */
     bool cancels;      /* or to stop; */
     unsigned canceled; /* so many moves are to end */
+    /* The server may still have unread writes of a failed program, or of an earlier agent's. */
+    bool must_revoke;
+    bool revokes; /* KVSTASH FILL REVOKE was sent */
 };
 
 static bool
@@ -78,6 +84,7 @@ static void
 end_move(struct slot_move *m, enum moves_state state)
 {
     moves_set_state(&m->status, state);
+    m->over_ms = clock_ms();
     if (state == MOVES_FAILED)
         log_warning("importing slots from %.8s failed: %s", m->status.source, m->status.why);
     else if (state == MOVES_DONE)
@@ -107,6 +114,7 @@ static void
 program_ended(void *arg, const char *why)
 {
     struct slot_move *m = arg;
+    m->sentinel->node->moves->must_revoke |= why != NULL;
     if (is_over(m))
         return; /* the reason is known, and the program would only repeat it */
     if (why)
@@ -116,6 +124,26 @@ program_ended(void *arg, const char *why)
     else if (m->status.state < MOVES_COMMITS)
         try_again(m);
     /* else the pending etcd transaction decides */
+}
+
+/* A server of 0.9.0 answers with an error, and cannot do this. */
+static void
+writes_revoked(void *arg, const struct resp_value *v)
+{
+    struct moves *all = arg;
+    (void)v;
+    all->must_revoke = all->revokes = false;
+}
+
+static void
+revoke_writes(struct sentinel *s)
+{
+    struct moves *all = s->node->moves;
+    struct peer *own_server = own_server_peer(s);
+    if (!own_server || (all->revokes && peer_pending(own_server) > 0))
+        return; /* else a reconnection has lost the answer */
+    all->revokes = true;
+    peer_ask(own_server, writes_revoked, all, "KVSTASH", "FILL", "REVOKE", NULL);
 }
 
 static const char *
@@ -456,7 +484,7 @@ moves_has(const struct sentinel *s, unsigned slot)
 bool
 moves_may_write(const struct sentinel *s, unsigned slot)
 {
-    return is_moving(s, slot, true);
+    return s->node->moves->must_revoke || is_moving(s, slot, true);
 }
 
 /* Returns the error reply if this node cannot import the slots, or NULL. */
@@ -518,7 +546,7 @@ cancel(struct slot_move *m)
         return false; /* it is already committing */
     end_move(m, MOVES_CANCELED);
     moves_program_send_last(&m->program, "stop\n"); /* the program may be about to wait for input */
-    moves_program_stop(&m->program);
+    moves_program_signal(&m->program, SIGTERM);
     return true;
 }
 
@@ -684,6 +712,8 @@ moves_turn(struct sentinel *s)
         try_handover(m);
         if (m->status.state == MOVES_SENDS_MAP && own_server_has_map(s, m->version))
             finish_move(m);
+        if (is_over(m) && clock_ms() - m->over_ms > STOP_MS)
+            moves_program_signal(&m->program, SIGKILL); /* it waits for a server that hangs */
         /* clients wait: run a turn after each event */
         s->hurries |= m->status.state == MOVES_SENDS_MAP;
         runs |= m->program.pid != 0 || m->notes ||
@@ -692,7 +722,9 @@ moves_turn(struct sentinel *s)
             next = m; /* the oldest */
         report_to_source(m);
     }
-    if (next && !runs)
+    if (s->node->moves->must_revoke)
+        revoke_writes(s);
+    else if (next && !runs)
         begin_move(next);
     moves_saved_turn(s->node->moves->saved);
     moves_cleanup_turn(s->node->moves->cleanup);
@@ -703,6 +735,7 @@ void
 moves_open(struct sentinel *s)
 {
     s->node->moves = need(sizeof *s->node->moves);
+    s->node->moves->must_revoke = true;
     s->node->moves->exports = moves_export_open(s);
     s->node->moves->cleanup = moves_cleanup_open(s);
     s->node->moves->saved = moves_saved_open(s);

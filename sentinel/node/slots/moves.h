@@ -33,7 +33,7 @@ void moves_turn(struct sentinel *s);
 const char *moves_begin_import(struct sentinel *s, char *const *ranges, const char **why);
 /* Does an unfinished move import the slot? */
 bool moves_has(const struct sentinel *s, unsigned slot);
-/* May keys of it still arrive? The program of a cancelled move waits for its last writes. */
+/* May keys of it still arrive? A paused server can have writes of a program that has ended. */
 bool moves_may_write(const struct sentinel *s, unsigned slot);
 
 /* Asks other nodes to import slots of this one. words: node IDs, each followed by ranges, ended by

@@ -69,10 +69,10 @@ moves_program_send_last(struct moves_program *p, const char *how)
 }
 
 void
-moves_program_stop(struct moves_program *p)
+moves_program_signal(struct moves_program *p, int number)
 {
     if (p->pid)
-        kill(p->pid, SIGTERM);
+        kill(p->pid, number);
 }
 
 static void

@@ -40,7 +40,7 @@ void moves_program_send(struct moves_program *p, const char *word);
 /* Sends the last command, "done" or "stop", and closes the child's input. "": the outcome is
  * unknown here, so the source's agent must find it out. */
 void moves_program_send_last(struct moves_program *p, const char *how);
-/* Sends SIGTERM to the child if it runs. */
-void moves_program_stop(struct moves_program *p);
+/* Sends a signal to the child if it runs. */
+void moves_program_signal(struct moves_program *p, int number);
 
 #endif
