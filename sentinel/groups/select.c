@@ -37,6 +37,8 @@ compare(const struct member *a, const struct member *b)
     /* a sentinel that died may have promoted it already */
     if (a->reported != b->reported)
         return a->reported == ROLE_PRIMARY ? -1 : 1;
+    if (a->group->record.leases && a->is_kvstash != b->is_kvstash) /* only kv-stash is elected */
+        return a->is_kvstash ? -1 : 1;
     if (candidates_is_manual_only(a) != candidates_is_manual_only(b)) /* its data may be too old */
         return candidates_is_manual_only(b) ? -1 : 1;
     if (server_stats_lacks_login(a) != server_stats_lacks_login(b))

@@ -127,6 +127,19 @@ Test(groups_mixed, a_redis_server_follows_whoever_leads)
     }
 }
 
+/* The redis-server has all writes, but cannot take over. */
+Test(groups_mixed, a_planned_failover_waits_for_the_replica_that_will_lead)
+{
+    while (next_group(true, BEGIN_MS)) {
+        servers[1].stalled = true;
+        play_run_ms(11000);
+        play_actor = 0;
+        cr_assert(failover_request(sentinels[0].groups, NULL, false) == NULL);
+        play_run_ms(START_MS);
+        cr_assert(world_primary() == 0, "seed %lu: writes are lost", (unsigned long)seed);
+    }
+}
+
 /* ---- an upgrade of the sentinels ------------------------------------------------------------- */
 
 Test(groups_mixed, sentinels_are_upgraded_one_by_one_while_leaders_die)
