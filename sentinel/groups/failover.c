@@ -374,7 +374,9 @@ catch_up(struct group *g)
     if (clock_ms() - c->since_ms < (must_catch_up ? SYNC_MS : CATCH_MS))
         return;
     const bool is_late = g->record.leases && !c->stream[0] && !g->primary->down;
-    bool stays = must_catch_up && (c->target_offset || is_late) && g->primary->commands;
+    const bool lives = g->primary->commands ||
+        (g->record.leases && !g->primary->down && c->chosen->link_up);
+    bool stays = must_catch_up && (c->target_offset || is_late) && lives;
     log_warning("%s has not caught up with the primary of %s in time: %s", c->chosen->name, g->name,
         stays ? "keeping the current primary" : "promoting it anyway");
     if (stays)

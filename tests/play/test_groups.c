@@ -503,6 +503,22 @@ PLAY(a_leader_that_is_cut_off_is_changed_by_order)
     expect_replicas(DATA_FIRST);
 }
 
+/* Its clients would write until its lease ends, and lose all of that. */
+PLAY(a_planned_failover_keeps_a_live_primary_that_the_sentinel_cannot_pause)
+{
+    for (int i = 0; i < FIRST_SENTINELS; i++)
+        sentinels[i].groups->down_after_ms = 30000;
+    play_run_ms(15000);
+    servers[0].full = true;
+    servers[0].process++; /* the sentinel notices that only after the order */
+    play_actor = 0;
+    cr_assert(failover_request(sentinels[0].groups, NULL, false) == NULL);
+    play_run_ms(3000);
+    servers[0].full = false;
+    play_run_ms(45000);
+    cr_assert(world_primary() == 0, "seed %lu: writes are lost", (unsigned long)seed);
+}
+
 PLAY(a_follower_with_priority_0_never_leads)
 {
     servers[1].zero_priority = true;
