@@ -281,7 +281,7 @@ remove_after_failover(struct client *c)
     if (g && unwatch_must_wait(g))
         resp_out_error(&c->out,
             "INPROG The servers would have no primary, because a failover is still in progress: "
-            "try again");
+            "try again, and check that etcd answers");
     else if (g)
         remove_and_reply(c, g);
     return true;

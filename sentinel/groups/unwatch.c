@@ -16,9 +16,20 @@
 #define TIMEOUT_MS 3000
 #define RELEASE_MS 1000 /* enough for a server to store its release */
 
+static bool
+are_all_down(const struct group *g)
+{
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (!m->down)
+            return false;
+    return true;
+}
+
 bool
 unwatch_should_wait(const struct group *g)
 {
+    if (are_all_down(g))
+        return false;
     const struct member *m = g->primary;
     const bool awaits_lease = !m->down && m->state.leads != 0 && m->state.lease_ms == 0;
     return g->record.leases && (g->failover.state != FAILOVER_IDLE || awaits_lease);
@@ -97,6 +108,8 @@ static bool
 is_lease_ending(const struct group *g)
 {
     const struct member *primary = group_current_primary(g);
+    if (primary->down || !primary->commands || primary->state.leads == 0)
+        return false; /* a release saves no primary, and SENTINEL MONITOR may need the record */
     bool lacks_replica = false;
     for (const struct member *m = NULL; (m = member_next(g, m));)
         lacks_replica |= m != primary && (m->down || !m->commands || !m->link_up);

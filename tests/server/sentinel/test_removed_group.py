@@ -75,8 +75,36 @@ def with_a_short_lease_and_a_dead_server():
         expect_primary(primary)
 
 
+def stop_all(sentinel, primary, replica):
+    assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
+    replica.kill()
+    primary.kill()
+    for event in "+sdown slave", "+elected-leader":
+        harness.wait_for(event, lambda: event in sentinel.log())
+
+
+def after_all_servers_have_stopped():
+    with group(2000) as (sentinel, primary, replica):
+        stop_all(sentinel, primary, replica)
+        began = time.monotonic()
+        assert sentinel.command(*REMOVE) == "OK"
+        assert time.monotonic() - began < 3, "it waited for an election that cannot end"
+
+
+def monitored_again_with_a_dead_primary():
+    """The record in etcd must stay, because nothing else names the replica."""
+    with group(2000) as (sentinel, primary, replica):
+        stop_all(sentinel, primary, replica)
+        assert sentinel.command(*REMOVE) == "OK"
+        time.sleep(1)
+        assert sentinel.command("SENTINEL", "MONITOR", NAME, *primary.at, 1) == "OK"
+        harness.wait_for("the recorded replica", sentinel.answers)
+
+
 def main():
-    for case in during_the_election, just_after_the_promotion, with_a_short_lease_and_a_dead_server:
+    for case in (during_the_election, just_after_the_promotion,
+                 with_a_short_lease_and_a_dead_server, after_all_servers_have_stopped,
+                 monitored_again_with_a_dead_primary):
         if case.__name__ in sys.argv or not sys.argv[1:]:
             harness.case(case)
 
