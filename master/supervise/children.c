@@ -36,6 +36,7 @@
 #define DEATHS_A_SECOND 5      /* of each slot, answered at once */
 #define STANDBY_SLEEP_MS 500
 #define FILTERED_MAX 8u        /* deaths, with growing pauses: about a minute */
+#define LAST_PERSISTERS 3u     /* successors that one shutdown may start */
 #define ORPHAN_MAX_MS 60000
 #define KILLED_MS 5000         /* who hangs in the kernel for longer does nothing any more */
 #define ORPHAN_MS 1000         /* a slot without an heir for so long: the standbys are stopped or stuck */
@@ -95,6 +96,15 @@ child_main(const struct heritage *h)
     }
 }
 
+/* A standby could take a dead worker's slot instead, and serve clients again. */
+static _Noreturn void
+last_persister_main(const struct heritage *h)
+{
+    process_begin(h);
+    fill_slot(h, heritage_first(h, SHM_PROC_PERSISTER));
+    _exit(0);
+}
+
 /* ---- fork ------------------------------------------------------------------------------------------------------------------ */
 
 bool
@@ -131,9 +141,9 @@ count_well(const struct children *c)
     return n;
 }
 
-/* False: the system has no process or descriptor for it now. */
+/* False: the system has no process or descriptor for it now. The child calls `run`, which never returns. */
 static bool
-spawn(struct children *c, unsigned place)
+spawn(struct children *c, unsigned place, void (*run)(const struct heritage *h))
 {
     int channel[2];
     if (pipe2(channel, O_CLOEXEC) != 0)
@@ -154,7 +164,7 @@ spawn(struct children *c, unsigned place)
         }
         c->heritage->orders = channel[0];
         c->heritage->report = &c->report[place];
-        child_main(c->heritage);
+        run(c->heritage);
     }
     if (!shared || pid < 0)
         close(channel[0]);
@@ -178,7 +188,7 @@ children_keep(struct children *c)
         if (c->child[i].pid)
             continue;
         handover_hold_alarm(true);
-        bool started = spawn(c, i);
+        bool started = spawn(c, i, child_main);
         handover_hold_alarm(false);
         c->fork_errno = started ? 0 : errno;
         if (!started) {
@@ -384,9 +394,16 @@ children_kill_behind(struct children *c, uint64_t epoch)
 /* ---- the end ------------------------------------------------------------------------------------------------------------------- */
 
 static void
-order_drain(struct children *c)
+send_drain(const struct child *child)
 {
     const char order = HERITAGE_ORDER_DRAIN;
+    ssize_t n = write(child->orders, &order, 1);
+    (void)n;
+}
+
+static void
+order_drain(struct children *c)
+{
     doze_interrupt(c->heritage);
     for (unsigned i = 0; i < CHILDREN_MAX; i++) {
         if (!c->child[i].pid)
@@ -395,8 +412,7 @@ order_drain(struct children *c)
             kill(c->child[i].pid, SIGKILL); /* a standby has nothing to finish */
             continue;
         }
-        ssize_t n = write(c->child[i].orders, &order, 1);
-        (void)n;
+        send_drain(&c->child[i]);
     }
     shm_span_wake_housekeeper(c->heritage->region); /* it reads orders only between two sleeps */
 }
@@ -433,12 +449,62 @@ children_stop(struct children *c, bool may_log)
     await_end(c, KILLED_MS + 1000 * handover_extra_s(), may_log ? REAP_ENDING : REAP_SILENTLY);
 }
 
+/* Where the table has this process, or with 0 a free place; -1: nowhere. */
+static int
+place_of(const struct children *c, pid_t pid)
+{
+    for (unsigned i = 0; i < CHILDREN_MAX; i++)
+        if (c->child[i].pid == pid)
+            return (int)i;
+    return -1;
+}
+
+/* Has the persister died before it closed the append-only file? Its threads keep their file locks until it can be reaped. */
+static bool
+log_lacks_persister(const struct children *c)
+{
+    const struct shm_region *r = c->heritage->region;
+    const struct control_sh *control = r->shared;
+    const unsigned slot = heritage_first(c->heritage, SHM_PROC_PERSISTER);
+    const pid_t pid = (pid_t)atomic_load(&r->slots[slot].pid);
+    return config_value(&control->config.live, PARAM_APPENDONLY) != 0 && !loading_is_partial(&control->loading) &&
+        shm_proc_is_dead(r, slot) && (pid == 0 || place_of(c, pid) < 0);
+}
+
+/* Returns its process id, or -1. */
+static pid_t
+start_last_persister(struct children *c)
+{
+    const int place = place_of(c, 0);
+    if (place < 0 || !spawn(c, (unsigned)place, last_persister_main))
+        return -1;
+    log_notice("the persister has died: a new one completes the append-only file");
+    send_drain(&c->child[place]);
+    return c->child[place].pid;
+}
+
+/* As await_end, but replaces a dead persister, because the last writes may be only in the region. */
+static void
+await_drained(struct children *c, unsigned timeout_ms)
+{
+    const int64_t until = clock_ns() + timeout_ms * MS;
+    unsigned tries = timeout_ms >= KILLED_MS ? LAST_PERSISTERS : 0; /* a failed start does not wait for the log */
+    pid_t successor = -1;
+    do {
+        await_end(c, 10, REAP_ENDING);
+        if (tries > 0 && place_of(c, successor) < 0 && log_lacks_persister(c)) {
+            tries--;
+            successor = start_last_persister(c);
+        }
+    } while (count(c) > 0 && clock_ns() < until);
+}
+
 void
 children_end(struct children *c, unsigned timeout_ms)
 {
     deaths_tell(&c->dead, true);
     order_drain(c);
-    await_end(c, timeout_ms, REAP_ENDING);
+    await_drained(c, timeout_ms);
     for (unsigned i = 0; i < CHILDREN_MAX; i++) {
         if (!c->child[i].pid)
             continue;

@@ -73,7 +73,7 @@ void children_kill_behind(struct children *c, uint64_t epoch);
 void children_kill_but_agent(struct children *c);
 /* Kills all, and waits for them. It logs those that had crashed if it may; otherwise a signal's handler can call it. */
 void children_stop(struct children *c, bool may_log);
-/* Orders all to finish, waits at most timeout_ms, kills who is left. */
+/* Orders all to finish, waits at most timeout_ms, kills who is left. With appendonly, a dead persister still gets a successor. */
 void children_end(struct children *c, unsigned timeout_ms);
 
 #endif
