@@ -362,6 +362,14 @@ aof_dir_base_name(const struct aof_dir *d, char name[AOF_NAME_MAX + 1])
     return aof_name_base(name, d->prefix, next_sequence(d, AOF_FILE_BASE), true);
 }
 
+void
+aof_dir_drop_base(const struct aof_dir *d)
+{
+    char name[AOF_NAME_MAX + 1];
+    if (d->fd >= 0 && !aof_dir_is_replaced(d) && aof_dir_base_name(d, name))
+        unlinkat(d->fd, name, 0);
+}
+
 static bool
 is_kept(const struct aof_file *f, int64_t first)
 {

@@ -99,6 +99,7 @@ struct aof {
     bool base_cut, base_switched;   /* its cut was made; groups go to the increment behind it */
     bool base_dropped;              /* it is not wanted any more */
     bool base_ready;                /* its file stands, and waits to be named */
+    bool base_left;                 /* it has failed after its file was complete, and that file is yet to be deleted */
     bool made_way;                  /* the one before it did, for a save */
     uint64_t base_changes;          /* control_changes() that it holds */
     uint64_t base_ticket;           /* of the cut */

@@ -48,6 +48,7 @@ static void
 ended(struct aof *a, bool ok)
 {
     struct persist_sh *s = shared(a);
+    a->base_left |= !ok && a->base_ready;
     a->base_runs = a->base_ready = a->base_cut = a->base_switched = false;
     a->merge.until = UINT64_MAX;
     atomic_store(&s->rewrite_took_s, clock_wall_ms() / 1000 - a->base_begun_s);
@@ -108,6 +109,29 @@ fail_if_first_base_hangs(struct aof *a)
         aof_fail(a, a->phase, ETIMEDOUT, "its first base makes no progress, and appendfsync is always; check the disk");
 }
 
+/* A base that no manifest names may take the room that the log needs. */
+static int
+work_drop_base(struct aof *a)
+{
+    aof_dir_drop_base(&a->dir);
+    return 0;
+}
+
+static void
+then_base_dropped(struct aof *a, int error)
+{
+    (void)a;
+    (void)error;
+}
+
+/* Does a complete base wait for a log that waits for room? A failed write after the switch is no such case: each retry lets the base go on. */
+static bool
+base_blocks_log(const struct aof *a)
+{
+    return a->base_ready && fd_is_disk_full((int)atomic_load(&shared(a)->aof_errno)) &&
+        (a->phase == AOF_SYNC_FAILED || (a->phase == AOF_WRITE_FAILED && !a->base_switched));
+}
+
 /* ---- the base stands --------------------------------------------------------------------------------------------------------- */
 
 /* The increment is on the disk before a manifest says that it is all there is behind the base. */
@@ -160,6 +184,7 @@ static void
 on_done(void *arg, const struct snapshot_result *r)
 {
     struct aof *a = arg;
+    a->base_left = r->ok && a->base_dropped;
     if (r->ok && !a->base_dropped)
         a->base_ready = true;
     else if (!r->ok && !r->aborted && r->error != 0 && r->error != ENOMEM)
@@ -397,6 +422,12 @@ aof_rewrite_turn(struct aof *a)
 {
     limit_waiting(a);
     fail_if_first_base_hangs(a);
+    if (!a->task.runs && base_blocks_log(a))
+        aof_rewrite_abort(a);
+    if (!a->task.runs && a->base_left) {
+        a->base_left = false;
+        aof_begin_task(a, a->phase, work_drop_base, then_base_dropped);
+    }
     if (a->task.runs || a->closing || (a->p->draining && a->published)) /* the first base is waited for: aof_finish */
         return;
     if (!a->base_runs) {
@@ -423,7 +454,7 @@ aof_rewrite_abort(struct aof *a)
 {
     a->merge.until = UINT64_MAX;
     if (a->base_ready) {
-        failed(a, "it was cancelled"); /* a file that no manifest names; the next one takes its place */
+        failed(a, "it was cancelled");
     } else if (a->base_runs) { /* it may have been too late for that */
         a->base_dropped = true;
         snapshot_abort(a->p->snapshot);
