@@ -130,9 +130,10 @@ write_text(char text[TEXT_MAX], int program, const struct handover_work *work)
 {
     size_t n = (size_t)snprintf(text, TEXT_MAX,
         VARIABLE "=back=%d since=%ld save=%d rewrite=%d pause=%ld pause_all=%d places=%u "
-                 "workers=%u settings=%d connections=%d map=%d keep=",
+                 "workers=%u settings=%d connections=%d map=%d save_failed=%d misconf=%d keep=",
         program, (long)here.since_ns, work->save, work->rewrite, (long)work->pause_until_ms,
-        work->pause_all, work->places, work->workers, here.settings, here.connections, work->map);
+        work->pause_all, work->places, work->workers, here.settings, here.connections, work->map,
+        work->save_failed, work->saves_refuse);
     for (unsigned i = 0; i < here.lefts; i++)
         n += (size_t)snprintf(text + n, TEXT_MAX - n, "%s%d", i ? "," : "", here.left[i].fd);
     return n;
@@ -483,6 +484,10 @@ handover_begin(char **argv)
             here.map = (int)number;
         else if (strncmp(word, "save=", 5) == 0)
             here.work.save = number != 0;
+        else if (strncmp(word, "save_failed=", 12) == 0)
+            here.work.save_failed = number != 0;
+        else if (strncmp(word, "misconf=", 8) == 0)
+            here.work.saves_refuse = number != 0;
         else if (strncmp(word, "rewrite=", 8) == 0)
             here.work.rewrite = number != 0;
         else if (strncmp(word, "pause=", 6) == 0)

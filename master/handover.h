@@ -42,7 +42,8 @@
  * begins anew, CLIENT PAUSE, and the map of a cluster. */
 struct handover_work {
     bool save, rewrite, pause_all;
-    int64_t pause_until_ms; /* wall clock; 0: none */
+    bool save_failed, saves_refuse; /* rdb_last_bgsave_status is err; that also brings MISCONF */
+    int64_t pause_until_ms;         /* wall clock; 0: none */
     int map; /* a file (cluster/cluster.h); 0: there is none. An old program that comes back has none: there may be a newer one since */
     unsigned places;  /* that workers had, each perhaps with clients; 0: not known */
     unsigned workers; /* so many served: the old program has as many again if it comes back */

@@ -204,7 +204,7 @@ log_open_access(void)
     notices_client_access(&settings, false);
 }
 
-/* An upgrade is no save, so LASTSAVE stays, and so does BGSAVE SCHEDULE. */
+/* An upgrade is no save, so LASTSAVE stays, and so do BGSAVE SCHEDULE and the failure of the last save. */
 static void
 begin_saves(struct control_sh *c)
 {
@@ -213,6 +213,9 @@ begin_saves(struct control_sh *c)
     const uint32_t scheduled = handover_has_come() && atomic_load(&save->scheduled);
     persist_save_reset(&c->persist, last_s ? last_s : c->started_ms / 1000);
     atomic_store(&save->scheduled, scheduled);
+    atomic_store(&save->last_failed, data.attached && handover_work().save_failed);
+    if (data.attached && handover_work().saves_refuse)
+        atomic_fetch_or(&c->persist.refuse_writes, PERSIST_REFUSE_RDB);
 }
 
 /* A snapshot that this start cannot see may come back, so a region that was found keeps what it knew of it. */

@@ -110,7 +110,12 @@ work_of(const struct upgrade *u)
 {
     const struct control_sh *c = control_of(u);
     int64_t pause = atomic_load(&c->pause_until_ms);
+    /* Only this program can withdraw its report of a missing persister (no_persister.h). */
+    const bool failed = atomic_load(&c->persist.save.last_failed) &&
+        atomic_load(&c->persist.trouble_since_ns) == 0;
     return (struct handover_work){
+        .save_failed = failed,
+        .saves_refuse = failed && (atomic_load(&c->persist.refuse_writes) & PERSIST_REFUSE_RDB),
         .pause_until_ms = pause == INT64_MAX ? 0 : pause, /* a failover's, which has just begun */
         .pause_all = atomic_load(&c->pause_all) != 0,
         .save = order_is_open(order_of(c, ORDER_BGSAVE)) || order_is_open(order_of(c, ORDER_SAVE)),

@@ -229,12 +229,32 @@ def reloading_is_no_edit(good):
         assert logins(server, "carol c", "bob b", "admin a") == ["admin a"]
 
 
+def failed_save_stays(good, failing):
+    with configured() as server, server.connect() as c:
+        def status():
+            return server.info("persistence")["rdb_last_bgsave_status"]
+
+        assert c.command("CONFIG", "SET", "save", "3600 1") == "OK"
+        server.upgrade(good)
+        must(c, "SET a 1")
+        os.mkdir(server.dir + "/dump.rdb")
+        must(c, "BGSAVE")
+        harness.wait_for("the failure", lambda: status() == "err")
+        os.rmdir(server.dir + "/dump.rdb")
+        for change in lambda: server.upgrade(harness.KVSTASH), lambda: go_back(server, failing):
+            change()
+            assert status() == "err" and c.command("SET", "a", 2).text.startswith("MISCONF")
+        must(c, "SAVE")
+        must(c, "SET a 3")
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         good, failing = os.path.join(folder, "good"), os.path.join(folder, "failing")
         successor.make(good)
         successor.make(failing, CHECK, children_init="no")
         harness.case(commands_stay, good, failing)
+        harness.case(failed_save_stays, good, failing)
         edits = edits_count, default_of_channels_is_no_edit, edit_that_opens_the_server_is_logged
         for case in *edits, rewriting_is_no_edit, reloading_is_no_edit:
             harness.case(case, good)
