@@ -20,6 +20,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/keyslot.h"
 #include "lib/format/rdb_out.h"
+#include "lib/format/rdb_seen.h"
 #include "lib/format/restore_pieces.h"
 
 #define KEY_BYTES 16u    /* that the smallest key takes beside its name and value */
@@ -29,6 +30,7 @@
 #define TRIAL_PARTS 32u  /* the check compresses one of so many bytes */
 #define TRIAL_MAX_BYTES (64u << 10)
 #define PACKED_MAX_BYTES (16u << 20) /* a snapshot compresses no longer string */
+#define SEEN_MAX 500000u /* keys; they take 24 MB, perhaps in the container of a full server */
 
 struct contents {
     struct {
@@ -44,6 +46,8 @@ struct contents {
     uint64_t last_db;
     struct rdb_value value;
     struct buf trial;
+    struct rdb_seen seen; /* the keys of a JSON file, each with its database */
+    struct buf name;      /* room for one of these */
     struct restore_requests requests;
 };
 
@@ -133,6 +137,19 @@ check_database(struct restore_servers *s, struct contents *c, uint64_t db)
             s, "the file has keys in database %s, which %s does not offer", number, s->all->name);
 }
 
+/* People edit and join JSON files. The server would reject the second key after the deletion. */
+static bool
+is_repeated(struct contents *c, const struct item *key)
+{
+    if (c->file->is_rdb || c->seen.used >= SEEN_MAX)
+        return false;
+    buf_truncate(&c->name, 0);
+    buf_append(&c->name, &key->db, sizeof key->db);
+    buf_append(&c->name, key->key.data, key->key.len);
+    return !buf_failed(&c->name) &&
+        rdb_seen_add(&c->seen, c->name.data, c->name.len) == RDB_SEEN_BEFORE;
+}
+
 static bool
 count_item(struct restore_servers *s, struct contents *c, const struct item *item, const char *path)
 {
@@ -150,6 +167,11 @@ count_item(struct restore_servers *s, struct contents *c, const struct item *ite
         return false;
     if (item->kind != ITEM_KEY || (item->expires_ms >= 0 && item->expires_ms <= c->now_ms))
         return true;
+    if (is_repeated(c, item))
+        return restore_servers_fail(s,
+            "%s has the key '%.*s' of database %" PRIu64
+            " twice: remove one, or use kvstash-cli import --replace, which keeps the later one",
+            path, (int)MIN(item->key.len, RESTORE_NAME_SHOWN), item->key.data, item->db);
     if (s->primaries && import_splits_rule(item))
         plain_printf(stderr,
             "kvstash-cli: the compaction rule into '%.*s' joins different slots, and ends when "
@@ -386,6 +408,8 @@ restore_check(struct restore_servers *s, const struct tool_options *o, struct so
     restore_requests_end(&c.requests);
     rdb_value_free(&c.value);
     buf_destroy(&c.trial);
+    rdb_seen_free(&c.seen);
+    buf_destroy(&c.name);
     free(c.bytes);
     return ok;
 }

@@ -220,7 +220,15 @@ def a_key_that_stands_twice_is_no_success():
         tool("export", server, path)
         with open(path, "r+", encoding="ascii") as f:
             f.write(f.read())
-        assert "the key exists" in tool("restore", server, "--no-keep", path, status=1)
+        for option in "--dry-run", "--no-keep":
+            assert "'list' of database 0 twice" in tool("restore", server, option, path, status=1)
+            assert server.command("LLEN", "list") == 9000
+        assert server.command("COPY", "list", "list", "DB", 1) == 1
+        tool("export", server, server.dir + "/databases.json")
+        tool("restore", server, "--no-keep", server.dir + "/databases.json")
+        converted = server.dir + "/twice.rdb"
+        tool("export", server, "--from", path, "--output", converted)
+        assert "the key exists" in tool("restore", server, "--no-keep", converted, status=1)
         assert server.command("KVSTASH", "RESTORE", "END", "FORCE") == "OK"
 
 
