@@ -23,6 +23,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"
+#include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
 #define SPINS 100      /* a change takes some nanoseconds */
@@ -30,6 +31,7 @@
 #define WAITS_MAX 2000 /* 200 ms: one that was stopped is not waited for any longer */
 #define REPLY_SHORT                                                                                \
     16384u             /* up to here what waits to be sent is obl, as in Redis, beyond it omem */
+#define FEW_SPANS 16u  /* of records fit even a small full replica */
 #define CHAIN_MAX 4096 /* spans of one slot that a reader follows */
 
 /* ---- the worker's side ------------------------------------------------------------------------------------------------ */
@@ -70,10 +72,25 @@ find_free(struct engine *e)
     return NULL;
 }
 
+/* Records are never freed, so a crowd must leave the spans that a snapshot needs. If something else
+ * has taken the headroom, clients still come in: one of them may have to make room. */
+static bool
+may_grow(const struct engine *e)
+{
+    const struct shm_region *r = e->region;
+    if (atomic_load(&r->slots[e->slot].own_spans) == 0 || shm_headroom_admits(r, SHM_RANK_SERVER))
+        return true;
+    const size_t records = offsetof(struct control_slot_sh, client_records);
+    return control_sum(e->control, records) / CLIENTS_PER_SPAN <
+        e->control->workers + FEW_SPANS + shm_headroom_spans(r) / 2;
+}
+
 /* One more span of records at the head of the slot's list. */
 static bool
 grow(struct engine *e)
 {
+    if (!may_grow(e))
+        return false;
     /* from the front, so that an empty server needs one extent alone */
     uint64_t word, rover = 0,
                    number = shm_span_claim(e->region, e->slot, SHM_CLASS_WHOLE, &rover, &word);
@@ -86,6 +103,7 @@ grow(struct engine *e)
     span->own.slot = e->slot;
     atomic_store(&span->own.next, atomic_load(&e->region->slots[e->slot].own_spans));
     atomic_store(&e->region->slots[e->slot].own_spans, off);
+    atomic_fetch_add(&e->control->slot[e->slot].client_records, CLIENTS_PER_SPAN);
     return true;
 }
 

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """A full region keeps headroom: what a server holds, it can save, load, replicate and delete, for
 every shape of value. A cache evicts in proportion to a write. Arguments select cases."""
+import contextlib
 import itertools
 import os
 import random
+import resource
 import signal
 import sys
 import time
@@ -251,6 +253,27 @@ def changes_leave_room_for_a_snapshot():
             save(server)
 
 
+def clients_leave_room_for_a_snapshot():
+    """They connect until the server refuses them, and their records stay after they have left."""
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+        write(c, "large", 50, 9000)
+        keys = fill(c, "k", lambda: ("SET", NOISE[:500]))
+        for balance in c.command("CONFIG", "GET", "worker-balance")[1], "even":
+            assert c.command("CONFIG", "SET", "worker-balance", balance) == "OK"
+            with contextlib.ExitStack() as crowd:
+                served = 0
+                for _ in range(3500):
+                    with contextlib.suppress(ConnectionError, EOFError):
+                        other = crowd.enter_context(server.connect(greets=False))
+                        served += other.command("PING") == "PONG"
+                assert 1000 < served < 3500, served
+                assert c.command("SAVE") == "OK"
+            server.wait_alone(c)
+        assert c.command("DEL", *keys[:100]) == 100
+
+
 def expiries_in_a_full_region_load_again():
     """EXPIRE moves keys into larger blocks, and uses up the headroom. A file mixes both sizes."""
     with harness.Kvstash(region_size=64 * MIB) as server:
@@ -476,7 +499,7 @@ def main():
                  indexed_cache, sparse_bitmaps, index_keeps_its_room,
                  changes_leave_room_for_a_snapshot, first_expiries_leave_room_for_a_snapshot,
                  an_impossible_first_expiry_spares_a_cache, unpaced_burst,
-                 a_full_sync_just_after_a_start,
+                 a_full_sync_just_after_a_start, clients_leave_room_for_a_snapshot,
                  expiries_in_a_full_region_load_again, replaced_results_load_again,
                  results_of_a_set_without_expiries_load_again, later_expiries_load_again,
                  each_write_without_denyoom_is_judged, a_new_consumer_drains_a_full_region,
