@@ -23,6 +23,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"
+#include "shm/alloc/shm_alloc.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
@@ -77,9 +78,14 @@ find_free(struct engine *e)
 static bool
 may_grow(const struct engine *e)
 {
-    const struct shm_region *r = e->region;
+    struct shm_region *r = e->region;
     if (atomic_load(&r->slots[e->slot].own_spans) == 0 || shm_headroom_admits(r, SHM_RANK_SERVER))
         return true;
+    /* After a refusal the worker would wait for the pool, which need not grow until it is empty. */
+    if (shm_alloc_want(r) == SHM_WANT_POOL) {
+        shm_span_want_more(r);
+        return true;
+    }
     const size_t records = offsetof(struct control_slot_sh, client_records);
     return control_sum(e->control, records) / CLIENTS_PER_SPAN <
         e->control->workers + FEW_SPANS + shm_headroom_spans(r) / 2;
@@ -89,8 +95,9 @@ may_grow(const struct engine *e)
 static bool
 grow(struct engine *e)
 {
-    if (!may_grow(e))
-        return false;
+    _Atomic uint64_t *records = &e->control->slot[e->slot].client_records;
+    if (atomic_load(&e->region->slots[e->slot].own_spans) == 0)
+        atomic_store(records, 0); /* those of a predecessor were freed */
     /* from the front, so that an empty server needs one extent alone */
     uint64_t word, rover = 0,
                    number = shm_span_claim(e->region, e->slot, SHM_CLASS_WHOLE, &rover, &word);
@@ -103,7 +110,7 @@ grow(struct engine *e)
     span->own.slot = e->slot;
     atomic_store(&span->own.next, atomic_load(&e->region->slots[e->slot].own_spans));
     atomic_store(&e->region->slots[e->slot].own_spans, off);
-    atomic_fetch_add(&e->control->slot[e->slot].client_records, CLIENTS_PER_SPAN);
+    atomic_fetch_add(records, CLIENTS_PER_SPAN);
     return true;
 }
 
@@ -135,7 +142,7 @@ put_text(char *to, size_t room, const char *from)
 bool
 clients_have_room(struct engine *e)
 {
-    return find_free(e) || grow(e);
+    return find_free(e) || (may_grow(e) && grow(e));
 }
 
 void
@@ -148,7 +155,7 @@ clients_reserve(struct engine *e)
     uint64_t off = atomic_load(&e->region->slots[e->slot].own_spans);
     for (; off; off = atomic_load(&((struct clients_span_sh *)shm_at(e->region, off))->own.next))
         records += CLIENTS_PER_SPAN;
-    if (records < wanted && grow(e))
+    if (records < wanted && may_grow(e) && grow(e))
         records += CLIENTS_PER_SPAN;
     atomic_store(&own->client_records, records);
 }
@@ -156,12 +163,13 @@ clients_reserve(struct engine *e)
 bool
 clients_add(struct engine *e, struct session *s)
 {
-    struct client_sh *r = clients_have_room(e) ? find_free(e) : NULL;
+    const bool is_resumed = s->created_ms != 0; /* another worker has admitted and served it */
+    struct client_sh *r = clients_have_room(e) || (is_resumed && grow(e)) ? find_free(e) : NULL;
     if (!r || !hashed_add(&e->sessions, &s->by_id, s->id))
         return false;
     s->record = r;
     s->last_ms = clock_wall_ms();
-    if (s->created_ms == 0) /* else another worker has served it before */
+    if (!is_resumed)
         s->created_ms = s->last_ms;
     atomic_store(&r->kill, ~s->id);
     atomic_store(&r->waits, 0);

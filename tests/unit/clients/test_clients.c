@@ -9,6 +9,9 @@
 #include "runtime/pubsub/patterns.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_hollow.h"
+#include "shm/alloc/shm_span.h"
 #include "tests/lib/rig.h"
 
 static size_t
@@ -76,5 +79,57 @@ Test(clients, patterns_of_the_dead_do_not_count)
     }
     while (k.listeners > 0)
         parts_session_end(&k.engine, &k.listener[--k.listeners]);
+    rig_close(&k);
+}
+
+#define CROWD_MAX 20000
+
+/* Adds new clients until one is refused. Returns that one. */
+static struct session *
+add_crowd(struct rig *k)
+{
+    static struct session crowd[CROWD_MAX];
+    for (size_t i = 0;; i++) {
+        cr_assert_lt(i, CROWD_MAX);
+        crowd[i] = (struct session){.id = 100 + i, .resp = 2, .fd = -1};
+        if (!clients_add(&k->engine, &crowd[i]))
+            return &crowd[i];
+    }
+}
+
+Test(clients, a_resumed_one_may_take_the_room_for_a_save)
+{
+    struct rig k;
+    rig_open(&k, 4);
+    struct session *refused = add_crowd(&k);
+    cr_assert_gt(shm_span_count_free(&k.region), 0);
+    refused->created_ms = 1;
+    cr_assert(clients_add(&k.engine, refused));
+    rig_close(&k);
+}
+
+/* A worker stops accepting while the pool can grow, and a pool with free spans need not grow. */
+Test(clients, wait_only_for_an_empty_pool)
+{
+    static struct shm_hollow hollow;
+    struct rig k;
+    rig_open(&k, 4);
+    cr_assert_eq(shm_hollow_begin(&k.region, RIG_OWN, &hollow, 1), 1);
+    cr_assert(shm_hollow_finish(&k.region, RIG_OWN, &hollow));
+    add_crowd(&k);
+    cr_assert_eq(shm_alloc_want(&k.region), SHM_WANT_POOL);
+    cr_assert_eq(shm_span_count_free(&k.region), 0);
+    cr_assert_gt(atomic_load(&k.region.header->commit_wanted), 1, "it asks before the last span");
+    rig_close(&k);
+}
+
+Test(clients, records_of_a_predecessor_do_not_count)
+{
+    struct rig k;
+    rig_open(&k, 4);
+    _Atomic uint64_t *records = &k.engine.control->slot[RIG_OWN].client_records;
+    atomic_store(records, 3 * CLIENTS_PER_SPAN);
+    cr_assert(clients_have_room(&k.engine));
+    cr_assert_eq(atomic_load(records), CLIENTS_PER_SPAN);
     rig_close(&k);
 }
