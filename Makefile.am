@@ -18,11 +18,11 @@ dist_docpages_DATA = \
 	docs/data-types.md docs/failures.md docs/group.md docs/high-availability.md docs/kubernetes.md docs/limits.md docs/memory.md \
 	docs/migration.md docs/monitoring.md docs/newer-commands.md docs/performance.md docs/persistence.md \
 	docs/replication.md docs/scripting.md docs/search-queries.md docs/search.md docs/security.md docs/start.md \
-	docs/troubleshooting.md docs/upgrades.md
+	docs/dragonfly.md docs/troubleshooting.md docs/upgrades.md
 docdetailsdir = $(docpagesdir)/details
 dist_docdetails_DATA = \
 	docs/details/backups.md docs/details/cache.md docs/details/clients.md docs/details/cluster.md \
-	docs/dragonfly.md docs/details/arrays.md \
+	docs/details/arrays.md \
 	docs/details/compatibility.md docs/details/data-types.md docs/details/group.md docs/details/long-commands.md \
 	docs/details/machines.md \
 	docs/details/memory.md docs/details/monitoring.md docs/details/search.md docs/details/security.md \

@@ -47,6 +47,16 @@ def installed_files():
     return set(" ".join(lists).split())
 
 
+def misplaced_pages():
+    """A page that `make install` puts into another folder breaks the links to it and from it."""
+    text = read("Makefile.am").replace("\\\n", "")
+    for name, files in re.findall(r"^dist_doc(pages|details)_DATA =(.*)", text, re.M):
+        folder = "docs" if name == "pages" else "docs/details"
+        for file in files.split():
+            if os.path.dirname(file) != folder:
+                yield "Makefile.am installs %s in %s" % (file, folder)
+
+
 def broken_links(pages):
     installed = installed_files()
     for page in pages:
@@ -135,7 +145,7 @@ def main():
     faults = [*broken_links(pages + generated), *oversized_readme(), *long_lines(pages)]
     faults += ways_into_readmes(manual + generated)
     faults += [*unlisted(manual + generated), *stale_references(), *other_versions()]
-    faults += libraries_without_notice()
+    faults += [*libraries_without_notice(), *misplaced_pages()]
     assert not faults, "\n" + "\n".join(faults)
 
 
