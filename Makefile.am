@@ -24,7 +24,7 @@ dist_docdetails_DATA = \
 	docs/details/backups.md docs/details/cache.md docs/details/clients.md docs/details/cluster.md \
 	docs/details/arrays.md \
 	docs/details/compatibility.md docs/details/data-types.md docs/details/group.md docs/details/long-commands.md \
-	docs/details/machines.md \
+	docs/details/gaps.md docs/details/machines.md \
 	docs/details/memory.md docs/details/monitoring.md docs/details/search.md docs/details/security.md \
 	docs/details/sentinels.md
 docreferencedir = $(docpagesdir)/reference

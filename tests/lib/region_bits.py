@@ -136,7 +136,7 @@ class Region:
 
     def note_control(self, shard):
         """Of the shard's lock, the first worker's journal and the header, the words that
-        docs/limits.md does not except."""
+        docs/details/gaps.md does not except."""
         lock, journal = self.at["locks"] + LOCK * shard, self.at["journals"]
         self.fields["lock"] += [whole(lock + SEQUENCE), whole(lock + STATE, 4),
                                 whole(lock + STATE + 4, 4), whole(lock + 64, 16),

@@ -7,7 +7,7 @@ second server loads each snapshot. The load writes what the keys have already, s
 must always come to one digest. Half of the flips meet a server with an append-only file, which
 repairs itself. The others meet one with snapshots alone. A server is restarted if it asks for that.
 
-docs/limits.md names the parts of the region that have no protection, and get no flips.
+docs/details/gaps.md names the parts of the region that have no protection, and get no flips.
 """
 import collections
 import contextlib

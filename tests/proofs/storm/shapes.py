@@ -12,7 +12,7 @@ import time
 import crashes
 from node import HTTP_PORT, PORT, SENTINEL_PORT, Node
 
-TIMEOUT_MS = 5000  # below 4000 a planned failover may lose writes (docs/limits.md)
+TIMEOUT_MS = 5000  # below 4000 a planned failover may lose writes (docs/details/gaps.md)
 SETUP_S = 150
 GROUP = "storm"
 # Without compression, a search for a key's name shows whether a kept file has the key.

@@ -69,7 +69,7 @@ class Plan:
         self.region_bytes = one([24, 32, 256, 256]) * MB
         if self.has_small_region:  # else the shards' half-empty spans alone would fill it
             self.settings["shards"] = min(self.settings["shards"], 16)
-        if self.has_small_region and self.shape == "pair":  # docs/limits.md names the least size
+        if self.has_small_region and self.shape == "pair":  # docs/details/gaps.md has the size
             self.region_bytes += LOG_BUFFERS
             self.settings["shards"] = min(self.settings["shards"], 8)
         self.indexes = INDEXES if chance() < SHARE else []

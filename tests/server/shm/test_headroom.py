@@ -337,7 +337,7 @@ def each_write_without_denyoom_is_judged():
 def changes_leave_room_for_a_load():
     """None of these counts as a write that needs memory, and each can enlarge the data. A load
     takes up to two spans more for each shard. The next snapshot may then lack its own span for
-    each shard (docs/limits.md)."""
+    each shard (docs/details/gaps.md)."""
     for first, store, change in ENLARGING:
         with harness.Kvstash("--shards", 16, region_size=24 * MIB) as server:
             with server.connect() as c:
