@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/consensus.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/groups.h"
@@ -16,11 +17,12 @@
 #define TIMEOUT_MS 3000
 #define RELEASE_MS 1000 /* enough for a server to store its release */
 
+/* A primary that awaits its role is `down` too, but it answers, and an election can end. */
 static bool
-are_all_down(const struct group *g)
+are_all_silent(const struct group *g)
 {
     for (const struct member *m = NULL; (m = member_next(g, m));)
-        if (!m->down)
+        if (!m->down || candidates_answers(m))
             return false;
     return true;
 }
@@ -28,7 +30,7 @@ are_all_down(const struct group *g)
 bool
 unwatch_should_wait(const struct group *g)
 {
-    if (are_all_down(g))
+    if (are_all_silent(g))
         return false;
     const struct member *m = g->primary;
     const bool awaits_lease = !m->down && m->state.leads != 0 && m->state.lease_ms == 0;

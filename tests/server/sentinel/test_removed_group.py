@@ -91,6 +91,16 @@ def after_all_servers_have_stopped():
         assert time.monotonic() - began < 3, "it waited for an election that cannot end"
 
 
+def while_the_only_server_awaits_its_role():
+    """Sentinels count such a primary as down, although they are about to elect it."""
+    with group(2000) as (sentinel, primary, replica):
+        stop_all(sentinel, primary, replica)
+        primary.start(None)
+        harness.wait_for("its restart", lambda: "+reboot master" in sentinel.log())
+        assert sentinel.command(*REMOVE) == "OK"
+        expect_primary(primary)
+
+
 def monitored_again_with_a_dead_primary():
     """The record in etcd must stay, because nothing else names the replica."""
     with group(2000) as (sentinel, primary, replica):
@@ -104,7 +114,7 @@ def monitored_again_with_a_dead_primary():
 def main():
     for case in (during_the_election, just_after_the_promotion,
                  with_a_short_lease_and_a_dead_server, after_all_servers_have_stopped,
-                 monitored_again_with_a_dead_primary):
+                 while_the_only_server_awaits_its_role, monitored_again_with_a_dead_primary):
         if case.__name__ in sys.argv or not sys.argv[1:]:
             harness.case(case)
 
