@@ -199,7 +199,7 @@ PARAM_NUMBER(SEARCH_MIN_PREFIX, "search-min-prefix", NULL, INT(1, INT64_MAX, "by
     LIMITS, "A shorter prefix, suffix or infix in a search matches nothing.")
 PARAM_NUMBER(SEARCH_MAX_PREFIX_EXPANSIONS, "search-max-prefix-expansions", NULL,
     INT(1, INT64_MAX, "terms"), "65536", OWN, LIMITS,
-    "A search gets an error if one of its prefixes, patterns or fuzzy words matches more terms. "
+    "A search gets an error if its prefixes, patterns and fuzzy words together match more terms. "
     "Values below the default have no effect.")
 PARAM_NUMBER(SEARCH_MAX_SEARCH_RESULTS, "search-max-search-results", NULL,
     INT(-1, INT64_MAX, "rows"), "1000000", OWN, LIMITS,

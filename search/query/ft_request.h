@@ -25,7 +25,7 @@ struct ft_profile {
 struct ft_settings {
     unsigned dialect, scorer; /* unless the request names others; the latter is an enum ft_scorer */
     uint64_t prefix_min;      /* bytes of a prefix, suffix or infix */
-    uint64_t expansions_max;  /* terms of one pattern */
+    uint64_t expansions_max;  /* terms of all its patterns */
     uint64_t search_rows_max, aggregate_rows_max; /* for both numbers of LIMIT */
     struct ft_profile *profile;                   /* optional */
 };
