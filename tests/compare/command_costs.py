@@ -39,10 +39,14 @@ def requests_of(case):
     return max(1, min(MOST, case.row.most, ELEMENTS // case.scene.size))
 
 
+def by_scene(wanted):
+    return itertools.groupby(wanted, lambda case: case.scene)
+
+
 def write_requests(file, wanted):
-    for scene, some in itertools.groupby(wanted, lambda case: case.scene):
+    for scene, some in by_scene(wanted):
         writer = command_scene.Writer(scene)
-        file.writelines(writer.fill())
+        file.writelines([*writer.fill(), COUNT, COUNT])  # the empty turn reports the fill's error
         for case in some:
             if command_scene.DUMP in case.row.request:
                 file.write(harness.encode("DUMP", "k0"))
@@ -53,7 +57,7 @@ def write_requests(file, wanted):
 
 
 def count(program, path):
-    """(instructions, "ok" or an error) of each row."""
+    """(instructions, "ok" or an error) of each scene's fill, and then of each of its rows."""
     with tempfile.NamedTemporaryFile("r", prefix="kvstash-counts-") as counts:
         done = subprocess.run(
             ["valgrind", "--tool=callgrind", "--toggle-collect=run_counted", "--combine-dumps=yes",
@@ -66,17 +70,29 @@ def count(program, path):
         return list(zip(totals, re.findall(r"^counted: (.*)", done.stdout, re.M)))
 
 
+def of_rows(wanted, counted):
+    """Leaves the fills out. After a failed fill the keys are missing, so all rows of that scene get
+    its error: DEL or DUMP would succeed, and do next to nothing."""
+    assert len(counted) == len(wanted) + sum(1 for _ in by_scene(wanted)), counted
+    rows, results = [], iter(counted)
+    for _, some in by_scene(wanted):
+        _, fill = next(results)
+        for instructions, outcome in itertools.islice(results, len(list(some))):
+            rows.append((instructions, outcome if fill == "ok" else fill))
+    return rows
+
+
 def compare(wanted, programs):
     with tempfile.NamedTemporaryFile(prefix="kvstash-requests-") as file:
         write_requests(file, wanted)
-        counted = contenders.each(programs, lambda who: count(programs[who], file.name))
-    assert all(len(rows) == len(wanted) for rows in counted.values()), counted
+        counted = contenders.each(programs,
+                                  lambda who: of_rows(wanted, count(programs[who], file.name)))
     for i, case in enumerate(wanted):
         values = {}
         for name, rows in counted.items():
             instructions, outcome = rows[i]
             assert outcome == "ok" or name != verdicts.OURS, f"{case.name}: {outcome}"
-            if outcome == "ok":  # a release may lack the command
+            if outcome == "ok":  # a release may lack the command, or the type
                 values[name] = instructions / requests_of(case)
         yield verdicts.Row(case.name + ": a request", values, FACTOR, SLACK)
 
@@ -85,7 +101,6 @@ def measure(wanted, everyone):
     """The smallest scenes share a run of valgrind, which takes longer to start than to count."""
     if programs := costs.programs_of(PROGRAM, everyone):
         small = [case for case in wanted if case.scene in command_rows.SMALLEST]
-        larger = itertools.groupby((case for case in wanted if case not in small),
-                                   lambda case: case.scene)
+        larger = by_scene(case for case in wanted if case not in small)
         for some in filter(None, [small, *(list(group) for _, group in larger)]):
             yield from compare(some, programs)
