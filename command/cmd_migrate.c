@@ -33,6 +33,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/keyslot.h"
 #include "replication/cluster/cluster.h"
+#include "replication/replica/awaited.h"
 #include "command/migrate_pieces.h"
 #include "runtime/exec/departure.h"
 #include "runtime/exec/exec_tx.h"
@@ -293,9 +294,13 @@ cmd_migrate_end(struct session *s)
     struct migration *m = s->migration;
     if (!m)
         return;
-    for (unsigned i = m->answered; i < m->nkeys; i++)
-        if (m->keys[i].arg != 0)
-            end_key(m->engine, &m->keys[i]);
+    for (unsigned i = m->answered; i < m->nkeys; i++) {
+        if (m->keys[i].arg == 0)
+            continue;
+        if (m->remote.connected) /* else nothing has left */
+            departure_doubt(m->engine, m->keys[i].position);
+        end_key(m->engine, &m->keys[i]);
+    }
     remote_close(&m->remote);
     free(m->keys);
     free(m);
@@ -453,6 +458,7 @@ choose_target(const struct cmd *c, struct migration *m)
     decimal_read(cmd_arg(c, 2), cmd_arg_len(c, 2), &port);
     const struct cluster_node_sh *n = find_node(c->engine->map, host, port);
     m->node = n ? migrate_node(n) : 0;
+    m->remote.resets = n && awaited_count(c->engine) > 0; /* a late copy would undo writes */
     remote_secure(&m->remote, transport_to(c->engine, n, port), c->engine->tls, host);
 }
 
@@ -538,6 +544,8 @@ take_answer(struct cmd *c, struct migration *m, const struct options *o)
         m->refused |= is_error;
         return EXEC_DONE;
     }
+    if (key.left && (is_error || m->refused))
+        departure_doubt(c->engine, key.position);
     if (key.arg != 0 && (is_error || m->refused || o->copy || key.stays))
         departure_end(c->engine, key.position);
     else if (key.arg != 0)

@@ -9,6 +9,7 @@
 #include "replication/cluster/cmd_kvstash_map.h"
 #include "replication/cluster/cmd_kvstash_node.h"
 #include "replication/cluster/handover.h"
+#include "replication/cluster/in_doubt.h"
 #include "replication/cluster/shard_acks.h"
 #include "replication/cluster/slot_saves.h"
 #include "replication/replica/cmd_kvstash.h"
@@ -113,6 +114,14 @@ const struct command_row command_rows_kvstash[] = {
         .since = "7.0.15",
         .complexity = "O(1)",
         .summary = "Lists the subcommands."},
+    {.name = "kvstash|in-doubt",
+        .run = cmd_kvstash_in_doubt,
+        .arity = 2,
+        .flags = DATA_FLAGS,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(N) for N slots",
+        .summary = "Lists the slots whose keys take no writes after an interrupted migration."},
     {.name = "kvstash|in-sync",
         .run = cmd_kvstash_in_sync,
         .arity = 7,

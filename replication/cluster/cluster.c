@@ -14,6 +14,7 @@
 #include "replication/cluster/fanout_link.h"
 #include "replication/cluster/fanout_query.h"
 #include "replication/cluster/handover.h"
+#include "replication/cluster/in_doubt.h"
 #include "replication/replica/managed.h"
 #include "runtime/config/config.h"
 #include "shm/alloc/shm_back.h"
@@ -201,6 +202,7 @@ store_map(const struct shm_region *r, struct cluster_sh *s, const struct cluster
     struct cluster_map_sh *to = &s->map[(now + 1) % 2];
     if (!shm_back(r, to, sizeof *to))
         return false;
+    in_doubt_note_map(s, now ? &s->map[now % 2] : NULL, m);
     memcpy(to, m, cluster_map_bytes(m->nodes));
     memcpy(managed_shared(r->shared)->awaited.node, cluster_map_myself(m)->id, CLUSTER_ID);
     SHM_POINT();

@@ -32,6 +32,10 @@ struct cluster_sh {
     /* slot_saves.h: slots whose last known owner is another shard; 1: a replica has keys of them */
     struct slot_set elsewhere;
     _Atomic uint32_t awaits_deletions;
+    /* C: a bit for each slot in doubt (in_doubt.h), which counts only while the slot migrates; and
+     * the monotonic time at which the last bit was set */
+    _Atomic uint64_t in_doubt[CLUSTER_SLOTS / 64];
+    _Atomic int64_t in_doubt_ms;
     struct {
         _Atomic uint64_t parts, bytes, retries, failures;
     } fanout;                     /* C: counts of this node as a coordinator (fanout_query.h) */

@@ -14,6 +14,7 @@
 #include "runtime/clients/cmd_self.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_address.h"
+#include "replication/cluster/in_doubt.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/departure.h"
 #include "runtime/exec/exec.h"
@@ -22,6 +23,7 @@
 #include "runtime/exec/write_hold.h"
 #include "runtime/call/command_keys.h"
 #include "runtime/connections/conn_mark.h"
+#include "runtime/server/wait_event.h"
 #include "lib/topology/key_rules.h"
 #include "types/series/series_key.h"
 
@@ -377,11 +379,29 @@ check_slot(const struct check_request *r)
 
 /* ---- under the command's locks --------------------------------------------------------------- */
 
+/* A key that comes back changes none that is here (key_is_outdated). */
+static enum in_doubt_write
+judge_write(const struct route *q)
+{
+    const struct cmd *c = q->cmd;
+    if (!q->open || !(q->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) || (c->row->flags & CMD_ASKING))
+        return IN_DOUBT_RUNS;
+    return in_doubt_judge(c->engine, q->slot, q->departs);
+}
+
 static bool
 has_keys(struct cmd *c)
 {
     struct route q = {.cmd = c, .flags = multi_flags(c->session, c->row), .locked = true};
     enum verdict v = route_request(&q);
+    const enum in_doubt_write write = v == HERE ? judge_write(&q) : IN_DOUBT_RUNS;
+    if (write == IN_DOUBT_WAITS) {
+        c->tx->want = SHM_WANT_LOCK; /* the command runs again */
+        c->engine->exec.wait = WAIT_SLOT_MOVE;
+        return false;
+    }
+    if (write == IN_DOUBT_FAILS)
+        v = LEAVES;
     if (v == HERE)
         return true;
     reply_verdict(&q, v);
@@ -436,6 +456,7 @@ const struct exec_cluster cluster_exec_hooks = {.has_keys = has_keys,
     .refuses_call = refuses_call,
     .is_elsewhere = is_elsewhere,
     .count_elsewhere = count_elsewhere,
+    .note_in_doubt = in_doubt_note_key,
     .fanout = &cluster_fanout};
 
 /* ---- ASKING, READONLY, READWRITE ------------------------------------------------------------- */

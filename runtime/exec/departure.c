@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "runtime/exec/exec_slots.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "runtime/server/remote.h"
@@ -63,12 +64,23 @@ is_read(const struct engine *e, struct departure_sh *t, bool late)
     return atomic_load(&t->unread) == 0;
 }
 
+void
+departure_doubt(const struct engine *e, uint64_t position)
+{
+    if (e->exec.cluster)
+        e->exec.cluster->note_in_doubt(e, position);
+}
+
 static void
 forget_left(const struct engine *e, struct departure_sh *t)
 {
-    for (unsigned i = 0; i < DEPARTURE_MAX; i++)
-        if (atomic_load(&t->key[i]) & LEFT)
-            atomic_store(&t->key[i], 0);
+    for (unsigned i = 0; i < DEPARTURE_MAX; i++) {
+        const uint64_t key = atomic_load(&t->key[i]);
+        if (!(key & LEFT))
+            continue;
+        departure_doubt(e, key);
+        atomic_store(&t->key[i], 0);
+    }
     is_read(e, t, true);
     trim(t);
 }

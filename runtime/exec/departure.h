@@ -21,8 +21,8 @@
  * next owner of the process's place runs the client's MIGRATE again, which takes them over: it knows that
  * the other server may have their copies. If nobody does so for a while, because the client has gone too,
  * they are forgotten. Then the copies stay, and clients find the old value of a key that they delete here
- * (docs/details/cluster.md). Nobody takes a key over until the other server has read all that the
- * dead process had sent (server/remote.h).
+ * (docs/details/cluster.md), except with write-quorum in-sync (cluster/in_doubt.h). Nobody takes a key
+ * over until the other server has read all that the dead process had sent (server/remote.h).
  */
 #ifndef KVSTASH_EXEC_DEPARTURE_H
 #define KVSTASH_EXEC_DEPARTURE_H
@@ -68,6 +68,8 @@ bool departure_begin(const struct engine *e, uint64_t position);
 /* The client begins anew, perhaps in another process, and the other server may have a copy still. */
 void departure_leave(const struct engine *e, uint64_t position);
 void departure_goes(const struct engine *e, uint64_t position);
+/* The key is about to stay, and the other server may keep a copy. */
+void departure_doubt(const struct engine *e, uint64_t position);
 void departure_end(const struct engine *e, uint64_t position);
 
 /* It goes back to its slot's owner: call it in the transaction that deletes it. Clients whom the owner sent here a

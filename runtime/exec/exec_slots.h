@@ -18,7 +18,7 @@
 /* The cluster's answers, from a folder above this one. */
 struct exec_cluster {
     /* Under the locks of the command's keys, or of all that EXEC will run: are they here? False: an
-     * error was replied. */
+     * error was replied, or the transaction wants the command to run again. */
     bool (*has_keys)(struct cmd *c);
     /* Under the locks, too: why may a script not call the command? NULL: it may. *slot is that of the
      * script's other keys, -1: there are none yet; NULL: they need not have the same. */
@@ -28,6 +28,8 @@ struct exec_cluster {
     bool (*is_elsewhere)(const struct engine *e, uint64_t position);
     /* How many such keys are there? */
     uint64_t (*count_elsewhere)(const struct engine *e);
+    /* MIGRATE may have left a copy of the key at another node (cluster/in_doubt.h). */
+    void (*note_in_doubt)(const struct engine *e, uint64_t position);
     const struct fanout *fanout; /* fanout.h */
 };
 

@@ -74,6 +74,8 @@ open_socket(struct remote *r)
     }
     if (r->fd >= 0)
         setsockopt(r->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    if (r->fd >= 0 && r->resets)
+        setsockopt(r->fd, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger));
     return r->fd >= 0;
 }
 

@@ -37,6 +37,7 @@ enum remote_transport {
 struct remote {
     int fd; /* -1: not open */
     bool connected;
+    bool resets;    /* set it before remote_open: the kernel sends nothing more after a close */
     struct buf out; /* what is still to be sent */
     struct buf in;
     void *watcher;                   /* remote_watch_fn's own */

@@ -129,6 +129,7 @@ struct node {
     struct agent_request ask;
     struct offer offer;
     struct drain *drain;
+    struct in_doubt_slots *in_doubt;
     struct migration_abort *migration_abort;
     struct moves *moves;
     struct libraries *libraries;

@@ -12,6 +12,7 @@
 #include "sentinel/node/slots/migration_abort.h"
 #include "sentinel/node/membership/discovery.h"
 #include "sentinel/node/slots/drain.h"
+#include "sentinel/node/slots/in_doubt_slots.h"
 #include "sentinel/node/slots/empty_primary.h"
 #include "lib/base/log/log.h"
 #include "sentinel/etcd/etcd_cluster.h"
@@ -184,6 +185,7 @@ node_turn(struct sentinel *s)
     own_server_turn(s);
     migration_abort_turn(s);
     release_turn(s);
+    in_doubt_slots_turn(s);
     libraries_turn(s);
     stray_keys_turn(s);
     restore_turn(s->node->restore);
@@ -228,6 +230,7 @@ node_start(struct sentinel *s)
     own_server_open(s);
     migration_abort_open(s);
     drain_open(s);
+    in_doubt_slots_open(s);
     libraries_open(s);
     catalog_open(s);
     acl_sync_open(s);
@@ -264,6 +267,7 @@ node_close(struct sentinel *s)
     moves_close(s);
     discovery_close(s);
     meet_close(s);
+    in_doubt_slots_close(s);
     drain_close(s);
     migration_abort_close(s);
     own_server_close(s);

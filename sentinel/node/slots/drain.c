@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/xassert.h"
 #include "sentinel/need.h"
 #include "sentinel/node/own_server.h"
 #include "sentinel/node/map_edit.h"
@@ -57,8 +58,7 @@ drain_end(struct drain *d, enum step step, const char *why)
     d->peer = NULL;
     d->step = step;
     if (step == DONE && d->moved > 0)
-        log_notice("handing over slot %d: its remaining %u keys were migrated to the new owner",
-            d->slot, d->moved);
+        log_notice("slot %d: its remaining %u keys were migrated to the target", d->slot, d->moved);
 }
 
 /* ---- 2. the keys ----------------------------------------------------------------------------- */
@@ -161,19 +161,23 @@ marked(struct sentinel *s, void *arg, const char *wrong)
 }
 
 static void
-drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to)
+drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to, bool marks)
 {
     d->slot = slot;
     snprintf(d->to, sizeof d->to, "%s", to);
     d->moved = 0;
     d->step = MARKS;
-    map_edit_guarded(s, node_own_group(s), mark, marked, d);
+    if (marks)
+        map_edit_guarded(s, node_own_group(s), mark, marked, d);
+    else
+        marked(s, d, NULL);
 }
 
-/* ---- the entry point ------------------------------------------------------------------------- */
+/* ---- the entry points ------------------------------------------------------------------------ */
 
-enum request_result
-drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
+static enum request_result
+drain_step(
+    struct sentinel *s, int slot, const char *to, bool knows_tls, bool marks, const char **why)
 {
     struct drain *d = s->node->drain;
     bool other = d->step != IDLE && (d->slot != slot || strcmp(d->to, to) != 0);
@@ -185,7 +189,7 @@ drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const c
     d->knows_tls = knows_tls;
     /* SETSLOT STABLE may have removed the mark, and the target accepts no key without it. */
     if (d->step == IDLE || (d->step == AWAITS_MAP && !stored_map_migrates_to(&s->node->map, slot)))
-        drain_begin(s, d, slot, to);
+        drain_begin(s, d, slot, to, marks);
     if (d->step == AWAITS_MAP && own_server_has_map(s, d->version)) {
         d->step = MOVES;
         d->peer = node_connect(s, &s->node->server, s->settings.tls_server,
@@ -198,4 +202,17 @@ drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const c
     *why = d->why;
     d->step = IDLE;
     return result;
+}
+
+enum request_result
+drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
+{
+    return drain_step(s, slot, to, knows_tls, true, why);
+}
+
+enum request_result
+drain_marked_slot(struct sentinel *s, int slot, const char *to, const char **why)
+{
+    xassert(stored_map_migrates_to(&s->node->map, slot));
+    return drain_step(s, slot, to, true, false, why);
 }

@@ -26,5 +26,9 @@ void drain_close(struct sentinel *s);
  * knows_tls: MIGRATE of this node's server supports TLS; that of 6b70a199 does not. */
 enum request_result drain_slot(
     struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why);
+/* The same for a slot that is marked as migrating to `to`. It needs no etcd, and never opens a slot
+ * again that somebody has closed. */
+enum request_result drain_marked_slot(
+    struct sentinel *s, int slot, const char *to, const char **why);
 
 #endif

@@ -46,6 +46,10 @@ def strays_are_counted(cluster, one, two):
     assert two.server.command("KVSTASH", "STRAYS", "0-10") == [0, b""]
 
 
+def no_slot_is_in_doubt_without_in_sync(one):
+    assert one.server.command("KVSTASH", "IN-DOUBT") == []
+
+
 def a_shard_message_stays_on_the_node(one):
     with one.server.connect() as subscriber:
         assert subscriber.command("SSUBSCRIBE", "c")[0] == b"ssubscribe"
@@ -175,6 +179,7 @@ def main():
         handed_slots_redirect(one, two)
         receipts_tell_of_lost_keys(two)
         strays_are_counted(cluster, one, two)
+        no_slot_is_in_doubt_without_in_sync(one)
         help_names_all_subcommands(one.server)
 
 

@@ -1,0 +1,213 @@
+#!/usr/bin/python3
+"""test_in_sync_moves.py [CASE ...] - write-quorum in-sync, while a slot moves key by key: the
+copies that an interrupted MIGRATE leaves at the target undo no acknowledged write."""
+import contextlib
+import itertools
+import os
+import select
+import signal
+import socket
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import harness  # noqa: E402
+import slot_writers  # noqa: E402
+from cluster_nodes import follow, process_of, started, three_vote  # noqa: E402
+
+NUMBERS = itertools.count(1)  # of slots; the target has slot 0
+EARLY_S = 0.3  # a reply that does not wait would have come
+# The ways in which a client makes a key vanish, by the name of that key.
+REMOVALS = {"deleted": lambda k: [("DEL", k)],
+            "popped": lambda k: [("LPOP", k)],
+            "expired": lambda k: [("PEXPIRE", k, 1)],
+            "in-multi": lambda k: [("MULTI",), ("UNLINK", k), ("EXEC",)],
+            "in-script": lambda k: [("EVAL", "return redis.call('DEL', KEYS[1])", 1, k)]}
+NAMES = [*REMOVALS, "stays"]
+
+
+def new_node():
+    return cluster.Node("--write-quorum", "in-sync", "--cluster-node-timeout", 5000)
+
+
+def in_sync(shard):
+    """Waits for that, and returns the nodes, the primary first."""
+    def all_are():
+        with contextlib.suppress(OSError, EOFError):
+            return all(n.info("replication").get("write_quorum_state") == "ok" for n in shard)
+        return False
+
+    harness.wait_for("all nodes are in sync", all_are)
+    return sorted(shard, key=lambda n: not n.leads())
+
+
+class Move:
+    """A new slot with a list for each of NAMES, which is marked as migrating."""
+
+    def __init__(self, source, replica, target):
+        self.source, self.replica, self.target = source, replica, target
+        self.slot = next(NUMBERS)
+        self.tag, = slot_writers.tags(self.slot, self.slot, 1)
+        self.keys = [self.tag + name for name in NAMES]
+        for key in self.keys:
+            harness.wait_for("a write", lambda k=key: source.ask("RPUSH", k, "old") == 1)
+        for node, word, other in (target, "IMPORTING", source), (source, "MIGRATING", target):
+            order = "CLUSTER", "SETSLOT", self.slot, word, other.id()
+            harness.wait_for(word, lambda n=node, o=order: n.ask(*o) == "OK")
+
+    def count(self, node):
+        return node.ask("CLUSTER", "COUNTKEYSINSLOT", self.slot)
+
+    @contextlib.contextmanager
+    def unanswered(self, timeout_ms=600000):
+        """Yields the client of a MIGRATE and its link. The target has the copies, but the link
+        drops its replies."""
+        with (socket.create_server(("127.0.0.1", 0)) as listener, self.source.connect() as c,
+              self.target.connect() as onward):
+            c.send("MIGRATE", *listener.getsockname(), "", 0, timeout_ms, "KEYS", *self.keys)
+
+            def have_arrived():
+                if select.select([link], [], [], 0)[0]:
+                    onward.send_raw(link.recv(1 << 16))
+                return self.count(self.target) == len(self.keys)
+
+            with listener.accept()[0] as link:
+                harness.wait_for("the copies", have_arrived)
+                yield c, link
+
+    def send(self, commands):
+        """The last reply. Repeats the commands after an error, as a client does."""
+        client, replies = slot_writers.client([self.source, self.replica, self.target]), []
+
+        def succeeds():
+            with contextlib.suppress(OSError, EOFError):
+                replies[:] = client.pipeline(self.slot, commands)
+                return not any(isinstance(r, harness.Error) for r in replies)
+            return False
+
+        with contextlib.closing(client):
+            harness.wait_for("a reply to %s" % commands, succeeds)
+        return replies[-1]
+
+    def check_removals(self):
+        for name, removal in REMOVALS.items():
+            self.send(removal(self.tag + name))
+        harness.wait_for("the expiry", lambda: self.send([("PTTL", self.tag + "expired")]) < 0)
+        left = [name for name in NAMES if self.send([("LLEN", self.tag + name)])]
+        assert left == ["stays"], left
+
+
+def migrate_times_out(move):
+    with move.unanswered(2000) as (c, _):
+        assert "IOERR" in c.read().text
+    move.check_removals()
+
+
+def the_link_breaks(move):
+    with move.unanswered() as (c, link):
+        link.close()
+        assert "IOERR" in c.read().text
+    move.check_removals()
+
+
+def the_tool_is_disconnected(move):
+    with move.unanswered() as (c, _):
+        assert move.source.command("CLIENT", "KILL", "%s:%d" % c.sock.getsockname()) == "OK"
+        move.check_removals()
+
+
+def the_worker_dies_and_the_next_try_fails(move):
+    with move.unanswered(2000) as (c, link):
+        os.kill(process_of(move.source, "kvstash worker"), signal.SIGKILL)
+        link.close()
+        assert "IOERR" in c.read().text
+    move.check_removals()
+
+
+def the_primary_shuts_down(move):
+    with move.unanswered():
+        move.source.end()
+        move.source.wait_end()
+    move.check_removals()
+    move.source.start()
+
+
+def both_nodes_restart(move):
+    with move.unanswered():
+        for node in move.replica, move.source:
+            node.kill_everything()
+    for node in move.source, move.replica:
+        node.start()
+    move.check_removals()
+
+
+def writes_wait_for_a_key_in_transit(move):
+    """The primary dies, so its replica does not know that those keys were in transit."""
+    with move.unanswered(), contextlib.ExitStack() as stack:
+        writers = {name: stack.enter_context(move.source.connect()) for name in REMOVALS}
+        for name, c in writers.items():
+            *before, last = REMOVALS[name](move.tag + name)
+            c.pipeline(before)
+            c.send(*last)
+        assert move.source.command("LLEN", move.tag + "deleted") == 1
+        assert not select.select([c.sock for c in writers.values()], [], [], EARLY_S)[0]
+        move.source.kill_everything()
+    move.check_removals()
+    move.source.start()
+
+
+def writes_fail_while_the_target_is_full(move):
+    since = len(move.source.read_log())
+    with move.unanswered() as (_, link), harness.settings({"maxmemory": 1}, move.target):
+        link.close()
+        with move.source.connect(timeout=harness.WAIT_S) as c:
+            assert c.command("DEL", move.tag + "deleted").text.startswith("TRYAGAIN")
+            assert c.command("LLEN", move.tag + "deleted") == 1
+        move.source.expect_logged("the move of slot %d was interrupted" % move.slot, since)
+    move.check_removals()
+
+
+def a_copy_does_not_arrive_after_the_timeout(move):
+    """The value fits into the source's socket, but not into that of the target."""
+    key, worker = move.tag + "stays", process_of(move.target, "kvstash worker")
+    assert move.source.command("RPUSH", key, os.urandom(600000)) == 2
+    agent = process_of(move.source, "kvstash-sentinel")  # it would send the key again
+    harness.stop_at_rest(worker)
+    harness.suspend(agent)
+    try:
+        reply = move.source.command("MIGRATE", "127.0.0.1", move.target.port, key, 0, 200)
+        assert "IOERR" in reply.text
+        os.kill(worker, signal.SIGCONT)
+        harness.wait_for("its link is closed", lambda: not any(
+            command in move.target.command("CLIENT", "LIST")
+            for command in (b"cmd=NULL", b"cmd=select", b"cmd=restore")))
+        assert move.count(move.target) == 0
+    finally:
+        for pid in worker, agent:
+            os.kill(pid, signal.SIGCONT)
+
+
+def a_sound_move_leaves_the_other_keys_alone(move):
+    assert move.source.command("MIGRATE", "127.0.0.1", move.target.port, move.keys[0], 0,
+                               60000) == "OK"
+    assert move.source.command("RPUSH", move.tag + "stays", "new") == 2
+    assert move.slot not in move.source.command("KVSTASH", "IN-DOUBT")
+    assert move.count(move.target) == 1
+
+
+def main():
+    with started(3, new_node) as (target, *shard):
+        assert target.ask("CLUSTER", "ADDSLOTS", 0) == "OK"
+        assert shard[0].ask("CLUSTER", "ADDSLOTSRANGE", 1, cluster.SLOTS - 1) == "OK"
+        follow(shard[1], shard[0])
+        for case in (migrate_times_out, the_link_breaks, the_tool_is_disconnected,
+                     the_worker_dies_and_the_next_try_fails, the_primary_shuts_down,
+                     both_nodes_restart, writes_wait_for_a_key_in_transit,
+                     writes_fail_while_the_target_is_full, a_copy_does_not_arrive_after_the_timeout,
+                     a_sound_move_leaves_the_other_keys_alone):
+            if case.__name__ in sys.argv or not sys.argv[1:]:
+                three_vote([target, *shard])
+                harness.case(case, Move(*in_sync(shard), target))
+
+
+harness.run(main)
