@@ -458,7 +458,7 @@ choose_target(const struct cmd *c, struct migration *m)
     decimal_read(cmd_arg(c, 2), cmd_arg_len(c, 2), &port);
     const struct cluster_node_sh *n = find_node(c->engine->map, host, port);
     m->node = n ? migrate_node(n) : 0;
-    m->remote.resets = n && awaited_count(c->engine) > 0; /* a late copy would undo writes */
+    m->remote.resets = awaited_count(c->engine) > 0; /* a late copy would undo writes */
     remote_secure(&m->remote, transport_to(c->engine, n, port), c->engine->tls, host);
 }
 
@@ -521,6 +521,15 @@ drop_answered(struct migration *m)
     m->answered = 0;
 }
 
+/* Does the key stay, while the other server may have a copy? It runs RESTORE also after it has
+ * refused AUTH or SELECT. */
+static bool
+leaves_copy(const struct migration *m, const struct options *o, const struct migrate_key *key,
+    bool is_error)
+{
+    return is_error ? key->left : m->refused || (o->copy && key->node != 0);
+}
+
 /* The answer in m->line. AGAIN: it is to be looked at again. */
 static enum exec_result
 take_answer(struct cmd *c, struct migration *m, const struct options *o)
@@ -544,7 +553,7 @@ take_answer(struct cmd *c, struct migration *m, const struct options *o)
         m->refused |= is_error;
         return EXEC_DONE;
     }
-    if (key.left && (is_error || m->refused))
+    if (key.arg != 0 && leaves_copy(m, o, &key, is_error))
         departure_doubt(c->engine, key.position);
     if (key.arg != 0 && (is_error || m->refused || o->copy || key.stays))
         departure_end(c->engine, key.position);

@@ -379,13 +379,14 @@ check_slot(const struct check_request *r)
 
 /* ---- under the command's locks --------------------------------------------------------------- */
 
-/* A key that comes back changes none that is here (key_is_outdated). */
 static enum in_doubt_write
 judge_write(const struct route *q)
 {
     const struct cmd *c = q->cmd;
-    if (!q->open || !(q->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) || (c->row->flags & CMD_ASKING))
+    if (!q->open || !(q->flags & (CMD_WRITE | CMD_MAY_REPLICATE)))
         return IN_DOUBT_RUNS;
+    if (c->row->flags & CMD_ASKING) /* it changes no key that the owner has (key_is_outdated) */
+        return in_doubt_is_late_copy(c) ? IN_DOUBT_FAILS : IN_DOUBT_RUNS;
     return in_doubt_judge(c->engine, q->slot, q->departs);
 }
 

@@ -1,6 +1,8 @@
 /* in_doubt.c - see in_doubt.h. */
 #include "replication/cluster/in_doubt.h"
 
+#include <poll.h>
+
 #include "lib/base/clock.h"
 #include "replication/replica/awaited.h"
 #include "runtime/exec/departure.h"
@@ -49,10 +51,21 @@ in_doubt_note_map(
     }
 }
 
+/* The agent's own attempts must not put off the time from which writes fail. */
 void
 in_doubt_note_key(const struct engine *e, uint64_t position)
 {
-    in_doubt_add(cluster_shared(e->control), shm_table_keyslot(position));
+    struct cluster_sh *s = cluster_shared(e->control);
+    if (!in_doubt_has(s, shm_table_keyslot(position)))
+        in_doubt_add(s, shm_table_keyslot(position));
+}
+
+/* A socket keeps what had arrived before the reset. A plain close gives no POLLHUP. */
+bool
+in_doubt_is_late_copy(const struct cmd *c)
+{
+    struct pollfd p = {.fd = c->session->fd};
+    return awaited_count(c->engine) > 0 && poll(&p, 1, 0) > 0 && (p.revents & (POLLHUP | POLLERR));
 }
 
 enum in_doubt_write

@@ -26,11 +26,14 @@ void in_doubt_note_map(
 /* The target may have a copy of the key at this position. Call it before the key's departure
  * ends. */
 void in_doubt_note_key(const struct engine *e, uint64_t position);
+/* Must this RESTORE-ASKING fail? MIGRATE resets its connection when it gives up. The key may have
+ * come on another connection since, and clients may have changed it. Needs the key's lock. */
+bool in_doubt_is_late_copy(const struct cmd *c);
 
 enum in_doubt_write {
     IN_DOUBT_RUNS,
     IN_DOUBT_WAITS,
-    IN_DOUBT_FAILS, /* the slot has been in doubt for CLUSTER_HANDOVER_MS */
+    IN_DOUBT_FAILS, /* the latest doubt is older than CLUSTER_HANDOVER_MS */
 };
 /* Decides about a write to keys that this node has in an open slot. Needs their locks. departs:
  * MIGRATE is sending one of them. */

@@ -16,8 +16,9 @@
  * A key is known by its position. Two keys that have the same one, or the same name in two
  * databases, are sent one after the other.
  *
- * Process: workers. Locks: all but departure_end need the key's shard; departure_begin and
- * departure_goes in a transaction. Crash: the keys stay on their way, and are marked as left behind. The
+ * Process: workers. Locks: all but departure_doubt and departure_end need the key's shard;
+ * departure_begin and departure_goes in a transaction.
+ * Crash: the keys stay on their way, and are marked as left behind. The
  * next owner of the process's place runs the client's MIGRATE again, which takes them over: it knows that
  * the other server may have their copies. If nobody does so for a while, because the client has gone too,
  * they are forgotten. Then the copies stay, and clients find the old value of a key that they delete here

@@ -57,7 +57,7 @@ WAIT(QUORUM, "quorum", 0,
 WAIT(FAILOVER, "failover", 0,
     "The server has just changed its role, or waits for its lease as primary.")
 WAIT(SLOT_MOVE, "slot_move", 0,
-    "The key's slot is being handed over to another node.")
+    "The key, or its slot, is being handed over to another node.")
 
 /* operators */
 WAIT(PAUSE, "pause", 0,

@@ -15,11 +15,16 @@
 
 #define KEYS 100          /* in one MIGRATE */
 #define WORDS (11 + KEYS) /* arguments of one MIGRATE */
-#define MIGRATE_MS "2000" /* MIGRATE's time-out */
 #define LEFT_MS 1000      /* a drain that nobody polls for so long is abandoned */
 #define DIGITS 16
 
 enum step { IDLE, MARKS, AWAITS_MAP, MOVES, DONE, FAILED };
+
+struct drain_options {
+    bool marks;     /* the drain opens the slot, and waits for the target to learn of that */
+    bool knows_tls; /* that server's MIGRATE supports TLS */
+    int timeout_ms; /* of MIGRATE */
+};
 
 struct drain {
     struct sentinel *sentinel;
@@ -27,11 +32,11 @@ struct drain {
     enum step step;
     int slot;
     char to[SENTINEL_ID + 1];
-    bool knows_tls;   /* that server's MIGRATE supports TLS */
-    uint64_t version; /* of the map that has the mark */
-    int64_t asked_ms; /* when a caller last polled */
-    unsigned moved;   /* keys that were migrated */
-    unsigned going;   /* keys in the pending MIGRATE */
+    struct drain_options options; /* of the caller that polled last */
+    uint64_t version;             /* of the map that has the mark */
+    int64_t asked_ms;             /* when a caller last polled */
+    unsigned moved;               /* keys that were migrated */
+    unsigned going;               /* keys in the pending MIGRATE */
     char why[160];
 };
 
@@ -80,7 +85,7 @@ moved(void *arg, const struct resp_value *v)
         ask_keys(d);
     } else {
         /* The target's agent may not know the mark yet; then the next turn tries again. */
-        drain_end(d, strstr(v->text, "MOVED ") ? AWAITS_MAP : FAILED, v->text);
+        drain_end(d, d->options.marks && strstr(v->text, "MOVED ") ? AWAITS_MAP : FAILED, v->text);
     }
 }
 
@@ -88,12 +93,13 @@ static void
 migrate(struct drain *d, const struct stored_node *to, const struct resp_value *keys)
 {
     const struct node *n = d->sentinel->node;
-    const char *words[WORDS] = {"MIGRATE", to->ip, NULL, "", "0", MIGRATE_MS, "REPLACE"};
+    char port[DIGITS], timeout[DIGITS];
+    const char *words[WORDS] = {"MIGRATE", to->ip, port, "", "0", timeout, "REPLACE"};
     size_t len[WORDS], count = 7;
-    char port[DIGITS];
-    bool tls = to->tls_port && ((d->sentinel->settings.tls_links && d->knows_tls) || !to->port);
+    bool tls = to->tls_port &&
+        ((d->sentinel->settings.tls_links && d->options.knows_tls) || !to->port);
     snprintf(port, sizeof port, "%d", tls ? to->tls_port : to->port);
-    words[2] = port;
+    snprintf(timeout, sizeof timeout, "%d", d->options.timeout_ms);
     if (n->password)
         words[count++] = n->user ? "AUTH2" : "AUTH";
     if (n->password && n->user)
@@ -161,13 +167,13 @@ marked(struct sentinel *s, void *arg, const char *wrong)
 }
 
 static void
-drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to, bool marks)
+drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to)
 {
     d->slot = slot;
     snprintf(d->to, sizeof d->to, "%s", to);
     d->moved = 0;
     d->step = MARKS;
-    if (marks)
+    if (d->options.marks)
         map_edit_guarded(s, node_own_group(s), mark, marked, d);
     else
         marked(s, d, NULL);
@@ -177,7 +183,7 @@ drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to, bool 
 
 static enum request_result
 drain_step(
-    struct sentinel *s, int slot, const char *to, bool knows_tls, bool marks, const char **why)
+    struct sentinel *s, int slot, const char *to, struct drain_options options, const char **why)
 {
     struct drain *d = s->node->drain;
     bool other = d->step != IDLE && (d->slot != slot || strcmp(d->to, to) != 0);
@@ -186,10 +192,10 @@ drain_step(
     if (other)
         drain_end(d, IDLE, "");
     d->asked_ms = clock_ms();
-    d->knows_tls = knows_tls;
+    d->options = options;
     /* SETSLOT STABLE may have removed the mark, and the target accepts no key without it. */
     if (d->step == IDLE || (d->step == AWAITS_MAP && !stored_map_migrates_to(&s->node->map, slot)))
-        drain_begin(s, d, slot, to, marks);
+        drain_begin(s, d, slot, to);
     if (d->step == AWAITS_MAP && own_server_has_map(s, d->version)) {
         d->step = MOVES;
         d->peer = node_connect(s, &s->node->server, s->settings.tls_server,
@@ -207,12 +213,15 @@ drain_step(
 enum request_result
 drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
 {
-    return drain_step(s, slot, to, knows_tls, true, why);
+    const struct drain_options options = {
+        .marks = true, .knows_tls = knows_tls, .timeout_ms = DRAIN_TIMEOUT_MS};
+    return drain_step(s, slot, to, options, why);
 }
 
 enum request_result
-drain_marked_slot(struct sentinel *s, int slot, const char *to, const char **why)
+drain_marked_slot(struct sentinel *s, int slot, const char *to, int timeout_ms, const char **why)
 {
     xassert(stored_map_migrates_to(&s->node->map, slot));
-    return drain_step(s, slot, to, true, false, why);
+    const struct drain_options options = {.knows_tls = true, .timeout_ms = timeout_ms};
+    return drain_step(s, slot, to, options, why);
 }

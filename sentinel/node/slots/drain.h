@@ -20,6 +20,8 @@
 
 #include "sentinel/node/tasks/agent_request.h"
 
+#define DRAIN_TIMEOUT_MS 2000 /* of MIGRATE */
+
 void drain_open(struct sentinel *s);
 void drain_close(struct sentinel *s);
 /* Call this until it is done, or refused with *why. It drains one slot at a time, and others wait.
@@ -27,8 +29,8 @@ void drain_close(struct sentinel *s);
 enum request_result drain_slot(
     struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why);
 /* The same for a slot that is marked as migrating to `to`. It needs no etcd, and never opens a slot
- * again that somebody has closed. */
+ * again that somebody has closed. timeout_ms: of MIGRATE. */
 enum request_result drain_marked_slot(
-    struct sentinel *s, int slot, const char *to, const char **why);
+    struct sentinel *s, int slot, const char *to, int timeout_ms, const char **why);
 
 #endif

@@ -46,7 +46,7 @@ def strays_are_counted(cluster, one, two):
     assert two.server.command("KVSTASH", "STRAYS", "0-10") == [0, b""]
 
 
-def no_slot_is_in_doubt_without_in_sync(one):
+def no_slot_is_in_doubt_at_first(one):
     assert one.server.command("KVSTASH", "IN-DOUBT") == []
 
 
@@ -179,7 +179,7 @@ def main():
         handed_slots_redirect(one, two)
         receipts_tell_of_lost_keys(two)
         strays_are_counted(cluster, one, two)
-        no_slot_is_in_doubt_without_in_sync(one)
+        no_slot_is_in_doubt_at_first(one)
         help_names_all_subcommands(one.server)
 
 

@@ -58,6 +58,10 @@ class Move:
     def count(self, node):
         return node.ask("CLUSTER", "COUNTKEYSINSLOT", self.slot)
 
+    def migrate(self, timeout_ms, *words):
+        return self.source.command("MIGRATE", "127.0.0.1", self.target.port, "", 0, timeout_ms,
+                                   *words)
+
     @contextlib.contextmanager
     def unanswered(self, timeout_ms=600000):
         """Yields the client of a MIGRATE and its link. The target has the copies, but the link
@@ -93,6 +97,9 @@ class Move:
         for name, removal in REMOVALS.items():
             self.send(removal(self.tag + name))
         harness.wait_for("the expiry", lambda: self.send([("PTTL", self.tag + "expired")]) < 0)
+        target = self.target.id()
+        harness.wait_for("the end of the move", lambda: self.target.ask(
+            "CLUSTER", "SETSLOT", self.slot, "NODE", target) == "OK")
         left = [name for name in NAMES if self.send([("LLEN", self.tag + name)])]
         assert left == ["stays"], left
 
@@ -121,6 +128,26 @@ def the_worker_dies_and_the_next_try_fails(move):
         os.kill(process_of(move.source, "kvstash worker"), signal.SIGKILL)
         link.close()
         assert "IOERR" in c.read().text
+    move.check_removals()
+
+
+def the_target_refuses_only_the_login(move):
+    reply = move.migrate(60000, "AUTH", "needless", "KEYS", *move.keys)
+    assert "AUTH" in reply.text, reply
+    move.check_removals()
+
+
+def the_tool_only_copies(move):
+    assert move.migrate(60000, "COPY", "KEYS", *move.keys) == "OK"
+    move.check_removals()
+
+
+def the_primary_upgrades_in_place(move):
+    """It waits for MIGRATE for some seconds, and then goes on."""
+    since = len(move.source.read_log())
+    with move.unanswered():
+        move.source.process.send_signal(signal.SIGUSR2)
+        move.source.expect_logged("Ready to accept connections", since)
     move.check_removals()
 
 
@@ -156,43 +183,62 @@ def writes_wait_for_a_key_in_transit(move):
     move.source.start()
 
 
-def writes_fail_while_the_target_is_full(move):
+def expect_refusal(move, link):
     since = len(move.source.read_log())
+    link.close()
+    with move.source.connect(timeout=harness.WAIT_S) as c:
+        assert c.command("DEL", move.tag + "deleted").text.startswith("TRYAGAIN")
+        assert c.command("LLEN", move.tag + "deleted") == 1
+    move.source.expect_logged("the move of slot %d was interrupted" % move.slot, since)
+
+
+def writes_fail_while_the_target_is_full(move):
     with move.unanswered() as (_, link), harness.settings({"maxmemory": 1}, move.target):
-        link.close()
-        with move.source.connect(timeout=harness.WAIT_S) as c:
-            assert c.command("DEL", move.tag + "deleted").text.startswith("TRYAGAIN")
-            assert c.command("LLEN", move.tag + "deleted") == 1
-        move.source.expect_logged("the move of slot %d was interrupted" % move.slot, since)
+        expect_refusal(move, link)
+    move.check_removals()
+
+
+def writes_fail_while_the_target_is_silent(move):
+    with move.unanswered() as (_, link):
+        assert move.target.command("CLIENT", "PAUSE", 600000, "WRITE") == "OK"
+        expect_refusal(move, link)
+        assert move.target.command("CLIENT", "UNPAUSE") == "OK"
     move.check_removals()
 
 
 def a_copy_does_not_arrive_after_the_timeout(move):
-    """The value fits into the source's socket, but not into that of the target."""
-    key, worker = move.tag + "stays", process_of(move.target, "kvstash worker")
-    assert move.source.command("RPUSH", key, os.urandom(600000)) == 2
     agent = process_of(move.source, "kvstash-sentinel")  # it would send the key again
-    harness.stop_at_rest(worker)
+    before = move.target.info("clients")["connected_clients"]
+    assert move.target.command("CLIENT", "PAUSE", 600000, "WRITE") == "OK"
     harness.suspend(agent)
     try:
-        reply = move.source.command("MIGRATE", "127.0.0.1", move.target.port, key, 0, 200)
-        assert "IOERR" in reply.text
-        os.kill(worker, signal.SIGCONT)
-        harness.wait_for("its link is closed", lambda: not any(
-            command in move.target.command("CLIENT", "LIST")
-            for command in (b"cmd=NULL", b"cmd=select", b"cmd=restore")))
+        assert "IOERR" in move.migrate(200, "KEYS", move.keys[0]).text
+        assert move.target.command("CLIENT", "UNPAUSE") == "OK"
+        harness.wait_for("its link is closed", lambda: int(
+            move.target.info("clients")["connected_clients"]) <= int(before))
         assert move.count(move.target) == 0
     finally:
-        for pid in worker, agent:
-            os.kill(pid, signal.SIGCONT)
+        os.kill(agent, signal.SIGCONT)
+    move.check_removals()
 
 
 def a_sound_move_leaves_the_other_keys_alone(move):
-    assert move.source.command("MIGRATE", "127.0.0.1", move.target.port, move.keys[0], 0,
-                               60000) == "OK"
+    assert move.migrate(60000, "KEYS", move.keys[0]) == "OK"
     assert move.source.command("RPUSH", move.tag + "stays", "new") == 2
     assert move.slot not in move.source.command("KVSTASH", "IN-DOUBT")
     assert move.count(move.target) == 1
+
+
+def without_the_option_the_keys_stay(move):
+    with harness.settings({"write-quorum": 1}, move.source, move.replica):
+        harness.wait_for("no list",
+                         lambda: "write_quorum_state" not in move.source.info("replication"))
+        with move.unanswered() as (c, link):
+            assert move.source.command("RPUSH", move.tag + "stays", "in transit") == 2
+            link.close()
+            assert "IOERR" in c.read().text
+        assert move.source.command("RPUSH", move.tag + "stays", "afterwards") == 3
+        assert move.source.command("KVSTASH", "IN-DOUBT") == []
 
 
 def main():
@@ -201,10 +247,12 @@ def main():
         assert shard[0].ask("CLUSTER", "ADDSLOTSRANGE", 1, cluster.SLOTS - 1) == "OK"
         follow(shard[1], shard[0])
         for case in (migrate_times_out, the_link_breaks, the_tool_is_disconnected,
-                     the_worker_dies_and_the_next_try_fails, the_primary_shuts_down,
-                     both_nodes_restart, writes_wait_for_a_key_in_transit,
-                     writes_fail_while_the_target_is_full, a_copy_does_not_arrive_after_the_timeout,
-                     a_sound_move_leaves_the_other_keys_alone):
+                     the_worker_dies_and_the_next_try_fails, the_target_refuses_only_the_login,
+                     the_tool_only_copies, the_primary_upgrades_in_place, the_primary_shuts_down,
+                     both_nodes_restart, writes_fail_while_the_target_is_full,
+                     writes_wait_for_a_key_in_transit, writes_fail_while_the_target_is_silent,
+                     a_copy_does_not_arrive_after_the_timeout,
+                     a_sound_move_leaves_the_other_keys_alone, without_the_option_the_keys_stay):
             if case.__name__ in sys.argv or not sys.argv[1:]:
                 three_vote([target, *shard])
                 harness.case(case, Move(*in_sync(shard), target))
