@@ -21,6 +21,8 @@
 #include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 
+#define CLUSTER_DOUBT_BITS 32u /* slots in a word of in_doubt */
+
 struct cluster_sh {
     _Atomic uint64_t now; /* C: map[now % 2] is current; 0: there is none */
     /* C: 1: the client that began a handover has disconnected (handover.h) */
@@ -33,8 +35,8 @@ struct cluster_sh {
     struct slot_set elsewhere;
     _Atomic uint32_t awaits_deletions;
     /* C: a bit for each slot in doubt (in_doubt.h), which counts only while the slot migrates; and
-     * the monotonic time at which the last bit was set */
-    _Atomic uint64_t in_doubt[CLUSTER_SLOTS / 64];
+     * the monotonic time at which the last doubt began */
+    _Atomic uint64_t in_doubt[CLUSTER_SLOTS / CLUSTER_DOUBT_BITS];
     _Atomic int64_t in_doubt_ms;
     struct {
         _Atomic uint64_t parts, bytes, retries, failures;

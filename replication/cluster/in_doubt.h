@@ -1,24 +1,27 @@
-/* in_doubt.h - with write-quorum in-sync, no client changes a key that may have a copy at the target
- * of a move key by key.
+/* in_doubt.h - with write-quorum in-sync, no client changes a key that may have a copy at the
+ * target of a move key by key.
  *
  * If MIGRATE is interrupted, its copies stay at the target. The owner redirects clients there once
- * it no longer has the key, so a copy would undo an acknowledged deletion or expiry. Writes to a key
- * therefore wait while MIGRATE sends it. If MIGRATE gets no answer, its slot is in doubt. So is each
- * migrating slot after a start or a promotion, because nobody knows which keys were in transit.
+ * it no longer has the key, so a copy would undo an acknowledged deletion or expiry. Writes to a
+ * key therefore wait while MIGRATE sends it. If MIGRATE gets no answer, its slot is in doubt. So is
+ * each migrating slot after a start or a promotion: nobody knows which keys were in transit.
  *
- * Writes to the owner's keys of such a slot wait until the agent has moved them to the target
- * (sentinel/node/slots/in_doubt_slots.h). The agent asks:
+ * Writes to the owner's keys of such a slot wait until its agent has migrated those keys that the
+ * target has too (sentinel/node/slots/in_doubt_slots.h). The agent sends:
  *
- *     KVSTASH IN-DOUBT     the slots in doubt that have keys here; none without in-sync
+ *     KVSTASH IN-DOUBT              a slot and a stamp for each slot in doubt that has keys here
+ *     KVSTASH IMPORTED slot cursor  to the target: a scan of the slot, which replies as SCAN does
+ *     KVSTASH IN-DOUBT slot stamp   1: the doubt has ended. 0: another MIGRATE has failed since
  *
- * Process: workers; the master at an upgrade. Locks: none. Crash: a slot may stay in doubt.
+ * Process: workers; the master at an upgrade. Locks: the slot's shard, for the scan. Crash: a slot
+ * may stay in doubt.
  */
 #ifndef KVSTASH_CLUSTER_IN_DOUBT_H
 #define KVSTASH_CLUSTER_IN_DOUBT_H
 
 #include "replication/cluster/cluster.h"
 
-command_fn cmd_kvstash_in_doubt;
+command_fn cmd_kvstash_in_doubt, cmd_kvstash_imported;
 
 /* Call this before `new` becomes the current map. old: the current one, or NULL. */
 void in_doubt_note_map(
@@ -26,6 +29,7 @@ void in_doubt_note_map(
 /* The target may have a copy of the key at this position. Call it before the key's departure
  * ends. */
 void in_doubt_note_key(const struct engine *e, uint64_t position);
+
 /* Must this RESTORE-ASKING fail? MIGRATE resets its connection when it gives up. The key may have
  * come on another connection since, and clients may have changed it. Needs the key's lock. */
 bool in_doubt_is_late_copy(const struct cmd *c);

@@ -40,6 +40,7 @@
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/part.h"
 #include "runtime/server/refusals.h"
+#include "runtime/server/wait_event.h"
 #include "shm/shm_crash.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/index/shm_read.h"
@@ -550,7 +551,9 @@ finish_try(struct cmd *c, enum exec_result result)
         result = run_with_more(c);
     if (result == EXEC_AGAIN && c->engine->exec.has_room)
         result = run_with_room(c);
-    bool waits_for_lock = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK;
+    /* Long commands must not queue behind a write that waits for another node. */
+    bool waits_for_lock = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK &&
+        c->engine->exec.wait != WAIT_SLOT_MOVE;
     const char *busy = waits_for_lock ? script_busy_answer(c) : NULL;
     if (result == EXEC_AGAIN)
         rerun_undone(c);

@@ -7,24 +7,17 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
-#include "lib/base/xassert.h"
 #include "sentinel/need.h"
 #include "sentinel/node/own_server.h"
 #include "sentinel/node/map_edit.h"
 #include "sentinel/node/node_primaries.h"
 
 #define KEYS 100          /* in one MIGRATE */
-#define WORDS (11 + KEYS) /* arguments of one MIGRATE */
+#define MIGRATE_MS "2000" /* MIGRATE's time-out */
 #define LEFT_MS 1000      /* a drain that nobody polls for so long is abandoned */
 #define DIGITS 16
 
 enum step { IDLE, MARKS, AWAITS_MAP, MOVES, DONE, FAILED };
-
-struct drain_options {
-    bool marks;     /* the drain opens the slot, and waits for the target to learn of that */
-    bool knows_tls; /* that server's MIGRATE supports TLS */
-    int timeout_ms; /* of MIGRATE */
-};
 
 struct drain {
     struct sentinel *sentinel;
@@ -32,11 +25,11 @@ struct drain {
     enum step step;
     int slot;
     char to[SENTINEL_ID + 1];
-    struct drain_options options; /* of the caller that polled last */
-    uint64_t version;             /* of the map that has the mark */
-    int64_t asked_ms;             /* when a caller last polled */
-    unsigned moved;               /* keys that were migrated */
-    unsigned going;               /* keys in the pending MIGRATE */
+    bool knows_tls;   /* that server's MIGRATE supports TLS */
+    uint64_t version; /* of the map that has the mark */
+    int64_t asked_ms; /* when a caller last polled */
+    unsigned moved;   /* keys that were migrated */
+    unsigned going;   /* keys in the pending MIGRATE */
     char why[160];
 };
 
@@ -63,7 +56,8 @@ drain_end(struct drain *d, enum step step, const char *why)
     d->peer = NULL;
     d->step = step;
     if (step == DONE && d->moved > 0)
-        log_notice("slot %d: its remaining %u keys were migrated to the target", d->slot, d->moved);
+        log_notice("handing over slot %d: its remaining %u keys were migrated to the new owner",
+            d->slot, d->moved);
 }
 
 /* ---- 2. the keys ----------------------------------------------------------------------------- */
@@ -85,36 +79,49 @@ moved(void *arg, const struct resp_value *v)
         ask_keys(d);
     } else {
         /* The target's agent may not know the mark yet; then the next turn tries again. */
-        drain_end(d, d->options.marks && strstr(v->text, "MOVED ") ? AWAITS_MAP : FAILED, v->text);
+        drain_end(d, strstr(v->text, "MOVED ") ? AWAITS_MAP : FAILED, v->text);
     }
+}
+
+void
+drain_send_migrate(const struct sentinel *s, struct peer *own, peer_answer *answer, void *arg,
+    const struct drain_migrate *m)
+{
+    const struct node *n = s->node;
+    const struct stored_node *to = m->to;
+    const bool tls = to->tls_port && ((s->settings.tls_links && m->knows_tls) || !to->port);
+    char port[DIGITS];
+    snprintf(port, sizeof port, "%d", tls ? to->tls_port : to->port);
+    const char *const options[] = {"MIGRATE", to->ip, port, "", "0", m->timeout_ms, "REPLACE",
+        !n->password  ? NULL
+            : n->user ? "AUTH2"
+                      : "AUTH",
+        n->password ? n->user : NULL, n->password, "KEYS"};
+    const size_t option_count = sizeof options / sizeof *options;
+    const char **words = need((option_count + m->keys->count) * sizeof *words);
+    size_t *len = need((option_count + m->keys->count) * sizeof *len), count = 0;
+    for (size_t i = 0; i < option_count; i++) {
+        if (!options[i])
+            continue;
+        words[count] = options[i];
+        len[count++] = strlen(options[i]);
+    }
+    for (size_t i = 0; i < m->keys->count; i++) {
+        words[count] = m->keys->child[i].text;
+        len[count++] = m->keys->child[i].len;
+    }
+    peer_ask_words(own, answer, arg, (unsigned)count, words, len);
+    free(len);
+    free(words);
 }
 
 static void
 migrate(struct drain *d, const struct stored_node *to, const struct resp_value *keys)
 {
-    const struct node *n = d->sentinel->node;
-    char port[DIGITS], timeout[DIGITS];
-    const char *words[WORDS] = {"MIGRATE", to->ip, port, "", "0", timeout, "REPLACE"};
-    size_t len[WORDS], count = 7;
-    bool tls = to->tls_port &&
-        ((d->sentinel->settings.tls_links && d->options.knows_tls) || !to->port);
-    snprintf(port, sizeof port, "%d", tls ? to->tls_port : to->port);
-    snprintf(timeout, sizeof timeout, "%d", d->options.timeout_ms);
-    if (n->password)
-        words[count++] = n->user ? "AUTH2" : "AUTH";
-    if (n->password && n->user)
-        words[count++] = n->user;
-    if (n->password)
-        words[count++] = n->password;
-    words[count++] = "KEYS";
-    for (size_t i = 0; i < count; i++)
-        len[i] = strlen(words[i]);
-    for (size_t i = 0; i < keys->count && i < KEYS; i++, count++) {
-        words[count] = keys->child[i].text;
-        len[count] = keys->child[i].len;
-    }
     d->going = (unsigned)keys->count;
-    peer_ask_words(d->peer, moved, d, (unsigned)count, words, len);
+    drain_send_migrate(d->sentinel, d->peer, moved, d,
+        &(struct drain_migrate){
+            .to = to, .keys = keys, .timeout_ms = MIGRATE_MS, .knows_tls = d->knows_tls});
 }
 
 static void
@@ -173,17 +180,13 @@ drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to)
     snprintf(d->to, sizeof d->to, "%s", to);
     d->moved = 0;
     d->step = MARKS;
-    if (d->options.marks)
-        map_edit_guarded(s, node_own_group(s), mark, marked, d);
-    else
-        marked(s, d, NULL);
+    map_edit_guarded(s, node_own_group(s), mark, marked, d);
 }
 
-/* ---- the entry points ------------------------------------------------------------------------ */
+/* ---- the entry point ------------------------------------------------------------------------- */
 
-static enum request_result
-drain_step(
-    struct sentinel *s, int slot, const char *to, struct drain_options options, const char **why)
+enum request_result
+drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
 {
     struct drain *d = s->node->drain;
     bool other = d->step != IDLE && (d->slot != slot || strcmp(d->to, to) != 0);
@@ -192,7 +195,7 @@ drain_step(
     if (other)
         drain_end(d, IDLE, "");
     d->asked_ms = clock_ms();
-    d->options = options;
+    d->knows_tls = knows_tls;
     /* SETSLOT STABLE may have removed the mark, and the target accepts no key without it. */
     if (d->step == IDLE || (d->step == AWAITS_MAP && !stored_map_migrates_to(&s->node->map, slot)))
         drain_begin(s, d, slot, to);
@@ -208,20 +211,4 @@ drain_step(
     *why = d->why;
     d->step = IDLE;
     return result;
-}
-
-enum request_result
-drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
-{
-    const struct drain_options options = {
-        .marks = true, .knows_tls = knows_tls, .timeout_ms = DRAIN_TIMEOUT_MS};
-    return drain_step(s, slot, to, options, why);
-}
-
-enum request_result
-drain_marked_slot(struct sentinel *s, int slot, const char *to, int timeout_ms, const char **why)
-{
-    xassert(stored_map_migrates_to(&s->node->map, slot));
-    const struct drain_options options = {.knows_tls = true, .timeout_ms = timeout_ms};
-    return drain_step(s, slot, to, options, why);
 }

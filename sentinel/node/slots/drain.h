@@ -19,8 +19,7 @@
 #define KVSTASH_SENTINEL_DRAIN_H
 
 #include "sentinel/node/tasks/agent_request.h"
-
-#define DRAIN_TIMEOUT_MS 2000 /* of MIGRATE */
+#include "sentinel/peer.h"
 
 void drain_open(struct sentinel *s);
 void drain_close(struct sentinel *s);
@@ -28,9 +27,16 @@ void drain_close(struct sentinel *s);
  * knows_tls: MIGRATE of this node's server supports TLS; that of 6b70a199 does not. */
 enum request_result drain_slot(
     struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why);
-/* The same for a slot that is marked as migrating to `to`. It needs no etcd, and never opens a slot
- * again that somebody has closed. timeout_ms: of MIGRATE. */
-enum request_result drain_marked_slot(
-    struct sentinel *s, int slot, const char *to, int timeout_ms, const char **why);
+
+/* One MIGRATE with REPLACE. All fields are borrowed for the call. */
+struct drain_migrate {
+    const struct stored_node *to;
+    const struct resp_value *keys; /* an array of names */
+    const char *timeout_ms;
+    bool knows_tls; /* as above */
+};
+/* Sends it to this node's server over `own`. */
+void drain_send_migrate(const struct sentinel *s, struct peer *own, peer_answer *answer, void *arg,
+    const struct drain_migrate *m);
 
 #endif

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The subcommands that only sentinels, agents and other nodes send, each by itself. Released
 versions send them too, so their replies must stay as they are."""
+import itertools
 import os
 import struct
 import sys
@@ -46,8 +47,23 @@ def strays_are_counted(cluster, one, two):
     assert two.server.command("KVSTASH", "STRAYS", "0-10") == [0, b""]
 
 
-def no_slot_is_in_doubt_at_first(one):
-    assert one.server.command("KVSTASH", "IN-DOUBT") == []
+def imported_keys_are_scanned(cluster, one, two):
+    for slot in 0, 16383:
+        source, target = (one, two) if cluster.owner[slot] is one else (two, one)
+        error(target.server.command("KVSTASH", "IMPORTED", slot, 0),
+              "TRYAGAIN This node is not a primary that imports the slot")
+        source.moves[slot], target.moves[slot] = target, source
+        cluster.tell()
+        tag = next(tag for tag in map("{{{}}}".format, itertools.count()) if key_slot(tag) == slot)
+        keys = [b"%s%d" % (tag.encode(), n) for n in range(1200)]
+        with target.server.connect() as c:
+            c.pipeline([words for key in keys for words in (("ASKING",), ("SET", key, 1))])
+            steps = [c.command("KVSTASH", "IMPORTED", slot, 0)]
+            while steps[-1][0] != b"0":
+                steps.append(c.command("KVSTASH", "IMPORTED", slot, steps[-1][0]))
+            assert len(steps) > 1 and {key for _, some in steps for key in some} == set(keys)
+            error(c.command("KVSTASH", "IMPORTED", slot, 1 << 50), "ERR Invalid cursor")
+        assert source.server.command("KVSTASH", "IN-DOUBT") == []
 
 
 def a_shard_message_stays_on_the_node(one):
@@ -179,7 +195,7 @@ def main():
         handed_slots_redirect(one, two)
         receipts_tell_of_lost_keys(two)
         strays_are_counted(cluster, one, two)
-        no_slot_is_in_doubt_at_first(one)
+        imported_keys_are_scanned(cluster, one, two)
         help_names_all_subcommands(one.server)
 
 

@@ -66,6 +66,7 @@ class Move:
     def unanswered(self, timeout_ms=600000):
         """Yields the client of a MIGRATE and its link. The target has the copies, but the link
         drops its replies."""
+        expected = self.count(self.target) + len(self.keys)
         with (socket.create_server(("127.0.0.1", 0)) as listener, self.source.connect() as c,
               self.target.connect() as onward):
             c.send("MIGRATE", *listener.getsockname(), "", 0, timeout_ms, "KEYS", *self.keys)
@@ -73,7 +74,7 @@ class Move:
             def have_arrived():
                 if select.select([link], [], [], 0)[0]:
                     onward.send_raw(link.recv(1 << 16))
-                return self.count(self.target) == len(self.keys)
+                return self.count(self.target) == expected
 
             with listener.accept()[0] as link:
                 harness.wait_for("the copies", have_arrived)
@@ -229,6 +230,33 @@ def a_sound_move_leaves_the_other_keys_alone(move):
     assert move.count(move.target) == 1
 
 
+def only_keys_in_transit_move(move):
+    """The target has more keys than one step of the scan."""
+    with move.target.connect() as c:
+        assert set(c.pipeline([words for n in range(3000) for words in (
+            ("ASKING",), ("SET", move.tag + str(n), "moved"))])) == {"OK"}
+    stays = move.keys.pop()
+    with move.unanswered() as (_, link):
+        link.close()
+    assert move.send([("RPUSH", stays, "new")]) == 2
+    harness.wait_for("no doubt", lambda: not move.source.command("KVSTASH", "IN-DOUBT"))
+    assert move.source.command("CLUSTER", "GETKEYSINSLOT", move.slot, 9) == [stays.encode()]
+    move.check_removals()
+
+
+def a_later_doubt_is_not_ended(move):
+    agent = process_of(move.source, "kvstash-sentinel")
+    harness.suspend(agent)
+    try:
+        assert move.migrate(60000, "COPY", "KEYS", move.keys[0]) == "OK"
+        slot, stamp = move.source.command("KVSTASH", "IN-DOUBT")
+        assert move.migrate(60000, "COPY", "KEYS", move.keys[1]) == "OK"
+        assert move.source.command("KVSTASH", "IN-DOUBT", slot, stamp) == 0
+    finally:
+        os.kill(agent, signal.SIGCONT)
+    move.check_removals()
+
+
 def without_the_option_the_keys_stay(move):
     with harness.settings({"write-quorum": 1}, move.source, move.replica):
         harness.wait_for("no list",
@@ -251,7 +279,8 @@ def main():
                      the_tool_only_copies, the_primary_upgrades_in_place, the_primary_shuts_down,
                      both_nodes_restart, writes_fail_while_the_target_is_full,
                      writes_wait_for_a_key_in_transit, writes_fail_while_the_target_is_silent,
-                     a_copy_does_not_arrive_after_the_timeout,
+                     a_copy_does_not_arrive_after_the_timeout, only_keys_in_transit_move,
+                     a_later_doubt_is_not_ended,
                      a_sound_move_leaves_the_other_keys_alone, without_the_option_the_keys_stay):
             if case.__name__ in sys.argv or not sys.argv[1:]:
                 three_vote([target, *shard])
