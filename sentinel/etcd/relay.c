@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -218,6 +219,13 @@ reached(struct wire *w)
     flow(r);
 }
 
+static bool
+has_hung_up(const struct wire *w)
+{
+    struct pollfd p = {.fd = w->io.fd};
+    return poll(&p, 1, 0) == 1 && (p.revents & POLLHUP);
+}
+
 /* Only the answer to the last command counts: a sentinel without a password refuses AUTH. */
 static void
 take_answers(struct wire *w)
@@ -236,6 +244,12 @@ take_answers(struct wire *w)
     }
     if (r->other.wire.tls) {
         reached(w);
+        return;
+    }
+    /* On a busy machine the request has often timed out by now, and its handshake would make the
+     * next one late too. The relay must not end earlier: only `fail` finds a better address. */
+    if (has_hung_up(&r->etcd.wire)) {
+        relay_destroy(r);
         return;
     }
     set_state(r, RELAY_HANDSHAKE);
