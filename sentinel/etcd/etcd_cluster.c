@@ -19,6 +19,7 @@
 #include "sentinel/etcd/etcd_discovery.h"
 #include "sentinel/etcd/etcd_advert.h"
 #include "sentinel/etcd/etcd_transport.h"
+#include "sentinel/etcd/legacy_ports.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
 #include "sentinel/groups/identity.h"
@@ -359,6 +360,7 @@ count_voters(void *arg, long status, const json_t *answer, const char *why)
         own |= votes && name && strcmp(name, e->process.name) == 0;
         n += votes;
     }
+    legacy_ports_take_members(arg, all);
     e->voters = own ? n : 0;
     e->has_voted = own;
     if (e->voters != had)

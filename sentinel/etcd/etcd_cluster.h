@@ -57,7 +57,8 @@ struct etcd_cluster {
     int64_t added_ms;  /* when the learner was added, or this process started */
     bool is_late;      /* the learner has waited too long for its vote */
     int64_t relays_ms; /* since when all sentinels use relays; 0: not yet */
-    bool reaches;      /* all members have answered over relays */
+    bool has_listed;   /* the local member has listed the members to this process */
+    bool reaches;      /* all members have answered over relays, or none has ports */
     bool busy;         /* a request is in flight */
     void (*next)(struct sentinel *s, const json_t *list); /* callback of etcd_members_list */
     bool leaves;                    /* the local member is to leave (etcd_members_leave) */

@@ -43,10 +43,23 @@ all_relay(const struct sentinel *s)
 }
 
 void
+legacy_ports_take_members(struct sentinel *s, const json_t *list)
+{
+    etcd_of(s)->has_listed = true;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *urls = json_object_get(json_array_get(list, i), "peerURLs");
+        const char *url = json_string_value(json_array_get(urls, 0)) ?: "";
+        if (strncmp(url, "https:", strlen("https:")) == 0)
+            return;
+    }
+    etcd_of(s)->reaches = true;
+}
+
+void
 legacy_ports_try_without(struct sentinel *s)
 {
     struct etcd_cluster *e = etcd_of(s);
-    if (e->reaches || !all_relay(s)) {
+    if (e->reaches || !e->has_listed || !all_relay(s)) {
         e->relays_ms = 0;
         return;
     }

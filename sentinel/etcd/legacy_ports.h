@@ -11,6 +11,7 @@
 #ifndef KVSTASH_SENTINEL_ETCD_LEGACY_PORTS_H
 #define KVSTASH_SENTINEL_ETCD_LEGACY_PORTS_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 #include "sentinel/sentinel.h"
@@ -18,6 +19,9 @@
 /* Does a new member need ports? A sentinel that is known only from the configuration file does not
  * count: its version is unknown, and in a group without old sentinels the ports may be closed. */
 bool legacy_ports_are_needed(const struct sentinel *s);
+/* Takes etcd's list of its members. If none has ports, legacy_ports_try_without polls nobody: each
+ * poll that times out costs a TLS handshake, which a busy machine cannot afford after a restart. */
+void legacy_ports_take_members(struct sentinel *s, const json_t *list);
 /* Polls all members over relays until all have answered; etcd_advert.h publishes the result. A
  * sentinel with a member calls it every second. */
 void legacy_ports_try_without(struct sentinel *s);

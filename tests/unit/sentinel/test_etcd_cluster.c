@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/etcd/etcd_advert.h"
+#include "sentinel/etcd/legacy_ports.h"
 #include "sentinel/groups/consensus.h"
 
 #define PORT 26379 /* nobody listens there: it names the engine's folder */
@@ -135,4 +136,28 @@ Test(engine, each_copy_gets_its_time_to_yield)
     e->duplicate_seen_ms -= LONG_MS;
     hear_twin();
     cr_expect_not(e->needs_new_id);
+}
+
+/* Does the sentinel poll etcd's members, when it has learned that one has this peer URL? */
+static bool
+polls_members(const char *url)
+{
+    json_t *list = json_pack("[{s:[s]}, {s:[s]}]", "peerURLs", "unix://a:1", "peerURLs", url);
+    legacy_ports_try_without(&s);
+    legacy_ports_take_members(&s, list);
+    legacy_ports_try_without(&s);
+    json_decref(list);
+    return s.members != NULL;
+}
+
+Test(engine, members_without_ports_are_not_polled)
+{
+    cr_expect_not(polls_members("unix://b:1"));
+    cr_expect(e->reaches, "a member may not have saved yet that it has given up its ports");
+}
+
+Test(engine, all_members_are_polled_while_one_has_ports)
+{
+    cr_expect(polls_members("https://127.0.0.1:1"));
+    cr_expect_not(e->reaches);
 }
