@@ -174,7 +174,8 @@ struct failover {
     int64_t since_ms;      /* in this state */
     int64_t started_ms;    /* this sentinel's last attempt; 0: none */
     unsigned failed;       /* consecutive failed attempts */
-    int64_t asked_ms;      /* the last request to etcd */
+    int64_t asked_ms;      /* the last request to etcd, or check whether to repeat it */
+    int64_t written_ms;    /* the last write of the record */
     int64_t claimed_ms;    /* etcd's reply to the claim is valid only shortly after this */
     struct member *wanted; /* the only server that the request allows; NULL: any */
     struct member *chosen;

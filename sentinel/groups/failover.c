@@ -170,7 +170,7 @@ record(struct group *g, const struct endpoint *primary, bool changing)
 {
     struct record next = g->record;
     char **others = NULL;
-    g->failover.asked_ms = clock_ms();
+    g->failover.asked_ms = g->failover.written_ms = clock_ms();
     next.epoch = g->failover.epoch;
     next.primary = *primary;
     next.changing = changing;
@@ -564,6 +564,16 @@ accept_election(struct group *g)
         failover_start_record_primary(g, g->primary);
 }
 
+/* Repeats the last write of the record if etcd has answered a later request. Until then that write
+ * may only be slow, and each copy would cost a new connection with a TLS handshake. */
+static void
+record_again(struct group *g, const struct endpoint *primary, bool changing)
+{
+    g->failover.asked_ms = clock_ms();
+    if (consensus_read_ms(g->sentinel) > g->failover.written_ms)
+        record(g, primary, changing);
+}
+
 static void
 failover_group_turn(struct group *g)
 {
@@ -585,7 +595,7 @@ failover_group_turn(struct group *g)
         if (took_too_long(g))
             abort_failover(g, "-failover-abort-not-elected");
         else if (again)
-            record(g, &g->primary->at, true);
+            record_again(g, &g->primary->at, true);
         break;
     case FAILOVER_CATCHING_UP:
         catch_up(g);
@@ -604,7 +614,7 @@ failover_group_turn(struct group *g)
     case FAILOVER_RECORDING:
         if (again) {
             pause_writers(g, NULL); /* new writes on the old primary would be lost */
-            record(g, &c->chosen->at, false);
+            record_again(g, &c->chosen->at, false);
         }
         break;
     case FAILOVER_RECONFIGURING:

@@ -44,6 +44,8 @@ struct store_txn {
     bool given_up; /* nobody waits for the answer any more */
 };
 
+unsigned etcd_repeats;
+
 struct store_txn *
 store_begin(struct store *s)
 {
@@ -118,6 +120,17 @@ is_allowed(struct etcd *e, const struct store_txn *t)
             return false;
     }
     return true;
+}
+
+static bool
+is_repeated(struct etcd *e, const struct store_txn *t)
+{
+    for (const struct op *o = t->op; o < t->op + t->ops; o++) {
+        const struct item *x = o->kind == 'p' ? find(e, o->key) : NULL;
+        if (x)
+            return json_equal(x->value, o->value);
+    }
+    return false;
 }
 
 static void
@@ -214,6 +227,7 @@ transact(void *arg)
     }
     *a = (struct store_answer){.cluster = t->from.which + 1, .items = t->found};
     a->result = is_allowed(e, t) ? STORE_DONE : STORE_REFUSED;
+    etcd_repeats += a->result == STORE_REFUSED && is_repeated(e, t);
     run_ops(e, t);
     a->revision = e->revision;
     play_at(play_now + play_between(MS / 2, 6 * MS), finish, t);

@@ -18,6 +18,8 @@ void etcd_copy(struct etcd *to, const struct etcd *from, int64_t bump);
 /* Direct access for the test, without delays or faults. NULL: there is no such key. */
 void etcd_put(struct etcd *e, const char *key, json_t *value);
 json_t *etcd_get(struct etcd *e, const char *key, int64_t *revision);
+/* The refused transactions whose first write etcd had already stored. */
+extern unsigned etcd_repeats;
 
 struct store {
     struct etcd *etcd;

@@ -204,6 +204,7 @@ bool agent_allows_stop(int i);
 /* ---- etcd clusters (groups_etcd_cluster.c) ---- */
 
 extern bool etcd_is_external; /* etcd is external and never fails; set before a play begins */
+extern int64_t etcd_delay_ms; /* added to each transaction; set after world_begin */
 void etcd_clusters_begin(void);
 bool etcd_works(int sentinel);       /* does its etcd cluster answer it? */
 void etcd_lose_member(int sentinel); /* it loses its disk, and with it its etcd member */

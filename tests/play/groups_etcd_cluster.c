@@ -40,6 +40,7 @@ struct simulated_cluster {
 };
 
 bool etcd_is_external;
+int64_t etcd_delay_ms;
 static struct simulated_cluster *clusters[CLUSTERS_MAX];
 static unsigned founded;
 static unsigned disk[SENTINELS], life[SENTINELS];
@@ -51,6 +52,7 @@ void
 etcd_clusters_begin(void)
 {
     founded = 0;
+    etcd_delay_ms = 0;
 }
 
 void
@@ -96,7 +98,7 @@ int64_t
 store_delay(const struct store *s)
 {
     (void)s;
-    return play_between(MS / 2, 6 * MS);
+    return etcd_delay_ms * MS + play_between(MS / 2, 6 * MS);
 }
 
 bool

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/play/etcd.h"
 #include "tests/play/groups.h"
 
 #define SEEDS 20
@@ -321,4 +322,17 @@ Test(groups_lost, leases_change_while_engines_are_lost)
             cr_assert(
                 world_split_brain == 0, "seed %lu: two servers answered", (unsigned long)seed);
         }
+}
+
+/* Each copy of a write would cost a connection and a TLS handshake, and slow etcd down further. */
+Test(groups_lost, a_failover_repeats_no_write_that_is_only_slow)
+{
+    while (next_seed()) {
+        etcd_delay_ms = 700;
+        etcd_repeats = 0;
+        server_end(0);
+        expect_primary(FOUND_MS);
+        cr_assert_eq(etcd_repeats, 0, "seed %lu: %u writes were repeated", (unsigned long)seed,
+            etcd_repeats);
+    }
 }
