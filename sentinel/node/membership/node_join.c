@@ -63,8 +63,9 @@ node_enter(struct sentinel *s, struct stored_map *r, void *arg)
 {
     struct node *n = s->node;
     (void)arg;
-    /* a new node has just learned its address (meet.h) */
-    if (stored_map_find(r, s->id) && RULE(OWN_ADDRESS))
+    /* A new node has just learned its address (meet.h), unless its agent has restarted before it
+     * saved that. Other agents ignore a first heartbeat without an address. */
+    if ((stored_map_find(r, s->id) || !n->self.ip[0]) && RULE(OWN_ADDRESS))
         node_address_check(s, r);
     struct stored_node own = n->self;
     if (names_have(r->forgotten, s->id) && !n->invited) {

@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import os
+import pathlib
 import select
 import signal
 import subprocess
@@ -338,6 +339,37 @@ def a_new_node_of_the_same_name_ends_the_wait():
         listed.wait_ready()
 
 
+def a_replica_that_returns_late_finds_the_new_node():
+    """That node has restarted before it had saved its address."""
+    with cluster_listed.ListedCluster(6, replicas=1) as listed:
+        nodes = [listed.start(i, *OPTION, "--cluster-node-timeout", 5000) for i in range(6)]
+        listed.wait_ready()
+        three_vote(nodes)
+        shard = next(shard for shard in ([nodes[i] for i in places] for places in listed.shards())
+                     if any(cluster.slot_of("k") in n.slots() for n in shard))
+        primary, replica = sorted(shard, key=lambda n: not n.leads())
+        write(primary, "saved")
+        harness.wait_for("the replica has it", lambda: replica.ask("DBSIZE") == 1)
+        harness.wait_for("a snapshot", lambda: replica.command("SAVE") == "OK")
+        harness.wait_for("etcd outlives the shard", lambda: len(
+            listed.engine_members() - {nodes.index(n) for n in shard}) >= 2)
+        three_vote(nodes)
+        replica.kill_everything()
+        os.unlink(replica.region)
+        primary.lose()
+        new = listed.start(nodes.index(primary), *OPTION)
+        new.expect_logged("when its shard has a primary")
+        new.kill_everything()
+        saved = pathlib.Path(new.dir, "nodes.conf")
+        saved.write_text(saved.read_text().replace(" 127.0.0.1:", " :"))
+        since = len(new.read_log())
+        new.start()
+        new.expect_logged("will replace the node", since)
+        replica.start()
+        harness.wait_for("a primary", lambda: replica.ask("GET", "k") == b"saved")
+        listed.wait_ready()
+
+
 def installed_node():
     """Its programs are in a folder of its own, where an upgrade can replace them."""
     node = Node(*OPTION)
@@ -352,8 +384,10 @@ def is_chosen(case):
 
 
 def main():
-    if is_chosen(a_new_node_of_the_same_name_ends_the_wait):
-        harness.case(a_new_node_of_the_same_name_ends_the_wait)
+    for case in (a_new_node_of_the_same_name_ends_the_wait,
+                 a_replica_that_returns_late_finds_the_new_node):
+        if is_chosen(case):
+            harness.case(case)
     with started(3, installed_node) as shard:
         assert shard[0].command("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         for replica in shard[1:]:
