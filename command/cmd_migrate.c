@@ -83,6 +83,7 @@ struct migration {
     unsigned nkeys, answered;
     int taken;                /* so many of the keys that the command names were looked at */
     uint64_t node;            /* see migrate_key */
+    bool to_primary;          /* that node was a primary when the command began */
     unsigned settled;         /* a slot that does not go there, and 1; 0: there was none */
     unsigned greeting;        /* answers to AUTH and SELECT that are still to come */
     int64_t last_ns;          /* when something happened last */
@@ -458,6 +459,7 @@ choose_target(const struct cmd *c, struct migration *m)
     decimal_read(cmd_arg(c, 2), cmd_arg_len(c, 2), &port);
     const struct cluster_node_sh *n = find_node(c->engine->map, host, port);
     m->node = n ? migrate_node(n) : 0;
+    m->to_primary = n && !(n->flags & CLUSTER_REPLICA);
     m->remote.resets = awaited_count(c->engine) > 0; /* a late copy would undo writes */
     remote_secure(&m->remote, transport_to(c->engine, n, port), c->engine->tls, host);
 }
@@ -582,6 +584,18 @@ take_answers(struct cmd *c, struct migration *m, const struct options *o)
     return false;
 }
 
+/* With write-quorum in-sync, writers wait for the keys in transit (cluster/in_doubt.h). They must
+ * not wait for a target that a failover has replaced. */
+static bool
+is_target_deposed(const struct cmd *c, const struct migration *m)
+{
+    const struct cluster_map_sh *map = c->engine->map;
+    for (unsigned i = 0; map && m->remote.resets && m->to_primary && i < map->nodes; i++)
+        if (migrate_node(&map->node[i]) == m->node)
+            return map->node[i].flags & CLUSTER_REPLICA;
+    return false;
+}
+
 /* Does what can be done without waiting. */
 static void
 go_on(struct cmd *c)
@@ -596,7 +610,8 @@ go_on(struct cmd *c)
             return;
         c->tx->final = c->inside;
         bool sending = buf_pending(&m->remote.out) > 0;
-        if (!remote_move(&m->remote, &moved) || is_late(m, &o)) {
+        if (!remote_move(&m->remote, &moved) || is_late(m, &o) ||
+            (!moved && is_target_deposed(c, m))) {
             fail_remote(c, m, sending);
             return;
         }

@@ -60,9 +60,12 @@ static void
 in_doubt_slots_ended(void *arg, const struct resp_value *v)
 {
     struct in_doubt_slots *w = arg;
-    if (v->type == RESP_INT && v->integer == 1)
-        w->asked_ms = 0; /* the next slot need not wait */
+    const bool has_ended = v->type == RESP_INT && v->integer == 1;
     in_doubt_slots_stop(w, v->type == RESP_ERROR ? v->text : "");
+    if (!has_ended)
+        return;
+    w->asked_ms = 0; /* the next slot need not wait */
+    in_doubt_slots_turn(w->sentinel);
 }
 
 static void

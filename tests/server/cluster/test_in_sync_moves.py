@@ -44,9 +44,9 @@ def in_sync(shard):
 class Move:
     """A new slot with a list for each of NAMES, which is marked as migrating."""
 
-    def __init__(self, source, replica, target):
+    def __init__(self, source, replica, target, slot=None):
         self.source, self.replica, self.target = source, replica, target
-        self.slot = next(NUMBERS)
+        self.slot = next(NUMBERS) if slot is None else slot
         self.tag, = slot_writers.tags(self.slot, self.slot, 1)
         self.keys = [self.tag + name for name in NAMES]
         for key in self.keys:
@@ -230,6 +230,22 @@ def a_sound_move_leaves_the_other_keys_alone(move):
     assert move.count(move.target) == 1
 
 
+def a_hung_target_is_replaced(forward):
+    """This move goes to the shard with the replica."""
+    move = Move(forward.target, forward.replica, forward.source, slot=0)
+    pids = [process_of(move.target, name) for name in ("kvstash worker", "kvstash-sentinel")]
+    harness.stop_at_rest(pids[0])
+    harness.suspend(pids[1])
+    with move.source.connect(timeout=harness.WAIT_S) as c:
+        reply = c.command("MIGRATE", "127.0.0.1", move.target.port, "", 0, 600000,
+                          "KEYS", *move.keys)
+        assert "IOERR" in reply.text
+    move.target.kill_everything()
+    move.target.start()
+    move.target, move.replica = move.replica, move.target
+    move.check_removals()
+
+
 def only_keys_in_transit_move(move):
     """The target has more keys than one step of the scan."""
     with move.target.connect() as c:
@@ -280,7 +296,7 @@ def main():
                      both_nodes_restart, writes_fail_while_the_target_is_full,
                      writes_wait_for_a_key_in_transit, writes_fail_while_the_target_is_silent,
                      a_copy_does_not_arrive_after_the_timeout, only_keys_in_transit_move,
-                     a_later_doubt_is_not_ended,
+                     a_later_doubt_is_not_ended, a_hung_target_is_replaced,
                      a_sound_move_leaves_the_other_keys_alone, without_the_option_the_keys_stay):
             if case.__name__ in sys.argv or not sys.argv[1:]:
                 three_vote([target, *shard])
