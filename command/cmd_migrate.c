@@ -34,6 +34,7 @@
 #include "lib/base/keyslot.h"
 #include "replication/cluster/cluster.h"
 #include "replication/replica/awaited.h"
+#include "replication/replica/votes.h"
 #include "command/migrate_pieces.h"
 #include "runtime/exec/departure.h"
 #include "runtime/exec/exec_tx.h"
@@ -295,14 +296,15 @@ cmd_migrate_end(struct session *s)
     struct migration *m = s->migration;
     if (!m)
         return;
+    const bool has_sent = m->remote.connected;
+    remote_close(&m->remote); /* first, or a doubt could end while a copy may still arrive */
     for (unsigned i = m->answered; i < m->nkeys; i++) {
         if (m->keys[i].arg == 0)
             continue;
-        if (m->remote.connected) /* else nothing has left */
+        if (has_sent)
             departure_doubt(m->engine, m->keys[i].position);
         end_key(m->engine, &m->keys[i]);
     }
-    remote_close(&m->remote);
     free(m->keys);
     free(m);
     s->migration = NULL;
@@ -529,7 +531,7 @@ static bool
 leaves_copy(const struct migration *m, const struct options *o, const struct migrate_key *key,
     bool is_error)
 {
-    return is_error ? key->left : m->refused || (o->copy && key->node != 0);
+    return is_error ? key->left : m->refused || o->copy;
 }
 
 /* The answer in m->line. AGAIN: it is to be looked at again. */
@@ -610,7 +612,9 @@ go_on(struct cmd *c)
             return;
         c->tx->final = c->inside;
         bool sending = buf_pending(&m->remote.out) > 0;
-        if (!remote_move(&m->remote, &moved) || is_late(m, &o) ||
+        /* After a long pause the shard may have another primary, whose writes a copy would undo. */
+        const bool is_deposed = m->remote.resets && !votes_has_lease(c->engine);
+        if (is_deposed || !remote_move(&m->remote, &moved) || is_late(m, &o) ||
             (!moved && is_target_deposed(c, m))) {
             fail_remote(c, m, sending);
             return;

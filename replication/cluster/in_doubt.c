@@ -120,7 +120,8 @@ reply_slots(struct cmd *c)
 {
     const struct engine *e = c->engine;
     struct cluster_sh *s = cluster_shared(e->control);
-    const bool is_in_force = e->map && awaited_count(e) > 0;
+    /* A full sync may have emptied a former primary, whose map still gives it the slots. */
+    const bool is_in_force = e->map && !e->exec.follows && awaited_count(e) > 0;
     const struct resp_deferred place = resp_out_deferred_begin(c->out);
     size_t count = 0;
     for (unsigned slot = 0; is_in_force && slot < CLUSTER_SLOTS; slot++) {

@@ -41,6 +41,17 @@ def in_sync(shard):
     return sorted(shard, key=lambda n: not n.leads())
 
 
+@contextlib.contextmanager
+def without_agent(node):
+    """Its agent would end each doubt at once."""
+    agent = process_of(node, "kvstash-sentinel")
+    harness.suspend(agent)
+    try:
+        yield
+    finally:
+        os.kill(agent, signal.SIGCONT)
+
+
 class Move:
     """A new slot with a list for each of NAMES, which is marked as migrating."""
 
@@ -208,25 +219,22 @@ def writes_fail_while_the_target_is_silent(move):
 
 
 def a_copy_does_not_arrive_after_the_timeout(move):
-    agent = process_of(move.source, "kvstash-sentinel")  # it would send the key again
     before = move.target.info("clients")["connected_clients"]
     assert move.target.command("CLIENT", "PAUSE", 600000, "WRITE") == "OK"
-    harness.suspend(agent)
-    try:
+    with without_agent(move.source):
         assert "IOERR" in move.migrate(200, "KEYS", move.keys[0]).text
         assert move.target.command("CLIENT", "UNPAUSE") == "OK"
         harness.wait_for("its link is closed", lambda: int(
             move.target.info("clients")["connected_clients"]) <= int(before))
         assert move.count(move.target) == 0
-    finally:
-        os.kill(agent, signal.SIGCONT)
     move.check_removals()
 
 
 def a_sound_move_leaves_the_other_keys_alone(move):
-    assert move.migrate(60000, "KEYS", move.keys[0]) == "OK"
-    assert move.source.command("RPUSH", move.tag + "stays", "new") == 2
-    assert move.slot not in move.source.command("KVSTASH", "IN-DOUBT")
+    with without_agent(move.source):
+        assert move.migrate(60000, "KEYS", move.keys[0]) == "OK"
+        assert move.source.command("KVSTASH", "IN-DOUBT") == []
+        assert move.source.command("RPUSH", move.tag + "stays", "new") == 2
     assert move.count(move.target) == 1
 
 
@@ -246,6 +254,30 @@ def a_hung_target_is_replaced(forward):
     move.check_removals()
 
 
+def a_deposed_source_sends_no_more(move):
+    """It hangs with a part of the value unsent. Only its worker goes on after the failover."""
+    size = 12 << 20  # more than the sockets take
+    assert move.source.command("RPUSH", move.keys[0], os.urandom(size)) == 2
+    in_sync([move.source, move.replica])
+    worker, *others = (process_of(move.source, name) for name in (
+        "kvstash worker", "kvstash replicator", "kvstash-sentinel"))
+    with socket.create_server(("127.0.0.1", 0)) as listener, move.source.connect() as c:
+        c.send("MIGRATE", *listener.getsockname(), move.keys[0], 0, 600000)
+        with listener.accept()[0] as link:
+            received = len(link.recv(1))
+            harness.stop_at_rest(worker)
+            for pid in move.source.process.pid, *others:
+                harness.suspend(pid)
+            harness.wait_for("the failover", move.replica.leads)
+            os.kill(worker, signal.SIGCONT)
+            with contextlib.suppress(ConnectionResetError):
+                while received < size and (data := link.recv(1 << 20)):
+                    received += len(data)
+    move.source.kill_everything()
+    move.source.start()
+    assert received < size
+
+
 def only_keys_in_transit_move(move):
     """The target has more keys than one step of the scan."""
     with move.target.connect() as c:
@@ -261,15 +293,11 @@ def only_keys_in_transit_move(move):
 
 
 def a_later_doubt_is_not_ended(move):
-    agent = process_of(move.source, "kvstash-sentinel")
-    harness.suspend(agent)
-    try:
+    with without_agent(move.source):
         assert move.migrate(60000, "COPY", "KEYS", move.keys[0]) == "OK"
         slot, stamp = move.source.command("KVSTASH", "IN-DOUBT")
         assert move.migrate(60000, "COPY", "KEYS", move.keys[1]) == "OK"
         assert move.source.command("KVSTASH", "IN-DOUBT", slot, stamp) == 0
-    finally:
-        os.kill(agent, signal.SIGCONT)
     move.check_removals()
 
 
@@ -297,6 +325,7 @@ def main():
                      writes_wait_for_a_key_in_transit, writes_fail_while_the_target_is_silent,
                      a_copy_does_not_arrive_after_the_timeout, only_keys_in_transit_move,
                      a_later_doubt_is_not_ended, a_hung_target_is_replaced,
+                     a_deposed_source_sends_no_more,
                      a_sound_move_leaves_the_other_keys_alone, without_the_option_the_keys_stay):
             if case.__name__ in sys.argv or not sys.argv[1:]:
                 three_vote([target, *shard])
