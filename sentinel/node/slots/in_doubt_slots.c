@@ -77,15 +77,21 @@ in_doubt_slots_end(struct in_doubt_slots *w)
 static void in_doubt_slots_scan(struct in_doubt_slots *w);
 
 static void
-in_doubt_slots_migrated(void *arg, const struct resp_value *v)
+in_doubt_slots_go_on(struct in_doubt_slots *w)
 {
-    struct in_doubt_slots *w = arg;
-    if (v->type == RESP_ERROR)
-        in_doubt_slots_stop(w, v->text);
-    else if (strcmp(w->cursor, "0") != 0)
+    if (strcmp(w->cursor, "0") != 0)
         in_doubt_slots_scan(w);
     else
         in_doubt_slots_end(w);
+}
+
+static void
+in_doubt_slots_migrated(void *arg, const struct resp_value *v)
+{
+    if (v->type == RESP_ERROR)
+        in_doubt_slots_stop(arg, v->text);
+    else
+        in_doubt_slots_go_on(arg);
 }
 
 static void
@@ -102,9 +108,12 @@ in_doubt_slots_scanned(void *arg, const struct resp_value *v)
         in_doubt_slots_stop(w, v->type == RESP_ERROR ? v->text : "the target has changed");
     } else {
         snprintf(w->cursor, sizeof w->cursor, "%s", v->child[0].text);
-        drain_send_migrate(w->sentinel, w->own, in_doubt_slots_migrated, w,
-            &(struct drain_migrate){
-                .to = to, .keys = &v->child[1], .timeout_ms = MIGRATE_MS, .knows_tls = true});
+        if (v->child[1].count == 0) /* then masteruser needs no right to MIGRATE */
+            in_doubt_slots_go_on(w);
+        else
+            drain_send_migrate(w->sentinel, w->own, in_doubt_slots_migrated, w,
+                &(struct drain_migrate){
+                    .to = to, .keys = &v->child[1], .timeout_ms = MIGRATE_MS, .knows_tls = true});
     }
 }
 
