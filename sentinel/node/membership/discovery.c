@@ -217,7 +217,8 @@ note_silence(struct sentinel *s)
     if (!d->has_warned && consensus_silent_ms(s) >= WARN_MS) {
         log_warning(
             "this node cannot reach enough nodes of its cluster: start them. If all addresses have "
-            "changed, run CLUSTER MEET on one node with the address of each other node");
+            "changed, run CLUSTER MEET on one node with the address of each other node. If most "
+            "etcd members have lost their disks, rebuild the cluster (docs/cluster.md)");
         d->has_warned = true;
     }
     if (d->is_on || !(d->has_warned || misses_members(s)))
