@@ -12,6 +12,7 @@ import cluster  # noqa: E402
 import harness  # noqa: E402
 from cluster_nodes import (  # noqa: E402
     follow, forget, has_copy, meet, process_of, reset, started, three_vote)
+from managed import state  # noqa: E402
 
 MIGRATES, MANUAL = "cluster-allow-replica-migration", "cluster-replica-no-failover"
 ETCD_NODES = []
@@ -153,6 +154,8 @@ def a_moved_primary_forgets_the_founder(primary, replica, _):
         harness.wait_for("the failover", lambda: replica.leads() and not primary.leads())
         primary, replica = in_sync(primary, replica)
     name = replica.id()
+    harness.wait_for("its files name its term, as they do after its first lease",
+                     lambda: (now := state(primary))["data"] == now["leads"])
     primary.kill_everything()
     replica.lose()
     os.unlink(primary.region)
