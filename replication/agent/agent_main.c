@@ -128,8 +128,11 @@ handle_away_order(struct agent *a)
     if (!e->cluster || !order_is_open(order)) /* in a group the replicator answers */
         return;
     struct order_last last = order_last(order);
+    int64_t timeout_s = config_value(&e->control->config.live, PARAM_SHUTDOWN_TIMEOUT);
     if (a->away != last.number || !a->task)
-        a->task = cluster_tasks_submit(e, last.what == CONTROL_AWAY_UPGRADE ? "AWAY" : "AWAY END");
+        a->task = last.what == CONTROL_AWAY_UPGRADE
+            ? cluster_tasks_submit(e, "AWAY")
+            : cluster_tasks_submit(e, "AWAY END %lld", (long long)timeout_s);
     if (a->away != last.number)
         a->away_ms = clock_ms();
     a->away = last.number;

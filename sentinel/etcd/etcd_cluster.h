@@ -62,6 +62,7 @@ struct etcd_cluster {
     bool busy;         /* a request is in flight */
     void (*next)(struct sentinel *s, const json_t *list); /* callback of etcd_members_list */
     bool leaves;                    /* the local member is to leave (etcd_members_leave) */
+    int64_t stays_until_ms;         /* so long it then waits for a fourth member, at most */
     int64_t handover_ms;            /* when etcd_members_hand_over last requested that; 0: never */
     char expels[SENTINEL_ID + 1];   /* whose member etcd_members_expel removes; or "" */
     char succeeds[SENTINEL_ID + 1]; /* the sentinel that this one replaces (etcd_members_replace) */

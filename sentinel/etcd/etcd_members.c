@@ -80,7 +80,8 @@ etcd_members_turn(struct sentinel *s)
     etcd_members_leave_if_removed(s);
     bool lets_go = e->expels[0] || (e->leaves && !etcd_members_has_left(s));
     bool is_leaver = e->record && strcmp(etcd_members_leaver(e), s->id) == 0;
-    bool hurries = strcmp(etcd_members_joiner(e), s->id) == 0 || lets_go || is_leaver || e->move;
+    bool hurries = strcmp(etcd_members_joiner(e), s->id) == 0 || lets_go || is_leaver || e->move ||
+        etcd_members_outgoing(s)[0];
     bool is_newcomer = !s->node && !s->was_ready;
     int64_t pause = hurries || is_newcomer ? STEP_MS : PAUSE_MS;
     if (e->busy || !consensus_is_fresh(s) || clock_ms() - e->tried_ms < pause)

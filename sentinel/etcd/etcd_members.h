@@ -19,7 +19,8 @@
  * replaced faster, the next one delays its exit (etcd_members_may_exit).
  *
  * In a cluster a member also moves to a better node (node/membership/etcd_placement.h): a fourth
- * one joins, then one of the four leaves.
+ * one joins, then one of the four leaves. The member of a node that shuts down or leaves the
+ * cluster moves in the same order.
  *
  * Members reach each other over relays (etcd_transport.h). Members that an earlier version created
  * use TCP ports, and give them up one by one once no sentinel of that version is running.
@@ -43,12 +44,15 @@ void etcd_members_turn(struct sentinel *s);
  * just started also waits for the other members that etcd can get. */
 bool etcd_members_are_settled(const struct sentinel *s);
 /* Removes the local member so that etcd keeps working: dead members are removed first, and if no
- * other member remains, another node joins first. Call it until it returns true. */
+ * other member remains, another node joins first. In a cluster it waits up to 15 s for a node that
+ * can take its place. Call it until it returns true. */
 bool etcd_members_leave(struct sentinel *s);
 /* The node has been shutting down since since_ms, and may never return. Gives its member up if etcd
  * would otherwise lose its majority, or if the node served no slots and another one can take the
- * member. Nothing moves if all nodes shut down. Call it until it returns true. */
-bool etcd_members_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots);
+ * member. It waits for that node at most until wait_ms after since_ms. Nothing moves if all nodes
+ * shut down. Call it until it returns true. */
+bool etcd_members_hand_over(
+    struct sentinel *s, int64_t since_ms, int64_t wait_ms, bool served_slots);
 /* A group's sentinel has been shutting down since since_ms. False while etcd needs its member to
  * admit another one, and while that member moves to a sentinel that has none, or leaves because its
  * server was removed from the group. Call it until it returns true. */
@@ -73,6 +77,8 @@ void etcd_members_move(struct sentinel *s, enum placement_action step);
  * equals the one with the lowest id. A merit is 0 until this is called; NULL stands for all. */
 void etcd_members_rate(struct sentinel *s, const char *id, unsigned merit);
 bool etcd_members_include(const struct sentinel *s, const char *id);
+/* The sentinel whose member waits for another one to join before it leaves; "": none. */
+const char *etcd_members_outgoing(const struct sentinel *s);
 void etcd_members_set_record(struct sentinel *s, const json_t *value, int64_t revision);
 /* The members in the membership record: {"id", "client", "relays"}. */
 const json_t *etcd_members_recorded(const struct etcd_cluster *e);

@@ -76,12 +76,15 @@ gone_member(const struct sentinel *s)
     return NULL;
 }
 
-/* Is the only member leaving? Then etcd needs another one at once. */
-static bool
-needs_successor(const struct etcd_cluster *e)
+const char *
+etcd_members_outgoing(const struct sentinel *s)
 {
-    return json_array_size(etcd_members_recorded(e)) == 1 &&
-        etcd_members_get(e, etcd_members_leaver(e));
+    const struct etcd_cluster *e = etcd_of(s);
+    const char *id = etcd_members_leaver(e);
+    size_t members = json_array_size(etcd_members_recorded(e));
+    bool waits = members == 1 ||
+        (s->node && members <= PLACEMENT_MEMBERS && !etcd_members_is_away(s, id));
+    return waits && etcd_members_get(e, id) ? id : "";
 }
 
 bool
@@ -106,7 +109,7 @@ static bool
 is_next(const struct sentinel *s, const char *leaves)
 {
     const struct etcd_cluster *e = etcd_of(s);
-    bool inherits = needs_successor(e);
+    bool inherits = etcd_members_outgoing(s)[0] && !leaves[0];
     struct endpoint own;
     char host[ENDPOINT_HOST];
     int port;
@@ -141,7 +144,9 @@ etcd_members_free_place(const struct sentinel *s)
         return NULL;
     if (e->move == PLACEMENT_JOIN && json_array_size(etcd_members_recorded(e)) == PLACEMENT_MEMBERS)
         return "";
-    leaves = json_array_size(etcd_members_recorded(e)) < PLACEMENT_MEMBERS ? "" : gone_member(s);
+    bool has_room = json_array_size(etcd_members_recorded(e)) < PLACEMENT_MEMBERS ||
+        (etcd_members_outgoing(s)[0] && !etcd_members_blocks_successor(s));
+    leaves = has_room ? "" : gone_member(s);
     return leaves && is_next(s, leaves) ? leaves : NULL;
 }
 

@@ -18,7 +18,7 @@
 #define ENDING_MS 60000  /* a node that shuts down takes no member for so long, while it saves */
 /* without another etcd_members_hand_over for so long, the shutdown is cancelled */
 #define ASKS_MS 2000
-#define SUCCESSOR_MS 15000 /* a new sentinel has replaced a silent member by then */
+#define SUCCESSOR_MS 15000 /* another sentinel has taken a member's place by then */
 #define LEAVES "this server is leaving"
 #define MOVES "a better placed node has taken it over"
 
@@ -107,17 +107,27 @@ etcd_members_has_left(const struct sentinel *s)
         (!e->member && (!etcd_members_get(e, s->id) || !consensus_is_fresh(s)));
 }
 
+/* With fewer than three members, etcd is lost with any one's disk. So a cluster's node stays until
+ * a fourth member has joined. The wait is bounded: a node of an earlier version does not join, and
+ * a node that exits with its member may take etcd's majority with it. */
+static bool
+waits_for_fourth_member(const struct sentinel *s)
+{
+    const struct etcd_cluster *e = etcd_of(s);
+    return s->node && json_array_size(etcd_members_recorded(e)) <= PLACEMENT_MEMBERS &&
+        etcd_members_has_spare(s) && clock_ms() < e->stays_until_ms;
+}
+
 void
 etcd_members_leave_step(struct sentinel *s)
 {
     struct etcd_cluster *e = etcd_of(s);
     const char *id = next_to_go(s);
+    bool may_leave = strcmp(etcd_members_leaver(e), s->id) == 0 && !waits_for_fourth_member(s);
     if (e->member && !e->learner[0] && !etcd_members_get(e, s->id)) {
         /* the record must list the member before it leaves */
         etcd_members_list(s, etcd_members_check_local);
-    } else if (id &&
-        (strcmp(id, s->id) != 0 || !etcd_members_get(e, id) ||
-            strcmp(etcd_members_leaver(e), id) == 0)) {
+    } else if (id && (strcmp(id, s->id) != 0 || !etcd_members_get(e, id) || may_leave)) {
         snprintf(e->removing, sizeof e->removing, "%s", id);
         etcd_members_list(s, etcd_members_remove);
     } else if (!etcd_members_get(e, etcd_members_leaver(e))) {
@@ -126,11 +136,20 @@ etcd_members_leave_step(struct sentinel *s)
     }
 }
 
+static bool
+leave_by(struct sentinel *s, int64_t deadline_ms)
+{
+    struct etcd_cluster *e = etcd_of(s);
+    if (!e->leaves || deadline_ms < e->stays_until_ms)
+        e->stays_until_ms = deadline_ms;
+    e->leaves = true;
+    return etcd_members_has_left(s);
+}
+
 bool
 etcd_members_leave(struct sentinel *s)
 {
-    etcd_of(s)->leaves = true;
-    return etcd_members_has_left(s);
+    return leave_by(s, clock_ms() + SUCCESSOR_MS);
 }
 
 /* Would etcd be better off without the local member? Counts on the sentinels that are not shutting
@@ -172,7 +191,7 @@ decline_member(struct sentinel *s, int64_t for_ms)
 }
 
 bool
-etcd_members_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots)
+etcd_members_hand_over(struct sentinel *s, int64_t since_ms, int64_t wait_ms, bool served_slots)
 {
     struct etcd_cluster *e = etcd_of(s);
     int64_t known_ms = since_ms + TOGETHER_MS;
@@ -181,7 +200,7 @@ etcd_members_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots)
         return true;
     if (e->handover_ms || should_hand_over(s, known_ms, served_slots)) {
         e->handover_ms = clock_ms();
-        return etcd_members_leave(s);
+        return leave_by(s, since_ms + (wait_ms < SUCCESSOR_MS ? wait_ms : SUCCESSOR_MS));
     }
     consensus_sync_now(s); /* so that seen_ms is close to the time of each write */
     return !should_hand_over(s, 0, served_slots) && (served_slots || clock_ms() > known_ms);

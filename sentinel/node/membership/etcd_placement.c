@@ -62,17 +62,22 @@ may_place(const struct sentinel *s)
     return s->node->state == NODE_MEMBER && consensus_is_fresh(s) && !has_earlier_version(s);
 }
 
-/* Rates the nodes for etcd_members.h, so that the best ones join first while etcd lacks members. */
+/* Rates the nodes for etcd_members.h, so that the best ones join first while etcd lacks members, or
+ * is about to lose one. */
 static void
 rate_nodes(struct sentinel *s)
 {
     const struct stored_map *r = &s->node->map;
     struct placement_node nodes[STORED_MAP_NODES_MAX];
+    const char *outgoing = etcd_members_outgoing(s);
+    bool is_full = json_array_size(etcd_members_recorded(etcd_of(s))) >= PLACEMENT_MEMBERS;
     etcd_members_rate(s, NULL, 0);
-    if (!may_place(s) || json_array_size(etcd_members_recorded(etcd_of(s))) >= PLACEMENT_MEMBERS)
+    if (!may_place(s) || (is_full && !outgoing[0]))
         return;
-    for (unsigned i = 0; i < r->count; i++)
+    for (unsigned i = 0; i < r->count; i++) {
         nodes[i] = describe_node(s, &r->nodes[i]);
+        nodes[i].is_member &= strcmp(r->nodes[i].id, outgoing) != 0;
+    }
     for (unsigned i = 0; i < r->count; i++)
         etcd_members_rate(s, r->nodes[i].id, placement_merit(nodes, r->count, i));
 }

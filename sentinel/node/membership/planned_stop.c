@@ -253,8 +253,10 @@ tasks_planned_stop(struct sentinel *s)
             stored_map_count_slots(&s->node->map, node_own_group(s)) > 0;
     }
     x->asked_ms = now;
+    /* the other half of shutdown-timeout is for removing the member, and for the replicas */
+    int64_t wait_ms = shuts_down && t->words[2] ? strtol(t->words[2], NULL, 10) * 500 : 0;
     bool gives_member = shuts_down && s->node->state == NODE_MEMBER &&
-        !etcd_members_hand_over(s, x->begun_ms, x->served_slots);
+        !etcd_members_hand_over(s, x->begun_ms, wait_ms, x->served_slots);
     bool is_awaited = shuts_down && s->groups && now - x->begun_ms < UNLIST_MS &&
         in_sync_keeper_is_awaited(s->groups);
     bool may = !(shuts_down && hands_over(s)) && !is_awaited && !gives_member &&

@@ -1,0 +1,95 @@
+#!/usr/bin/python3
+"""test_cluster_etcd_handover.py - etcd survives a lost disk while nodes give their members up."""
+import concurrent.futures
+import os
+import shutil
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_nodes  # noqa: E402
+import harness  # noqa: E402
+
+NODES = 5
+
+
+def new_node():
+    return cluster.Node("--shutdown-timeout", harness.STOP_S, "--cluster-node-timeout", 15000)
+
+
+def voters(nodes):
+    """The node ids of the voting members, for each etcd that answers."""
+    return [
+        {m["name"] for m in view if not m.get("isLearner")}
+        for view in cluster_nodes.etcd_views(nodes).values()
+    ]
+
+
+def with_members(nodes):
+    cluster_nodes.three_vote(nodes)
+    ids = voters(nodes)[0]
+    return [n for n in nodes if n.id() in ids]
+
+
+def wait_until_one_has_left(nodes, ids):
+    """Returns the voters at that moment. Fails if etcd ever has fewer than three."""
+    found = []
+
+    def has_left():
+        for seen in voters(nodes):
+            assert len(seen) >= 3, "etcd has only %d members" % len(seen)
+            if not ids <= seen:
+                found.append(seen)
+        return found
+
+    harness.wait_for("a member leaves etcd", has_left)
+    return found[0]
+
+
+def a_node_shuts_down(nodes):
+    node = with_members(nodes)[0]
+    ids = {node.id()}
+    node.end()
+    wait_until_one_has_left(nodes, ids)
+    node.stop()
+    node.start()
+
+
+def a_node_is_reset(nodes):
+    node = with_members(nodes)[0]
+    ids, others = {node.id()}, [n for n in nodes if n is not node]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        reply = pool.submit(cluster_nodes.reset, node)
+        wait_until_one_has_left(others, ids)
+        assert reply.result() == "OK"
+    harness.wait_for("the node is alone", lambda: len(node.nodes()) == 1)
+    cluster_nodes.meet(node, others[0])
+    harness.wait_for("all know it", lambda: all(len(n.nodes()) == NODES for n in nodes))
+
+
+def two_nodes_shut_down_and_the_later_one_loses_its_disk(nodes):
+    ending = {n.id(): n for n in with_members(nodes)[:2]}
+    for node in ending.values():
+        node.end()
+    remaining = wait_until_one_has_left(nodes, set(ending))
+    (lost_id,) = set(ending) & remaining
+    ending.pop(lost_id).lose()
+    (first,) = ending.values()
+    first.stop()
+    first.start()
+    assert cluster_nodes.forget(first, lost_id) == "OK"
+    cluster_nodes.three_vote([n for n in nodes if not n.lost])
+    assert first.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+    harness.wait_for("a write", lambda: first.ask("SET", "k", 1) == "OK")
+
+
+def main():
+    if not shutil.which("etcd"):
+        raise harness.Skip("etcd is not installed")
+    with cluster_nodes.started(NODES, new_node) as nodes:
+        harness.case(a_node_shuts_down, nodes)
+        harness.case(a_node_is_reset, nodes)
+        harness.case(two_nodes_shut_down_and_the_later_one_loses_its_disk, nodes)
+
+
+harness.run(main)
