@@ -118,8 +118,8 @@ reload_certificates(struct agent *a)
 
 /* Asks the sentinel to prepare the cluster for this node's absence. The agent repeats the task
  * until it succeeds, so that clients' tasks can run in between, and the work ends if the node stays
- * after all. A primary that shuts down stops waiting if all its replicas have disconnected since:
- * usually the whole cluster is then shutting down. */
+ * after all. A primary that shuts down waits only for its etcd member if all its replicas have
+ * disconnected since: usually its shard or the whole cluster is then shutting down. */
 static void
 handle_away_order(struct agent *a)
 {
@@ -128,21 +128,21 @@ handle_away_order(struct agent *a)
     if (!e->cluster || !order_is_open(order)) /* in a group the replicator answers */
         return;
     struct order_last last = order_last(order);
-    int64_t timeout_s = config_value(&e->control->config.live, PARAM_SHUTDOWN_TIMEOUT);
+    if (a->away != last.number)
+        a->away_ms = clock_ms();
+    bool deserted = last.what == CONTROL_AWAY_FOLLOWED && shm_mode_role(e->region) == SHM_LEADS &&
+        replica_count(replica_shared(e->control), REPLICA_IS_ONLINE, 0) == 0 &&
+        clock_ms() - a->away_ms >= RENEW_MS;
+    long long timeout_s = config_value(&e->control->config.live, PARAM_SHUTDOWN_TIMEOUT);
     if (a->away != last.number || !a->task)
         a->task = last.what == CONTROL_AWAY_UPGRADE
             ? cluster_tasks_submit(e, "AWAY")
-            : cluster_tasks_submit(e, "AWAY END %lld", (long long)timeout_s);
-    if (a->away != last.number)
-        a->away_ms = clock_ms();
+            : cluster_tasks_submit(e, "AWAY %s %lld", deserted ? "DESERTED" : "END", timeout_s);
     a->away = last.number;
     enum cluster_task_state state = cluster_tasks_take(e, a->task);
     if (state != CLUSTER_TASK_OPEN)
         a->task = 0;
-    bool deserted = last.what == CONTROL_AWAY_FOLLOWED && shm_mode_role(e->region) == SHM_LEADS &&
-        replica_count(replica_shared(e->control), REPLICA_IS_ONLINE, 0) == 0 &&
-        clock_ms() - a->away_ms >= RENEW_MS;
-    if (deserted || !a->program.pid || state == CLUSTER_TASK_DONE)
+    if (!a->program.pid || state == CLUSTER_TASK_DONE)
         order_answer(order, last.number, 0);
 }
 

@@ -73,6 +73,14 @@ has_surplus(const struct etcd_cluster *e)
     return json_array_size(etcd_members_recorded(e)) > PLACEMENT_MEMBERS;
 }
 
+/* A sentinel that died after it had announced that its member leaves cannot remove that member. */
+static bool
+leaver_is_away(const struct sentinel *s)
+{
+    const char *id = etcd_members_leaver(etcd_of(s));
+    return etcd_members_include(s, id) && etcd_members_is_away(s, id);
+}
+
 void
 etcd_members_turn(struct sentinel *s)
 {
@@ -107,6 +115,9 @@ etcd_members_turn(struct sentinel *s)
     } else if (e->member && !etcd_members_has_local(s)) {
         etcd_members_write(
             s, etcd_members_with_local(s), etcd_members_joiner(e), etcd_members_leaver(e));
+    } else if (e->member && has_surplus(e) && leaver_is_away(s)) {
+        snprintf(e->removing, sizeof e->removing, "%s", etcd_members_leaver(e));
+        etcd_members_list(s, etcd_members_remove);
     } else if (e->member && e->move == PLACEMENT_LEAVE && has_surplus(e) &&
         !etcd_members_get(e, etcd_members_leaver(e))) {
         etcd_members_write(

@@ -49,8 +49,9 @@ bool etcd_members_are_settled(const struct sentinel *s);
 bool etcd_members_leave(struct sentinel *s);
 /* The node has been shutting down since since_ms, and may never return. Gives its member up if etcd
  * would otherwise lose its majority, or if the node served no slots and another one can take the
- * member. It waits for that node at most until wait_ms after since_ms. Nothing moves if all nodes
- * shut down. Call it until it returns true. */
+ * member. It waits for that node until wait_ms after since_ms, and at most 15 s; members that shut
+ * down together share wait_ms. Nothing moves if all nodes shut down. Call it until it returns
+ * true. */
 bool etcd_members_hand_over(
     struct sentinel *s, int64_t since_ms, int64_t wait_ms, bool served_slots);
 /* A group's sentinel has been shutting down since since_ms. False while etcd needs its member to

@@ -136,20 +136,24 @@ etcd_members_leave_step(struct sentinel *s)
     }
 }
 
-static bool
-leave_by(struct sentinel *s, int64_t deadline_ms)
+bool
+etcd_members_leave(struct sentinel *s)
 {
     struct etcd_cluster *e = etcd_of(s);
-    if (!e->leaves || deadline_ms < e->stays_until_ms)
-        e->stays_until_ms = deadline_ms;
+    if (!e->leaves)
+        e->stays_until_ms = clock_ms() + SUCCESSOR_MS;
     e->leaves = true;
     return etcd_members_has_left(s);
 }
 
-bool
-etcd_members_leave(struct sentinel *s)
+/* The members whose sentinels are shutting down, including the local one. */
+static unsigned
+count_ending(const struct sentinel *s)
 {
-    return leave_by(s, clock_ms() + SUCCESSOR_MS);
+    unsigned ending = 1;
+    for (const struct other_sentinel *o = s->others; o; o = o->next)
+        ending += consensus_is_alive(s, o) && etcd_members_include(s, o->id) && o->is_unfit;
+    return ending;
 }
 
 /* Would etcd be better off without the local member? Counts on the sentinels that are not shutting
@@ -158,16 +162,16 @@ static bool
 should_hand_over(const struct sentinel *s, int64_t seen_ms, bool served_slots)
 {
     const struct etcd_cluster *e = etcd_of(s);
-    size_t members = json_array_size(etcd_members_recorded(e)), ending = 1, staying = 0, spare = 0;
+    size_t members = json_array_size(etcd_members_recorded(e)), staying = 0, spare = 0;
     for (const struct other_sentinel *o = s->others; o; o = o->next) {
         bool is_member = etcd_members_get(e, o->id) != NULL;
         if (!consensus_is_alive(s, o))
             continue;
-        ending += is_member && o->is_unfit;
         staying += is_member && !o->is_unfit && o->seen_ms >= seen_ms;
         spare += etcd_members_could_join(s, o, "") && o->seen_ms >= seen_ms;
     }
-    return 2 * ending >= members ? staying + spare > 0 : spare > 0 && !served_slots;
+    return 2 * (size_t)count_ending(s) >= members ? staying + spare > 0
+                                                  : spare > 0 && !served_slots;
 }
 
 static bool
@@ -200,7 +204,10 @@ etcd_members_hand_over(struct sentinel *s, int64_t since_ms, int64_t wait_ms, bo
         return true;
     if (e->handover_ms || should_hand_over(s, known_ms, served_slots)) {
         e->handover_ms = clock_ms();
-        return leave_by(s, since_ms + (wait_ms < SUCCESSOR_MS ? wait_ms : SUCCESSOR_MS));
+        int64_t share_ms = wait_ms / count_ending(s); /* members leave one at a time */
+        e->stays_until_ms = since_ms + (share_ms < SUCCESSOR_MS ? share_ms : SUCCESSOR_MS);
+        e->leaves = true;
+        return false;
     }
     consensus_sync_now(s); /* so that seen_ms is close to the time of each write */
     return !should_hand_over(s, 0, served_slots) && (served_slots || clock_ms() > known_ms);

@@ -32,6 +32,7 @@
 #define UNLIST_MS 3000  /* a working primary has dropped a replica from its list by then */
 #define LOCK_MS 20000   /* the lock expires: its holder will not come back */
 #define KEPT_MS 60000   /* a node that was not upgraded after all releases the lock */
+#define REMOVAL_MS 6000 /* etcd refuses to remove a member for 5 s after another has joined */
 #define BACK_MS 15000   /* a node that restarts is back by then */
 
 struct planned_stop {
@@ -253,14 +254,16 @@ tasks_planned_stop(struct sentinel *s)
             stored_map_count_slots(&s->node->map, node_own_group(s)) > 0;
     }
     x->asked_ms = now;
-    /* the other half of shutdown-timeout is for removing the member, and for the replicas */
-    int64_t wait_ms = shuts_down && t->words[2] ? strtol(t->words[2], NULL, 10) * 500 : 0;
+    bool is_deserted = shuts_down && strcmp(t->words[1], "DESERTED") == 0;
+    /* the server waits for four fifths of shutdown-timeout */
+    int64_t patience_ms = shuts_down && t->words[2] ? strtol(t->words[2], NULL, 10) * 800 : 0;
     bool gives_member = shuts_down && s->node->state == NODE_MEMBER &&
-        !etcd_members_hand_over(s, x->begun_ms, wait_ms, x->served_slots);
+        !etcd_members_hand_over(s, x->begun_ms, patience_ms - REMOVAL_MS, x->served_slots);
     bool is_awaited = shuts_down && s->groups && now - x->begun_ms < UNLIST_MS &&
         in_sync_keeper_is_awaited(s->groups);
-    bool may = !(shuts_down && hands_over(s)) && !is_awaited && !gives_member &&
-        etcd_tolerates_stop(s, shuts_down);
+    bool may = is_deserted ? !gives_member
+                           : !(shuts_down && hands_over(s)) && !is_awaited && !gives_member &&
+            etcd_tolerates_stop(s, shuts_down);
     t->step = may || now - t->since_ms > ANSWER_MS ? STEP_ANSWERS : STEP_POLLS;
     t->how = may ? "done" : "failed";
     snprintf(t->text, sizeof t->text, "%s", may ? "" : "ERR The node is not ready yet: try again");

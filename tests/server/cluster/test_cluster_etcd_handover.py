@@ -67,6 +67,31 @@ def a_node_is_reset(nodes):
     harness.wait_for("all know it", lambda: all(len(n.nodes()) == NODES for n in nodes))
 
 
+def a_node_is_killed_while_its_successor_joins(nodes):
+    node = with_members(nodes)[0]
+    others = [n for n in nodes if n is not node]
+    node.end()
+    harness.wait_for(
+        "a fourth member",
+        lambda: any(len(view) == 4 for view in cluster_nodes.etcd_views(others).values()),
+    )
+    node.kill_everything()
+    cluster_nodes.three_vote(others)
+    node.start()
+
+
+def a_primary_shuts_down_with_its_replica(nodes):
+    members = with_members(nodes)
+    primary, replica = members[0], next(n for n in nodes if n not in members)
+    primary_id = primary.id()
+    cluster_nodes.follow(replica, primary)
+    primary.end()
+    replica.end()
+    primary.stop()
+    replica.stop()
+    assert any(primary_id not in seen for seen in voters(nodes)), "it has kept its member"
+
+
 def two_nodes_shut_down_and_the_later_one_loses_its_disk(nodes):
     ending = {n.id(): n for n in with_members(nodes)[:2]}
     for node in ending.values():
@@ -89,7 +114,10 @@ def main():
     with cluster_nodes.started(NODES, new_node) as nodes:
         harness.case(a_node_shuts_down, nodes)
         harness.case(a_node_is_reset, nodes)
+        harness.case(a_node_is_killed_while_its_successor_joins, nodes)
         harness.case(two_nodes_shut_down_and_the_later_one_loses_its_disk, nodes)
+    with cluster_nodes.started(NODES, new_node) as nodes:
+        harness.case(a_primary_shuts_down_with_its_replica, nodes)
 
 
 harness.run(main)
