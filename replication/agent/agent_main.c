@@ -32,8 +32,9 @@
 
 #define PROGRAM "kvstash-sentinel"
 #define TURN_MS 250
-#define AGAIN_MS 5000 /* from one attempt to write the file to the next */
-#define RENEW_MS 500  /* time for the sentinel to record in etcd that no replica is connected */
+#define AGAIN_MS 5000  /* from one attempt to write the file to the next */
+#define SILENT_MS 3000 /* a working sentinel has answered AWAY by then */
+#define RENEW_MS 500   /* time for the sentinel to record in etcd that no replica is connected */
 
 struct agent {
     struct engine engine;
@@ -47,6 +48,7 @@ struct agent {
     int64_t failed_ms;    /* when the file could not be written; 0: it could */
     uint64_t away, task;  /* the last ORDER_AWAY, and the sentinel's task for it; 0: none */
     int64_t away_ms;      /* when that order came */
+    int64_t answered_ms;  /* when the sentinel last answered that task */
 };
 
 /* The sentinel's executable is in the same directory as the server's. */
@@ -129,7 +131,7 @@ handle_away_order(struct agent *a)
         return;
     struct order_last last = order_last(order);
     if (a->away != last.number)
-        a->away_ms = clock_ms();
+        a->away_ms = a->answered_ms = clock_ms();
     bool deserted = last.what == CONTROL_AWAY_FOLLOWED && shm_mode_role(e->region) == SHM_LEADS &&
         replica_count(replica_shared(e->control), REPLICA_IS_ONLINE, 0) == 0 &&
         clock_ms() - a->away_ms >= RENEW_MS;
@@ -140,9 +142,12 @@ handle_away_order(struct agent *a)
             : cluster_tasks_submit(e, "AWAY %s %lld", deserted ? "DESERTED" : "END", timeout_s);
     a->away = last.number;
     enum cluster_task_state state = cluster_tasks_take(e, a->task);
-    if (state != CLUSTER_TASK_OPEN)
+    if (state != CLUSTER_TASK_OPEN) {
         a->task = 0;
-    if (!a->program.pid || state == CLUSTER_TASK_DONE)
+        a->answered_ms = clock_ms();
+    }
+    bool is_silent = clock_ms() - a->answered_ms > SILENT_MS;
+    if ((deserted && is_silent) || !a->program.pid || state == CLUSTER_TASK_DONE)
         order_answer(order, last.number, 0);
 }
 

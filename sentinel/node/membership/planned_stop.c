@@ -192,11 +192,13 @@ has_successor(const struct sentinel *s)
     return false;
 }
 
-/* Uses only the INFO that the replica has sent over the current connection. */
+/* Uses only the INFO that the replica has sent over the current connection. A replica that is
+ * shutting down too would refuse its promotion when the primary has already stopped serving. */
 static bool
-is_promotable(const struct member *m)
+is_promotable(const struct member *m, int64_t since_ms)
 {
-    return !m->down && m->commands && m->info_ms >= m->commands_ms && m->link_up &&
+    bool stays = !m->is_kvstash || (m->state.at_ms >= since_ms && !m->state.ends);
+    return stays && !m->down && m->commands && m->info_ms >= m->commands_ms && m->link_up &&
         tasks_primary_knows(m) && !candidates_is_out_of_sync(m);
 }
 
@@ -228,10 +230,11 @@ hands_over(struct sentinel *s)
     /* The renewal that names no replica (lease.c) must come first: a failover stops renewals. */
     if (names_count(g->renewal.linked) > 0)
         server_state_poll(g->primary, STATE_MS);
-    for (const struct member *m = g->replicas; m; m = m->next)
-        ready |= is_promotable(m);
-    if (ready && consensus_is_fresh(s) && now - x->begun_ms > GRACE_MS &&
-        now - x->role_sent_ms > ORDER_MS) {
+    for (struct member *m = g->replicas; m; m = m->next) {
+        server_state_poll(m, STATE_MS);
+        ready |= is_promotable(m, x->begun_ms + GRACE_MS);
+    }
+    if (ready && consensus_is_fresh(s) && now - x->role_sent_ms > ORDER_MS) {
         x->role_sent_ms = x->was_primary_ms = now;
         failover_request(g, NULL, false); /* a later call repeats it if it is refused */
     }
@@ -255,13 +258,14 @@ tasks_planned_stop(struct sentinel *s)
     }
     x->asked_ms = now;
     bool is_deserted = shuts_down && strcmp(t->words[1], "DESERTED") == 0;
-    /* the server waits for four fifths of shutdown-timeout */
+    /* a shutdown waits for four fifths of shutdown-timeout */
     int64_t patience_ms = shuts_down && t->words[2] ? strtol(t->words[2], NULL, 10) * 800 : 0;
     bool gives_member = shuts_down && s->node->state == NODE_MEMBER &&
         !etcd_members_hand_over(s, x->begun_ms, patience_ms - REMOVAL_MS, x->served_slots);
     bool is_awaited = shuts_down && s->groups && now - x->begun_ms < UNLIST_MS &&
         in_sync_keeper_is_awaited(s->groups);
-    bool may = is_deserted ? !gives_member
+    /* deserted primaries with slots usually stop the whole cluster, and keep their members */
+    bool may = is_deserted ? x->served_slots || !gives_member
                            : !(shuts_down && hands_over(s)) && !is_awaited && !gives_member &&
             etcd_tolerates_stop(s, shuts_down);
     t->step = may || now - t->since_ms > ANSWER_MS ? STEP_ANSWERS : STEP_POLLS;

@@ -1,8 +1,10 @@
 /* planned_stop.h - prepares the cluster for a shutdown or an upgrade of this node's server.
  *
- *     AWAY        a new binary takes over: clients wait for a moment
- *     AWAY END    the server shuts down: a primary first fails over to one of its replicas
+ *     AWAY             a new binary takes over: clients wait for a moment
+ *     AWAY END s       the server shuts down: a primary first fails over to one of its replicas
+ *     AWAY DESERTED s  the same for a primary whose replicas have all gone: it does not fail over
  *
+ * s is the server's shutdown-timeout; release 0.9.0 leaves it out.
  * The server sends these as tasks (tasks.h). While the answer is "failed" it asks again, for a
  * limited time. If it keeps running after all, it stops asking, and the agent promotes no replica.
  *

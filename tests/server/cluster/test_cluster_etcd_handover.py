@@ -70,11 +70,13 @@ def a_node_is_reset(nodes):
 def a_node_is_killed_while_its_successor_joins(nodes):
     node = with_members(nodes)[0]
     others = [n for n in nodes if n is not node]
+
+    def joins():
+        return sum(n.read_log().count("joining the etcd cluster") for n in others)
+
+    before = joins()
     node.end()
-    harness.wait_for(
-        "a fourth member",
-        lambda: any(len(view) == 4 for view in cluster_nodes.etcd_views(others).values()),
-    )
+    harness.wait_for("a fourth member", lambda: joins() > before)
     node.kill_everything()
     cluster_nodes.three_vote(others)
     node.start()
@@ -90,6 +92,21 @@ def a_primary_shuts_down_with_its_replica(nodes):
     primary.stop()
     replica.stop()
     assert any(primary_id not in seen for seen in voters(nodes)), "it has kept its member"
+
+
+def a_primary_shuts_down_while_its_replica_does(nodes):
+    """The replica waits for its successor in etcd, so the primary could still choose it."""
+    members = with_members(nodes)
+    replica, primary = members[0], next(n for n in nodes if n not in members)
+    assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+    cluster_nodes.follow(replica, primary)
+    cluster_nodes.wait_for_heirs(replica)
+    since = len(primary.read_log())
+    replica.end()
+    primary.end()
+    replica.stop()
+    primary.stop()
+    assert "+try-failover" not in primary.read_log()[since:]
 
 
 def two_nodes_shut_down_and_the_later_one_loses_its_disk(nodes):
@@ -118,6 +135,8 @@ def main():
         harness.case(two_nodes_shut_down_and_the_later_one_loses_its_disk, nodes)
     with cluster_nodes.started(NODES, new_node) as nodes:
         harness.case(a_primary_shuts_down_with_its_replica, nodes)
+    with cluster_nodes.started(NODES, new_node) as nodes:
+        harness.case(a_primary_shuts_down_while_its_replica_does, nodes)
 
 
 harness.run(main)
