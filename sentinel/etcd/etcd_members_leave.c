@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log/log.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/etcd/etcd_members.h"
 #include "sentinel/etcd/etcd_members_internal.h"
@@ -107,15 +108,26 @@ etcd_members_has_left(const struct sentinel *s)
         (!e->member && (!etcd_members_get(e, s->id) || !consensus_is_fresh(s)));
 }
 
+/* A node of 0.9.0, which also lacks write-quorum in-sync, joins only after a member has left. The
+ * other nodes may let it go first. */
+static bool
+has_earlier_spare(const struct sentinel *s)
+{
+    for (const struct other_sentinel *o = s->others; o; o = o->next)
+        if (etcd_members_could_join(s, o, "") && !o->report.knows_in_sync)
+            return true;
+    return false;
+}
+
 /* With fewer than three members, etcd is lost with any one's disk. So a cluster's node stays until
- * a fourth member has joined. The wait is bounded: a node of an earlier version does not join, and
- * a node that exits with its member may take etcd's majority with it. */
+ * a fourth member has joined. The wait is bounded, because a node that exits with its member may
+ * take etcd's majority with it. */
 static bool
 waits_for_fourth_member(const struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
     return s->node && json_array_size(etcd_members_recorded(e)) <= PLACEMENT_MEMBERS &&
-        etcd_members_has_spare(s) && clock_ms() < e->stays_until_ms;
+        etcd_members_has_spare(s) && !has_earlier_spare(s) && clock_ms() < e->stays_until_ms;
 }
 
 void
@@ -131,6 +143,8 @@ etcd_members_leave_step(struct sentinel *s)
         snprintf(e->removing, sizeof e->removing, "%s", id);
         etcd_members_list(s, etcd_members_remove);
     } else if (!etcd_members_get(e, etcd_members_leaver(e))) {
+        if (waits_for_fourth_member(s))
+            log_notice("waiting for another node to join etcd before this node's member leaves");
         /* one at a time: two that leave together could hand etcd's leadership to each other */
         etcd_members_write(s, etcd_members_without(e, ""), etcd_members_joiner(e), s->id);
     }
