@@ -88,6 +88,22 @@ def leader_changes_again_and_again(members, sentinels):
     return leader
 
 
+def wait_for_hellos(leader, sentinels):
+    """A sentinel that learns of a new leader sends a hello, whatever its period is."""
+    epoch = max(int(s.master()["config-epoch"]) for s in sentinels)
+    silent = {s.port for s in sentinels}
+    with leader.connect(timeout=harness.WAIT_S) as c:
+        c.command("SUBSCRIBE", "__sentinel__:hello")
+
+        def all_have_sent():
+            fields = c.read()[2].split(b",")
+            if int(fields[7]) >= epoch:
+                silent.discard(int(fields[1]))
+            return not silent
+
+        harness.wait_for("each sentinel's hello", all_have_sent)
+
+
 @contextlib.contextmanager
 def idle_stream(leader, sentinels):
     """The leader replicates neither the sentinels' hellos nor its own pings."""
@@ -96,6 +112,7 @@ def idle_stream(leader, sentinels):
         for s in sentinels:
             assert s.command("SENTINEL", "DEBUG", "PUBLISH-PERIOD", ms) == "OK"
 
+    wait_for_hellos(leader, sentinels)
     publish_each(NEVER_MS)
     with harness.settings({"repl-ping-replica-period": NEVER_MS // 1000}, leader):
         yield
