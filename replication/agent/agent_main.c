@@ -120,8 +120,9 @@ reload_certificates(struct agent *a)
 
 /* Asks the sentinel to prepare the cluster for this node's absence. The agent repeats the task
  * until it succeeds, so that clients' tasks can run in between, and the work ends if the node stays
- * after all. A primary that shuts down waits only for its etcd member if all its replicas have
- * disconnected since: usually its shard or the whole cluster is then shutting down. */
+ * after all. A primary is deserted if all its replicas have disconnected since its shutdown began:
+ * usually its shard or the whole cluster is then shutting down. With slots it exits at once, and
+ * without slots it only gives its etcd member up. */
 static void
 handle_away_order(struct agent *a)
 {

@@ -452,14 +452,17 @@ cmd_cluster_reset(struct cmd *c)
     clients_update(c->engine, c->session);
     if (!m)
         return;
+    bool keys = !(cluster_map_myself(m)->flags & CLUSTER_REPLICA) && has_keys(c->engine);
+    /* Only the agent knows whether such a primary is a replica that the others have forgotten. */
+    bool may_be_forgotten = m->nodes == 1 && m->assigned == 0;
     if (c->argc > 3)
         cmd_error_subcommand(c);
     else if (c->argc == 3 && !hard && !cmd_arg_is(c, 2, "soft"))
         cmd_error_syntax(c);
-    else if (!(cluster_map_myself(m)->flags & CLUSTER_REPLICA) && has_keys(c->engine))
+    else if (keys && !may_be_forgotten)
         cmd_error(c, "ERR CLUSTER RESET can't be called with master nodes containing keys");
     else
-        cluster_tasks_ask(c, NULL, "RESET %s", hard ? "HARD" : "SOFT");
+        cluster_tasks_ask(c, NULL, "RESET %s%s", hard ? "HARD" : "SOFT", keys ? " KEYS" : "");
 }
 
 void

@@ -42,7 +42,7 @@ struct own_server {
     uint64_t as_primary;           /* the last result of primary_token; 0: not the primary */
     bool again;                    /* the agent must fence again after the current attempt */
     bool has_warned;               /* the rejection of a map was logged */
-    bool was_replica;              /* it was a replica until this process released it */
+    bool was_replica;              /* see own_server_was_replica */
     bool must_flush;               /* flush its data as soon as it is released */
     bool waits;                    /* it lacks LEAVE, so its release waits for its lease to end */
 };
@@ -97,6 +97,12 @@ flush_replicated_data(struct own_server *h)
     log_notice("the local server is no longer a replica: deleting the replicated data");
     peer_ask(h->peer, NULL, NULL, "FLUSHALL", NULL);
     h->was_replica = h->must_flush = false;
+}
+
+bool
+own_server_was_replica(const struct sentinel *s)
+{
+    return s->node->own_server->was_replica;
 }
 
 void
@@ -313,6 +319,8 @@ own_server_update_map(struct sentinel *s)
     if (!own || strcmp(own->group, h->group) != 0)
         h->stated_ms = 0; /* it is in another shard now: check the server at once */
     snprintf(h->group, sizeof h->group, "%s", own ? own->group : "");
+    h->was_replica = h->was_replica && s->node->state == NODE_ALONE &&
+        stored_map_count_slots(&s->node->map, h->group) == 0;
     send_map(s);
     return version;
 }

@@ -40,6 +40,9 @@ struct peer *node_connect(struct sentinel *s, const struct endpoint *to, bool tl
 /* Notes that a map edit is about to raise the fencing counter. The server may then get maps without
  * a separate transaction for that. */
 void own_server_note_fence(struct sentinel *s);
+/* Are the server's keys only those that it replicated in a cluster that this node has left? False
+ * once the node has had slots or another cluster since, and after a restart of the agent. */
+bool own_server_was_replica(const struct sentinel *s);
 /* Makes the server delete its data if it replicated them in a cluster that this node has left. */
 void own_server_flush(struct sentinel *s);
 

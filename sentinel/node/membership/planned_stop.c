@@ -264,9 +264,11 @@ tasks_planned_stop(struct sentinel *s)
         !etcd_members_hand_over(s, x->begun_ms, patience_ms - REMOVAL_MS, x->served_slots);
     bool is_awaited = shuts_down && s->groups && now - x->begun_ms < UNLIST_MS &&
         in_sync_keeper_is_awaited(s->groups);
-    /* deserted primaries with slots usually stop the whole cluster, and keep their members */
-    bool may = is_deserted ? x->served_slots || !gives_member
-                           : !(shuts_down && hands_over(s)) && !is_awaited && !gives_member &&
+    bool may;
+    if (is_deserted) /* with slots it keeps its member: usually the whole cluster shuts down */
+        may = x->served_slots || !gives_member;
+    else
+        may = !(shuts_down && hands_over(s)) && !is_awaited && !gives_member &&
             etcd_tolerates_stop(s, shuts_down);
     t->step = may || now - t->since_ms > ANSWER_MS ? STEP_ANSWERS : STEP_POLLS;
     t->how = may ? "done" : "failed";

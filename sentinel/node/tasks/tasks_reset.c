@@ -159,6 +159,11 @@ void
 tasks_reset(struct sentinel *s)
 {
     struct task *t = s->node->task;
+    bool is_primary_with_keys = t->words[1] && t->words[2]; /* the server has added "KEYS" */
+    if (is_primary_with_keys && !own_server_was_replica(s)) {
+        tasks_fail(s, "ERR CLUSTER RESET can't be called with master nodes containing keys");
+        return;
+    }
     if (s->node->state == NODE_ALONE) {
         own_server_flush(s);
         tasks_edit_map(s, reset_map);

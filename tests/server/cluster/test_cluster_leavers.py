@@ -134,6 +134,32 @@ def forgotten():
         takes_changes(b)
 
 
+def forgotten_replica():
+    """redis-cli --cluster del-node resets a replica that may have left by then. RESET deletes the
+    keys that it has replicated, but none that it has served itself."""
+    with started(2) as (primary, replica):
+        assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
+        harness.wait_for("a key", lambda: primary.command("SET", "key", 1) == "OK")
+
+        def leaves():
+            follow(replica, primary)
+            assert forget(primary, replica.id()) == "OK"
+            harness.wait_for("a primary", lambda: len(replica.nodes()) == 1 and replica.leads())
+            assert replica.ask("DBSIZE") == 1
+
+        leaves()
+        assert reset(replica) == "OK"
+        assert replica.ask("DBSIZE") == 0
+        meet(replica, primary)
+        leaves()
+        assert replica.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
+        harness.wait_for("its own key", lambda: replica.command("SET", "own", 1) == "OK")
+        assert replica.ask("CLUSTER", "DELSLOTSRANGE", 0, 16383) == "OK"
+        keys = replica.ask("DBSIZE")
+        assert "containing keys" in str(reset(replica))
+        assert replica.ask("DBSIZE") == keys > 0
+
+
 def last_member():
     """One with the only member hands it over; if nobody can take it, it stays."""
     with started(2) as (a, b):
@@ -150,7 +176,7 @@ def last_member():
         takes_changes(b)
 
 
-STEPS = silent, asked_meanwhile, beside_dead, upgraded, forgotten, last_member
+STEPS = silent, asked_meanwhile, beside_dead, upgraded, forgotten, forgotten_replica, last_member
 
 
 def main():
