@@ -328,6 +328,7 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
     size_t made = 0, left = 0;
     const uint64_t before_ns = e->exec.command_ns;
     c->worker->running = c;
+    shm_region_progress(e->region); /* a turn may have thousands of commands that report none */
     progress_begin(c);
     for (int i = first; i < end; i++) {
         struct resp_out out = redis_out(e, s->resp, &c->out);

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Commands over very many elements tell the master that they go on: none is taken for stuck, its
 worker killed. A worker that is stuck under a lock is (test_deaths)."""
+import contextlib
 import os
 import sys
 
@@ -9,6 +10,7 @@ import crashes  # noqa: E402
 import harness  # noqa: E402
 
 ELEMENTS = 200000
+CLIENTS, PIPELINE = 400, 256
 TIMEOUT_MS = 250  # busy machines: a quarter without a step is enough to be judged
 IDLE = 10**11
 REALS = "[[%s]]" % ",".join("%d.%07d" % (i % 97, i) for i in range(10 * ELEMENTS))
@@ -60,7 +62,21 @@ def fill(c):
     assert c.command("GEOADD", "g", *places) == ELEMENTS
 
 
-def main():
+def many_short_commands():
+    """Each is too short to tell the master, but a worker runs all of them in one turn."""
+    with harness.Kvstash(workers=1) as server, contextlib.ExitStack() as stack:
+        assert server.command("JSON.SET", "j", "$", "[%s]" % ",".join(['{"a":1}'] * 200)) == "OK"
+        clients = [stack.enter_context(server.connect()) for _ in range(CLIENTS)]
+        assert [c.command("PING") for c in clients] == ["PONG"] * CLIENTS
+        assert server.command("CONFIG", "SET", "worker-timeout", TIMEOUT_MS) == "OK"
+        for c in clients:
+            c.send_raw(harness.encode("JSON.DEL", "j", "$[?(@.a<0)]") * PIPELINE)
+        for c in clients:
+            assert [c.read() for _ in range(PIPELINE)] == [0] * PIPELINE
+        assert server.command("CONFIG", "SET", "worker-timeout", 5000) == "OK"
+
+
+def long_commands():
     with harness.Kvstash(workers=1, region_size=1 << 30) as server, server.connect() as c:
         fill(c)
         assert c.command("CONFIG", "SET", "worker-timeout", TIMEOUT_MS) == "OK"
@@ -74,6 +90,11 @@ def main():
                 raise AssertionError("the worker died in %r" % (command[:9],)) from end
             assert not reply.startswith(b"-"), (command[:3], reply)
         assert c.command("CONFIG", "SET", "worker-timeout", 5000) == "OK"
+
+
+def main():
+    harness.case(many_short_commands)
+    harness.case(long_commands)
 
 
 harness.run(main)
