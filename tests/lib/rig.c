@@ -811,6 +811,8 @@ has_committed(void)
 {
     static bool began;
     enum rig_moment m = moment_of(&dying->region, dying->engine.slot);
+    if (m == RIG_IDLE && dying->engine.tx.want != SHM_WANT_NOTHING)
+        began = false; /* that attempt was undone, usually because another process had a lock */
     bool over = began && m == RIG_IDLE;
     began |= m != RIG_IDLE;
     return over || m == RIG_COMMITTED || m == RIG_REDO;

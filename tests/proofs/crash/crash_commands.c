@@ -238,7 +238,9 @@ learn(struct run *t)
         rig_line_run(&t->rig, &t->probe[i].line, &t->probe[i].old);
     t->old = rig_check(&t->rig, t->change.text);
     uint64_t records = t->rig.records[RIG_OWN];
-    if (!rig_line_run(&t->rig, &t->change, &reply) || (reply.len && reply.data[0] == '-'))
+    if (!rig_line_run(&t->rig, &t->change, &reply))
+        rig_fail("\"%s\" cannot run now (%d)", t->change.text, (int)t->rig.engine.tx.want);
+    if (reply.len && reply.data[0] == '-')
         rig_fail("\"%s\" after \"%s\" answers %.*s", t->change.text, t->c->before, (int)reply.len, reply.data);
     t->built = false;
     t->new = rig_check(&t->rig, t->change.text);
