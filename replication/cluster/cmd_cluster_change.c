@@ -462,7 +462,7 @@ cmd_cluster_reset(struct cmd *c)
     else if (keys && !may_be_forgotten)
         cmd_error(c, "ERR CLUSTER RESET can't be called with master nodes containing keys");
     else
-        cluster_tasks_ask(c, NULL, "RESET %s%s", hard ? "HARD" : "SOFT", keys ? " KEYS" : "");
+        cluster_tasks_ask(c, NULL, "%s %s", keys ? "RESET-COPY" : "RESET", hard ? "HARD" : "SOFT");
 }
 
 void

@@ -99,6 +99,13 @@ flush_replicated_data(struct own_server *h)
     h->was_replica = h->must_flush = false;
 }
 
+/* Without a cluster and without slots, the server takes no writes. */
+static bool
+is_unused(const struct sentinel *s)
+{
+    return s->node->state == NODE_ALONE && stored_map_count_slots(&s->node->map, s->id) == 0;
+}
+
 bool
 own_server_was_replica(const struct sentinel *s)
 {
@@ -319,8 +326,7 @@ own_server_update_map(struct sentinel *s)
     if (!own || strcmp(own->group, h->group) != 0)
         h->stated_ms = 0; /* it is in another shard now: check the server at once */
     snprintf(h->group, sizeof h->group, "%s", own ? own->group : "");
-    h->was_replica = h->was_replica && s->node->state == NODE_ALONE &&
-        stored_map_count_slots(&s->node->map, h->group) == 0;
+    h->was_replica = h->was_replica && is_unused(s);
     send_map(s);
     return version;
 }
@@ -367,7 +373,7 @@ take_state(void *arg, const struct resp_value *v)
     }
     const char *how = alone || h->waits || h->acked < h->version ? "FREE" : "LEAVE";
     peer_ask(h->peer, server_released, s, "KVSTASH", "ROLE", digits, how, NULL);
-    h->was_replica |= alone && strstr(v->text, "role:follower");
+    h->was_replica |= is_unused(s) && strstr(v->text, "role:follower");
     if (h->was_replica && h->must_flush)
         flush_replicated_data(h);
 }

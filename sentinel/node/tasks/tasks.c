@@ -172,6 +172,7 @@ static const struct verb {
     {"MIGRATE", tasks_migrate},
     {"REPLICATE", tasks_replicate},
     {"RESET", tasks_reset},
+    {"RESET-COPY", tasks_reset_copy},
     {"SAVECONFIG", tasks_save},
     {"SETEPOCH", tasks_set_epoch},
     {"SETSLOT", tasks_set_slot},

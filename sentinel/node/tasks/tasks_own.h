@@ -97,6 +97,7 @@ void tasks_failover(struct sentinel *s);
  * of it (lease.h), which takes a moment. An earlier failover would stop the primary in vain. */
 bool tasks_primary_knows(const struct member *m);
 void tasks_reset(struct sentinel *s);
+void tasks_reset_copy(struct sentinel *s);
 void tasks_save(struct sentinel *s);
 void tasks_set_epoch(struct sentinel *s);
 void tasks_bump_epoch(struct sentinel *s);

@@ -159,11 +159,6 @@ void
 tasks_reset(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    bool is_primary_with_keys = t->words[1] && t->words[2]; /* the server has added "KEYS" */
-    if (is_primary_with_keys && !own_server_was_replica(s)) {
-        tasks_fail(s, "ERR CLUSTER RESET can't be called with master nodes containing keys");
-        return;
-    }
     if (s->node->state == NODE_ALONE) {
         own_server_flush(s);
         tasks_edit_map(s, reset_map);
@@ -173,6 +168,16 @@ tasks_reset(struct sentinel *s)
         return;
     t->step = STEP_RUNS;
     map_edit_guarded(s, node_own_group(s), leave, left, t->words);
+}
+
+/* The RESET of a primary with keys. It has its own name, so that an older agent refuses it. */
+void
+tasks_reset_copy(struct sentinel *s)
+{
+    if (own_server_was_replica(s))
+        tasks_reset(s);
+    else
+        tasks_fail(s, "ERR CLUSTER RESET can't be called with master nodes containing keys");
 }
 
 void
