@@ -58,7 +58,7 @@ finish_edit(struct pending_edit *e, const char *wrong)
     bool newer = (n->state == NODE_MEMBER || !wrong) && newest->revision > n->map.revision;
     if ((alone || newer) && !n->leaves_ms) {
         stored_map_copy(&n->map, newest);
-        if (stored_map_find(newest, s->id)) /* else it has just left */
+        if (stored_map_find(newest, s->id)) /* else this edit has removed it */
             adopted(s);
     }
     e->done(s, e->arg, wrong == was_read ? NULL : wrong);
@@ -115,9 +115,12 @@ take_answer(struct pending_edit *e, const struct store_answer *a)
         finish_edit(e, NULL);
         if (map) /* it has just been written, and read in the same step */
             peer_links_send_map(s, map, revision);
-    } else {
-        attempt_edit(e);
+        return;
     }
+    /* A node that others have removed leaves, and does not edit their map. */
+    if (map && !stored_map_find(&e->base, e->sentinel->id))
+        map_edit_adopt(e->sentinel, map, e->base.revision);
+    attempt_edit(e);
 }
 
 static void
@@ -176,7 +179,7 @@ attempt_edit(struct pending_edit *e)
         enqueue_edit(e);
         return;
     }
-    if (n->state != NODE_JOINS && (!e->read || n->map.revision > e->base.revision))
+    if (n->state != NODE_JOINS && (alone || !e->read || n->map.revision > e->base.revision))
         stored_map_copy(&e->base, &n->map);
     stored_map_copy(&e->result, &e->base);
     const char *wrong = e->edit(s, &e->result, e->arg);

@@ -209,8 +209,8 @@ static void
 run_task(struct sentinel *s)
 {
     struct task *t = s->node->task;
-    if (is_behind(s))
-        return;
+    if (s->node->leaves_ms || is_behind(s))
+        return; /* a node that leaves restarts its agent, which gets the task again */
     for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
         if (strcmp(verbs[i].name, t->words[0]) != 0)
             continue;

@@ -160,6 +160,28 @@ def forgotten_replica():
         assert replica.ask("DBSIZE") == keys > 0
 
 
+def forgotten_unawares():
+    """A node may learn from an order that it is forgotten, before it reads etcd by itself. It then
+    leaves too, and the order does not change its former cluster."""
+    with started(3) as (a, b, c):
+        grown((a, b, c))
+        for order in ("FORGET", "0" * 40), ("ADDSLOTS", 7), ("FORGET", b.id()):
+            gone = c.id()
+            with a.connect(timeout=harness.WAIT_S) as asker, c.connect(
+                timeout=harness.WAIT_S
+            ) as client:
+                asker.send("CLUSTER", "FORGET", gone)  # the answer waits until it has left etcd
+                harness.wait_for("it is forgotten", lambda: gone not in a.nodes())
+                client.command("CLUSTER", *order)
+                assert asker.read() == "OK"
+            harness.wait_for("it is alone", lambda: list(c.nodes()) == [gone])
+            assert set(a.nodes()) == {a.id(), b.id()}
+            assert "cluster_slots_assigned:0" in a.ask("CLUSTER", "INFO").decode()
+            assert reset(c) == "OK"
+            meet(c, a)
+            harness.wait_for("all know all", lambda: all(len(n.nodes()) == 3 for n in (a, b, c)))
+
+
 def last_member():
     """One with the only member hands it over; if nobody can take it, it stays."""
     with started(2) as (a, b):
@@ -176,7 +198,10 @@ def last_member():
         takes_changes(b)
 
 
-STEPS = silent, asked_meanwhile, beside_dead, upgraded, forgotten, forgotten_replica, last_member
+STEPS = (
+    silent, asked_meanwhile, beside_dead, upgraded, forgotten, forgotten_replica,
+    forgotten_unawares, last_member,
+)  # fmt: skip
 
 
 def main():
