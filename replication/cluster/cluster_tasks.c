@@ -92,7 +92,6 @@ add(struct engine *e, const uint64_t *slots, const struct buf *long_word, const 
         t->agent = 0;
         t->state = CLUSTER_TASK_OPEN;
         t->worker = e->slot;
-        t->until_ms = clock_ms() + (lets_leave(format) ? CLUSTER_LEAVE_MS : CLUSTER_TASK_MS);
         t->long_word = (uint32_t)len;
         if (len > 0)
             memcpy(answer_of(e, t), long_word->data, len);
@@ -100,6 +99,7 @@ add(struct engine *e, const uint64_t *slots, const struct buf *long_word, const 
         if (slots)
             memcpy(t->slots, slots, sizeof t->slots);
         vsnprintf(t->words, sizeof t->words, format, words);
+        t->until_ms = clock_ms() + (lets_leave(t->words) ? CLUSTER_LEAVE_MS : CLUSTER_TASK_MS);
         atomic_signal_fence(memory_order_release); /* a crash must leave no half-written task */
         t->id = id;
     }

@@ -355,7 +355,8 @@ take_state(void *arg, const struct resp_value *v)
     struct own_server *h = s->node->own_server;
     const struct stored_node *own = stored_map_find(&s->node->map, s->id);
     char group[GROUP_NAME_MAX], etcd[IDENTITY_MAX + 1], digits[DIGITS];
-    if (v->type != RESP_BULK || s->node->state == NODE_JOINS || !own)
+    /* The agent of a node that leaves restarts, and would forget that this was a replica. */
+    if (v->type != RESP_BULK || s->node->state == NODE_JOINS || s->node->leaves_ms || !own)
         return;
     lines_copy(v->text, "group", group, sizeof group);
     lines_copy(v->text, "engine", etcd, sizeof etcd);

@@ -7,6 +7,7 @@ import contextlib
 import os
 import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -43,6 +44,23 @@ def silent():
         assert got == "OK", got
         harness.wait_for("the replica leads", replica.leads)
         harness.wait_for("a knows it", lambda: set(a.nodes()) == {a.id(), replica.id()})
+
+
+def slow_reset():
+    """RESET may take longer than the ten seconds that other orders get."""
+    with started(3) as (a, b, c), c.connect(timeout=harness.WAIT_S) as client:
+        grown((a, b, c))
+        old = c.id()
+        stopped = [pid for n in (a, b) for pid in agents(n)]
+        assert len(stopped) == 2, stopped
+        for pid in stopped:
+            harness.suspend(pid)
+        client.send("CLUSTER", "RESET", "HARD")
+        time.sleep(11)
+        for pid in stopped:
+            os.kill(pid, signal.SIGCONT)
+        got = client.read()
+        assert got == "OK" and c.id() != old, got
 
 
 def comes_back(a, b, c):
@@ -199,7 +217,7 @@ def last_member():
 
 
 STEPS = (
-    silent, asked_meanwhile, beside_dead, upgraded, forgotten, forgotten_replica,
+    silent, slow_reset, asked_meanwhile, beside_dead, upgraded, forgotten, forgotten_replica,
     forgotten_unawares, last_member,
 )  # fmt: skip
 
