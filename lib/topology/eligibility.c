@@ -139,8 +139,7 @@ awaits_primary(const struct eligibility_group *g, const struct eligibility_serve
 {
     bool answers = g->all_answer || g->all_compared, has_more = false;
     for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++) {
-        /* at a new address, a primary that has lost its token looks like any unlisted node */
-        if (x != s && x->answers && (x->was_primary || (g->all_answer && !x->listed))) {
+        if (x != s && x->answers && x->was_primary) {
             answers = true;
             has_more |= may_have_more(g, x, s);
         }

@@ -211,6 +211,20 @@ Test(eligibility, if_all_answer_the_newest_leads_whatever_has_happened)
     }
 }
 
+Test(eligibility, a_newer_replica_that_may_not_lead_bars_nobody)
+{
+    for (unsigned n = 0; n < 2 * 2 * 2 * HISTORIES * HISTORIES * HISTORIES; n++) {
+        const unsigned newer = n & 1 ? PRIMARY : REPLICA;
+        begin(true, PERSISTENCE_SNAPSHOTS, 1);
+        g.all_answer = true;
+        for (unsigned i = 0, rest = n / 8; i < SERVERS; i++, rest /= HISTORIES)
+            answer((int)i, rest % HISTORIES, i == OTHER ? 300 : i == newer ? 200 : 100);
+        s[OTHER].listed = n & 2;
+        s[OTHER].priority = n & 6 ? 0 : 100;
+        cr_assert_eq(decide(), 1u << newer, "case %u", n);
+    }
+}
+
 Test(eligibility, a_stale_replica_beats_an_older_one_that_would_lead)
 {
     begin(true, PERSISTENCE_SNAPSHOTS, 1);
