@@ -280,7 +280,8 @@ hear(void *arg, uint64_t end)
 /* ---- pushes ------------------------------------------------------------------------------------ */
 
 /* What a client gets unasked leaves no earlier than what was changed before it was sent is on the
- * disk, where replies wait for that. */
+ * disk, where replies wait for that. A held connection keeps its goal: its output leaves only as a
+ * whole, and would wait for as long as others write and publish. */
 static void
 push(void *arg, struct session *s, const char *bytes, size_t len)
 {
@@ -294,7 +295,7 @@ push(void *arg, struct session *s, const char *bytes, size_t len)
     buf_append(&c->out, bytes, len);
     progress_given(c);
     w->pushed += len;
-    if (w->engine.exec.log_always)
+    if (w->engine.exec.log_always && !c->held)
         s->durable = atomic_load(&w->engine.region->header->ticket) - 1;
     turn_pushed(c);
 }

@@ -3,6 +3,7 @@
 is as before when the disk is well again. tests/proofs/persist/file_faults has each call fail; here are those that need a certain moment.
 """
 import errno
+import itertools
 import os
 import select
 import signal
@@ -69,6 +70,32 @@ def all_wait_for_the_disk():
         for how, commands in changes.items():
             assert [clients[how].read() for _ in commands][-1] in ("OK", ["OK"])
             clients[how].close()
+
+
+def subscribers_hear_beside_writers():
+    """With appendfsync always, a write and a message come during each fsync. A message waits for
+    the writes before it, but not for all that follow."""
+    with Tapped(*ON, "--appendfsync", "always") as server, server.connect() as listener:
+        wait_for("the log", lambda: rewritten(server))
+        listener.command("SUBSCRIBE", "news")
+        writers = [server.connect() for _ in range(64)]
+        announced = harness.encode("SET", "k", 1) + harness.encode("PUBLISH", "news", 1)
+        turns = itertools.cycle(writers)
+
+        def has_heard():
+            next(turns).send_raw(announced)
+            return select.select([listener.sock], [], [], 0.01)[0]
+
+        persister = persister_pid(server)
+        harness.stop_at_rest(persister)
+        is_early = any(has_heard() for _ in range(20))
+        server.tap.set_sync(200000, alike=True)
+        os.kill(persister, signal.SIGCONT)
+        assert not is_early, "a message came before the write was on the disk"
+        wait_for("a message", has_heard, 30)
+        server.tap.set_sync(0)
+        for c in writers:
+            c.close()
 
 
 def ends_with_failing_disk(policy, ops):
@@ -240,6 +267,7 @@ def main():
         ends_with_failing_disk(policy, ["write"])
         ends_with_failing_disk(policy, ["sync"])
     all_wait_for_the_disk()
+    subscribers_hear_beside_writers()
     directory_is_not_synced()
     base_fails_early()
     base_alone_gives_way()
