@@ -225,9 +225,8 @@ give_up(struct sentinel *s)
 {
     const struct task *t = s->node->task;
     const char *why = etcd_members_wait_reason(s);
-    if (!why && !t->now.looked && t->now.awaits_save && strcmp(t->words[0], "FORGET") == 0)
-        why = "the node keeps its former slots' keys until their owners have saved them: repeat "
-              "this command later, and keep the node, which may have the only saved copy";
+    if (!why && !t->now.looked)
+        why = t->now.why_kept;
     if (!why && t->now.looked && strcmp(t->words[0], "FORGET") == 0)
         why = "the node is forgotten, but etcd still needs it: keep it running, and repeat this "
               "command";

@@ -81,20 +81,27 @@ forgot(struct sentinel *s, void *arg, const char *wrong)
     t->step = STEP_POLLS;
 }
 
-/* Nobody deletes the copy of a slot whose owner is gone, so FORGET would wait in vain. */
-static bool
-has_copy_to_delete(const struct sentinel *s, const char *group)
+/* Returns why the shard still has a copy of former slots; NULL: it has none to delete. Nobody
+ * deletes the copy of a slot whose owner is gone, so FORGET would wait in vain. */
+static const char *
+why_copy_stays(const struct sentinel *s, const char *group)
 {
+    const char *why = NULL;
     const struct stored_map *r = &s->node->map;
     const struct slot_set *left = stored_map_leftovers(r, group);
     for (int slot = -1; left && (slot = slot_set_next(left, slot)) >= 0;) {
         const char *owner = stored_map_owner(r, slot);
         const struct stored_node *primary = owner ? node_primary(s, owner) : NULL;
-        if (stored_map_is_unsaved(r, (unsigned)slot) ||
-            (primary && !node_is_down(s, primary, false)))
-            return true;
+        if (stored_map_is_unsaved(r, (unsigned)slot))
+            return "the node keeps its former slots' keys until their owners have saved them: "
+                   "repeat this command later, and keep the node, which may have the only saved "
+                   "copy";
+        if (primary && !node_is_down(s, primary, false))
+            why = "the owners of the node's former slots have saved their keys, but the node has "
+                  "not deleted its copy yet: repeat this command later, or stop the node first if "
+                  "its disk is full";
     }
-    return false;
+    return why;
 }
 
 /* A primary that has given all its slots away keeps their keys until the new owners have saved
@@ -110,10 +117,11 @@ awaits_deletion(struct sentinel *s, const char *id)
     struct progress *now = &s->node->task->now;
     /* After the deletion it joins another shard, and takes its replicas along
      * (slots/empty_primary.h). */
-    const bool joins = now->awaits_save && s->node->migrates &&
-        stored_map_shard_size(r, n->group) > 1;
-    now->awaits_save = joins || has_copy_to_delete(s, n->group);
-    return now->awaits_save;
+    const bool joins = now->why_kept && s->node->migrates && stored_map_shard_size(r, n->group) > 1;
+    now->why_kept = why_copy_stays(s, n->group);
+    if (!now->why_kept && joins)
+        now->why_kept = "the node is joining another shard: repeat this command";
+    return now->why_kept != NULL;
 }
 
 /* The answer waits until etcd can do without the node, because it is usually switched off next. */

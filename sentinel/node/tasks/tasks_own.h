@@ -50,6 +50,7 @@ struct task {
         int64_t handover_ms;    /* since when RESET waits for a failover; 0: it does not */
         int64_t counts_ms;      /* since when stray keys are counted for it; 0: they are not */
         bool awaits_save;       /* the slot's owner must save first (moves_saved.h) */
+        const char *why_kept;   /* FORGET: why the node cannot go yet; NULL: it can */
         struct consent consent; /* of the primary that is to release the slot */
         bool consents;          /* that consent has been requested */
         enum { OFFER_NONE, OFFER_GOES, OFFER_ENDED } offer; /* of a slot without keys (offers.h) */

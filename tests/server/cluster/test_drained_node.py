@@ -2,7 +2,9 @@
 """redis-cli removes a node whose slots have just moved to a node that is still saving them."""
 import concurrent.futures
 import contextlib
+import glob
 import os
+import resource
 import signal
 import subprocess
 import sys
@@ -24,8 +26,8 @@ def saving_node():
 
 
 @contextlib.contextmanager
-def filled(count):
-    with cluster_nodes.started(count, saving_node) as nodes:
+def filled(count, node=saving_node):
+    with cluster_nodes.started(count, node) as nodes:
         target, source = nodes[:2]
         assert source.ask("CLUSTER", "ADDSLOTS", SLOT) == "OK"
         assert target.ask("CLUSTER", "ADDSLOTSRANGE", 0, SLOT - 1, SLOT + 1, 16383) == "OK"
@@ -68,6 +70,29 @@ def before_the_deletion():
         assert reply.result() == "OK" == cluster_nodes.reset(source)
 
 
+def source_cannot_delete():
+    """Its log cannot grow. The error says how to go on, and that works."""
+    def logging_node():
+        return cluster.Node("--appendonly", "yes", "--auto-aof-rewrite-percentage", 0)
+
+    with filled(2, logging_node) as (target, source):
+        for first in range(0, 250000, 1000):  # their deletions overflow a worker's log ring
+            words = [w for n in range(first, first + 1000) for w in ("{b}%025d" % n, "v" * 10)]
+            assert source.ask("MSET", *words) == "OK"
+        name, keys = source.id(), source.ask("DBSIZE")
+        assert source.ask("WAITAOF", 1, 0, 0) == [1, 0]
+        size = max(map(os.path.getsize, glob.glob(source.dir + "/appendonlydir/*.incr.aof")))
+        persister = cluster_nodes.process_of(source, "kvstash persister")
+        resource.prlimit(persister, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+        harness.wait_for("the error", lambda: "MISCONF" in repr(source.command("DEL", "{b}0")))
+        cluster.import_slots(target, SLOT, SLOT)
+        reply = cluster_nodes.forget(target, name)
+        assert "stop the node first" in repr(reply), reply
+        source.kill_everything()
+        harness.wait_for("FORGET", lambda: cluster_nodes.forget(target, name) == "OK")
+        assert target.ask("DBSIZE") == keys - 1
+
+
 def source_has_a_replica():
     with filled(3) as (target, source, replica), concurrent.futures.ThreadPoolExecutor() as pool:
         cluster_nodes.follow(replica, source)
@@ -100,7 +125,7 @@ def older_replica_replaces_the_target():
 
 
 def main():
-    for case in (during_the_save, before_the_deletion, source_has_a_replica,
+    for case in (during_the_save, before_the_deletion, source_cannot_delete, source_has_a_replica,
                  older_replica_replaces_the_target):
         harness.case(case)
 
