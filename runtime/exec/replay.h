@@ -28,6 +28,14 @@ replay_is(const struct cmd *c)
     return c->tx->bare || c->engine->exec.applies || cmd_fills(c);
 }
 
+/* The bytes up to which the command may extend a string. Its writer had its own
+ * proto-max-bulk-len. */
+static inline size_t
+replay_string_max(const struct cmd *c)
+{
+    return replay_is(c) ? SHM_BLOB_MAX : cmd_bulk_max(c);
+}
+
 /* May the command take a value of so many bytes to another shard without a copy? A replica or a
  * loader has other keys in that value's shard. It may have to copy, and cannot refuse. */
 bool replay_could_copy(const struct cmd *c, uint64_t bytes);

@@ -11,6 +11,7 @@
 #include "types/common/cmd_rows.h"
 #include "types/string/cmd_string.h"
 #include "types/common/reply_limit.h"
+#include "runtime/exec/replay.h"
 #include "runtime/long/stored.h"
 #include "runtime/config/redis_version.h"
 #include "types/bitmap/type_bitmap.h"
@@ -29,7 +30,7 @@ bit_offset(struct cmd *c, int i, unsigned field_bits, uint64_t *offset)
     if (decimal_read(a->data + by_field, a->len - by_field, &v)) {
         if (by_field)
             v = (int64_t)((uint64_t)v * field_bits); /* wraps, as in Redis */
-        if (v >= 0 && (uint64_t)v >> 3 < cmd_bulk_max(c)) {
+        if (v >= 0 && (uint64_t)v >> 3 < replay_string_max(c)) {
             *offset = (uint64_t)v;
             return true;
         }

@@ -13,6 +13,7 @@
 #include "types/common/touches.h"
 #include "runtime/long/exec_offload.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/exec/replay.h"
 #include "runtime/long/stored.h"
 
 /* ---- storing ---------------------------------------------------------------------------------------------- */
@@ -422,7 +423,7 @@ bool
 cmd_string_length_ok(struct cmd *c, size_t at, size_t n)
 {
     size_t total;
-    if (!__builtin_add_overflow(at, n, &total) && total <= cmd_bulk_max(c))
+    if (!__builtin_add_overflow(at, n, &total) && total <= replay_string_max(c))
         return true;
     cmd_error(c, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
     return false;

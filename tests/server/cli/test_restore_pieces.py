@@ -172,6 +172,27 @@ def all_types_come_back(backup, wanted):
         wrong_pieces_change_nothing(server, [w for w in restores if w[-1] == b"APPEND"])
 
 
+def a_lower_limit_cuts_no_string():
+    """Neither in a replica nor at a start from the log, whichever command has made it long."""
+    with harness.Kvstash("--appendonly", "yes", *SMALL_REQUESTS) as server:
+        assert server.command("CONFIG", "SET", "proto-max-bulk-len", 3 * MB) == "OK"
+        assert server.command("SET", "restored", random.randbytes(2 * MB)) == "OK"
+        tool("snapshot", server, backup := server.dir + "/backup.rdb")
+        with harness.Kvstash(*SMALL_REQUESTS) as replica, server.connect() as c:
+            pair.catch_up(replica, server)
+            syncs = pair.full_copies(server)
+            tool("restore", server, "--no-keep", backup)
+            send(c, [("SETRANGE", "range", 2 * MB, "x"), ("APPEND", "range", "y"),
+                     ("SETBIT", "bit", 16 * MB, 1), ("BITFIELD", "field", "SET", "u8", 16 * MB, 1)])
+            wanted = c.command("DEBUG", "DIGEST")
+            pair.catch_up(replica, server)
+            assert replica.command("DEBUG", "DIGEST") == wanted
+            assert pair.full_copies(server) == syncs
+        server.stop()
+        server.start()
+        assert server.command("DEBUG", "DIGEST") == wanted
+
+
 def the_right_to_restore_shows_no_former_data():
     def steps(*names):
         send(c, (("KVSTASH", "RESTORE", *name.split()) for name in names))
@@ -296,6 +317,7 @@ def the_memory_of_a_large_value_is_known_first(name, count, words_of):
 def main():
     harness.case(a_cache_evicts_only_whole_values)
     harness.case(a_cache_takes_a_backup_larger_than_its_region)
+    harness.case(a_lower_limit_cuts_no_string)
     harness.case(the_right_to_restore_shows_no_former_data)
     for value in (("ZADD", 90000, lambda i: (i, i)), ("SADD", 230000, lambda i: (i,)),
                   ("RPUSH", 300000, lambda i: (i,)), ("XADD", 90000, lambda i: (i, "f", i)),
