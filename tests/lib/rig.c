@@ -800,9 +800,11 @@ rig_child(struct rig *k, enum rig_slot slot)
     shm_crash_races_asked();
     if (!engine_open(&k->engine, &k->region, slot))
         _exit(3);
-    /* A predecessor that proved slow has died with a ticket. A worker removes it in this way. */
-    extern const struct part part_long_queue;
+    /* A predecessor that proved slow has died with a ticket, or as a running script. A worker
+     * removes those marks in this way. */
+    extern const struct part part_long_queue, part_script_busy;
     part_long_queue.inherit(&k->engine);
+    part_script_busy.inherit(&k->engine);
 }
 
 /* Small changes are committed by the store that ends their transaction, with no point at which they are committed and not over. */
