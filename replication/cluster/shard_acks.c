@@ -6,6 +6,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/xassert.h"
 #include "replication/cluster/cluster.h"
+#include "replication/replica/awaited.h"
 #include "replication/replica/managed.h"
 #include "runtime/clients/cmd_self.h"
 #include "runtime/config/config.h"
@@ -39,6 +40,8 @@ bool
 shard_acks_has(const struct engine *e, struct quorum_goal *goal)
 {
     unsigned servers = 1;
+    if (awaited_count(e) > 0)
+        return quorum_has(e, goal, 0);
     for (const struct cluster_node_sh *n = NULL; (n = next_replica(e->map, n));)
         servers += !(n->flags & CLUSTER_FAIL);
     return quorum_has(e, goal, QUORUM_CONNECTED) && quorum_has(e, goal, servers);

@@ -25,7 +25,8 @@ command_fn cmd_kvstash_replicated;
 
 /* For keys that come by MIGRATE: do all connected replicas, and all that have not failed, have the
  * writes up to the goal? A failed one does not count, because an interrupted move must be
- * completed after a failover too. Takes no lock. */
+ * completed after a failover too. With write-quorum in-sync only the listed replicas count: no
+ * other one is promoted without an order, and the source's writers wait too. Takes no lock. */
 bool shard_acks_has(const struct engine *e, struct quorum_goal *goal);
 
 #endif

@@ -254,6 +254,25 @@ def a_hung_target_is_replaced(forward):
     move.check_removals()
 
 
+def an_unlisted_replica_holds_no_move(forward):
+    """Writers of the source wait for MIGRATE, so it waits for no replica that has left the list.
+    This move goes back to the shard with the replica."""
+    forward.check_removals()
+    forward.send([("DEL", *forward.keys)])
+    move = Move(forward.target, forward.replica, forward.source, forward.slot)
+    replicator = process_of(move.replica, "kvstash replicator")
+    harness.stop_at_rest(replicator)
+    try:
+        harness.wait_for("it has left the list", lambda: move.target.info("replication").get(
+            "write_quorum_state") == "one-copy")
+        assert move.migrate(20000, "KEYS", move.keys[0]) == "OK", "with an open link"
+        move.target.command("CLIENT", "KILL", "TYPE", "replica")
+        assert move.migrate(20000, "KEYS", move.keys[1]) == "OK", "without a link"
+    finally:
+        os.kill(replicator, signal.SIGCONT)
+    move.check_removals()
+
+
 def a_deposed_source_sends_no_more(move):
     """It hangs with a part of the value unsent. Only its worker goes on after the failover."""
     size = 12 << 20  # more than the sockets take
@@ -325,7 +344,7 @@ def main():
                      writes_wait_for_a_key_in_transit, writes_fail_while_the_target_is_silent,
                      a_copy_does_not_arrive_after_the_timeout, only_keys_in_transit_move,
                      a_later_doubt_is_not_ended, a_hung_target_is_replaced,
-                     a_deposed_source_sends_no_more,
+                     an_unlisted_replica_holds_no_move, a_deposed_source_sends_no_more,
                      a_sound_move_leaves_the_other_keys_alone, without_the_option_the_keys_stay):
             if case.__name__ in sys.argv or not sys.argv[1:]:
                 three_vote([target, *shard])
