@@ -249,7 +249,7 @@ name_synced_node(const struct member *m, char *text, size_t size)
     const char *reason = candidates_is_listed(m)
         ? "cluster-replica-no-failover is set, or most nodes do not reach it"
         : "its address has changed";
-    snprintf(text, size, "The replica %s has %s, but %s. To promote it, run %s there", m->name,
+    snprintf(text, size, "The server %s has %s, but %s. To promote it, run %s there", m->name,
         m->state.complete ? "every acknowledged write" : "the newest data",
         is_barred ? "its replica-priority is 0" : reason,
         is_barred ? "CONFIG SET replica-priority 100" : "CLUSTER FAILOVER FORCE");
@@ -258,7 +258,7 @@ name_synced_node(const struct member *m, char *text, size_t size)
 bool
 candidates_explain_wait(const struct group *g, char *text, size_t size)
 {
-    const struct member *primary = NULL, *synced = NULL;
+    const struct member *primary = NULL, *synced = NULL, *barred = NULL;
     unsigned all = 0;
     if (!g->record.leases || !g->primary->down || g->failover.state > FAILOVER_PROMISING)
         return false;
@@ -281,8 +281,13 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
         if (is_awaited && (judged.obstacles & (OBSTACLE_MANUAL | OBSTACLE_EXCLUDED)) &&
             (!candidates_was_primary(m) || m->state.priority == 0))
             synced = m;
+        if (candidates_was_primary(m) && m->state.priority == 0 && !m->state.ends &&
+            judged.memory != ELECTION_EMPTY)
+            barred = m;
         all |= judged.obstacles & (OBSTACLE_STALE | OBSTACLE_MANUAL);
     }
+    if (!synced && (all & OBSTACLE_STALE) && g->record.in_sync.count == 0)
+        synced = barred; /* the replicas wait for it, and it answers */
     if (synced)
         name_synced_node(synced, text, size);
     else if (primary && (silent_replica(g) || g->record.in_sync.count == 0))

@@ -79,6 +79,23 @@ def an_old_replica_leads_only_by_force(sentinel, primary, replica):
     harness.wait_for("a write", lambda: ask(replica, "SET", "x", 2) == "OK")
 
 
+def a_barred_primary_is_named(sentinel, primary, replica):
+    """It runs, so the advice to start it would only leave FORCE, which loses its writes."""
+    harness.wait_for("its link", lambda: follows(replica, primary))
+    break_link(primary, replica)
+    time.sleep(11 * DOWN_MS / 1000)
+    assert primary.command("SET", "k", "newest") == "OK" and primary.command("SAVE") == "OK"
+    primary.kill()
+    primary.forget()
+    primary.append("replica-priority 0")
+    primary.start()
+    question, advice = ("SENTINEL", "CKQUORUM", NAME), "CONFIG SET replica-priority 100"
+    harness.wait_for("the advice", lambda: advice in repr(sentinel.command(*question)), 60)
+    assert primary.command(*advice.split()) == "OK"
+    harness.wait_for("a write", lambda: ask(primary, "SET", "x", 3) == "OK")
+    assert primary.command("GET", "k") == b"newest"
+
+
 def main():
     with contextlib.ExitStack() as stack:
         primary, replica = Member("kvstash", "appendonly yes"), Member("kvstash", "save 3600 1")
@@ -98,6 +115,8 @@ def main():
         for has_backlog in True, False:
             harness.case(a_newer_log_beats_a_running_replica, primary, replica, has_backlog)
         harness.case(an_old_replica_leads_only_by_force, sentinel, primary, replica)
+        primary.start()
+        harness.case(a_barred_primary_is_named, sentinel, replica, primary)
 
 
 harness.run(main)
