@@ -45,6 +45,8 @@ struct token_end {
     uint64_t next, offset; /* next: the first log sequence number that it may lack; 0: not known */
     uint64_t region;       /* the hash seed of the region that had the data; 0: not known */
     char id[41];
+    bool has_db; /* db is known */
+    uint32_t db; /* the database that the stream has selected at that offset */
 };
 
 /* How far a member's files reach at least. They state it themselves, after the data. */

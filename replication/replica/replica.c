@@ -272,7 +272,7 @@ replica_forget(struct replica_sh *r)
 void
 replica_loaded(struct shm_region *region, unsigned rings)
 {
-    const struct control_sh *c = region->shared;
+    struct control_sh *c = region->shared;
     struct replica_sh *r = replica_shared(c);
     struct shm_error e;
     struct loading_stream stream = c->loading.stream, *s = &stream;
@@ -292,6 +292,7 @@ replica_loaded(struct shm_region *region, unsigned rings)
         memcpy(ids.id, s->id, sizeof ids.id);
         r->upstream.copy = (struct upstream_copy){
             .ids = ids, .offset = s->offset, .token = token, .whole = whole};
+        c->loading.stream.db = s->db; /* the replicator reads it there, as after a full sync */
         atomic_store(&r->upstream.data, UPSTREAM_DATA_COPIED);
         return;
     }

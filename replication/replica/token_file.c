@@ -63,6 +63,8 @@ parse(struct token_file *f, const char *text)
         f->end.offset = offset;
         f->end.region = region;
         memcpy(f->end.id, id, sizeof id);
+        more = strstr(text, "\nselected ");
+        f->end.has_db = more && sscanf(more, "\nselected %9" SCNu32, &f->end.db) == 1;
     }
     f->restored = strstr(text, "\nrestored\n") != NULL;
     more = strstr(text, "\nargument ");
@@ -168,6 +170,8 @@ write_named(const struct token_file *f, const char *dir, const char *name)
     if (f->restored && f->argument)
         n += snprintf(text + n, sizeof text - (size_t)n, "argument %" PRIx64 "\n", f->argument);
     n += write_line(text + n, sizeof text - (size_t)n, "receipts", f->memory.receipts);
+    if (f->end.next && f->end.has_db)
+        n += snprintf(text + n, sizeof text - (size_t)n, "selected %" PRIu32 "\n", f->end.db);
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     bool ok = fd >= 0 && fd_write_all(fd, text, (size_t)n) && fsync(fd) == 0;
     if (fd >= 0)

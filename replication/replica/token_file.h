@@ -19,6 +19,8 @@
  *                          each acknowledgement. The next start removes it before it acknowledges
  *                          anything. Version 6b70a199 does not, so the line counts only if no other
  *                          region has had the data since
+ *     selected DATABASE    with `whole`: the stream's database at that offset. Versions up to 0.9.0
+ *                          lack this line. Without it, a start from a log needs a full sync
  *     restored             the data come from --restore-from. Their token is above all that were
  *                          issued, so sentinels prefer them when the whole group restarts. A voting
  *                          member counts them as keys from outside its group

@@ -100,10 +100,12 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
     const struct data_token_files files = {
         .next = atomic_load(&c->loading.ticket) + 1, .offset = s->offset, .known = known};
     uint64_t token = data_token_load(v, &f, &files, whole);
+    /* The stream goes on without a SELECT. A snapshot names its database, and a cluster has one. */
+    *whole &= v->end.has_db || s->id[0] || config_value(&c->config.live, PARAM_CLUSTER_ENABLED);
     if (*whole) {
         memcpy(s->id, v->end.id, sizeof s->id);
         s->offset = v->end.offset;
-        s->db = 0;
+        s->db = v->end.has_db ? v->end.db : s->db;
     } else if (v->end.next != 0) {
         v->end.offset = v->loaded.offset > v->end.offset ? v->loaded.offset : v->end.offset;
     } else if (!s->id[0] && v->loaded.token != 0) {
@@ -130,9 +132,13 @@ votes_ended(const struct control_sh *c, uint64_t next, uint64_t region)
     if (!votes_read_file(c, &f))
         return false;
     replica_ids(r, &ids);
+    /* A primary's stream ends here, and that of the next one begins with a SELECT. */
+    const bool is_replica = replica_role(r).host[0];
     f.end = (struct token_end){.next = next,
-        .offset = replica_role(r).host[0] ? r->upstream.applied : replica_offset(r),
-        .region = region};
+        .offset = is_replica ? r->upstream.applied : replica_offset(r),
+        .region = region,
+        .has_db = true,
+        .db = is_replica ? (uint32_t)r->upstream.applied_db : 0};
     memcpy(f.end.id, ids.id, sizeof f.end.id);
     return write_file(c, &f);
 }

@@ -12,14 +12,15 @@ fsync_offset_begin(struct fsync_offset *s)
 /* If the array is full, the new mark replaces the newest one, because the older ones reach the disk
  * sooner. */
 void
-fsync_offset_note(struct fsync_offset *s, uint64_t ticket, uint64_t offset)
+fsync_offset_note(struct fsync_offset *s, uint64_t ticket, uint64_t offset, uint64_t db)
 {
     uint64_t last = s->marks ? s->mark[s->marks - 1].offset : s->offset;
     if (offset <= last)
         return;
     if (s->marks < FSYNC_OFFSET_MARKS)
         s->marks++;
-    s->mark[s->marks - 1] = (struct fsync_offset_mark){.ticket = ticket, .offset = offset};
+    s->mark[s->marks - 1] = (struct fsync_offset_mark){
+        .ticket = ticket, .offset = offset, .db = db};
 }
 
 bool
@@ -31,6 +32,7 @@ fsync_offset_advance(struct fsync_offset *s, uint64_t ticket)
     if (n == 0)
         return false;
     s->offset = s->mark[n - 1].offset;
+    s->db = s->mark[n - 1].db;
     s->next = s->mark[n - 1].ticket + 1;
     s->marks -= n;
     memmove(s->mark, s->mark + n, s->marks * sizeof s->mark[0]);

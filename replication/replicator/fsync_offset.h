@@ -18,17 +18,19 @@
 
 struct fsync_offset {
     struct fsync_offset_mark {
-        uint64_t ticket, offset;
+        uint64_t ticket, offset, db;
     } mark[FSYNC_OFFSET_MARKS]; /* ascending; only those that are not on the disk yet */
     unsigned marks;
     uint64_t offset; /* up to here everything is on the disk; 0: not known */
+    uint64_t db;     /* the database that the stream has selected there */
     uint64_t next;   /* the records before this ticket have exactly that much of the stream */
 };
 
 /* Resets the state for another stream, or for another position in it. */
 void fsync_offset_begin(struct fsync_offset *s);
-/* Records that the commits up to this ticket contain the stream up to this offset. */
-void fsync_offset_note(struct fsync_offset *s, uint64_t ticket, uint64_t offset);
+/* Records that the commits up to this ticket contain the stream up to this offset, at which it
+ * has selected this database. */
+void fsync_offset_note(struct fsync_offset *s, uint64_t ticket, uint64_t offset, uint64_t db);
 /* Everything before this ticket is on the disk. True: `offset` has grown. */
 bool fsync_offset_advance(struct fsync_offset *s, uint64_t ticket);
 

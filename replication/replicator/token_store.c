@@ -159,6 +159,8 @@ token_store_save_end(struct replicator *r, const struct fsync_offset *s)
     if (s->offset == 0 || (same && (f.end.offset >= s->offset || f.end.next == s->next)))
         return true;
     f.end = end_of(r, s->next, s->offset);
+    f.end.has_db = true;
+    f.end.db = (uint32_t)s->db;
     return store(r, &f);
 }
 
@@ -196,8 +198,8 @@ token_store_watch(struct replicator *r)
     }
     if (!votes_on(&r->engine) || leads == 0 || atomic_load(&v->data) != leads || f.end.next != 0)
         return;
-    /* Read ticket and offset together: a server that starts with exactly these log records resumes
-     * the stream at this offset. */
+    /* Read ticket and offset together: a server that starts with exactly these log records has the
+     * stream up to this offset. It cannot resume there, as only the persister knows the database. */
     struct shm_stream_place place = shm_stream_place(&r->sh->stream);
     if (place.mark == UINT64_MAX) /* the persister does not write the stream yet */
         return;

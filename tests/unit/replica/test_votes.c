@@ -141,13 +141,13 @@ Test(votes, records_on_the_disk_have_exactly_the_stream_up_to_the_offset)
 {
     struct fsync_offset s;
     fsync_offset_begin(&s);
-    fsync_offset_note(&s, 9, 100);
-    fsync_offset_note(&s, 12, 200);
+    fsync_offset_note(&s, 9, 100, 3);
+    fsync_offset_note(&s, 12, 200, 4);
     cr_assert(fsync_offset_advance(&s, 11));
-    cr_expect(s.offset == 100 && s.next == 10, "record 10 has some of what follows");
-    fsync_offset_note(&s, 12, 214);
+    cr_expect(s.offset == 100 && s.next == 10 && s.db == 3, "record 10 has some of what follows");
+    fsync_offset_note(&s, 12, 214, 5);
     cr_assert(fsync_offset_advance(&s, 13));
-    cr_expect(s.offset == 214 && s.next == 13);
+    cr_expect(s.offset == 214 && s.next == 13 && s.db == 5);
 }
 
 Test(votes, a_promise_lasts_as_the_rules_say)
@@ -188,12 +188,12 @@ Test(votes, a_promise_outlives_its_server)
     memset(full.memory.sentinels, 's', sizeof full.memory.sentinels - 1);
     full.memory.leases_ms = 86400000;
     full.restored = true;
-    full.end = (struct token_end){UINT64_MAX, UINT64_MAX, UINT64_MAX, ""};
+    full.end = (struct token_end){UINT64_MAX, UINT64_MAX, UINT64_MAX, "", true, 65535};
     memset(full.end.id, 'a', sizeof full.end.id - 1);
     cr_assert(token_file_write(&full, dir) && token_file_read(&f, dir));
     cr_expect(token_memory_is_same(&f.memory, &full.memory), "the longest texts are kept whole");
     cr_expect(f.promised == UINT64_MAX && f.data == UINT64_MAX && f.from == UINT64_MAX);
-    cr_expect(f.led == UINT64_MAX && f.managed);
+    cr_expect(f.led == UINT64_MAX && f.managed && f.end.has_db && f.end.db == 65535);
     full.promised = 100;
     cr_assert(
         token_file_write(&full, dir) && token_file_restore(dir, 7, 9) && token_file_read(&f, dir));
