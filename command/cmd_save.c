@@ -51,7 +51,10 @@ cmd_save_emptied(struct cmd *c)
         if (config_number(c->engine, PARAM_SAVE) == 0 /* the text is empty */ || restoring_bars_saves(c->engine->control))
             return true;
     }
-    return cmd_save_wait(c, &failed);
+    if (!c->engine->exec.applies)
+        return cmd_save_wait(c, &failed);
+    order_ask(c->engine, ORDER_SAVE, 0); /* the primary's clients wait for this replica's stream */
+    return true;
 }
 
 /* ---- SAVE, BGSAVE, LASTSAVE ------------------------------------------------------------------------------------------------ */

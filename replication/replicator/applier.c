@@ -61,6 +61,7 @@ applier_begin(struct applier *a)
 {
     multi_end(&a->r->engine, &a->session);
     room_command_end(&a->r->engine, &a->session);
+    a->session.awaits = 0; /* else the next command would take itself for one that runs again */
     a->session.db = (unsigned)a->r->sh->upstream.applied_db;
 }
 
