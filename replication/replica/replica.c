@@ -99,6 +99,9 @@ change_role(struct replica_sh *r, const struct replica_role *role)
     if (leads && role->host[0])
         atomic_store(&r->upstream.data, UPSTREAM_DATA_NONE);
     if (!leads && !role->host[0]) {
+        /* its own replicas may have got a command that it has not run */
+        if (r->upstream.applied != replica_offset(r))
+            atomic_store(&r->upstream.data, UPSTREAM_DATA_NONE);
         replica_shift_ids(r);
         atomic_store(&r->upstream.data, UPSTREAM_DATA_APPLIED);
         atomic_store(&r->wanted, 1);
@@ -292,7 +295,8 @@ replica_loaded(struct shm_region *region, unsigned rings)
         memcpy(ids.id, s->id, sizeof ids.id);
         r->upstream.copy = (struct upstream_copy){
             .ids = ids, .offset = s->offset, .token = token, .whole = whole};
-        c->loading.stream.db = s->db; /* the replicator reads it there, as after a full sync */
+        c->loading.stream.db = s->db; /* the replicator reads these there, as after a full sync */
+        c->loading.stream.lacks_db = s->lacks_db;
         atomic_store(&r->upstream.data, UPSTREAM_DATA_COPIED);
         return;
     }

@@ -100,9 +100,11 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
     const struct data_token_files files = {
         .next = atomic_load(&c->loading.ticket) + 1, .offset = s->offset, .known = known};
     uint64_t token = data_token_load(v, &f, &files, whole);
-    /* The stream goes on without a SELECT. A snapshot names its database, and a cluster has one. */
-    *whole &= v->end.has_db || s->id[0] || config_value(&c->config.live, PARAM_CLUSTER_ENABLED);
     if (*whole) {
+        /* The stream goes on without a SELECT. A snapshot names the database at its own offset, and
+         * a cluster has only one. */
+        s->lacks_db = !v->end.has_db && !(s->id[0] && s->offset == v->end.offset) &&
+            !config_value(&c->config.live, PARAM_CLUSTER_ENABLED);
         memcpy(s->id, v->end.id, sizeof s->id);
         s->offset = v->end.offset;
         s->db = v->end.has_db ? v->end.db : s->db;
@@ -137,7 +139,7 @@ votes_ended(const struct control_sh *c, uint64_t next, uint64_t region)
     f.end = (struct token_end){.next = next,
         .offset = is_replica ? r->upstream.applied : replica_offset(r),
         .region = region,
-        .has_db = true,
+        .has_db = !is_replica || !c->loading.stream.lacks_db,
         .db = is_replica ? (uint32_t)r->upstream.applied_db : 0};
     memcpy(f.end.id, ids.id, sizeof f.end.id);
     return write_file(c, &f);

@@ -147,7 +147,8 @@ become_replica(struct replicator *r, const struct replica_role *role)
     if (replica_role(r->sh).host[0] == '\0') { /* the new stream continues after its own writes */
         take_stream(r);
         l->applied = replica_offset(r->sh);
-        l->applied_db = 0;
+        l->applied_db = 0; /* the next primary's stream begins with a SELECT */
+        r->engine.control->loading.stream.lacks_db = false;
         r->demoted = replica_end(r->sh);
         if (l->applied == 0 && !atomic_load(&r->sh->wanted)) { /* its data belong to no stream */
             /* a slot move's receipt may name it (slot_saves.h) */

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A member that starts from its files resumes the stream in the database that the stream has
-selected. The primary does not name that again, and the member's log may end in another one."""
+selected. The primary does not name that again, and the member's log may end in another one.
+A member that does not know the database takes a full sync, but its data count as before."""
 import os
 import pathlib
 import re
@@ -9,6 +10,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from cases_votes_return import cut_power, end  # noqa: E402
+from managed import state  # noqa: E402
 from replica_group import follow, led, make_group  # noqa: E402
 
 
@@ -53,6 +55,27 @@ def restart(settings, stop, last_command, full_syncs):
             in_db(member, db, "EXISTS", "after") == 1 for db in range(3)))
         assert member.command("DEBUG", "DIGEST") == primary.command("DEBUG", "DIGEST")
         assert int(primary.info("stats")["sync_full"]) - syncs == full_syncs
+        assert not list(pathlib.Path(member.dir).glob("*.replaced"))
+    finally:
+        for m in group:
+            m.end()
+
+
+def stays_complete():
+    """Sentinels would else prefer a replica that runs, with older data."""
+    group = make_group(3, "appendonly yes")
+    try:
+        primary, member, other = led(group)
+        assert primary.command("SET", "k", 1) == "OK" and primary.command("WAIT", 2, 0) == 2
+        end_as_0_9_0(member)
+        for m in other, primary:
+            end(m)
+        for _ in range(2):  # a shutdown does not make the database known
+            member.start(primary)
+            harness.wait_for("complete data", lambda: state(member)["complete"] == "1", 20)
+            end(member)
+            assert "\nwhole " in token_file(member).read_text()
+            assert "selected" not in token_file(member).read_text()
     finally:
         for m in group:
             m.end()
@@ -65,7 +88,7 @@ def main():
     harness.case(restart, log, end_as_0_9_0, "SET", 1)
     harness.case(restart, (*log, "appendfsync always"), cut_power_at_rest, "SET", 0)
     harness.case(restart, ("save 3600 1",), end, "PUBLISH", 0)
-    harness.case(restart, ("save 3600 1",), end_as_0_9_0, "SET", 0)
+    harness.case(stays_complete)
 
 
 harness.run(main)
