@@ -239,16 +239,24 @@ member_count(const struct group *g)
 
 /* ---- groups ---------------------------------------------------------------------------------- */
 
-/* The keys of a foreign server at a lost node's address are not the group's. If they counted, an
- * empty primary would seem to have lost its data, and no server could be promoted. */
+/* True for a foreign server at a lost node's address, and for a node that has just left another
+ * shard: that still reports its former data as complete. */
+static bool
+has_other_data(const struct member *m)
+{
+    const struct node_hooks *hooks = m->group->sentinel->hooks;
+    return hooks && (hooks->is_strange(m) || (!m->state.managed && !m->state.restored));
+}
+
+/* If other data counted, an empty primary would seem to have lost its own, and no server could be
+ * promoted. */
 bool
 group_is_new(const struct group *g)
 {
-    const struct node_hooks *hooks = g->sentinel->hooks;
     if (g->renewal.revision && !g->renewal.begins)
         return false;
     for (const struct member *m = g->replicas; m; m = m->next)
-        if (m->state.complete && !(hooks && hooks->is_strange(m)))
+        if (m->state.complete && !has_other_data(m))
             return false;
     return true;
 }
