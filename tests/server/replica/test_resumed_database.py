@@ -70,9 +70,10 @@ def stays_complete():
         end_as_0_9_0(member)
         for m in other, primary:
             end(m)
-        for _ in range(2):  # a shutdown does not make the database known
+        for _ in range(2):  # neither a refused load nor a shutdown makes the database known
             member.start(primary)
             harness.wait_for("complete data", lambda: state(member)["complete"] == "1", 20)
+            assert "trying to load" in member.command("DEBUG", "RELOAD", "NOSAVE").text
             end(member)
             assert "\nwhole " in token_file(member).read_text()
             assert "selected" not in token_file(member).read_text()
