@@ -70,8 +70,9 @@ def kept_files(member):
     return glob.glob(member.dir + "/dump.rdb.kept-*")
 
 
-def grandchildren(member):
-    return [x for child in member.everybody()[1:] for x in harness.children_of(child)]
+def has_watchers(member):
+    """Has the tool a child for each of three members? The replicator has one child too."""
+    return any(len(harness.children_of(child)) >= 3 for child in member.everybody()[1:])
 
 
 def count_elections(*members):
@@ -101,7 +102,7 @@ def the_others_wait_for_an_announced_restore(folder):
         backup = back_up(a, folder + "/b")
         write_and_end((a, b, c))
         await_decision = begin(a, backup)
-        harness.wait_for("the tool's children", lambda: len(grandchildren(a)) >= 3)
+        harness.wait_for("the tool's children", lambda: has_watchers(a))
         a.freeze(signal.SIGSTOP)  # the tool's children go on asking
         try:
             for member in b, c:  # no election before both have the news
