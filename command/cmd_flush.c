@@ -13,6 +13,7 @@
 #include "shm/index/shm_search.h"
 #include "types/common/cmd_rows.h"
 #include "command/cmd_save.h"
+#include "replication/cluster/handover.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/events.h"
 #include "runtime/watch/interest.h"
@@ -47,6 +48,8 @@ flush(struct cmd *c, unsigned from, unsigned to)
     }
     if (!cmd_enter_all(c))
         return false;
+    if (c->engine->cluster)
+        handover_note_flush(c->engine);
     uint64_t before = c->dirty;
     for (unsigned shard = 0; shard < c->engine->region->nshards; shard++)
         if (!keyspace_flush(c, shard, from, to))

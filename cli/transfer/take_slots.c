@@ -53,6 +53,7 @@ struct take {
     struct import_state state;
     struct import_pipe pipe;
     const char *fill[4]; /* KVSTASH FILL, with NOWAIT if this node knows that */
+    int64_t flushes;     /* count_flushes, before the first key */
     bool hands;          /* clients of the other node wait */
     char why[WHY_MAX];
 };
@@ -166,6 +167,15 @@ clear(struct take *t)
         }
     }
     return left == 0;
+}
+
+/* -1: the server does not tell, as up to 0.9.0. */
+static int64_t
+count_flushes(struct take *t)
+{
+    const int64_t count = say(t, &t->here, "FILL", "FLUSHES", NULL);
+    t->why[0] = '\0';
+    return count;
 }
 
 static bool
@@ -402,6 +412,9 @@ hand_over(struct take *t)
     t->hands = end >= 0;
     if (end < 0 || !follow(t, (uint64_t)end, INT64_MAX) || !confirm_last_writes(t))
         return false;
+    /* Without keys there is nothing to lose. With them, the connection is new (ask_offset). */
+    if (needs_replicas(t) && count_flushes(t) != t->flushes)
+        return fail(t, "the target was flushed or has restarted during the move");
     enum answer answer = ask_agent("ready", "done");
     if (answer == STOP)
         return fail(t, "migration cancelled: the slots stay where they are");
@@ -448,6 +461,7 @@ open_all(struct take *t)
     if (!clear(t))
         return false;
     t->o.at.first = t->fill;
+    t->flushes = count_flushes(t);
     return import_pipe_begin(&t->pipe, &t->o, &t->state, t->rejects.path) ||
         fail(t, "%s", t->pipe.error);
 }

@@ -283,12 +283,22 @@ revoke_right(struct cmd *c)
 }
 
 void
+handover_note_flush(const struct engine *e)
+{
+    atomic_fetch_add(&cluster_shared(e->control)->flushes, 1);
+}
+
+void
 cmd_kvstash_fill(struct cmd *c)
 {
     if (!cluster_is_on(c))
         return;
     if (c->argc == 3 && cmd_arg_is(c, 2, "revoke")) {
         revoke_right(c);
+        return;
+    }
+    if (c->argc == 3 && cmd_arg_is(c, 2, "flushes")) {
+        resp_out_int(c->out, (int64_t)atomic_load(&cluster_shared(c->engine->control)->flushes));
         return;
     }
     if (c->argc > 3 || (c->argc == 3 && !cmd_arg_is(c, 2, "nowait"))) {

@@ -15,6 +15,8 @@
  *                                its client id. Later replies wait for the replicas, as 0.7.0's
  *                                tool expects; with NOWAIT the client checks that (shard_acks.h)
  *     KVSTASH FILL REVOKE        takes that right from all current connections
+ *     KVSTASH FILL FLUSHES       replies a count of flushes. They also delete keys that are on
+ *                                their way here, so a move fails if the count has changed
  *     KVSTASH CLEAR              replies the id of the last client that sent FILL, and the number
  *                                of local keys in other nodes' slots
  *     KVSTASH CLEAR slots n      deletes such keys, if client n is still the last that sent FILL.
@@ -51,6 +53,8 @@ command_fn cmd_kvstash_clear, cmd_kvstash_fill, cmd_kvstash_hand, cmd_kvstash_ha
 struct engine;
 struct session;
 void handover_session_end(struct engine *e, struct session *s);
+/* Counts a flush, before its commit. Takes no lock. */
+void handover_note_flush(const struct engine *e);
 /* The slots in argument 2. False: an error was replied. */
 struct cmd;
 struct slot_set;

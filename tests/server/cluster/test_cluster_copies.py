@@ -68,6 +68,18 @@ def whole_slots(source, target, replica):
     assert status[status.index(b"retries") + 1] == 0, status
 
 
+def a_flush_of_the_target_loses_no_key(key, writes, source, target, replica):
+    """The copy has arrived. The move must notice its loss even if no write follows."""
+    slot = cluster.slot_of(key)
+    with lagging(replica):
+        target.ask("CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+        expect_source_keeps(key, source, target)
+        assert target.command("FLUSHALL") == "OK"
+        assert not writes or source.command("SET", "{%s}2" % key, "new") == "OK"
+    harness.wait_for("the source deletes", lambda: copies(key, source) == [0])
+    assert target.ask("GET", key) == b"old" and copies(key, target) == [1 + writes]
+
+
 def a_waiting_move_can_be_cancelled(source, target, replica):
     slot = cluster.slot_of("d")
     with lagging(replica):
@@ -236,9 +248,11 @@ def main():
         assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         cluster_nodes.follow(replica, target)
         cluster_nodes.wait_for_heirs(replica)
-        for key in "abcdefhi":
+        for key in "abcdefhijk":
             harness.wait_for("a write", lambda k=key: source.ask("SET", k, "old") == "OK")
         harness.case(whole_slots, *nodes)
+        harness.case(a_flush_of_the_target_loses_no_key, "j", False, *nodes)
+        harness.case(a_flush_of_the_target_loses_no_key, "k", True, *nodes)
         harness.case(a_waiting_move_can_be_cancelled, *nodes)
         harness.case(the_last_writes_wait_for_no_replica, *nodes)
         harness.case(an_older_tool_waits_for_the_replica, *nodes)
