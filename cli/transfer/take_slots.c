@@ -414,7 +414,7 @@ hand_over(struct take *t)
         return false;
     /* Without keys there is nothing to lose. With them, the connection is new (ask_offset). */
     if (needs_replicas(t) && count_flushes(t) != t->flushes)
-        return fail(t, "the target was flushed or has restarted during the move");
+        return fail(t, "the target was flushed during the move, or did not answer");
     enum answer answer = ask_agent("ready", "done");
     if (answer == STOP)
         return fail(t, "migration cancelled: the slots stay where they are");
