@@ -8,6 +8,7 @@ import re
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import databases  # noqa: E402
 import harness  # noqa: E402
 from cases_votes_return import cut_power, end  # noqa: E402
 from managed import state  # noqa: E402
@@ -15,8 +16,7 @@ from replica_group import follow, led, make_group  # noqa: E402
 
 
 def in_db(member, db, *command):
-    with member.connect() as c:
-        assert c.command("SELECT", db) == "OK"
+    with databases.connect(member, db) as c:
         return c.command(*command)
 
 
