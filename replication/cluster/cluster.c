@@ -170,18 +170,32 @@ cluster_has_failed(const struct engine *e, unsigned slot)
         (slot == CLUSTER_NOBODY ? m->fail > 0 : m->node[m->owner[slot]].flags & CLUSTER_FAIL);
 }
 
-uint64_t
-cluster_count_foreign(
-    const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of)
+static uint64_t
+count_foreign(const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of,
+    unsigned first, unsigned end)
 {
     const volatile uint32_t *keys = e->region->keyslots;
     uint64_t n = 0;
-    for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++)
+    for (unsigned slot = first; slot < end; slot++)
         if (m->own[slot / 64] == UINT64_MAX)
             slot |= 63; /* this node owns all 64 slots of the word */
         else if (keys[slot] != 0 && cluster_is_foreign(m, slot) && (!of || slot_set_has(of, slot)))
             n += keys[slot];
     return n;
+}
+
+uint64_t
+cluster_count_foreign(
+    const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of)
+{
+    return count_foreign(e, m, of, 0, CLUSTER_SLOTS);
+}
+
+uint64_t
+cluster_count_foreign_in(const struct engine *e, const struct cluster_map_sh *m, unsigned shard)
+{
+    const unsigned slots = CLUSTER_SLOTS / e->region->nshards;
+    return count_foreign(e, m, NULL, shard * slots, (shard + 1) * slots);
 }
 
 uint64_t

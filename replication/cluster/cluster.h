@@ -85,6 +85,9 @@ cluster_is_migrating(const struct cluster_map_sh *m, unsigned slot)
 /* Counts the local keys in foreign slots (cluster_is_foreign) among `of`; NULL: among all slots. */
 uint64_t cluster_count_foreign(
     const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of);
+/* The same for the slots of one shard of the region. */
+uint64_t cluster_count_foreign_in(
+    const struct engine *e, const struct cluster_map_sh *m, unsigned shard);
 
 /* Counts the keys in foreign slots that no migration explains (sentinel/node/slots/stray_keys.h).
  * The number may be a second old. Any process may call this. */

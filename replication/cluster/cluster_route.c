@@ -453,10 +453,18 @@ count_elsewhere(const struct engine *e)
     return m ? cluster_count_foreign(e, m, NULL) : 0;
 }
 
+static uint64_t
+count_elsewhere_in(const struct engine *e, unsigned shard)
+{
+    const struct cluster_map_sh *m = newest_map(e);
+    return m ? cluster_count_foreign_in(e, m, shard) : 0;
+}
+
 const struct exec_cluster cluster_exec_hooks = {.has_keys = has_keys,
     .refuses_call = refuses_call,
     .is_elsewhere = is_elsewhere,
     .count_elsewhere = count_elsewhere,
+    .count_elsewhere_in = count_elsewhere_in,
     .note_in_doubt = in_doubt_note_key,
     .fanout = &cluster_fanout};
 

@@ -11,6 +11,7 @@
 #include "runtime/exec/multi.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/evict_policy.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
@@ -125,7 +126,9 @@ check_memory(const struct check_request *q)
     uint64_t bytes = bytes_of(q->argc, q->argv);
     if (q->session->multi && q->row->in_multi == IN_MULTI_EXEC)
         bytes = q->session->multi->bytes;
-    e->exec.no_room = evict_make_room(e, bytes, q->session) == EVICT_NOTHING;
+    /* A cache may take over all slots of a full one. It evicts their keys once it owns them. */
+    e->exec.no_room = evict_make_room(e, bytes, q->session) == EVICT_NOTHING &&
+        !((q->session->flags & SESSION_FILLS) && evict_policy_is_cache(e));
     if (!takes || !e->exec.no_room)
         return false;
     refusals_count(e->region, REFUSAL_MAXMEMORY);

@@ -2,6 +2,7 @@
 #include "runtime/memory/evict_sample.h"
 
 #include "runtime/exec/change_events.h"
+#include "runtime/exec/exec_slots.h"
 #include "runtime/long/long_read.h"
 #include "runtime/memory/lrfu.h"
 #include "runtime/server/control.h"
@@ -29,7 +30,16 @@ less_streams(
     return keys;
 }
 
-/* Keys of one database of a shard that may go, and are the group's. */
+/* Counts the keys of other nodes' slots, which never go: a move would apply the source's later
+ * writes to a missing key, and so make it a part of its value. */
+static inline uint64_t
+foreign_keys(const struct engine *e, unsigned shard, unsigned db)
+{
+    return e->exec.cluster && db == 0 ? e->exec.cluster->count_elsewhere_in(e, shard) : 0;
+}
+
+/* Keys of one database of a shard that may go, and are the group's. Nobody counts the foreign keys
+ * that expire, so this may be too low. If it were too high, a write could wait for ever. */
 static inline uint64_t
 choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsigned db)
 {
@@ -37,6 +47,8 @@ choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsi
     uint64_t keys = g->policy->volatile_only ? root->expires : root->tree.count;
     if (keys == 0)
         return 0;
+    const uint64_t foreign = foreign_keys(e, shard, db);
+    keys -= foreign < keys ? foreign : keys;
     if (change_events_are_on(e))
         keys = less_streams(e, g, shard, db, keys);
     return database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
@@ -138,6 +150,7 @@ struct sampling {
     struct shm_clock *clock;
     struct shm_tree tree;
     unsigned db;
+    uint64_t foreign; /* foreign_keys */
     struct evict_pool *pool;
     unsigned nstreams;
     const struct shm_entry_sh **streams; /* the entries of its change streams */
@@ -166,6 +179,13 @@ is_stream(const struct sampling *g, const struct shm_entry_sh *entry)
         if (g->streams[i] == entry)
             return true;
     return false;
+}
+
+static inline bool
+is_foreign(const struct sampling *g, const struct shm_entry_sh *entry)
+{
+    return g->foreign > 0 &&
+        exec_slots_is_elsewhere(g->engine, shm_table_key_position(g->tree.region, entry));
 }
 
 struct sample {
@@ -222,7 +242,8 @@ list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned 
         const struct shm_entry_sh *entry = shm_at(g->tree.region, word << 16 >> 16);
         if (policy.clock == SHM_CLOCK_BOTH)
             __builtin_prefetch(entry); /* for its size */
-        if ((!policy.volatile_only || (entry->flags & SHM_ENTRY_EXPIRES)) && !is_stream(g, entry))
+        if ((!policy.volatile_only || (entry->flags & SHM_ENTRY_EXPIRES)) && !is_stream(g, entry) &&
+            !is_foreign(g, entry))
             to[n++] = (struct sample){entry, (uint8_t)bucket, (uint8_t)slot};
     }
     return n;
@@ -271,17 +292,25 @@ segment_within(const struct sampling *g, uint64_t first, unsigned bits)
     return a && b && density_of(b) > density_of(a) ? b : a;
 }
 
-/* Draws one of the shard's key slots in proportion to its keys. */
+static uint32_t
+own_keys_of(const struct sampling *g, unsigned slot)
+{
+    return g->foreign > 0 && exec_slots_is_elsewhere(g->engine, shm_table_keyslot_begin(slot))
+        ? 0
+        : g->tree.region->keyslots[slot];
+}
+
+/* Draws one of the shard's key slots in proportion to its keys, except foreign ones. */
 static unsigned
 weighted_keyslot(const struct sampling *g)
 {
     const struct shm_region *r = g->tree.region;
     const unsigned slots = SHM_KEYSLOTS / r->nshards, first = g->tree.shard * slots;
-    xassert(g->db == 0 && g->tree.sh->count > 0);
-    uint64_t nth = rand_below(&g->engine->exec.random, g->tree.sh->count);
+    xassert(g->db == 0 && g->tree.sh->count > g->foreign);
+    uint64_t nth = rand_below(&g->engine->exec.random, g->tree.sh->count - g->foreign);
     unsigned slot = first;
-    while (slot < first + slots - 1 && nth >= r->keyslots[slot])
-        nth -= r->keyslots[slot++];
+    for (uint32_t keys; slot < first + slots - 1 && nth >= (keys = own_keys_of(g, slot)); slot++)
+        nth -= keys;
     return slot;
 }
 
@@ -346,8 +375,11 @@ evict_sample(struct engine *e, uint16_t shard, unsigned most, struct evict_pool 
             .clock = exec_clock(&e->exec, db),
             .tree = shm_tree_of_db(e->region, shard, db),
             .db = db,
+            .foreign = foreign_keys(e, shard, db),
             .pool = pool,
             .streams = streams};
+        if (g.foreign >= g.tree.sh->count) /* the map has changed since `choice` */
+            continue;
         if (change_events_are_on(e))
             find_streams(&g);
         if (by_density) /* with a stale time, others' newest keys would look very old */

@@ -177,9 +177,7 @@ static bool
 find_large(struct cmd *c, const struct expire_sweep *sweep, uint64_t position, struct key_ref *ref)
 {
     struct engine *e = c->engine;
-    const struct exec_cluster *cluster = e->exec.cluster;
-    return shm_mode_role(e->region) != SHM_FOLLOWS &&
-        !(cluster && cluster->is_elsewhere(e, position)) &&
+    return shm_mode_role(e->region) != SHM_FOLLOWS && !exec_slots_is_elsewhere(e, position) &&
         keyspace_find(
             c, sweep->fields.db, buf_head(&sweep->fields.key), sweep->fields.key.len, true, ref) &&
         (ref->place.entry->flags & SHM_ENTRY_MEMBER_TTL);

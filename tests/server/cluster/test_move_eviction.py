@@ -1,0 +1,141 @@
+#!/usr/bin/python3
+"""The target of an atomic slot move evicts its own keys for the copy, and never those that arrive.
+
+The move repeats the source's later writes. They would make an evicted value anew, as a fragment.
+"""
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import shutil
+import sys
+import threading
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_nodes  # noqa: E402
+import harness  # noqa: E402
+
+KEYS = 4000
+BODY = b"v" * 4096
+BATCH = 100
+MOVED = cluster.slot_of("b")
+
+
+def tag_of(slot):
+    return next(str(n) for n in itertools.count() if cluster.slot_of(str(n)) == slot)
+
+
+def names(tag):
+    return ["{%s}%d" % (tag, n) for n in range(KEYS)]
+
+
+def fill(node, tag):
+    with node.connect() as c:
+        for name in names(tag):
+            stores = [("HSET", name, "body", BODY), ("EXPIRE", name, 3600)]
+            assert c.pipeline(stores) == [1, 1]
+
+
+@contextlib.contextmanager
+def counting(source):
+    """Changes one field of each value again and again, until the slot has moved."""
+    stop = threading.Event()
+
+    def write():
+        keys = itertools.cycle(names("b"))
+        with source.connect() as c:
+            while not stop.wait(0.001):
+                batch = [("HINCRBY", k, "n", 1) for k in itertools.islice(keys, BATCH)]
+                errors = [str(r) for r in c.pipeline(batch) if isinstance(r, harness.Error)]
+                assert all("MOVED" in e for e in errors), errors
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        writer = pool.submit(write)
+        try:
+            yield
+        finally:
+            stop.set()
+        writer.result()
+
+
+def count_whole(node):
+    with node.connect() as c:
+        keys = c.command("CLUSTER", "GETKEYSINSLOT", MOVED, KEYS)
+        whole = 0
+        for key in keys:
+            look = [("MULTI",), ("HSTRLEN", key, "body"), ("TTL", key), ("EXEC",)]
+            length, ttl = c.pipeline(look)[-1]
+            assert ttl == -2 or (length == len(BODY) and ttl > 0), (key, length, ttl)
+            whole += ttl > 0
+    return whole
+
+
+def used(node):
+    return int(node.info("memory")["used_memory"])
+
+
+@contextlib.contextmanager
+def pair(policy, own_slot, share):
+    """The target is full of its own keys. Its limit has room for `share` times the copy."""
+    with cluster_nodes.started(2) as (source, target):
+        assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, MOVED) == "OK"
+        assert target.ask("CLUSTER", "ADDSLOTSRANGE", MOVED + 1, cluster.SLOTS - 1) == "OK"
+        own = tag_of(own_slot)
+        for node, tag in (source, "b"), (target, own):
+            harness.wait_for("a write", lambda n=node, t=tag: n.ask("DEL", t) == 0)
+        empty = used(target)
+        fill(source, "b")
+        fill(target, own)
+        limit = empty + int(share * (used(target) - empty))
+        settings = "maxmemory-policy", policy, "maxmemory", limit
+        assert target.command("CONFIG", "SET", *settings) == "OK"
+        yield source, target, own, limit
+
+
+def own_keys_make_room(policy, own_slot):
+    """A neighbouring slot is in the same shard of the region."""
+    with pair(policy, own_slot, 1.5) as (source, target, own, _):
+        with counting(source):
+            cluster.import_slots(target, MOVED, MOVED)
+        kept = target.command("CLUSTER", "COUNTKEYSINSLOT", own_slot)
+        assert count_whole(target) > 0.95 * KEYS and 0 < kept < KEYS, kept
+        assert target.command("SET", own, "v") == "OK"
+
+
+def a_cache_takes_more_than_its_limit(policy):
+    with pair(policy, MOVED + 1, 0.5) as (source, target, own, limit):
+        with counting(source):
+            cluster.import_slots(target, MOVED, MOVED)
+        harness.wait_for("it evicts the new keys", lambda: used(target) <= limit)
+        assert count_whole(target) > 0.2 * KEYS
+        assert target.command("SET", own, "v") == "OK"
+
+
+def another_target_refuses_what_does_not_fit():
+    """It cannot know how many of the keys have no time to live, and so would stay for good."""
+    with pair("volatile-lru", MOVED + 1, 0.5) as (source, target, own, _):
+        target.ask("CLUSTER", "MIGRATION", "IMPORT", MOVED, MOVED)
+
+        def has_failed():
+            reply = target.command("SET", own, "v")  # must not wait for keys that cannot go
+            assert reply == "OK" or "OOM" in str(reply), reply
+            return "OOM" in str(target.ask("CLUSTER", "MIGRATION", "STATUS", "ALL"))
+
+        harness.wait_for("the move names the cause", has_failed)
+        target.ask("CLUSTER", "MIGRATION", "CANCEL", "ALL")
+        harness.wait_for("it has room again", lambda: target.command("SET", own, "v") == "OK")
+        assert count_whole(source) == KEYS
+
+
+def main():
+    if not shutil.which("etcd"):
+        raise harness.Skip("etcd is not installed")
+    harness.case(a_cache_takes_more_than_its_limit, "allkeys-lru")
+    harness.case(own_keys_make_room, "allkeys-random", MOVED + 1)
+    harness.case(own_keys_make_room, "allkeys-lfu", cluster.SLOTS - 1)
+    harness.case(own_keys_make_room, "volatile-ttl", MOVED + 1)
+    harness.case(another_target_refuses_what_does_not_fit)
+
+
+harness.run(main)
