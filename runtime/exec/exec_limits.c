@@ -11,7 +11,6 @@
 #include "runtime/exec/multi.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/memory/evict.h"
-#include "runtime/memory/evict_policy.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
@@ -126,9 +125,7 @@ check_memory(const struct check_request *q)
     uint64_t bytes = bytes_of(q->argc, q->argv);
     if (q->session->multi && q->row->in_multi == IN_MULTI_EXEC)
         bytes = q->session->multi->bytes;
-    /* A cache may take over all slots of a full one. It evicts their keys once it owns them. */
-    e->exec.no_room = evict_make_room(e, bytes, q->session) == EVICT_NOTHING &&
-        !((q->session->flags & SESSION_FILLS) && evict_policy_is_cache(e));
+    e->exec.no_room = evict_make_room(e, bytes, q->session) == EVICT_NOTHING;
     if (!takes || !e->exec.no_room)
         return false;
     refusals_count(e->region, REFUSAL_MAXMEMORY);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "runtime/exec/events.h"
-#include "runtime/exec/exec_slots.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
@@ -48,7 +48,7 @@ delete_expired(struct engine *e, const struct note *note)
     if (!own_write_begin(&c, e, &shard, 1, 0))
         return false;
     /* again: the role may have changed since */
-    if (!exec_keeps_all(e) && !exec_slots_is_elsewhere(e, position))
+    if (!exec_keeps_all(e) && !exec_cluster_is_elsewhere(e, position))
         keyspace_find(&c, note->db, key, note->klen, true, &ref);
     return own_write_commit(&c);
 }

@@ -281,6 +281,10 @@ admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct sess
             evict_reclaim(e);
         return run_job(e, &j);
     }
+    /* A cache may take over all slots of a full one. The housekeeper evicts what it can for the
+     * copy, and the rest once the slots are this node's. */
+    if (u->is_cache && (s->flags & SESSION_FILLS))
+        return EVICT_ENOUGH;
     begin_wait(s);
     if (j.room <= u->limit && write_awaits_cooler(e, g, s)) {
         e->exec.wait = WAIT_COMPRESSION;

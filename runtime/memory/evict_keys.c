@@ -3,7 +3,7 @@
 
 #include "lib/base/probes.h"
 #include "runtime/exec/change_events.h"
-#include "runtime/exec/exec_slots.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
@@ -70,7 +70,7 @@ delete_candidate(struct cmd *c, const struct evict_candidate *k)
     if (!entry)
         return 0;
     uint64_t position = shm_table_key_position(e->region, entry);
-    if (long_read_has(e, k->db, position, entry) || exec_slots_is_elsewhere(e, position) ||
+    if (long_read_has(e, k->db, position, entry) || exec_cluster_is_elsewhere(e, position) ||
         restoring_is_building(e->control, k->db, position) || !copy_name(e, entry))
         return 0;
     const struct buf *name = &e->evict->name;

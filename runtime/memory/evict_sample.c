@@ -2,7 +2,7 @@
 #include "runtime/memory/evict_sample.h"
 
 #include "runtime/exec/change_events.h"
-#include "runtime/exec/exec_slots.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/long/long_read.h"
 #include "runtime/memory/lrfu.h"
 #include "runtime/server/control.h"
@@ -35,7 +35,7 @@ less_streams(
 static inline uint64_t
 foreign_keys(const struct engine *e, unsigned shard, unsigned db)
 {
-    return e->exec.cluster && db == 0 ? e->exec.cluster->count_elsewhere_in(e, shard) : 0;
+    return db == 0 ? exec_cluster_count_elsewhere_in(e, shard) : 0;
 }
 
 /* Keys of one database of a shard that may go, and are the group's. Nobody counts the foreign keys
@@ -185,7 +185,7 @@ static inline bool
 is_foreign(const struct sampling *g, const struct shm_entry_sh *entry)
 {
     return g->foreign > 0 &&
-        exec_slots_is_elsewhere(g->engine, shm_table_key_position(g->tree.region, entry));
+        exec_cluster_is_elsewhere(g->engine, shm_table_key_position(g->tree.region, entry));
 }
 
 struct sample {
@@ -295,7 +295,7 @@ segment_within(const struct sampling *g, uint64_t first, unsigned bits)
 static uint32_t
 own_keys_of(const struct sampling *g, unsigned slot)
 {
-    return g->foreign > 0 && exec_slots_is_elsewhere(g->engine, shm_table_keyslot_begin(slot))
+    return g->foreign > 0 && exec_cluster_is_elsewhere(g->engine, shm_table_keyslot_begin(slot))
         ? 0
         : g->tree.region->keyslots[slot];
 }

@@ -4,6 +4,7 @@
 #include "lib/base/clock.h"
 #include "runtime/call/cmd.h"
 #include "runtime/exec/events.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/memory/expire_keys.h"
 #include "runtime/memory/room.h"
@@ -204,9 +205,13 @@ shard_is_due(const struct engine *e, const struct expire_sweep *sweep)
     const struct expire_pass_sh *pass = &expire_shared(e)->pass[sweep->shard];
     if (atomic_load(&expire_shared(e)->due[sweep->shard].first_ms) >= sweep->before_ms)
         return false;
-    const int64_t part = sweep->urgency == EXPIRE_REGULAR ? 1 : EVICTION_REST_PART;
-    return sweep->urgency == EXPIRE_BEFORE_REFUSAL ||
-        clock_ns() - atomic_load(&pass->ended_ns) >= atomic_load(&pass->rest_ns) / part;
+    const int64_t rested_ns = clock_ns() - atomic_load(&pass->ended_ns);
+    const int64_t rest_ns = atomic_load(&pass->rest_ns);
+    const bool is_urgent = sweep->urgency == EXPIRE_BEFORE_REFUSAL ||
+        (sweep->urgency != EXPIRE_REGULAR && rested_ns >= rest_ns / EVICTION_REST_PART);
+    /* Expired keys of other nodes' slots stay, so each write would wait for a pass in vain. */
+    return rested_ns >= rest_ns ||
+        (is_urgent && exec_cluster_count_elsewhere_in(e, sweep->shard) == 0);
 }
 
 static void

@@ -2,7 +2,7 @@
 #include "runtime/memory/expire_keys.h"
 
 #include "runtime/exec/change_events.h"
-#include "runtime/exec/exec_slots.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/memory/expire_fields.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/long_read.h"
@@ -177,7 +177,7 @@ static bool
 find_large(struct cmd *c, const struct expire_sweep *sweep, uint64_t position, struct key_ref *ref)
 {
     struct engine *e = c->engine;
-    return shm_mode_role(e->region) != SHM_FOLLOWS && !exec_slots_is_elsewhere(e, position) &&
+    return shm_mode_role(e->region) != SHM_FOLLOWS && !exec_cluster_is_elsewhere(e, position) &&
         keyspace_find(
             c, sweep->fields.db, buf_head(&sweep->fields.key), sweep->fields.key.len, true, ref) &&
         (ref->place.entry->flags & SHM_ENTRY_MEMBER_TTL);

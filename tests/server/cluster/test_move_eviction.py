@@ -128,6 +128,32 @@ def another_target_refuses_what_does_not_fit():
         assert count_whole(source) == KEYS
 
 
+def processor_time_of_writes(node, tag, prefix):
+    before = node.info("cpu")
+    with node.connect() as c:
+        for first in range(0, KEYS, BATCH):
+            keys = ("{%s}%s%d" % (tag, prefix, n) for n in range(first, first + BATCH))
+            assert c.pipeline([("SET", key, BODY) for key in keys]) == ["OK"] * BATCH
+    after = node.info("cpu")
+    return sum(float(after[f]) - float(before[f]) for f in ("used_cpu_user", "used_cpu_sys"))
+
+
+def expired_keys_of_other_nodes_slow_no_write():
+    """They stay, so a write that looks for expired keys before it evicts finds them in vain."""
+    with pair("allkeys-lru", cluster.SLOTS - 1, 1) as (_, target, own, _):
+        usual_s = processor_time_of_writes(target, own, "a")
+        strays = [k for k in map(str, range(300000)) if cluster.slot_of(k) < MOVED]
+        with target.connect() as c:
+            assert isinstance(c.command("KVSTASH", "FILL", "NOWAIT"), int)
+            for first in range(0, len(strays), BATCH):
+                stores = [("SET", key, "v", "PX", 1) for key in strays[first:][:BATCH]]
+                assert set(c.pipeline(stores)) == {"OK"}
+        spent_s = processor_time_of_writes(target, own, "b")
+        print("%.2f s of processor time, and %.2f s without those keys" % (spent_s, usual_s))
+        assert target.command("KVSTASH", "CLEAR")[1] == len(strays)
+        assert spent_s < 5 * usual_s + 0.5
+
+
 def main():
     if not shutil.which("etcd"):
         raise harness.Skip("etcd is not installed")
@@ -136,6 +162,7 @@ def main():
     harness.case(own_keys_make_room, "allkeys-lfu", cluster.SLOTS - 1)
     harness.case(own_keys_make_room, "volatile-ttl", MOVED + 1)
     harness.case(another_target_refuses_what_does_not_fit)
+    harness.case(expired_keys_of_other_nodes_slow_no_write)
 
 
 harness.run(main)

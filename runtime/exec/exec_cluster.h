@@ -1,0 +1,44 @@
+/* exec_cluster.h - what commands, expiry and eviction ask the cluster, which is a layer above.
+ *
+ * Process: any. Locks: as told.
+ */
+#ifndef KVSTASH_EXEC_EXEC_CLUSTER_H
+#define KVSTASH_EXEC_EXEC_CLUSTER_H
+
+#include "runtime/server/engine.h"
+
+struct cmd;
+
+struct exec_cluster {
+    /* Under the locks of the command's keys, or of all that EXEC will run: are they here? False: an
+     * error was replied, or the transaction wants the command to run again. */
+    bool (*has_keys)(struct cmd *c);
+    /* Under the locks, too: why may a script not call the command? NULL: it may. *slot is that of
+     * the script's other keys, -1: there are none yet; NULL: they need not have the same. */
+    const char *(*refuses_call)(struct cmd *c, int *slot);
+    /* Does another node serve the position's slot? A key there is on its way here, or was left
+     * behind: clients do not see it, and this node neither expires nor evicts it. Needs no lock. */
+    bool (*is_elsewhere)(const struct engine *e, uint64_t position);
+    /* How many such keys are there, and how many in one shard? */
+    uint64_t (*count_elsewhere)(const struct engine *e);
+    uint64_t (*count_elsewhere_in)(const struct engine *e, unsigned shard);
+    /* MIGRATE may have left a copy of the key at another node (cluster/in_doubt.h). */
+    void (*note_in_doubt)(const struct engine *e, uint64_t position);
+    const struct fanout *fanout; /* fanout.h */
+};
+
+/* is_elsewhere; false outside a cluster. */
+static inline bool
+exec_cluster_is_elsewhere(const struct engine *e, uint64_t position)
+{
+    return e->exec.cluster && e->exec.cluster->is_elsewhere(e, position);
+}
+
+/* count_elsewhere_in; 0 outside a cluster. */
+static inline uint64_t
+exec_cluster_count_elsewhere_in(const struct engine *e, unsigned shard)
+{
+    return e->exec.cluster ? e->exec.cluster->count_elsewhere_in(e, shard) : 0;
+}
+
+#endif
