@@ -312,14 +312,20 @@ votes_has_outside_data(const struct engine *e)
 }
 
 bool
-votes_has_any_data(const struct engine *e)
+votes_has_keys(const struct engine *e)
 {
     const struct shm_region *r = e->region;
     for (unsigned shard = 0; shard < r->nshards; shard++)
         for (unsigned db = 0; db < r->databases; db++)
             if (*(volatile uint64_t *)&shm_region_dbroot(r, shard, db)->tree.count != 0)
                 return true;
-    return function_store_count(e) != 0 || shm_search_count(r) != 0;
+    return false;
+}
+
+bool
+votes_has_any_data(const struct engine *e)
+{
+    return votes_has_keys(e) || function_store_count(e) != 0 || shm_search_count(e->region) != 0;
 }
 
 /* Servers that load snapshots of one stream share its replication ID. */

@@ -140,6 +140,8 @@ void votes_describe(struct engine *e, struct votes_answer *a);
 bool votes_has_outside_data(const struct engine *e);
 /* The same, whoever has written them. */
 bool votes_has_any_data(const struct engine *e);
+/* The same for keys alone. */
+bool votes_has_keys(const struct engine *e);
 /* The form of answer that a candidate has requested; older versions cannot read the longer ones. */
 enum votes_form {
     VOTES_PLAIN,

@@ -190,7 +190,8 @@ lost_writes_save(struct replicator *r, const struct history_list *copy, uint64_t
         return LOST_NO_SNAPSHOT;
     if (has_token && from != UINT64_MAX)
         return keep_tail(r, token, from, db) ? LOST_NO_SNAPSHOT : LOST_SNAPSHOT_REQUIRED;
-    if (!votes_has_any_data(e))
+    /* Each node of a cluster gets its libraries and indexes, also before it has a shard. */
+    if (!(e->cluster ? votes_has_keys(e) : votes_has_any_data(e)))
         return received_has_files(e->control) && emptied_by_full_sync(e->control)
             ? LOST_SNAPSHOT_WANTED
             : LOST_NO_SNAPSHOT;

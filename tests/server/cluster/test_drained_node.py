@@ -104,6 +104,19 @@ def source_has_a_replica():
         assert reply.result() == "OK", reply.result()
 
 
+def libraries_are_no_lost_writes():
+    """The source becomes a replica, and so does a new node, to which redis-cli gives libraries."""
+    library = "#!lua name=app\nredis.register_function('one', function() return 1 end)"
+    with filled(3) as (target, source, new):
+        for node in target, source, new:
+            assert node.ask("FUNCTION", "LOAD", library) == b"app"
+        cluster.import_slots(target, SLOT, SLOT)
+        cluster_nodes.follow(new, target)
+        for node in source, new:
+            harness.wait_for("its copy", lambda n=node: cluster_nodes.has_copy(n, target))
+            assert glob.glob(node.dir + "/*.replaced") == []
+
+
 def older_replica_replaces_the_target():
     """Version 0.9.0 reports no save, so nobody may wait for one."""
     program = released.program(released.commits()["0.9.0"])
@@ -126,7 +139,7 @@ def older_replica_replaces_the_target():
 
 def main():
     for case in (during_the_save, before_the_deletion, source_cannot_delete, source_has_a_replica,
-                 older_replica_replaces_the_target):
+                 libraries_are_no_lost_writes, older_replica_replaces_the_target):
         harness.case(case)
 
 
