@@ -153,7 +153,8 @@ cmd_function_load(struct cmd *c)
     if (!f)
         return;
     buf_init(&error);
-    struct function_loader with = functions_loader(c->engine, c->tx->bare ? 0 : LOAD_LIMIT_MS);
+    struct function_loader with = functions_loader(
+        c->engine, is_from_client(c) ? LOAD_LIMIT_MS : 0);
     const struct function_library *l = function_set_load(
         &f->set, &with, cmd_arg(c, text), cmd_arg_len(c, text), replace, &error);
     if (!l) {

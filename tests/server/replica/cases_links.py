@@ -202,6 +202,25 @@ def half_a_copy(s):
     mock.listener.close()
 
 
+def a_slow_library(s):
+    """The time limit of FUNCTION LOAD is for clients: a replica may be slower than its primary."""
+    def library(turns):
+        return "#!lua name=app\nfor i = 1, %d do end\n%s" % (turns, register)
+
+    register = "redis.register_function('one', function() return 1 end)"
+    follower, turns = s.begin_anew().ours, 1 << 22
+    while follower.command("FUNCTION", "LOAD", "REPLACE", library(turns)) == b"app":
+        turns *= 3
+    stream = harness.encode("FUNCTION", "LOAD", library(turns)) + harness.encode("SET", "k", "v")
+    mock = Mock(b"REDIS0010\xff" + bytes(8) + stream, lacks=-len(stream))
+    follower.command("REPLICAOF", "127.0.0.1", mock.listener.getsockname()[1])
+    harness.wait_for("the stream", lambda: follower.command("GET", "k") == b"v")
+    assert mock.asked == 1
+    assert follower.command("REPLICAOF", "NO", "ONE") == "OK"
+    assert follower.command("FUNCTION", "FLUSH") == "OK"
+    mock.listener.close()
+
+
 def foreign_leaders(s):
     with harness.Kvstash("--databases", 4, "--replica-read-only", "no") as follower:
         follower.command("SET", "old", "data")
@@ -409,6 +428,6 @@ def passwords(s):
 CASES = (
     cut_links, cut_transaction, cut_copy, half_a_copy, slow_follower, stopped_follower, many_askers,
     foreign_leaders, change_of_leader, endless_line, killed_in_load, a_copy_that_a_successor_loads,
-    too_small, no_place_for_files,
+    too_small, no_place_for_files, a_slow_library,
     passwords,
 )  # fmt: skip
