@@ -229,10 +229,19 @@ begin_wait(struct session *s)
     }
 }
 
+/* A cache may take over all slots of a full one. It evicts their keys once it owns them. */
+static bool
+may_exceed_limit(const struct evict_job *j, const struct session *s)
+{
+    return j->usage.is_cache && (s->flags & SESSION_FILLS);
+}
+
 /* Eviction cannot help. No write is refused for expired keys, fragmentation or a snapshot. */
 static enum evict_result
 refuse_unless_freed(struct engine *e, const struct evict_job *j, const struct session *s)
 {
+    if (may_exceed_limit(j, s))
+        return EVICT_ENOUGH;
     const bool swept = expire_before_refusal(e, s->room.since_ms);
     const struct evict_usage u = measure_limit(e, j->group);
     if (u.used + j->room <= u.limit)
@@ -281,10 +290,10 @@ admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct sess
             evict_reclaim(e);
         return run_job(e, &j);
     }
-    /* A cache may take over all slots of a full one. The housekeeper evicts what it can for the
-     * copy, and the rest once the slots are this node's. */
-    if (u->is_cache && (s->flags & SESSION_FILLS))
+    if (may_exceed_limit(&j, s) && atomic_load(refuses_flag(e, g))) {
+        g->account = (struct evict_account){0}; /* else the next client would pay for the copy */
         return EVICT_ENOUGH;
+    }
     begin_wait(s);
     if (j.room <= u->limit && write_awaits_cooler(e, g, s)) {
         e->exec.wait = WAIT_COMPRESSION;

@@ -103,6 +103,27 @@ def own_keys_make_room(policy, own_slot):
         assert target.command("SET", own, "v") == "OK"
 
 
+def the_move_pays_for_its_copy():
+    """Large values arrive faster than small keys go. The target's clients must not owe the rest."""
+    with pair("allkeys-lru", cluster.SLOTS - 1, 1) as (_, target, own, _):
+        assert target.command("CONFIG", "SET", "maxmemory", 0) == target.command("FLUSHALL") == "OK"
+        for first in range(0, 150 * KEYS, KEYS):
+            words = [w for n in range(first, first + KEYS) for w in ("{%s}%d" % (own, n), "v")]
+            assert target.command("MSET", *words) == "OK"
+        limit, most = used(target), 0
+        assert target.command("CONFIG", "SET", "maxmemory", limit) == "OK"
+        target.ask("CLUSTER", "MIGRATION", "IMPORT", MOVED, MOVED)
+
+        def has_moved():
+            nonlocal most
+            most = max(most, used(target))
+            return target.command("EXISTS", "b") == 0
+
+        harness.wait_for("the move", has_moved)
+        print("%d KB above the limit" % ((most - limit) >> 10))
+        assert most < limit + KEYS * len(BODY) // 4
+
+
 def a_cache_takes_more_than_its_limit(policy):
     with pair(policy, MOVED + 1, 0.5) as (source, target, own, limit):
         with counting(source):
@@ -161,6 +182,7 @@ def main():
     harness.case(own_keys_make_room, "allkeys-random", MOVED + 1)
     harness.case(own_keys_make_room, "allkeys-lfu", cluster.SLOTS - 1)
     harness.case(own_keys_make_room, "volatile-ttl", MOVED + 1)
+    harness.case(the_move_pays_for_its_copy)
     harness.case(another_target_refuses_what_does_not_fit)
     harness.case(expired_keys_of_other_nodes_slow_no_write)
 
