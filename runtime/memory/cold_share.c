@@ -121,6 +121,7 @@ cold_share_put(struct cmd *c, struct resp_arg dictionary)
     if (!add_ping(c->tx, dictionary))
         c->tx->want = SHM_WANT_HEAP;
     cold_withdraw_reports(c->engine);
+    cmd_effect_none(c); /* but the PING */
     c->dirty++;
     return c->tx->want == SHM_WANT_NOTHING;
 }

@@ -95,6 +95,24 @@ def the_tool_restores_a_compressed_snapshot():
                          lambda: "DICTIONARY (redacted)" in server.read_log().replace('"', ""))
 
 
+def a_replica_follows_that_restore():
+    """It gets the dictionary, but no command that only the tool may send."""
+    numbers = range(1500)
+    with harness.Kvstash(*ON) as server, harness.Kvstash(*ON) as replica:
+        store(server, "a", numbers)
+        wait_ratio(server, 0.3, len(numbers))
+        send(server, [("SAVE",)])
+        assert NAME in file_bytes(server, "dump.rdb")
+        backup = server.dir + "/backup.rdb"
+        os.link(server.dir + "/dump.rdb", backup)
+        replica_pair.follow(replica, server)
+        tool = [harness.KVSTASH + "-cli", "restore", "-p", str(server.port), "--no-keep", "--yes"]
+        subprocess.run([*tool, backup], check=True, stdin=subprocess.DEVNULL)
+        replica_pair.wait_for_all(replica, server)
+        verify(replica, "a", numbers)
+        assert replica_pair.full_copies(server) == 1
+
+
 def file_bytes(server, name):
     with open(os.path.join(server.dir, name), "rb") as f:
         return f.read()
@@ -163,7 +181,7 @@ def any_bytes_are_safe_as_a_dictionary():
 
 def main():
     for case in (a_full_server_is_loaded_and_replicated, others_ignore_the_dictionary,
-                 the_tool_restores_a_compressed_snapshot,
+                 the_tool_restores_a_compressed_snapshot, a_replica_follows_that_restore,
                  an_export_leaves_the_dictionary_out, any_bytes_are_safe_as_a_dictionary):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)
