@@ -125,6 +125,7 @@ struct member {
     char upstream_host[ENDPOINT_HOST]; /* the server that it replicates; "": unknown */
     int upstream_port;
     int64_t upstream_ms;  /* since when */
+    bool has_followed;    /* it has replicated a primary of the group since it was last away */
     int64_t corrected_ms; /* the last event about its misconfiguration */
     bool link_up;
     int64_t link_down_ms; /* a duration */

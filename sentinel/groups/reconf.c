@@ -178,9 +178,10 @@ find_misconfig(const struct member *m)
         return MISCONFIG_IS_PRIMARY;
     if (g->record.leases && m->is_kvstash && m->state.at_ms && !m->state.managed)
         return MISCONFIG_UNMANAGED; /* it does not know yet that sentinels manage its role */
-    /* A failover reconfigures a few replicas at a time and skips those that are down, and its
-     * sentinel may die before the end. redis-sentinel waits long for it; a cluster does not. */
-    int64_t patience_ms = g->sentinel->node ? LATE_MS : g->failover_timeout_ms;
+    /* Another sentinel's failover may still reconfigure a few replicas at a time. redis-sentinel
+     * waits long for that; a cluster does not. Nobody will reconfigure a server that was down, or
+     * has restarted with the primary of its configuration file. */
+    int64_t patience_ms = m->has_followed && !g->sentinel->node ? g->failover_timeout_ms : LATE_MS;
     bool long_ago = clock_ms() - m->upstream_ms > patience_ms;
     return !reconf_replicates(m, &primary->at) && (m->upstream_host[0] == '?' || long_ago)
         ? MISCONFIG_WRONG_PRIMARY
@@ -234,6 +235,7 @@ reconf_check(struct member *m)
     struct group *g = m->group;
     struct store *store = etcd_store(g->sentinel);
     char key[sizeof GROUP_KEY + GROUP_NAME_MAX];
+    m->has_followed |= reconf_replicates(m, &g->primary->at);
     if (g->checks_record || !store || find_misconfig(m) == MISCONFIG_NONE)
         return;
     struct record_check *d = need(sizeof *d);

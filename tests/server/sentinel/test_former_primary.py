@@ -1,0 +1,69 @@
+#!/usr/bin/python3
+"""A replica returns after a failover, and its configuration still names the former primary.
+
+Sentinels correct that within seconds. Most other tests have a short failover-timeout, which would
+hide a wait for it.
+"""
+import contextlib
+import os
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from managed import state  # noqa: E402
+from replica_group import Member, follows  # noqa: E402
+from sentinels import NAME, Sentinel  # noqa: E402
+
+
+@contextlib.contextmanager
+def group():
+    with contextlib.ExitStack() as stack:
+        first, second = Member("kvstash"), Member("kvstash")
+        replica = Member("kvstash", "replica-priority 0")
+        for member, upstream in (first, None), (second, first), (replica, first):
+            stack.callback(member.end)
+            member.start(upstream)
+        assert first.command("SET", "k", 1) == "OK"
+        sentinel = Sentinel(first, own=True, more=[f"sentinel failover-timeout {NAME} 1000000"])
+        stack.callback(sentinel.end)
+        for member in second, replica:
+            harness.wait_for("its token", lambda m=member: state(m)["data"] != "0")
+        yield sentinel, first, second, replica
+
+
+def fail_over(sentinel, primary, *replicas):
+    sentinel.fail_over()
+    harness.wait_for("the failover", lambda: all(follows(m, primary) for m in replicas))
+    harness.wait_for("its end", lambda: "+switch-master" in sentinel.log())
+
+
+def it_restarts(with_sentinel):
+    with group() as (sentinel, first, second, replica):
+        fail_over(sentinel, second, first, replica)
+        replica.kill()
+        if with_sentinel:
+            sentinel.kill()
+        replica.forget()
+        replica.start(first)
+        if with_sentinel:
+            sentinel.start()
+        harness.wait_for("the correction", lambda: follows(replica, second))
+
+
+def it_has_missed_the_failover():
+    with group() as (sentinel, first, second, replica):
+        replica.kill()
+        harness.wait_for("its loss", lambda: "+sdown slave" in sentinel.log())
+        fail_over(sentinel, second, first)
+        first.kill()
+        replica.start(first)
+        harness.wait_for("the correction", lambda: follows(replica, second))
+
+
+def main():
+    harness.case(it_restarts, False)
+    harness.case(it_restarts, True)
+    harness.case(it_has_missed_the_failover)
+
+
+harness.run(main)
