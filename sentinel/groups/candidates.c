@@ -220,11 +220,14 @@ name_awaited_replica(const struct member *primary, char *text, size_t size)
     const bool is_cluster = g->sentinel->hooks != NULL;
     const char *command = g->record.in_sync.count > 0 ? "CLUSTER FORGET with its ID on"
                                                       : "CONFIG SET write-quorum 1 on";
+    const char *force = primary->state.durability.write_quorum > 1
+        ? " FORCE on a sentinel, and CONFIG SET write-quorum 1 on the primary"
+        : " FORCE on a sentinel";
     snprintf(text, size,
         "Waiting for the replica %s, which may have writes that the primary lost in its restart. "
         "Start that replica, or give those writes up: run %s %s%s",
         (silent_replica(g) ?: g->primary)->name, is_cluster ? command : "SENTINEL FAILOVER",
-        is_cluster ? primary->name : g->name, is_cluster ? "" : " FORCE on a sentinel");
+        is_cluster ? primary->name : g->name, is_cluster ? "" : force);
 }
 
 static void
@@ -286,8 +289,8 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
             barred = m;
         all |= judged.obstacles & (OBSTACLE_STALE | OBSTACLE_MANUAL);
     }
-    if (!synced && (all & OBSTACLE_STALE) && g->record.in_sync.count == 0)
-        synced = barred; /* the replicas wait for it, and it answers */
+    if (!synced && g->record.in_sync.count == 0)
+        synced = barred; /* it answers, and no replica can take its place */
     if (synced)
         name_synced_node(synced, text, size);
     else if (primary && (silent_replica(g) || g->record.in_sync.count == 0))

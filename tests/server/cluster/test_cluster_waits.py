@@ -76,13 +76,27 @@ def with_write_quorum_a_primary_with_a_snapshot_waits(primary, replica):
     expect_wait(primary, replica, "CONFIG SET write-quorum 1", b"4")
 
 
+def priority_zero_is_named_without_a_replica(primary):
+    """Redis Cluster ignores the setting, so a file from there may have it."""
+    harness.wait_for("a write", lambda: primary.command("SET", "k", 1) == "OK")
+    options = primary.options
+    primary.stop()
+    primary.options = [*options, "--replica-priority", "0"]
+    primary.start()
+    primary.options = options
+    primary.expect_logged("run CONFIG SET replica-priority 100", primary.begun)
+    assert primary.command("CONFIG", "SET", "replica-priority", 100) == "OK"
+    harness.wait_for("its data", lambda: primary.ask("GET", "k") == b"1")
+
+
 def main():
     with started(3, PagedNode) as nodes:
         _, primary, replica = nodes
         assert primary.command("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1) == "OK"
-        follow(replica, primary)
         grown(nodes)
         three_vote(nodes)
+        harness.case(priority_zero_is_named_without_a_replica, primary)
+        follow(replica, primary)
         harness.case(a_replica_with_a_snapshot_waits, primary, replica)
         harness.case(a_stopped_replica_with_its_region_waits, primary, replica)
         harness.case(with_write_quorum_a_primary_with_a_snapshot_waits, primary, replica)
