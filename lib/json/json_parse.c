@@ -41,6 +41,8 @@ struct open {
 struct parser {
     const char *text, *at, *end;
     struct buf *out;
+    const struct json_parse *caller;
+    uint32_t steps; /* values and escapes so far */
     uint32_t tokens;
     unsigned depth;
     struct buf names; /* struct name, of the open objects */
@@ -56,6 +58,13 @@ fail(struct parser *p, const char *what)
 {
     p->wrong = what;
     return false;
+}
+
+static inline void
+count_step(struct parser *p)
+{
+    if (++p->steps % REST_VALUES == 0 && p->caller->rest)
+        p->caller->rest(p->caller->arg);
 }
 
 static inline int
@@ -180,6 +189,7 @@ read_string(struct parser *p, const char **bytes, size_t *n)
         if (c < ' ')
             return fail(p, "control character (\\u0000-\\u001F) found while parsing a string");
         if (c == '\\') {
+            count_step(p);
             buf_append(&p->plain, from, (size_t)(p->at - from));
             struct escape e = {p->at, p->end, &p->plain};
             const char *wrong = read_escape(&e);
@@ -553,13 +563,12 @@ tell_place(const struct parser *p, struct json_parse *e)
 bool
 json_parse(struct buf *tokens, const char *text, size_t n, struct json_parse *e)
 {
-    struct parser p = {.text = text, .at = text, .end = text + n, .out = tokens};
+    struct parser p = {.text = text, .at = text, .end = text + n, .out = tokens, .caller = e};
     bool done = false, ok = true;
     p.seed = (uintptr_t)&p ^ (uintptr_t)text;
-    for (uint32_t values = 1; ok && !done; values++) {
+    while (ok && !done) {
         bool whole;
-        if (values % REST_VALUES == 0 && e->rest)
-            e->rest(e->arg);
+        count_step(&p);
         ok = read_value(&p, &whole) && (!whole || read_behind(&p, &done));
     }
     ok = ok && !buf_failed(tokens);

@@ -35,6 +35,27 @@ print_run(const struct buf *run)
 
 /* ---- text ------------------------------------------------------------------------------------ */
 
+static void
+count_call(void *calls)
+{
+    ++*(unsigned *)calls;
+}
+
+Test(json, one_long_string_reports_progress)
+{
+    struct buf text = {0}, run = {0};
+    unsigned calls = 0;
+    struct json_parse e = {.rest = count_call, .arg = &calls};
+    buf_append_str(&text, "\"");
+    for (unsigned i = 0; i < 100000; i++)
+        buf_append_str(&text, "line\\n");
+    buf_append_str(&text, "\"");
+    cr_assert(json_parse(&run, text.data, text.len, &e));
+    cr_assert_geq(calls, 5);
+    buf_destroy(&text);
+    buf_destroy(&run);
+}
+
 Test(json, text_comes_back_in_one_form)
 {
     static const char *const cases[][2] = {
