@@ -325,6 +325,13 @@ room_stream_keeps(const struct shm_region *r, uint64_t backlog, uint64_t needed)
 }
 
 bool
+room_spares_stream(const struct engine *e)
+{
+    return clock_ns() < atomic_load(&room_shared(e->control)->full_sync_hangs_ns) &&
+        !room_stream_is_too_long(e);
+}
+
+bool
 room_ask_stream(struct engine *e, int64_t waited_ns)
 {
     struct room_sh *sh = room_shared(e->control);
@@ -333,9 +340,7 @@ room_ask_stream(struct engine *e, int64_t waited_ns)
         return false;
     if (cut_ns != 0)
         return clock_ns() - cut_ns < REPORT_NS; /* later, the stream has no writer */
-    /* Without the writes since its point, a full sync's snapshot would be in vain. */
-    const bool syncs = clock_ns() < atomic_load(&sh->full_sync_hangs_ns);
-    if (waited_ns > ROOM_PATIENCE_NS && (!syncs || room_stream_is_too_long(e)))
+    if (waited_ns > ROOM_PATIENCE_NS && !room_spares_stream(e))
         atomic_store(&sh->stream_cut_ns, clock_ns());
     return true;
 }

@@ -116,8 +116,11 @@ void room_for_stream(struct engine *e, uint64_t bytes);
 uint64_t room_stream_keeps(const struct shm_region *r, uint64_t backlog, uint64_t needed);
 /* Does a replica lag so far that no more keys should be evicted for it? */
 bool room_stream_is_too_long(const struct engine *e);
-/* Will the stream give memory back? After ROOM_PATIENCE_NS this call makes it do so, unless a full
- * sync is writing its snapshot or has just done so, and the stream is not too long. */
+/* Is a full sync writing its snapshot, or has it just done so, and is the stream not too long?
+ * Without the writes since its point, that snapshot would be in vain. */
+bool room_spares_stream(const struct engine *e);
+/* Will the stream give memory back? After ROOM_PATIENCE_NS this call makes it do so, unless
+ * room_spares_stream. */
 bool room_ask_stream(struct engine *e, int64_t waited_ns);
 
 #endif

@@ -157,6 +157,18 @@ ask_snapshot(struct cmd *c, bool has_hope, int64_t now_ns)
     return true;
 }
 
+/* A restore has deleted the former data, so it waits as long as a full sync keeps the stream. */
+static bool
+ask_stream(struct cmd *c, int64_t waited_ns, int64_t now_ns)
+{
+    struct engine *e = c->engine;
+    if (!room_ask_stream(e, waited_ns))
+        return false;
+    if (restoring_is_marked(e->control) && room_spares_stream(e))
+        c->session->short_ns = MAX(c->session->short_ns, now_ns - ROOM_PATIENCE_NS);
+    return true;
+}
+
 static bool
 has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
 {
@@ -166,7 +178,7 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
     /* A replica's refusal ends its link, and its indexer may yet free memory. */
     waits |= ask_housekeeper(c, bytes) || (e->exec.applies && waited_ns < ROOM_PATIENCE_NS);
     waits |= ask_snapshot(c, waits || e->exec.applies, now_ns);
-    waits |= room_ask_stream(e, waited_ns);
+    waits |= ask_stream(c, waited_ns, now_ns);
     waits |= shm_headroom_promised(e->region) > 0 && fits_rank(e->region, SHM_RANK_CLIENT, bytes);
     if (waits && c->session->short_rounds >= QUICK_ROUNDS)
         c->session->short_rounds = QUICK_ROUNDS - 1; /* it may borrow again after the wait */

@@ -419,6 +419,27 @@ def caching_clients_forget_the_former_data(folder):
         assert c.read_raw() == b">2\r\n$10\r\ninvalidate\r\n_\r\n"
 
 
+def is_saving(server):
+    return server.info("persistence")["current_save_keys_processed"] != "0"
+
+
+def a_restore_outlasts_a_full_sync(_):
+    """The keys fit, but not beside the stream that a slow replica needs after its snapshot."""
+    value = random.randbytes(1 << 20)
+    with harness.Kvstash(region_size=128 << 20) as server, server.connect() as c:
+        assert c.command("CONFIG", "SET", "rdb-key-save-delay", 50000) == "OK"
+        assert c.command("KVSTASH", "RESTORE", "BEGIN", 7) == 0
+        assert c.command("KVSTASH", "RESTORE", "MARK") == "OK"
+        fit = next(n for n in range(200) if c.command("SET", n, value) != "OK")
+        assert c.command("KVSTASH", "RESTORE", "CLEAR") == "OK"
+        with server.connect() as replica:
+            for n in range(fit - 8):
+                if n == fit - 28:
+                    replica.send("PSYNC", "?", "-1")
+                    harness.wait_for("its snapshot", lambda: is_saving(server))
+                assert c.command("SET", n, value) == "OK", n
+
+
 def a_failed_snapshot_is_no_success(folder):
     backup = make_backup(folder, 10)
     with harness.Kvstash(saves=True) as server:
@@ -498,6 +519,7 @@ def main():
         keys_that_do_not_fit_after_all_leave_the_former_data,
         a_backup_that_a_restore_overtakes_fails,
         caching_clients_forget_the_former_data,
+        a_restore_outlasts_a_full_sync,
         a_failed_snapshot_is_no_success,
         the_command_keeps_its_name,
         a_group_loses_its_primary,
