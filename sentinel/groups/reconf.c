@@ -235,7 +235,7 @@ reconf_check(struct member *m)
     struct group *g = m->group;
     struct store *store = etcd_store(g->sentinel);
     char key[sizeof GROUP_KEY + GROUP_NAME_MAX];
-    m->has_followed |= reconf_replicates(m, &g->primary->at);
+    m->has_followed |= g->record.revision && reconf_replicates(m, &g->record.primary);
     if (g->checks_record || !store || find_misconfig(m) == MISCONFIG_NONE)
         return;
     struct record_check *d = need(sizeof *d);

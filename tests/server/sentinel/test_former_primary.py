@@ -38,7 +38,10 @@ def fail_over(sentinel, primary, *replicas):
 
 
 def it_restarts(with_sentinel):
+    """The sentinel's file names the former primary too."""
     with group() as (sentinel, first, second, replica):
+        with open(sentinel.file, encoding="utf-8") as f:
+            before = f.read()
         fail_over(sentinel, second, first, replica)
         replica.kill()
         if with_sentinel:
@@ -46,6 +49,8 @@ def it_restarts(with_sentinel):
         replica.forget()
         replica.start(first)
         if with_sentinel:
+            with open(sentinel.file, "w", encoding="utf-8") as f:
+                f.write(before)
             sentinel.start()
         harness.wait_for("the correction", lambda: follows(replica, second))
 
