@@ -111,6 +111,17 @@ is_stale(const struct survey *s)
     return s->log.there && s->log.ours && s->rdb.unlogged && is_of(&s->rdb, s->log.lineage) && s->rdb.ticket > s->log.ticket;
 }
 
+/* Is appendonly new at this start? The last server then shut down without a log, so its snapshot
+ * has all data. After a crash it may not, and a member must not vote as if it had a log. */
+static bool
+begins_log(const struct boot_facts *f)
+{
+    const struct survey *s = f->files;
+    const bool has_log = s->log.there || s->log_old.there || s->log_loose;
+    return f->ended && s->rdb.there && s->rdb.ours && s->rdb.unlogged && !s->rdb.why[0] &&
+        (!has_log || is_stale(s));
+}
+
 static void
 from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
 {
@@ -119,6 +130,8 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
     const struct survey_file *bad = s->log.why[0] ? &s->log : !s->log.there && s->log_old.why[0] ? &s->log_old : NULL;
     if (bad) {
         say(c, BOOT_REFUSE, "%s", bad->why);
+    } else if (begins_log(f)) {
+        load(c, LOADING_RDB, &s->rdb, "appendonly is yes now, but the last server saved only this snapshot");
     } else if (is_stale(s)) {
         say(c, BOOT_REFUSE, "appendonly is yes, but %s holds changes that the append-only file %s lacks (snapshot: %s; log: %s); to use the snapshot, "
             "start with --restore-from %s; to use the append-only file, move the snapshot away", s->rdb.path, s->log.path, age(&s->rdb, rdb),

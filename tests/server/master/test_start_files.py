@@ -141,7 +141,9 @@ def stale_log():
         assert server.command("CONFIG", "SET", "appendonly", "no") == "OK"
         wait_for("the log is off", lambda: server.info("persistence")["kvstash_aof_state"] == "off")
         assert server.command("SET", "a", "new") == "OK"
-        server.stop()
+        assert server.command("SAVE") == "OK"
+        server.kill_everything()
+        os.unlink(server.region)
         dump = os.path.join(server.dir, "dump.rdb")
         refused(server, dump, manifest(server), "--restore-from %s" % dump)
         server.options += ["--restore-from", dump]
@@ -155,6 +157,21 @@ def stale_log():
             assert server.command("GET", "a") == b"new"
             server.stop()
         server.start()
+
+
+def appendonly_is_new_after_a_shutdown():
+    """The snapshot has all data, whether or not an earlier log is still there."""
+    with harness.Kvstash(saves=True) as server:
+        for n in range(2):
+            assert server.command("INCR", "a") == 2 * n + 1
+            server.stop()
+            server.options = list(ON)
+            server.start()
+            assert server.command("INCR", "a") == 2 * n + 2
+            on_again(server)
+            server.stop()
+            server.options = []
+            server.start()
 
 
 def empty_beside_snapshot():
@@ -387,7 +404,8 @@ def saved_before_its_first_base():
 
 def main():
     parts = (flushed_log, log_that_lacks_nothing, killed_before_its_first_base, saved_before_its_first_base, log_went_on,
-             log_was_rewritten, killed_before_its_log, stale_log, empty_beside_snapshot, linked_directory, half_upgraded,
+             log_was_rewritten, killed_before_its_log, stale_log, appendonly_is_new_after_a_shutdown,
+             empty_beside_snapshot, linked_directory, half_upgraded,
              torn_and_read_only, torn_copy, fewer_databases, long_names, many_meetings)
     only = sys.argv[1:] or [part.__name__ for part in parts]
     for part in parts:
