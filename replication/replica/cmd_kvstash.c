@@ -290,11 +290,25 @@ is_stale(struct cmd *c, const struct words *w)
     return true;
 }
 
+/* A planned failover has paused writes, and its replica has caught up. The pause must outlast a slow
+ * disk on which this primary stores its promise. It ends when the server steps down. */
+static void
+prolong_pause(struct engine *e, uint64_t token)
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    const int64_t now_ms = clock_wall_ms(), lease_end_ms = now_ms + lease_ms(v);
+    int64_t until_ms = atomic_load(&e->control->pause_until_ms);
+    if (token > atomic_load(&v->leads) && until_ms > now_ms && until_ms < lease_end_ms)
+        atomic_compare_exchange_strong(&e->control->pause_until_ms, &until_ms, lease_end_ms);
+}
+
 static uint64_t
 ask(struct engine *e, const struct words *w)
 {
-    if (w->what == HOLD)
+    if (w->what == HOLD) {
+        prolong_pause(e, w->by.token);
         return managed_ask_hold(e, &w->by, MANAGED_HOLDS);
+    }
     if (w->what == FREE || w->what == LEAVE)
         return managed_ask_hold(e, &w->by, MANAGED_FREES);
     return managed_ask_role(e, &w->by, &w->role);

@@ -219,9 +219,16 @@ nodes_conf_save_soon(struct sentinel *s)
         n->changed_ms = clock_ms();
 }
 
+/* If a slow disk stopped this agent now, the others would end its planned failover halfway. */
+static bool
+hands_over(const struct group *g)
+{
+    return g && g->failover.paused_ms && g->failover.state < FAILOVER_RECONFIGURING;
+}
+
 void
 nodes_conf_turn(struct sentinel *s)
 {
-    if (s->node->changed_ms && clock_ms() - s->node->changed_ms > SAVE_MS)
+    if (s->node->changed_ms && clock_ms() - s->node->changed_ms > SAVE_MS && !hands_over(s->groups))
         nodes_conf_save(s);
 }

@@ -1,0 +1,70 @@
+#!/usr/bin/python3
+"""A planned failover loses no acknowledged write, however slowly the primary's disk syncs."""
+import concurrent.futures
+import contextlib
+import os
+import shutil
+import sys
+import threading
+import unittest.mock
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_nodes  # noqa: E402
+import harness  # noqa: E402
+import tap  # noqa: E402
+
+SYNC_US = 2200000  # the primary's promise takes two, and so outlasts the sentinel's CLIENT PAUSE
+
+
+class TappedNode(cluster.Node):
+    def __init__(self):
+        super().__init__("--cluster-node-timeout", 15000)
+        self.tap = tap.Tap(self.dir)
+
+    def start(self):
+        with unittest.mock.patch.dict(os.environ, self.tap.environment(self.dir)):
+            super().start()
+
+
+def count_until_refused(primary, has_begun):
+    """Returns the last number that the primary has acknowledged."""
+    last = 0
+    with contextlib.suppress(EOFError, ConnectionError), primary.connect() as c:
+        while isinstance(reply := c.command("INCR", "n"), int):
+            last = reply
+            has_begun.set()
+    return last
+
+
+def hand_over(by_shutdown):
+    with cluster_nodes.started(4, TappedNode) as nodes:
+        replica, primary = nodes[0], nodes[3]
+        cluster_nodes.three_vote(nodes)
+        assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+        cluster_nodes.follow(replica, primary)
+        cluster_nodes.wait_for_heirs(replica)
+        harness.wait_for("a write", lambda: primary.command("SET", "n", 0) == "OK")
+        has_begun = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writer = pool.submit(count_until_refused, primary, has_begun)
+            assert has_begun.wait(harness.WAIT_S)
+            primary.tap.set_sync(SYNC_US, alike=True)
+            if by_shutdown:
+                primary.end()
+            else:
+                assert replica.ask("CLUSTER", "FAILOVER") == "OK"
+            last = writer.result(harness.WAIT_S)
+        primary.tap.set_sync(0)
+        harness.wait_for("the new primary", lambda: replica.command("SET", "k", 1) == "OK")
+        assert int(replica.command("GET", "n")) >= last
+
+
+def main():
+    if not shutil.which("etcd"):
+        raise harness.Skip("etcd is not installed")
+    for by_shutdown in False, True:
+        harness.case(hand_over, by_shutdown)
+
+
+harness.run(main)
