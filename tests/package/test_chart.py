@@ -73,6 +73,7 @@ def each_shape_renders(folder):
             manifests = helm("template", "shape=%s,%s" % (shape, values))
             assert set(re.findall(r"^kind: (.*)", manifests, re.M)) <= KINDS
             assert "\n  replicas: %d\n" % pods in manifests
+            assert ("/pod-name: release-name-kvstash-0\n" in manifests) == (shape == "single")
             containers = manifests.count(" image: ")
             assert containers == 1 + (values == EVERYTHING), "a sidecar"
             assert [manifests.count(line) for line in CONFINED] == [containers] * len(CONFINED)

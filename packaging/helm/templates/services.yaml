@@ -11,6 +11,10 @@ metadata:
 spec:
   type: {{ .Values.service.type }}
   selector: {{- include "kvstash.selector" . | nindent 4 }}
+    {{- if eq .Values.shape "single" }}
+    # Further pods, as from kubectl scale, would be servers with other data.
+    statefulset.kubernetes.io/pod-name: {{ include "kvstash.name" . }}-0
+    {{- end }}
   ports:
     - {name: redis, port: 6379, targetPort: {{ ternary "leader" "redis" $isGroup }}}
     {{- if $isGroup }}
