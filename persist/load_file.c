@@ -74,7 +74,7 @@ load_file_open(struct load_file *f, const char *path, char *why, size_t room)
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return fail(why, room, path, strerror(errno),
-            errno == EACCES ? "make it readable by the server's user, or move it away" : "put it back, or move away the file that refers to it");
+            errno == EACCES ? "make it readable by the server's user, or move it away" : "correct the name, put it back, or move away the file that refers to it");
     bool ok = fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
     if (!ok) {
         fail(why, room, path, "is not a regular file", "move it away");

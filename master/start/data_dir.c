@@ -184,8 +184,8 @@ data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
         return take_without_file(w, lock_fd, e);
     if (fd < 0)
         return fail(e,
-            "cannot open %.200s: %s; choose another directory with --dir, or give this one to user "
-            "%u (chown)",
+            "cannot open %.200s: %s; choose another directory with --dir, or give this one and its "
+            "files to user %u (chown -R)",
             path, strerror(errno), (unsigned)geteuid());
     if (!take(w, fd, path, e)) {
         close(fd);

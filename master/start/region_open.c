@@ -261,7 +261,8 @@ judge(struct shm_region *r, const struct region_wish *w, const struct region_pla
     if (region_open_holds_nothing(r))
         return BOOT_FOUND_NONE;
     if (p->whose == BOOT_OTHERS) {
-        fail(why, "the region %s does not belong to the data directory %s; correct --dir, or choose another --region", p->path, w->dir);
+        fail(why, "the region %s does not belong to the data directory %s; correct --dir, or choose another --region; "
+            "if nobody needs its data any more, remove that file", p->path, w->dir);
         return BOOT_FOUND_FOREIGN;
     }
     return is_servable(r, w, why) ? BOOT_FOUND_VALID : BOOT_FOUND_USELESS;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log/log.h"
 #include "runtime/call/cmd.h"
 #include "runtime/config/config.h"
 #include "runtime/server/order.h"
@@ -39,6 +40,11 @@ start(struct control_sh *c)
         atomic_store(&votes_shared(c)->promised, f.promised);
         atomic_store(&votes_shared(c)->acked_ns, clock_boot_ns());
         memcpy(m->etcd, f.memory.etcd, sizeof m->etcd);
+        if (read && f.managed && !votes_runs_sentinel(c))
+            log_notice("kvstash-sentinel manages this server's role, so it waits for a sentinel. A "
+                       "cluster's node needs cluster-enabled yes. To run the server alone, send "
+                       "KVSTASH ROLE %lu FREE, and REPLICAOF NO ONE",
+                (unsigned long)f.promised);
     }
     const bool has_file = votes_read_file(c, &f);
     if (has_file && strcmp(m->etcd, f.memory.etcd) == 0)
