@@ -24,6 +24,7 @@
 #include "runtime/server/order.h"
 
 #define PORT_MAX 65535
+#define PAUSE_MARGIN_MS 1000
 #define GROUP_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
 
 /* ---- STATE ----------------------------------------------------------------------------------- */
@@ -291,15 +292,17 @@ is_stale(struct cmd *c, const struct words *w)
 }
 
 /* A planned failover has paused writes, and its replica has caught up. The pause must outlast a slow
- * disk on which this primary stores its promise. It ends when the server steps down. */
+ * disk on which this primary stores its promise. It ends when the server steps down, or else well
+ * after the lease: both are read from different clocks, and rounded. */
 static void
 prolong_pause(struct engine *e, uint64_t token)
 {
     const struct votes_sh *v = votes_shared(e->control);
-    const int64_t now_ms = clock_wall_ms(), lease_end_ms = now_ms + lease_ms(v);
+    const int64_t now_ms = clock_wall_ms(), left_ms = lease_ms(v);
+    const int64_t end_ms = now_ms + left_ms + PAUSE_MARGIN_MS;
     int64_t until_ms = atomic_load(&e->control->pause_until_ms);
-    if (token > atomic_load(&v->leads) && until_ms > now_ms && until_ms < lease_end_ms)
-        atomic_compare_exchange_strong(&e->control->pause_until_ms, &until_ms, lease_end_ms);
+    if (left_ms > 0 && token > atomic_load(&v->leads) && until_ms > now_ms && until_ms < end_ms)
+        atomic_compare_exchange_strong(&e->control->pause_until_ms, &until_ms, end_ms);
 }
 
 static uint64_t

@@ -301,7 +301,7 @@ collect_promises(struct group *g)
     struct failover *c = &g->failover;
     struct member *m = elect_choose(g);
     if (!m && c->forced && clock_ms() - c->since_ms > MANUAL_MS) {
-        resume_writes(g);
+        /* The pause stays: a primary that cannot store its promise is replaced after its lease. */
         failover_result_may_reelect(g);
         c->forced = false; /* keeping the old primary is better than having none */
     }

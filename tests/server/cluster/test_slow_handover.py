@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""A planned failover loses no acknowledged write, however slowly the primary's disk syncs."""
+"""A planned failover loses no acknowledged write, even if the primary's disk is slow or full."""
 import concurrent.futures
 import contextlib
+import errno
 import os
 import shutil
 import sys
@@ -18,8 +19,8 @@ SYNC_US = 2200000  # the primary's promise takes two, and so outlasts the sentin
 
 
 class TappedNode(cluster.Node):
-    def __init__(self):
-        super().__init__("--cluster-node-timeout", 15000)
+    def __init__(self, timeout_ms):
+        super().__init__("--cluster-node-timeout", timeout_ms)
         self.tap = tap.Tap(self.dir)
 
     def start(self):
@@ -37,8 +38,16 @@ def count_until_refused(primary, has_begun):
     return last
 
 
-def hand_over(by_shutdown):
-    with cluster_nodes.started(4, TappedNode) as nodes:
+def slow_disk(disk):
+    disk.set_sync(SYNC_US, alike=True)
+
+
+def full_disk(disk):
+    disk.arm(["write"], error=errno.ENOSPC, match="kvstash.token")
+
+
+def hand_over(spoil, timeout_ms, by_shutdown):
+    with cluster_nodes.started(4, lambda: TappedNode(timeout_ms)) as nodes:
         replica, primary = nodes[0], nodes[3]
         cluster_nodes.three_vote(nodes)
         assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
@@ -49,13 +58,14 @@ def hand_over(by_shutdown):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             writer = pool.submit(count_until_refused, primary, has_begun)
             assert has_begun.wait(harness.WAIT_S)
-            primary.tap.set_sync(SYNC_US, alike=True)
+            spoil(primary.tap)
             if by_shutdown:
                 primary.end()
             else:
                 assert replica.ask("CLUSTER", "FAILOVER") == "OK"
             last = writer.result(harness.WAIT_S)
         primary.tap.set_sync(0)
+        primary.tap.disarm()
         harness.wait_for("the new primary", lambda: replica.command("SET", "k", 1) == "OK")
         assert int(replica.command("GET", "n")) >= last
 
@@ -64,7 +74,9 @@ def main():
     if not shutil.which("etcd"):
         raise harness.Skip("etcd is not installed")
     for by_shutdown in False, True:
-        harness.case(hand_over, by_shutdown)
+        harness.case(hand_over, slow_disk, 15000, by_shutdown)
+    harness.case(hand_over, slow_disk, 5000, False)  # the lease ends before the promise is stored
+    harness.case(hand_over, full_disk, 15000, False)
 
 
 harness.run(main)
