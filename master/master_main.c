@@ -352,6 +352,9 @@ open_directory(int *lock_fd)
         refuse(e.text);
     if (data_dir_was_made())
         log_warning("the data directory %s was missing and has been created empty. If it should be on a separate disk, check that the disk is mounted", dir);
+    if (data_dir_was_made() && settings.source[PARAM_DIR] == SETTINGS_DEFAULT &&
+        (access("dump.rdb", F_OK) == 0 || access("appendonlydir", F_OK) == 0))
+        log_warning("the data files in the current directory are not loaded: to use them, start with --dir .");
     if (settings.redis && settings.source[PARAM_DIR] == SETTINGS_DEFAULT && access("kvstash.id", F_OK) == 0)
         log_warning("using the existing data directory %s; data in its parent directory are ignored: to use those, set 'dir ./' in redis.conf", dir);
     data.nameless = *lock_fd < 0;

@@ -137,7 +137,7 @@ def read_anew(server):
     )
 
 
-def value_in(place, port):
+def value_in(place, port, words=("redis.conf",)):
     """What a start there finds under the key a, and what it logs."""
     found = []
 
@@ -147,7 +147,7 @@ def value_in(place, port):
         return found and not isinstance(found[0], harness.Error)
 
     with tempfile.TemporaryFile() as said:
-        with subprocess.Popen([harness.KVSTASH, "redis.conf", "--region-size", "96mb"], cwd=place,
+        with subprocess.Popen([harness.KVSTASH, *words, "--region-size", "96mb"], cwd=place,
                               stderr=said, stdout=said) as server:
             harness.wait_for("it serves", ask)
             server.terminate()
@@ -184,6 +184,18 @@ def without_dir(top):
     assert done.returncode != 0 and b"kvstash-data" in done.stderr + done.stdout, done
 
 
+def without_a_file(top):
+    """The server takes its own default directory, and says how to get redis-server's data."""
+    place, port = os.path.join(top, "bare"), harness.free_port()
+    os.mkdir(place)
+    with harness.Redis("--dir", place) as redis:
+        assert redis.command("SET", "a", 1) == redis.command("SAVE") == "OK"
+    words = "--port", str(port), "--bind", "127.0.0.1"
+    value, log = value_in(place, port, words)
+    assert value is None and "start with --dir ." in log, log
+    assert value_in(place, port, (*words, "--dir", "."))[0] == b"1"
+
+
 def main():
     if not shutil.which("redis-server"):
         raise harness.Skip("no redis-server here")
@@ -194,6 +206,7 @@ def main():
         same_places(top, authority, "yes", "./data/")
         same_places(top, authority, "no", "data", ("--dir", "../inner/."))
         without_dir(top)
+        without_a_file(top)
 
 
 harness.run(main)
