@@ -112,14 +112,15 @@ is_stale(const struct survey *s)
 }
 
 /* Is appendonly new at this start? The last server then shut down without a log, so its snapshot
- * has all data. After a crash it may not, and a member must not vote as if it had a log. */
+ * has all data. After a crash it may not, and a member must not vote as if it had a log. A newer
+ * snapshot lacks the writes of a log that its server has passed over. */
 static bool
 begins_log(const struct boot_facts *f)
 {
     const struct survey *s = f->files;
     const bool has_log = s->log.there || s->log_old.there || s->log_loose;
     return f->ended && s->rdb.there && s->rdb.ours && s->rdb.unlogged && !s->rdb.why[0] &&
-        (!has_log || is_stale(s));
+        (!has_log || (is_stale(s) && s->rdb.log_ticket != 0 && s->rdb.log_ticket == s->log.ticket));
 }
 
 static void
@@ -131,7 +132,10 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
     if (bad) {
         say(c, BOOT_REFUSE, "%s", bad->why);
     } else if (begins_log(f)) {
-        load(c, LOADING_RDB, &s->rdb, "appendonly is yes now, but the last server saved only this snapshot");
+        load(c, LOADING_RDB, &s->rdb, "appendonly is yes, but this snapshot was saved without it");
+        if (!s->log.there)
+            warn(c, "%s is missing, so a new append-only file begins with the snapshot's data; if there should be one, stop the server and put "
+                "it back", s->log.path);
     } else if (is_stale(s)) {
         say(c, BOOT_REFUSE, "appendonly is yes, but %s holds changes that the append-only file %s lacks (snapshot: %s; log: %s); to use the snapshot, "
             "start with --restore-from %s; to use the append-only file, move the snapshot away", s->rdb.path, s->log.path, age(&s->rdb, rdb),
@@ -441,6 +445,8 @@ is_replaceable(const struct boot_choice *c, const struct boot_facts *f)
         return false;
     if (c->what == BOOT_ATTACH)
         return !may_be_wanted(f);
+    if (rdb->unlogged && !is_of(rdb, log->lineage))
+        return false; /* the loaded log is another server's, and never had these writes */
     return f->files->tells_saved ? rdb->saved : is_of(rdb, log->lineage) && rdb->ticket <= log->ticket;
 }
 

@@ -42,10 +42,19 @@ def with_snapshot(*options):
     return server
 
 
+def after_a_power_cut():
+    """A server whose snapshot has KEYS keys, and that has lost its region."""
+    server = with_snapshot()
+    server.start()
+    server.kill_everything()
+    os.unlink(server.region)
+    return server
+
+
 def advice_is_followed():
     """With appendonly yes and a snapshot alone it begins empty, and says how to have the data:
     stop, then --restore-from that file."""
-    server = with_snapshot()
+    server = after_a_power_cut()
     with_log = server.options = ["--appendonly", "yes"]
     with server:
         assert server.command("DBSIZE") == 0
@@ -62,7 +71,7 @@ def advice_is_followed():
 def passed_over_snapshot_is_kept():
     """The same, after something was changed and saved: dump.rdb is another one then, and the
     log names the old one."""
-    server = with_snapshot()
+    server = after_a_power_cut()
     server.options = ["--appendonly", "yes"]
     with server:
         server.command("SET", "other", 1)

@@ -174,6 +174,39 @@ def appendonly_is_new_after_a_shutdown():
             server.start()
 
 
+def appendonly_was_forgotten_once():
+    """The newer snapshot lacks the log's keys, so it must not replace them."""
+    with harness.Kvstash(*ON) as server:
+        assert server.command("SET", "a", "logged") == "OK"
+        server.stop()
+        server.options = ["--save", "3600 1"]
+        server.start()
+        assert server.command("SET", "b", 1) == "OK" and server.command("DBSIZE") == 1
+        server.stop()
+        server.options = list(ON)
+        dump = os.path.join(server.dir, "dump.rdb")
+        refused(server, dump, manifest(server), "move the snapshot away")
+        os.unlink(dump)
+        server.start()
+        assert server.command("GET", "a") == b"logged"
+
+
+def forgotten_log_of_another_server():
+    """The server has run without appendonly beside that log. Its snapshot outlasts the next save."""
+    with harness.Kvstash(saves=True) as server:
+        put_log(server, encode("SET", "a", "theirs"))
+        assert server.command("SET", "a", "ours") == "OK"
+        server.stop()
+        server.options = list(ON)
+        server.start()
+        assert server.command("GET", "a") == b"theirs" and server.command("SAVE") == "OK"
+        server.stop()
+        [kept] = [name for name in os.listdir(server.dir) if name.startswith("dump.rdb.kept-")]
+        server.options += ["--restore-from", os.path.join(server.dir, kept)]
+        server.start()
+        assert server.command("GET", "a") == b"ours"
+
+
 def empty_beside_snapshot():
     """A log that was begun beside an old snapshot is not older than it."""
     with harness.Kvstash(*ON, saves=True) as server:
@@ -405,7 +438,7 @@ def saved_before_its_first_base():
 def main():
     parts = (flushed_log, log_that_lacks_nothing, killed_before_its_first_base, saved_before_its_first_base, log_went_on,
              log_was_rewritten, killed_before_its_log, stale_log, appendonly_is_new_after_a_shutdown,
-             empty_beside_snapshot, linked_directory, half_upgraded,
+             appendonly_was_forgotten_once, forgotten_log_of_another_server, empty_beside_snapshot, linked_directory, half_upgraded,
              torn_and_read_only, torn_copy, fewer_databases, long_names, many_meetings)
     only = sys.argv[1:] or [part.__name__ for part in parts]
     for part in parts:

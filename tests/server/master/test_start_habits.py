@@ -180,7 +180,9 @@ def appendonly_beside_a_lone_snapshot(writes):
     """The operator sees an empty server, kills it so that it cannot save, and takes that back."""
     with new_server() as server:
         write(server, "saved", 10)
-        server.stop()
+        assert server.command("SAVE") == "OK"
+        server.kill_everything()
+        os.unlink(server.region)
         server.options = ["--appendonly", "yes"]
         expect_keys_at_start(server, 0)
         for n in range(writes):
