@@ -28,6 +28,7 @@ static void
 held(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
+    m->state.refused = v->type == RESP_ERROR ? m->group->failover.epoch : 0;
     if (server_state_parse(m, v))
         m->state.held = m->state.token;
     else if (v->type == RESP_ERROR)
@@ -335,4 +336,15 @@ elect_choose(struct group *g)
         m->state.offset >= c->target_offset)
         return m;
     return all[r.winner];
+}
+
+bool
+elect_is_refused(const struct group *g)
+{
+    struct member *all[ELECTION_MEMBERS];
+    const uint64_t epoch = g->failover.epoch;
+    for (unsigned i = 0, n = electors(g, all); i < n; i++)
+        if (all[i]->state.held == epoch || (all[i]->commands && all[i]->state.refused != epoch))
+            return false;
+    return g->primary->state.refused == epoch;
 }

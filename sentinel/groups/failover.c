@@ -159,7 +159,7 @@ forget_final_offset(void *arg, const struct resp_value *v)
 static void
 resume_writes(struct group *g)
 {
-    if (g->failover.forced && g->primary->commands)
+    if (g->failover.paused_ms && g->primary->commands)
         peer_ask(g->primary->commands, forget_final_offset, g, group_command(g, "CLIENT"),
             "UNPAUSE", NULL);
 }
@@ -195,8 +195,8 @@ abort_failover(struct group *g, const char *event)
         failover_history_fail(g);
     if (c->state == FAILOVER_CATCHING_UP && g->sentinel->node && g->primary->state.ends)
         pause_writers(g, forget_final_offset); /* or writers outrun the replica in each attempt */
-    else if (c->state >= FAILOVER_CATCHING_UP)
-        resume_writes(g);
+    else if (c->state == FAILOVER_CATCHING_UP || !g->record.leases || elect_is_refused(g))
+        resume_writes(g); /* not after a promise: that replica would never get these writes */
     if (c->chosen)
         c->chosen->promoted = false;
     *c = (struct failover){.started_ms = c->started_ms, .failed = c->failed + 1};
@@ -301,12 +301,11 @@ collect_promises(struct group *g)
     struct failover *c = &g->failover;
     struct member *m = elect_choose(g);
     if (!m && c->forced && clock_ms() - c->since_ms > MANUAL_MS) {
-        /* The pause stays: a primary that cannot store its promise is replaced after its lease. */
         failover_result_may_reelect(g);
         c->forced = false; /* keeping the old primary is better than having none */
     }
     if (!m) {
-        if (took_too_long(g))
+        if (took_too_long(g) || (c->paused_ms && elect_is_refused(g)))
             abort_failover(g, "-failover-abort-no-good-slave");
         return;
     }

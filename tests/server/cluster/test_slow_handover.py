@@ -7,6 +7,7 @@ import os
 import shutil
 import sys
 import threading
+import time
 import unittest.mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -43,10 +44,11 @@ def slow_disk(disk):
 
 
 def full_disk(disk):
-    disk.arm(["write"], error=errno.ENOSPC, match="kvstash.token")
+    disk.arm(["write"], error=errno.ENOSPC, match="kvstash.token.new")
 
 
-def hand_over(spoil, timeout_ms, by_shutdown):
+@contextlib.contextmanager
+def shard(timeout_ms):
     with cluster_nodes.started(4, lambda: TappedNode(timeout_ms)) as nodes:
         replica, primary = nodes[0], nodes[3]
         cluster_nodes.three_vote(nodes)
@@ -54,6 +56,11 @@ def hand_over(spoil, timeout_ms, by_shutdown):
         cluster_nodes.follow(replica, primary)
         cluster_nodes.wait_for_heirs(replica)
         harness.wait_for("a write", lambda: primary.command("SET", "n", 0) == "OK")
+        yield primary, replica
+
+
+def hand_over(spoil, timeout_ms, by_shutdown):
+    with shard(timeout_ms) as (primary, replica):
         has_begun = threading.Event()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             writer = pool.submit(count_until_refused, primary, has_begun)
@@ -68,6 +75,22 @@ def hand_over(spoil, timeout_ms, by_shutdown):
         primary.tap.disarm()
         harness.wait_for("the new primary", lambda: replica.command("SET", "k", 1) == "OK")
         assert int(replica.command("GET", "n")) >= last
+        assert spoil is not full_disk or primary.tap.failed
+
+
+def all_disks_are_full():
+    """Nobody can promise, so the primary stays, and its writers do not wait for a timeout."""
+    with shard(5000) as (primary, replica), primary.connect() as c:
+        full_disk(primary.tap)
+        full_disk(replica.tap)
+        replica.ask("CLUSTER", "FAILOVER")
+        harness.wait_for("a refusal", lambda: primary.tap.failed and replica.tap.failed)
+        end_s = time.monotonic() + 8  # longer than the lease
+        while (began_s := time.monotonic()) < end_s:
+            assert isinstance(c.command("INCR", "n"), int) and time.monotonic() - began_s < 4
+        assert c.command("WAIT", 1, 0) == 1
+        primary.tap.disarm()
+        replica.tap.disarm()
 
 
 def main():
@@ -77,6 +100,7 @@ def main():
         harness.case(hand_over, slow_disk, 15000, by_shutdown)
     harness.case(hand_over, slow_disk, 5000, False)  # the lease ends before the promise is stored
     harness.case(hand_over, full_disk, 15000, False)
+    harness.case(all_disks_are_full)
 
 
 harness.run(main)
