@@ -169,6 +169,17 @@ ask_stream(struct cmd *c, int64_t waited_ns, int64_t now_ns)
     return true;
 }
 
+/* A restore has deleted the former data, so it waits for the spans of its own long records. */
+static bool
+ask_log(struct cmd *c)
+{
+    if (!restoring_is_marked(c->engine->control) || shm_tx_record_spilled_bytes(c->tx) == 0)
+        return false;
+    vain_ns = 0; /* as for spare spans */
+    persist_wake(c->engine);
+    return true;
+}
+
 static bool
 has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
 {
@@ -179,6 +190,7 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
     waits |= ask_housekeeper(c, bytes) || (e->exec.applies && waited_ns < ROOM_PATIENCE_NS);
     waits |= ask_snapshot(c, waits || e->exec.applies, now_ns);
     waits |= ask_stream(c, waited_ns, now_ns);
+    waits |= ask_log(c);
     waits |= shm_headroom_promised(e->region) > 0 && fits_rank(e->region, SHM_RANK_CLIENT, bytes);
     if (waits && c->session->short_rounds >= QUICK_ROUNDS)
         c->session->short_rounds = QUICK_ROUNDS - 1; /* it may borrow again after the wait */

@@ -4,6 +4,7 @@ data, whichever process dies. A restore that cannot succeed changes nothing.
 
     test_cli_restore.py [CASE ...]    only the cases of these names
 """
+import concurrent.futures
 import contextlib
 import glob
 import os
@@ -21,6 +22,8 @@ import aof_server  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 import workers  # noqa: E402
+from cluster_nodes import process_of  # noqa: E402
+from frozen import frozen  # noqa: E402
 from replica_group import elected, follows, freeze, make_group  # noqa: E402
 from restoring import CLI, KEYS, is_loading, keys_of, make_backup  # noqa: E402
 from restoring import stopped_midway, tool  # noqa: E402
@@ -440,6 +443,25 @@ def a_restore_outlasts_a_full_sync(_):
                 assert c.command("SET", n, value) == "OK", n
 
 
+def a_restore_outlasts_a_slow_log(_):
+    """The keys fit, but not beside their records, which wait for the persister in the region."""
+    value = random.randbytes(240000)
+    with harness.Kvstash("--appendonly", "yes", region_size=64 << 20) as server:
+        with server.connect() as c:
+            assert c.command("KVSTASH", "RESTORE", "BEGIN", 7) == 0
+            assert c.command("KVSTASH", "RESTORE", "MARK") == "OK"
+            fit = next(n for n in range(999) if c.command("SET", n, value) != "OK")
+            assert c.command("KVSTASH", "RESTORE", "CLEAR") == "OK"
+            for n in range(fit - 24):
+                assert c.command("SET", n, value) == "OK", n
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                with frozen(process_of(server, "kvstash persister")):
+                    last = pool.submit(lambda: [c.command("SET", n, value)
+                                                for n in range(fit - 24, fit - 4)])
+                    concurrent.futures.wait([last], 3)
+                assert set(last.result()) == {"OK"}
+
+
 def a_failed_snapshot_is_no_success(folder):
     backup = make_backup(folder, 10)
     with harness.Kvstash(saves=True) as server:
@@ -520,6 +542,7 @@ def main():
         a_backup_that_a_restore_overtakes_fails,
         caching_clients_forget_the_former_data,
         a_restore_outlasts_a_full_sync,
+        a_restore_outlasts_a_slow_log,
         a_failed_snapshot_is_no_success,
         the_command_keeps_its_name,
         a_group_loses_its_primary,
