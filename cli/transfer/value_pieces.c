@@ -192,11 +192,27 @@ value_pieces_make(const struct item *item, value_command_fn *fn, void *arg)
     return ok;
 }
 
+/* The length of the longest string in a module's value; 0 for other values. A server unpacks it
+ * whole, and an almost empty filter is 88 times as long as in the file. */
+static uint64_t
+module_string_bytes(const struct item *item)
+{
+    struct rdb_read r = rdb_read_of(item->value.data, 0, item->value.len);
+    enum rdb_module_opcode kind;
+    uint64_t id, n, longest = 0;
+    if (item->form != RDB_FORM_MODULE_2 || !rdb_read_length(&r, &id))
+        return 0;
+    while (rdb_module_skim(&r, &kind, &n) && kind != RDB_MODULE_EOF)
+        if (kind == RDB_MODULE_STRING)
+            longest = MAX(longest, n);
+    return longest;
+}
+
 bool
 value_pieces_is_large(const struct value_pieces_rules *rules, const struct item *item)
 {
     return rules->large_bytes != 0 && item->kind == ITEM_KEY &&
-        (item->value.len > rules->large_bytes ||
+        (item->value.len > rules->large_bytes || module_string_bytes(item) > rules->large_bytes ||
             string_bytes(item) > MAX(rules->large_bytes, COLD_MAX_BYTES));
 }
 

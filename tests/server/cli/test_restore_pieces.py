@@ -172,6 +172,22 @@ def all_types_come_back(backup, wanted):
         wrong_pieces_change_nothing(server, [w for w in restores if w[-1] == b"APPEND"])
 
 
+def a_compressed_filter_goes_in_pieces():
+    """An export compresses an almost empty filter, and a server would unpack it whole."""
+    with harness.Kvstash("--appendonly", "yes", *SMALL_REQUESTS) as server:
+        assert server.command("BF.RESERVE", "bloom", 0.001, 3000000) == "OK"
+        assert server.command("BF.ADD", "bloom", "item") == 1
+        wanted = server.command("DEBUG", "DIGEST")
+        tool("export", server, backup := server.dir + "/export.rdb")
+        assert os.path.getsize(backup) < MB / 4
+        tool("restore", server, "--no-keep", backup)
+        assert server.command("DEBUG", "DIGEST") == wanted
+        server.stop()
+        assert list(requests_of(server, b"BF.LOADCHUNK"))
+        server.start()
+        assert server.command("DEBUG", "DIGEST") == wanted
+
+
 def a_lower_limit_cuts_no_string():
     """Neither in a replica nor at a start from the log, whichever command has made it long."""
     with harness.Kvstash("--appendonly", "yes", *SMALL_REQUESTS) as server:
@@ -317,6 +333,7 @@ def the_memory_of_a_large_value_is_known_first(name, count, words_of):
 def main():
     harness.case(a_cache_evicts_only_whole_values)
     harness.case(a_cache_takes_a_backup_larger_than_its_region)
+    harness.case(a_compressed_filter_goes_in_pieces)
     harness.case(a_lower_limit_cuts_no_string)
     harness.case(the_right_to_restore_shows_no_former_data)
     for value in (("ZADD", 90000, lambda i: (i, i)), ("SADD", 230000, lambda i: (i,)),
