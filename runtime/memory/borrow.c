@@ -18,6 +18,7 @@
 #define WAIT_STEP_NS 200000
 #define REQUEST_TIMES 4u         /* short elements take more than in a request */
 #define WORKER_BYTES (256 << 10) /* by which an idle worker grows with its first clients */
+#define RESTORE_BYTES (4 << 20)  /* half of the smallest cushion */
 
 static struct room_borrow_sh *
 borrow_shared(const struct control_sh *c)
@@ -93,7 +94,8 @@ borrow_for_headroom(struct engine *e)
 
 /* ---- the housekeeper ---- */
 
-/* After the load, clients and a snapshot need memory that nobody takes yet. */
+/* After the load, clients and a snapshot need memory that nobody takes yet. A restore has deleted
+ * the former data, and a small container has only the cushion to lend, so it gets a part of that. */
 static int64_t
 spare_memory_bytes(const struct engine *e, int copy_fd)
 {
@@ -101,8 +103,9 @@ spare_memory_bytes(const struct engine *e, int copy_fd)
     struct stat copy;
     if (!atomic_load(&c->budget.counts_region))
         return RESERVE_UNLIMITED;
-    return reserve_measure(e) - (fstat(copy_fd, &copy) == 0 ? copy.st_size : 0) -
-        reserve_cushion(c) - (int64_t)reserve_buffer_bytes(c) - (int64_t)c->workers * WORKER_BYTES;
+    const int64_t cushion = reserve_cushion(c) - (restoring_is_marked(c) ? RESTORE_BYTES : 0);
+    return reserve_measure(e) - (fstat(copy_fd, &copy) == 0 ? copy.st_size : 0) - cushion -
+        (int64_t)reserve_buffer_bytes(c) - (int64_t)c->workers * WORKER_BYTES;
 }
 
 /* The log rings lie in the same file, and may get their memory only after the load. */

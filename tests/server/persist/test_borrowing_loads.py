@@ -11,6 +11,7 @@ import harness  # noqa: E402
 import replica_pair as pair  # noqa: E402
 from contained import Contained  # noqa: E402
 from harness import wait_for  # noqa: E402
+from restoring import tool  # noqa: E402
 
 MB = 1 << 20
 NOISE = random.Random(0).randbytes(30000)
@@ -214,13 +215,26 @@ def kernel_kills_no_load():
         server.start()
 
 
+def own_backup_fits(limit_mb, value_bytes, options):
+    with Contained(limit_mb * MB, *options) as server:
+        server.fill(value_bytes)
+        keys = server.command("DBSIZE")
+        tool("snapshot", server, backup := server.dir + "/backup.rdb")
+        tool("restore", server, "--no-keep", backup)
+        assert server.command("DBSIZE") == keys
+        save_and_stop(server)
+        server.start()
+        assert server.command("DBSIZE") == keys
+
+
 def main():
     for case, *arguments in (
             (region_size_with_more_workers,), (restarts_add_no_room,), (advice_suffices, ()),
             (advice_suffices, LOG), (small_file_system,), (cache_evicts, 144, 2),
             (cache_evicts, 160, 12), (store_keeps_all, ()), (store_keeps_all, LOG),
             (smaller_replica_follows,), (kernel_kills_no_load,),
-            (a_save_costs_a_cache_no_more_keys,)):
+            (a_save_costs_a_cache_no_more_keys,), (own_backup_fits, 40, 1000, ()),
+            (own_backup_fits, 48, 1000, LOG), (own_backup_fits, 48, 240000, LOG)):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 
