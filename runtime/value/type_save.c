@@ -152,6 +152,10 @@ type_save_write_watched(struct buf *out, const char *parts, size_t n, enum rdb_c
     for (const char *at = parts; at < parts + n; at += p.kind == PART_LENGTH ? 0 : p.n) {
         memcpy(&p, at, sizeof p);
         at += sizeof p;
+        if (p.kind != PART_LENGTH && p.n > (size_t)(parts + n - at)) {
+            out->failed = true; /* the taker had memory for its head, but not for its bytes */
+            return;
+        }
         if (p.kind == PART_LENGTH)
             rdb_out_length(out, p.n);
         else if (p.kind == PART_STRING)

@@ -45,7 +45,7 @@ size_t type_save_length(struct buf *raw, uint64_t n);
 void type_save_number(struct buf *raw, uint64_t n);
 void type_save_set_length(struct buf *raw, size_t place, uint64_t n);
 
-/* Writes n bytes of parts. */
+/* Writes n bytes of parts. If the last part is cut, `out` fails. */
 void type_save_write(struct buf *out, const char *parts, size_t n, enum rdb_compress compress);
 /* The same in a worker: it reports progress in the region, unless that is NULL. For that it
  * compresses strings of more than 16 MB in pieces, so their bytes differ from those that Redis makes. */

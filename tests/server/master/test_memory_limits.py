@@ -333,6 +333,15 @@ def a_transaction_without_memory_for_a_move_runs_where_it_is():
         assert server.info("everything")["command_moves"] == "0"
 
 
+def a_dump_without_memory_for_its_copy_is_refused():
+    with contained.Contained(96 * MB, check=False) as server:
+        assert server.command("SETRANGE", "string", 20 * MB, "x") > 0
+        assert server.command("BF.RESERVE", "bloom", 0.001, 11000000) == "OK"
+        server.fill(20000)
+        for key in "string", "bloom":
+            assert server.command("DUMP", key).text.startswith("OOM")
+
+
 def a_script_gets_an_error_before_the_kernel_kills():
     with contained.Contained(128 * MB) as server:
         assert server.command("EVAL", SCRIPT_OF_60_MB, 0) == 60000
@@ -355,6 +364,7 @@ def main():
                  a_subscriber_gets_a_large_message_or_is_closed, a_large_message_is_not_kept,
                  a_message_without_memory_for_its_copy_is_refused,
                  a_transaction_without_memory_for_a_move_runs_where_it_is,
+                 a_dump_without_memory_for_its_copy_is_refused,
                  a_script_gets_an_error_before_the_kernel_kills):
         try:
             harness.case(case)
