@@ -95,6 +95,12 @@ def one_value_keeps_a_cluster_in_sync(folder):
         assert ("write-quorum in-sync" in lines) == (value == "true"), lines
 
 
+def null_removes_a_setting():
+    values = "shape=cluster,cluster.inSync=true," + PLAIN
+    for name in "mistyped", "port", "write-quorum":
+        assert helm("template", "%s,settings.%s=null" % (values, name)) == helm("template", values)
+
+
 def openshift_can_choose_the_ids():
     ids = "runAsUser", "runAsGroup", "fsGroup"
     without = "".join(",podSecurityContext.%s=null" % i for i in ids)
@@ -195,6 +201,7 @@ def main():
         harness.case(it_can_be_a_dependency, folder + "/parent")
         harness.case(an_upgrade_stops_one_pod_at_a_time, folder + "/copy")
     harness.case(openshift_can_choose_the_ids)
+    harness.case(null_removes_a_setting)
     harness.case(wrong_names_are_refused)
     harness.case(only_a_kubernetes_that_can_sleep_is_asked_to)
     harness.case(wrong_values_are_refused)

@@ -46,15 +46,17 @@ cluster-preferred-endpoint-type hostname
 {{- if .Values.cluster.inSync }}
 {{- if or (ne .Values.shape "cluster") (eq (int .Values.cluster.replicas) 0) }}
 {{- fail "cluster.inSync needs shape=cluster with replicas; shape=group keeps every acknowledged write without it" }}
-{{- else if hasKey .Values.settings "write-quorum" }}
+{{- else if get (default dict .Values.settings) "write-quorum" }}
 {{- fail "cluster.inSync sets write-quorum: remove settings.write-quorum" }}
 {{- end }}
 write-quorum in-sync
 {{- end }}
 {{- range $parameter, $value := .Values.settings }}
+{{- if not (kindIs "invalid" $value) }}{{/* --reuse-values keeps a null, which removes a setting */}}
 {{- include "kvstash.checkSetting" $parameter }}
 {{- range ternary $value (list $value) (kindIs "slice" $value) }}
 {{ $parameter }} {{ include "kvstash.settingValue" . }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
