@@ -54,7 +54,7 @@ struct server_state {
     bool restored;         /* `data` is the token of a backup, not of a primary */
     bool is_foreign;       /* a server of another group of the cluster has its address now */
     uint64_t held;         /* the token that it has promised to this sentinel */
-    uint64_t refused;      /* the token that it could not store when it was last asked */
+    uint64_t refused;      /* the token that it could not store, by its last answer */
     uint64_t extended;     /* the token under which it last took a lease from this sentinel */
     int64_t complained_ms; /* when a rejected command was last logged */
     char etcd[IDENTITY_MAX + 1]; /* the identity of the etcd that owns it */

@@ -29,8 +29,8 @@ static void
 held(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
-    if (v->type == RESP_ERROR && strncmp(v->text, CANNOT_SAVE, strlen(CANNOT_SAVE)) == 0)
-        m->state.refused = m->group->failover.epoch;
+    const bool fails = v->type == RESP_ERROR && !strncmp(v->text, CANNOT_SAVE, strlen(CANNOT_SAVE));
+    m->state.refused = fails ? m->group->failover.epoch : 0;
     if (server_state_parse(m, v))
         m->state.held = m->state.token;
     else if (v->type == RESP_ERROR)
@@ -311,10 +311,8 @@ elect_choose(struct group *g)
     for (unsigned i = 0; i < n; i++) {
         bool holds = all[i]->commands && all[i]->state.held == c->epoch;
         bool known = all[i]->state.at_ms || !RULE(LEFT_OUT); /* it may be another process now */
-        if (!holds && known && all[i]->commands && now - all[i]->state.role_sent_ms > REPEAT_MS) {
-            all[i]->state.refused = 0; /* its disk may have room again */
+        if (!holds && known && all[i]->commands && now - all[i]->state.role_sent_ms > REPEAT_MS)
             server_state_set_role(all[i], "HOLD", NULL, held);
-        }
         living = living && (holds || is_silent(all[i]));
     }
     fence_emptied_primary(g, all, n);
@@ -346,10 +344,9 @@ bool
 elect_is_refused(const struct group *g)
 {
     struct member *all[ELECTION_MEMBERS];
-    const struct member *chosen = g->failover.chosen;
     const uint64_t epoch = g->failover.epoch;
     for (unsigned i = 0, n = electors(g, all); i < n; i++)
-        if (all[i]->commands && is_candidate(all[i]) && all[i]->state.refused != epoch)
+        if (all[i]->state.held == epoch || (all[i]->commands && all[i]->state.refused != epoch))
             return false;
-    return chosen && chosen->state.refused == epoch && g->primary->state.refused == epoch;
+    return g->primary->state.refused == epoch;
 }

@@ -11,8 +11,8 @@
 /* Each turn of a failover: asks the servers to promise the new token (HOLD). Returns the server
  * that is safe to promote; NULL: none yet. */
 struct member *elect_choose(struct group *g);
-/* Have the primary, the chosen replica and all other connected candidates failed to store the
- * promise? Then they keep their links, the primary keeps its lease, and nobody can be elected. */
+/* Have the primary and all other connected servers refused the promise, as with full disks? Then
+ * the replicas keep their links, the primary keeps its lease, and nobody can be elected. */
 bool elect_is_refused(const struct group *g);
 
 #endif

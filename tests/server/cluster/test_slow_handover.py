@@ -55,16 +55,13 @@ def state(node, name):
 
 
 @contextlib.contextmanager
-def shard(timeout_ms, has_bystander=False):
+def shard(timeout_ms):
     with cluster_nodes.started(4, lambda: TappedNode(timeout_ms)) as nodes:
         replica, primary = nodes[0], nodes[3]
         cluster_nodes.three_vote(nodes)
         assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         cluster_nodes.follow(replica, primary)
         cluster_nodes.wait_for_heirs(replica)
-        if has_bystander:
-            assert nodes[1].command("CONFIG", "SET", "replica-priority", 0) == "OK"
-            cluster_nodes.follow(nodes[1], primary)
         harness.wait_for("a lease", lambda: state(primary, "lease_ms") > timeout_ms / 3)
         harness.wait_for("a write", lambda: primary.command("SET", "n", 0) == "OK")
         yield primary, replica
@@ -99,9 +96,9 @@ def hand_over(spoil, timeout_ms, by_shutdown, is_replica_late=False):
         assert spoil is not full_disk or primary.tap.failed
 
 
-def both_disks_are_full(has_bystander):
-    """No candidate can promise, so the primary stays, and its writers do not wait for a timeout."""
-    with shard(5000, has_bystander) as (primary, replica), primary.connect() as c:
+def all_disks_are_full():
+    """Nobody can promise, so the primary stays, and its writers do not wait for a timeout."""
+    with shard(5000) as (primary, replica), primary.connect() as c:
         full_disk(primary.tap)
         full_disk(replica.tap)
         replica.ask("CLUSTER", "FAILOVER")
@@ -109,7 +106,7 @@ def both_disks_are_full(has_bystander):
         end_s = time.monotonic() + 8  # longer than the lease
         while (began_s := time.monotonic()) < end_s:
             assert isinstance(c.command("INCR", "n"), int) and time.monotonic() - began_s < 4
-        assert c.command("WAIT", 1, 0) >= 1
+        assert c.command("WAIT", 1, 0) == 1
         primary.tap.disarm()
         replica.tap.disarm()
 
@@ -122,8 +119,7 @@ def main():
     harness.case(hand_over, slow_disk, 5000, False)  # the lease ends before the promise is stored
     for is_replica_late in False, True:
         harness.case(hand_over, full_disk, 15000, False, is_replica_late)
-    for has_bystander in False, True:
-        harness.case(both_disks_are_full, has_bystander)
+    harness.case(all_disks_are_full)
 
 
 harness.run(main)
