@@ -81,20 +81,23 @@ bytes_in_log(const struct item *key)
         (key->expires_ms >= 0 ? EXPIRY_BYTES : 0);
 }
 
-/* A full server has no room for a large value in one request, so it judges only the first piece.
+/* A full server has no room for a large value in one request, so it judges only the RESTORE that
+ * begins its pieces. Without one, it knows the type, because it knows the commands of the pieces.
  * The file does not show how well a series packs, so the server weighs a sample of its chunks. */
 static bool
 judge_value(struct contents *c, unsigned primary, const struct item *key)
 {
     const struct restore_sent *sent = &c->requests.sent;
-    const bool is_long = !restore_values_can_weigh(&c->values, key);
+    const bool has_pieces = sent->log_bytes > 0;
+    const bool is_long = !restore_values_can_weigh(
+        &c->values, has_pieces ? value_pieces_unpacked_bytes(key) : key->value.len);
     struct item part = *key;
     struct buf sample = {0};
     double scale = 1;
     if (is_long && item_is_series(key) && value_pieces_sample_series(key, &sample)) {
         part.value = (struct resp_arg){.data = sample.data, .len = sample.len};
         scale = (double)key->value.len / (double)sample.len;
-    } else if (is_long && sent->log_bytes > 0 && key->form == RDB_FORM_MODULE_2) {
+    } else if (is_long && has_pieces) {
         part.value = (struct resp_arg){.data = sent->first.data, .len = sent->first.len};
     }
     const bool ok = part.value.len == 0 ||

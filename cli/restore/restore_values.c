@@ -137,10 +137,9 @@ weight_of(const struct restore_values *v, uint64_t from, uint64_t to)
 }
 
 bool
-restore_values_can_weigh(const struct restore_values *v, const struct item *key)
+restore_values_can_weigh(const struct restore_values *v, uint64_t bytes)
 {
-    return key->value.len <= SAMPLE_MAX_BYTES &&
-        key->value.len + IMPORT_PAYLOAD_BYTES <= v->payload_max;
+    return bytes <= SAMPLE_MAX_BYTES && bytes + IMPORT_PAYLOAD_BYTES <= v->payload_max;
 }
 
 bool
@@ -161,7 +160,7 @@ restore_values_add(struct restore_values *v, unsigned primary, const struct item
         .weight = weight,
         .scale = scale};
     /* The import sends a hash with expiring fields in another form than the file may have. */
-    const bool weighs = weight > 0 && restore_values_can_weigh(v, key) &&
+    const bool weighs = weight > 0 && restore_values_can_weigh(v, key->value.len) &&
         !field_times_in(key->form);
     if ((!weighs && !may_be_foreign) || key->value.len + IMPORT_PAYLOAD_BYTES > v->payload_max) {
         add_sample(b, q, 0);

@@ -27,8 +27,8 @@ bool restore_values_begin(struct restore_values *v, struct restore_servers *s,
     struct restore_plan *plan, uint64_t file_bytes, uint64_t payload_max);
 /* False: the primary is of 0.8.0, or this user may not ask it. */
 bool restore_values_are_judged(const struct restore_values *v, unsigned primary);
-/* Is the value short enough for a primary to build it as a sample? */
-bool restore_values_can_weigh(const struct restore_values *v, const struct item *key);
+/* Is a value of so many bytes short enough for a primary to build it as a sample? */
+bool restore_values_can_weigh(const struct restore_values *v, uint64_t bytes);
 /* `key` begins at the place `from` of the file, and takes at least least_bytes of memory. The
  * file's value is `scale` times as large as the one in `key`. */
 bool restore_values_add(struct restore_values *v, unsigned primary, const struct item *key,

@@ -208,6 +208,13 @@ module_string_bytes(const struct item *item)
     return longest;
 }
 
+uint64_t
+value_pieces_unpacked_bytes(const struct item *item)
+{
+    const uint64_t strings = string_bytes(item) + module_string_bytes(item);
+    return MAX(item->value.len, strings);
+}
+
 bool
 value_pieces_is_large(const struct value_pieces_rules *rules, const struct item *item)
 {

@@ -16,6 +16,9 @@ struct value_pieces_rules {
     bool appends;         /* all servers know RESTORE ... APPEND */
 };
 
+/* The bytes of a key's value in the file, or, if that is more, those of its string or of a module's
+ * longest string without compression. */
+uint64_t value_pieces_unpacked_bytes(const struct item *item);
 /* Is it a key with a large value? */
 bool value_pieces_is_large(const struct value_pieces_rules *rules, const struct item *item);
 /* Is it large and sound, and do the servers know all commands for its pieces? Reads all of a large

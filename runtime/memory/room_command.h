@@ -8,7 +8,8 @@
  *    whose room is occupied by a snapshot's old versions may borrow, too.
  * 3. It deletes expired keys.
  * 4. It asks (room.h), and waits for the housekeeper, for a snapshot, or for replicas. The
- *    housekeeper evicts for it only if that can make enough room (evict_survey.h).
+ *    housekeeper evicts for it only if that can make enough room (evict_survey.h). During a
+ *    restore it also waits for the log of this process's long records.
  *
  * It is refused when none of these can help, and after WAIT_REGION_LIMIT_MS at the latest. With
  * cold-compression it may wait for the cooler before step 2 (cold.h), and in a cache for a log that

@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import released  # noqa: E402
 import replica_pair as pair  # noqa: E402
+from contained import Contained  # noqa: E402
 from restoring import tool  # noqa: E402
 
 MB = 1 << 20
@@ -178,7 +179,7 @@ def a_compressed_filter_goes_in_pieces():
         assert server.command("BF.RESERVE", "bloom", 0.001, 3000000) == "OK"
         assert server.command("BF.ADD", "bloom", "item") == 1
         wanted = server.command("DEBUG", "DIGEST")
-        tool("export", server, backup := server.dir + "/export.rdb")
+        tool("export", server, "--output", backup := server.dir + "/export.rdb")
         assert os.path.getsize(backup) < MB / 4
         tool("restore", server, "--no-keep", backup)
         assert server.command("DEBUG", "DIGEST") == wanted
@@ -186,6 +187,19 @@ def a_compressed_filter_goes_in_pieces():
         assert list(requests_of(server, b"BF.LOADCHUNK"))
         server.start()
         assert server.command("DEBUG", "DIGEST") == wanted
+
+
+def a_full_container_judges_a_large_value(commands):
+    """It has no memory to unpack or to receive the value whole."""
+    with harness.Kvstash(check=False) as source, source.connect() as c:
+        send(c, commands)
+        tool("export", source, "--output", backup := source.dir + "/backup.rdb")
+        with Contained(128 * MB, check=False) as server:
+            server.fill(20000)
+            tool("restore", server, "--no-keep", backup)
+            server.set_limit(512 * MB)  # for the digest
+            wanted = c.command("DEBUG", "DIGEST")
+            harness.wait_for("the same data", lambda: server.command("DEBUG", "DIGEST") == wanted)
 
 
 def a_lower_limit_cuts_no_string():
@@ -334,6 +348,13 @@ def main():
     harness.case(a_cache_evicts_only_whole_values)
     harness.case(a_cache_takes_a_backup_larger_than_its_region)
     harness.case(a_compressed_filter_goes_in_pieces)
+    try:
+        for commands in ([("BF.RESERVE", "k", 0.001, 27000000), ("BF.ADD", "k", 1)],
+                         [("CMS.INITBYDIM", "k", 3000000, 4)], [("SETRANGE", "k", 48 * MB, "x")],
+                         [("ARINSERT", "k", *texts(100, 1000))] * 400):
+            harness.case(a_full_container_judges_a_large_value, commands)
+    except harness.Skip as reason:
+        print("skipped: large values in a container: %s" % reason)
     harness.case(a_lower_limit_cuts_no_string)
     harness.case(the_right_to_restore_shows_no_former_data)
     for value in (("ZADD", 90000, lambda i: (i, i)), ("SADD", 230000, lambda i: (i,)),
