@@ -111,6 +111,8 @@ load_key(struct load_keys *k, const struct load_key *key)
     if (there && !keyspace_delete(&k->cmd, &ref))
         return LOAD_KEY_MEMORY;
     enum load_key_result result = rdb_form(key->form)->family == RDB_STRING ? load_string(k, key, &ref) : load_collection(k, key, &ref);
+    for (size_t i = 0; i < sizeof k->value.scratch / sizeof *k->value.scratch; i++)
+        rdb_scratch_trim(&k->value.scratch[i]); /* the later keys may need that memory */
     if (result != LOAD_KEY_DONE)
         return result;
     set_clock(k, key, &ref);

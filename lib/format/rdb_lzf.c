@@ -8,6 +8,9 @@
 
 #include <stdbool.h>
 #include <string.h>
+#include <sys/param.h>
+
+#include "lib/base/bytes.h"
 
 #define SLOT_BITS 8
 #define MATCH_MIN 3u
@@ -121,8 +124,22 @@ copy_in_strides(uint8_t *to, const uint8_t *from, size_t n)
         memcpy(to + at, from + at, STRIDE);
 }
 
+static bool
+are_zeros(const uint8_t *bytes, size_t n)
+{
+    return bytes_are_zeros((const char *)bytes, n);
+}
+
+/* Removes what copy_in_strides has written beyond its end, and writes to no other page. */
+static void
+clear_stride(uint8_t *bytes)
+{
+    if (!are_zeros(bytes, STRIDE))
+        memset(bytes, 0, STRIDE);
+}
+
 bool
-rdb_lzf_read(const uint8_t *in, size_t n, uint8_t *out, size_t len)
+rdb_lzf_read(const uint8_t *in, size_t n, uint8_t *out, size_t len, bool is_zeroed)
 {
     size_t at = 0, done = 0;
     while (at < n) {
@@ -146,7 +163,9 @@ rdb_lzf_read(const uint8_t *in, size_t n, uint8_t *out, size_t len)
         const size_t back = ((head & 31) << 8 | in[at++]) + 1;
         if (back > done || run > len - done)
             return false;
-        if (back >= STRIDE && run + STRIDE <= len - done)
+        if (is_zeroed && run >= STRIDE && are_zeros(out + done - back, MIN(back, run)))
+            clear_stride(out + done);
+        else if (back >= STRIDE && run + STRIDE <= len - done)
             copy_in_strides(out + done, out + done - back, run);
         else
             for (size_t i = done; i < done + run; i++)

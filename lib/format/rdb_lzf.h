@@ -22,7 +22,8 @@
 size_t rdb_lzf_short(const uint8_t *in, size_t n, uint8_t *out, size_t room);
 
 /* Decompresses n bytes of LZF, which are not trusted, into exactly `len` bytes. False: they are
- * damaged, or hold another length. It accepts what liblzf accepts, but copies 16 bytes at a time. */
-bool rdb_lzf_read(const uint8_t *in, size_t n, uint8_t *out, size_t len);
+ * damaged, or hold another length. It accepts what liblzf accepts, but copies 16 bytes at a time.
+ * is_zeroed: `out` has only zeros. Then it writes no runs of zeros, so these need no pages. */
+bool rdb_lzf_read(const uint8_t *in, size_t n, uint8_t *out, size_t len, bool is_zeroed);
 
 #endif

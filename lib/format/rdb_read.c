@@ -8,6 +8,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "lib/format/rdb_lzf.h"
 
@@ -18,7 +19,10 @@ const char rdb_no_memory[] = "no memory";
 void
 rdb_scratch_free(struct rdb_scratch *s)
 {
-    free(s->bytes);
+    if (s->room >= RDB_SCRATCH_MAPPED_BYTES)
+        munmap(s->bytes, s->room);
+    else
+        free(s->bytes);
     *s = (struct rdb_scratch){0};
 }
 
@@ -63,13 +67,24 @@ rdb_read_skip_encoded(struct rdb_read *r, uint64_t encoding)
     return compressed_head(r, &packed, &len) && rdb_read_bytes(r, packed, &p);
 }
 
+/* With huge pages, each bit of a sparse bitmap would take 2 MB. */
+static char *
+map_zeros(size_t n)
+{
+    char *bytes = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (bytes == MAP_FAILED)
+        return NULL;
+    madvise(bytes, n, MADV_NOHUGEPAGE); /* a kernel that refuses has none */
+    return bytes;
+}
+
 static bool
 make_room(struct rdb_read *r, struct rdb_scratch *s, size_t n)
 {
-    if (n <= s->room)
+    if (n <= s->room && s->room < RDB_SCRATCH_MAPPED_BYTES)
         return true;
     rdb_scratch_free(s);
-    s->bytes = malloc(n);
+    s->bytes = n >= RDB_SCRATCH_MAPPED_BYTES ? map_zeros(n) : malloc(n);
     if (!s->bytes)
         return rdb_read_fail(r, rdb_no_memory);
     s->room = n;
@@ -95,7 +110,8 @@ read_compressed(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *sc
         return rdb_read_fail_at(r, at, "a compressed string declares an impossible length");
     if (!make_room(r, scratch, len))
         return false;
-    if (!rdb_lzf_read(r->bytes + r->at, packed, (uint8_t *)scratch->bytes, len))
+    const bool is_zeroed = len >= RDB_SCRATCH_MAPPED_BYTES;
+    if (!rdb_lzf_read(r->bytes + r->at, packed, (uint8_t *)scratch->bytes, len, is_zeroed))
         return rdb_read_fail_at(r, at, "a compressed string is damaged");
     r->at += packed;
     rdb_string_set(s, scratch->bytes, len);

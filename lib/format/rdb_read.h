@@ -30,12 +30,22 @@ struct rdb_read {
     const struct rdb_templates *templates; /* of the image's compact hashes (rdb_compact.h); NULL: none */
 };
 
-/* Memory for one string that has to be decompressed; grows, and is kept from one to the next. Zeroed is empty. */
+/* Memory for one string that has to be decompressed; grows, and is kept from one to the next. Zeroed is empty.
+ * A long string gets a new mapping instead, in which its runs of zeros take no memory. */
+#define RDB_SCRATCH_MAPPED_BYTES (2u << 20)
 struct rdb_scratch {
     char *bytes;
     size_t room;
 };
 void rdb_scratch_free(struct rdb_scratch *s);
+
+/* Gives the memory of a long string back. */
+static inline void
+rdb_scratch_trim(struct rdb_scratch *s)
+{
+    if (s->room >= RDB_SCRATCH_MAPPED_BYTES)
+        rdb_scratch_free(s);
+}
 
 /* `wrong` is this very text if private memory, not the input, was at fault. */
 extern const char rdb_no_memory[];

@@ -107,8 +107,11 @@ reads_as_liblzf(const uint8_t *packed, size_t n, size_t len)
 {
     uint8_t *in = memcpy(malloc(n), packed, n), *ours = malloc(len), *theirs = malloc(len);
     const bool is_sound = lzf_decompress(in, (unsigned)n, theirs, (unsigned)len) == len;
-    cr_assert_eq(rdb_lzf_read(in, n, ours, len), is_sound, "%zu bytes for %zu", n, len);
-    cr_assert(!is_sound || memcmp(ours, theirs, len) == 0, "%zu bytes for %zu", n, len);
+    for (int is_zeroed = 0; is_zeroed <= 1; is_zeroed++) {
+        memset(ours, !is_zeroed, len);
+        cr_assert_eq(rdb_lzf_read(in, n, ours, len, is_zeroed), is_sound, "%zu bytes for %zu", n, len);
+        cr_assert(!is_sound || memcmp(ours, theirs, len) == 0, "%zu bytes for %zu", n, len);
+    }
     free(in);
     free(ours);
     free(theirs);
@@ -125,6 +128,9 @@ Test(rdb_out, compressed_strings_are_read_as_liblzf_reads_them)
         const size_t period = 1 + (size_t)rand_r(&state) % (round % 3 ? 40 : 8000);
         for (size_t i = 0; i < len; i++)
             in[i] = i < period || rand_r(&state) % (int)(2 + round % 300) == 0 ? (uint8_t)rand_r(&state) : in[i - period];
+        for (size_t i = 0; round % 2 && i < len; i += (size_t)rand_r(&state) % 60)
+            for (int zeros = rand_r(&state) % 300; zeros > 0 && i < len; zeros--)
+                in[i++] = 0;
         const size_t n = lzf_compress(in, (unsigned)len, packed, sizeof packed);
         cr_assert(n > 1 && reads_as_liblzf(packed, n, len));
         cr_assert_not(reads_as_liblzf(packed, n, len - 1) || reads_as_liblzf(packed, n, len + 1));
