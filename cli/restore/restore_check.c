@@ -30,6 +30,7 @@
 #define TRIAL_PARTS 32u  /* the check compresses one of so many bytes */
 #define TRIAL_MAX_BYTES (64u << 10)
 #define PACKED_MAX_BYTES (16u << 20) /* a snapshot compresses no longer string */
+#define PIECE_COPIES 8u              /* of a long piece: in worker, region, log and stream */
 #define SEEN_MAX 500000u /* keys; they take 24 MB, perhaps in the container of a full server */
 
 struct contents {
@@ -106,6 +107,15 @@ judge_value(struct contents *c, unsigned primary, const struct item *key)
     return ok;
 }
 
+/* The room that a key's requests need beside its value. Long elements make pieces that are large
+ * themselves, and several of these are under way at once. */
+static uint64_t
+bytes_of_copies(const struct restore_servers *s, const struct item *key, uint64_t word)
+{
+    const uint64_t pieces = MIN(key->value.len, PIECE_COPIES * word);
+    return word > s->pieces.large_bytes ? MAX(word, pieces) : word;
+}
+
 static bool
 count_key(struct restore_servers *s, struct contents *c, const struct item *key)
 {
@@ -116,8 +126,9 @@ count_key(struct restore_servers *s, struct contents *c, const struct item *key)
     c->bytes[primary].values += restore_least_bytes(
         &c->value, key, restore_values_are_judged(&c->values, primary));
     const struct restore_sent *sent = &c->requests.sent;
+    const uint64_t copies = bytes_of_copies(s, key, sent->word);
     c->bytes[primary].peak = MAX(
-        c->bytes[primary].peak, c->bytes[primary].names + c->bytes[primary].values + sent->word);
+        c->bytes[primary].peak, c->bytes[primary].names + c->bytes[primary].values + copies);
     s->all[primary].log_bytes += sent->log_bytes > 0 ? sent->log_bytes : bytes_in_log(key);
     s->all[primary].snapshot_bytes += c->file->is_rdb ? key->place - c->place
                                                       : key->key.len + key->value.len;

@@ -12,12 +12,14 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_hollow.h"
 #include "shm/alloc/shm_span.h"
+#include "shm/log/shm_ring.h"
 #include "shm/log/shm_ring_back.h"
 #include "shm/tx/shm_mode.h"
 
 #define WAIT_STEP_NS 200000
 #define REQUEST_TIMES 4u         /* short elements take more than in a request */
 #define WORKER_BYTES (256 << 10) /* by which an idle worker grows with its first clients */
+#define LOG_COPIES 8u            /* of a long record: some wait for the disk, one for replicas */
 #define RESTORE_BYTES (4 << 20)  /* half of the smallest cushion */
 
 static struct room_borrow_sh *
@@ -94,8 +96,26 @@ borrow_for_headroom(struct engine *e)
 
 /* ---- the housekeeper ---- */
 
+static uint64_t
+request_spans(const struct engine *e)
+{
+    const uint64_t wanted = room_wanted(e->control);
+    return wanted - MIN(shm_headroom_floor(e->region, SHM_RANK_CLIENT), wanted);
+}
+
 /* After the load, clients and a snapshot need memory that nobody takes yet. A restore has deleted
- * the former data, and a small container has only the cushion to lend, so it gets a part of that. */
+ * the former data, and a small container has only the cushion to lend, so it gets a part of that.
+ * But the persister will copy the request that waits. */
+static int64_t
+cushion_bytes(const struct engine *e)
+{
+    const uint64_t copies = shm_ring_logging(e->region) ? LOG_COPIES * request_spans(e) : 0;
+    const int64_t usual = reserve_cushion(e->control);
+    return restoring_is_marked(e->control)
+        ? MAX(usual - RESTORE_BYTES, (int64_t)(copies * SHM_SPAN_BYTES))
+        : usual;
+}
+
 static int64_t
 spare_memory_bytes(const struct engine *e, int copy_fd)
 {
@@ -103,8 +123,7 @@ spare_memory_bytes(const struct engine *e, int copy_fd)
     struct stat copy;
     if (!atomic_load(&c->budget.counts_region))
         return RESERVE_UNLIMITED;
-    const int64_t cushion = reserve_cushion(c) - (restoring_is_marked(c) ? RESTORE_BYTES : 0);
-    return reserve_measure(e) - (fstat(copy_fd, &copy) == 0 ? copy.st_size : 0) - cushion -
+    return reserve_measure(e) - (fstat(copy_fd, &copy) == 0 ? copy.st_size : 0) - cushion_bytes(e) -
         (int64_t)reserve_buffer_bytes(c) - (int64_t)c->workers * WORKER_BYTES;
 }
 
@@ -150,10 +169,9 @@ static bool
 lend_to_restore(struct engine *e, int copy_fd)
 {
     const struct shm_region *r = e->region;
-    const uint64_t wanted = room_wanted(e->control), floor = shm_headroom_floor(r, SHM_RANK_CLIENT);
-    if (wanted == 0)
+    if (room_wanted(e->control) == 0)
         return true;
-    const uint64_t spans = REQUEST_TIMES * (wanted - MIN(floor, wanted));
+    const uint64_t spans = REQUEST_TIMES * request_spans(e);
     const uint64_t needed = extents_leaving(r, shm_headroom_floor(r, SHM_RANK_BORROWER) + spans);
     return needed <= atomic_load(&r->header->committed_limit) ||
         borrow_raise_limit(e, copy_fd, needed, true);

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """A full server loads its data with less room than it had, and then gives the difference back."""
+import itertools
 import os
 import random
 import re
@@ -215,6 +216,18 @@ def kernel_kills_no_load():
         server.start()
 
 
+def sparse_bitmaps_load(limit_mb):
+    """A snapshot compresses them, and they would take 15 MB in each loader."""
+    with Contained(limit_mb * MB) as server:
+        for day in range(30):
+            for offset in 7, 120 * MB:
+                assert server.command("SETBIT", "day:%d" % day, offset, 1) == 0
+        keys = fill(server)
+        save_and_stop(server)
+        server.start()
+        assert server.command("DBSIZE") == keys and server.command("BITCOUNT", "day:3") == 2
+
+
 def own_backup_fits(limit_mb, value_bytes, options):
     with Contained(limit_mb * MB, *options) as server:
         server.fill(value_bytes)
@@ -227,6 +240,18 @@ def own_backup_fits(limit_mb, value_bytes, options):
         assert server.command("DBSIZE") == keys
 
 
+def long_fields_kill_no_restore(limit_mb, hashes, status):
+    """The server has room for the copies of their pieces, or the tool refuses and deletes nothing."""
+    with Contained(limit_mb * MB, *LOG, check=False) as server:
+        for key, field in itertools.product(range(hashes), range(4)):
+            assert server.command("HSET", "hash:%d" % key, field, random.randbytes(3 * MB)) == 1
+        server.fill(20000)
+        keys = server.command("DBSIZE")
+        tool("snapshot", server, backup := server.dir + "/backup.rdb")
+        tool("restore", server, *(() if status else ("--ignore-memory",)), backup, status=status)
+        assert server.command("DBSIZE") == keys
+
+
 def main():
     for case, *arguments in (
             (region_size_with_more_workers,), (restarts_add_no_room,), (advice_suffices, ()),
@@ -234,7 +259,9 @@ def main():
             (cache_evicts, 160, 12), (store_keeps_all, ()), (store_keeps_all, LOG),
             (smaller_replica_follows,), (kernel_kills_no_load,),
             (a_save_costs_a_cache_no_more_keys,), (own_backup_fits, 40, 1000, ()),
-            (own_backup_fits, 48, 1000, LOG), (own_backup_fits, 48, 240000, LOG)):
+            (own_backup_fits, 48, 1000, LOG), (own_backup_fits, 48, 240000, LOG),
+            (sparse_bitmaps_load, 64), (sparse_bitmaps_load, 96),
+            (long_fields_kill_no_restore, 256, 13, 0), (long_fields_kill_no_restore, 128, 6, 1)):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 
