@@ -50,9 +50,9 @@ take_strays(void *arg, const struct resp_value *v)
             v->child[0].integer);
     else if (is_news)
         log_warning("clients cannot reach %" PRId64 " keys on this node, because other nodes serve "
-                    "their slots; its data may be older than a migration. If the keys are outdated, "
-                    "delete them with KVSTASH CLEAR (\"Stray keys\" in the manual). If they are "
-                    "the only copy, move them to those nodes: run " STRAY_KEYS_REMEDY,
+                    "their slots; its data may be older than a migration. If the keys are "
+                    "outdated, delete them with KVSTASH CLEAR (docs/cluster.md). If they are the "
+                    "only copy, move them to those nodes: run " STRAY_KEYS_REMEDY,
             v->child[0].integer);
     x->keys = found ? v->child[0].integer : 0;
     if (!found)

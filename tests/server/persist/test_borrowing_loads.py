@@ -241,7 +241,7 @@ def own_backup_fits(limit_mb, value_bytes, options):
 
 
 def long_fields_kill_no_restore(limit_mb, hashes, status):
-    """The server has room for the copies of their pieces, or the tool refuses and deletes nothing."""
+    """The server has room for the copies of their pieces, or the tool refuses in time."""
     with Contained(limit_mb * MB, *LOG, check=False) as server:
         for key, field in itertools.product(range(hashes), range(4)):
             assert server.command("HSET", "hash:%d" % key, field, random.randbytes(3 * MB)) == 1
