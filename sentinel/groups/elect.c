@@ -346,7 +346,8 @@ elect_is_refused(const struct group *g)
     struct member *all[ELECTION_MEMBERS];
     const uint64_t epoch = g->failover.epoch;
     for (unsigned i = 0, n = electors(g, all); i < n; i++)
-        if (all[i]->state.held == epoch || (all[i]->commands && all[i]->state.refused != epoch))
+        if (all[i]->state.held == epoch ||
+            ((all[i]->commands || all[i] == g->failover.chosen) && all[i]->state.refused != epoch))
             return false;
     return g->primary->state.refused == epoch;
 }
