@@ -3,6 +3,7 @@
 
 #include "cli/transfer/value_pieces_parts.h"
 #include "lib/base/bytes.h"
+#include "lib/format/rdb_module.h"
 
 #define COLD_MAX_BYTES (1u << 20) /* the server may compress so long a string if it comes whole */
 

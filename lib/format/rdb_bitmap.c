@@ -5,7 +5,6 @@
  */
 #include "lib/format/rdb_bitmap.h"
 
-#include <stdlib.h>
 
 enum { COOKIE_PLAIN = 12346, COOKIE_RUNS = 12347 };
 #define CONTAINER_BITS 65536u
@@ -166,10 +165,7 @@ make_zeros(struct rdb_read *r, struct rdb_scratch *bits, uint64_t len)
 {
     if (len > RDB_STRING_MAX)
         return rdb_read_fail(r, too_long);
-    rdb_scratch_free(bits);
-    bits->bytes = calloc(1, len + 1);
-    bits->room = bits->bytes ? len + 1 : 0;
-    return bits->bytes || rdb_read_fail(r, rdb_no_memory);
+    return rdb_scratch_zeros(r, bits, len + 1);
 }
 
 bool

@@ -6,10 +6,12 @@
  */
 #include "lib/format/rdb_read.h"
 
+#include <errno.h>
 #include <math.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "lib/base/xassert.h"
 #include "lib/format/rdb_lzf.h"
 
 #define SCORE_CHARS_MAX 330u   /* "%.17g" needs 24, "%f" of the largest double 317 */
@@ -20,7 +22,7 @@ void
 rdb_scratch_free(struct rdb_scratch *s)
 {
     if (s->room >= RDB_SCRATCH_MAPPED_BYTES)
-        munmap(s->bytes, s->room);
+        xassert(munmap(s->bytes, s->room) == 0 || errno != EINVAL);
     else
         free(s->bytes);
     *s = (struct rdb_scratch){0};
@@ -78,13 +80,11 @@ map_zeros(size_t n)
     return bytes;
 }
 
-static bool
-make_room(struct rdb_read *r, struct rdb_scratch *s, size_t n)
+bool
+rdb_scratch_zeros(struct rdb_read *r, struct rdb_scratch *s, size_t n)
 {
-    if (n <= s->room && s->room < RDB_SCRATCH_MAPPED_BYTES)
-        return true;
     rdb_scratch_free(s);
-    s->bytes = n >= RDB_SCRATCH_MAPPED_BYTES ? map_zeros(n) : malloc(n);
+    s->bytes = n >= RDB_SCRATCH_MAPPED_BYTES ? map_zeros(n) : calloc(1, n);
     if (!s->bytes)
         return rdb_read_fail(r, rdb_no_memory);
     s->room = n;
@@ -108,7 +108,8 @@ read_compressed(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *sc
         return rdb_read_fail_at(r, at, limit.error);
     if (packed == 0 || len == 0 || len / LZF_EXPANSION_MAX > packed)
         return rdb_read_fail_at(r, at, "a compressed string declares an impossible length");
-    if (!make_room(r, scratch, len))
+    rdb_scratch_trim(scratch);
+    if (len > scratch->room && !rdb_scratch_zeros(r, scratch, len))
         return false;
     const bool is_zeroed = len >= RDB_SCRATCH_MAPPED_BYTES;
     if (!rdb_lzf_read(r->bytes + r->at, packed, (uint8_t *)scratch->bytes, len, is_zeroed))

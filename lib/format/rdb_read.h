@@ -39,6 +39,9 @@ struct rdb_scratch {
 };
 void rdb_scratch_free(struct rdb_scratch *s);
 
+/* Makes it n > 0 zeros. False: `r` has failed with rdb_no_memory. */
+bool rdb_scratch_zeros(struct rdb_read *r, struct rdb_scratch *s, size_t n);
+
 /* Gives the memory of a long string back. */
 static inline void
 rdb_scratch_trim(struct rdb_scratch *s)

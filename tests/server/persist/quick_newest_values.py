@@ -121,6 +121,7 @@ def drawn_bits():
 
 def bitmaps_become_strings():
     drawn = [(0, set()), (3, set()), (1, {2, 3, 7})] + [drawn_bits() for _ in range(12)]
+    drawn.append((3 << 20, {5, 20 << 20}))  # a reader maps memory for one so long
     values = [bitmap(*one, may_run=i % 2 == 0) for i, one in enumerate(drawn)]
 
     def check(server):
