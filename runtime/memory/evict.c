@@ -22,6 +22,8 @@
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_reclaim.h"
 
+#define LASTING_PART 10u /* of the keys of a cache with a volatile policy may have no time to live */
+
 const struct part part_evict = {.name = "evict",
     .shared = sizeof(struct room_sh),
     .close = evict_close};
@@ -229,18 +231,32 @@ begin_wait(struct session *s)
     }
 }
 
+/* In database 0, which has all keys of a cluster. Those of a move count too. */
+static bool
+nearly_all_keys_expire(const struct shm_region *r)
+{
+    uint64_t keys = 0, expires = 0;
+    for (unsigned shard = 0; shard < r->nshards; shard++) {
+        const volatile struct shm_dbroot_sh *root = shm_region_dbroot(r, shard, 0);
+        keys += root->tree.count;
+        expires += root->expires;
+    }
+    return expires > 0 && expires + keys / LASTING_PART >= keys;
+}
+
 /* A cache may take over all slots of a full one. It evicts their keys once it owns them. */
 static bool
-may_exceed_limit(const struct evict_job *j, const struct session *s)
+may_exceed_limit(struct engine *e, const struct evict_job *j, const struct session *s)
 {
-    return j->usage.is_cache && (s->flags & SESSION_FILLS);
+    return (s->flags & SESSION_FILLS) &&
+        (j->usage.is_cache || (has_policy(e, j->group) && nearly_all_keys_expire(e->region)));
 }
 
 /* Eviction cannot help. No write is refused for expired keys, fragmentation or a snapshot. */
 static enum evict_result
 refuse_unless_freed(struct engine *e, const struct evict_job *j, const struct session *s)
 {
-    if (may_exceed_limit(j, s))
+    if (may_exceed_limit(e, j, s))
         return EVICT_ENOUGH;
     const bool swept = expire_before_refusal(e, s->room.since_ms);
     const struct evict_usage u = measure_limit(e, j->group);
@@ -290,7 +306,7 @@ admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct sess
             evict_reclaim(e);
         return run_job(e, &j);
     }
-    if (may_exceed_limit(&j, s) && atomic_load(refuses_flag(e, g))) {
+    if (atomic_load(refuses_flag(e, g)) && may_exceed_limit(e, &j, s)) {
         g->account = (struct evict_account){0}; /* else the next client would pay for the copy */
         return EVICT_ENOUGH;
     }

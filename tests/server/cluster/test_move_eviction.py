@@ -134,8 +134,10 @@ def a_cache_takes_more_than_its_limit(policy):
 
 
 def another_target_refuses_what_does_not_fit():
-    """It cannot know how many of the keys have no time to live, and so would stay for good."""
+    """Half of the keys have no time to live, and so would stay for good."""
     with pair("volatile-lru", MOVED + 1, 0.5) as (source, target, own, _):
+        with source.connect() as c:
+            assert set(c.pipeline([("PERSIST", name) for name in names("b")[::2]])) == {1}
         target.ask("CLUSTER", "MIGRATION", "IMPORT", MOVED, MOVED)
 
         def has_failed():
@@ -146,7 +148,7 @@ def another_target_refuses_what_does_not_fit():
         harness.wait_for("the move names the cause", has_failed)
         target.ask("CLUSTER", "MIGRATION", "CANCEL", "ALL")
         harness.wait_for("it has room again", lambda: target.command("SET", own, "v") == "OK")
-        assert count_whole(source) == KEYS
+        assert source.command("CLUSTER", "COUNTKEYSINSLOT", MOVED) == KEYS
 
 
 def processor_time_of_writes(node, tag, prefix):
@@ -178,7 +180,8 @@ def expired_keys_of_other_nodes_slow_no_write():
 def main():
     if not shutil.which("etcd"):
         raise harness.Skip("etcd is not installed")
-    harness.case(a_cache_takes_more_than_its_limit, "allkeys-lru")
+    for policy in "allkeys-lru", "volatile-lru":
+        harness.case(a_cache_takes_more_than_its_limit, policy)
     harness.case(own_keys_make_room, "allkeys-random", MOVED + 1)
     harness.case(own_keys_make_room, "allkeys-lfu", cluster.SLOTS - 1)
     harness.case(own_keys_make_room, "volatile-ttl", MOVED + 1)
