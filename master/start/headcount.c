@@ -141,6 +141,8 @@ unsigned
 headcount_loaders(const struct settings *s, const struct heritage *h)
 {
     const unsigned spare = free_tasks - MIN(needed_tasks(s, h), free_tasks);
+    if (limits_memory_bytes() < WORKERS_LEAST * WORKER_WORTH_BYTES)
+        return 1; /* each unpacks a string of up to 16 MB in its own memory */
     return MIN(uses_default(s) ? default_workers : workers_by_memory(s), 1 + spare / 2);
 }
 

@@ -193,8 +193,8 @@ limits_machine_bytes(void)
     return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
-static uint64_t
-machine_limit(void)
+uint64_t
+limits_memory_bytes(void)
 {
     return least(limits_machine_bytes(), group_limit("memory", memory_v2, memory_v1));
 }
@@ -205,7 +205,7 @@ limits_expected_bytes(const struct settings *s)
     char path[PARAM_TEXT_MAX];
     struct statvfs v;
     const uint64_t given = (uint64_t)settings_number(s, PARAM_REGION_SIZE);
-    const uint64_t memory = least(machine_limit(), given ? given : UINT64_MAX);
+    const uint64_t memory = least(limits_memory_bytes(), given ? given : UINT64_MAX);
     snprintf(path, sizeof path, "%s", settings_text(s, PARAM_REGION));
     const bool needs_file = path[0] || given || settings_number(s, PARAM_REGION_KEEP);
     if (given && limits_hugetlb_bytes(0) > given) /* reserved pages count for neither */
@@ -225,7 +225,7 @@ page_order(void)
 unsigned
 limits_page_table_workers(const struct settings *s)
 {
-    struct budget b = {.memory = machine_limit(), .workers = SHM_SLOTS_MAX, .page_order = page_order()};
+    struct budget b = {.memory = limits_memory_bytes(), .workers = SHM_SLOTS_MAX, .page_order = page_order()};
     const uint64_t region = least(budget_region(&b), limits_expected_bytes(s));
     if (b.memory == limits_machine_bytes())
         return b.workers;
@@ -238,7 +238,7 @@ limits_page_table_workers(const struct settings *s)
 void
 limits_expect_processes(const struct settings *s)
 {
-    budget.memory = machine_limit();
+    budget.memory = limits_memory_bytes();
     budget.workers = (unsigned)settings_number(s, PARAM_WORKERS);
 }
 
@@ -275,7 +275,7 @@ counts_region(const struct shm_region *r)
 void
 limits_publish(const struct shm_region *r, struct control_sh *c)
 {
-    budget.memory = machine_limit();
+    budget.memory = limits_memory_bytes();
     c->private_limit = budget_reserve(&budget);
     atomic_store(&c->budget.counts_region, counts_region(r));
     atomic_store(&c->budget.spare, (int64_t)budget_reserve(&budget)); /* until the housekeeper has measured */
@@ -296,7 +296,7 @@ limits_follow(const struct shm_region *r, struct control_sh *c)
     has_missed = false;
     const uint64_t known = atomic_load(&c->budget.limit);
     const bool is_lower = group_limit("memory", hard_memory_v2, memory_v1) < known;
-    const bool is_higher = known < limits_machine_bytes() && machine_limit() > known && !has_missed;
+    const bool is_higher = known < limits_machine_bytes() && limits_memory_bytes() > known && !has_missed;
     const bool follows = is_higher || (is_lower && was_lower);
     was_lower = is_lower && !follows;
     if (!follows)
@@ -323,7 +323,7 @@ room_in(const char *dir, uint64_t has)
 {
     struct statfs fs;
     struct statvfs v;
-    budget.memory = machine_limit();
+    budget.memory = limits_memory_bytes();
     const struct limits_room memory = {budget_region(&budget), budget.memory < limits_machine_bytes() ? LIMITS_CONTROL_GROUP : LIMITS_MACHINE};
     if (statfs(dir, &fs) == 0 && fs.f_type == HUGETLBFS_MAGIC) {
         const struct limits_room pool = {limits_hugetlb_bytes(has), LIMITS_HUGE_PAGES};
@@ -355,7 +355,7 @@ limits_room(const struct shm_region *r)
 uint64_t
 limits_memory_room(const struct shm_region *r)
 {
-    budget.memory = machine_limit();
+    budget.memory = limits_memory_bytes();
     return counts_region(r) ? budget_region(&budget) : UINT64_MAX;
 }
 

@@ -39,6 +39,8 @@ uint64_t limits_memory_room(const struct shm_region *r);
 uint64_t limits_load_extents(const struct shm_region *r);
 /* All memory that this machine has: a limit of today may be raised up to there. */
 uint64_t limits_machine_bytes(void);
+/* The same, or the control groups' memory limit if that is lower. */
+uint64_t limits_memory_bytes(void);
 /* Reads the memory limit again, and gives it to the processes (runtime/memory/reserve.h). */
 struct control_sh;
 void limits_publish(const struct shm_region *r, struct control_sh *c);

@@ -228,6 +228,21 @@ def sparse_bitmaps_load(limit_mb):
         assert server.command("DBSIZE") == keys and server.command("BITCOUNT", "day:3") == 2
 
 
+def long_strings_load():
+    """A replica checks the snapshot beside its former data, and unpacks each string whole."""
+    with harness.Kvstash("--repl-diskless-sync-delay", 0) as primary, Contained(80 * MB) as replica:
+        for key in "a", "b0":
+            assert primary.command("SET", key, b"text" * (13 * MB // 4)) == "OK"
+        with primary.connect() as c:
+            assert set(write(c, 0, 1000)) == {"OK"}
+        for turn in range(12):  # in some of them the two keys go to different loaders
+            assert primary.command("RENAME", "b%d" % turn, "b%d" % (turn + 1)) == "OK"
+            pair.follow(replica, primary)
+            assert replica.command("DBSIZE") == primary.command("DBSIZE")
+            assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
+            assert replica.command("DEL", 0) == 1
+
+
 def own_backup_fits(limit_mb, value_bytes, options):
     with Contained(limit_mb * MB, *options) as server:
         server.fill(value_bytes)
@@ -261,7 +276,8 @@ def main():
             (a_save_costs_a_cache_no_more_keys,), (own_backup_fits, 40, 1000, ()),
             (own_backup_fits, 48, 1000, LOG), (own_backup_fits, 48, 240000, LOG),
             (sparse_bitmaps_load, 64), (sparse_bitmaps_load, 96),
-            (long_fields_kill_no_restore, 256, 13, 0), (long_fields_kill_no_restore, 128, 6, 1)):
+            (long_fields_kill_no_restore, 256, 13, 0), (long_fields_kill_no_restore, 128, 6, 1),
+            (long_strings_load,)):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 
