@@ -36,7 +36,8 @@
 struct contents {
     struct {
         uint64_t names, values;
-        uint64_t peak; /* the most that these took together with the request for the last key */
+        uint64_t peak;   /* the most that these took together with the request for the last key */
+        uint64_t pieces; /* the most of bytes_of_long_pieces */
         uint64_t plain, tried, compressed; /* of strings that the file has not compressed */
     } * bytes;                             /* for each primary */
     const struct source *file;
@@ -107,13 +108,13 @@ judge_value(struct contents *c, unsigned primary, const struct item *key)
     return ok;
 }
 
-/* The room that a key's requests need beside its value. Long elements make pieces that are large
- * themselves, and several of these are under way at once. */
+/* Long elements make pieces that are large themselves. Several of these are under way at once, and
+ * the log and the stream still hold them when later keys arrive. */
 static uint64_t
-bytes_of_copies(const struct restore_servers *s, const struct item *key, uint64_t word)
+bytes_of_long_pieces(const struct restore_servers *s, const struct item *key, uint64_t word)
 {
-    const uint64_t pieces = MIN(key->value.len, PIECE_COPIES * word);
-    return word > s->pieces.large_bytes ? MAX(word, pieces) : word;
+    const bool has_several = word > s->pieces.large_bytes && key->value.len / 2 >= word;
+    return has_several ? MIN(key->value.len, PIECE_COPIES * word) : 0;
 }
 
 static bool
@@ -126,7 +127,9 @@ count_key(struct restore_servers *s, struct contents *c, const struct item *key)
     c->bytes[primary].values += restore_least_bytes(
         &c->value, key, restore_values_are_judged(&c->values, primary));
     const struct restore_sent *sent = &c->requests.sent;
-    const uint64_t copies = bytes_of_copies(s, key, sent->word);
+    const uint64_t pieces = bytes_of_long_pieces(s, key, sent->word);
+    c->bytes[primary].pieces = MAX(c->bytes[primary].pieces, pieces);
+    const uint64_t copies = MAX(sent->word, c->bytes[primary].pieces);
     c->bytes[primary].peak = MAX(
         c->bytes[primary].peak, c->bytes[primary].names + c->bytes[primary].values + copies);
     s->all[primary].log_bytes += sent->log_bytes > 0 ? sent->log_bytes : bytes_in_log(key);
