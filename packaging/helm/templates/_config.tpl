@@ -52,7 +52,7 @@ cluster-preferred-endpoint-type hostname
 write-quorum in-sync
 {{- end }}
 {{- range $parameter, $value := .Values.settings }}
-{{- if not (kindIs "invalid" $value) }}{{/* --reuse-values keeps a null, which removes a setting */}}
+{{- if not (kindIs "invalid" $value) }}{{/* null removes a setting */}}
 {{- include "kvstash.checkSetting" $parameter }}
 {{- range ternary $value (list $value) (kindIs "slice" $value) }}
 {{ $parameter }} {{ include "kvstash.settingValue" . }}
