@@ -105,8 +105,8 @@ has_strays(struct link_address address, char *what)
     unsigned long keys = at ? strtoul(at + strlen(field), NULL, 10) : 0;
     if (keys > 0)
         snprintf(what, LINK_ERROR_MAX,
-            "%lu keys on %s:%ld, whose slots other nodes serve; to move them there, run redis-cli "
-            "--cluster fix --cluster-search-multiple-owners",
+            "%lu keys on %s:%ld, whose slots other nodes serve; to move them there, create the "
+            "file kvstash.restored-keys in its dir",
             keys, address.host, (long)address.port);
     resp_value_destroy(info);
     link_close(&link);

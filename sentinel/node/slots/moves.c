@@ -401,8 +401,8 @@ begin_move(struct slot_move *m)
     }
     if (stray_keys_are_in(s, &m->status.slots)) {
         moves_set_error(&m->status,
-            "the target has stray keys in these slots, which would be deleted: first "
-            "run " STRAY_KEYS_REMEDY);
+            "the target has stray keys in these slots: delete them with KVSTASH CLEAR, "
+            "or to keep them " STRAY_KEYS_REMEDY);
         end_move(m, MOVES_FAILED);
         return;
     }

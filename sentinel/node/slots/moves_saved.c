@@ -91,7 +91,7 @@ released_sources(struct sentinel *s, void *arg, const char *wrong)
         if (w->all[i].is_lost)
             log_warning(
                 "this shard may have lost keys of %u imported slots before it saved them. "
-                "Their former owner keeps its copy: if keys are missing, run " STRAY_KEYS_REMEDY,
+                "Their former owner keeps its copy: if keys are missing, " STRAY_KEYS_REMEDY,
                 slot_set_count(&w->all[i].move.slots));
     w->count = 0;
 }

@@ -1,7 +1,8 @@
 /* restore.h - after --restore-from, sends stray keys (stray_keys.h) to the owners of their slots.
  *
- * The server leaves the file KEPT_RESTORED_KEYS when it has loaded a backup. While that exists, the
- * primary goes through the slots with stray keys, and has its server MIGRATE them without REPLACE.
+ * The server leaves the file KEPT_RESTORED_KEYS when it has loaded a backup; an operator may create
+ * it too. While it exists, the primary goes through the slots with stray keys, and has its server
+ * MIGRATE them without REPLACE.
  * A key that the owner has too stays here as a stray. The file is removed after a pass without
  * other errors, so keys that become stray later are not taken for restored ones.
  * Each owner gets this node's function libraries (libraries.h) before its first key.

@@ -52,7 +52,7 @@ take_strays(void *arg, const struct resp_value *v)
         log_warning("clients cannot reach %" PRId64 " keys on this node, because other nodes serve "
                     "their slots; its data may be older than a migration. If the keys are "
                     "outdated, delete them with KVSTASH CLEAR (docs/cluster.md). If they are the "
-                    "only copy, move them to those nodes: run " STRAY_KEYS_REMEDY,
+                    "only copy, move them to those nodes: " STRAY_KEYS_REMEDY,
             v->child[0].integer);
     x->keys = found ? v->child[0].integer : 0;
     if (!found)

@@ -11,9 +11,12 @@
 #ifndef KVSTASH_NODE_SLOTS_STRAY_KEYS_H
 #define KVSTASH_NODE_SLOTS_STRAY_KEYS_H
 
+#include "lib/base/kept.h"
 #include "sentinel/node/node.h"
 
-#define STRAY_KEYS_REMEDY "redis-cli --cluster fix --cluster-search-multiple-owners"
+/* redis-cli --cluster fix stops at a key that the owner has too, or replaces its newer value. */
+#define STRAY_KEYS_REMEDY                                                                          \
+    "create the file " KEPT_RESTORED_KEYS " in the dir of the node that has them"
 
 void stray_keys_open(struct sentinel *s);
 void stray_keys_close(struct sentinel *s);

@@ -373,7 +373,7 @@ meets_old_keys(struct sentinel *s)
         return false;
     tasks_fail(s,
         "ERR This node has stray keys in slot %d, which may have been deleted since. Delete them "
-        "with KVSTASH CLEAR (docs/cluster.md), or keep them with " STRAY_KEYS_REMEDY,
+        "with KVSTASH CLEAR (docs/cluster.md), or to keep them " STRAY_KEYS_REMEDY,
         slot);
     return true;
 }

@@ -192,6 +192,26 @@ def source_keeps_what_the_target_loses(source, target, _):
     assert cluster.Client([source, target]).command("EXISTS", *keys_of(30)) == KEYS
 
 
+def lost_keys_join_newer_ones(source, target, _):
+    """Clients have written most of them again, so redis-cli --cluster fix would fail."""
+    fill(source, 35)
+    assert target.command("SAVE") == "OK"
+    with harness.settings(SLOW, target):
+        cluster.import_slots(target, 35, 35)
+        reboot(target)
+    harness.wait_for("stray keys", lambda: int(
+        cluster_nodes.info(source).get("cluster_stray_keys", 0)) >= KEYS)
+    source.expect_logged("create the file kvstash.restored-keys")
+    agree(source, target)
+    client, newer = cluster.Client([source, target]), keys_of(35)[3:]
+    assert {client.command("SET", key, "newer") for key in newer} == {"OK"}
+    marker = pathlib.Path(source.dir, "kvstash.restored-keys")
+    marker.touch()
+    harness.wait_for("they have moved", lambda: not marker.exists())
+    assert count(target, 35) == KEYS and set(target.command("MGET", *newer)) == {b"newer"}
+    assert source.command("KVSTASH", "CLEAR", 35, source.command("KVSTASH", "CLEAR")[0]) == 0
+
+
 def deleted_keys_stay_deleted(source, target, _):
     fill(source, 0)
     assert reshard(source, target).returncode == 0
@@ -228,7 +248,7 @@ def main():
         cluster_nodes.three_vote((source, target, replica))
         for case in (source_waits_for_one_save, replica_of_the_target_saves,
                      failed_save_stops_nobody, log_is_synced, source_keeps_what_the_target_loses,
-                     deleted_keys_stay_deleted, new_shard_leaves_no_file,
+                     lost_keys_join_newer_ones, deleted_keys_stay_deleted, new_shard_leaves_no_file,
                      move_back_waits_for_the_save, fix_waits_for_the_save,
                      receipt_includes_the_last_write):
             harness.case(case, source, target, replica)
