@@ -46,7 +46,7 @@ take_strays(void *arg, const struct resp_value *v)
     bool is_news = found && v->child[0].integer > (x->was_restoring && !is_restoring ? 0 : x->keys);
     x->was_restoring = is_restoring;
     if (is_news && is_restoring)
-        log_notice("moving %" PRId64 " keys of the backup to the nodes that now serve their slots",
+        log_notice("moving %" PRId64 " stray keys to the nodes that now serve their slots",
             v->child[0].integer);
     else if (is_news)
         log_warning("clients cannot reach %" PRId64 " keys on this node, because other nodes serve "

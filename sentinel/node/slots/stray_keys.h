@@ -16,7 +16,7 @@
 
 /* redis-cli --cluster fix stops at a key that the owner has too, or replaces its newer value. */
 #define STRAY_KEYS_REMEDY                                                                          \
-    "create the file " KEPT_RESTORED_KEYS " in the dir of the node that has them"
+    "create the file " KEPT_RESTORED_KEYS " in the dir of the primary that has them"
 
 void stray_keys_open(struct sentinel *s);
 void stray_keys_close(struct sentinel *s);
