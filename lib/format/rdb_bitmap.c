@@ -5,7 +5,6 @@
  */
 #include "lib/format/rdb_bitmap.h"
 
-
 enum { COOKIE_PLAIN = 12346, COOKIE_RUNS = 12347 };
 #define CONTAINER_BITS 65536u
 #define ARRAY_MAX 4096u /* a container with more members is a bitset, unless it has runs */

@@ -22,7 +22,7 @@
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_reclaim.h"
 
-#define LASTING_PART 10u /* of the keys of a cache with a volatile policy may have no time to live */
+#define LASTING_PART 10u /* of the keys of a volatile cache may have no time to live */
 
 const struct part part_evict = {.name = "evict",
     .shared = sizeof(struct room_sh),
