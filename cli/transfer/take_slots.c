@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -517,6 +518,7 @@ take_slots_main(const struct tool_options *o, int count, char **ranges)
     snprintf(t.ranges, sizeof t.ranges, "%.*s", (int)buf_pending(&text), buf_head(&text));
     buf_destroy(&text);
     interrupt_catch();
+    signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL, also when it closes */
     bool taken = open_all(&t) && take(&t);
     if (!taken)
         plain_printf(stderr, "kvstash-cli: %s\n", t.why);

@@ -114,6 +114,9 @@ def move(c, client):
         cluster.import_slots(target, SLOT, SLOT)
     for n in range(20):
         assert client.ask("GET", "{tag}%d" % n) == str(n).encode()
+    for slot in sorted(source.slots())[:8]:  # the copying program may find its link closed
+        cluster.import_slots(target, slot, slot)
+    assert "exited unexpectedly" not in repr(target.ask("CLUSTER", "MIGRATION", "STATUS", "ALL"))
 
 
 def settled_owner(connections, slot):
