@@ -148,7 +148,10 @@ def another_target_refuses_what_does_not_fit():
         harness.wait_for("the move names the cause", has_failed)
         target.ask("CLUSTER", "MIGRATION", "CANCEL", "ALL")
         harness.wait_for("it has room again", lambda: target.command("SET", own, "v") == "OK")
-        assert source.command("CLUSTER", "COUNTKEYSINSLOT", MOVED) == KEYS
+        with source.connect() as c:  # count_whole wants a time to live on each key
+            expires = [("EXPIRE", name, 3600, "NX") for name in names("b")[::2]]
+            assert set(c.pipeline(expires)) == {1}
+        assert count_whole(source) == KEYS
 
 
 def processor_time_of_writes(node, tag, prefix):
