@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/kept.h"
+
 #define NOBODY UINT16_MAX
 
 static unsigned
@@ -106,7 +108,7 @@ has_strays(struct link_address address, char *what)
     if (keys > 0)
         snprintf(what, LINK_ERROR_MAX,
             "%lu keys on %s:%ld, whose slots other nodes serve; to move them there, create the "
-            "file kvstash.restored-keys in its dir",
+            "file " KEPT_RESTORED_KEYS " in its dir",
             keys, address.host, (long)address.port);
     resp_value_destroy(info);
     link_close(&link);
