@@ -439,7 +439,7 @@ sink_leaf_members(void *arg, const struct string_view *members, unsigned n)
 }
 
 static bool
-sink_part(void *arg, const struct type_at *v, uint64_t *place)
+sink_part(void *arg, const struct type_at *v, uint64_t *place, size_t *bytes)
 {
     struct rdb_write *w = arg;
     if (w->now.is_left_out) {
@@ -448,6 +448,7 @@ sink_part(void *arg, const struct type_at *v, uint64_t *place)
     }
     size_t at = copy_begin(w);
     type_save_part(&w->copies, v, place);
+    *bytes += w->copies.len - at;
     copy_end(w, at, false);
     return !rdb_write_failed(w);
 }

@@ -32,7 +32,7 @@
 #define WINDOW_ENTRIES (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)
 #define ENTRY_COST 64u      /* bytes that an entry counts besides its own */
 #define LARGE_COST 1024u    /* the making of a keep */
-#define PART_COST 2048u     /* a part of a sequence, about */
+#define PART_COST 2048u     /* a part of a sequence, at least */
 #define CHECK_COST 1024u    /* the check of one of its leaves */
 #define HOME_COST_MAX (4 * TYPE_WALK_BUDGET) /* a home that costs more is given out entry by entry */
 #define PIECE_MAX SHM_BLOB_LEAF
@@ -81,11 +81,18 @@ shell_of(const struct step *s)
     return shm_at(s->region, s->work.keep->shell);
 }
 
+/* With a long name, which lies outside the entry. */
+static size_t
+head_bytes(const struct shm_entry_sh *e)
+{
+    return shm_entry_bytes(e) + (e->flags & SHM_ENTRY_KEYBLOB ? shm_entry_key_length(e) : 0);
+}
+
 /* Bytes that giving the entry out takes, about. */
 static size_t
 cost_of(const struct step *s, const struct shm_entry_sh *e)
 {
-    size_t n = ENTRY_COST + shm_entry_bytes(e);
+    size_t n = ENTRY_COST + head_bytes(e);
     if (type_cold_is(e))
         return n + type_cold_head(s->region, e).len;
     if (type_keep_is_large(e))
@@ -221,7 +228,7 @@ static bool
 give_head(struct step *s)
 {
     struct shm_keep_sh *k = s->work.keep;
-    spend(s, ENTRY_COST + shm_entry_bytes(shell_of(s)));
+    spend(s, ENTRY_COST + head_bytes(shell_of(s)));
     if ((k->kind == SHM_KEEP_BLOB && !shm_check_blob(checker(s, false), &k->blob)) || !set_bytes(s, &k->begun, 1))
         return false;
     s->in_value = true;
@@ -481,14 +488,16 @@ step_sequences(struct step *s)
     struct shm_keep_sh *k = s->work.keep;
     struct type_at v;
     uint64_t place = k->saved_to;
+    size_t bytes = 0;
     if (!k->walked && s->value.sequence < SHM_KEEP_SEQUENCES)
         return check_next_leaf(s);
     spend(s, PART_COST);
     if (k->walked)
         return shm_keep_drop_part(s->tx, s->shard, k);
     type_at_open(&v, s->region, s->shard, shell_of(s));
-    if (!told(s, s->sink->part(s->sink->arg, &v, &place)))
+    if (!told(s, s->sink->part(s->sink->arg, &v, &place, &bytes)))
         return false;
+    spend(s, MAX(bytes, PART_COST) - PART_COST);
     return place == TYPE_SAVE_END ? set_bytes(s, &k->walked, 1) : shm_tx_set64(s->tx, &k->saved_to, place);
 }
 

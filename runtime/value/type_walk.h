@@ -54,8 +54,8 @@ struct type_walk_sink {
     bool (*field_begin)(void *arg, const struct shm_entry_sh *field, uint64_t bytes);
     /* The next bytes of the string, or of the field's value. */
     bool (*piece)(void *arg, const char *bytes, size_t n);
-    /* The next part of a value of sequences: what type_save_part takes. */
-    bool (*part)(void *arg, const struct type_at *v, uint64_t *place);
+    /* The next part of a value of sequences: what type_save_part takes. It adds that part's size to *bytes. */
+    bool (*part)(void *arg, const struct type_at *v, uint64_t *place, size_t *bytes);
     /* The large value is complete. */
     bool (*end)(void *arg);
 };

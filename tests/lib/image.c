@@ -284,13 +284,14 @@ take_piece(void *arg, const char *bytes, size_t n)
 }
 
 static bool
-take_part(void *arg, const struct type_at *v, uint64_t *place)
+take_part(void *arg, const struct type_at *v, uint64_t *place, size_t *bytes)
 {
     struct image *m = arg;
     struct stream s = {m->value_sum};
     struct buf raw;
     buf_init(&raw);
     type_save_part(&raw, v, place);
+    *bytes += raw.len;
     stream_add(&s, raw.data, raw.len);
     buf_destroy(&raw);
     m->value_sum = s.sum;

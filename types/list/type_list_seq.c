@@ -27,6 +27,7 @@
 #define ELEMENT_BYTES_MAX (TYPE_ELEMENT_MAX + 16u)
 #define RUN_MAX (TYPE_LIST_LEAF_PLAIN_MAX + ELEMENT_BYTES_MAX)
 #define PIECES_MAX SHM_SEQ_NEW_MAX
+#define SAVE_BYTES 16384u /* of elements end a snapshot's part: a leaf may name hundreds of blobs */
 
 _Static_assert(HEAD + ELEMENT_BYTES_MAX <= SHM_BLOCK_MAX, "any element fits a leaf");
 _Static_assert(RUN_MAX <= 2 * TYPE_LIST_LEAF_ROOM_MAX, "any run can be cut in halves");
@@ -97,15 +98,17 @@ type_list_seq_save(const struct type_at *v, uint64_t *place, struct buf *raw)
     struct shm_seq s = seq_of(v);
     struct shm_path p;
     struct string_view view;
-    shm_seq_at(&s, *place, &p);
+    const unsigned first = shm_seq_at(&s, *place, &p);
     const struct list_leaf_sh *f = leaf_of(&p);
     if (*place == 0)
         type_save_length(raw, s.sh->count);
-    for (size_t at = 0; at < type_list_leaf_used(f); at += type_list_leaf_step(f, at)) {
+    size_t at = type_list_leaf_seek(f, first), taken = 0;
+    for (; at < type_list_leaf_used(f) && taken < SAVE_BYTES; at += type_list_leaf_step(f, at)) {
         type_elements_view(&view, v->region, type_list_leaf_run(f) + at);
         type_save_view(raw, &view);
+        taken += view.len;
+        ++*place;
     }
-    *place += f->head.count;
     if (*place == s.sh->count)
         *place = TYPE_SAVE_END;
 }

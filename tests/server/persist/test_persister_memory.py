@@ -45,6 +45,32 @@ def saves_are_whole_or_fail():
         assert server.command("GET", "large") == value
 
 
+def a_save_copies_few_long_elements_at_once():
+    """Each kind has 50 MB of them, beside short ones."""
+    stores = {
+        "list": lambda n, s: ("RPUSH", "k", s, n),
+        "lists": lambda n, s: ("RPUSH", n % 5, s),
+        "set": lambda n, s: ("SADD", "k", s, n),
+        "sorted set": lambda n, s: ("ZADD", "k", n, s, n, n),
+        "names of fields": lambda n, s: ("HSET", "k", s, n),
+        "values of fields": lambda n, s: ("HSET", "k", n, s),
+        "stream": lambda n, s: ("XADD", "k", "*", "f", s),
+        "array": lambda n, s: ("ARSET", "k", n, s),
+        "keys": lambda n, s: ("SET", b"{k}" + s, n),
+        "keys of large values": lambda n, s: ("RPUSH", b"{k}" + s, bytes(9000)),
+    }
+    for kind, store in stores.items():
+        with harness.Kvstash("--shards", "2") as server, server.connect() as c:
+            assert c.command("SAVE") == "OK"
+            for n in range(100):
+                assert not isinstance(c.command(*store(n, os.urandom(MB // 2))), harness.Error)
+            digest = c.command("DEBUG", "DIGEST")
+            with spare_memory(server, 16 * MB):  # the buffers of the file take half
+                assert c.command("SAVE") == "OK", kind
+            assert c.command("DEBUG", "RELOAD", "NOSAVE") == "OK"
+            assert c.command("DEBUG", "DIGEST") == digest, kind
+
+
 def log_waits_for_memory():
     with harness.Kvstash(*ON) as server, server.connect() as c:
         assert c.command("INCR", "n") == 1
@@ -60,8 +86,9 @@ def log_waits_for_memory():
 
 
 def main():
-    for case in saves_are_whole_or_fail, log_waits_for_memory:
-        harness.case(case)
+    harness.case(saves_are_whole_or_fail)
+    harness.case(a_save_copies_few_long_elements_at_once)
+    harness.case(log_waits_for_memory)
 
 
 harness.run(main)
