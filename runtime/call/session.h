@@ -28,6 +28,7 @@ struct session_room {
     uint64_t owed_bytes;    /* that the waiting request has yet to free */
     int64_t since_ms;       /* wall clock when that request first lacked room */
     uint64_t request_bytes; /* its share of control_slot_sh.large_requests */
+    uint64_t evictable;     /* SESSION_FILLS: bytes of its copy that a survey found to expire */
     struct evict_survey {   /* see evict_survey.h; starts as zeros */
         uint64_t tree, cursor, bytes;
     } survey;

@@ -22,8 +22,6 @@
 #include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_reclaim.h"
 
-#define LASTING_PART 10u /* of the keys of a volatile cache may have no time to live */
-
 const struct part part_evict = {.name = "evict",
     .shared = sizeof(struct room_sh),
     .close = evict_close};
@@ -32,6 +30,7 @@ const struct part part_evict = {.name = "evict",
 #define MISSES_MAX 64u          /* batches in a row that free nothing, as when shards are busy */
 #define LATE_ROUNDS 64u         /* for what a write owes, after the turn's time is over */
 #define AHEAD_NS 1000000        /* of the housekeeper's turn */
+#define SURVEY_AHEAD_PART 16u   /* of the limit: a move's copy may grow so much between surveys */
 
 /* ---- measuring ---- */
 
@@ -231,33 +230,43 @@ begin_wait(struct session *s)
     }
 }
 
-/* In database 0, which has all keys of a cluster. Those of a move count too. */
-static bool
-nearly_all_keys_expire(const struct shm_region *r)
+static uint64_t
+excess_of(const struct evict_job *j)
 {
-    uint64_t keys = 0, expires = 0;
-    for (unsigned shard = 0; shard < r->nshards; shard++) {
-        const volatile struct shm_dbroot_sh *root = shm_region_dbroot(r, shard, 0);
-        keys += root->tree.count;
-        expires += root->expires;
-    }
-    return expires > 0 && expires + keys / LASTING_PART >= keys;
+    const uint64_t needed = j->usage.used + j->room;
+    return needed > j->usage.limit ? needed - j->usage.limit : 0;
 }
 
 /* A cache may take over all slots of a full one. It evicts their keys once it owns them. */
 static bool
-may_exceed_limit(struct engine *e, const struct evict_job *j, const struct session *s)
+may_exceed_limit(const struct evict_job *j, const struct session *s)
 {
-    return (s->flags & SESSION_FILLS) &&
-        (j->usage.is_cache || (has_policy(e, j->group) && nearly_all_keys_expire(e->region)));
+    return (s->flags & SESSION_FILLS) && (j->usage.is_cache || excess_of(j) <= s->room.evictable);
+}
+
+/* With a volatile policy the copy may exceed the limit only by its keys that have a time to live.
+ * The survey looks for more than the write needs, so that few writes need one. */
+static enum evict_survey_result
+survey_copy(struct engine *e, const struct evict_job *j, struct session *s)
+{
+    const uint64_t bytes = excess_of(j) + j->usage.limit / SURVEY_AHEAD_PART;
+    const enum evict_survey_result result = evict_survey(e, &s->room.survey, bytes);
+    if (result == EVICT_SURVEY_ENOUGH)
+        s->room.evictable = bytes;
+    return result;
 }
 
 /* Eviction cannot help. No write is refused for expired keys, fragmentation or a snapshot. */
 static enum evict_result
-refuse_unless_freed(struct engine *e, const struct evict_job *j, const struct session *s)
+refuse_unless_freed(struct engine *e, const struct evict_job *j, struct session *s)
 {
-    if (may_exceed_limit(e, j, s))
+    if (may_exceed_limit(j, s))
         return EVICT_ENOUGH;
+    if (s->flags & SESSION_FILLS) {
+        const enum evict_survey_result survey = survey_copy(e, j, s);
+        if (survey != EVICT_SURVEY_TOO_LITTLE)
+            return survey == EVICT_SURVEY_ENOUGH ? EVICT_ENOUGH : EVICT_LATER;
+    }
     const bool swept = expire_before_refusal(e, s->room.since_ms);
     const struct evict_usage u = measure_limit(e, j->group);
     if (u.used + j->room <= u.limit)
@@ -306,7 +315,7 @@ admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct sess
             evict_reclaim(e);
         return run_job(e, &j);
     }
-    if (atomic_load(refuses_flag(e, g)) && may_exceed_limit(e, &j, s)) {
+    if (atomic_load(refuses_flag(e, g)) && may_exceed_limit(&j, s)) {
         g->account = (struct evict_account){0}; /* else the next client would pay for the copy */
         return EVICT_ENOUGH;
     }

@@ -124,20 +124,28 @@ def the_move_pays_for_its_copy():
         assert most < limit + KEYS * len(BODY) // 4
 
 
-def a_cache_takes_more_than_its_limit(policy):
+def a_cache_takes_more_than_its_limit(policy, lasting):
+    """Both nodes have so many small keys without a time to live: their size counts, not that."""
     with pair(policy, MOVED + 1, 0.5) as (source, target, own, limit):
+        small = {tag: ["{%s}small%d" % (tag, n) for n in range(lasting)] for tag in ("b", own)}
+        for node, tag in (source, "b"), (target, own):
+            with node.connect() as c:
+                assert c.pipeline([("SET", key, 1) for key in small[tag]]) == ["OK"] * lasting
         with counting(source):
             cluster.import_slots(target, MOVED, MOVED)
         harness.wait_for("it evicts the new keys", lambda: used(target) <= limit)
+        for keys in small.values():
+            assert not keys or target.command("DEL", *keys) == lasting
         assert count_whole(target) > 0.2 * KEYS
         assert target.command("SET", own, "v") == "OK"
 
 
-def another_target_refuses_what_does_not_fit():
-    """Half of the keys have no time to live, and so would stay for good."""
+def another_target_refuses_what_does_not_fit(count, size):
+    """These keys have no time to live, and so would stay for good."""
     with pair("volatile-lru", MOVED + 1, 0.5) as (source, target, own, _):
+        lasting = ["{b}lasting%d" % n for n in range(count)]
         with source.connect() as c:
-            assert set(c.pipeline([("PERSIST", name) for name in names("b")[::2]])) == {1}
+            assert {c.command("SET", key, os.urandom(size)) for key in lasting} == {"OK"}
         target.ask("CLUSTER", "MIGRATION", "IMPORT", MOVED, MOVED)
 
         def has_failed():
@@ -148,9 +156,7 @@ def another_target_refuses_what_does_not_fit():
         harness.wait_for("the move names the cause", has_failed)
         target.ask("CLUSTER", "MIGRATION", "CANCEL", "ALL")
         harness.wait_for("it has room again", lambda: target.command("SET", own, "v") == "OK")
-        with source.connect() as c:  # count_whole wants a time to live on each key
-            expires = [("EXPIRE", name, 3600, "NX") for name in names("b")[::2]]
-            assert set(c.pipeline(expires)) == {1}
+        assert source.command("DEL", *lasting) == count
         assert count_whole(source) == KEYS
 
 
@@ -183,13 +189,15 @@ def expired_keys_of_other_nodes_slow_no_write():
 def main():
     if not shutil.which("etcd"):
         raise harness.Skip("etcd is not installed")
-    for policy in "allkeys-lru", "volatile-lru":
-        harness.case(a_cache_takes_more_than_its_limit, policy)
+    harness.case(a_cache_takes_more_than_its_limit, "allkeys-lru", 0)
+    harness.case(a_cache_takes_more_than_its_limit, "volatile-lru", 0)
+    harness.case(a_cache_takes_more_than_its_limit, "volatile-lfu", KEYS)
     harness.case(own_keys_make_room, "allkeys-random", MOVED + 1)
     harness.case(own_keys_make_room, "allkeys-lfu", cluster.SLOTS - 1)
     harness.case(own_keys_make_room, "volatile-ttl", MOVED + 1)
     harness.case(the_move_pays_for_its_copy)
-    harness.case(another_target_refuses_what_does_not_fit)
+    harness.case(another_target_refuses_what_does_not_fit, KEYS, len(BODY))
+    harness.case(another_target_refuses_what_does_not_fit, 100, 40 * len(BODY))
     harness.case(expired_keys_of_other_nodes_slow_no_write)
 
 
