@@ -28,10 +28,13 @@ struct session_room {
     uint64_t owed_bytes;    /* that the waiting request has yet to free */
     int64_t since_ms;       /* wall clock when that request first lacked room */
     uint64_t request_bytes; /* its share of control_slot_sh.large_requests */
-    uint64_t evictable;     /* SESSION_FILLS: bytes of its copy that a survey found to expire */
     struct evict_survey {   /* see evict_survey.h; starts as zeros */
         uint64_t tree, cursor, bytes;
     } survey;
+    /* Of a slot move's copy (SESSION_FILLS): the bytes that can expire, at least, and the survey
+     * that counts them. `survey` may have counted keys that were evicted since. */
+    uint64_t evictable;
+    struct evict_survey copy_survey;
 };
 
 enum session_flag {

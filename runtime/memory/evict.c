@@ -250,9 +250,11 @@ static enum evict_survey_result
 survey_copy(struct engine *e, const struct evict_job *j, struct session *s)
 {
     const uint64_t bytes = excess_of(j) + j->usage.limit / SURVEY_AHEAD_PART;
-    const enum evict_survey_result result = evict_survey(e, &s->room.survey, bytes);
+    const enum evict_survey_result result = evict_survey(e, &s->room.copy_survey, bytes);
     if (result == EVICT_SURVEY_ENOUGH)
         s->room.evictable = bytes;
+    if (result != EVICT_SURVEY_LATER)
+        s->room.copy_survey = (struct evict_survey){0};
     return result;
 }
 
