@@ -521,6 +521,8 @@ answer(struct downstream *f)
         (f->file = functions_rdb_open(&r->engine)) >= 0) {
         begin_transfer(f, 0, lseek(f->file, 0, SEEK_END));
     } else {
+        if (!is_kept(r->sh)) /* the stream begins now, so no absent replica can resume it */
+            r->owed_until_ns = 0;
         atomic_store(&r->sh->wanted, 1);
         if (!(p->options & SYNC_HANDOFF_SLOTS))
             atomic_fetch_add(&r->sh->full, 1);

@@ -255,6 +255,15 @@ def own_backup_fits(limit_mb, value_bytes, options):
         assert server.command("DBSIZE") == keys
 
 
+def a_backup_keeps_no_stream():
+    """It starts the replicator. A restore would borrow for a stream that nobody reads."""
+    with harness.Kvstash() as server, server.connect() as c:
+        tool("snapshot", server, server.dir + "/backup.rdb")
+        for first in range(0, 2000, 50):
+            assert set(write(c, first)) == {"OK"}
+        assert int(server.info("replication")["repl_backlog_histlen"]) < 8 * MB
+
+
 def long_fields_kill_no_restore(limit_mb, hashes, status):
     """The server has room for the copies of their pieces, or the tool refuses in time."""
     with Contained(limit_mb * MB, *LOG, check=False) as server:
@@ -277,7 +286,7 @@ def main():
             (own_backup_fits, 48, 1000, LOG), (own_backup_fits, 48, 240000, LOG),
             (sparse_bitmaps_load, 64), (sparse_bitmaps_load, 96),
             (long_fields_kill_no_restore, 256, 13, 0), (long_fields_kill_no_restore, 128, 6, 1),
-            (long_strings_load,)):
+            (long_strings_load,), (a_backup_keeps_no_stream,)):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 
