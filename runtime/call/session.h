@@ -31,9 +31,9 @@ struct session_room {
     struct evict_survey {   /* see evict_survey.h; starts as zeros */
         uint64_t tree, cursor, bytes;
     } survey;
-    /* Of a slot move's copy (SESSION_FILLS): the bytes that can expire, at least, and the survey
-     * that counts them. `survey` may have counted keys that were evicted since. */
-    uint64_t evictable;
+    /* Of a slot move's copy (SESSION_FILLS): the bytes by which it may exceed the limit, and the
+     * survey that allows more. */
+    uint64_t copy_excess;
     struct evict_survey copy_survey;
 };
 

@@ -30,7 +30,7 @@ const struct part part_evict = {.name = "evict",
 #define MISSES_MAX 64u          /* batches in a row that free nothing, as when shards are busy */
 #define LATE_ROUNDS 64u         /* for what a write owes, after the turn's time is over */
 #define AHEAD_NS 1000000        /* of the housekeeper's turn */
-#define SURVEY_AHEAD_PART 16u   /* of the limit: a move's copy may grow so much between surveys */
+#define COPY_STEP_PART 16u      /* of the limit: a move's copy may grow so much between surveys */
 
 /* ---- measuring ---- */
 
@@ -241,21 +241,25 @@ excess_of(const struct evict_job *j)
 static bool
 may_exceed_limit(const struct evict_job *j, const struct session *s)
 {
-    return (s->flags & SESSION_FILLS) && (j->usage.is_cache || excess_of(j) <= s->room.evictable);
+    return (s->flags & SESSION_FILLS) && (j->usage.is_cache || excess_of(j) <= s->room.copy_excess);
 }
 
-/* With a volatile policy the copy may exceed the limit only by its keys that have a time to live.
- * The survey looks for more than the write needs, so that few writes need one. */
-static enum evict_survey_result
-survey_copy(struct engine *e, const struct evict_job *j, struct session *s)
+/* A volatile policy never evicts keys without a time to live, so the copy may grow by one more step
+ * only if they leave room for that. Their sum is an estimate, and rather too low: in doubt the move
+ * goes on, as in Redis, because the target has already evicted its own keys for it. */
+static enum evict_result
+allow_excess(struct engine *e, const struct evict_job *j, struct session *s)
 {
-    const uint64_t bytes = excess_of(j) + j->usage.limit / SURVEY_AHEAD_PART;
-    const enum evict_survey_result result = evict_survey(e, &s->room.copy_survey, bytes);
-    if (result == EVICT_SURVEY_ENOUGH)
-        s->room.evictable = bytes;
-    if (result != EVICT_SURVEY_LATER)
-        s->room.copy_survey = (struct evict_survey){0};
-    return result;
+    const uint64_t step = j->usage.limit / COPY_STEP_PART;
+    const enum evict_survey_result lasting = evict_survey_lasting(
+        e, &s->room.copy_survey, j->usage.limit - step);
+    if (lasting == EVICT_SURVEY_LATER)
+        return EVICT_LATER;
+    s->room.copy_survey = (struct evict_survey){0};
+    if (lasting == EVICT_SURVEY_ENOUGH)
+        return EVICT_NOTHING;
+    s->room.copy_excess = excess_of(j) + step;
+    return EVICT_ENOUGH;
 }
 
 /* Eviction cannot help. No write is refused for expired keys, fragmentation or a snapshot. */
@@ -264,10 +268,10 @@ refuse_unless_freed(struct engine *e, const struct evict_job *j, struct session 
 {
     if (may_exceed_limit(j, s))
         return EVICT_ENOUGH;
-    if (s->flags & SESSION_FILLS) {
-        const enum evict_survey_result survey = survey_copy(e, j, s);
-        if (survey != EVICT_SURVEY_TOO_LITTLE)
-            return survey == EVICT_SURVEY_ENOUGH ? EVICT_ENOUGH : EVICT_LATER;
+    if ((s->flags & SESSION_FILLS) && has_policy(e, j->group)) {
+        const enum evict_result result = allow_excess(e, j, s);
+        if (result != EVICT_NOTHING)
+            return result;
     }
     const bool swept = expire_before_refusal(e, s->room.since_ms);
     const struct evict_usage u = measure_limit(e, j->group);

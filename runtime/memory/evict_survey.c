@@ -9,11 +9,14 @@
 
 #define TURN_NS 1000000
 #define VALUE_SAMPLES 16u
+#define INDEX_BYTES 16u /* of a key, if buckets are two thirds full; eviction may not free them */
+
+enum counted { NO_KEYS, ALL_KEYS, EXPIRING_KEYS, LASTING_KEYS };
 
 struct tally {
     const struct engine *engine;
     unsigned db;
-    bool volatile_only;
+    enum counted counted;
     uint64_t bytes;
 };
 
@@ -31,35 +34,56 @@ is_change_stream(const struct tally *t, const struct shm_entry_sh *entry)
     return false;
 }
 
+static bool
+counts(const struct tally *t, const struct shm_entry_sh *entry)
+{
+    const bool expires = entry->flags & SHM_ENTRY_EXPIRES;
+    if (t->counted == LASTING_KEYS)
+        return !expires;
+    return (t->counted == ALL_KEYS || expires) && !is_change_stream(t, entry);
+}
+
 static void
 tally_segment(void *arg, struct shm_segment_sh *s)
 {
     struct tally *t = arg;
     const struct shm_region *r = t->engine->region;
-    if (t->volatile_only && s->min_expiry == SHM_NEVER)
+    if (t->counted == EXPIRING_KEYS && s->min_expiry == SHM_NEVER)
         return;
     for (unsigned i = 0; i < s->buckets * SHM_BUCKET_SLOTS; i++) {
         const uint64_t word = s->bucket[i / SHM_BUCKET_SLOTS].slot[i % SHM_BUCKET_SLOTS];
         const struct shm_entry_sh *entry = word ? shm_at(r, word << 16 >> 16) : NULL;
-        if (entry && (!t->volatile_only || (entry->flags & SHM_ENTRY_EXPIRES)) &&
-            !is_change_stream(t, entry))
-            t->bytes += type_value_memory(r, entry, VALUE_SAMPLES);
+        if (entry && counts(t, entry))
+            t->bytes += type_value_memory(r, entry, VALUE_SAMPLES) +
+                (t->counted == LASTING_KEYS ? INDEX_BYTES : 0);
     }
+}
+
+static enum counted
+counted_in(const struct evict_rule *policy, const volatile struct shm_dbroot_sh *root, bool lasting)
+{
+    if (lasting)
+        return root->tree.count > root->expires ? LASTING_KEYS : NO_KEYS;
+    if (policy->by == BY_NOTHING || root->tree.count == 0)
+        return NO_KEYS;
+    if (policy->volatile_only)
+        return root->expires > 0 ? EXPIRING_KEYS : NO_KEYS;
+    return ALL_KEYS;
 }
 
 /* Adds one segment, or passes over a tree. False: the shard is busy. */
 static bool
-survey_step(struct engine *e, struct evict_survey *s)
+survey_step(struct engine *e, struct evict_survey *s, bool lasting)
 {
     struct shm_region *r = e->region;
     const uint16_t shard = (uint16_t)(s->tree % r->nshards);
     const unsigned db = (unsigned)(s->tree / r->nshards);
     const struct evict_rule *policy = evict_policy_of(e, database_limit_of(&e->exec.limits, db));
     const volatile struct shm_dbroot_sh *root = shm_region_dbroot(r, shard, db);
-    struct tally t = {.engine = e, .db = db, .volatile_only = policy->volatile_only};
+    struct tally t = {.engine = e, .db = db, .counted = counted_in(policy, root, lasting)};
     uint64_t cursor = s->cursor ? s->cursor : (uint64_t)shard << 1 << (63 - r->shard_bits);
     bool more = false;
-    if (policy->by != BY_NOTHING && (t.volatile_only ? root->expires : root->tree.count) > 0) {
+    if (t.counted != NO_KEYS) {
         const struct shm_tree tree = shm_tree_of_db(r, shard, db);
         e->tx.patience_us = EVICT_PATIENCE_US;
         shm_tx_enter_read(&e->tx, &shard, 1);
@@ -75,15 +99,32 @@ survey_step(struct engine *e, struct evict_survey *s)
     return true;
 }
 
+static uint64_t
+trees_of(const struct engine *e)
+{
+    return (uint64_t)e->region->nshards * e->region->databases;
+}
+
+static enum evict_survey_result
+survey_turn(struct engine *e, struct evict_survey *s, uint64_t bytes, bool lasting)
+{
+    const int64_t until_ns = clock_ns() + TURN_NS;
+    while (s->bytes < bytes && s->tree < trees_of(e))
+        if (!survey_step(e, s, lasting) || evict_is_late(e, until_ns))
+            return EVICT_SURVEY_LATER;
+    return s->bytes >= bytes ? EVICT_SURVEY_ENOUGH : EVICT_SURVEY_TOO_LITTLE;
+}
+
 enum evict_survey_result
 evict_survey(struct engine *e, struct evict_survey *s, uint64_t bytes)
 {
-    const uint64_t trees = (uint64_t)e->region->nshards * e->region->databases;
-    const int64_t until_ns = clock_ns() + TURN_NS;
     if (s->tree == 0 && evict_policy_is_cache(e) && !change_events_are_on(e)) /* streams stay */
-        *s = (struct evict_survey){.tree = trees, .bytes = room_used_bytes(e->region)};
-    while (s->bytes < bytes && s->tree < trees)
-        if (!survey_step(e, s) || evict_is_late(e, until_ns))
-            return EVICT_SURVEY_LATER;
-    return s->bytes >= bytes ? EVICT_SURVEY_ENOUGH : EVICT_SURVEY_TOO_LITTLE;
+        *s = (struct evict_survey){.tree = trees_of(e), .bytes = room_used_bytes(e->region)};
+    return survey_turn(e, s, bytes, false);
+}
+
+enum evict_survey_result
+evict_survey_lasting(struct engine *e, struct evict_survey *s, uint64_t bytes)
+{
+    return survey_turn(e, s, bytes, true);
 }

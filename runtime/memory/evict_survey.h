@@ -19,5 +19,8 @@ enum evict_survey_result {
 
 /* Works for about a millisecond at most. `bytes` may differ from call to call. */
 enum evict_survey_result evict_survey(struct engine *e, struct evict_survey *s, uint64_t bytes);
+/* The same for the keys without a time to live, with their part of the index. */
+enum evict_survey_result evict_survey_lasting(
+    struct engine *e, struct evict_survey *s, uint64_t bytes);
 
 #endif

@@ -140,12 +140,27 @@ def a_cache_takes_more_than_its_limit(policy, lasting):
         assert target.command("SET", own, "v") == "OK"
 
 
+def a_cache_takes_many_small_keys():
+    """Much of their memory is that of the index."""
+    with pair("volatile-lru", MOVED + 1, 0.25) as (source, target, own, limit):
+        assert source.command("FLUSHALL") == "OK"
+        with source.connect() as c:
+            for first in range(0, 100 * KEYS, KEYS):
+                keys = ("{b}%d" % n for n in range(first, first + KEYS))
+                assert set(c.pipeline([("SET", key, 1, "EX", 3600) for key in keys])) == {"OK"}
+        cluster.import_slots(target, MOVED, MOVED)
+        harness.wait_for("it evicts the new keys", lambda: used(target) <= limit)
+        assert target.command("SET", own, "v") == "OK"
+
+
 def another_target_refuses_what_does_not_fit(count, size):
     """These keys have no time to live, and so would stay for good."""
     with pair("volatile-lru", MOVED + 1, 0.5) as (source, target, own, _):
         lasting = ["{b}lasting%d" % n for n in range(count)]
         with source.connect() as c:
-            assert {c.command("SET", key, os.urandom(size)) for key in lasting} == {"OK"}
+            for first in range(0, count, BATCH):
+                stores = [("SET", key, os.urandom(size)) for key in lasting[first:first + BATCH]]
+                assert set(c.pipeline(stores)) == {"OK"}
         target.ask("CLUSTER", "MIGRATION", "IMPORT", MOVED, MOVED)
 
         def has_failed():
@@ -192,12 +207,14 @@ def main():
     harness.case(a_cache_takes_more_than_its_limit, "allkeys-lru", 0)
     harness.case(a_cache_takes_more_than_its_limit, "volatile-lru", 0)
     harness.case(a_cache_takes_more_than_its_limit, "volatile-lfu", KEYS)
+    harness.case(a_cache_takes_many_small_keys)
     harness.case(own_keys_make_room, "allkeys-random", MOVED + 1)
     harness.case(own_keys_make_room, "allkeys-lfu", cluster.SLOTS - 1)
     harness.case(own_keys_make_room, "volatile-ttl", MOVED + 1)
     harness.case(the_move_pays_for_its_copy)
     harness.case(another_target_refuses_what_does_not_fit, KEYS, len(BODY))
     harness.case(another_target_refuses_what_does_not_fit, 100, 40 * len(BODY))
+    harness.case(another_target_refuses_what_does_not_fit, 60 * KEYS, 1)
     harness.case(expired_keys_of_other_nodes_slow_no_write)
 
 
