@@ -10,6 +10,7 @@
 
 #include "lib/format/rdb_out.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/value/type_cold.h"
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_save.h"
@@ -268,13 +269,22 @@ string_begin(struct rdb_write *w, uint64_t n)
     w->now.gathered = 0;
 }
 
-/* The string's beginning does not get shorter: it is written as it comes. */
+/* The string is not compressed: it is written as it comes. */
 static void
 write_plainly(struct rdb_write *w)
 {
     rdb_out_length(w->out, w->now.string);
     buf_append(w->out, buf_head(&w->pieces), buf_pending(&w->pieces));
     w->now.string = 0;
+}
+
+/* If the string shrinks as its first piece has. The whole result lies in `packed` and in `out`. */
+static bool
+has_memory_to_pack(const struct rdb_write *w)
+{
+    const struct control_sh *c = w->control;
+    const uint64_t bytes = 2 * w->now.string * buf_pending(&w->packed) / buf_pending(&w->pieces);
+    return !c || bytes <= reserve_buffer_bytes(c) || (int64_t)bytes <= reserve_spare(c) - reserve_cushion(c);
 }
 
 /* Compresses what came, if it is enough; writes the string if that was all of it. */
@@ -284,7 +294,9 @@ pack_pieces(struct rdb_write *w)
     bool whole = w->now.gathered == w->now.string;
     if (!whole && buf_pending(&w->pieces) < PACK_BYTES)
         return;
-    if (!rdb_out_compress_piece(&w->packed, buf_head(&w->pieces), buf_pending(&w->pieces), buf_pending(&w->packed) == 0)) {
+    const bool is_first = buf_pending(&w->packed) == 0;
+    if (!rdb_out_compress_piece(&w->packed, buf_head(&w->pieces), buf_pending(&w->pieces), is_first) ||
+        (is_first && !has_memory_to_pack(w))) {
         write_plainly(w);
     } else if (whole) {
         rdb_out_compressed(w->out, &w->packed, w->now.string);

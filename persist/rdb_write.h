@@ -8,7 +8,7 @@
  * Under the shard's lock values and members are only copied; they are rendered, and compressed, by rdb_write_settle, which needs
  * no lock. Of large strings the pieces are copied; rdb_write_settle compresses what has come and
  * writes the string when it is complete. A string that does not get shorter at its beginning, or that is so long that holding it in
- * private memory would be too much (RDB_WRITE_PACKED_MAX), is written as it comes, its length first.
+ * private memory would be too much (RDB_WRITE_PACKED_MAX, or the reserve), is written as it comes, its length first.
  *
  * Process: persister. Locks: the sink's functions run under the walked shard's. Fails: want of private memory is sticky
  * (rdb_write_failed).
@@ -45,6 +45,7 @@ struct rdb_write_place {
 #define RDB_WRITE_LIST_NODES (-2) /* list-max-listpack-size, as Redis has it: a start cuts lists as it likes */
 #define RDB_WRITE_NO_DB UINT32_MAX
 
+struct control_sh;
 struct engine;
 
 struct rdb_write {
@@ -56,6 +57,7 @@ struct rdb_write {
     unsigned copies_db;
     uint8_t sized[SHM_DATABASES_MAX / 8 + 1]; /* a bit for each database whose counts the file has */
     const struct engine *engine; /* by its policies the file tells when, or how often, keys were used; NULL: it does not */
+    const struct control_sh *control; /* a long string is compressed only if its reserve has room for that; NULL: always */
     int key_clock;             /* of the key that comes next; -1: not known */
     enum rdb_dialect dialect;  /* set after rdb_write_begin; 0: Redis */
     const struct slot_set *slots; /* likewise: the file gets only the keys of these slots of a cluster; NULL: all keys, and functions */

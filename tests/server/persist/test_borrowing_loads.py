@@ -255,6 +255,26 @@ def own_backup_fits(limit_mb, value_bytes, options):
         assert server.command("DBSIZE") == keys
 
 
+def too_large_a_backup_kills_no_save():
+    """Both servers borrow all that they may. Their next save compresses a long string."""
+    text = " ".join(random.choices([random.randbytes(4).hex() for _ in range(500)], k=MB))
+    with Contained(128 * MB) as primary, Contained(128 * MB) as replica:
+        with harness.Kvstash() as larger, larger.connect() as c:
+            assert c.command("SET", "text", text) == "OK"
+            for first in range(0, 9000, 50):
+                assert set(write(c, first)) == {"OK"}
+            tool("snapshot", larger, backup := primary.dir + "/backup.rdb")
+        pair.follow(replica, primary)
+        for first in range(0, len(text), 65536):
+            primary.command("APPEND", "text", text[first:first + 65536])
+        keys = fill(primary)
+        tool("restore", primary, "--ignore-memory", backup, status=1)
+        pair.wait_for_all(replica, primary)
+        for server in primary, replica:
+            wait_for("a save", lambda s=server: s.command("SAVE") == "OK")
+            assert server.command("DBSIZE") == keys
+
+
 def a_backup_keeps_no_stream():
     """It starts the replicator. A restore would borrow for a stream that nobody reads."""
     with harness.Kvstash() as server, server.connect() as c:
@@ -286,7 +306,8 @@ def main():
             (own_backup_fits, 48, 1000, LOG), (own_backup_fits, 48, 240000, LOG),
             (sparse_bitmaps_load, 64), (sparse_bitmaps_load, 96),
             (long_fields_kill_no_restore, 256, 13, 0), (long_fields_kill_no_restore, 128, 6, 1),
-            (long_strings_load,), (a_backup_keeps_no_stream,)):
+            (long_strings_load,), (a_backup_keeps_no_stream,),
+            (own_backup_fits, 64, 240000, LOG), (too_large_a_backup_kills_no_save,)):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 
