@@ -245,8 +245,8 @@ may_exceed_limit(const struct evict_job *j, const struct session *s)
 }
 
 /* A volatile policy never evicts keys without a time to live, so the copy may grow by one more step
- * only if they leave room for that. Their sum is an estimate, and rather too low: in doubt the move
- * goes on, as in Redis, because the target has already evicted its own keys for it. */
+ * only if they leave room for that. It sums these and not the others, because a sum from samples is
+ * often too low: then the move goes on, as in Redis. */
 static enum evict_result
 allow_excess(struct engine *e, const struct evict_job *j, struct session *s)
 {
@@ -255,9 +255,9 @@ allow_excess(struct engine *e, const struct evict_job *j, struct session *s)
         e, &s->room.copy_survey, j->usage.limit - step);
     if (lasting == EVICT_SURVEY_LATER)
         return EVICT_LATER;
-    s->room.copy_survey = (struct evict_survey){0};
-    if (lasting == EVICT_SURVEY_ENOUGH)
+    if (lasting == EVICT_SURVEY_ENOUGH) /* the sum stays, so the next write is refused at once */
         return EVICT_NOTHING;
+    s->room.copy_survey = (struct evict_survey){0};
     s->room.copy_excess = excess_of(j) + step;
     return EVICT_ENOUGH;
 }

@@ -9,7 +9,7 @@
 
 #define TURN_NS 1000000
 #define VALUE_SAMPLES 16u
-#define INDEX_BYTES 16u /* of a key, if buckets are two thirds full; eviction may not free them */
+#define INDEX_BYTES 24u /* of a key: measured are 15 to 38; eviction may not free them */
 
 enum counted { NO_KEYS, ALL_KEYS, EXPIRING_KEYS, LASTING_KEYS };
 

@@ -175,14 +175,32 @@ def another_target_refuses_what_does_not_fit(count, size):
         assert count_whole(source) == KEYS
 
 
+def refused_writes_of_a_copy_are_cheap():
+    """Many are under way when the first one is refused. Each must not count all keys again."""
+    with pair("volatile-lru", cluster.SLOTS - 1, 1) as (_, target, own, _):
+        assert target.command("CONFIG", "SET", "maxmemory", 0) == target.command("FLUSHALL") == "OK"
+        for first in range(0, 50 * KEYS, KEYS):
+            words = [w for n in range(first, first + KEYS) for w in ("{%s}%d" % (own, n), "v")]
+            assert target.command("MSET", *words) == "OK"
+        assert target.command("CONFIG", "SET", "maxmemory", used(target) * 3 // 4) == "OK"
+        with target.connect() as c:
+            assert isinstance(c.command("KVSTASH", "FILL", "NOWAIT"), int)
+            before_s = processor_time(target)
+            assert all("OOM" in str(r) for r in c.pipeline([("SET", "b", "v")] * 500))
+        assert processor_time(target) - before_s < 1
+
+
+def processor_time(node):
+    return sum(float(node.info("cpu")[f]) for f in ("used_cpu_user", "used_cpu_sys"))
+
+
 def processor_time_of_writes(node, tag, prefix):
-    before = node.info("cpu")
+    before_s = processor_time(node)
     with node.connect() as c:
         for first in range(0, KEYS, BATCH):
             keys = ("{%s}%s%d" % (tag, prefix, n) for n in range(first, first + BATCH))
             assert c.pipeline([("SET", key, BODY) for key in keys]) == ["OK"] * BATCH
-    after = node.info("cpu")
-    return sum(float(after[f]) - float(before[f]) for f in ("used_cpu_user", "used_cpu_sys"))
+    return processor_time(node) - before_s
 
 
 def expired_keys_of_other_nodes_slow_no_write():
@@ -215,6 +233,7 @@ def main():
     harness.case(another_target_refuses_what_does_not_fit, KEYS, len(BODY))
     harness.case(another_target_refuses_what_does_not_fit, 100, 40 * len(BODY))
     harness.case(another_target_refuses_what_does_not_fit, 60 * KEYS, 1)
+    harness.case(refused_writes_of_a_copy_are_cheap)
     harness.case(expired_keys_of_other_nodes_slow_no_write)
 
 
