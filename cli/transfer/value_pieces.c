@@ -225,10 +225,9 @@ value_pieces_is_large(const struct value_pieces_rules *rules, const struct item 
 }
 
 static bool
-is_known_command(void *arg, int argc, const struct resp_arg *argv)
+is_known_command(const struct value_pieces_rules *rules, int argc, const struct resp_arg *argv)
 {
     static const char *const names[] = {RESTORE_PIECES_COMMANDS};
-    const struct value_pieces_rules *rules = arg;
     for (uint32_t left = rules->missing; left != 0; left &= left - 1) {
         const char *name = names[__builtin_ctz(left)];
         if (strcspn(name, "|") == argv->len && strncasecmp(name, argv->data, argv->len) == 0)
@@ -237,10 +236,27 @@ is_known_command(void *arg, int argc, const struct resp_arg *argv)
     return rules->appends || argc != 5 || !item_word_is(argv, "restore");
 }
 
+struct trial {
+    const struct value_pieces_rules *rules;
+    uint64_t word_max; /* bytes */
+};
+
+static bool
+is_good_piece(void *arg, int argc, const struct resp_arg *argv)
+{
+    const struct trial *t = arg;
+    for (int i = 0; i < argc; i++)
+        if (argv[i].len > t->word_max)
+            return false;
+    return is_known_command(t->rules, argc, argv);
+}
+
+/* A piece has its elements uncompressed, so one of them can be longer than the whole value. */
 bool
 value_pieces_apply(const struct value_pieces_rules *rules, const struct item *item)
 {
-    struct value_pieces_rules copy = *rules;
+    struct trial t = {
+        .rules = rules, .word_max = MAX(item->value.len, rules->large_bytes) + RESTORE_PIECE_BYTES};
     return value_pieces_is_large(rules, item) && string_bytes(item) <= rules->string_max &&
-        value_pieces_make(item, is_known_command, &copy);
+        value_pieces_make(item, is_good_piece, &t);
 }

@@ -21,8 +21,8 @@ struct value_pieces_rules {
 uint64_t value_pieces_unpacked_bytes(const struct item *item);
 /* Is it a key with a large value? */
 bool value_pieces_is_large(const struct value_pieces_rules *rules, const struct item *item);
-/* Is it large and sound, and do the servers know all commands for its pieces? Reads all of a large
- * value. */
+/* Is it large and sound, do the servers know all commands for its pieces, and is none of them much
+ * longer than the whole value? Reads all of a large value. */
 bool value_pieces_apply(const struct value_pieces_rules *rules, const struct item *item);
 /* Gives fn the commands for such a key. The first is EXISTS, which must return 0. False: fn has
  * stopped, or memory is short. */

@@ -255,6 +255,25 @@ def own_backup_fits(limit_mb, value_bytes, options):
         assert server.command("DBSIZE") == keys
 
 
+def make_text(length):
+    words = [random.randbytes(8).hex() for _ in range(100)]
+    return " ".join(random.choices(words, k=length // 17))
+
+
+def long_compressed_elements_are_restored(limit_mb, command):
+    """In pieces, each of the two would be longer than both are in the file."""
+    with Contained(limit_mb * MB) as server:
+        for n in range(2):
+            words = [n] * (command != "RPUSH") + [make_text(limit_mb * MB // 16)]
+            assert server.command(command, "long", *words) > 0
+        server.fill(20000)
+        server.command("DEL", *range(limit_mb * MB // 16 // 20000))  # room for the whole request
+        digest = server.command("DEBUG", "DIGEST")
+        tool("snapshot", server, backup := server.dir + "/backup.rdb")
+        tool("restore", server, backup)
+        assert server.command("DEBUG", "DIGEST") == digest
+
+
 def too_large_a_backup_kills_no_save():
     """Both servers borrow all that they may. Their next save compresses a long string."""
     text = " ".join(random.choices([random.randbytes(4).hex() for _ in range(500)], k=MB))
@@ -307,7 +326,9 @@ def main():
             (sparse_bitmaps_load, 64), (sparse_bitmaps_load, 96),
             (long_fields_kill_no_restore, 256, 13, 0), (long_fields_kill_no_restore, 128, 6, 1),
             (long_strings_load,), (a_backup_keeps_no_stream,),
-            (own_backup_fits, 64, 240000, LOG), (too_large_a_backup_kills_no_save,)):
+            (own_backup_fits, 64, 240000, LOG), (too_large_a_backup_kills_no_save,),
+            (long_compressed_elements_are_restored, 64, "HSET"),
+            (long_compressed_elements_are_restored, 96, "RPUSH")):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 
