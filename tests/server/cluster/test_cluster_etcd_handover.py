@@ -118,6 +118,18 @@ def a_primary_shuts_down_while_its_replica_does(nodes):
     assert "+try-failover" not in primary.read_log()[since:]
 
 
+def a_primary_says_that_it_waits_for_its_replica(nodes):
+    """Beside a frozen replica the log would else be silent for many seconds."""
+    members = with_members(nodes)
+    primary, replica = members[0], next(n for n in nodes if n not in members)
+    assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+    cluster_nodes.follow(replica, primary)
+    cluster_nodes.wait_for_heirs(replica)
+    primary.end()
+    primary.expect_logged("Waiting for replicas before shutting down")
+    primary.stop()
+
+
 def two_nodes_shut_down_and_the_later_one_loses_its_disk(nodes):
     ending = {n.id(): n for n in with_members(nodes)[:2]}
     for node in ending.values():
@@ -156,6 +168,8 @@ def main():
         harness.case(a_primary_shuts_down_with_its_replica, nodes)
     with cluster_nodes.started(NODES, new_node) as nodes:
         harness.case(a_primary_shuts_down_while_its_replica_does, nodes)
+    with cluster_nodes.started(NODES, new_node) as nodes:
+        harness.case(a_primary_says_that_it_waits_for_its_replica, nodes)
     with cluster_nodes.started(3, new_node) as nodes:
         harness.case(no_node_waits_for_one_of_an_earlier_release, nodes)
 
