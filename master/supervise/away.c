@@ -26,9 +26,6 @@ away_may(struct away *a, const struct control_sh *c, enum control_away why, int6
     if (asks && !a->order) {
         a->order = order_give(c, ORDER_AWAY, why);
         a->until_ns = clock_ns() + patience_ms * 1000000;
-        if (why == CONTROL_AWAY_FOLLOWED) /* it begins as in Redis */
-            log_notice("Waiting for replicas before shutting down: one may take over within %.1f s",
-                (double)patience_ms / 1000);
     }
     bool waits = asks && !order_is_done(order_of(c, ORDER_AWAY), a->order, &answer);
     if (waits && clock_ns() < a->until_ns)

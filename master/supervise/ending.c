@@ -58,8 +58,13 @@ static bool
 may_leave(struct ending *e, const struct control_sh *c, unsigned flags)
 {
     bool followed = replica_count(replica_shared(c), REPLICA_IS_ONLINE, 0) > 0;
-    return loading_is_partial(&c->loading) ||
-        away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_s(c, flags) * 800);
+    const bool has_asked = e->away.order != 0;
+    if (loading_is_partial(&c->loading) ||
+        away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_s(c, flags) * 800))
+        return true;
+    if (followed && !has_asked) /* the first words are Redis's */
+        log_notice("Waiting for replicas before shutting down: one may take over within %.1f s", (double)patience_s(c, flags) * 0.8);
+    return false;
 }
 
 /* True: there is nothing to wait for. */
