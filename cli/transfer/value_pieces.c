@@ -1,6 +1,7 @@
 /* value_pieces.c - the choice of pieces, and those of Redis's own types (see value_pieces.h). */
 #include <sys/param.h>
 
+#include "cli/transfer/field_times.h"
 #include "cli/transfer/value_pieces_parts.h"
 #include "lib/base/bytes.h"
 #include "lib/format/rdb_module.h"
@@ -251,12 +252,13 @@ is_good_piece(void *arg, int argc, const struct resp_arg *argv)
     return is_known_command(t->rules, argc, argv);
 }
 
-/* A piece has its elements uncompressed, so one of them can be longer than the whole value. */
+/* A piece has its elements uncompressed, so one of them can be longer than the whole value. A value
+ * with field times is sent uncompressed in either case. */
 bool
 value_pieces_apply(const struct value_pieces_rules *rules, const struct item *item)
 {
-    struct trial t = {
-        .rules = rules, .word_max = MAX(item->value.len, rules->large_bytes) + RESTORE_PIECE_BYTES};
+    const uint64_t whole = MAX(item->value.len, rules->large_bytes) + RESTORE_PIECE_BYTES;
+    struct trial t = {.rules = rules, .word_max = field_times_in(item->form) ? UINT64_MAX : whole};
     return value_pieces_is_large(rules, item) && string_bytes(item) <= rules->string_max &&
         value_pieces_make(item, is_good_piece, &t);
 }

@@ -274,6 +274,16 @@ def long_compressed_elements_are_restored(limit_mb, command):
         assert server.command("DEBUG", "DIGEST") == digest
 
 
+def too_long_a_field_with_a_time_is_refused_first():
+    with harness.Kvstash() as server:
+        assert server.command("HSET", "long", "f", make_text(2 * MB)) == 1
+        assert server.command("HEXPIRE", "long", 3600, "FIELDS", 1, "f") == [1]
+        tool("snapshot", server, backup := server.dir + "/backup.rdb")
+        assert server.command("CONFIG", "SET", "proto-max-bulk-len", MB) == "OK"
+        assert "proto-max-bulk-len" in tool("restore", server, backup, status=1)
+        assert server.command("HLEN", "long") == 1
+
+
 def too_large_a_backup_kills_no_save():
     """Both servers borrow all that they may. Their next save compresses a long string."""
     text = " ".join(random.choices([random.randbytes(4).hex() for _ in range(500)], k=MB))
@@ -328,7 +338,8 @@ def main():
             (long_strings_load,), (a_backup_keeps_no_stream,),
             (own_backup_fits, 64, 240000, LOG), (too_large_a_backup_kills_no_save,),
             (long_compressed_elements_are_restored, 64, "HSET"),
-            (long_compressed_elements_are_restored, 96, "RPUSH")):
+            (long_compressed_elements_are_restored, 96, "RPUSH"),
+            (too_long_a_field_with_a_time_is_refused_first,)):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 
