@@ -15,6 +15,7 @@ STEADY_S = 3  # a primary counts as serving once it has done so for this time
 LATE_S = 10  # at least; a return at the end of a timeout of 5 s would leave the outcome to chance
 NEVER_S = 35  # a server that has not served alone by then waits for the other one
 PAIR_S = 90
+UNNOTICED_S = 5  # by then the sentinels have seen that a primary has a new disk
 FAILURES = {"running": lambda node: None, "region": Node.kill, "log": Node.power_off,
             "snapshot": Node.power_off, "nothing": Node.power_off, "new-disk": Node.lose_disk}
 BATCHES = (SAVED, REPLICATED, LAST, ALONE)
@@ -130,6 +131,11 @@ class Play:
         if self.case.first == "both":  # a late server would make it another case
             require("both answer", lambda: all(node.replication() for node in self.pair))
             assert time.monotonic() - self.failed < AT_ONCE_S, "a server was late: lower --jobs"
+        if self.case.matches("sentinels/new-disk/*/both"):
+            # Each version serves empty data for about a second (docs/high-availability.md), and
+            # chance decides whether the client asks just then.
+            self.watch([self.primary], UNNOTICED_S, lambda: False)
+            self.ages.clear()
         return self.watch(self.pair, PAIR_S, is_pair)[0]
 
 

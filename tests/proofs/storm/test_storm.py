@@ -2,6 +2,7 @@
 """A short run of scripts/storm: a disk forgets, a killed run leaves nothing behind, this build
 passes the cases in which 0.9.0 serves old data, and each shape lives through a drawn round."""
 import glob
+import json
 import os
 import pathlib
 import shutil
@@ -82,6 +83,14 @@ def this_build_serves_the_newest_data(logs):
     storm(0, logs, "table", *OLDER_IN_0_9_0)
 
 
+def a_primary_with_a_new_disk_soon_stops_serving(logs):
+    case = "sentinels/new-disk/running/both"
+    storm(0, logs, "table", case)
+    for lineup, oldest in ("build", 2), ("redis", 0):
+        result = json.loads(pathlib.Path(logs, case, lineup, "result.json").read_text())
+        assert result["oldest"] == oldest, (lineup, result)
+
+
 def each_shape_lives_through_a_round(logs):
     storm(0, logs, "all", str(seeds.SEED), "--rounds", "1")
 
@@ -103,8 +112,9 @@ def main():
         raise harness.Skip(obstacle)
     logs = tempfile.mkdtemp(prefix="kvstash-storm-")
     for case in (a_disk_forgets, an_interrupted_run_leaves_nothing,
-                 this_build_serves_the_newest_data, each_shape_lives_through_a_round,
-                 each_cell_of_the_manual_holds, the_table_finds_the_faults_of_0_9_0):
+                 this_build_serves_the_newest_data, a_primary_with_a_new_disk_soon_stops_serving,
+                 each_shape_lives_through_a_round, each_cell_of_the_manual_holds,
+                 the_table_finds_the_faults_of_0_9_0):
         if case.__name__ in sys.argv or not sys.argv[1:]:
             harness.case(case, logs)
     shutil.rmtree(logs)
