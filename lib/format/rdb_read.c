@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #include "lib/base/xassert.h"
@@ -80,14 +81,25 @@ map_zeros(size_t n)
     return bytes;
 }
 
-bool
-rdb_scratch_zeros(struct rdb_read *r, struct rdb_scratch *s, size_t n)
+/* Only a mapping begins with zeros. */
+static bool
+renew_scratch(struct rdb_read *r, struct rdb_scratch *s, size_t n)
 {
     rdb_scratch_free(s);
-    s->bytes = n >= RDB_SCRATCH_MAPPED_BYTES ? map_zeros(n) : calloc(1, n);
+    s->bytes = n >= RDB_SCRATCH_MAPPED_BYTES ? map_zeros(n) : malloc(n);
     if (!s->bytes)
         return rdb_read_fail(r, rdb_no_memory);
     s->room = n;
+    return true;
+}
+
+bool
+rdb_scratch_zeros(struct rdb_read *r, struct rdb_scratch *s, size_t n)
+{
+    if (!renew_scratch(r, s, n))
+        return false;
+    if (n < RDB_SCRATCH_MAPPED_BYTES)
+        memset(s->bytes, 0, n);
     return true;
 }
 
@@ -109,7 +121,7 @@ read_compressed(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *sc
     if (packed == 0 || len == 0 || len / LZF_EXPANSION_MAX > packed)
         return rdb_read_fail_at(r, at, "a compressed string declares an impossible length");
     rdb_scratch_trim(scratch);
-    if (len > scratch->room && !rdb_scratch_zeros(r, scratch, len))
+    if (len > scratch->room && !renew_scratch(r, scratch, len))
         return false;
     const bool is_zeroed = len >= RDB_SCRATCH_MAPPED_BYTES;
     if (!rdb_lzf_read(r->bytes + r->at, packed, (uint8_t *)scratch->bytes, len, is_zeroed))
