@@ -34,6 +34,7 @@ class Play:
         self.shape, self.case = shape, case
         self.confirmed, self.served, self.ages = [], [], []
         self.failed = None  # when
+        self.unjudged = None  # the node whose ages do not count just now
         if case.first == "both":
             shape.timeout_ms = 1000 * AT_ONCE_S
         shape.form_pair(*(["appendonly yes"] * (has == "log") for has in case.holdings))
@@ -89,8 +90,10 @@ class Play:
                                            ("SET", TAG + "probe", 1))
             if reply == "OK" and all(isinstance(count, int) for count in counts):
                 self.served = [batch for batch, count in zip(BATCHES, counts) if count == KEYS]
-                self.ages.append(min(set(BATCHES) - set(self.served) | {ALONE}) - 1)
-                return node, self.ages[-1]
+                age = min(set(BATCHES) - set(self.served) | {ALONE}) - 1
+                if node is not self.unjudged:
+                    self.ages.append(age)
+                return node, age
         return None
 
     def watch(self, nodes, seconds, condition=lambda: True):
@@ -134,8 +137,9 @@ class Play:
         if self.case.matches("sentinels/new-disk/*/both"):
             # Each version serves empty data for about a second (docs/high-availability.md), and
             # chance decides whether the client asks just then.
-            self.watch([self.primary], UNNOTICED_S, lambda: False)
-            self.ages.clear()
+            self.unjudged = self.primary
+            self.watch(self.pair, UNNOTICED_S, lambda: False)
+            self.unjudged = None
         return self.watch(self.pair, PAIR_S, is_pair)[0]
 
 
