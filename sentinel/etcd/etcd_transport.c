@@ -21,6 +21,7 @@
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/front/users.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
 #include "sentinel/need.h"
@@ -30,6 +31,7 @@
 #define RENEW_MS 10000      /* between DNS lookups, and between attempts to listen */
 #define WARN_AFTER_MS 10000 /* delays the warning, so that a restart causes none */
 #define URL_MAX 320         /* as in etcd_process.h */
+#define CALLERS_MAX 8u      /* each one has two sockets, and any client may claim to be one */
 
 struct transport_member {
     struct transport_member *next;
@@ -39,7 +41,8 @@ struct transport_member {
     int64_t renewed_ms, tried_ms;
     int64_t failed_ms; /* since when no attempt to reach it has succeeded; 0: the last one has */
     bool listens, troubled;
-    int port; /* of the local etcd, when the route was set */
+    bool is_caller; /* known only because its etcd has connected (add_caller) */
+    int port;       /* of the local etcd, when the route was set */
 };
 
 struct transport {
@@ -123,6 +126,13 @@ listen_for(struct sentinel *s, struct transport_member *w)
 
 /* ---- members --------------------------------------------------------------------------------- */
 
+/* An ID becomes the name of a file. */
+static bool
+is_id(const char *text)
+{
+    return strlen(text) == SENTINEL_ID && strspn(text, "0123456789abcdef") == SENTINEL_ID;
+}
+
 static struct transport_member *
 find_or_add(struct sentinel *s, const char *id)
 {
@@ -155,10 +165,32 @@ void
 transport_add(struct sentinel *s, const char *id, const char *url)
 {
     struct transport_member *w = find_or_add(s, id);
+    w->is_caller = false;
     if (!open_dir(s) || strcmp(w->url, url) == 0)
         return;
     snprintf(w->url, sizeof w->url, "%s", url);
     route(s, w);
+}
+
+/* The etcd of that sentinel has connected to the local one, which answers over a connection of its
+ * own. If it joined while this sentinel was away, only the record in etcd names it. But etcd may
+ * have no majority until these two members reach each other. */
+static void
+add_caller(struct sentinel *s, const char *id)
+{
+    unsigned callers = 0;
+    for (const struct transport_member *w = transport_of(s)->first; w; w = w->next)
+        callers += w->is_caller;
+    if (etcd_of(s)->member && !consensus_is_fresh(s) && !find(s, id) && is_id(id) &&
+        callers < CALLERS_MAX)
+        find_or_add(s, id)->is_caller = true;
+}
+
+/* A caller keeps its route until etcd answers, and the record says whether it is a member. */
+static bool
+needs_route(const struct sentinel *s, const struct transport_member *w)
+{
+    return (w->is_caller && !consensus_is_fresh(s)) || etcd_members_need_route(s, w->id);
 }
 
 static void
@@ -188,7 +220,8 @@ transport_count_unreachable(
     unsigned lost = 0;
     *others = 0;
     for (const struct transport_member *w = all ? all->first : NULL; w; w = w->next) {
-        if (strcmp(w->id, s->id) == 0 || (w->failed_ms && clock_ms() - w->failed_ms > most_ms))
+        if (strcmp(w->id, s->id) == 0 || w->is_caller ||
+            (w->failed_ms && clock_ms() - w->failed_ms > most_ms))
             continue;
         ++*others;
         lost += w->failed_ms && w->failed_ms < before_ms;
@@ -312,7 +345,7 @@ transport_turn(struct sentinel *s)
         x->sentinel_pass ? x->sentinel_user : NULL,
         x->sentinel_pass ? x->sentinel_pass : x->requirepass, x->source);
     for (struct transport_member **place = &all->first, *w; (w = *place);) {
-        if (!etcd_members_need_route(s, w->id)) {
+        if (!needs_route(s, w)) {
             drop(s, place);
             continue;
         }
@@ -372,8 +405,8 @@ transport_decode(struct sentinel *s, const char *text)
     char id[SENTINEL_ID + 1], url[URL_MAX], host[ENDPOINT_HOST];
     int port, n;
     for (; sscanf(text, "%40s %319s %253s %d %n", id, url, host, &port, &n) == 4; text += n) {
-        if (strlen(id) != SENTINEL_ID || strspn(id, "0123456789abcdef") != SENTINEL_ID)
-            continue; /* it becomes the name of a file */
+        if (!is_id(id))
+            continue;
         transport_add(s, id, url);
         transport_set_address(s, id, host, port);
     }
@@ -477,6 +510,8 @@ cmd_relay(struct client *c, const struct request *q)
             &c->out, "NOPERM this user has no permissions to access etcd (needs +sentinel|engine)");
         return;
     }
+    if (kind == RELAY_PEER)
+        add_caller(s, q->argv[4]);
     transport_set_address(s, q->argv[4], q->argv[5], atoi(q->argv[6]));
     struct relay_client *g = need(sizeof *g);
     if (transport_of(s)->relays && connect_local(s, kind, &g->process)) {

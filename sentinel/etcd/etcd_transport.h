@@ -11,6 +11,8 @@
  * and forward the bytes to the port of sentinel ID at its current address. So etcd shares the
  * sentinels' host names, NAT, address changes, logins and TLS.
  *
+ * While etcd is silent, a sentinel also opens sockets for an unknown member that connects to it.
+ *
  * A member keeps the URL that users and earlier versions know (https://HOST:PORT), but requests to
  * it go over its socket. They go to the URL itself only if its sentinel is of an earlier version,
  * without relays.
