@@ -149,6 +149,18 @@ def the_storm_judge_finds_losses():
     assert storm_kinds("old", [copied], (), power, kept=b"new") == ["LOST"]
 
 
+def a_replica_that_lost_power_may_replace_only_a_silent_primary():
+    copied, power = storm_judge.Write("lost", False, 100, "p", 2, ()), [(101, "power")]
+    early, late = (storm_judge.Write("new", False, sent, "r", 1, ()) for sent in (103, 110))
+    assert storm_kinds("old new", [copied, late], (), power, kept=b"lost") == []
+    assert storm_kinds("old new", [copied, late], (), power) == ["DESTROYED", "LOST"]
+    assert storm_kinds("old new", [copied, late], kept=b"lost") == ["LOST"]
+    assert storm_kinds("old new", [copied, early], (), power, kept=b"lost") == ["LOST"]
+    for promise in {"votes": True}, {"in_sync": True}:
+        assert storm_kinds("old new", [copied, late], (), power, kept=b"lost",
+                           **promise) == ["LOST"]
+
+
 def the_storm_judge_finds_a_stale_successor():
     for seconds, down, expected in (9, ("r",), ["STALE"]), (3, ("r",), []), (9, (), []):
         writes = [storm_judge.Write("w%d" % n, False, n, "p", 1, down) for n in (0, seconds)]
@@ -183,6 +195,7 @@ def main():
                  the_table_judge_finds_losses, the_table_judge_finds_waits,
                  mixed_nodes_may_have_only_the_faults_of_the_release, the_manual_has_each_reason,
                  the_grid_puts_each_case_in_its_place, the_storm_judge_finds_losses,
+                 a_replica_that_lost_power_may_replace_only_a_silent_primary,
                  the_storm_judge_finds_a_stale_successor, the_judges_hold_in_sync_to_its_promise,
                  each_cell_of_the_manual_can_fail):
         harness.case(case)

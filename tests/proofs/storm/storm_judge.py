@@ -7,6 +7,7 @@ import time
 from typing import NamedTuple
 
 STALE_S = 5  # a server that was down for less may still count as linked
+SILENT_S = 4  # a primary is down 5 s after its last PING, which may be a second old
 SYNCED_S = 30  # a replica that does not vote confirms a write before its disk has it
 
 
@@ -79,11 +80,19 @@ def faults(history, items, facts):
     def primary_had(write):
         return not may_forget(facts, write.primary, write)
 
+    def has_forgetful_successor(write):
+        """Did the primary fall silent, and a server take over that may have forgotten the write?"""
+        later = [w for w in history.writes if w.sent >= write.sent]
+        last, first = next(((a, b) for a, b in zip(later, later[1:])
+                            if b.primary != write.primary), (None, None))
+        return (first and first.sent - last.sent > SILENT_S
+                and may_forget(facts, first.primary, write))
+
     def is_set_aside(write):
-        """Without votes, a primary that has forgotten writes may lead while its replicas are
-        away, as in Redis. They then keep their data in a file."""
-        return (not facts.votes and not facts.in_sync and not primary_had(write) and facts.kept
-                and is_kept(write))
+        """Without votes, a server that has forgotten writes may lead while those that have them
+        are away, as in Redis. They then keep their data in a file."""
+        return (not facts.votes and not facts.in_sync and facts.kept and is_kept(write)
+                and (not primary_had(write) or has_forgetful_successor(write)))
 
     def successor(write):
         return next((w.primary for w in history.writes
