@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log/log.h"
 #include "sentinel/groups/consensus.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/event.h"
@@ -203,6 +204,26 @@ correct_server(struct member *m, enum misconfig how)
         event_member(LOG_LEVEL_NOTICE, "+fix-slave-config", m);
 }
 
+/* A former primary on a new disk serves empty data, and its new sentinel names it until that has
+ * found the others. Nobody corrects it while the real primary is silent, so the clients of those
+ * seconds would write to it until a failover has ended. Each sentinel disconnects them once. */
+static void
+disconnect_misled_clients(struct member *m)
+{
+    const struct group *g = m->group;
+    const struct member *primary = g->primary;
+    bool is_silent = primary->down || primary->waits_ms || !member_is_connected(primary);
+    if (!is_silent || !g->record.leases || g->sentinel->node || m->reported != ROLE_PRIMARY ||
+        !m->state.at_ms || m->state.managed || m->state.token || m->has_lost_clients ||
+        !member_is_verified(m) || is_itself(m, &primary->at))
+        return;
+    log_warning("%s acts as a primary, but the primary of %s is %s: disconnecting its clients, so "
+                "that they look the primary up again",
+        m->name, g->name, primary->name);
+    m->has_lost_clients = true;
+    watch_disconnect_clients(m);
+}
+
 /* A pending check of the record in etcd. The group or the server may be gone when the reply
  * arrives. */
 struct record_check {
@@ -236,6 +257,7 @@ reconf_check(struct member *m)
     struct store *store = etcd_store(g->sentinel);
     char key[sizeof GROUP_KEY + GROUP_NAME_MAX];
     m->has_followed |= g->record.revision && reconf_replicates(m, &g->record.primary);
+    disconnect_misled_clients(m);
     if (g->checks_record || !store || find_misconfig(m) == MISCONFIG_NONE)
         return;
     struct record_check *d = need(sizeof *d);

@@ -2,11 +2,13 @@
 """A replica returns after a failover, and its configuration still names the former primary.
 
 Sentinels correct that within seconds. Most other tests have a short failover-timeout, which would
-hide a wait for it.
+hide a wait for it. The former primary itself may return too, on a new disk.
 """
 import contextlib
 import os
+import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -65,10 +67,41 @@ def it_has_missed_the_failover():
         harness.wait_for("the correction", lambda: follows(replica, second))
 
 
+def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
+    """No failover can end, because the only replica has priority 0."""
+    def is_closed():
+        try:
+            return client.command("SET", "lost", 1) != "OK"
+        except (OSError, EOFError):
+            return True
+
+    with group() as (sentinel, first, second, replica):
+        fail_over(sentinel, second, first, replica)
+        first.kill()
+        first.forget()
+        os.unlink(first.dir + "/kvstash.token")
+        second.freeze(signal_)
+        harness.wait_for("its loss", lambda: sentinel.log().count("+sdown master"))
+        for _ in range(2):  # each process of it
+            sentinel.process.send_signal(signal.SIGSTOP)
+            first.start()
+            with first.connect() as client:
+                assert client.command("GET", "k") is None and not is_closed()
+                sentinel.process.send_signal(signal.SIGCONT)
+                harness.wait_for("the client is disconnected", is_closed)
+            with first.connect() as client:  # an operator
+                time.sleep(3)
+                assert not is_closed()
+            first.kill()
+            first.forget()
+
+
 def main():
     harness.case(it_restarts, False)
     harness.case(it_restarts, True)
     harness.case(it_has_missed_the_failover)
+    for signal_ in signal.SIGKILL, signal.SIGSTOP:
+        harness.case(it_returns_on_a_new_disk_while_the_primary_is_down, signal_)
 
 
 harness.run(main)
