@@ -150,15 +150,22 @@ def the_storm_judge_finds_losses():
 
 
 def a_replica_that_lost_power_may_replace_only_a_silent_primary():
-    copied, power = storm_judge.Write("lost", False, 100, "p", 2, ()), [(101, "power")]
-    early, late = (storm_judge.Write("new", False, sent, "r", 1, ()) for sent in (103, 110))
-    assert storm_kinds("old new", [copied, late], (), power, kept=b"lost") == []
-    assert storm_kinds("old new", [copied, late], (), power) == ["DESTROYED", "LOST"]
-    assert storm_kinds("old new", [copied, late], kept=b"lost") == ["LOST"]
-    assert storm_kinds("old new", [copied, early], (), power, kept=b"lost") == ["LOST"]
-    for promise in {"votes": True}, {"in_sync": True}:
-        assert storm_kinds("old new", [copied, late], (), power, kept=b"lost",
-                           **promise) == ["LOST"]
+    def is_lost(first, r=((101, "power"),), third=((101, "disk"),), before=(), **changes):
+        writes = [storm_judge.Write("lost", False, 100, "p", 3, ()), *before, first]
+        history = storm_judge.History({"old"}, writes, set(), [["p", "r", "third"]])
+        facts = storm_judge.Facts(False, False, False, {"p": (), "r": r, "third": third}, b"lost",
+                                  promotes_after_power_cut=True)._replace(**changes)
+        return "LOST" in storm_judge.faults(history, ["old", "new"], facts)
+
+    late = storm_judge.Write("new", False, 110, "r", 1, ())
+    assert not is_lost(late) and not is_lost(late._replace(down=("third",)), third=())
+    assert not is_lost(late, before=[storm_judge.Write("empty", False, 108, "third", 1, ())])
+    assert is_lost(late._replace(sent=103)) and is_lost(late, third=())
+    for losses in (), [(150, "power")], [(101, "disk")]:
+        assert is_lost(late, r=losses), losses
+    for change in ({"kept": b""}, {"votes": True}, {"in_sync": True},
+                   {"promotes_after_power_cut": False}):
+        assert is_lost(late, **change), change
 
 
 def the_storm_judge_finds_a_stale_successor():

@@ -36,6 +36,7 @@ class Facts(NamedTuple):
     losses: dict  # {server: [(time, "power" or "disk")]}
     kept: bytes  # the contents of all kept files
     in_sync: bool = False  # all servers have write-quorum in-sync
+    promotes_after_power_cut: bool = False  # sentinels without write-quorum do not wait then
 
 
 def may_forget(facts, server, write):
@@ -61,6 +62,24 @@ def is_promised(facts, shards, write):
     return facts.is_planned or all(map(keeps, shards))
 
 
+def has_forgetful_successor(history, facts, write):
+    """Did the primary fall silent, and a replica take over that had lost its power, because no
+    server with the write was there? Writes to a server on a new disk are no takeover."""
+    def lost(server, what, before):
+        return any(write.sent < when < before and kind == what
+                   for when, kind in facts.losses[server])
+
+    later = [w for w in history.writes
+             if w.sent >= write.sent and not lost(w.primary, "disk", w.sent)]
+    last, first = next(((a, b) for a, b in zip(later, later[1:]) if b.primary != write.primary),
+                       (None, None))
+    if not facts.promotes_after_power_cut or not first or first.sent - last.sent <= SILENT_S:
+        return False
+    others = [server for shard in history.shards for server in shard if server != write.primary]
+    return (lost(first.primary, "power", first.sent) and may_forget(facts, first.primary, write)
+            and all(server in first.down or may_forget(facts, server, write) for server in others))
+
+
 def undone(history, items):
     have = set(items)
     return [write for write in history.writes if (write.item in have) == write.deletes]
@@ -80,19 +99,11 @@ def faults(history, items, facts):
     def primary_had(write):
         return not may_forget(facts, write.primary, write)
 
-    def has_forgetful_successor(write):
-        """Did the primary fall silent, and a server take over that may have forgotten the write?"""
-        later = [w for w in history.writes if w.sent >= write.sent]
-        last, first = next(((a, b) for a, b in zip(later, later[1:])
-                            if b.primary != write.primary), (None, None))
-        return (first and first.sent - last.sent > SILENT_S
-                and may_forget(facts, first.primary, write))
-
     def is_set_aside(write):
         """Without votes, a server that has forgotten writes may lead while those that have them
         are away, as in Redis. They then keep their data in a file."""
         return (not facts.votes and not facts.in_sync and facts.kept and is_kept(write)
-                and (not primary_had(write) or has_forgetful_successor(write)))
+                and (not primary_had(write) or has_forgetful_successor(history, facts, write)))
 
     def successor(write):
         return next((w.primary for w in history.writes

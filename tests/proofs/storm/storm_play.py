@@ -137,7 +137,9 @@ class Round:
             syncs_always=all(n.setting("appendonly") == "yes"
                              and n.setting("appendfsync") == "always" for n in servers),
             losses={n.name: n.losses for n in servers},
-            kept=b"".join(self.shape.kept_files().values()), in_sync=self.shape.is_in_sync())
+            kept=b"".join(self.shape.kept_files().values()), in_sync=self.shape.is_in_sync(),
+            promotes_after_power_cut=self.job["shape"] == "sentinels" and all(
+                n.setting("write-quorum") in (None, "1") for n in servers))
         self.undone += len(storm_judge.undone(writer.history, agreed[0]))
         return storm_judge.faults(writer.history, agreed[0], facts)
 
