@@ -209,7 +209,8 @@ drop(struct sentinel *s, struct transport_member **place)
 bool
 transport_is_known(const struct sentinel *s, const char *id)
 {
-    return find(s, id) != NULL;
+    const struct transport_member *w = find(s, id);
+    return w && !w->is_caller;
 }
 
 unsigned

@@ -20,6 +20,7 @@
 
 #define EVENT_INTERVAL_MS 5000
 #define ANSWER_MS 1000 /* a slower reply from etcd is stale */
+#define SILENT_MS 500  /* a primary that has not answered PING for this long may be down */
 #define LATE_MS 5000   /* after this long, any sentinel corrects a server */
 
 /* Is the primary this same server, at another address? */
@@ -205,14 +206,15 @@ correct_server(struct member *m, enum misconfig how)
 }
 
 /* A former primary on a new disk serves empty data, and its new sentinel names it until that has
- * found the others. Nobody corrects it while the real primary is silent, so the clients of those
+ * read etcd. Nobody corrects it while the real primary is silent, so the clients of those
  * seconds would write to it until a failover has ended. Each sentinel disconnects them once. */
 static void
 disconnect_misled_clients(struct member *m)
 {
     const struct group *g = m->group;
     const struct member *primary = g->primary;
-    bool is_silent = primary->down || primary->waits_ms || !member_is_connected(primary);
+    bool is_silent = primary->down || !member_is_connected(primary) ||
+        (primary->waits_ms && clock_ms() - primary->waits_ms > SILENT_MS);
     if (!is_silent || !g->record.leases || g->sentinel->node || m->reported != ROLE_PRIMARY ||
         !m->state.at_ms || m->state.managed || m->state.token || m->has_lost_clients ||
         !member_is_verified(m) || is_itself(m, &primary->at))

@@ -71,7 +71,8 @@ def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
     """No failover can end, because the only replica has priority 0."""
     def is_closed():
         try:
-            return client.command("SET", "lost", 1) != "OK"
+            assert client.command("SET", "lost", 1) == "OK"
+            return False
         except (OSError, EOFError):
             return True
 
@@ -82,7 +83,7 @@ def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
         os.unlink(first.dir + "/kvstash.token")
         second.freeze(signal_)
         harness.wait_for("its loss", lambda: sentinel.log().count("+sdown master"))
-        for _ in range(2):  # each process of it
+        for has_new_sentinel in False, True:
             sentinel.process.send_signal(signal.SIGSTOP)
             first.start()
             with first.connect() as client:
@@ -92,6 +93,10 @@ def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
             with first.connect() as client:  # an operator
                 time.sleep(3)
                 assert not is_closed()
+                if has_new_sentinel:  # it names the former primary, and so misleads more clients
+                    with contextlib.ExitStack() as stack:
+                        stack.callback(Sentinel(first, own=True).end)
+                        harness.wait_for("the new sentinel disconnects it", is_closed)
             first.kill()
             first.forget()
 
