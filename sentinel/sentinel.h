@@ -125,10 +125,10 @@ struct member {
     int64_t reported_ms;               /* since when */
     char upstream_host[ENDPOINT_HOST]; /* the server that it replicates; "": unknown */
     int upstream_port;
-    int64_t upstream_ms;   /* since when */
-    bool has_followed;     /* it has replicated a primary of the group since it was last away */
-    int64_t corrected_ms;  /* the last event about its misconfiguration */
-    bool has_lost_clients; /* this sentinel has disconnected the clients of its current process */
+    int64_t upstream_ms;  /* since when */
+    bool has_followed;    /* it has replicated a primary of the group since it was last away */
+    int64_t corrected_ms; /* the last event about its misconfiguration */
+    bool was_named;       /* this sentinel has sent clients to its current process */
     bool link_up;
     int64_t link_down_ms; /* a duration */
     int priority;

@@ -206,8 +206,9 @@ correct_server(struct member *m, enum misconfig how)
 }
 
 /* A former primary on a new disk serves empty data, and its new sentinel names it until that has
- * read etcd. Nobody corrects it while the real primary is silent, so the clients of those
- * seconds would write to it until a failover has ended. Each sentinel disconnects them once. */
+ * read etcd. Nobody corrects it while the real primary is silent, so the clients of those seconds
+ * would write to it until a failover has ended. Only that sentinel disconnects them, once: other
+ * clients know this server's address, as an operator who restores a backup there does. */
 static void
 disconnect_misled_clients(struct member *m)
 {
@@ -216,13 +217,13 @@ disconnect_misled_clients(struct member *m)
     bool is_silent = primary->down || !member_is_connected(primary) ||
         (primary->waits_ms && clock_ms() - primary->waits_ms > SILENT_MS);
     if (!is_silent || !g->record.leases || g->sentinel->node || m->reported != ROLE_PRIMARY ||
-        !m->state.at_ms || m->state.managed || m->state.token || m->has_lost_clients ||
+        !m->state.at_ms || m->state.managed || m->state.token || !m->was_named ||
         !member_is_verified(m) || is_itself(m, &primary->at))
         return;
     log_warning("%s acts as a primary, but the primary of %s is %s: disconnecting its clients, so "
                 "that they look the primary up again",
         m->name, g->name, primary->name);
-    m->has_lost_clients = true;
+    m->was_named = false;
     watch_disconnect_clients(m);
 }
 

@@ -271,7 +271,7 @@ take_run_id(struct member *m, const char *id, size_t n)
     if (m->run_id[0] && memcmp(m->run_id, id, n) != 0) {
         event_member(LOG_LEVEL_NOTICE, "+reboot", m);
         m->alias = (struct endpoint){0};
-        m->has_followed = m->has_lost_clients = false;
+        m->has_followed = m->was_named = false;
         if (m->role == ROLE_PRIMARY && m->group->reboot_after_ms)
             m->reboot_ms = clock_ms();
     }

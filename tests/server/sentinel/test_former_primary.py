@@ -83,22 +83,19 @@ def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
         os.unlink(first.dir + "/kvstash.token")
         second.freeze(signal_)
         harness.wait_for("its loss", lambda: sentinel.log().count("+sdown master"))
-        for has_new_sentinel in False, True:
-            sentinel.process.send_signal(signal.SIGSTOP)
-            first.start()
-            with first.connect() as client:
-                assert client.command("GET", "k") is None and not is_closed()
-                sentinel.process.send_signal(signal.SIGCONT)
-                harness.wait_for("the client is disconnected", is_closed)
-            with first.connect() as client:  # an operator
-                time.sleep(3)
-                assert not is_closed()
-                if has_new_sentinel:  # it names the former primary, and so misleads more clients
-                    with contextlib.ExitStack() as stack:
-                        stack.callback(Sentinel(first, own=True).end)
-                        harness.wait_for("the new sentinel disconnects it", is_closed)
-            first.kill()
-            first.forget()
+        begun = len(sentinel.log())
+        first.start()
+        with first.connect() as client:  # an operator, whom no sentinel has sent there
+            assert client.command("GET", "k") is None
+            harness.wait_for("its return", lambda: "+reboot" in sentinel.log()[begun:])
+            time.sleep(3)
+            assert not is_closed()
+            with contextlib.ExitStack() as stack:
+                stack.callback(Sentinel(first, own=True).end)
+                harness.wait_for("the new sentinel disconnects its clients", is_closed)
+                with first.connect() as client:
+                    time.sleep(3)
+                    assert not is_closed()
 
 
 def main():
