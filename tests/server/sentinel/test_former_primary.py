@@ -68,7 +68,6 @@ def it_has_missed_the_failover():
 
 
 def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
-    """No failover can end, because the only replica has priority 0."""
     def is_closed():
         try:
             assert client.command("SET", "lost", 1) == "OK"
@@ -91,7 +90,9 @@ def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
             time.sleep(3)
             assert not is_closed()
             with contextlib.ExitStack() as stack:
-                stack.callback(Sentinel(first, own=True).end)
+                # With its vote a failover would begin, which closes the connections too.
+                patient = [f"sentinel down-after-milliseconds {NAME} 1000000"]
+                stack.callback(Sentinel(first, own=True, more=patient).end)
                 harness.wait_for("the new sentinel disconnects its clients", is_closed)
                 with first.connect() as client:
                     time.sleep(3)
