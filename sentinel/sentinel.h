@@ -128,7 +128,7 @@ struct member {
     int64_t upstream_ms;  /* since when */
     bool has_followed;    /* it has replicated a primary of the group since it was last away */
     int64_t corrected_ms; /* the last event about its misconfiguration */
-    bool was_named;       /* this sentinel has sent clients to its current process */
+    bool was_named;       /* as primary, in this run of it; cleared when its clients are closed */
     bool link_up;
     int64_t link_down_ms; /* a duration */
     int priority;

@@ -30,7 +30,7 @@ bool reconf_replicas(struct group *g);
 /* Updates a replica's progress in that step from its new INFO. */
 void reconf_track_progress(struct member *m);
 /* Corrects a replica if its new INFO shows that it is misconfigured. If it acts as a primary while
- * the real one is silent, this only disconnects the clients that this sentinel may have sent it. */
+ * the real one is silent, this only disconnects its clients, once, if this sentinel named it. */
 void reconf_check(struct member *m);
 
 #endif

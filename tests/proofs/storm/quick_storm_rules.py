@@ -161,6 +161,8 @@ def a_replica_that_lost_power_may_replace_only_a_silent_primary():
     assert not is_lost(late) and not is_lost(late._replace(down=("third",)), third=())
     assert not is_lost(late, before=[storm_judge.Write("empty", False, 108, "third", 1, ())])
     assert is_lost(late._replace(sent=103)) and is_lost(late, third=())
+    assert is_lost(late, third=[(150, "power")])
+    assert is_lost(late, before=[storm_judge.Write("copied", False, 108, "third", 3, ())])
     for losses in (), [(150, "power")], [(101, "disk")]:
         assert is_lost(late, r=losses), losses
     for change in ({"kept": b""}, {"votes": True}, {"in_sync": True},

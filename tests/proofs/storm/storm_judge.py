@@ -70,14 +70,16 @@ def has_forgetful_successor(history, facts, write):
                    for when, kind in facts.losses[server])
 
     later = [w for w in history.writes
-             if w.sent >= write.sent and not lost(w.primary, "disk", w.sent)]
+             if w.sent >= write.sent and not (w.copies == 1 and lost(w.primary, "disk", w.sent))]
     last, first = next(((a, b) for a, b in zip(later, later[1:]) if b.primary != write.primary),
                        (None, None))
     if not facts.promotes_after_power_cut or not first or first.sent - last.sent <= SILENT_S:
         return False
     others = [server for shard in history.shards for server in shard if server != write.primary]
-    return (lost(first.primary, "power", first.sent) and may_forget(facts, first.primary, write)
-            and all(server in first.down or may_forget(facts, server, write) for server in others))
+    then = facts._replace(losses={server: [loss for loss in losses if loss[0] < first.sent]
+                                  for server, losses in facts.losses.items()})
+    return (lost(first.primary, "power", first.sent) and may_forget(then, first.primary, write)
+            and all(server in first.down or may_forget(then, server, write) for server in others))
 
 
 def undone(history, items):

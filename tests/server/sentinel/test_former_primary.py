@@ -92,11 +92,13 @@ def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
             with contextlib.ExitStack() as stack:
                 # With its vote a failover would begin, which closes the connections too.
                 patient = [f"sentinel down-after-milliseconds {NAME} 1000000"]
-                stack.callback(Sentinel(first, own=True, more=patient).end)
+                new = Sentinel(first, own=True, more=patient)
+                stack.callback(new.end)
                 harness.wait_for("the new sentinel disconnects its clients", is_closed)
                 with first.connect() as client:
                     time.sleep(3)
                     assert not is_closed()
+                assert new.log().count("disconnecting its clients") == 1
 
 
 def main():
