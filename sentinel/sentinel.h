@@ -16,6 +16,7 @@
 #include <openssl/ssl.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "lib/topology/eligibility.h"
 #include "lib/topology/group_id.h"
@@ -31,6 +32,14 @@
 #define FAILOVER_RESULT_TEXT 512  /* why a failover failed (failover_result.h) */
 #define FAILOVER_HISTORY_KEPT 10u /* failovers per group */
 #define HELLO_CHANNEL "__sentinel__:hello"
+
+/* Is the text a sentinel's ID: 40 hexadecimal digits in lower case? It may be NULL. An ID can be
+ * the name of a file. */
+static inline bool
+is_sentinel_id(const char *text)
+{
+    return text && strlen(text) == SENTINEL_ID && strspn(text, "0123456789abcdef") == SENTINEL_ID;
+}
 
 struct group;
 struct peer;
@@ -128,7 +137,7 @@ struct member {
     int64_t upstream_ms;  /* since when */
     bool has_followed;    /* it has replicated a primary of the group since it was last away */
     int64_t corrected_ms; /* the last event about its misconfiguration */
-    bool was_named;       /* as primary, in this run of it; cleared when its clients are closed */
+    bool was_named;       /* this sentinel sent clients to it as primary; they may be there */
     bool link_up;
     int64_t link_down_ms; /* a duration */
     int priority;

@@ -126,13 +126,6 @@ listen_for(struct sentinel *s, struct transport_member *w)
 
 /* ---- members --------------------------------------------------------------------------------- */
 
-/* An ID becomes the name of a file. */
-static bool
-is_id(const char *text)
-{
-    return strlen(text) == SENTINEL_ID && strspn(text, "0123456789abcdef") == SENTINEL_ID;
-}
-
 static struct transport_member *
 find_or_add(struct sentinel *s, const char *id)
 {
@@ -181,7 +174,7 @@ add_caller(struct sentinel *s, const char *id)
     unsigned callers = 0;
     for (const struct transport_member *w = transport_of(s)->first; w; w = w->next)
         callers += w->is_caller;
-    if (etcd_of(s)->member && !consensus_is_fresh(s) && !find(s, id) && is_id(id) &&
+    if (etcd_of(s)->member && !consensus_is_fresh(s) && !find(s, id) && is_sentinel_id(id) &&
         callers < CALLERS_MAX)
         find_or_add(s, id)->is_caller = true;
 }
@@ -406,7 +399,7 @@ transport_decode(struct sentinel *s, const char *text)
     char id[SENTINEL_ID + 1], url[URL_MAX], host[ENDPOINT_HOST];
     int port, n;
     for (; sscanf(text, "%40s %319s %253s %d %n", id, url, host, &port, &n) == 4; text += n) {
-        if (!is_id(id))
+        if (!is_sentinel_id(id))
             continue;
         transport_add(s, id, url);
         transport_set_address(s, id, host, port);

@@ -98,7 +98,7 @@ take_line(struct sentinel *s, char **words, char *slots)
 {
     struct node *x = s->node;
     char *word;
-    if (strlen(words[0]) != SENTINEL_ID || strspn(words[0], "0123456789abcdef") != SENTINEL_ID)
+    if (!is_sentinel_id(words[0]))
         return false;
     memcpy(s->id, words[0], SENTINEL_ID + 1);
     if (!x->announces_ip)

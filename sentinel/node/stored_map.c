@@ -480,20 +480,14 @@ stored_map_json(const struct stored_map *r)
 }
 
 static bool
-is_id(const char *text)
-{
-    return text && strlen(text) == SENTINEL_ID && strspn(text, "0123456789abcdef") == SENTINEL_ID;
-}
-
-static bool
 take_node(struct stored_map *r, const char *id, const json_t *value)
 {
     struct stored_node n = {0};
     const char *group, *ip, *host;
-    if (!is_id(id) || r->count == STORED_MAP_NODES_MAX ||
+    if (!is_sentinel_id(id) || r->count == STORED_MAP_NODES_MAX ||
         json_unpack((json_t *)value, "{s:s, s:s, s:s, s:i, s:i, s:i}", "group", &group, "ip", &ip,
             "host", &host, "port", &n.port, "tls", &n.tls_port, "bus", &n.bus) != 0 ||
-        !is_id(group))
+        !is_sentinel_id(group))
         return false;
     snprintf(n.id, sizeof n.id, "%s", id);
     snprintf(n.group, sizeof n.group, "%s", group);
@@ -512,7 +506,7 @@ static bool
 take_slots(struct stored_map *r, const char *group, const json_t *text, bool left)
 {
     struct slot_set slots;
-    if (!is_id(group) || !json_is_string(text) ||
+    if (!is_sentinel_id(group) || !json_is_string(text) ||
         !slot_set_read(&slots, json_string_value(text), json_string_length(text)))
         return false;
     unsigned place = left ? 0 : ensure_group_index(r, group);
@@ -531,7 +525,7 @@ take_mark(struct stored_map *r, const char *key, const json_t *value)
     const char *other = json_string_value(json_object_get(value, "other"));
     int slot;
     if (sscanf(key, "%d %40s", &slot, group) != 2 || slot < 0 || slot >= STORED_MAP_SLOTS ||
-        !is_id(group) || !is_id(other))
+        !is_sentinel_id(group) || !is_sentinel_id(other))
         return false;
     stored_map_mark(r, slot, group, other, json_is_true(json_object_get(value, "imports")));
     return true;
@@ -542,8 +536,9 @@ take_unsaved(struct stored_map *r, const char *id, json_t *value)
 {
     struct stored_map_unsaved move = {0};
     const char *receipt, *slots;
-    if (json_unpack(value, "{s:s, s:s}", "receipt", &receipt, "slots", &slots) != 0 || !is_id(id) ||
-        strlen(receipt) >= sizeof move.receipt || !slot_set_read(&move.slots, slots, strlen(slots)))
+    if (json_unpack(value, "{s:s, s:s}", "receipt", &receipt, "slots", &slots) != 0 ||
+        !is_sentinel_id(id) || strlen(receipt) >= sizeof move.receipt ||
+        !slot_set_read(&move.slots, slots, strlen(slots)))
         return false;
     snprintf(move.id, sizeof move.id, "%s", id);
     snprintf(move.receipt, sizeof move.receipt, "%s", receipt);
@@ -570,7 +565,8 @@ stored_map_parse(struct stored_map *r, const json_t *value, int64_t revision)
         good = good && take_slots(&next, key, v, true);
     json_object_foreach(json_object_get(value, "unsaved"), key, v)
         good = good && take_unsaved(&next, key, v);
-    json_array_foreach(json_object_get(value, "forgotten"), i, v) if (is_id(json_string_value(v)))
+    json_array_foreach(
+        json_object_get(value, "forgotten"), i, v) if (is_sentinel_id(json_string_value(v)))
         names_add(&next.forgotten, json_string_value(v));
     if (!good) {
         stored_map_clear(&next);

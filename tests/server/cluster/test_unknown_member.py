@@ -23,26 +23,22 @@ def knows(node, other):
     return other.id() in cluster_nodes.engine(node)["ways"]
 
 
-def copy(source, target):
-    shutil.rmtree(target)
-    shutil.copytree(source, target, ignore=shutil.ignore_patterns("*:*"))  # without sockets
-
-
 def it_returns(all_restart):
     with cluster_nodes.started(4) as nodes, tempfile.TemporaryDirectory() as backup:
         cluster_nodes.three_vote(nodes)
         new, late, leaves, lost = sorted(nodes, key=is_member)
         harness.wait_for("it knows them", lambda: knows(late, leaves) and knows(late, lost))
         folder = cluster_nodes.directory(late)
-        with frozen.frozen(late.process.pid):
-            copy(folder, backup)
+        sockets = shutil.ignore_patterns("*:*")
+        frozen.copy_files(late.process, folder, backup, ignore=sockets, dirs_exist_ok=True)
 
         cluster_nodes.reset(leaves)
         cluster_nodes.three_vote([new, late, lost])
         harness.wait_for("the record", lambda: knows(new, new) and cluster_nodes.members(new) == 3)
         for node in (late, lost, new) if all_restart else (late, lost):
             node.kill_everything()
-        copy(backup, folder)
+        shutil.rmtree(folder)
+        shutil.copytree(backup, folder)
         if all_restart:
             new.start()
         else:  # an etcd leader would remember how long the other member's log was
