@@ -361,9 +361,9 @@ reconcile_record(struct group *g)
     } else if (contested) {
         g->contest_ms = clock_ms();
     } else {
-        g->overrides = OVERRIDE_NONE;
         g->contest_ms = 0;
         failover_on_record(g);
+        g->overrides = OVERRIDE_NONE; /* last: it says whether the primary is still the file's */
     }
 }
 

@@ -460,26 +460,42 @@ complete_promotion(struct group *g)
 
 /* ---- records from etcd ----------------------------------------------------------------------- */
 
+static void
+switch_to_recorded_primary(struct group *g)
+{
+    struct endpoint from = g->primary->at;
+    const struct other_sentinel *by = other_find(g->sentinel, g->record.by);
+    if (by)
+        event_other(LOG_LEVEL_WARNING, "+config-update-from", by, g);
+    switch_to(g, &g->record.primary);
+    event_reconfig(g, false, &from, &g->primary->at);
+}
+
 /* Applies a failover by another sentinel, or by this one before its restart. */
 static void
 adopt_recorded_primary(struct group *g)
 {
-    const struct endpoint *primary = &g->record.primary;
-    struct endpoint from = g->primary->at;
-    const struct other_sentinel *by = other_find(g->sentinel, g->record.by);
     const bool is_new_term = g->record.leases && g->epoch < g->record.epoch;
     g->epoch = g->record.epoch;
-    if (endpoint_is_same(primary, &from)) {
-        /* It refused PING until it was elected again. That must not start a second election. */
-        const bool is_suspected = g->primary->down || g->primary->refusal[0];
-        if (is_new_term && is_suspected && candidates_answers(g->primary) && RULE(REELECTED))
-            member_refresh(g->primary);
+    if (!endpoint_is_same(&g->record.primary, &g->primary->at)) {
+        switch_to_recorded_primary(g);
         return;
     }
-    if (by)
-        event_other(LOG_LEVEL_WARNING, "+config-update-from", by, g);
-    switch_to(g, primary);
-    event_reconfig(g, false, &from, &g->primary->at);
+    /* It refused PING until it was elected again. That must not start a second election. */
+    const bool is_suspected = g->primary->down || g->primary->refusal[0];
+    if (is_new_term && is_suspected && candidates_answers(g->primary) && RULE(REELECTED))
+        member_refresh(g->primary);
+}
+
+/* Does the file name another primary than the one that another sentinel is replacing? Then it is
+ * older than an earlier failover. That server may be up with an empty disk, and this sentinel would
+ * end the failover by recording it (failover_start_clear_claim). If the claim is this sentinel's
+ * own, it knew the primary, so an operator has edited the file. */
+static bool
+has_outdated_file(const struct group *g)
+{
+    return g->overrides == OVERRIDE_FILE && strcmp(g->record.by, g->sentinel->id) != 0 &&
+        !endpoint_is_same(&g->record.primary, &g->primary->at);
 }
 
 /* Has another sentinel started or finished the next failover, while this one still reconfigures
@@ -529,6 +545,8 @@ failover_on_record(struct group *g)
     }
     if (c->state == FAILOVER_IDLE && !g->record.changing)
         adopt_recorded_primary(g);
+    else if (c->state == FAILOVER_IDLE && has_outdated_file(g))
+        switch_to_recorded_primary(g); /* without the epoch, which belongs to the next primary */
 }
 
 /* ---- turns ----------------------------------------------------------------------------------- */

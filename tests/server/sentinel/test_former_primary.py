@@ -101,12 +101,64 @@ def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
                 assert new.log().count("disconnecting its clients") == 1
 
 
+def lose_all_servers(sentinel, first, second, replica):
+    """The sentinel claims a failover that cannot end, and the first server gets a new disk."""
+    fail_over(sentinel, second, first, replica)
+    assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
+    begun = len(sentinel.log())
+    for member in first, replica, second:
+        member.kill()
+    harness.wait_for("the claim", lambda: "+elected-leader" in sentinel.log()[begun:])
+    first.forget()
+    os.unlink(first.dir + "/kvstash.token")
+    first.start()
+
+
+def it_returns_on_a_new_disk_during_a_failover():
+    with group() as (sentinel, first, second, replica), contextlib.ExitStack() as stack:
+        lose_all_servers(sentinel, first, second, replica)
+        # The sentinel with the lowest ID clears the claims that nobody seems to work on.
+        new = Sentinel(first, own=True, more=["sentinel myid " + "0" * 40])
+        stack.callback(new.end)
+        harness.wait_for("a switch", lambda: new.names(second) or sentinel.names(first))
+        assert sentinel.names(second)
+        second.start()
+        replica.start(second)
+        for member in first, replica:
+            harness.wait_for("the correction", lambda m=member: follows(m, second))
+        for member in first, second, replica:
+            harness.wait_for("its data", lambda m=member: m.command("GET", "k") == b"1")
+
+
+def an_operator_names_it_during_a_failover(in_file):
+    with group() as (sentinel, first, second, replica):
+        lose_all_servers(sentinel, first, second, replica)
+        if in_file:
+            sentinel.kill()
+            with open(sentinel.file, encoding="utf-8") as f:
+                text = f.read()
+            old, new = (f"monitor {NAME} 127.0.0.1 {m.port} " for m in (second, first))
+            assert old in text
+            known = f"sentinel known-replica {NAME} 127.0.0.1 {first.port}\n"
+            with open(sentinel.file, "w", encoding="utf-8") as f:
+                f.write(text.replace(old, new).replace(known, ""))
+            sentinel.start()
+        else:
+            assert sentinel.command("SENTINEL", "REMOVE", NAME) == "OK"
+            assert sentinel.command("SENTINEL", "MONITOR", NAME, *first.at, 1) == "OK"
+        harness.wait_for("its lease", lambda: state(first)["leads"] != "0")
+        assert sentinel.names(first)
+
+
 def main():
     harness.case(it_restarts, False)
     harness.case(it_restarts, True)
     harness.case(it_has_missed_the_failover)
     for signal_ in signal.SIGKILL, signal.SIGSTOP:
         harness.case(it_returns_on_a_new_disk_while_the_primary_is_down, signal_)
+    harness.case(it_returns_on_a_new_disk_during_a_failover)
+    for in_file in False, True:
+        harness.case(an_operator_names_it_during_a_failover, in_file)
 
 
 harness.run(main)
