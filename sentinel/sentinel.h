@@ -285,6 +285,7 @@ struct group {
     int64_t odown_ms;
     bool wait_logged; /* a node has logged whom its shard waits for */
     enum override overrides;
+    bool has_heard_later_primary; /* than the file's, in another sentinel's hello */
     int64_t contest_ms;   /* since when etcd and the configuration disagree on the primary */
     bool has_other_owner; /* it was logged that another etcd owns the group */
     struct record record;

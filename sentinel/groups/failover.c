@@ -487,14 +487,14 @@ adopt_recorded_primary(struct group *g)
         member_refresh(g->primary);
 }
 
-/* Does the file name another primary than the one that another sentinel is replacing? Then it is
- * older than an earlier failover. That server may be up with an empty disk, and this sentinel would
- * end the failover by recording it (failover_start_clear_claim). If the claim is this sentinel's
- * own, it knew the primary, so an operator has edited the file. */
+/* Does the file name a former primary, while the record names the one that a failover replaces?
+ * That server may be up with an empty disk, and this sentinel would end the failover by recording
+ * it (failover_start_clear_claim). Without a hello as proof the file stays valid: an operator may
+ * have restored a backup on the server that it names. */
 static bool
 has_outdated_file(const struct group *g)
 {
-    return g->overrides == OVERRIDE_FILE && strcmp(g->record.by, g->sentinel->id) != 0 &&
+    return g->overrides == OVERRIDE_FILE && g->has_heard_later_primary &&
         !endpoint_is_same(&g->record.primary, &g->primary->at);
 }
 

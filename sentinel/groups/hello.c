@@ -61,10 +61,11 @@ void
 hello_take(struct sentinel *s, const char *text)
 {
     char ip[ENDPOINT_HOST], id[SENTINEL_ID + 1], name[GROUP_NAME_MAX + 1], at[ENDPOINT_TEXT];
-    int port;
+    char primary_host[ENDPOINT_HOST];
+    int port, primary_port;
     uint64_t epoch, primary_epoch;
-    if (sscanf(text, "%253[^,],%d,%40[^,],%" SCNu64 ",%255[^,],%*[^,],%*d,%" SCNu64, ip, &port, id,
-            &epoch, name, &primary_epoch) != 6 ||
+    if (sscanf(text, "%253[^,],%d,%40[^,],%" SCNu64 ",%255[^,],%253[^,],%d,%" SCNu64, ip, &port, id,
+            &epoch, name, primary_host, &primary_port, &primary_epoch) != 8 ||
         strlen(id) != SENTINEL_ID)
         return;
     if (strcmp(id, s->id) == 0) {
@@ -73,7 +74,7 @@ hello_take(struct sentinel *s, const char *text)
             advert_duplicate_id(s, ip, port);
         return;
     }
-    const struct group *g = group_find(s, name);
+    struct group *g = group_find(s, name);
     if (!g)
         return;
     if (!s->node) /* nodes join only by CLUSTER MEET */
@@ -81,5 +82,8 @@ hello_take(struct sentinel *s, const char *text)
     if (primary_epoch > g->epoch) { /* clients already ask for the new primary */
         consensus_sync_now(s);
         s->hurries = true;
+        if (g->overrides == OVERRIDE_FILE)
+            g->has_heard_later_primary |= primary_port != g->primary->at.port ||
+                !endpoint_is_host(&g->primary->at, primary_host, s->settings.resolve);
     }
 }

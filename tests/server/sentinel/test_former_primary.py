@@ -6,6 +6,7 @@ hide a wait for it. The former primary itself may return too, on a new disk.
 """
 import contextlib
 import os
+import re
 import signal
 import sys
 import time
@@ -14,7 +15,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from managed import state  # noqa: E402
 from replica_group import Member, follows  # noqa: E402
-from sentinels import NAME, Sentinel  # noqa: E402
+from sentinels import DOWN_MS, NAME, Sentinel  # noqa: E402
 
 
 @contextlib.contextmanager
@@ -102,21 +103,21 @@ def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
 
 
 def lose_all_servers(sentinel, first, second, replica):
-    """The sentinel claims a failover that cannot end, and the first server gets a new disk."""
+    """The sentinel then claims a failover that cannot end."""
     fail_over(sentinel, second, first, replica)
     assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
     begun = len(sentinel.log())
     for member in first, replica, second:
         member.kill()
     harness.wait_for("the claim", lambda: "+elected-leader" in sentinel.log()[begun:])
-    first.forget()
-    os.unlink(first.dir + "/kvstash.token")
-    first.start()
 
 
 def it_returns_on_a_new_disk_during_a_failover():
     with group() as (sentinel, first, second, replica), contextlib.ExitStack() as stack:
         lose_all_servers(sentinel, first, second, replica)
+        first.forget()
+        os.unlink(first.dir + "/kvstash.token")
+        first.start()
         # The sentinel with the lowest ID clears the claims that nobody seems to work on.
         new = Sentinel(first, own=True, more=["sentinel myid " + "0" * 40])
         stack.callback(new.end)
@@ -130,24 +131,50 @@ def it_returns_on_a_new_disk_during_a_failover():
             harness.wait_for("its data", lambda m=member: m.command("GET", "k") == b"1")
 
 
-def an_operator_names_it_during_a_failover(in_file):
-    with group() as (sentinel, first, second, replica):
+def reads_etcd(sentinel):
+    with contextlib.suppress(OSError, EOFError):
+        return b"engine_status:ok" in sentinel.command("INFO")
+    return False
+
+
+def name_in_file(sentinel, primary, is_new):
+    """is_new: the file comes from a template, and has only the sentinel's ID from the old one."""
+    own_id = sentinel.command("SENTINEL", "MYID").decode()
+    sentinel.kill()
+    with open(sentinel.file, encoding="utf-8") as f:
+        text = f"{sentinel.first}sentinel myid {own_id}\n" if is_new else f.read()
+    text, count = re.subn(rf"(monitor {NAME} \S+) \d+", rf"\1 {primary.port}", text)
+    assert count == 1
+    with open(sentinel.file, "w", encoding="utf-8") as f:
+        f.write(text)
+    sentinel.start()
+    harness.wait_for("it reads etcd", lambda: reads_etcd(sentinel))
+
+
+def an_operator_names_a_new_server_during_a_failover(how):
+    """At one sentinel after the other, and last at the one that has claimed the failover."""
+    with group() as (sentinel, first, second, replica), contextlib.ExitStack() as stack:
+        patient = [f"sentinel down-after-milliseconds {NAME} 1000000"]
+        other = Sentinel(first, own=True, more=patient)
+        stack.callback(other.end)
+        harness.wait_for("it has joined", lambda: other.can_change(2) and sentinel.can_change(2))
         lose_all_servers(sentinel, first, second, replica)
-        if in_file:
-            sentinel.kill()
-            with open(sentinel.file, encoding="utf-8") as f:
-                text = f.read()
-            old, new = (f"monitor {NAME} 127.0.0.1 {m.port} " for m in (second, first))
-            assert old in text
-            known = f"sentinel known-replica {NAME} 127.0.0.1 {first.port}\n"
-            with open(sentinel.file, "w", encoding="utf-8") as f:
-                f.write(text.replace(old, new).replace(known, ""))
-            sentinel.start()
-        else:
-            assert sentinel.command("SENTINEL", "REMOVE", NAME) == "OK"
-            assert sentinel.command("SENTINEL", "MONITOR", NAME, *first.at, 1) == "OK"
-        harness.wait_for("its lease", lambda: state(first)["leads"] != "0")
-        assert sentinel.names(first)
+        restored = Member("kvstash")
+        stack.callback(restored.end)
+        restored.start()
+        assert restored.command("SET", "k", "restored") == "OK"
+        for each in other, sentinel:
+            if how == "command":
+                assert each.command("SENTINEL", "REMOVE", NAME) == "OK"
+                assert each.command("SENTINEL", "MONITOR", NAME, *restored.at, 2) == "OK"
+            else:
+                name_in_file(each, restored, how == "new file")
+            assert each.names(restored)
+        settings = "quorum", 1, "down-after-milliseconds", DOWN_MS
+        assert sentinel.command("SENTINEL", "SET", NAME, *settings) == "OK"
+        harness.wait_for("its lease", lambda: state(restored)["leads"] != "0")
+        assert sentinel.names(restored) and other.names(restored)
+        assert restored.command("GET", "k") == b"restored"
 
 
 def main():
@@ -157,8 +184,8 @@ def main():
     for signal_ in signal.SIGKILL, signal.SIGSTOP:
         harness.case(it_returns_on_a_new_disk_while_the_primary_is_down, signal_)
     harness.case(it_returns_on_a_new_disk_during_a_failover)
-    for in_file in False, True:
-        harness.case(an_operator_names_it_during_a_failover, in_file)
+    for how in "command", "edited file", "new file":
+        harness.case(an_operator_names_a_new_server_during_a_failover, how)
 
 
 harness.run(main)
