@@ -13,6 +13,7 @@
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
+#include "sentinel/groups/select.h"
 #include "sentinel/groups/successors.h"
 #include "sentinel/groups/identity.h"
 #include "sentinel/lines.h"
@@ -212,6 +213,15 @@ drop_silent(struct member *m)
 
 /* ---- PING ------------------------------------------------------------------------------------ */
 
+/* A primary that cannot save still serves reads and slot moves. To declare it down helps only if a
+ * replica can take over; otherwise that would stop the other shards too. */
+static bool
+serves_despite_refusal(const struct member *m, const struct resp_value *v)
+{
+    const struct group *g = m->group;
+    return g->sentinel->node && m == g->primary && begins(v, "MISCONF") && !select_best(g);
+}
+
 static void
 take_pong(void *arg, const struct resp_value *v)
 {
@@ -227,6 +237,10 @@ take_pong(void *arg, const struct resp_value *v)
         return;
     }
     snprintf(m->refusal, sizeof m->refusal, "%s", v->type == RESP_ERROR ? v->text : "nonsense");
+    if (serves_despite_refusal(m, v)) {
+        m->good_ms = m->answered_ms;
+        m->waits_ms = 0;
+    }
     if (begins(v, "BUSY") && m->down && !m->script_killed) {
         m->script_killed = true;
         peer_ask(m->commands, NULL, NULL, group_command(m->group, "SCRIPT"), "KILL", NULL);
@@ -440,6 +454,7 @@ info_period(const struct member *m)
         return PROMOTION_INFO_MS;
     bool close = g->odown || g->primary->down || g->failover.state != FAILOVER_IDLE ||
         m->link_down_ms || m->reported != m->role || (m->role == ROLE_REPLICA && !m->link_up) ||
+        g->primary->refusal[0] ||            /* select_best will need a recent INFO */
         !g->replicas ||                      /* replicas may appear at any moment, */
         clock_ms() - g->found_ms < FOUND_MS; /* and soon after each other */
     int64_t usual = g->sentinel->periods.info;
