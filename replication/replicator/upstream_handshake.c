@@ -286,15 +286,26 @@ take_writer(struct upstream *l, const char *line)
         l->history = history_read(line + (is_passed_on ? strlen(passed_on) : 3));
 }
 
+/* These errors for PING do not keep a server from being a source. With MISCONF it cannot save, so
+ * a replica may be the only way to get its last writes onto a disk. Redis's replicas give up then. */
+static bool
+can_sync_despite(const char *error)
+{
+    static const char *const starts[] = {
+        "-NOAUTH", "-NOPERM", "-ERR operation not permitted", "-MISCONF"};
+    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
+        if (strncmp(error, starts[i], strlen(starts[i])) == 0)
+            return true;
+    return false;
+}
+
 void
 upstream_handshake_take(struct upstream *l, const char *line)
 {
     bool refused = line[0] == '-';
     switch (l->line) {
     case LINE_PING:
-        if (refused && !l->copies && strncmp(line, "-NOAUTH", 7) != 0 &&
-            strncmp(line, "-NOPERM", 7) != 0 &&
-            strncmp(line, "-ERR operation not permitted", 28) != 0)
+        if (refused && !l->copies && !can_sync_despite(line))
             upstream_fail(l, "unexpected reply to PING: '%.200s'", line);
         else
             l->line = l->logs_in ? LINE_AUTH : LINE_CONF;

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/failover_start.h"
 #include "sentinel/groups/failover.h"
 #include "sentinel/groups/event.h"
@@ -213,13 +214,24 @@ drop_silent(struct member *m)
 
 /* ---- PING ------------------------------------------------------------------------------------ */
 
+/* Would an election promote one of the replicas, at this sentinel or at another? */
+static bool
+has_successor(const struct group *g)
+{
+    for (const struct member *m = g->replicas; m; m = m->next)
+        if (select_is_eligible(m) &&
+            (candidates_judge(m).obstacles & ~(unsigned)OBSTACLE_UNREACHED_RIVAL) == 0)
+            return true;
+    return false;
+}
+
 /* A primary that cannot save still serves reads and slot moves. To declare it down helps only if a
  * replica can take over; otherwise that would stop the other shards too. */
 static bool
 serves_despite_refusal(const struct member *m, const struct resp_value *v)
 {
     const struct group *g = m->group;
-    return g->sentinel->node && m == g->primary && begins(v, "MISCONF") && !select_best(g);
+    return g->sentinel->node && m == g->primary && begins(v, "MISCONF") && !has_successor(g);
 }
 
 static void
@@ -454,7 +466,7 @@ info_period(const struct member *m)
         return PROMOTION_INFO_MS;
     bool close = g->odown || g->primary->down || g->failover.state != FAILOVER_IDLE ||
         m->link_down_ms || m->reported != m->role || (m->role == ROLE_REPLICA && !m->link_up) ||
-        g->primary->refusal[0] ||            /* select_best will need a recent INFO */
+        g->primary->refusal[0] ||            /* has_successor needs a recent INFO */
         !g->replicas ||                      /* replicas may appear at any moment, */
         clock_ms() - g->found_ms < FOUND_MS; /* and soon after each other */
     int64_t usual = g->sentinel->periods.info;

@@ -5,7 +5,6 @@ A replica that can save replaces it. Without one the primary stays, and the clus
 """
 import contextlib
 import os
-import resource
 import sys
 import time
 
@@ -15,19 +14,19 @@ import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
 
 SLOT = cluster.slot_of("b")
-NO_LIMIT = resource.RLIM_INFINITY
 
 
 @contextlib.contextmanager
-def shards(replicas):
-    """The second one has only the key b, and the replicas."""
-    with cluster_nodes.started(2 + replicas, lambda: cluster.Node("--save", "3600 1")) as nodes:
+def shards(replicas, spares=0):
+    """The second one has only the key b, and the replicas. Spare nodes belong to no shard."""
+    count = 2 + replicas + spares
+    with cluster_nodes.started(count, lambda: cluster.Node("--save", "3600 1")) as nodes:
         other, primary = nodes[:2]
         assert primary.ask("CLUSTER", "ADDSLOTS", SLOT) == "OK"
         assert other.ask("CLUSTER", "ADDSLOTSRANGE", 0, SLOT - 1, SLOT + 1, 16383) == "OK"
         harness.wait_for("its slot", lambda: primary.command("SET", "b", 1) == "OK")
         harness.wait_for("the others", lambda: other.command("SET", "c", 1) == "OK")
-        for replica in nodes[2:]:
+        for replica in nodes[2:2 + replicas]:
             cluster_nodes.follow(replica, primary)
             cluster_nodes.wait_for_heirs(replica)
         yield nodes
@@ -36,17 +35,18 @@ def shards(replicas):
 @contextlib.contextmanager
 def full_disk(node):
     """Neither a snapshot nor the token of an election can be written."""
-    persister = cluster_nodes.process_of(node, "kvstash persister")
-    obstacle = os.path.join(node.dir, "kvstash.token.new")
-    resource.prlimit(persister, resource.RLIMIT_FSIZE, (1, NO_LIMIT))
-    os.mkdir(obstacle)
+    snapshot, token = (os.path.join(node.dir, name) for name in ("dump.rdb", "kvstash.token.new"))
+    harness.wait_for("earlier saves", lambda: node.command("SAVE") == "OK")
+    os.remove(snapshot)
+    os.mkdir(snapshot)
+    os.mkdir(token)
     try:
         node.ask("BGSAVE")
         harness.wait_for("the error", lambda: "MISCONF" in repr(node.command("PING")))
         yield
     finally:
-        os.rmdir(obstacle)
-        resource.prlimit(persister, resource.RLIMIT_FSIZE, (NO_LIMIT, NO_LIMIT))
+        os.rmdir(snapshot)
+        os.rmdir(token)
 
 
 def assert_the_cluster_serves(primary, other):
@@ -80,14 +80,53 @@ def its_replica_is_full_too():
         assert_writes_resume(primary)
 
 
+def its_replica_may_not_fail_over():
+    with shards(1) as (other, primary, replica):
+        assert replica.ask("CONFIG", "SET", "cluster-replica-no-failover", "yes") == "OK"
+        with full_disk(primary):
+            assert_the_cluster_serves(primary, other)
+        assert_writes_resume(primary)
+
+
 def its_replica_takes_over():
     with shards(1) as (other, primary, replica), full_disk(primary):
         harness.wait_for("the failover", lambda: replica.command("INCR", "b") == 2)
         harness.wait_for("the others", lambda: other.command("SET", "c", 2) == "OK")
 
 
+def its_replica_returns_and_lacks_a_write():
+    with shards(1) as (other, primary, replica):
+        replica.stop()
+        harness.wait_for("a write", lambda: primary.command("SET", "b", 10) == "OK")
+        with full_disk(primary):
+            replica.start()
+            harness.wait_for("the failover", replica.leads)
+            harness.wait_for("a write", lambda: replica.command("SET", "{b}2", 1) == "OK")
+            assert replica.command("GET", "b") == b"10"
+
+
+def its_first_replica_comes_too_late():
+    """The primary cannot save the token that admits it, so a failover could not end."""
+    with shards(0, spares=1) as (other, primary, replica):
+        with full_disk(primary):
+            cluster_nodes.follow(replica, primary)
+            assert_the_cluster_serves(primary, other)
+        harness.wait_for(
+            "a write",
+            lambda: primary.command("SAVE") == "OK"
+            and any(node.command("INCR", "b") == 2 for node in (primary, replica)),
+        )
+
+
 def main():
-    for case in it_has_no_replica, its_replica_is_full_too, its_replica_takes_over:
+    for case in (
+        it_has_no_replica,
+        its_replica_is_full_too,
+        its_replica_may_not_fail_over,
+        its_replica_takes_over,
+        its_replica_returns_and_lacks_a_write,
+        its_first_replica_comes_too_late,
+    ):
         harness.case(case)
 
 
