@@ -286,17 +286,15 @@ take_writer(struct upstream *l, const char *line)
         l->history = history_read(line + (is_passed_on ? strlen(passed_on) : 3));
 }
 
-/* These errors for PING do not keep a server from being a source. With MISCONF it cannot save, so
- * a replica may be the only way to get its last writes onto a disk. Redis's replicas give up then. */
+/* Does the handshake go on after this error for PING? A cluster's primary that cannot save stays
+ * the primary until a replica has caught up, and its token shows if it has been replaced. Elsewhere
+ * such a server may be outdated: redis-sentinel does not demote it while it answers MISCONF. */
 static bool
-can_sync_despite(const char *error)
+can_sync_despite(const struct upstream *l, const char *error)
 {
-    static const char *const starts[] = {
-        "-NOAUTH", "-NOPERM", "-ERR operation not permitted", "-MISCONF"};
-    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
-        if (strncmp(error, starts[i], strlen(starts[i])) == 0)
-            return true;
-    return false;
+    return strncmp(error, "-NOAUTH", 7) == 0 || strncmp(error, "-NOPERM", 7) == 0 ||
+        strncmp(error, "-ERR operation not permitted", 28) == 0 ||
+        (l->r->engine.cluster && strncmp(error, "-MISCONF", 8) == 0);
 }
 
 void
@@ -305,7 +303,7 @@ upstream_handshake_take(struct upstream *l, const char *line)
     bool refused = line[0] == '-';
     switch (l->line) {
     case LINE_PING:
-        if (refused && !l->copies && !can_sync_despite(line))
+        if (refused && !l->copies && !can_sync_despite(l, line))
             upstream_fail(l, "unexpected reply to PING: '%.200s'", line);
         else
             l->line = l->logs_in ? LINE_AUTH : LINE_CONF;

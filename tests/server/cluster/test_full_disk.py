@@ -26,6 +26,7 @@ def shards(replicas, spares=0):
         assert other.ask("CLUSTER", "ADDSLOTSRANGE", 0, SLOT - 1, SLOT + 1, 16383) == "OK"
         harness.wait_for("its slot", lambda: primary.command("SET", "b", 1) == "OK")
         harness.wait_for("the others", lambda: other.command("SET", "c", 1) == "OK")
+        primary.expect_logged("now manages this server's role")  # it has saved its first token
         for replica in nodes[2:2 + replicas]:
             cluster_nodes.follow(replica, primary)
             cluster_nodes.wait_for_heirs(replica)
@@ -41,7 +42,7 @@ def full_disk(node):
     os.mkdir(snapshot)
     os.mkdir(token)
     try:
-        node.ask("BGSAVE")
+        node.command("BGSAVE")
         harness.wait_for("the error", lambda: "MISCONF" in repr(node.command("PING")))
         yield
     finally:
@@ -83,6 +84,7 @@ def its_replica_is_full_too():
 def its_replica_may_not_fail_over():
     with shards(1) as (other, primary, replica):
         assert replica.ask("CONFIG", "SET", "cluster-replica-no-failover", "yes") == "OK"
+        harness.wait_for("the flag", lambda: "nofailover" in primary.nodes()[replica.id()][1])
         with full_disk(primary):
             assert_the_cluster_serves(primary, other)
         assert_writes_resume(primary)
@@ -118,6 +120,17 @@ def its_first_replica_comes_too_late():
         )
 
 
+def outside_a_cluster_no_replica_connects():
+    """redis-sentinel leaves a full primary in its role, even after it has replaced it."""
+    with harness.Kvstash("--save", "3600 1") as full, harness.Kvstash() as newer, full_disk(full):
+        assert newer.command("SET", "b", 1) == "OK"
+        assert newer.command("REPLICAOF", "127.0.0.1", full.port) == "OK"
+        harness.wait_for(
+            "the refusal", lambda: "MISCONF" in newer.info().get("master_link_error", "")
+        )
+        assert newer.command("GET", "b") == b"1"
+
+
 def main():
     for case in (
         it_has_no_replica,
@@ -126,6 +139,7 @@ def main():
         its_replica_takes_over,
         its_replica_returns_and_lacks_a_write,
         its_first_replica_comes_too_late,
+        outside_a_cluster_no_replica_connects,
     ):
         harness.case(case)
 
