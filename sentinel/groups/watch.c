@@ -214,12 +214,13 @@ drop_silent(struct member *m)
 
 /* ---- PING ------------------------------------------------------------------------------------ */
 
-/* Would an election promote one of the replicas, at this sentinel or at another? */
+/* Would an election promote one of the replicas, at this sentinel or at another? One without a link
+ * may lack writes, which it can still get from the primary. */
 static bool
 has_successor(const struct group *g)
 {
     for (const struct member *m = g->replicas; m; m = m->next)
-        if (select_is_eligible(m) &&
+        if (m->link_up && select_is_eligible(m) &&
             (candidates_judge(m).obstacles & ~(unsigned)OBSTACLE_UNREACHED_RIVAL) == 0)
             return true;
     return false;

@@ -107,6 +107,20 @@ def its_replica_returns_and_lacks_a_write():
             assert replica.command("GET", "b") == b"10"
 
 
+def its_replica_has_lost_its_link():
+    """The replica has not restarted, so after a crash it would take over at once."""
+    with shards(1) as (other, primary, replica):
+        assert replica.ask("CONFIG", "SET", "masterauth", "wrong") == "OK"
+        primary.ask("CLIENT", "KILL", "TYPE", "replica")
+        harness.wait_for("no link", lambda: not cluster_nodes.has_copy(replica, primary))
+        assert primary.ask("SET", "{b}2", 2) == "OK"
+        with full_disk(primary):
+            assert_the_cluster_serves(primary, other)
+            assert replica.ask("CONFIG", "SET", "masterauth", "") == "OK"
+            harness.wait_for("the failover", lambda: replica.command("INCR", "b") == 2)
+            assert replica.command("GET", "{b}2") == b"2"
+
+
 def its_first_replica_comes_too_late():
     """The primary cannot save the token that admits it, so a failover could not end."""
     with shards(0, spares=1) as (other, primary, replica):
@@ -138,6 +152,7 @@ def main():
         its_replica_may_not_fail_over,
         its_replica_takes_over,
         its_replica_returns_and_lacks_a_write,
+        its_replica_has_lost_its_link,
         its_first_replica_comes_too_late,
         outside_a_cluster_no_replica_connects,
     ):

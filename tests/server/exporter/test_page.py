@@ -148,10 +148,16 @@ def refused():
 def nearly_full():
     """The alarm precedes refusals, also where the headroom is more than a tenth of the region."""
     with exporting.Exporting(region_size=32 << 20) as server, server.connect() as c:
-        keys = iter(range(1000))
-        while not any("of the region is in use" in a for a in ask_status(server)["alarms"]):
-            assert c.command("SET", next(keys), "x" * 200000) == "OK"
-        assert c.command("DBSIZE") > 40 and c.command("SET", "more", "x" * 200000) == "OK"
+        fitting = next(n for n in range(1000) if c.command("SET", n, "x" * 200000) != "OK")
+    with exporting.Exporting(region_size=32 << 20) as server, server.connect() as c:
+        def rings():
+            return any("of the region is in use" in a for a in ask_status(server)["alarms"])
+
+        for n in range(fitting - 4):
+            assert c.command("SET", n, "x" * 200000) == "OK"
+            assert n >= 40 or not rings()
+        harness.wait_for("the alarm", rings)  # it follows the housekeeper's count of free spans
+        assert c.command("SET", "more", "x" * 200000) == "OK"
 
 
 def reserved_places():
