@@ -9,6 +9,9 @@ import random
 SLOW_MS = 14, 40  # of processor time: enough to be slow, and cheap
 LARGE, SMALL = 12000, 1000  # members: the server takes only the first for a long read
 TROUBLES = "", "kills", "TLS", "", "a crowd"
+# A worker's death disconnects a client that has queued over 2 MB (docs/details/clients.md), and a
+# fast machine runs more than that in 40 ms. So many commands take 1.6 MB at most.
+QUEUED_WITH_KILLS = 32000
 
 # The steps of slow work. `speeds` tells how many of each a server does in a millisecond.
 LOOPS = {"computes": "", "writes": "redis.call('HINCRBY', KEYS[1], i % 500, 1)",
@@ -61,18 +64,18 @@ class Mix:
             number, self.workers, self.balance, self.trouble and ", with " + self.trouble)
 
     def roles(self, speeds):
-        return Drawing(random.Random("roles %d" % self.number), speeds).roles(self.trouble)
+        return Drawing(random.Random("roles %d" % self.number), speeds, self.trouble).roles()
 
 
 class Drawing:
     """The methods that return a Role get the client's number, and that of its keys."""
 
-    def __init__(self, rng, speeds):
-        self.rng, self.speeds = rng, speeds
+    def __init__(self, rng, speeds, trouble):
+        self.rng, self.speeds, self.trouble = rng, speeds, trouble
         self.undeclared, self.watching = rng.choice([0, 0.3, 1]), rng.choice([0, 0, 0.5])
         self.sharing = rng.choice([0, 0, 0.5])
 
-    def roles(self, trouble):
+    def roles(self):
         rng = self.rng
         slow = rng.sample([self.slow_script, self.transaction], rng.randint(1, 2))
         others = [self.many_keys, self.many_keys, self.all_keys, self.short_script, self.long_read,
@@ -83,7 +86,7 @@ class Drawing:
         if any(role.blocks for role in roles):
             pushes = [("LPUSH", "queue:%d" % i, "job") for i in rng.sample(range(20), 3)]
             roles.append(Role("pushes to 3 queues", [("EXEC",)], [("MULTI",), *pushes]))
-        if trouble == "a crowd":  # more than the tickets that a worker shows
+        if self.trouble == "a crowd":  # more than the tickets that a worker shows
             roles.append(rng.choice([self.many_keys, self.short_write])(len(roles), 0))
             roles[-1].clients = 20 * rng.randint(1, 3)
         return roles
@@ -114,6 +117,8 @@ class Drawing:
     def transaction(self, me, key):
         rng = self.rng
         work, ms = rng.choice(list(QUEUED)), between(rng, *SLOW_MS)
+        if self.trouble == "kills":
+            ms = min(ms, QUEUED_WITH_KILLS / self.speeds[work])
         watch = [("WATCH", "version:%d" % me)] * (rng.random() < self.watching)
         queued = [QUEUED[work](key, i) for i in range(math.ceil(ms * self.speeds[work]))]
         text = "%sMULTI with %d ms of %s on keys %d" % ("WATCH, " * len(watch), ms, work, key)

@@ -44,8 +44,9 @@ POPS = [("LPOP", "texts", ELEMENTS), ("RPOP", "texts", ELEMENTS),
 
 
 # This takes as long as a large value: it reads one key again and again, and then does the rest.
+# A script is long after 10 ms, in which a fast machine makes 50,000 calls.
 SCRIPT = ("local first = redis.call('SCARD', KEYS[1]) "
-          "for i = 1, %d do redis.call('SISMEMBER', KEYS[1], i) end " % (ELEMENTS // 4))
+          "for i = 1, %d do redis.call('SISMEMBER', KEYS[1], i) end " % ELEMENTS)
 # Scripts that cannot write, and declare their keys. Others keep their locks.
 SCRIPTS = [("EVAL_RO", SCRIPT, 1, "set"), ("EVAL_RO", SCRIPT, 2, "set", "few"),
            ("EVAL", "#!lua flags=no-writes\n" + SCRIPT, 1, "set")]
