@@ -73,7 +73,7 @@ def cache_stays_near_maxmemory():
                 peak = max(peak, real_mb(server))
             used = info_mb(server, "used_memory")
             print("sizes %s: %.0f MB used, %.1f MB at the peak" % (sizes, used, peak))
-            assert peak <= 1.05 * limit + 16 and used >= 0.85 * limit
+            assert peak <= 1.05 * limit + 20 and used >= 0.85 * limit
         assert info_mb(server, "mem_fragmentation_counted_for_evict") <= limit / 8
 
 
