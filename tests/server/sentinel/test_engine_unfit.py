@@ -85,7 +85,7 @@ def only_a_dead_joiner_loses_its_place():
         return [s for s in sentinels if "joining the etcd cluster as" in s.log()]
 
     def counts_all(sentinel):
-        return "4 usable" in sentinel.command("SENTINEL", "CKQUORUM", NAME).text
+        return "4 usable" in str(sentinel.command("SENTINEL", "CKQUORUM", NAME))
 
     with contextlib.ExitStack() as stack:
         server, sentinels = Member("redis-server"), []

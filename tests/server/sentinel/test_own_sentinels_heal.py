@@ -203,10 +203,12 @@ def the_leader_dies_without_an_engine():
             harness.wait_for(
                 "the outlook", lambda p=p: "by their own vote" in str(p.sentinel("CKQUORUM", NAME))
             )
+        alarm = "no failover is possible. Cannot reach"
+        before = [p.log().count(alarm) for p in others]  # true while the first one ran alone
         leader.kill()
         assert leader_of(others).command("GET", "k") == b"1"
         write(others[0], "k", 2)
-        assert not any("no failover is possible. Cannot reach" in p.log() for p in others)
+        assert [p.log().count(alarm) for p in others] == before
         assert any("electing a new primary themselves" in p.log() for p in others)
 
 
