@@ -170,6 +170,20 @@ def a_replica_that_lost_power_may_replace_only_a_silent_primary():
         assert is_lost(late, **change), change
 
 
+def a_successor_may_forget_only_while_it_leads():
+    def kinds_after(power_at, **changes):
+        writes = [storm_judge.Write("w", False, 100, "p", 2, ()),
+                  storm_judge.Write("before", False, 101, "r", 1, ()),
+                  storm_judge.Write("after", False, 110, "r", 1, ())]
+        return storm_kinds("old before after", writes, (), [(power_at, "power")],
+                           **{"kept": b"w", **changes})
+
+    assert kinds_after(105) == []
+    assert kinds_after(100.5) == kinds_after(111) == ["LOST"]
+    assert kinds_after(105, votes=True) == kinds_after(105, in_sync=True) == ["LOST"]
+    assert kinds_after(105, kept=b"") == ["DESTROYED", "LOST"]
+
+
 def the_storm_judge_finds_a_stale_successor():
     for seconds, down, expected in (9, ("r",), ["STALE"]), (3, ("r",), []), (9, (), []):
         writes = [storm_judge.Write("w%d" % n, False, n, "p", 1, down) for n in (0, seconds)]
@@ -205,6 +219,7 @@ def main():
                  mixed_nodes_may_have_only_the_faults_of_the_release, the_manual_has_each_reason,
                  the_grid_puts_each_case_in_its_place, the_storm_judge_finds_losses,
                  a_replica_that_lost_power_may_replace_only_a_silent_primary,
+                 a_successor_may_forget_only_while_it_leads,
                  the_storm_judge_finds_a_stale_successor, the_judges_hold_in_sync_to_its_promise,
                  each_cell_of_the_manual_can_fail):
         harness.case(case)

@@ -82,6 +82,15 @@ def has_forgetful_successor(history, facts, write):
             and all(server in first.down or may_forget(then, server, write) for server in others))
 
 
+def later_primary_forgot(history, facts, write):
+    """Did a later primary lose its power while it led, and then lead again without the write?"""
+    later = [w for w in history.writes if w.sent >= write.sent]
+    return any(last.primary == first.primary and may_forget(facts, last.primary, write)
+               and any(last.sent < when < first.sent and what == "power"
+                       for when, what in facts.losses[last.primary])
+               for last, first in zip(later, later[1:]))
+
+
 def undone(history, items):
     have = set(items)
     return [write for write in history.writes if (write.item in have) == write.deletes]
@@ -105,7 +114,8 @@ def faults(history, items, facts):
         """Without votes, a server that has forgotten writes may lead while those that have them
         are away, as in Redis. They then keep their data in a file."""
         return (not facts.votes and not facts.in_sync and facts.kept and is_kept(write)
-                and (not primary_had(write) or has_forgetful_successor(history, facts, write)))
+                and (not primary_had(write) or later_primary_forgot(history, facts, write)
+                     or has_forgetful_successor(history, facts, write)))
 
     def successor(write):
         return next((w.primary for w in history.writes
