@@ -171,15 +171,16 @@ def a_replica_that_lost_power_may_replace_only_a_silent_primary():
 
 
 def a_successor_may_forget_only_while_it_leads():
-    def kinds_after(power_at, **changes):
+    def kinds_after(power_at, items="old after", down=("p",), **changes):
         writes = [storm_judge.Write("w", False, 100, "p", 2, ()),
                   storm_judge.Write("before", False, 101, "r", 1, ()),
-                  storm_judge.Write("after", False, 110, "r", 1, ())]
-        return storm_kinds("old before after", writes, (), [(power_at, "power")],
-                           **{"kept": b"w", **changes})
+                  storm_judge.Write("after", False, 110, "r", 1, down)]
+        return storm_kinds(items, writes, (), [(power_at, "power")],
+                           **{"kept": b"w before", **changes})
 
     assert kinds_after(105) == []
     assert kinds_after(100.5) == kinds_after(111) == ["LOST"]
+    assert kinds_after(105, down=()) == kinds_after(105, "old before after") == ["LOST"]
     assert kinds_after(105, votes=True) == kinds_after(105, in_sync=True) == ["LOST"]
     assert kinds_after(105, kept=b"") == ["DESTROYED", "LOST"]
 

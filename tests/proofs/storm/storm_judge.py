@@ -82,13 +82,20 @@ def has_forgetful_successor(history, facts, write):
             and all(server in first.down or may_forget(then, server, write) for server in others))
 
 
-def later_primary_forgot(history, facts, write):
-    """Did a later primary lose its power while it led, and then lead again without the write?"""
+def later_primary_forgot(history, facts, write, gone):
+    """Did a later primary lose its power and its own last write, and then lead again while the
+    other servers of its shard were down? gone: the undone writes."""
+    def forgot(last, first):
+        others = {server for shard in history.shards if last.primary in shard
+                  for server in shard} - {last.primary}
+        return (first.primary == last.primary and last in gone
+                and any(last.sent < when < first.sent and what == "power"
+                        for when, what in facts.losses[last.primary])
+                and may_forget(facts, last.primary, write)
+                and others <= set(first.down))
+
     later = [w for w in history.writes if w.sent >= write.sent]
-    return any(last.primary == first.primary and may_forget(facts, last.primary, write)
-               and any(last.sent < when < first.sent and what == "power"
-                       for when, what in facts.losses[last.primary])
-               for last, first in zip(later, later[1:]))
+    return any(map(forgot, later, later[1:]))
 
 
 def undone(history, items):
@@ -114,7 +121,7 @@ def faults(history, items, facts):
         """Without votes, a server that has forgotten writes may lead while those that have them
         are away, as in Redis. They then keep their data in a file."""
         return (not facts.votes and not facts.in_sync and facts.kept and is_kept(write)
-                and (not primary_had(write) or later_primary_forgot(history, facts, write)
+                and (not primary_had(write) or later_primary_forgot(history, facts, write, gone)
                      or has_forgetful_successor(history, facts, write)))
 
     def successor(write):
