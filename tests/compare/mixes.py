@@ -10,7 +10,7 @@ SLOW_MS = 14, 40  # of processor time: enough to be slow, and cheap
 LARGE, SMALL = 12000, 1000  # members: the server takes only the first for a long read
 TROUBLES = "", "kills", "TLS", "", "a crowd"
 # A worker's death disconnects a client that has queued over 2 MB (docs/details/clients.md), and a
-# fast machine runs more than that in 40 ms. So many commands take 1.6 MB at most.
+# fast machine runs more than that in 40 ms. This number of commands stays below that size.
 QUEUED_WITH_KILLS = 32000
 
 # The steps of slow work. `speeds` tells how many of each a server does in a millisecond.

@@ -62,12 +62,16 @@ def is_promised(facts, shards, write):
     return facts.is_planned or all(map(keeps, shards))
 
 
+def lost_between(facts, server, what, after, before):
+    """Did the server lose its "power" or its "disk" between these times?"""
+    return any(after < when < before and kind == what for when, kind in facts.losses[server])
+
+
 def has_forgetful_successor(history, facts, write):
     """Did the primary fall silent, and a replica take over that had lost its power, because no
     server with the write was there? Writes to a server on a new disk are no takeover."""
     def lost(server, what, before):
-        return any(write.sent < when < before and kind == what
-                   for when, kind in facts.losses[server])
+        return lost_between(facts, server, what, write.sent, before)
 
     later = [w for w in history.writes
              if w.sent >= write.sent and not (w.copies == 1 and lost(w.primary, "disk", w.sent))]
@@ -88,10 +92,9 @@ def later_primary_forgot(history, facts, write, gone):
     def forgot(last, first):
         others = {server for shard in history.shards if last.primary in shard
                   for server in shard} - {last.primary}
-        return (first.primary == last.primary and last in gone
-                and any(last.sent < when < first.sent and what == "power"
-                        for when, what in facts.losses[last.primary])
-                and may_forget(facts, last.primary, write)
+        return (first.primary == last.primary
+                and lost_between(facts, last.primary, "power", last.sent, first.sent)
+                and last in gone and may_forget(facts, last.primary, write)
                 and others <= set(first.down))
 
     later = [w for w in history.writes if w.sent >= write.sent]

@@ -204,7 +204,8 @@ def the_leader_dies_without_an_engine():
                 "the outlook", lambda p=p: "by their own vote" in str(p.sentinel("CKQUORUM", NAME))
             )
         alarm = "no failover is possible. Cannot reach"
-        before = [p.log().count(alarm) for p in others]  # true while the first one ran alone
+        # The first server may have logged this alarm while the others were still starting.
+        before = [p.log().count(alarm) for p in others]
         leader.kill()
         assert leader_of(others).command("GET", "k") == b"1"
         write(others[0], "k", 2)
