@@ -4,6 +4,7 @@ server, and defragmentation."""
 import copy
 import os
 import random
+import statistics
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -111,7 +112,10 @@ def defragmentation_keeps_them(server, c):
 
     set_all(c, "k", range(8000), lambda i: str(i).ljust(9000 if i % 7 == 0 else 1500))
     c.command("ARDEL", "k", *(i for i in range(8000) if i % 10))
-    digest, scattered = c.command("DEBUG", "DIGEST"), idle_bytes()
+    digest = c.command("DEBUG", "DIGEST")
+    # INFO reads the free spans and the region's size one after the other. A reading is too low if
+    # the housekeeper gives memory back between the two.
+    scattered = statistics.median(idle_bytes() for _ in range(5))
     assert scattered > 8 * MB, scattered
     c.command("CONFIG", "SET", "active-defrag-ignore-bytes", "1mb", "active-defrag-cycle-max", 50,
               "active-defrag-cycle-min", 50, "activedefrag", "yes")
