@@ -1,4 +1,4 @@
-AC_INIT([kv-stash],[0.10.0],[],[kvstash])
+AC_INIT([kv-stash],[0.11.0],[],[kvstash])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_SRCDIR([shm/tx/shm_tx.c])
 m4_include([packaging/m4/libraries.m4])

@@ -6,6 +6,6 @@
 #ifndef KVSTASH_BASE_VERSION_H
 #define KVSTASH_BASE_VERSION_H
 
-#define KVSTASH_VERSION "0.10.0"
+#define KVSTASH_VERSION "0.11.0"
 
 #endif
