@@ -325,7 +325,8 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
 {
     struct engine *e = &c->worker->engine;
     struct session *s = &c->session;
-    size_t made = 0, left = 0;
+    /* Only new replies count as made: a client that sends all before it reads has many old ones. */
+    size_t made = 0, left = buf_pending(&c->out);
     const uint64_t before_ns = e->exec.command_ns;
     c->worker->running = c;
     shm_region_progress(e->region); /* a turn may have thousands of commands that report none */
