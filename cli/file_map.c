@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/mapped.h"
 #include "lib/base/text.h"
 #include "lib/format/rdb_envelope.h"
@@ -195,9 +196,9 @@ fill(int fd, const char *path, const char *bytes, size_t n, char *error)
 }
 
 bool
-file_create(const char *path, const char *bytes, size_t n, char *error)
+file_create(const char *path, mode_t mode, const char *bytes, size_t n, char *error)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     if (fd < 0)
         return fail(error, "cannot be created", path);
     return fill(fd, path, bytes, n, error) && (fd_sync_parent(path) || fail(error, "its directory cannot be synced", path));
@@ -208,7 +209,7 @@ static bool
 same_mode(int fd, const char *path)
 {
     struct stat st;
-    return stat(path, &st) != 0 || fd_set_mode(fd, st.st_mode & 07777);
+    return stat(path, &st) != 0 || file_mode_copy(fd, st.st_mode);
 }
 
 bool
@@ -216,7 +217,7 @@ file_replace(const char *path, const char *bytes, size_t n, char *error)
 {
     char aside[PATH_MAX];
     snprintf(aside, sizeof aside, "%s.new-%d", path, (int)getpid());
-    int fd = open(aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int fd = open(aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file_mode_after(AT_FDCWD, path));
     if (fd < 0)
         return fail(error, "cannot be created", aside);
     if (!same_mode(fd, path)) {

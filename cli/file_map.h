@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define FILE_MAP_ERROR_MAX 512u
 
@@ -31,10 +32,10 @@ void file_map_set_error_status(int status);
  * sentence in error. */
 const char *file_of_input(char *error);
 
-/* Writes a file aside, syncs it, puts it in the place of path and syncs the directory. Keeps the mode of what was there, else
- * 0666 less the umask. False with a sentence in error; path is then as it was. */
+/* Writes a file aside, syncs it, puts it in the place of path and syncs the directory. Keeps the mode of what was there, within
+ * FILE_MODE. False with a sentence in error; path is then as it was. */
 bool file_replace(const char *path, const char *bytes, size_t n, char *error);
-/* Writes a new file, which must not exist, and syncs it and its directory. False with a sentence in error. */
-bool file_create(const char *path, const char *bytes, size_t n, char *error);
+/* Writes a new file, which must not exist, with this mode less the umask, and syncs it and its directory. False with a sentence in error. */
+bool file_create(const char *path, mode_t mode, const char *bytes, size_t n, char *error);
 
 #endif

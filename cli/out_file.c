@@ -12,6 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 
 #define PIECE_BYTES (1u << 20)
 
@@ -32,10 +33,10 @@ open_aside(struct out_file *o, const struct stat *replaced)
         errno = ENOMEM;
         return fail(o, "cannot be created");
     }
-    o->fd = open(o->aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    o->fd = open(o->aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file_mode_after(AT_FDCWD, o->path));
     if (o->fd < 0)
         return fail(o, "cannot be created");
-    return replaced == NULL || fd_set_mode(o->fd, replaced->st_mode & 07777) || fail(o, "its permissions cannot be copied to the new file");
+    return replaced == NULL || file_mode_copy(o->fd, replaced->st_mode) || fail(o, "its permissions cannot be copied to the new file");
 }
 
 /* It is the file behind a symbolic link that is replaced, not the link. */

@@ -22,6 +22,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "persist/aof_parts.h"
 
@@ -71,7 +72,7 @@ move_inside(const struct persister *p, char kept[KEPT_MAX])
     char path[KEPT_MAX];
     choose_name(p, true, kept);
     snprintf(path, sizeof path, "%s/%s", p->dir_path, p->append_dir);
-    if (mkdirat(p->dir, kept, 0755) != 0)
+    if (mkdirat(p->dir, kept, FILE_MODE_FOLDER) != 0)
         return errno;
     int to = openat(p->dir, kept, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *from = to < 0 ? NULL : opendir(path);

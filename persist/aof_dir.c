@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "lib/format/aof_replaced.h"
 
@@ -141,12 +142,22 @@ aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t bytes, b
 
 /* ---- the manifest ---------------------------------------------------------------------------------------------------------- */
 
+void
+aof_dir_read_mode(struct aof_dir *d)
+{
+    char name[AOF_NAME_MAX + 1];
+    d->mode = aof_name_manifest(name, d->prefix) ? file_mode_after(d->fd, name) : FILE_MODE;
+    for (size_t i = 0; i < d->manifest.files; i++)
+        if (d->manifest.file[i].type != AOF_FILE_HISTORY)
+            d->mode &= file_mode_after(d->fd, d->manifest.file[i].name);
+}
+
 static int
 write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
 {
     char temp[AOF_NAME_MAX + sizeof TEMP_PREFIX];
     snprintf(temp, sizeof temp, TEMP_PREFIX "%s", name);
-    int fd = openat(d->fd, temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
+    int fd = file_mode_create(d->fd, temp, O_WRONLY | O_TRUNC | O_NOFOLLOW, d->mode);
     if (fd < 0)
         return fail(d, "create the file", temp);
     int error = 0;
@@ -171,6 +182,7 @@ replace_manifest(struct aof_dir *d, struct aof_manifest *m)
     struct buf text;
     buf_init(&text);
     aof_manifest_format(m, &text);
+    aof_dir_read_mode(d);
     d->unsure = false;
     errno = ENOMEM;
     int error = buf_failed(&text) || !aof_name_manifest(name, d->prefix) ? fail(d, "generate", "the manifest")
@@ -245,7 +257,7 @@ aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *pref
     d->data_dir = data_dir;
     d->name = name;
     d->checked_end = 0;
-    if (mkdirat(data_dir, name, 0755) != 0 && errno != EEXIST)
+    if (mkdirat(data_dir, name, FILE_MODE_FOLDER) != 0 && errno != EEXIST)
         return fail(d, "create the directory", name);
     d->fd = openat(data_dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* may be a link: to another disk */
     if (d->fd < 0)
@@ -255,6 +267,7 @@ aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *pref
     d->renumbers = false;
     d->renumbers = !leads_to(d, data_dir, name, d->fd);
     int error = read_manifest(d);
+    aof_dir_read_mode(d);
     d->keep = (struct aof_keep){.rules = d->keep.rules};
     for (size_t i = 0; i < d->manifest.files; i++)
         d->keep.any |= d->manifest.file[i].type == AOF_FILE_HISTORY;
@@ -295,7 +308,8 @@ aof_dir_increment(struct aof_dir *d, const struct aof_head *head, struct aof_tai
     errno = ENAMETOOLONG;
     if (!aof_name_increment(name, d->prefix, tail->sequence))
         return fail(d, "build the next file name for", d->prefix);
-    tail->fd = openat(d->fd, name, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
+    aof_dir_read_mode(d);
+    tail->fd = file_mode_create(d->fd, name, O_RDWR | O_TRUNC | O_NOFOLLOW, d->mode);
     if (tail->fd < 0)
         return fail(d, "make", name);
     aof_head_render(line, head);

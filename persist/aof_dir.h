@@ -19,7 +19,6 @@
 #include "runtime/server/persist.h"
 
 #define AOF_DIR_WHY_MAX 1024
-#define AOF_DIR_FILE_MODE 0644
 
 struct aof_dir {
     int fd;                       /* of the directory; -1: not open */
@@ -29,6 +28,7 @@ struct aof_dir {
     char prefix[AOF_NAME_MAX + 1]; /* appendfilename */
     struct aof_manifest manifest; /* as it is on the disk */
     struct kept_file manifest_file; /* the file that has it */
+    mode_t mode;                  /* of new files, as aof_dir_read_mode found it */
     int64_t checked_sequence;     /* the increment whose content was checked last, */
     uint64_t checked_end;         /* and where its last group ended then; 0: none */
     struct aof_keep keep;         /* which history stays */
@@ -58,6 +58,8 @@ bool aof_dir_is_intact(struct aof_dir *d, int fd, int64_t sequence, uint64_t byt
 bool aof_dir_is_replaced(const struct aof_dir *d);
 /* Does the directory's name lead to a manifest? */
 bool aof_dir_finds_manifest(const struct aof_dir *d);
+/* Sets `mode` to that of the strictest file of the log, so that an operator's chmod outlasts a rewrite. */
+void aof_dir_read_mode(struct aof_dir *d);
 /* Makes the next increment: its head line, synced. No manifest names it yet. */
 int aof_dir_increment(struct aof_dir *d, const struct aof_head *head, struct aof_tail *tail);
 /* Says in `why` that something cannot be done ("write", "sync") with the increment, from errno, which it returns. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "lib/base/mapped.h"
 
@@ -227,6 +228,7 @@ aof_end_resume(
     *tail = (struct aof_tail){.sequence = last->sequence, .fd = f.fd};
     if (f.fd < 0)
         return errno == ENOENT ? lacks_data(d) : increment_fail(&f, "open");
+    file_mode_limit(f.fd, FILE_MODE); /* another program may have made it, and it gets new data */
     int error = increment_map(&f);
     if (error == 0)
         error = resume_increment(&f, place, synced, tail);

@@ -46,7 +46,7 @@ aof_keep_note_flush(const struct aof_dir *d, int64_t sequence)
     char name[AOF_NAME_MAX + 1];
     if (!aof_replaced_name_flushed(name, d->prefix, sequence))
         return;
-    int fd = openat(d->fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
+    int fd = openat(d->fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, d->mode);
     if (fd < 0 || futimens(fd, NULL) != 0)
         log_warning("%s cannot be written: %s; the next rewrite may delete the append-only file "
                     "that can undo this flush, so copy it now if you may need it",
@@ -99,7 +99,7 @@ write_manifest(const struct aof_dir *d, const struct aof_log *log, int64_t seque
     int flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC;
     errno = ENAMETOOLONG;
     int fd = aof_replaced_name(name, d->prefix, sequence)
-        ? openat(d->fd, name, flags, AOF_DIR_FILE_MODE)
+        ? openat(d->fd, name, flags, d->mode)
         : -1;
     if (fd < 0)
         return false;

@@ -280,7 +280,8 @@ static void
 begin(struct aof *a)
 {
     char name[AOF_NAME_MAX + 1];
-    struct snapshot_order order = {.purpose = SNAPSHOT_AOF_BASE, .dir = a->dir.fd, .name = name, .cut = on_cut, .done = on_done, .arg = a};
+    struct snapshot_order order = {.purpose = SNAPSHOT_AOF_BASE, .dir = a->dir.fd, .name = name, .mode = a->dir.mode,
+        .cut = on_cut, .done = on_done, .arg = a};
     /* A first base may have changes that drew no ticket. Its log must not end with the same ticket as the one before it, which a snapshot
      * may claim to contain (put_ticket in snapshot.c). */
     if (a->phase == AOF_NEEDS_BASE && !snapshot_runs(a->p->snapshot))
@@ -345,7 +346,17 @@ work_open_for_base(struct aof *a)
 {
     if (a->tail.fd >= 0)
         aof_dir_drop(&a->dir, &a->tail); /* of a base that failed, or of a file that was given up */
-    return aof_work_open(a);
+    const int error = aof_work_open(a);
+    if (error == 0)
+        aof_dir_read_mode(&a->dir);
+    return error;
+}
+
+static int
+work_check_for_base(struct aof *a)
+{
+    aof_dir_read_mode(&a->dir);
+    return aof_work_check(a);
 }
 
 static void
@@ -438,7 +449,7 @@ aof_rewrite_turn(struct aof *a)
         if (a->base_may_begin && a->dir.fd >= 0)
             begin(a);
         else
-            aof_begin_task(a, a->phase, a->phase == AOF_RUNNING ? aof_work_check : work_open_for_base, then_ready_for_base);
+            aof_begin_task(a, a->phase, a->phase == AOF_RUNNING ? work_check_for_base : work_open_for_base, then_ready_for_base);
         return;
     }
     make_way_for_save(a);

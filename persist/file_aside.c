@@ -36,6 +36,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/fallback.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "lib/base/slice.h"
 #include "lib/base/xassert.h"
@@ -75,6 +76,7 @@ struct file_aside {
     struct file_job *spare; /* appends that are done, with their buffers; the main thread's */
     int dir;
     char name[FILE_ASIDE_NAME_MAX], temp[FILE_ASIDE_NAME_MAX];
+    mode_t mode;
     bool incremental, guarded;
     struct kept_file replaces; /* if guarded */
     /* the thread's */
@@ -124,7 +126,7 @@ open_work(struct file_job *job)
     struct file_aside *f = ((struct aside_job *)job)->file;
     slice_set(SLICE_LONG); /* of the thread, for good: nobody waits for its files but the next snapshot */
     f->fd = is_memory(f) ? fcntl(f->dir, F_DUPFD_CLOEXEC, 0)
-                         : openat(f->dir, f->temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
+                         : file_mode_create(f->dir, f->temp, O_WRONLY | O_TRUNC | O_NOFOLLOW, f->mode & file_mode_after(f->dir, f->name));
     if (f->fd < 0)
         return fail(f, "create the file", f->temp);
     return 0;
@@ -354,6 +356,8 @@ static void
 complete(struct file_aside *f)
 {
     write_block(f);
+    if (!is_memory(f))
+        file_mode_limit(f->fd, file_mode_after(f->dir, f->name)); /* somebody may have run chmod meanwhile */
     if (!f->error && fsync(f->fd) != 0)
         fail(f, "sync the file", f->temp);
     if (f->error)
@@ -432,7 +436,7 @@ fill_job(struct aside_job *j, struct file_aside *f, int (*work)(struct file_job 
 }
 
 struct file_aside *
-file_aside_begin(struct file_thread *t, int dir, const char *name, bool incremental, const struct kept_file *replaces)
+file_aside_begin(struct file_thread *t, int dir, const char *name, mode_t mode, bool incremental, const struct kept_file *replaces)
 {
     struct file_aside *f = calloc(1, sizeof *f);
     struct aside_job *j = calloc(1, sizeof *j);
@@ -445,6 +449,7 @@ file_aside_begin(struct file_thread *t, int dir, const char *name, bool incremen
     f->thread = t;
     f->dir = dir;
     f->fd = -1;
+    f->mode = mode;
     f->incremental = incremental;
     f->guarded = replaces != NULL;
     f->replaces = replaces ? *replaces : (struct kept_file){0};

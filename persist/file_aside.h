@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "lib/base/buf.h"
 #include "lib/base/kept.h"
@@ -38,8 +39,9 @@ typedef void file_aside_finished_fn(void *arg, const struct file_aside_end *end)
 #define FILE_ASIDE_MEMORY "(in memory)"
 /* Begins a file in the directory (the descriptor stays the caller's and open until the end). incremental: past the system's
  * cache, or with a sync every 4 MiB, so that the last sync finds little left. replaces: the file whose place it may take; any other
- * one there is kept under a second name (kept.h). NULL: whatever is there is replaced. The result is NULL: no private memory. */
-struct file_aside *file_aside_begin(struct file_thread *t, int dir, const char *name, bool incremental, const struct kept_file *replaces);
+ * one there is kept under a second name (kept.h). NULL: whatever is there is replaced. mode: the most that it gets; a stricter
+ * mode of the replaced file stays (file_mode.h). The result is NULL: no private memory. */
+struct file_aside *file_aside_begin(struct file_thread *t, int dir, const char *name, mode_t mode, bool incremental, const struct kept_file *replaces);
 /* Appends the buffer's bytes, which become the file's; the buffer is empty then, with the memory of an earlier one if there is any.
  * False: no private memory, which will be told by `finished` too. */
 bool file_aside_append(struct file_aside *f, struct buf *bytes);

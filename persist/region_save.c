@@ -15,6 +15,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "persist/rdb_write.h"
 #include "runtime/memory/cold_share.h"
@@ -171,11 +172,11 @@ write_all(struct saver *s)
 
 /* Into a file that has another name until it is whole. */
 static bool
-write_file(struct saver *s, int dir, const char *name)
+write_file(struct saver *s, int dir, const char *name, mode_t mode)
 {
     char temp[64];
     snprintf(temp, sizeof temp, "temp-%d.rdb", (int)getpid());
-    s->fd = openat(dir, temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
+    s->fd = file_mode_create(dir, temp, O_WRONLY | O_TRUNC | O_NOFOLLOW, mode);
     if (s->fd < 0)
         return false;
     bool ok = write_all(s);
@@ -200,8 +201,8 @@ counted_keys(const struct shm_region *r)
 }
 
 bool
-region_save(struct shm_region *r, int dir, const char *name, struct region_saved *saved, char *why,
-    size_t room)
+region_save(struct shm_region *r, int dir, const char *name, mode_t mode,
+    struct region_saved *saved, char *why, size_t room)
 {
     static struct saver s; /* too large for the stack */
     s = (struct saver){.region = r, .told_ns = clock_ns()};
@@ -219,7 +220,7 @@ region_save(struct shm_region *r, int dir, const char *name, struct region_saved
     if (s.is_damaged)
         salvage_begin(r, &s.cut);
     bool made = s.is_damaged || cut(&s);
-    bool ok = made && write_file(&s, dir, name);
+    bool ok = made && write_file(&s, dir, name, mode);
     *saved = (struct region_saved){.keys = s.walk.keys, .counted = counted_keys(r)};
     saved->is_whole = ok && s.is_damaged && saved->keys == saved->counted && salvage_is_faithful(r);
     if (!ok)

@@ -10,6 +10,8 @@
 #ifndef KVSTASH_PERSIST_REGION_SAVE_H
 #define KVSTASH_PERSIST_REGION_SAVE_H
 
+#include <sys/types.h>
+
 #include "shm/shm_region.h"
 
 struct region_saved {
@@ -19,9 +21,9 @@ struct region_saved {
     bool is_whole;    /* the file has all its data */
 };
 
-/* Writes the file `name` into the directory, on the disk when it returns. Of a damaged region it
- * writes the keys that can still be read. False: why is a sentence. */
-bool region_save(struct shm_region *r, int dir, const char *name, struct region_saved *saved,
-    char *why, size_t room);
+/* Writes the file `name` with this mode into the directory, on the disk when it returns. Of a
+ * damaged region it writes the keys that can still be read. False: why is a sentence. */
+bool region_save(struct shm_region *r, int dir, const char *name, mode_t mode,
+    struct region_saved *saved, char *why, size_t room);
 
 #endif

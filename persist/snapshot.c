@@ -25,6 +25,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "lib/base/probes.h"
 #include "lib/base/slice.h"
@@ -348,7 +349,8 @@ begin_walk(struct snapshot *s)
     for (unsigned db = 0; db < s->engine->region->databases; db++)
         total += s->cut.db[db].keys;
     atomic_store(&s->shared->keys_total, total);
-    s->file = file_aside_begin(s->thread, s->order.dir, s->name, config_yes(s->engine, incremental), s->order.replaces);
+    const mode_t mode = s->order.mode ? s->order.mode : FILE_MODE;
+    s->file = file_aside_begin(s->thread, s->order.dir, s->name, mode, config_yes(s->engine, incremental), s->order.replaces);
     if (!s->file) {
         shm_cut_abort(s->engine->region, s->cut.epoch);
         fail(s, "out of process memory");

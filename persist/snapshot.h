@@ -47,6 +47,7 @@ struct snapshot_order {
     enum snapshot_purpose purpose;
     int dir;           /* descriptor of the file's directory; stays the caller's and open until `done` */
     const char *name;  /* of the file in it; copied */
+    unsigned mode;     /* the most that the file gets; 0: FILE_MODE */
     const struct kept_file *replaces; /* as of file_aside_begin; stays until `done` */
     const struct slot_set *slots; /* keys of these alone, in a cluster; stays until `done`. NULL: all keys, and functions */
     unsigned dialect;  /* enum rdb_dialect of a SNAPSHOT_COPY; other files follow rdb-dialect */

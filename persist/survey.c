@@ -20,6 +20,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "lib/format/aof_in.h"
 #include "lib/format/aof_manifest.h"
@@ -491,7 +492,7 @@ write_manifest(const char *path, const char *base)
     snprintf(aside, sizeof aside, "%s.new", path);
     bool ok = aof_manifest_add(&m, base, 1, AOF_FILE_BASE);
     aof_manifest_format(&m, &text);
-    int fd = ok && !buf_failed(&text) ? open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644) : -1;
+    int fd = ok && !buf_failed(&text) ? open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, FILE_MODE) : -1;
     ok = fd >= 0 && fd_write_all(fd, buf_head(&text), buf_pending(&text)) && fsync(fd) == 0;
     if (fd >= 0)
         close(fd);
@@ -522,7 +523,7 @@ survey_upgrade(struct survey *s, const struct survey_names *names, char why[SURV
     snprintf(to, sizeof to, "%s/%s", dir, names->appendfilename);
     errno = 0;
     bool ok = (!s->log_loose && access(to, F_OK) != 0) || keep_loose(dir);
-    ok = ok && (mkdir(dir, 0755) == 0 || errno == EEXIST);
+    ok = ok && (mkdir(dir, FILE_MODE_FOLDER) == 0 || errno == EEXIST);
     ok = ok && write_manifest(s->log.path, names->appendfilename) && fd_sync_directory(dir);
     ok = ok && rename(s->log_old.path, to) == 0 && fd_sync_directory(dir) && fd_sync_directory(names->dir);
     if (!ok)

@@ -18,6 +18,7 @@
 #include "cli/plain.h"
 #include "cli/progress.h"
 #include "cli/transfer/source.h"
+#include "lib/base/file_mode.h"
 
 #define TOLD_MAX 10u /* lines of JSON that cannot be read; more are only counted */
 
@@ -129,7 +130,7 @@ fix_tail(struct check *c, const char *path, const struct file_map *m, size_t who
     snprintf(kept, sizeof kept, "%.*s.cut-at-%zu", PATH_MAX - 32, path, whole);
     if (!check_may(c, path, "truncate %zu bytes starting at offset %zu, and save them in %s", m->n - whole, whole, kept))
         return false;
-    if (!file_create(kept, m->bytes + whole, m->n - whole, error) || !cut(path, whole, error)) {
+    if (!file_create(kept, file_mode_after(AT_FDCWD, path), m->bytes + whole, m->n - whole, error) || !cut(path, whole, error)) {
         check_unreadable(c, error);
         return false;
     }

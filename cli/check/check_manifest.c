@@ -3,6 +3,7 @@
  * A manifest that cannot be read can be made anew where nothing has to be guessed: the files of its directory tell their order
  * (manifest_find.h), and its lines, if only the seal does not fit, say the same.
  */
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 
 #include "cli/check/check.h"
 #include "cli/check/manifest_find.h"
+#include "lib/base/file_mode.h"
 #include "lib/format/aof_manifest.h"
 
 /* The path of a file beside the manifest. */
@@ -120,7 +122,7 @@ rewrite(struct check *c, const char *path, const struct aof_manifest *m, const s
         return;
     buf_init(&text);
     aof_manifest_format(m, &text);
-    bool ok = !buf_failed(&text) && (!old || file_create(kept, old->bytes, old->n, error)) &&
+    bool ok = !buf_failed(&text) && (!old || file_create(kept, file_mode_after(AT_FDCWD, path), old->bytes, old->n, error)) &&
               file_replace(path, buf_head(&text), buf_pending(&text), error);
     if (buf_failed(&text))
         snprintf(error, sizeof error, "%.300s: out of memory", path);

@@ -2,12 +2,15 @@
 #include "cli/transfer/import_pipe.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/xassert.h"
 #include "cli/transfer/import_index.h"
 #include "cli/transfer/import_log.h"
@@ -31,6 +34,17 @@ put_line(struct buf *to, bool key, uint64_t db, const char *name, size_t n, uint
     buf_append_str(to, "\n");
 }
 
+/* NULL with errno. */
+static FILE *
+open_rejects(const struct import_pipe *p)
+{
+    const int fd = file_mode_create(AT_FDCWD, p->rejects_path, O_WRONLY | (p->o->resume ? O_APPEND : O_TRUNC), FILE_MODE);
+    FILE *f = fd < 0 ? NULL : fdopen(fd, "w");
+    if (fd >= 0 && f == NULL)
+        close(fd);
+    return f;
+}
+
 static bool
 write_reject(struct import_pipe *p, bool key, uint64_t db, const char *name, size_t n, uint64_t place, const char *why)
 {
@@ -42,7 +56,7 @@ write_reject(struct import_pipe *p, bool key, uint64_t db, const char *name, siz
         return true;
     }
     if (p->rejects == NULL)
-        p->rejects = fopen(p->rejects_path, p->o->resume ? "ae" : "we");
+        p->rejects = open_rejects(p);
     buf_init(&line);
     put_line(&line, key, db, name, n, place, why);
     bool ok = p->rejects != NULL && !buf_failed(&line) && fwrite(buf_head(&line), 1, buf_pending(&line), p->rejects) == buf_pending(&line) &&

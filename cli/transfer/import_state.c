@@ -1,5 +1,6 @@
 /* import_state.c - how far an import has come, in a file (see import_state.h). */
 #include "cli/transfer/import_state.h"
+#include "lib/base/file_mode.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -45,7 +46,7 @@ read_state(struct import_state *s, uint64_t fingerprint, char *error)
 bool
 import_state_open(struct import_state *s, const char *path, uint64_t fingerprint, bool resume, char *error)
 {
-    *s = (struct import_state){ .fd = open(path, O_RDWR | O_CLOEXEC | (resume ? 0 : O_CREAT | O_TRUNC), 0666), .path = strdup(path) };
+    *s = (struct import_state){ .fd = open(path, O_RDWR | O_CLOEXEC | (resume ? 0 : O_CREAT | O_TRUNC), FILE_MODE), .path = strdup(path) };
     bool ok = s->fd >= 0 && s->path != NULL;
     if (!ok && resume && errno == ENOENT)
         snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: not found: there is no import to resume", path);

@@ -20,6 +20,7 @@
 #include "cli/transfer/field_times.h"
 #include "cli/out_file.h"
 #include "cli/transfer/sink.h"
+#include "lib/base/file_mode.h"
 #include "lib/format/aof_manifest.h"
 #include "lib/format/rdb_form.h"
 #include "lib/format/rdb_out.h"
@@ -216,7 +217,7 @@ write_manifest(const struct log *l, bool increment, char *error)
     if (!ok)
         snprintf(error, SINK_ERROR_MAX, "out of memory for the manifest");
     name_file(path, l, ".manifest");
-    ok = ok && file_create(path, buf_head(&text), buf_pending(&text), error);
+    ok = ok && file_create(path, FILE_MODE, buf_head(&text), buf_pending(&text), error);
     buf_destroy(&text);
     aof_manifest_destroy(&m);
     return ok;
@@ -286,7 +287,7 @@ sink_aof_open(const char *path, bool timed, char *error)
     l->sink = (struct sink){ .put = log_put, .finish = log_finish, .abandon = log_abandon, .error = error };
     snprintf(l->path, sizeof l->path, "%s", path);
     snprintf(l->aside, sizeof l->aside, "%.*s.new-%d", PATH_MAX - 32, path, (int)getpid());
-    if (access(path, F_OK) == 0 || mkdir(l->aside, 0777) != 0) {
+    if (access(path, F_OK) == 0 || mkdir(l->aside, FILE_MODE_FOLDER) != 0) {
         snprintf(error, SINK_ERROR_MAX, "%.300s: %s", path, access(path, F_OK) == 0 ? "already exists: --format aof needs a new directory"
                                                                                     : strerror(errno));
         free(l);

@@ -79,15 +79,6 @@ fd_is_disk_full(int error)
 }
 
 bool
-fd_set_mode(int fd, unsigned mode)
-{
-    struct stat st;
-    if (fchmod(fd, mode) == 0)
-        return true;
-    return (errno == EPERM || errno == EACCES || is_unsupported(errno)) && fstat(fd, &st) == 0 && (st.st_mode & 07777 & ~mode) == 0;
-}
-
-bool
 fd_sync_names(int dir)
 {
     if (fsync(dir) == 0)

@@ -17,9 +17,6 @@ bool fd_send(int fd, struct buf *b);
 /* A TCP connection fails when the other machine was silent for so long: one that has lost its power or
  * its network ends none. The kernel asks an idle one each probe_s. */
 void fd_limit_silence(int fd, int probe_s, int ms);
-/* fchmod(2) for a file that the caller has made. A share that shows another owner refuses that, which
- * is no failure if the file allows no more than `mode` does. False with errno. */
-bool fd_set_mode(int fd, unsigned mode);
 /* Syncs an open directory: the names in it are then on the disk. Some shares have no such call, and
  * a caller can do nothing about that: then the result is true, and a server notes the fallback. */
 bool fd_sync_names(int dir);

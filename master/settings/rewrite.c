@@ -19,6 +19,7 @@
 #include "lib/base/conf/conf_edit.h"
 #include "lib/base/conf/conf_yaml.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "master/settings/rewrite_users.h"
 #include "master/settings/users.h"
@@ -143,15 +144,12 @@ rewrite_replace(const char *path, const struct buf *text)
 {
     char aside[PATH_BYTES + 32];
     struct stat st;
-    mode_t mask = umask(0);
-    umask(mask);
-    const bool is_new = stat(path, &st) != 0; /* then the mode that a share forces will do */
-    mode_t mode = is_new ? 0644 & ~mask : st.st_mode & 07777;
+    const bool is_new = stat(path, &st) != 0;
     snprintf(aside, sizeof aside, "%s.new-%d", path, (int)getpid());
-    int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int fd = file_mode_create(AT_FDCWD, aside, O_WRONLY | O_TRUNC | O_NOFOLLOW, file_mode_after(AT_FDCWD, path));
     if (fd < 0)
         return errno;
-    bool ok = fd_write_all(fd, buf_head(text), buf_pending(text)) && fsync(fd) == 0 && (fd_set_mode(fd, mode) || is_new);
+    bool ok = (is_new || file_mode_copy(fd, st.st_mode)) && fd_write_all(fd, buf_head(text), buf_pending(text)) && fsync(fd) == 0;
     int error = ok ? 0 : errno;
     close(fd);
     if (ok && (rename(aside, path) != 0 || !fd_sync_parent(path)))

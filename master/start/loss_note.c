@@ -11,6 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/remedy.h"
 #include "replication/replica/replica.h"
@@ -31,7 +32,7 @@ loss_note_write(const char *dir, const char *name, const struct region_saved *sa
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/" NOTE_NAME, dir);
-    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, FILE_MODE);
     const unsigned long keys = saved->keys, counted = saved->counted;
     if (fd < 0 || dprintf(fd, "%lu %lu %s\n", keys, counted, name) < 0 || fsync(fd) != 0 ||
         !fd_sync_directory(dir))

@@ -11,6 +11,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "lib/base/kept.h"
 #include "master/start/identity.h"
@@ -83,7 +84,7 @@ open_note(const char *dir, int flags)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/" RESTORED_NAME, dir);
-    return open(path, flags | O_CLOEXEC | O_NOFOLLOW, 0644);
+    return open(path, flags | O_CLOEXEC | O_NOFOLLOW, FILE_MODE);
 }
 
 /* Scans the `len` bytes at `at` alone, and only if the note has all of them. */

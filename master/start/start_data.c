@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "lib/base/supervise.h"
 #include "lib/base/xassert.h"
@@ -366,7 +367,9 @@ save_region(struct start_data *d, const char *name)
     pid_t pid = dir < 0 || saved == MAP_FAILED ? -1 : fork();
     if (pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        _exit(!region_save(d->region, dir, name, &saved->file, saved->why, sizeof saved->why));
+        const mode_t mode = file_mode_after(dir, settings_text(d->settings, PARAM_DBFILENAME));
+        _exit(
+            !region_save(d->region, dir, name, mode, &saved->file, saved->why, sizeof saved->why));
     }
     while (pid > 0 && waitpid(pid, &status, WNOHANG) == 0) {
         supervise_extend("Saving the region's data before replacing them");

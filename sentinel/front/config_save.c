@@ -16,6 +16,7 @@
 #include "lib/base/conf/conf.h"
 #include "lib/base/conf/conf_edit.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
@@ -251,7 +252,7 @@ write_text(struct buf *to, const char *old, size_t n, struct lines *l)
 static int
 replace(const char *path, const char *aside, const struct buf *text)
 {
-    struct stat st = {.st_mode = 0640, .st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
+    struct stat st = {.st_mode = FILE_MODE, .st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
     const bool is_new = stat(path, &st) != 0; /* then a mode that a network share forces is fine */
     if (buf_failed(text))
         return ENOMEM;
@@ -259,7 +260,7 @@ replace(const char *path, const char *aside, const struct buf *text)
     if (fd < 0)
         return errno;
     bool good = fd_write_all(fd, text->data, text->len) &&
-        (fd_set_mode(fd, st.st_mode & 07777) || is_new) && fsync(fd) == 0;
+        (file_mode_copy(fd, st.st_mode) || is_new) && fsync(fd) == 0;
     int error = good ? 0 : errno;
     if (fchown(fd, st.st_uid, st.st_gid) != 0)
         errno = 0; /* only root may give it back to its owner */

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log_format.h"
 #include "lib/base/log/log_role.h"
 
@@ -120,7 +121,7 @@ log_set_context(log_context *context, void *arg)
 static int
 open_log(const char *path)
 {
-    return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+    return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, FILE_MODE);
 }
 
 bool

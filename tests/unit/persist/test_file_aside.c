@@ -99,7 +99,7 @@ static struct seen
 write_file(char letter, bool keep)
 {
     struct seen seen = {0};
-    struct file_aside *f = file_aside_begin(thread, dir, "file", true, NULL);
+    struct file_aside *f = file_aside_begin(thread, dir, "file", 0600, true, NULL);
     struct buf b;
     cr_assert(f);
     buf_init(&b);
@@ -154,7 +154,7 @@ static void
 check_bytes(size_t n, size_t piece, bool incremental)
 {
     struct seen seen = {0};
-    struct file_aside *f = file_aside_begin(thread, dir, "file", incremental, NULL);
+    struct file_aside *f = file_aside_begin(thread, dir, "file", 0600, incremental, NULL);
     struct buf b;
     cr_assert(f);
     buf_init(&b);
