@@ -98,9 +98,8 @@ write_manifest(const struct aof_dir *d, const struct aof_log *log, int64_t seque
     struct buf text;
     int flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC;
     errno = ENAMETOOLONG;
-    int fd = aof_replaced_name(name, d->prefix, sequence)
-        ? openat(d->fd, name, flags, d->mode)
-        : -1;
+    int fd = aof_replaced_name(name, d->prefix, sequence) ? openat(d->fd, name, flags, d->mode)
+                                                          : -1;
     if (fd < 0)
         return false;
     buf_init(&text);

@@ -204,7 +204,7 @@ def rewritten(directory, redis):
         with open(path) as f:
             text = f.read()
         assert "# first" in text and ("# last" in text if redis else "// second" in text and "/* third */" in text), text
-        assert stored.st_mode & 0o777 == 0o644 and os.listdir(directory).count("rewrite.conf") == 1
+        assert stored.st_mode & 0o777 == 0o640 and os.listdir(directory).count("rewrite.conf") == 1
         connections = server.connect_all()  # each asks at once, and all are answered
         for each in connections:
             each.send("CONFIG", "REWRITE")
