@@ -444,12 +444,12 @@ find_node(const struct cluster_map_sh *m, const char *host, int64_t port)
 
 /* n: the node that has this port; NULL: none. A node that announces one number for both of its
  * ports tells nothing by it. */
-static enum remote_transport
-transport_to(const struct engine *e, const struct cluster_node_sh *n, int64_t port)
+static bool
+needs_tls(const struct engine *e, const struct cluster_node_sh *n, int64_t port)
 {
     if (n && n->port != n->tls_port)
-        return port == n->tls_port ? REMOTE_TLS : REMOTE_PLAIN;
-    return config_yes(e, PARAM_TLS_CLUSTER) ? REMOTE_EITHER : REMOTE_PLAIN;
+        return port == n->tls_port;
+    return config_yes(e, PARAM_TLS_CLUSTER);
 }
 
 static void
@@ -463,7 +463,8 @@ choose_target(const struct cmd *c, struct migration *m)
     m->node = n ? migrate_node(n) : 0;
     m->to_primary = n && !(n->flags & CLUSTER_REPLICA);
     m->remote.resets = awaited_count(c->engine) > 0; /* a late copy would undo writes */
-    remote_secure(&m->remote, transport_to(c->engine, n, port), c->engine->tls, host);
+    if (needs_tls(c->engine, n, port))
+        remote_secure(&m->remote, c->engine->tls, host);
 }
 
 /* False: an error was replied. */

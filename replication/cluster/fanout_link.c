@@ -82,7 +82,7 @@ open_link(struct engine *e, const struct cluster_node_sh *node, uint64_t generat
     snprintf(port, sizeof port, "%u", link->port);
     remote_init(&link->remote);
     if (config_yes(e, PARAM_TLS_REPLICATION))
-        remote_secure(&link->remote, REMOTE_TLS, e->tls, link->ip);
+        remote_secure(&link->remote, e->tls, link->ip);
     write_login(e, link);
     if (!remote_open(&link->remote, link->ip, port))
         link->open_error = errno;

@@ -51,22 +51,20 @@ remote_init(struct remote *r)
 }
 
 void
-remote_secure(struct remote *r, enum remote_transport transport, const struct tls_vault *vault,
-    const char *host)
+remote_secure(struct remote *r, const struct tls_vault *vault, const char *host)
 {
-    r->transport = transport;
+    r->uses_tls = true;
     r->vault = vault;
     snprintf(r->host, sizeof r->host, "%s", host);
 }
 
 static bool
-open_socket(struct remote *r)
+open_socket(struct remote *r, const struct sockaddr *to, socklen_t len)
 {
-    const struct sockaddr *to = (const struct sockaddr *)&r->address;
     r->connected = false;
     r->fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     conn_table_own(r->fd);
-    if (r->fd >= 0 && connect(r->fd, to, r->address_len) != 0 && errno != EINPROGRESS) {
+    if (r->fd >= 0 && connect(r->fd, to, len) != 0 && errno != EINPROGRESS) {
         int error = errno;
         conn_table_close(r->fd);
         r->fd = -1; /* what is to be sent stays, for another address */
@@ -88,10 +86,9 @@ remote_open(struct remote *r, const char *address, const char *port)
         errno = EINVAL;
         return false;
     }
-    memcpy(&r->address, a->ai_addr, a->ai_addrlen);
-    r->address_len = a->ai_addrlen;
-    freeaddrinfo(a);
-    return open_socket(r);
+    const bool opened = open_socket(r, a->ai_addr, a->ai_addrlen);
+    freeaddrinfo(a); /* keeps errno */
+    return opened;
 }
 
 void
@@ -165,31 +162,6 @@ move_plain(struct remote *r, bool *moved)
         return false;
     *moved = buf_pending(&r->out) != pending;
     return receive_plain(r, moved);
-}
-
-/* Finds out which transport the port has. */
-static bool
-probe(struct remote *r, bool *moved)
-{
-    static const char ping[] = "*1\r\n$4\r\nPING\r\n";
-    char answer[2];
-    if (!r->pinged) { /* a new socket has room for it */
-        *moved = r->pinged = true;
-        return send(r->fd, ping, sizeof ping - 1, MSG_NOSIGNAL) == (ssize_t)sizeof ping - 1;
-    }
-    bool open = receive_plain(r, moved), heard = buf_pending(&r->in) > 0;
-    if (heard && (buf_head(&r->in)[0] == '+' || buf_head(&r->in)[0] == '-')) {
-        if (remote_line(r, answer, sizeof answer))
-            r->transport = REMOTE_PLAIN;
-        return open;
-    }
-    if (open && !heard)
-        return true;
-    conn_table_close(r->fd); /* the other server has closed it, or has sent an alert */
-    buf_destroy(&r->in);
-    r->transport = REMOTE_TLS;
-    *moved = true;
-    return open_socket(r);
 }
 
 /* ---- over TLS -------------------------------------------------------------------------------- */
@@ -278,7 +250,7 @@ remote_tls_fault(const struct remote *r)
     if (!r->ssl || SSL_is_init_finished(r->ssl))
         return NULL;
     return r->ended ? "the peer closed the connection during the handshake"
-                    : "the handshake timed out";
+                    : "the handshake timed out; check that the port is a tls-port";
 }
 
 /* ---- both ------------------------------------------------------------------------------------ */
@@ -289,16 +261,12 @@ remote_move(struct remote *r, bool *moved)
     *moved = false;
     if (!is_connected(r))
         return errno == 0;
-    if (r->transport == REMOTE_EITHER)
-        return probe(r, moved);
-    return r->transport == REMOTE_TLS ? move_tls(r, moved) : move_plain(r, moved);
+    return r->uses_tls ? move_tls(r, moved) : move_plain(r, moved);
 }
 
 static bool
 wants_to_send(const struct remote *r)
 {
-    if (r->transport == REMOTE_EITHER)
-        return !r->pinged;
     if (r->ssl && !SSL_is_init_finished(r->ssl))
         return SSL_want_write(r->ssl);
     return buf_pending(&r->out) > 0;

@@ -1,6 +1,6 @@
 /* remote.h - a connection from here to another server, on which nobody has to wait.
  *
- *     remote_secure(&r, ...);  if it may need TLS
+ *     remote_secure(&r, ...);  if it needs TLS
  *     remote_open(&r, host, port);
  *     buf_append(&r.out, ...);
  *     each time something may have come:  remote_move(&r), then remote_line until there is none
@@ -26,37 +26,25 @@
 #include "lib/base/buf.h"
 #include "lib/base/tls/tls_session.h"
 
-enum remote_transport {
-    REMOTE_PLAIN,
-    REMOTE_TLS,
-    /* A PING in the clear finds it out: a plain port answers, and any other gets a new connection
-     * with TLS. A handshake cannot come first, because a plain port waits for the rest of it. */
-    REMOTE_EITHER,
-};
-
 struct remote {
     int fd; /* -1: not open */
     bool connected;
     bool resets;    /* set it before remote_open: the kernel sends nothing more after a close */
     struct buf out; /* what is still to be sent */
     struct buf in;
-    void *watcher;                   /* remote_watch_fn's own */
-    struct sockaddr_storage address; /* of the other server */
-    socklen_t address_len;
-    enum remote_transport transport; /* nothing of `out` leaves while it is EITHER */
-    bool pinged;                     /* EITHER: the PING has left */
-    const struct tls_vault *vault;   /* the master's; NULL: the server has none */
-    char host[NI_MAXHOST];           /* as the handshake names the other server */
-    SSL *ssl;                        /* NULL: TLS has not begun */
-    bool ended;                      /* the session gives nothing more than what `in` has */
-    char why[TLS_SESSION_WHY];       /* what is wrong with TLS; "": nothing */
+    void *watcher;                 /* remote_watch_fn's own */
+    bool uses_tls;                 /* then nothing of `out` leaves in the clear */
+    const struct tls_vault *vault; /* the master's; NULL: the server has none */
+    char host[NI_MAXHOST];         /* as the handshake names the other server */
+    SSL *ssl;                      /* NULL: TLS has not begun */
+    bool ended;                    /* the session gives nothing more than what `in` has */
+    char why[TLS_SESSION_WHY];     /* what is wrong with TLS; "": nothing */
 };
 
 /* A plain connection that is not open. */
 void remote_init(struct remote *r);
-/* Before remote_open: chooses the transport. Copies host; the vault must outlive the connection. */
-void remote_secure(struct remote *r, enum remote_transport transport, const struct tls_vault *vault,
-    const char *host);
+/* Before remote_open: chooses TLS. Copies host; the vault must outlive the connection. */
+void remote_secure(struct remote *r, const struct tls_vault *vault, const char *host);
 /* Begins to connect to an address and a port in digits; EINVAL: it is none (names: errand.h). */
 bool remote_open(struct remote *r, const char *address, const char *port);
 void remote_close(struct remote *r);
@@ -75,7 +63,7 @@ void remote_inherit(int fd);
 /* Have the others read all? late: it does not matter any more. */
 bool remote_inherited_ended(bool late);
 
-/* Has parked commands run again when the next bytes arrive. Not for REMOTE_EITHER. */
+/* Has parked commands run again when the next bytes arrive. */
 void remote_watch(struct remote *r);
 /* The process's event loop does that. `wanted` is false before the socket is closed. */
 typedef void remote_watch_fn(void *arg, struct remote *r, bool wanted);

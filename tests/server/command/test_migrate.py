@@ -322,22 +322,23 @@ def keeps(source, target, reason):
 
 
 def both_ports(source, target):
-    """The large value fills the socket. A plain port gets keys whatever tls-cluster says, also if
-    it wants a password first."""
+    """The large value fills the socket. A plain port gets neither the key nor the password."""
     sends(source, target, target.tls_port, random.randbytes(16 << 20))
     if socket.getaddrinfo("localhost", None)[0][4][0] == HOST:
         sends(source, target, target.tls_port, host="localhost")
     else:
         print("skipped: by name, MIGRATE takes localhost's first address, which is not " + HOST)
-    sends(source, target, target.port)
     script = "return redis.call('MIGRATE', unpack(ARGV))"
     with target.connect() as b:
         assert b.command("CONFIG", "SET", "requirepass", "secret") == "OK"
-        for port in target.tls_port, target.port:
-            source.command("SET", "k", port)
-            words = HOST, port, "k", 0, LONG_MS, "REPLACE", "AUTH", "secret"
-            assert source.command("EVAL", script, 0, *words) == "OK"
-            assert b.command("GET", "k") == b"%d" % port
+        source.command("SET", "k", "secure")
+        words = HOST, target.tls_port, "k", 0, LONG_MS, "REPLACE", "AUTH", "secret"
+        assert source.command("EVAL", script, 0, *words) == "OK"
+        source.command("SET", "k", "plain")
+        words = HOST, target.port, "k", 0, 500, "REPLACE", "AUTH", "secret"
+        for way in ("MIGRATE",), ("EVAL", script, 0):
+            assert IN_TLS in source.command(*way, *words).text
+            assert (source.command("GET", "k"), b.command("GET", "k")) == (b"plain", b"secure")
         assert b.command("CONFIG", "SET", "requirepass", "") == "OK"
 
 
@@ -346,9 +347,6 @@ def handshake_breaks_off(server):
     with server.connect() as a, server.connect() as other, Target() as target:
         a.command("SET", "k", "v")
         a.send("MIGRATE", HOST, target.port, "k", 0, LONG_MS, "AUTH", "secret")
-        assert target.wait_for(b"PING\r\n") == harness.encode("PING")
-        target.peer.close()
-        target.peer = None
         assert target.wait_for(b"\x16\x03").startswith(b"\x16\x03")  # a record of the handshake
         assert other.command("GET", "k") == b"v"
         target.peer.close()
