@@ -120,16 +120,21 @@ read_directory(struct buf *to, const struct config_sh *c, struct tls_trouble *t)
     if (n < 0)
         return fail(t, c, PARAM_TLS_CA_CERT_DIR, "cannot be read by the server (user %u): %s",
             (unsigned)geteuid(), strerror(errno));
+    int added = 0;
     for (int i = 0; i < n; i++) {
         snprintf(path, sizeof path, "%s/%s", dir, found[i]->d_name);
-        if (!why)
+        /* OpenSSL too passes over the link of a certificate that was removed. */
+        if (!why && (access(path, F_OK) == 0 || errno != ENOENT)) {
+            buf_append_str(to, "\n"); /* the file before may lack its last one */
             why = add_file(to, path);
+            added++;
+        }
         free(found[i]);
     }
     free(found);
     if (why)
         return fail(t, c, PARAM_TLS_CA_CERT_DIR, "has a certificate that cannot be read: %s", why);
-    return n > 0 ||
+    return added > 0 ||
         fail(t, c, PARAM_TLS_CA_CERT_DIR,
             "has no certificates with hashed file names: run openssl rehash on it");
 }

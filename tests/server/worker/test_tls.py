@@ -303,6 +303,31 @@ def alone(ca):
             pass
 
 
+def a_directory_as_openssl_reads_it(ca):
+    """Files without a last line end, and the link of a certificate that was removed."""
+    trusted, port = ca.path("several"), harness.free_port()
+    os.mkdir(trusted)
+    signers = [tls_parts.Authority(ca.path("signer-%d" % n)) for n in range(3)]
+
+    def copy_stripped(signer, path):
+        with open(signer.path("ca.crt"), "rb") as f, open(path, "wb") as to:
+            to.write(f.read().strip())
+        signer.issue("client")
+
+    copy_stripped(signers[0], ca.path("bare.crt"))
+    for n, signer in enumerate(signers[1:]):
+        copy_stripped(signer, "%s/%d.crt" % (trusted, n))
+    tls_parts.openssl("rehash " + trusted)
+    os.symlink("removed.crt", trusted + "/00000000.0")
+    files = "--tls-ca-cert-file", ca.path("bare.crt"), "--tls-ca-cert-dir", trusted
+    with harness.Kvstash(*ca.options(port), *files, workers=1):
+        for signer in signers:
+            context = ca.context()
+            context.load_cert_chain(signer.path("client.crt"), signer.path("client.key"))
+            with tls_parts.Connection(port, context) as c:
+                assert c.command("PING") == "PONG"
+
+
 def refused(ca):
     """One sentence says what to mend."""
     ca.issue("other")
@@ -382,6 +407,7 @@ def main():
             silent_are_closed(server, port, silent)
         a_snapshot_is_cut_off(ca)
         alone(ca)
+        a_directory_as_openssl_reads_it(ca)
         refused(ca)
 
 
