@@ -113,12 +113,28 @@ put_announced(struct conf_writer *f)
 
 /* ---- TLS ------------------------------------------------------------------------------------- */
 
+static bool
+has_https_page(const struct conf_writer *f)
+{
+    char listen[PARAM_TEXT_MAX];
+    config_read_text(f->e, PARAM_SENTINEL_PROMETHEUS_LISTEN, listen);
+    return listen[0] && config_yes(f->e, PARAM_PROMETHEUS_TLS);
+}
+
+static bool
+needs_tls(const struct conf_writer *f)
+{
+    char etcd[PARAM_TEXT_MAX];
+    config_read_text(f->e, PARAM_SENTINEL_ENGINE, etcd);
+    return !f->port || config_yes(f->e, PARAM_TLS_REPLICATION) ||
+        config_yes(f->e, PARAM_TLS_CLUSTER) || strstr(etcd, "https://") || has_https_page(f);
+}
+
 static void
 put_tls(struct conf_writer *f)
 {
     static const char *const clients[] = {"no", "yes", "optional"};
-    bool links = config_yes(f->e, PARAM_TLS_REPLICATION);
-    if (!links && !config_yes(f->e, PARAM_TLS_CLUSTER) && f->port)
+    if (!needs_tls(f))
         return;
     put_text(f, "tls-cert-file", PARAM_TLS_CERT_FILE);
     put_text(f, "tls-key-file", PARAM_TLS_KEY_FILE);
@@ -268,6 +284,8 @@ put_member(struct conf_writer *f)
         put_text(f, "engine-password", PARAM_SENTINEL_ENGINE_PASSWORD);
     }
     put_text(f, "prometheus-listen", PARAM_SENTINEL_PROMETHEUS_LISTEN);
+    if (has_https_page(f))
+        buf_append_str(f->to, "prometheus-tls yes\n");
 }
 
 /* The primary counts a replica that announces another name for a listed address, but does not mark

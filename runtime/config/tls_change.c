@@ -18,7 +18,8 @@ tls_spoken_by(const struct config_sh *c)
         return PARAM_TLS_PORT;
     if (config_value(c, PARAM_TLS_REPLICATION))
         return PARAM_TLS_REPLICATION;
-    bool exports = c->text[params[PARAM_PROMETHEUS_LISTEN].text][0] != '\0';
+    bool exports = c->text[params[PARAM_PROMETHEUS_LISTEN].text][0] != '\0' ||
+        c->text[params[PARAM_SENTINEL_PROMETHEUS_LISTEN].text][0] != '\0';
     return exports && config_value(c, PARAM_PROMETHEUS_TLS) ? PARAM_PROMETHEUS_TLS : -1;
 }
 

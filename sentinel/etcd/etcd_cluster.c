@@ -193,12 +193,12 @@ etcd_cluster_set_tls_files(struct sentinel *s)
 {
     struct etcd_cluster *e = s->etcd;
     bool tls = e->urls && strstr(e->urls, "https://") != NULL;
-    e->keys = (struct http_keys){"", "", ""};
+    e->keys = (struct http_keys){"", "", "", ""};
     if (tls && e->is_external)
         e->keys = (struct http_keys){tls_file(s, "tls-ca-cert-file"), tls_file(s, "tls-cert-file"),
-            tls_file(s, "tls-key-file")};
+            tls_file(s, "tls-key-file"), tls_file(s, "tls-key-file-pass")};
     else if (tls)
-        e->keys = (struct http_keys){e->authority, e->cert, e->key};
+        e->keys = (struct http_keys){e->authority, e->cert, e->key, ""};
 }
 
 static void

@@ -324,11 +324,14 @@ http_post(struct http *h, const char *url, json_t *body, const struct http_keys 
     curl_easy_setopt(q->easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(q->easy, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(q->easy, CURLOPT_PROXY, ""); /* ignores proxies in the environment */
-    if (keys && keys->trusted[0])
+    if (keys && keys->trusted[0]) {
         curl_easy_setopt(q->easy, CURLOPT_CAINFO, keys->trusted);
+        curl_easy_setopt(q->easy, CURLOPT_CAPATH, NULL); /* its default has the system's CAs */
+    }
     if (keys && keys->cert[0]) {
         curl_easy_setopt(q->easy, CURLOPT_SSLCERT, keys->cert);
         curl_easy_setopt(q->easy, CURLOPT_SSLKEY, keys->key);
+        curl_easy_setopt(q->easy, CURLOPT_KEYPASSWD, keys->password);
     }
     curl_multi_add_handle(h->multi, q->easy);
 }

@@ -15,7 +15,8 @@ struct http;
 
 /* Files in PEM format; "": none. */
 struct http_keys {
-    const char *trusted, *cert, *key;
+    const char *trusted, *cert, *key; /* without `trusted`, the system's CAs count */
+    const char *password;             /* of the key */
 };
 
 /* answer: the parsed reply, valid only during the callback; NULL: no usable one. why: the error, in
