@@ -88,6 +88,23 @@ def each_shape_renders(folder):
         assert "alert: KvstashDown" in manifests
 
 
+def with_tls_no_password_goes_over_http(folder):
+    for shape, endpoints in ("single", 1), ("group", 2), ("cluster", 1):
+        for values, tls in (EVERYTHING, True), (PLAIN + ",metrics.serviceMonitor=true", False):
+            manifests = helm("template", "shape=%s,%s" % (shape, values))
+            lines = check_configuration(manifests, folder).splitlines()
+            assert ("prometheus-tls yes" in lines) == tls
+            schemes = re.findall(r"httpGet: .*scheme: (\w+)", manifests)
+            assert schemes == ["HTTPS" if tls else "HTTP"] * 2, schemes
+            assert manifests.count("basicAuth:") == endpoints
+            name = "serverName: release-name-kvstash-0.release-name-kvstash-pods.default.svc\n"
+            for line in "scheme: https\n", "key: ca.crt}\n", name:
+                assert manifests.count(line) == endpoints * tls, line
+    login = EVERYTHING + ",shape=group,group.engineSecret=etcd,group.engine="
+    helm("template", login + "https://a:2379")
+    assert "use https://" in helm("template", login + r"https://a:2379\,http://b:2379", ok=False)
+
+
 def one_value_keeps_a_cluster_in_sync(folder):
     for value in "true", "false":
         manifests = helm("template", "shape=cluster,cluster.inSync=%s,%s" % (value, PLAIN))
@@ -197,6 +214,7 @@ def main():
         )
         shutil.copy(folder + "/tls.crt", folder + "/ca.crt")
         harness.case(each_shape_renders, folder)
+        harness.case(with_tls_no_password_goes_over_http, folder)
         harness.case(one_value_keeps_a_cluster_in_sync, folder)
         harness.case(it_can_be_a_dependency, folder + "/parent")
         harness.case(an_upgrade_stops_one_pod_at_a_time, folder + "/copy")

@@ -14,6 +14,7 @@ tls-ca-cert-file /tls/ca.crt
 tls-auth-clients {{ ternary "yes" "no" .Values.tls.authClients }}
 tls-replication yes
 tls-auto-reload-interval 60
+prometheus-tls yes
 {{- else }}
 port 6379
 {{- end }}
@@ -27,6 +28,9 @@ group {{ .Values.group.name }}
 quorum-members {{ join " " $members }}
 leader-port 6380
 sentinel-prometheus-listen *:9122
+{{- if and .Values.tls.existingSecret .Values.group.engineSecret (contains "http://" .Values.group.engine) }}
+{{- fail "group.engine: the password of group.engineSecret would go over HTTP, although TLS is on: use https:// URLs" }}
+{{- end }}
 {{- with .Values.group.engine }}
 sentinel-engine {{ . }}
 {{- end }}
@@ -65,7 +69,7 @@ write-quorum in-sync
 {{- $own := list "dir" "port" "tls-port" "requirepass" "prometheus-listen" "group" "quorum-members"
       "leader-port" "sentinel-port" "replica-announce-ip" "cluster-enabled" "cluster-port"
       "cluster-members" "cluster-replicas" "cluster-announce-hostname" "failure-domain"
-      "sentinel-prometheus-listen" }}
+      "sentinel-prometheus-listen" "prometheus-tls" }}
 {{- if has . $own }}
 {{- fail (printf "settings.%s: the chart sets this parameter; use the matching option in values.yaml instead" .) }}
 {{- end }}

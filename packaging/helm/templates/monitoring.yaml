@@ -27,6 +27,14 @@ spec:
   endpoints:
     {{- range $port, $job := $jobs }}
     - port: {{ $port }}
+      {{- with $.Values.tls.existingSecret }}
+      scheme: https
+      tlsConfig:
+        ca:
+          secret: {name: {{ quote . }}, key: ca.crt}
+        # Prometheus connects to a pod's address, which no certificate has.
+        serverName: {{ $name }}-0.{{ include "kvstash.domain" $ }}
+      {{- end }}
       basicAuth:
         username: {name: {{ $name }}-metrics, key: username}
         password: {{- include "kvstash.password" $ | nindent 10 }}

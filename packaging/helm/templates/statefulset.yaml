@@ -122,14 +122,15 @@ spec:
             {{- else if eq .Values.shape "cluster" }}
             - {name: bus, containerPort: 16379}
             {{- end }}
+          {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tls.existingSecret "") }}
           # /health also answers while the server loads its files.
           livenessProbe:
-            httpGet: {path: /health, port: metrics}
+            httpGet: {path: /health, port: metrics, scheme: {{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /ready, port: metrics}
+            httpGet: {path: /ready, port: metrics, scheme: {{ $scheme }}}
             periodSeconds: 1
             timeoutSeconds: 3
             failureThreshold: 3
