@@ -315,6 +315,7 @@ static void
 sent(struct conn *c, struct buf *out, size_t n)
 {
     consume(c, out, n);
+    c->offload_stuck = false;
     c->active = worker_now(c->worker);
     count(&slot_of(c)->writes, 1);
     count(&slot_of(c)->bytes_out, n);
@@ -543,12 +544,17 @@ was_read(struct conn *c, ssize_t n)
         return false;
     }
     progress_moves(c, false);
-    if (n == -EAGAIN) {
-        conn_settle(c);
-        return true;
+    if (n == 0 && conn_unsent(c) > 0) { /* it may have closed only its sending half, and still read */
+        if (c->session.flags & SESSION_WAITS)
+            c->unheard = true;
+        else
+            c->closing = true;
+    } else if (n != -EAGAIN) {
+        conn_close(c);
+        return false;
     }
-    conn_close(c);
-    return false;
+    conn_settle(c);
+    return true;
 }
 
 /* The same for what was read over TLS, and not opened yet. */
@@ -713,7 +719,7 @@ has_left(const struct conn *c)
 {
     char byte;
     if (c->session.flags & SESSION_WAITS)
-        return waits_was_left(c);
+        return conn_unsent(c) == 0 && waits_was_left(c); /* else a send fails if it has gone */
     if (!c->parked && !c->held)
         return false;
     ssize_t n = recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);

@@ -52,7 +52,7 @@ struct conn {
     bool wait_limited;          /* if not for ever */
     bool wait_looks;            /* the timer is for a look at its keys */
     bool wait_led;              /* this server led when that began */
-    bool unheard;               /* meanwhile it has sent something, which is not looked at yet */
+    bool unheard;               /* meanwhile it has sent something, or its end, which is not looked at yet */
     struct conn_list *list;     /* the list it is on: worker->ready, answered; NULL: none */
     struct conn *list_next, *list_prev;
     unsigned turns;             /* batches run since it became ready, with the one to come */
@@ -60,6 +60,7 @@ struct conn {
     int64_t counted_ns;         /* the tick in which it last counted as active (balance.tick_ns), */
     uint64_t busy_ns;           /* and the time of its commands since then */
     bool offload_never;         /* its next command runs here, however long it takes */
+    bool offload_stuck;         /* a command has waited in vain for its replies to leave, and none has left since */
     struct conn *next_monitor;  /* monitors.c's */
     bool monitors;              /* it is in the worker's list of monitors */
     ev_tstamp held_at;          /* since when they do */

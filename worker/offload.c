@@ -74,12 +74,14 @@ keep(struct conn *c)
 }
 
 /* Does nothing go on? A client may send all its requests before it reads a reply: then it waits until
- * those behind the command are read, which is when the command has run. */
+ * those behind the command are read, which is when the command has run. Its further long commands do
+ * not wait again until it reads. */
 static bool
 is_stuck(const struct conn *c)
 {
-    return clock_ms() - c->offload_since > STUCK_MS &&
-        worker_now(c->worker) - c->active > STUCK_MS / 1e3;
+    return c->offload_stuck ||
+        (clock_ms() - c->offload_since > STUCK_MS &&
+            worker_now(c->worker) - c->active > STUCK_MS / 1e3);
 }
 
 /* The place in which the command is to run: an offload worker's, or from there an ordinary one's.
@@ -100,7 +102,8 @@ give(struct conn *c)
     struct worker *w = c->worker;
     bool starts;
     if (!moves_can_offload(c)) {
-        if (!moves_may(c) || is_stuck(c))
+        c->offload_stuck = is_stuck(c);
+        if (!moves_may(c) || c->offload_stuck)
             keep(c);
         return; /* its replies have yet to leave */
     }

@@ -439,7 +439,9 @@ take_part(struct worker *w, struct batch *b)
     struct stretch *p = &b->part[b->parts++];
     const struct resp_limits limits = {.bulk_max = config_number(&w->engine, PARAM_PROTO_MAX_BULK_LEN),
         .unauthenticated = cmd_auth_is_missing(&w->engine, &c->session)};
-    int room = limits.unauthenticated || w->offloads ? 1 : TURN_BATCH - b->requests;
+    /* A client leaves an offload worker after one request, unless unsent replies keep it there. */
+    const bool may_leave = w->offloads && conn_unsent(c) == 0;
+    int room = limits.unauthenticated || may_leave ? 1 : TURN_BATCH - b->requests;
     *p = (struct stretch){.conn = c, .first = b->requests, .end = b->requests, .got = RESP_PARSE_REQUEST};
     unlink_conn(c);
     conn_note_login(c, limits.unauthenticated);

@@ -115,6 +115,8 @@ resume(void *arg, struct session *s, const char *bytes, size_t len)
     ev_timer_stop(w->loop, &c->wait_time);
     c->unheard = false;
     progress_replies(c);
+    if (buf_pending(&c->out) > 0) /* hold.c can put back only what the first reply has */
+        s->popped = CMD_POPPED_NOTHING;
     if (!(s->flags & (SESSION_REPLY_OFF | SESSION_REPLY_SKIP)))
         buf_append(&c->out, bytes, len);
     s->flags &= ~(uint64_t)SESSION_REPLY_SKIP;
@@ -141,7 +143,7 @@ heard_sealed(struct conn *c)
 {
     if (conn_read_all(c->worker, &c, 1) == 0)
         return;
-    c->unheard = buf_pending(&c->in) > 0;
+    c->unheard |= buf_pending(&c->in) > 0;
     if (c->unheard)
         conn_flush(c);
 }
@@ -155,11 +157,11 @@ waits_heard(struct conn *c)
         return;
     }
     ssize_t n = recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
-    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+    if ((n == 0 && conn_unsent(c) == 0) || (n < 0 && errno != EAGAIN && errno != EINTR)) {
         conn_close(c);
         return;
     }
-    c->unheard = n > 0;
+    c->unheard = n >= 0; /* a half-closed client still gets its earlier replies */
     if (c->unheard)
         conn_flush(c); /* which no longer listens */
 }

@@ -14,7 +14,7 @@
 void waits_start(struct worker *w);
 /* The connection's last command waits. */
 void waits_begin(struct conn *c);
-/* Its socket has something to read: more requests, or the client's end, with which it is closed. */
+/* Its socket has something to read: more requests, or the client's end. That closes it once its earlier replies have left. */
 void waits_heard(struct conn *c);
 /* The regular look at one that has said more since: has the client left? */
 bool waits_was_left(const struct conn *c);
