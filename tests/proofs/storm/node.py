@@ -17,7 +17,7 @@ REPLY_S = 4
 
 
 class Node(Host):
-    """program: the path of a server; its sentinel and its tools lie beside it."""
+    """program: the path of a server; kv-stash's sentinel and the tools lie beside it."""
 
     def __init__(self, network, number, program):
         super().__init__(network, number)
@@ -33,7 +33,7 @@ class Node(Host):
         for path in glob.glob(os.path.join(glob.escape(os.path.dirname(program)), family + "*")):
             os.symlink(path, self.folder + "/link")
             os.rename(self.folder + "/link", self.folder + "/bin/" + os.path.basename(path))
-        self.programs = {"server": os.path.basename(program), "sentinel": family + "-sentinel"}
+        self.program = os.path.basename(program)
 
     def setting(self, name):
         """The first argument of the server's last line with this name, or None."""
@@ -66,8 +66,13 @@ class Node(Host):
         self.should_run = True
 
     def _start(self, part):
-        self.processes[part] = self.spawn("%s/bin/%s" % (self.folder, self.programs[part]),
-                                          "%s/%s.conf" % (self.disk.path, part))
+        program, options = self.program, []
+        if part == "sentinel" and self.is_redis:  # Debian's redis-server has no redis-sentinel
+            options = ["--sentinel"]
+        elif part == "sentinel":
+            program = "kvstash-sentinel"
+        self.processes[part] = self.spawn("%s/bin/%s" % (self.folder, program),
+                                          "%s/%s.conf" % (self.disk.path, part), *options)
 
     def stop(self):
         """Sends SIGTERM to the server, and does not wait."""

@@ -105,6 +105,20 @@ def mixed_nodes_may_have_only_the_faults_of_the_release():
     assert kinds("old-replica", outcome(2, 2, kept=[]), release=older) == ["DESTROYED"]
 
 
+def any_play_of_the_release_excuses_only_mixed_nodes():
+    right, destroyed = outcome(2, 2), outcome(2, 2, kept=[])
+
+    def after(lineup, ours, *replays):
+        seen = {lineup: ours, "release": right}
+        return sorted(table_judge.judge(CASE, seen, False, replays=replays)[lineup])
+
+    assert after("old-replica", destroyed, right, destroyed, right) == []
+    assert after("old-replica", destroyed, right, outcome(None, None)) == ["DESTROYED"]
+    assert after("old-replica", outcome(1, 1, kept=[]), destroyed) == ["OLDER"]
+    assert after("old-replica", right, outcome(None, 3)) == []
+    assert after("build", destroyed, destroyed) == ["DESTROYED"]
+
+
 def the_manual_has_each_reason():
     for pattern, page, quotation in reasons.rows():
         assert any(case.matches(pattern) for case in table.CASES), pattern
@@ -217,7 +231,8 @@ def each_cell_of_the_manual_can_fail():
 def main():
     for case in (seeds_draw_sound_rounds, bad_input_is_refused, the_table_is_complete,
                  the_table_judge_finds_losses, the_table_judge_finds_waits,
-                 mixed_nodes_may_have_only_the_faults_of_the_release, the_manual_has_each_reason,
+                 mixed_nodes_may_have_only_the_faults_of_the_release,
+                 any_play_of_the_release_excuses_only_mixed_nodes, the_manual_has_each_reason,
                  the_grid_puts_each_case_in_its_place, the_storm_judge_finds_losses,
                  a_replica_that_lost_power_may_replace_only_a_silent_primary,
                  a_successor_may_forget_only_while_it_leads,

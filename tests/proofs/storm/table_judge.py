@@ -58,6 +58,11 @@ def mixed_faults(case, mixed, release, redis):
     return found | older(mixed, release, "the release") | delays(mixed, redis, release, True)
 
 
+def common(first, *others):
+    """The faults of the first verdict whose kind all the others have too."""
+    return {kind: text for kind, text in first.items() if all(kind in other for other in others)}
+
+
 def in_sync_faults(case, ours):
     """With write-quorum in-sync nobody ever serves less than the newest copy has. A server that
     is alone must serve if it is in sync and has its region."""
@@ -71,8 +76,9 @@ def in_sync_faults(case, ours):
     return found
 
 
-def judge(case, outcomes, has_reason, in_sync=False):
-    """Takes {lineup: Outcome}, and returns {lineup: faults}. in_sync: this build has it set."""
+def judge(case, outcomes, has_reason, in_sync=False, replays=()):
+    """Takes {lineup: Outcome}, and returns {lineup: faults}. in_sync: this build has it set.
+    replays: further outcomes of the release. They excuse only mixed nodes."""
     redis, release = outcomes.get("redis"), outcomes.get("release")
 
     def of(lineup, ours):
@@ -85,6 +91,6 @@ def judge(case, outcomes, has_reason, in_sync=False):
                     | delays(ours, redis, release, has_reason))
         if lineup == "release" or not release:
             return faults(case, ours, redis)
-        return mixed_faults(case, ours, release, redis)
+        return common(*(mixed_faults(case, ours, play, redis) for play in (release, *replays)))
 
     return {lineup: of(lineup, ours) for lineup, ours in outcomes.items()}

@@ -28,6 +28,8 @@ def break_link(primary, replica):
                      and state(replica)["complete"] == "1")
     assert replica.command("CONFIG", "SET", "masteruser", "nobody", "masterauth", "wrong") == "OK"
     assert replica.command("CLIENT", "KILL", "TYPE", "master") == 1
+    harness.wait_for("the link is down",  # the replicator closes it after that reply
+                     lambda: b"master_link_status:down" in replica.command("INFO", "replication"))
 
 
 def the_empty_first_snapshot_is_no_copy(sentinel, primary, replica):
