@@ -278,7 +278,8 @@ write_plainly(struct rdb_write *w)
     w->now.string = 0;
 }
 
-/* If the string shrinks as its first piece has. The whole result lies in `packed` and in `out`. */
+/* Is there memory to compress the whole string? The estimate assumes that it shrinks as its first piece
+ * has, and counts the result twice: it will lie in `packed`, and in `out`. */
 static bool
 has_memory_to_pack(const struct rdb_write *w)
 {

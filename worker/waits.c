@@ -2,10 +2,10 @@
 #include "worker/waits.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 
+#include "lib/base/fd.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/watch/hangup.h"
@@ -169,8 +169,7 @@ waits_heard(struct conn *c)
 bool
 waits_was_left(const struct conn *c)
 {
-    struct pollfd p = {.fd = c->session.fd, .events = POLLRDHUP};
-    return (c->unheard || c->parked) && poll(&p, 1, 0) > 0;
+    return (c->unheard || c->parked) && fd_peer_has_closed(c->session.fd);
 }
 
 void

@@ -11,6 +11,7 @@
 #include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -58,6 +59,25 @@ fd_limit_silence(int fd, int probe_s, int ms)
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &probe_s, sizeof probe_s);
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &probe_s, sizeof probe_s);
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
+}
+
+static bool
+polls_any(int fd, short events)
+{
+    struct pollfd p = {.fd = fd, .events = events};
+    return poll(&p, 1, 0) > 0 && (p.revents & events);
+}
+
+bool
+fd_peer_has_closed(int fd)
+{
+    return polls_any(fd, POLLRDHUP | POLLHUP | POLLERR);
+}
+
+bool
+fd_has_hung_up(int fd)
+{
+    return polls_any(fd, POLLHUP | POLLERR);
 }
 
 static bool

@@ -17,6 +17,12 @@ bool fd_send(int fd, struct buf *b);
 /* A TCP connection fails when the other machine was silent for so long: one that has lost its power or
  * its network ends none. The kernel asks an idle one each probe_s. */
 void fd_limit_silence(int fd, int probe_s, int ms);
+/* Has the peer closed at least its sending half, or is the connection broken? Unread input does not
+ * hide that. Neither this nor the next one blocks. */
+bool fd_peer_has_closed(int fd);
+/* Can the socket carry nothing in either direction, as after a reset? A plain close of a TCP peer is
+ * not enough. */
+bool fd_has_hung_up(int fd);
 /* Syncs an open directory: the names in it are then on the disk. Some shares have no such call, and
  * a caller can do nothing about that: then the result is true, and a server notes the fallback. */
 bool fd_sync_names(int dir);

@@ -5,9 +5,8 @@
  */
 #include "replication/cluster/in_doubt.h"
 
-#include <poll.h>
-
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "replication/cluster/cmd_cluster.h"
 #include "replication/replica/awaited.h"
 #include "replication/replica/votes.h"
@@ -93,12 +92,11 @@ in_doubt_note_key(const struct engine *e, uint64_t position)
 
 /* ---- writes ---- */
 
-/* A socket keeps what had arrived before the reset. A plain close gives no POLLHUP. */
+/* A socket keeps what had arrived before the reset. */
 bool
 in_doubt_is_late_copy(const struct cmd *c)
 {
-    struct pollfd p = {.fd = c->session->fd};
-    return awaited_count(c->engine) > 0 && poll(&p, 1, 0) > 0 && (p.revents & (POLLHUP | POLLERR));
+    return awaited_count(c->engine) > 0 && fd_has_hung_up(c->session->fd);
 }
 
 enum in_doubt_write

@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <openssl/err.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -258,14 +257,13 @@ static void
 on_stall_check(struct ev_loop *loop, ev_timer *timer, int events)
 {
     struct tls_relay *t = timer->data;
-    struct pollfd owner = {.fd = t->clear, .events = POLLRDHUP};
     bool rests = !t->moved && buf_pending(&t->out) > 0;
     (void)loop;
     (void)events;
     t->moved = false;
     if (!t->own && !SSL_is_init_finished(t->ssl) && ++t->looks == HANDSHAKE_LOOKS)
         end_handshake(t);
-    else if (rests && poll(&owner, 1, 0) > 0)
+    else if (rests && fd_peer_has_closed(t->clear))
         finish(t);
 }
 

@@ -149,15 +149,9 @@ void
 clients_reserve(struct engine *e)
 {
     struct control_slot_sh *own = &e->control->slot[e->slot];
-    uint64_t wanted = atomic_load(&own->clients) + CLIENTS_PER_SPAN / 2, records = 0;
-    if (atomic_load(&own->client_records) >= wanted)
-        return;
-    uint64_t off = atomic_load(&e->region->slots[e->slot].own_spans);
-    for (; off; off = atomic_load(&((struct clients_span_sh *)shm_at(e->region, off))->own.next))
-        records += CLIENTS_PER_SPAN;
-    if (records < wanted && may_grow(e) && grow(e))
-        records += CLIENTS_PER_SPAN;
-    atomic_store(&own->client_records, records);
+    const uint64_t wanted = atomic_load(&own->clients) + CLIENTS_PER_SPAN / 2;
+    if (atomic_load(&own->client_records) < wanted && may_grow(e))
+        grow(e);
 }
 
 bool

@@ -5,11 +5,11 @@
  */
 #include "runtime/clients/waiting.h"
 
-#include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "runtime/acl/acl_permit.h"
 #include "runtime/call/command_table.h"
 #include "runtime/clients/clients.h"
@@ -479,9 +479,7 @@ waiting_name(const struct session *s)
 bool
 waiting_has_gone(const struct session *s)
 {
-    struct pollfd p = {.fd = s->fd, .events = POLLRDHUP};
-    return clients_killed(s) ||
-        (poll(&p, 1, 0) > 0 && (p.revents & (POLLRDHUP | POLLHUP | POLLERR)));
+    return clients_killed(s) || fd_peer_has_closed(s->fd);
 }
 
 uint64_t

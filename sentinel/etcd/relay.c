@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,6 +19,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "sentinel/need.h"
 
 #define FULL (1u << 20)
@@ -219,13 +219,6 @@ reached(struct wire *w)
     flow(r);
 }
 
-static bool
-has_hung_up(const struct wire *w)
-{
-    struct pollfd p = {.fd = w->io.fd};
-    return poll(&p, 1, 0) == 1 && (p.revents & POLLHUP);
-}
-
 /* Only the answer to the last command counts: a sentinel without a password refuses AUTH. */
 static void
 take_answers(struct wire *w)
@@ -248,7 +241,7 @@ take_answers(struct wire *w)
     }
     /* On a busy machine the request has often timed out by now, and its handshake would make the
      * next one late too. The relay must not end earlier: only `fail` finds a better address. */
-    if (has_hung_up(&r->etcd.wire)) {
+    if (fd_has_hung_up(r->etcd.wire.io.fd)) {
         relay_destroy(r);
         return;
     }

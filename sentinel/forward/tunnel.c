@@ -8,13 +8,13 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/base/xassert.h"
 #include "sentinel/need.h"
 
@@ -60,7 +60,7 @@ has_connected_late(int fd)
 static bool
 is_abandoned(const struct tunnel *t)
 {
-    return t->is_late && poll(&(struct pollfd){.fd = t->client.fd, .events = POLLRDHUP}, 1, 0) > 0;
+    return t->is_late && fd_peer_has_closed(t->client.fd);
 }
 
 /* Returns how many of the bytes are dealt with; -1: the client has gone. */

@@ -144,3 +144,17 @@ def reset(node):
 def forget(node, other):
     with node.connect(timeout=harness.WAIT_S) as c:
         return c.command("CLUSTER", "FORGET", other)
+
+
+def in_sync(*shard):
+    """Waits until write-quorum in-sync counts all these nodes. Returns them, the primary first."""
+    facts = {"write_quorum_copies": str(len(shard)), "write_quorum_synced": "1",
+             "write_quorum_state": "ok"}
+
+    def all_are():
+        with contextlib.suppress(OSError, EOFError):
+            return all(facts.items() <= n.info("replication").items() for n in shard)
+        return False
+
+    harness.wait_for("all nodes are in sync", all_are)
+    return sorted(shard, key=lambda n: not n.leads())

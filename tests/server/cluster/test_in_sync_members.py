@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import harness  # noqa: E402
 from cluster_nodes import (  # noqa: E402
-    follow, forget, has_copy, meet, process_of, reset, started, three_vote)
+    follow, forget, has_copy, in_sync, meet, process_of, reset, started, three_vote)
 from managed import state  # noqa: E402
 
 MIGRATES, MANUAL = "cluster-allow-replica-migration", "cluster-replica-no-failover"
@@ -21,20 +21,6 @@ ETCD_NODES = []
 def new_node():
     return cluster.Node("--write-quorum", "in-sync", "--cluster-node-timeout", 5000,
                         "--appendonly", "yes", "--appendfsync", "always", "--" + MIGRATES, "no")
-
-
-def in_sync(*shard):
-    """Waits for that, and returns the nodes, the primary first."""
-    facts = {"write_quorum_copies": str(len(shard)), "write_quorum_synced": "1",
-             "write_quorum_state": "ok"}
-
-    def all_are():
-        with contextlib.suppress(OSError, EOFError):
-            return all(facts.items() <= n.info("replication").items() for n in shard)
-        return False
-
-    harness.wait_for("all nodes are in sync", all_are)
-    return sorted(shard, key=lambda n: not n.leads())
 
 
 def replicate(node, name):

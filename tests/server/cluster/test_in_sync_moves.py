@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import harness  # noqa: E402
 import slot_writers  # noqa: E402
-from cluster_nodes import follow, process_of, started, three_vote  # noqa: E402
+from cluster_nodes import follow, in_sync, process_of, started, three_vote  # noqa: E402
 
 NUMBERS = itertools.count(1)  # of slots; the target has slot 0
 EARLY_S = 0.3  # a reply that does not wait would have come
@@ -28,17 +28,6 @@ NAMES = [*REMOVALS, "stays"]
 
 def new_node():
     return cluster.Node("--write-quorum", "in-sync", "--cluster-node-timeout", 5000)
-
-
-def in_sync(shard):
-    """Waits for that, and returns the nodes, the primary first."""
-    def all_are():
-        with contextlib.suppress(OSError, EOFError):
-            return all(n.info("replication").get("write_quorum_state") == "ok" for n in shard)
-        return False
-
-    harness.wait_for("all nodes are in sync", all_are)
-    return sorted(shard, key=lambda n: not n.leads())
 
 
 @contextlib.contextmanager
@@ -277,7 +266,7 @@ def a_deposed_source_sends_no_more(move):
     """It hangs with a part of the value unsent. Only its worker goes on after the failover."""
     size = 12 << 20  # more than the sockets take
     assert move.source.command("RPUSH", move.keys[0], os.urandom(size)) == 2
-    in_sync([move.source, move.replica])
+    in_sync(move.source, move.replica)
     worker, *others = (process_of(move.source, name) for name in (
         "kvstash worker", "kvstash replicator", "kvstash-sentinel"))
     with socket.create_server(("127.0.0.1", 0)) as listener, move.source.connect() as c:
@@ -348,7 +337,7 @@ def main():
                      a_sound_move_leaves_the_other_keys_alone, without_the_option_the_keys_stay):
             if case.__name__ in sys.argv or not sys.argv[1:]:
                 three_vote([target, *shard])
-                harness.case(case, Move(*in_sync(shard), target))
+                harness.case(case, Move(*in_sync(*shard), target))
 
 
 harness.run(main)
