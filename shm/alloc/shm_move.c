@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_headroom.h"
 #include "shm/index/shm_blob.h"
 #include "shm/alloc/shm_mixed.h"
 #include "shm/alloc/shm_span.h"
@@ -19,6 +20,20 @@ struct shm_move_span {
     uint16_t used, blocks;
     uint8_t class;
 };
+
+/* Vacating claims spans, and leaves gaps that writers may fill before a span falls empty. If it took
+ * the last spans, clients would get the headroom in that way, and the server could not save. */
+static bool
+has_room_to_vacate(const struct shm_region *r)
+{
+    return shm_headroom_admits(r, SHM_RANK_INDEX);
+}
+
+static bool
+may_vacate(const struct shm_move *m)
+{
+    return m->vacates && has_room_to_vacate(m->tx->region);
+}
 
 /* ---- the plan ---- */
 
@@ -148,7 +163,8 @@ void
 shm_move_open(struct shm_move *m, struct shm_tx *tx, unsigned shard, bool merges)
 {
     /* Vacating claims spans and so may fail, which a loader could not undo. */
-    *m = (struct shm_move){.tx = tx, .shard = shard, .merges = merges, .vacates = !tx->bare};
+    *m = (struct shm_move){.tx = tx, .shard = shard, .merges = merges};
+    m->vacates = !tx->bare && has_room_to_vacate(tx->region);
     shm_region_progress(tx->region);
     const uint32_t n = list_spans(m);
     const uint64_t held = m->shard_spans * SHM_SPAN_BYTES;
@@ -231,7 +247,7 @@ is_source(const struct shm_move *m, uint64_t span)
 static bool
 must_vacate(const struct shm_move *m, uint64_t span)
 {
-    return m->vacates && shm_span_is_to_vacate(m->tx->region, span);
+    return shm_span_is_to_vacate(m->tx->region, span) && may_vacate(m);
 }
 
 static bool
@@ -405,7 +421,7 @@ shm_move_index(struct shm_move *m, const struct shm_tree *t, uint64_t position)
 {
     uint64_t *words = &t->sh->root, *ref = words, word;
     unsigned n = 1;
-    if ((m->vacates || atomic_load(&t->region->header->vacate_from) == 0) &&
+    if ((atomic_load(&t->region->header->vacate_from) == 0 || may_vacate(m)) &&
         !shm_table_gather(m->tx, t, position))
         return;
     word = *ref;
