@@ -29,6 +29,8 @@
 #define BATCH_PART_MAX 8u
 #define RECLAIM_BLOCKS 512u
 #define LOOKS_PER_HEADROOM 256u /* of a loader, while it stores that many bytes */
+#define GAP_PART 4u             /* of the region's reserve is stored between two compactions, */
+#define GAP_TIMES 2u            /* or so many reserves while the load borrows */
 #define QUARANTINE_WAITS 1000u  /* of a loader, a millisecond each */
 
 /* With no more free spans than this, compaction begins. */
@@ -300,6 +302,18 @@ has_shrunk(struct room_loader *l, uint64_t used, uint64_t much_bytes)
     return shrunk;
 }
 
+/* The bytes that a loader stores between two compactions, at least. A compaction visits all data, and
+ * always frees a few spans that the next writes open again. That is worth while for the last spans of
+ * the region, but not for those of each step in which the load borrows. */
+static uint64_t
+compaction_gap(const struct room_loader *l, const struct engine *e)
+{
+    const uint64_t wanted = atomic_load(&e->control->region_extents);
+    const bool borrows = wanted != 0 && atomic_load(&e->region->header->allowed_extents) > wanted;
+    const uint64_t bytes = shm_span_reserve(e->region) * SHM_SPAN_BYTES / l->step;
+    return borrows ? bytes * GAP_TIMES : bytes / GAP_PART;
+}
+
 bool
 room_make_for_loader(struct room_loader *l, struct engine *e, uint64_t bytes)
 {
@@ -326,11 +340,14 @@ room_make_for_loader(struct room_loader *l, struct engine *e, uint64_t bytes)
         if (spans > tight_spans(r) + needed ||
             (l->free_peak != 0 && spans > l->free_peak * 3 / 4 + needed))
             return true;
+        if (l->free_peak != 0 && e->tx.grown - l->compacted + 4 * bytes < compaction_gap(l, e))
+            return true;
     }
     for (unsigned shard = l->first; shard < r->nshards; shard += l->step)
         if (!room_make_tidy(e, (uint16_t)shard))
             return false;
     await_quarantine(e, shm_span_reserve(r) + needed);
     l->free_peak = shm_span_available(r) + 1;
+    l->compacted = e->tx.grown;
     return true;
 }

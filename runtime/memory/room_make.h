@@ -47,6 +47,7 @@ struct room_loader {
     uint64_t free_peak; /* the most free spans since it last compacted, plus 1; 0: it never did */
     uint64_t used_peak; /* the most bytes in its shards since then */
     uint64_t grown;     /* tx.grown when it last counted the free spans */
+    uint64_t compacted; /* tx.grown when it last compacted */
 };
 
 /* A loader frees what is unlinked in one of its shards, and compacts it. False: as below. */
