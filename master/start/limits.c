@@ -11,6 +11,7 @@
 #include <linux/magic.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -86,10 +87,28 @@ memory_v2(const char *dir)
     return least(hard_memory_v2(dir), read_numbers(dir, "memory.high", NULL));
 }
 
+/* A container cannot see the groups above its own, but memory.stat has the least of their limits. */
+static uint64_t
+inherited_memory_v1(const char *dir)
+{
+    static const char name[] = "hierarchical_memory_limit ";
+    char path[600], line[128];
+    uint64_t limit = UINT64_MAX;
+    snprintf(path, sizeof path, "%s/memory.stat", dir);
+    FILE *f = open_limits(path);
+    if (!f)
+        return UINT64_MAX;
+    while (fgets(line, sizeof line, f))
+        if (strncmp(line, name, sizeof name - 1) == 0)
+            limit = strtoull(line + sizeof name - 1, NULL, 10);
+    fclose(f);
+    return limit > 0 ? limit : UINT64_MAX;
+}
+
 static uint64_t
 memory_v1(const char *dir)
 {
-    return read_numbers(dir, "memory.limit_in_bytes", NULL);
+    return least(read_numbers(dir, "memory.limit_in_bytes", NULL), inherited_memory_v1(dir));
 }
 
 static uint64_t

@@ -45,6 +45,23 @@ def the_lower_of_high_and_max():
             assert 180 * MB < number(server, "region_bytes") <= 192 * MB
 
 
+def the_limit_of_a_group_above_in_version_1():
+    """A container sees only its own group, which has no limit or a higher one."""
+    def files(own, above):
+        stat = "'cache 0\nhierarchical_memory_limit %d\nhierarchical_memsw_limit 1'" % above
+        return {"memory/memory.limit_in_bytes": own, "memory/memory.stat": stat}
+
+    prepare = ["echo 4:memory:/ >/sys/fs/cgroup/groups", "mkdir /sys/fs/cgroup/memory",
+               "mount --bind /sys/fs/cgroup/groups /proc/$$/cgroup"]
+    none = 2**63 - 4096
+    for own, above in (none, 256 * MB), (900 * MB, 256 * MB), (256 * MB, none):
+        with Mocked(files(own, above), prepare=prepare) as server:
+            assert 180 * MB < number(server, "region_bytes") <= 192 * MB
+    with Mocked(files(none, 256 * MB), prepare=prepare) as server:
+        change_limit(server, "memory/memory.stat", "hierarchical_memory_limit %d\n" % (128 * MB))
+        harness.wait_for("the lower limit", lambda: number(server, "budget_limit") == 128 * MB)
+
+
 def huge_pages_beyond_a_limit_or_reserved_are_not_chosen():
     """The pool is a mock too, so a server that chose it would not start."""
     class Unplaced(Mocked):
@@ -352,7 +369,8 @@ def a_script_gets_an_error_before_the_kernel_kills():
 
 
 def main():
-    for case in (the_lower_of_high_and_max, huge_pages_beyond_a_limit_or_reserved_are_not_chosen,
+    for case in (the_lower_of_high_and_max, the_limit_of_a_group_above_in_version_1,
+                 huge_pages_beyond_a_limit_or_reserved_are_not_chosen,
                  page_tables_are_reserved_for, page_tables_are_counted,
                  a_feature_without_memory_is_refused_with_its_size, a_full_container_survives,
                  a_raised_limit_counts_at_once, a_lowered_limit_is_followed,
