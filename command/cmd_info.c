@@ -41,6 +41,7 @@
 #include "runtime/memory/reserve_items.h"
 #include "runtime/memory/room.h"
 #include "runtime/observe/key_costs.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/stats.h"
 #include "runtime/server/wait_event.h"
 #include "runtime/server/usage.h"
@@ -240,11 +241,13 @@ info_memory(struct info *i)
     memory_scripts(i);
     field_bytes(i, "maxmemory", (uint64_t)config_number(i->engine, PARAM_MAXMEMORY));
     FIELD(i, "maxmemory_policy:%s", database_limit_policy_name(own.policy));
+    field_bytes(i, "maxmemory_effective", limit_bytes(i->engine));
     FIELD(i, "allocator_frag_ratio:%.2f\r\nallocator_frag_bytes:%ld", ratio(m.lent, m.allocated), (long)(m.lent - m.allocated));
     FIELD(i, "allocator_rss_ratio:%.2f\r\nallocator_rss_bytes:%ld", ratio(m.extents, m.lent), (long)(m.extents - m.lent));
     FIELD(i, "rss_overhead_ratio:%.2f\r\nrss_overhead_bytes:%ld", ratio(m.resident, m.extents), (long)(m.resident - m.extents));
     FIELD(i, "mem_fragmentation_ratio:%.2f\r\nmem_fragmentation_bytes:%ld", ratio(m.resident, m.used), (long)(m.resident - m.used));
-    FIELD(i, "mem_not_counted_for_evict:%lu", (unsigned long)(m.kept + m.unlinked + m.stream));
+    FIELD(i, "mem_not_counted_for_evict:%lu",
+        (unsigned long)(m.kept + m.unlinked + m.stream + m.clients - limit_counted_buffers(i->engine, m.clients)));
     FIELD(i, "mem_fragmentation_counted_for_evict:%lu", (unsigned long)room_charged_bytes(i->engine));
     FIELD(i, "writes_slowed_for_snapshots:%lu", (unsigned long)room_throttled_writes(i->engine->control));
     FIELD(i, "mem_replication_backlog:%lu\r\nmem_total_replication_buffers:%lu\r\nmem_clients_slaves:0", (unsigned long)m.stream, (unsigned long)m.stream);

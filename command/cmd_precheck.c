@@ -10,6 +10,7 @@
 #include "runtime/memory/db_usage.h"
 #include "runtime/server/control.h"
 #include "runtime/server/errand.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/usage.h"
 #include "runtime/value/type_rdb.h"
 #include "runtime/value/type_value.h"
@@ -50,19 +51,19 @@ region_is_full(const struct shm_region *r)
 static void
 reply_limits(struct cmd *c)
 {
+    static const char by_region[] = "what region-size leaves for keys";
     struct engine *e = c->engine;
-    const uint64_t maxmemory = (uint64_t)config_number(e, PARAM_MAXMEMORY);
     const struct database_limits *limits = db_usage_limits(e);
     char name[48] = "";
     for (const struct database_limit *l = limits->at; l < limits->at + limits->n; l++)
         if (l->bytes != 0 && shm_account_live(e->region, l->db) > l->bytes)
             snprintf(name, sizeof name, "the database-limit of database %u", l->db);
-    if (maxmemory != 0 && usage_counted(e) > maxmemory)
-        resp_out_simple(c->out, "maxmemory");
+    if (usage_counted(e) > limit_bytes(e))
+        resp_out_simple(c->out, limit_is_from_region(e) ? by_region : "maxmemory");
     else if (name[0])
         resp_out_simple(c->out, name);
     else if (region_is_full(e->region))
-        resp_out_simple(c->out, "what region-size leaves for keys");
+        resp_out_simple(c->out, by_region);
     else
         resp_out_null(c->out);
 }

@@ -29,6 +29,7 @@
 #include "runtime/server/order.h"
 #include "runtime/server/received.h"
 #include "runtime/pubsub/publish.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/stats.h"
 #include "runtime/value/type_dictionary.h"
@@ -297,6 +298,11 @@ NUMBER(allocator_rss_ratio)
 NUMBER(region_room)
 {
     return (double)shm_region_room(r->engine->region);
+}
+
+NUMBER(memory_limit)
+{
+    return (double)limit_bytes(r->engine);
 }
 
 NUMBER(region_free)

@@ -77,6 +77,7 @@
 #include "runtime/server/order.h"
 #include "runtime/server/usage.h"
 #include "runtime/config/redis_version.h"
+#include "runtime/server/limit.h"
 #include "shm/index/shm_search.h"
 #include "shm/shm_damage.h"
 #include "shm/shm_mail.h"
@@ -416,12 +417,13 @@ open_region(int *lock_fd)
     open_listeners(); /* a port that is taken is the commonest refusal: it must come before anything is changed */
     if (!start_data_take(&data))
         refuse(data.why);
-    shm_mixed_set_limit(&region, (uint64_t)settings_number(&settings, PARAM_MAXMEMORY)); /* loaders may run before the housekeeper */
+    const uint64_t limit = limit_for(&settings.values, &region, atomic_load(&region.header->allowed_extents));
+    shm_mixed_set_limit(&region, limit); /* loaders may run before the housekeeper */
     fill_slots();
     handover_has_places(heritage_workers(&heritage)); /* only now: the old program would need memory for them, too */
     notices_region(&region, data.attached);
     limits_expect_pages(&region);
-    limits_warn_of_page_tables(&region, (uint64_t)settings_number(&settings, PARAM_MAXMEMORY));
+    limits_warn_of_page_tables(limit);
 }
 
 /* What leads from process to process. */

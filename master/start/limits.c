@@ -269,9 +269,9 @@ limits_expect_pages(const struct shm_region *r)
 }
 
 void
-limits_warn_of_page_tables(const struct shm_region *r, uint64_t maxmemory)
+limits_warn_of_page_tables(uint64_t bytes)
 {
-    uint64_t bytes = least(shm_region_room(r), maxmemory ? maxmemory : UINT64_MAX), tables = budget_page_tables(&budget, bytes);
+    const uint64_t tables = budget_page_tables(&budget, bytes);
     if (tables >= TABLES_NOTABLE && tables >= bytes / TABLES_NOTABLE_PART)
         log_warning("the region has no huge pages, so with %u workers page tables take up to %lu MB for %lu MB of data; to save them, set hugepages "
             "auto on Linux 6.1 or later, or reserve huge pages (vm.nr_hugepages and a mounted hugetlbfs)", budget.workers,

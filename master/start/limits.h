@@ -20,8 +20,8 @@ unsigned limits_page_table_workers(const struct settings *s);
 /* These two give the facts of budget.h. The first precedes all questions about memory; until the second, pages count as huge. */
 void limits_expect_processes(const struct settings *s);
 void limits_expect_pages(const struct shm_region *r);
-/* Logs a warning if huge pages would save much. maxmemory: bytes, or 0. */
-void limits_warn_of_page_tables(const struct shm_region *r, uint64_t maxmemory);
+/* Logs a warning if huge pages would save much for so many bytes of data. */
+void limits_warn_of_page_tables(uint64_t bytes);
 
 /* Bytes: the least of RAM, the memory limits of the control groups up the chain (v1 and v2), and what is free in the
  * file system of `dir`, less the reserve of budget.h. A limit that cannot be read counts as none. A memory control

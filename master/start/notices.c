@@ -13,6 +13,7 @@
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
 #include "runtime/exec/load_foreign.h"
+#include "runtime/server/limit.h"
 #include "shm/alloc/shm_back.h"
 #include "shm/alloc/shm_hollow.h"
 
@@ -160,10 +161,13 @@ notices_room(const struct settings *s, const struct shm_region *region, bool att
         log_warning("the region has kept its size of %lu MB, but the memory limit now leaves it "
                     "%lu MB, so the kernel may kill the server: set region-size or raise the limit",
             (unsigned long)(room >> 20), (unsigned long)(fits >> 20));
-    if ((uint64_t)settings_number(s, PARAM_MAXMEMORY) > room ||
+    const uint64_t limit = limit_for(
+        &s->values, region, atomic_load(&region->header->allowed_extents));
+    if ((uint64_t)settings_number(s, PARAM_MAXMEMORY) > limit ||
         (!given && region_open_is_small(room)))
-        log_warning("data are limited to %lu MB, the region's size; for more, %s",
-            (unsigned long)(room >> 20), remedy_for_room(s, region, attached));
+        log_warning("data are limited to %lu MB, in a region of %lu MB; for more, %s",
+            (unsigned long)(limit >> 20), (unsigned long)(room >> 20),
+            remedy_for_room(s, region, attached));
 }
 
 void

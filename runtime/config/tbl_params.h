@@ -10,7 +10,9 @@
 
 PARAM_NUMBER(MAXMEMORY, "maxmemory", NULL, MEMORY(0, INT64_MAX), "0", UNSIGNED, STORAGE,
     "Memory limit above which keys are evicted (maxmemory-policy) or commands that need more "
-    "memory are refused; with 0 the region's size is the only limit.")
+    "memory are refused; with 0, auto-maxmemory sets the limit.")
+PARAM_NUMBER(AUTO_MAXMEMORY, "auto-maxmemory", NULL, BOOL, "yes", OWN, STORAGE,
+    "Limit the data to about seven eighths of the region if maxmemory is 0 or more than that.")
 PARAM_NUMBER(SLOWLOG_LOG_SLOWER_THAN, "slowlog-log-slower-than", "commandlog-execution-slower-than",
     INT(-1, INT64_MAX, "microseconds"), "10000", 0, OBSERVABILITY,
     "Commands slower than this go into the slow log; 0 logs all commands, -1 none.")

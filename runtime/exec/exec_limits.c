@@ -117,8 +117,7 @@ check_memory(const struct check_request *q)
         e->exec.database_waits = false;
         return false;
     }
-    if (e->exec.busy || (!takes && !(q->row->acl & ACL_SCRIPTING)) ||
-        config_number(e, PARAM_MAXMEMORY) == 0 || restoring_is_on(e->control)) {
+    if (e->exec.busy || (!takes && !(q->row->acl & ACL_SCRIPTING)) || restoring_is_on(e->control)) {
         q->session->room.waits = false;
         return false;
     }

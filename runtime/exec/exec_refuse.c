@@ -23,6 +23,7 @@
 #include "runtime/exec/write_hold.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/refusals.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/wait_event.h"

@@ -13,6 +13,7 @@
 #include "lib/base/clock.h"
 #include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/usage.h"
 #include "shm/alloc/shm_hollow.h"
 
@@ -33,10 +34,10 @@ static bool
 is_met(const struct engine *e, enum refusal_limit limit, bool just_now)
 {
     const struct persist_sh *p = &e->control->persist;
-    uint64_t maxmemory = (uint64_t)config_number(e, PARAM_MAXMEMORY);
     switch (limit) {
     case REFUSAL_MAXMEMORY:
-        return maxmemory > 0 && (just_now || (double)usage_counted(e) > NEARLY * (double)maxmemory);
+        return (just_now && !limit_is_from_region(e)) ||
+            (double)usage_counted(e) > NEARLY * (double)limit_bytes(e);
     case REFUSAL_REGION:
     case REFUSAL_FILE_SYSTEM:
         return just_now || region_is_full(e->region->header);
@@ -76,9 +77,12 @@ maxmemory_text(const struct engine *e, char text[REFUSAL_TEXT_MAX])
 {
     char size[32];
     bool never = config_number(e, PARAM_MAXMEMORY_POLICY) == EVICT_NEVER;
-    size_text((uint64_t)config_number(e, PARAM_MAXMEMORY), size);
+    size_text(limit_bytes(e), size);
     snprintf(text, REFUSAL_TEXT_MAX,
-        "maxmemory (%s) is reached; raise it with CONFIG SET maxmemory%s", size,
+        limit_is_from_region(e)
+            ? "the data have reached their limit in the region (%s); set a larger region-size%s"
+            : "maxmemory (%s) is reached; raise it with CONFIG SET maxmemory%s",
+        size,
         never ? ", or set a maxmemory-policy that evicts keys"
               : ": maxmemory-policy finds no key to evict");
 }
@@ -98,8 +102,8 @@ refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL
     case REFUSAL_REGION:
         size_text(shm_region_room(e->region), most);
         snprintf(text, REFUSAL_TEXT_MAX,
-            "the region (%s) is full; set a larger region-size, or maxmemory "
-            "and a maxmemory-policy",
+            "the region (%s) is full; set a larger region-size, or a maxmemory-policy that "
+            "evicts keys",
             most);
         return;
     case REFUSAL_FILE_SYSTEM:

@@ -4,7 +4,9 @@
  * lower limit. So a loader that finds no span asks the housekeeper, which raises the region's limit.
  * It does the same for the commands of a restore, on replicas too.
  *
- * 1. The limit rises on demand, in small steps. Clients never get that room (shm_headroom.h).
+ * 1. The region's limit rises on demand, in small steps. Clients never get that room: the data then exceed
+ *    their limit (server/limit.h), clients claim no span (shm_headroom.h), and the moves that shrink
+ *    the region leave the last spans too (shm_move.h).
  * 2. It stays below the master's ceiling (master/supervise/resize.h), and takes only memory that the
  *    housekeeper has just measured as spare (reserve.h).
  * 3. The data leave the last spans, so that the server can save and delete after the load.

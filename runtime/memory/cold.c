@@ -9,6 +9,7 @@
 #include "runtime/memory/evict_rule.h"
 #include "runtime/memory/reserve.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/refusals.h"
 #include "runtime/server/usage.h"
 #include "runtime/server/wait_event.h"
@@ -93,10 +94,8 @@ cold_fullness(const struct engine *e, unsigned limit, uint64_t more_bytes)
     xassert(limit < cold_limits(e));
     if (limit == COLD_LIMIT_REGION)
         return region_fullness(e->region, more_bytes);
-    if (limit == COLD_LIMIT_MAXMEMORY) {
-        const uint64_t bytes = (uint64_t)config_number(e, PARAM_MAXMEMORY);
-        return bytes ? part_of(usage_counted(e) + more_bytes, bytes) : 0;
-    }
+    if (limit == COLD_LIMIT_MAXMEMORY)
+        return part_of(usage_counted(e) + more_bytes, limit_bytes(e));
     const struct database_limit *own = &e->exec.limits.at[limit - COLD_LIMIT_DATABASES];
     return part_of(shm_account_live(e->region, own->db) + more_bytes, own->bytes);
 }

@@ -1,6 +1,6 @@
 /* evict.c - measures a limit, and frees what its account says (see evict.h).
  *
- * A group stands for a limit here: that of its database, or maxmemory for the first group.
+ * A group stands for a limit here: that of its database, or the server's for the first group.
  */
 #include "runtime/memory/evict.h"
 
@@ -16,6 +16,7 @@
 #include "runtime/memory/lrfu.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/part.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/usage.h"
@@ -37,7 +38,7 @@ const struct part part_evict = {.name = "evict",
 static uint64_t
 limit_of(const struct engine *e, const struct evict_group *g)
 {
-    return g->of ? g->of->bytes : (uint64_t)config_number(e, PARAM_MAXMEMORY);
+    return g->of ? g->of->bytes : limit_bytes(e);
 }
 
 static uint64_t
@@ -95,16 +96,16 @@ large_requests(const struct engine *e)
 static uint64_t
 used_without_large_requests(const struct engine *e)
 {
-    const uint64_t before = large_requests(e), used = usage_counted(e), after = large_requests(e);
+    const uint64_t before = large_requests(e), all = usage_buffers(e), after = large_requests(e);
     const uint64_t requests = before > after ? before : after;
-    return used > requests ? used - requests : 0;
+    return usage_stored(e) + limit_counted_buffers(e, all > requests ? all - requests : 0);
 }
 
 static struct evict_usage
 measure_limit(struct engine *e, const struct evict_group *g)
 {
     struct evict_usage u = {.limit = limit_of(e, g), .writers = e->control->workers + 1u};
-    if (u.limit == 0) { /* another process has just removed it */
+    if (u.limit == 0) { /* another process has just removed the database's */
         u.limit = INT64_MAX;
     } else if (g->of) {
         u.used = shm_account_live(e->region, g->of->db);
@@ -359,7 +360,7 @@ evict_make_room(struct engine *e, uint64_t bytes, struct session *s)
 void
 evict_for_buffers(struct engine *e, uint64_t bytes)
 {
-    /* busy: the transaction is a script's */
+    /* Buffers count only for maxmemory. busy: the transaction is a script's. */
     if (config_number(e, PARAM_MAXMEMORY) == 0 || e->exec.busy || !evict_state_open(e))
         return;
     struct evict *v = e->evict;

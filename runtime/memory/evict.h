@@ -1,4 +1,4 @@
-/* evict.h - eviction: keys make room when the memory in use has reached maxmemory.
+/* evict.h - eviction: keys make room when the memory in use has reached its limit (server/limit.h).
  *
  * Which ones is said by maxmemory-policy. As in Redis a few are looked at and the best of them goes,
  * and good ones that were seen are remembered for the next time. Redis's policies are there, and

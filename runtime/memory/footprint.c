@@ -7,25 +7,20 @@
 #include "runtime/memory/evict_policy.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_cut.h"
 
-enum mark { MARK_CHARGE = 1, MARK_COMPACT = 2, MARK_SLOW = 3 }; /* percent above maxmemory */
+enum mark { MARK_CHARGE = 1, MARK_COMPACT = 2, MARK_SLOW = 3 }; /* percent above the limit */
 
 #define SLACK_BYTES (2u << 20)
 #define GAIN_PART 48u /* a walk visits all keys of a shard, so it must gain this part of it */
 #define FAILURES_MAX 16u
 #define HOPE_TURNS 500u
 #define TURN_NS 1000000
-#define REST_NS 10000000        /* for each REST_BYTES of maxmemory, */
+#define REST_NS 10000000        /* for each REST_BYTES of the limit, */
 #define QUIET_REST_NS 500000000 /* or this while the footprint does not grow */
 #define REST_BYTES (256u << 20)
-
-static uint64_t
-maxmemory_of(const struct engine *e)
-{
-    return (uint64_t)config_number(e, PARAM_MAXMEMORY);
-}
 
 static uint64_t
 smaller(uint64_t a, uint64_t b)
@@ -42,7 +37,7 @@ less_by(uint64_t a, uint64_t b)
 static uint64_t
 allowance(const struct engine *e, enum mark mark)
 {
-    return maxmemory_of(e) / 100 * mark + SLACK_BYTES;
+    return limit_bytes(e) / 100 * mark + SLACK_BYTES;
 }
 
 static void
@@ -93,7 +88,7 @@ is_resting(const struct footprint *f, const struct engine *e, uint64_t above, in
 {
     const int64_t rest_ns = above > f->rested_above + SLACK_BYTES / 8 ? REST_NS : QUIET_REST_NS;
     return f->rested_ns != 0 &&
-        now_ns - f->rested_ns < rest_ns * (int64_t)(1 + maxmemory_of(e) / REST_BYTES);
+        now_ns - f->rested_ns < rest_ns * (int64_t)(1 + limit_bytes(e) / REST_BYTES);
 }
 
 static enum room_work
@@ -136,11 +131,11 @@ footprint_turn(struct footprint *f, struct engine *e)
 {
     uint64_t above = 0, charge = 0, kept = 0;
     enum room_snapshot snapshot = ROOM_SNAPSHOT_AT_EASE;
-    if (maxmemory_of(e) >= ROOM_SMALL_MAXMEMORY) {
+    if (limit_bytes(e) >= ROOM_SMALL_MAXMEMORY) {
         struct usage_memory m;
         usage_memory(e, &m);
         const uint64_t idle = m.lent - m.allocated;
-        above = less_by(idle, less_by(maxmemory_of(e), usage_counted(e)));
+        above = less_by(idle, less_by(limit_bytes(e), usage_counted(e)));
         charge = charge_for(f, e, idle);
         kept = m.kept;
         if (kept > 0 && !exec_keeps_all(e))

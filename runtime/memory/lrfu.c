@@ -6,6 +6,7 @@
 
 #include "runtime/memory/hit_density.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/part.h"
 
 /* Bits 32 to 47 of the shared time line up with an access clock. They did in 0.5.0 too, whose clocks
@@ -74,10 +75,7 @@ static void
 publish_stored(struct engine *e)
 {
     struct lrfu *l = e->exec.lrfu;
-    uint64_t bytes = e->tx.grown - l->stored_bytes, capacity = shm_region_room(e->region);
-    uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
-    if (limit > 0 && limit < capacity)
-        capacity = limit;
+    uint64_t bytes = e->tx.grown - l->stored_bytes, capacity = limit_bytes(e);
     if (bytes == 0 || bytes < capacity / STEPS_PER_TURNOVER)
         return;
     if (!e->tx.bare) /* loaded keys are all equally old */

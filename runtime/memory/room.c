@@ -7,6 +7,7 @@
 #include "lib/base/log/log.h"
 #include "runtime/memory/evict_policy.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_cut.h"
@@ -147,11 +148,11 @@ room_set_pressure(struct engine *e, uint64_t charged_bytes, bool slows)
         atomic_store(&sh->slow_until_ns, slows ? clock_ns() + SLOW_NS : 0);
 }
 
-/* The reader limits it, because maxmemory may be newer than the charge. */
+/* The reader limits it, because the limit may be newer than the charge. */
 uint64_t
 room_charged_bytes(const struct engine *e)
 {
-    const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
+    const uint64_t limit = limit_bytes(e);
     const uint64_t ramp = limit > ROOM_SMALL_MAXMEMORY ? 2 * (limit - ROOM_SMALL_MAXMEMORY) : 0;
     const uint64_t most = (ramp < limit ? ramp : limit) / CHARGE_PART;
     const uint64_t bytes = atomic_load(&room_shared(e->control)->charged_bytes);
@@ -234,9 +235,9 @@ room_snapshot_pressure(struct engine *e)
     const struct shm_region *r = e->region;
     if (atomic_load(&e->control->persist.snapshot.keys_total) == 0)
         return ROOM_SNAPSHOT_AT_EASE;
-    const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
+    const uint64_t limit = limit_bytes(e);
     const uint64_t extra = limit / EXTRA_PART > EXTRA_MIN ? limit / EXTRA_PART : EXTRA_MIN;
-    const uint64_t old = limit > 0 ? shm_keep_bytes(r) : 0;
+    const uint64_t old = shm_keep_bytes(r);
     const uint64_t data = old > 0 ? usage_counted(e) + room_charged_bytes(e) : 0;
     const uint64_t all = old + (data < limit ? data : limit);
     const uint64_t tight_spans = shm_headroom_floor(r, SHM_RANK_CLIENT) + shm_headroom_spans(r);

@@ -28,7 +28,10 @@ CHECK_EACH(rights, !acl_users_is_unlimited(q->engine, q->session))
 CHECK_EACH(slot, q->engine->exec.own_slots != NULL && exec_slots_must_ask(q))
 CHECK(redirect, q->engine->exec.redirected && q->engine->exec.follows && !q->engine->cluster)
 CHECK_EACH(database, config_number(q->engine, PARAM_DATABASE_LIMIT) != 0)
-CHECK_EACH(memory, q->session->room.waits || config_number(q->engine, PARAM_MAXMEMORY) != 0)
+CHECK_EACH(memory,
+    q->session->room.waits ||
+        (((q->flags & CMD_DENYOOM) || q->session->multi || (q->row->acl & ACL_SCRIPTING)) &&
+            limit_may_be_reached(q->engine)))
 CHECK(saves,
     q->engine->exec.saves_fail && ((q->flags & CMD_WRITE) || (q->row->flags & CMD_TELLS_FAULTS)))
 CHECK(log,

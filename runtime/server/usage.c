@@ -18,6 +18,7 @@
 
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "shm/alloc/shm_hollow.h"
 #include "shm/alloc/shm_reclaim.h"
 #include "shm/index/shm_timed.h"
@@ -52,10 +53,9 @@ usage_memory(const struct engine *e, struct usage_memory *m)
         m->blocks += *(volatile uint64_t *)&r->shards[i].used_bytes;
     m->kept = shm_keep_bytes(r);
     m->unlinked = shm_reclaim_expected(r);
-    for (unsigned i = 0; i < r->nslots; i++) {
-        m->clients += atomic_load_explicit(&r->header->private_bytes[i], memory_order_relaxed);
+    m->clients = usage_buffers(e);
+    for (unsigned i = 0; i < r->nslots; i++)
         m->resident += usage_of_process(e, i);
-    }
     m->resident += atomic_load_explicit(&e->control->budget.connections, memory_order_relaxed);
     m->resident += atomic_load_explicit(&e->control->budget.inherited, memory_order_relaxed);
     for (unsigned i = 0; i <= shm_region_common(r); i++) /* as shm_region_used, but each counter is read once */
@@ -73,7 +73,7 @@ usage_memory(const struct engine *e, struct usage_memory *m)
 }
 
 uint64_t
-usage_counted(const struct engine *e)
+usage_stored(const struct engine *e)
 {
     const struct shm_region *r = e->region;
     uint64_t used = startup(r), others = atomic_load_explicit(&e->control->search_garbage_bytes, memory_order_relaxed);
@@ -85,9 +85,22 @@ usage_counted(const struct engine *e)
         const uint64_t blocks = s->used_bytes, kept = s->kept_bytes, gone = kept + s->unlinked_bytes;
         used += blocks > gone ? blocks - gone : 0;
     }
-    for (unsigned i = 0; i < r->nslots; i++)
-        used += atomic_load_explicit(&r->header->private_bytes[i], memory_order_relaxed);
     return used > others ? used - others : 0;
+}
+
+uint64_t
+usage_buffers(const struct engine *e)
+{
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < e->region->nslots; i++)
+        bytes += atomic_load_explicit(&e->region->header->private_bytes[i], memory_order_relaxed);
+    return bytes;
+}
+
+uint64_t
+usage_counted(const struct engine *e)
+{
+    return usage_stored(e) + limit_counted_buffers(e, usage_buffers(e));
 }
 
 /* A field of /proc/self/status in bytes; 0 if it is missing. */

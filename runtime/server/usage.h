@@ -31,8 +31,12 @@ struct usage_memory {
     uint64_t resident;  /* committed, the connection table, and private memory of all processes */
 };
 void usage_memory(const struct engine *e, struct usage_memory *m);
-/* What is compared with maxmemory: used without kept, and without what was deleted and is yet to be freed (shm_reclaim_expected). Sums
+/* `used` without clients, the stream and kept, and without what was deleted and is yet to be freed (shm_reclaim_expected). Sums
  * without locks: right but for what is under way. */
+uint64_t usage_stored(const struct engine *e);
+/* `clients`. */
+uint64_t usage_buffers(const struct engine *e);
+/* The bytes to compare with the limit (runtime/server/limit.h): the stored ones, and the buffers as far as they count. */
 uint64_t usage_counted(const struct engine *e);
 
 /* This process's part; from its regular work, a few times a second. */

@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/fanout.h"
+#include "runtime/server/limit.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
@@ -59,10 +60,7 @@ cost_of_all(const struct engine *e)
 bool
 search_cursors_fit_budget(const struct engine *e, size_t bytes)
 {
-    const uint64_t maxmemory = (uint64_t)config_number(e, PARAM_MAXMEMORY);
-    const uint64_t region = shm_region_room(e->region);
-    const uint64_t limit = maxmemory != 0 && maxmemory < region ? maxmemory : region;
-    return cost_of_all(e) + cost_of(bytes) <= limit / SEARCH_CURSORS_SHARE;
+    return cost_of_all(e) + cost_of(bytes) <= limit_bytes(e) / SEARCH_CURSORS_SHARE;
 }
 
 bool

@@ -38,6 +38,13 @@ shm_headroom_limit_clients(struct shm_region *r, uint64_t extents)
     atomic_store(&shm_hollow_of(r->header)->client_extents, extents);
 }
 
+uint64_t
+shm_headroom_client_spans(const struct shm_region *r, uint64_t extents)
+{
+    const uint64_t spans = extents * SHM_SPANS_PER_EXTENT;
+    return spans - MIN(spans / HEADROOM_PART + shm_span_reserve(r), spans);
+}
+
 static uint64_t
 client_floor(const struct shm_region *r)
 {

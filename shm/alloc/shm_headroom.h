@@ -6,7 +6,7 @@
  *
  *     reserve + headroom        a client's write
  *     reserve + headroom / 2    a write that has evicted keys, or whose room a snapshot occupies
- *     reserve + headroom / 4    search indexes of a primary
+ *     reserve + headroom / 4    search indexes of a primary; data that leave a shrinking region
  *     reserve + headroom / 8    commands that enlarge keys, such as EXPIRE (room_command.h)
  *     reserve                   the replication stream (shm_stream.h)
  *     reserve / 2               a replica's data and indexes; commands that only delete or change.
@@ -35,6 +35,8 @@ uint64_t shm_headroom_spans(const struct shm_region *r);
 /* The master: the region should have so many extents. While it has more, clients leave these free
  * too. Otherwise they would refill a region that cannot return its last extent. */
 void shm_headroom_limit_clients(struct shm_region *r, uint64_t extents);
+/* The spans that clients may fill in a region of so many extents. */
+uint64_t shm_headroom_client_spans(const struct shm_region *r, uint64_t extents);
 /* The spans that a rank leaves free. */
 uint64_t shm_headroom_floor(const struct shm_region *r, enum shm_rank rank);
 /* Are more spans free than that? */

@@ -211,11 +211,11 @@ shm_mixed_size(const struct shm_region *r, shm_off block)
 /* ---- which classes are mixed ---- */
 
 void
-shm_mixed_set_limit(struct shm_region *r, uint64_t maxmemory)
+shm_mixed_set_limit(struct shm_region *r, uint64_t bytes)
 {
     struct shm_header_sh *h = r->header;
     const uint64_t region = atomic_load(&h->committed_limit) * SHM_EXTENT_BYTES;
-    const uint64_t limit = maxmemory != 0 && maxmemory < region ? maxmemory : region;
+    const uint64_t limit = bytes < region ? bytes : region;
     const uint64_t spans = limit / OPEN_PART / SHM_SPAN_BYTES / r->nshards;
     const uint32_t classes = spans < 1 ? 1 : spans < SHM_CLASSES ? (uint32_t)spans : SHM_CLASSES;
     if (__atomic_load_n(&h->core_version, __ATOMIC_SEQ_CST) >= SHM_CORE_MIXED &&

@@ -44,9 +44,9 @@ shm_mixed_takes(unsigned class)
 /* ---- which classes are mixed ---- */
 
 /* Master and housekeeper, without a lock: sets how many classes a shard may keep open, from the
- * region's limit and `maxmemory` (bytes; 0: none). Nothing is mixed before the first call, or in a
+ * region's limit and the server's, in `bytes`. Nothing is mixed before the first call, or in a
  * format before SHM_CORE_MIXED. */
-void shm_mixed_set_limit(struct shm_region *r, uint64_t maxmemory);
+void shm_mixed_set_limit(struct shm_region *r, uint64_t bytes);
 /* Has the shard opened all the classes that it may, and `more`? Only a hint without the lock. */
 bool shm_mixed_is_due(const struct shm_region *r, unsigned shard, uint64_t more);
 /* Are blocks of `size` bytes so common in this mixed span that they should get their own? */

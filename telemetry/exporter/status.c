@@ -22,6 +22,7 @@
 #include "runtime/observe/slowlog.h"
 #include "replication/replica/replica_info.h"
 #include "runtime/server/control.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/offload.h"
 #include "runtime/server/usage.h"
 #include "search/store/search_report.h"
@@ -60,12 +61,12 @@ tell_server(const struct engine *e)
     buf_init(&why);
     bool ready = health_is_ready(e, &why);
     usage_memory(e, &m);
-    json_t *server = json_pack("{s:s, s:I, s:I, s:b, s:o, s:I, s:I, s:I, s:I}", "version",
+    json_t *server = json_pack("{s:s, s:I, s:I, s:b, s:o, s:I, s:I, s:I, s:I, s:I}", "version",
         KVSTASH_VERSION, "port", (json_int_t)c->port, "uptime_s",
         (json_int_t)((clock_wall_ms() - c->started_ms) / 1000), "ready", ready, "why",
         ready ? json_string("") : join_reasons(&why), "maxmemory",
-        (json_int_t)config_number(e, PARAM_MAXMEMORY), "region",
-        (json_int_t)shm_region_room(e->region), "maxclients",
+        (json_int_t)config_number(e, PARAM_MAXMEMORY), "limit", (json_int_t)limit_bytes(e),
+        "region", (json_int_t)shm_region_room(e->region), "maxclients",
         (json_int_t)config_number(e, PARAM_MAXCLIENTS), "peak", (json_int_t)m.peak);
     buf_destroy(&why);
     json_object_update_new(server,

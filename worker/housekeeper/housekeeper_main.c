@@ -38,6 +38,7 @@
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
 #include "runtime/server/doze.h"
+#include "runtime/server/limit.h"
 #include "runtime/server/process.h"
 #include "runtime/server/usage.h"
 #include "shm/alloc/shm_alloc.h"
@@ -311,8 +312,8 @@ turn(struct housekeeper *k)
     uint64_t wanted = atomic_load(&r->header->commit_wanted);
     struct shm_slot_sh *slot = &r->slots[k->engine.slot];
     k->engine.tx.patience_sum_us = LOCKS_US;
-    k->pool.maxmemory = (uint64_t)config_number(&k->engine, PARAM_MAXMEMORY);
-    shm_mixed_set_limit(r, k->pool.maxmemory);
+    k->pool.limit = limit_bytes(&k->engine);
+    shm_mixed_set_limit(r, k->pool.limit);
     borrow_turn(&k->engine, k->copy_fd);
     reserve_turn(k);
     bool checks = shm_gate_is_open(r) && suspects_turn(&k->suspects, &k->engine.tx); /* first: all that follows may crash on the damage */

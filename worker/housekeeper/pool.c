@@ -66,15 +66,15 @@ adapt(struct pool *p, uint64_t used, int64_t now_ns)
     p->second_ns = now_ns;
 }
 
-/* So many free spans, or as many as maxmemory and the memory limit allow. `spare` are free now. */
+/* So many free spans, or as many as the limit of the data and the memory limit allow. `spare` are free now. */
 static uint64_t
 limited(const struct pool *p, uint64_t used, uint64_t spare, uint64_t spans)
 {
     int64_t ahead = (int64_t)spare + p->ahead_bytes / (int64_t)SHM_SPAN_BYTES;
     spans = MIN(spans, (uint64_t)MAX(ahead, (int64_t)SHM_SPANS_PER_EXTENT));
-    uint64_t limit = SPANS(p->maxmemory + p->maxmemory / BEYOND_PART);
+    uint64_t limit = SPANS(p->limit + p->limit / BEYOND_PART);
     uint64_t most = limit > used + SHM_SPANS_PER_EXTENT ? limit - used : SHM_SPANS_PER_EXTENT;
-    return p->maxmemory != 0 && spans > most ? most : spans;
+    return p->limit != 0 && spans > most ? most : spans;
 }
 
 /* Has the kernel zero a huge page, which it then gives to the next who wants one: shm_region_commit.

@@ -8,7 +8,7 @@
  * is beyond it. Where the last one is in use, free spans before it lose their memory (shm_hollow.h). While spans come and go (churn.h),
  * up to POOL_CHURN stay committed.
  *
- * With maxmemory the reserve is no more than what is left below 1.04 times that limit, but at least one extent while the data grow.
+ * The reserve is no more than what is left below 1.04 times the limit of the data, but at least one extent while the data grow.
  *
  * When the file system has no more, the limit of the region is set to what is committed: writers then get -OOM instead
  * of waiting for memory that will not come; the limit is tried again each second.
@@ -27,7 +27,7 @@
 struct pool {
     struct shm_region *region;
     unsigned slot;
-    uint64_t maxmemory;        /* bytes, 0: none; the caller's to set */
+    uint64_t limit;            /* bytes (runtime/server/limit.h), 0: none; the caller's to set */
     int64_t ahead_bytes;       /* likewise: so many more may be committed before they are needed */
     uint64_t beyond;           /* likewise: extents that the region has above its limit */
     uint64_t reserve;          /* spans to keep free */

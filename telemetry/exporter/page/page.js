@@ -29,7 +29,7 @@ const charts = [
         ['p50', (s) => s.operations ? s.p50_us : null],
         ['slowest', (s) => s.operations ? s.most_us : null]]},
     {title: 'Memory', show: bytes, lines: [
-        ['used', (s) => s.memory], ['maxmemory', (s) => s.maxmemory || null]],
+        ['used', (s) => s.memory], ['limit', (s) => s.maxmemory]],
     numbers: [['resident, with processes and buffers', (s) => s.resident],
         ['fragmentation', (s) => s.active - s.allocated],
         ['ready for new data', (s) => Math.max(0, s.reserved - s.active)],
@@ -310,8 +310,9 @@ function draw(answer) {
     server.ready && !answer.refuses);
     document.getElementById('about').textContent = server.role + ', version ' + server.version +
         ', port ' + server.port + ', up ' + duration(server.uptime_s) +
-        (server.maxmemory ? ', maxmemory ' : ', region ') +
-        bytes(server.maxmemory || server.region) + ', policy ' + server.policy;
+        (server.limit === server.maxmemory ? ', maxmemory ' + bytes(server.limit)
+            : ', limit ' + bytes(server.limit) + ' in a region of ' + bytes(server.region)) +
+        ', policy ' + server.policy;
     document.title = (answer.alarms.length || !server.ready ? '(!) ' : '') +
         'kv-stash ' + location.hostname + ':' + server.port;
     tellAlarms(answer.alarms);

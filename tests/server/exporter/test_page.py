@@ -141,6 +141,13 @@ def refused():
         keys = iter(range(10000))
         while c.command("SET", "key%d" % next(keys), "x" * 100000) == "OK":
             pass
+        harness.wait_for("the alarm", lambda: told_of("the data have reached their limit"))
+        assert "larger region-size" in told_of("the data have reached their limit")[0]
+        limit = int(server.info("memory")["maxmemory_effective"])
+        assert ask_status(server)["server"]["limit"] == limit < 64 << 20
+        assert c.command("CONFIG", "SET", "auto-maxmemory", "no") == "OK"
+        while c.command("SET", "key%d" % next(keys), "x" * 100000) == "OK":
+            pass
         harness.wait_for("the alarm", lambda: told_of("the region ("))
         assert "larger region-size" in told_of("the region (")[0]
 
@@ -179,9 +186,10 @@ def alarms(server):
 
     with server.connect() as c:
         assert told_now() == []
-        for policy, texts in (("noeviction", ["maxmemory"]), ("allkeys-lru", [])):
+        for policy, texts in (("noeviction", [True]), ("allkeys-lru", [])):
             c.command("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", 400000)
-            harness.wait_for(policy, lambda t=texts: [a.split()[3] for a in told_now()] == t)
+            harness.wait_for(policy, lambda t=texts: [
+                "% of the memory for data is in use" in a for a in told_now()] == t)
         c.command("CONFIG", "SET", "maxmemory", 0)
         os.mkdir(os.path.join(server.dir, "dump.rdb"))
         c.command("BGSAVE")

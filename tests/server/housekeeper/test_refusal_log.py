@@ -57,14 +57,26 @@ class MaxmemoryInScripts(Maxmemory):
     says = "maxmemory (1 MB) is reached; raise it"
 
 
+class LimitOfRegion:
+    word, says = "maxmemory", "the data have reached their limit in the region"
+
+    def begin(self, _, c):
+        refused(c, "OOM", 2000)
+
+    def end(self, _, c):
+        c.command("FLUSHALL")
+
+
 class Region:
     word, says = "region", "is full; set a larger region-size"
 
     def begin(self, _, c):
+        c.command("CONFIG", "SET", "auto-maxmemory", "no")
         refused(c, "OOM")
 
     def end(self, _, c):
         c.command("FLUSHALL")
+        c.command("CONFIG", "SET", "auto-maxmemory", "yes")
 
 
 class Snapshot:
@@ -164,7 +176,7 @@ def full_disk():
 
 def main():
     with harness.Kvstash(region_size=64 * MIB) as server, server.connect() as c:
-        for way in Maxmemory(), MaxmemoryInScripts(), Region(), Snapshot():
+        for way in Maxmemory(), MaxmemoryInScripts(), LimitOfRegion(), Region(), Snapshot():
             told(server, c, way)
             c.command("FLUSHALL")
         as_json(server, c)

@@ -6,6 +6,7 @@ import random
 import re
 import subprocess
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -17,6 +18,7 @@ from restoring import tool  # noqa: E402
 MB = 1 << 20
 NOISE = random.Random(0).randbytes(30000)
 PLAIN = "--rdbcompression", "no"
+WHOLE = "--auto-maxmemory", "no"
 CACHE = "--maxmemory-policy", "allkeys-lru"
 LOG = "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0"
 
@@ -26,9 +28,13 @@ def write(c, first, count=50):
     return c.pipeline([("SET", i, NOISE[:2000 + i * 7919 % 28000]) for i in keys])
 
 
+def whole_region(server):
+    return harness.settings({"auto-maxmemory": "no"}, server)
+
+
 def fill(server):
-    """Until it refuses or evicts. Returns the number of keys."""
-    with server.connect() as c:
+    """Until the region is full, so that it refuses or evicts. Returns the number of keys."""
+    with whole_region(server), server.connect() as c:
         first = 0
         while set(write(c, first)) == {"OK"} and server.info("stats")["evicted_keys"] == "0":
             first += 50
@@ -88,7 +94,7 @@ def cache_evicts(limit_mb, workers):
 
 
 def a_save_costs_a_cache_no_more_keys():
-    with harness.Kvstash(*PLAIN, region_size=56 * MB) as server:
+    with harness.Kvstash(*PLAIN, *WHOLE, region_size=56 * MB) as server:
         with server.connect() as c:
             keys = 0
             while c.pipeline([("SET", keys + i, NOISE[:500]) for i in range(500)])[-1] == "OK":
@@ -161,7 +167,7 @@ def small_file_system():
 
 
 def smaller_replica_follows():
-    with Contained(160 * MB, *PLAIN) as primary, Contained(144 * MB) as replica:
+    with Contained(160 * MB, *PLAIN, *WHOLE) as primary, Contained(144 * MB) as replica:
         keys = fill(primary)
         pair.follow(replica, primary)
         assert region_mb(replica) > usual_mb(replica)
@@ -174,6 +180,53 @@ def smaller_replica_follows():
             c.command("DEL", *range(0, keys, 2))
         gives_back(replica)
         assert pair.full_copies(primary) == 1
+
+
+def clients_get_nothing_of_a_region_that_shrinks(options):
+    """The housekeeper moves data out of the borrowed part, which leaves gaps. Without the limit
+    clients may fill these, but never the room for a save."""
+    def user(n):
+        return "HSET", n, *(word for field in range(n % 23 + 1) for word in (field, NOISE[:40]))
+
+    with harness.Kvstash(*options, region_size=96 * MB) as server:
+        with server.connect() as c:
+            keys = 0
+            while int(server.info("memory")["used_memory"]) < 49 * MB:
+                c.pipeline([user(keys + n) for n in range(200)])
+                keys += 200
+        save_and_stop(server)
+        server.region_size = 64 * MB
+        server.start()
+        assert region_mb(server) > usual_mb(server)
+        with server.connect() as c:
+            until = time.monotonic() + 8  # the housekeeper pauses for a second between its walks
+            for first in itertools.count(keys, 100):
+                c.pipeline([user(first + n) for n in range(100)])
+                if time.monotonic() > until:
+                    break
+        assert server.command("DBSIZE") <= keys * (1.05 if options else 1)
+        save_and_stop(server)
+
+
+def what_does_not_fit_is_refused_soon(request):
+    """A loader compacts all data when spans run short, as they do in each step that it borrows."""
+    def children_s():
+        return sum(os.times()[2:4])
+
+    with harness.Kvstash(*LOG, region_size=112 * MB) as server:
+        with server.connect() as c:
+            for first in itertools.count(0, 500):
+                if isinstance(c.pipeline([request(first + n) for n in range(500)])[-1],
+                              harness.Error):
+                    break
+        server.stop()
+        server.start()
+        fitting_s = server.busy_s()
+        server.stop()
+        server.region_size = 80 * MB
+        before_s = children_s()
+        assert missing_mb(server) > 0
+        assert children_s() - before_s < 1 + 6 * fitting_s, (children_s() - before_s, fitting_s)
 
 
 def restarts_add_no_room():
@@ -245,7 +298,8 @@ def long_strings_load():
 
 def own_backup_fits(limit_mb, value_bytes, options):
     with Contained(limit_mb * MB, *options) as server:
-        server.fill(value_bytes)
+        with whole_region(server):
+            server.fill(value_bytes)
         keys = server.command("DBSIZE")
         tool("snapshot", server, backup := server.dir + "/backup.rdb")
         tool("restore", server, "--no-keep", backup)
@@ -266,7 +320,8 @@ def long_compressed_elements_are_restored(limit_mb, command):
         for n in range(2):
             words = [n] * (command != "RPUSH") + [make_text(limit_mb * MB // 16)]
             assert server.command(command, "long", *words) > 0
-        server.fill(20000)
+        with whole_region(server):
+            server.fill(20000)
         server.command("DEL", *range(limit_mb * MB // 16 // 20000))  # room for the whole request
         digest = server.command("DEBUG", "DIGEST")
         tool("snapshot", server, backup := server.dir + "/backup.rdb")
@@ -287,7 +342,7 @@ def too_long_a_field_with_a_time_is_refused_first():
 def too_large_a_backup_kills_no_save():
     """Both servers borrow all that they may. Their next save compresses a long string."""
     text = " ".join(random.choices([random.randbytes(4).hex() for _ in range(500)], k=MB))
-    with Contained(128 * MB) as primary, Contained(128 * MB) as replica:
+    with Contained(128 * MB, *WHOLE) as primary, Contained(128 * MB) as replica:
         with harness.Kvstash() as larger, larger.connect() as c:
             assert c.command("SET", "text", text) == "OK"
             for first in range(0, 9000, 50):
@@ -318,7 +373,8 @@ def long_fields_kill_no_restore(limit_mb, hashes, status):
     with Contained(limit_mb * MB, *LOG, check=False) as server:
         for key, field in itertools.product(range(hashes), range(4)):
             assert server.command("HSET", "hash:%d" % key, field, random.randbytes(3 * MB)) == 1
-        server.fill(20000)
+        with whole_region(server):
+            server.fill(20000)
         keys = server.command("DBSIZE")
         tool("snapshot", server, backup := server.dir + "/backup.rdb")
         tool("restore", server, *(() if status else ("--ignore-memory",)), backup, status=status)
@@ -339,7 +395,13 @@ def main():
             (own_backup_fits, 64, 240000, LOG), (too_large_a_backup_kills_no_save,),
             (long_compressed_elements_are_restored, 64, "HSET"),
             (long_compressed_elements_are_restored, 96, "RPUSH"),
-            (too_long_a_field_with_a_time_is_refused_first,)):
+            (too_long_a_field_with_a_time_is_refused_first,),
+            (clients_get_nothing_of_a_region_that_shrinks, ()),
+            (clients_get_nothing_of_a_region_that_shrinks, WHOLE),
+            *((what_does_not_fit_is_refused_soon, request) for request in (
+                lambda n: ("HSET", n % 50, n, "x" * (n % 300)),
+                lambda n: ("ZADD", n % 50, n, "%d%s" % (n, "x" * (n % 300))),
+                lambda n: ("SET", n, "x" * (n % 900))))):
         if case.__name__ in (sys.argv[1:] or [case.__name__]):
             harness.case(case, *arguments)
 

@@ -22,6 +22,13 @@ CACHE = ("--maxmemory-policy", "allkeys-lru")
 NOISE = random.Random(1).randbytes(20000).hex().encode()
 
 
+class Whole(harness.Kvstash):
+    """No limit stops its clients before the headroom, as when fragmentation fills a region."""
+
+    def __init__(self, *options, **more):
+        super().__init__("--auto-maxmemory", "no", *options, **more)
+
+
 def members(count, size):
     return [b"%d:" % i + NOISE[:size] for i in range(count)]
 
@@ -91,8 +98,8 @@ def loads_again(server):
 
 def shapes_replace_each_other():
     """The few survivors of each shape lie in many spans, unless they are moved."""
-    with harness.Kvstash(*LOG, region_size=REGION) as server:
-        with harness.Kvstash(region_size=REGION) as replica, server.connect() as c:
+    with Whole(*LOG, region_size=REGION) as server:
+        with Whole(region_size=REGION) as replica, server.connect() as c:
             follow(replica, server)
             keys = []
             for turn, shape in enumerate(SHAPES):
@@ -108,8 +115,8 @@ def shapes_replace_each_other():
 def mixed_sizes():
     """The primary fills the last span of each size, and copies spread differently over shards."""
     chance = random.Random(2)
-    with harness.Kvstash(*LOG, region_size=REGION) as server:
-        with harness.Kvstash(region_size=REGION) as replica, server.connect() as c:
+    with Whole(*LOG, region_size=REGION) as server:
+        with Whole(region_size=REGION) as replica, server.connect() as c:
             follow(replica, server)
             fill(c, "k", lambda: ("SET", NOISE[:int(chance.lognormvariate(7, 1.2))]), replicas=1)
             has_followed(replica, server, c)
@@ -119,8 +126,8 @@ def mixed_sizes():
 def unpaced_burst():
     """The client never waits for the replica. When the region stops it, the worker's log ring may
     still hold 4 MB. A headroom of 6 MB takes these, however late the replica reads them."""
-    with harness.Kvstash(workers=1, region_size=96 * MIB) as server, server.connect() as c:
-        with harness.Kvstash(region_size=96 * MIB) as replica:
+    with Whole(workers=1, region_size=96 * MIB) as server, server.connect() as c:
+        with Whole(region_size=96 * MIB) as replica:
             follow(replica, server)
             assert len(fill(c, "k", lambda: ("SET", NOISE[:8000]))) * 8000 > 64 * MIB
             has_followed(replica, server, c)
@@ -128,8 +135,8 @@ def unpaced_burst():
 
 def a_full_sync_just_after_a_start():
     """A new replicator keeps its stream for ten seconds, in case that it has replicas itself."""
-    with harness.Kvstash(workers=1, region_size=96 * MIB) as server, server.connect() as c:
-        with harness.Kvstash(region_size=48 * MIB) as replica:
+    with Whole(workers=1, region_size=96 * MIB) as server, server.connect() as c:
+        with Whole(region_size=48 * MIB) as replica:
             assert c.command("CONFIG", "SET", "repl-backlog-size", "16kb") == "OK"
             follow(replica, server)
             os.kill(replica_pair.replicator(replica), signal.SIGKILL)
@@ -147,7 +154,7 @@ def a_full_sync_just_after_a_start():
 
 def one_large_set():
     """Its index is outgrown again and again while it loads."""
-    with harness.Kvstash(*LOG, region_size=24 * MIB) as server:
+    with Whole(*LOG, region_size=24 * MIB) as server:
         with server.connect() as c:
             for first in itertools.count(0, 2000):
                 if c.command("SADD", "s", *range(first, first + 2000)) != 2000:
@@ -157,7 +164,7 @@ def one_large_set():
 
 def large_keys_in_turns():
     """No two fit together, but loaders that share the log would hold several at once."""
-    with harness.Kvstash(*LOG, region_size=24 * MIB) as server:
+    with Whole(*LOG, region_size=24 * MIB) as server:
         with server.connect() as c:
             for key in range(6):
                 c.command("DEL", key - 1)
@@ -168,7 +175,7 @@ def large_keys_in_turns():
 
 def sparse_bitmaps():
     """Their zeros take no memory, and would not fit."""
-    with harness.Kvstash(*LOG, region_size=24 * MIB) as server:
+    with Whole(*LOG, region_size=24 * MIB) as server:
         for key, length in enumerate([8192, 16383, 20000] + [5 * MIB] * 5):
             assert server.command("SETBIT", key, 8 * length, key % 2) == 0
             if key % 3:
@@ -189,7 +196,7 @@ def lose_last_expiry(server, key):
 def results_of_a_set_without_expiries_load_again():
     """The log has only an SREM, which does not tell that it has removed the last expiry."""
     for command, other in ("SUNIONSTORE", "none"), ("SDIFFSTORE", "none"), ("SINTERSTORE", "set"):
-        with harness.Kvstash(*LOG, region_size=REGION) as server, server.connect() as c:
+        with Whole(*LOG, region_size=REGION) as server, server.connect() as c:
             add_members(c, "set", 10000)
             lose_last_expiry(server, "set")
             for key in itertools.count():
@@ -201,7 +208,7 @@ def results_of_a_set_without_expiries_load_again():
 
 def later_expiries_load_again():
     """The sets have none at the rewrite. A loader that packed them would have to copy them all."""
-    with harness.Kvstash(*LOG, region_size=2 * REGION) as server, server.connect() as c:
+    with Whole(*LOG, region_size=2 * REGION) as server, server.connect() as c:
         for key, count in enumerate([100000] + [5000] * 40):
             assert c.command("SADDEX", key, "EX", 3600, "MEMBERS", 1, "guest") == 1
             add_members(c, key, count)
@@ -219,7 +226,7 @@ def later_expiries_load_again():
 
 def stalled_replica():
     """It reads nothing. It neither empties the cache nor stops it."""
-    with harness.Kvstash(*CACHE, region_size=REGION) as server:
+    with Whole(*CACHE, region_size=REGION) as server:
         with server.connect() as c, server.connect() as stalled:
             stalled.send("PSYNC", "?", "-1")
             harness.wait_for("its copy", lambda: number(server, "sync_full") == 1)
@@ -228,7 +235,7 @@ def stalled_replica():
 
 
 def one_del_for_all():
-    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+    with Whole(region_size=REGION) as server, server.connect() as c:
         keys = fill(c, "k", lambda: ("SET", NOISE[:300]), 1000)
         assert c.command("DEL", *keys) == len(keys)
 
@@ -244,7 +251,7 @@ def changes_leave_room_for_a_snapshot():
     blocks, but needs spans for the indexes of other databases. A snapshot needs a span in each
     shard, and a block for each large value. By default a region of 256 MB has 64 shards."""
     for size in 24 * MIB, 64 * MIB:
-        with harness.Kvstash("--shards", 64, region_size=size) as server, server.connect() as c:
+        with Whole("--shards", 64, region_size=size) as server, server.connect() as c:
             write(c, "large", 2 * size // MIB, 9000)
             keys = fill(c, "k", lambda: ("SET", NOISE[:500]))
             assert any(c.command("RENAME", key, key + "y" * 3000) != "OK" for key in keys)
@@ -257,7 +264,7 @@ def clients_leave_room_for_a_snapshot():
     """They connect until the server refuses them, and their records stay after they have left."""
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+    with Whole(region_size=REGION) as server, server.connect() as c:
         write(c, "large", 50, 9000)
         keys = fill(c, "k", lambda: ("SET", NOISE[:500]))
         for balance in c.command("CONFIG", "GET", "worker-balance")[1], "even":
@@ -276,7 +283,7 @@ def clients_leave_room_for_a_snapshot():
 
 def expiries_in_a_full_region_load_again():
     """EXPIRE moves keys into larger blocks, and uses up the headroom. A file mixes both sizes."""
-    with harness.Kvstash(region_size=64 * MIB) as server:
+    with Whole(region_size=64 * MIB) as server:
         with server.connect() as c:
             keys = fill(c, "key", lambda: ("SET", NOISE[:105]), batch=2000)
             batches = (c.pipeline([("EXPIRE", key, 9999) for key in keys[first:first + 2000]])
@@ -326,7 +333,7 @@ NOT_ENLARGING = """blmpop blpop brpop bzmpop bzpopmax bzpopmin cf.compact cf.del
 def each_write_without_denyoom_is_judged():
     """A new one that can enlarge the data needs room_command_limit_growth, and a row above. The
     subcommands of KVSTASH are for servers and tools."""
-    with harness.Kvstash() as server:
+    with Whole() as server:
         rows = [row for top in server.command("COMMAND") for row in (top, *top[9])]
     names = {row[0].decode() for row in rows if "write" in row[2] and "denyoom" not in row[2]}
     names -= {change.split()[0].lower() for _, _, change in ENLARGING}
@@ -339,7 +346,7 @@ def changes_leave_room_for_a_load():
     takes up to two spans more for each shard. The next snapshot may then lack its own span for
     each shard (docs/details/gaps.md)."""
     for first, store, change in ENLARGING:
-        with harness.Kvstash("--shards", 16, region_size=24 * MIB) as server:
+        with Whole("--shards", 16, region_size=24 * MIB) as server:
             with server.connect() as c:
                 assert not any(isinstance(reply, harness.Error) for reply in c.pipeline(first))
                 keys = fill(c, "key", lambda store=store: store, batch=500)
@@ -356,7 +363,7 @@ def changes_leave_room_for_a_load():
 
 def a_new_consumer_drains_a_full_region():
     """The former one has read without XACK until it got -OOM."""
-    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+    with Whole(region_size=REGION) as server, server.connect() as c:
         assert c.command("XGROUP", "CREATE", "q", "g", "$", "MKSTREAM") == "OK"
         while isinstance(c.pipeline([("XADD", "q", "*", "f", NOISE[:100])] * 1000)[-1], bytes):
             pass
@@ -373,7 +380,7 @@ def a_new_consumer_drains_a_full_region():
 
 def a_journal_leaves_room_for_an_expiry():
     """The journal of the deletion takes most of the headroom, but holds no data."""
-    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+    with Whole(region_size=REGION) as server, server.connect() as c:
         keys = fill(c, "key", lambda: ("SET", NOISE[:105]), batch=2000)
         requests = ("MULTI",), ("DEL", *keys[:80000]), ("EXPIRE", keys[90000], 999), ("EXEC",)
         assert c.pipeline(requests)[-1] == [80000, 1]
@@ -383,7 +390,7 @@ def replaced_results_load_again():
     """Each of these short commands needs the memory that the one before has unlinked, although the
     free fifth of the region gives a loader no reason to compact."""
     for request in "ZUNIONSTORE b 1 a", "COPY a b REPLACE", "ZRANGESTORE b a 0 -1":
-        with harness.Kvstash(*LOG, region_size=96 * MIB) as server:
+        with Whole(*LOG, region_size=96 * MIB) as server:
             with server.connect() as c:
                 for batch in range(40):
                     names = [b"%d:" % batch + name for name in members(100, 5000)]
@@ -398,7 +405,7 @@ def replaced_results_load_again():
 def first_expiries_leave_room_for_a_snapshot():
     """Each makes a set of integers eight times as large, mostly by an index."""
     for request in "SEXPIRE {0} 999 MEMBERS 1 100000", "SMOVE timed {0} {0}":
-        with harness.Kvstash("--maxmemory", "40mb", region_size=64 * MIB) as server:
+        with Whole("--maxmemory", "40mb", region_size=64 * MIB) as server:
             with server.connect() as c:
                 assert c.command("SADD", "first", *range(100000, 100500)) == 500
                 assert c.command("SADDEX", "timed", "EX", 999, "MEMBERS", 3400, *range(3400))
@@ -410,7 +417,7 @@ def first_expiries_leave_room_for_a_snapshot():
 
 
 def an_impossible_first_expiry_spares_a_cache():
-    with harness.Kvstash(region_size=32 * MIB) as server, server.connect() as c:
+    with Whole(region_size=32 * MIB) as server, server.connect() as c:
         for first in range(10**7, 10**7 + 600000, 5000):
             assert c.command("SADD", "large", *range(first, first + 5000)) == 5000
         assert c.pipeline([("SET", n, bytes(2000)) for n in range(100)]) == ["OK"] * 100
@@ -420,7 +427,7 @@ def an_impossible_first_expiry_spares_a_cache():
 
 
 def refused_writes_spare_the_snapshot():
-    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+    with Whole(region_size=REGION) as server, server.connect() as c:
         keys = fill(c, "k", lambda: SHAPES[0])
 
         def change(other, turn):
@@ -445,13 +452,13 @@ def keys_at_rest(c):
 
 
 def busy_cache():
-    with harness.Kvstash(*CACHE, region_size=REGION) as server, server.connect() as c:
+    with Whole(*CACHE, region_size=REGION) as server, server.connect() as c:
         write(c, "old", 30000, 1000)
         before = keys_at_rest(c)
         for size in 60, 5000, 40000:
             write(c, "size%d" % size, 1, size)
         assert 0.98 * before < c.command("DBSIZE") < 30000
-        with harness.Kvstash(*CACHE, region_size=REGION) as replica:
+        with Whole(*CACHE, region_size=REGION) as replica:
             with harness.Beside(server, lambda other, turn: write(other, turn, 1, 700)):
                 save(server)
                 follow(replica, server)
@@ -463,7 +470,7 @@ def busy_cache():
 
 
 def indexed_cache():
-    with harness.Kvstash(*CACHE, region_size=24 * MIB) as server, server.connect() as c:
+    with Whole(*CACHE, region_size=24 * MIB) as server, server.connect() as c:
         assert c.command("FT.CREATE", "i", "SCHEMA", "t", "TAG") == "OK"
         for first in range(0, 50000, 100):
             replies = c.pipeline([("HSET", i, "t", b"%d" % i + NOISE[:60], "a", NOISE[:60],
@@ -477,7 +484,7 @@ def indexed_cache():
 def index_keeps_its_room():
     """Clients write while a load's index, which is far larger than the headroom, is rebuilt."""
     chance = random.Random(3)
-    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+    with Whole(region_size=REGION) as server, server.connect() as c:
         def is_indexed():
             return number(server, "search_indexing") == 0 and c.command(
                 *"FT.SEARCH i * LIMIT 0 0 TIMEOUT 0".split()) == [1000]
