@@ -16,7 +16,7 @@ cmd_bgrewriteaof(struct cmd *c)
         cmd_error(c, "ERR A failed full sync has left this replica empty, and its files have the former data: wait for the next full sync");
         return;
     }
-    if (atomic_load(&control->persist.rewrite_runs) || !order_ask(c->engine, ORDER_REWRITE, 0)) {
+    if (atomic_load(&control->persist.rewrite_runs) == PERSIST_REWRITE_RUNS || !order_ask(c->engine, ORDER_REWRITE, 0)) {
         cmd_error(c, "ERR Background append only file rewriting already in progress");
         return;
     }

@@ -36,6 +36,7 @@
 #include "runtime/pubsub/channels.h"
 #include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
+#include "runtime/server/default_log.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/config/redis_version.h"
 #include "runtime/memory/reserve_items.h"
@@ -326,8 +327,12 @@ static void
 persistence_policies(struct info *i)
 {
     static const char *const policies[] = {"everysec", "always", "no"}; /* as in appendfsync's row */
-    FIELD(i, "kvstash_aof_fsync:%s\r\nkvstash_save_enabled:%d", policies[config_number(i->engine, PARAM_APPENDFSYNC) % 3],
-        config_number(i->engine, PARAM_SAVE) > 0);
+    static const char *const modes[] = {"no", "yes", [PARAM_BOOL_AUTO] = "auto"};
+    const struct control_sh *c = i->engine->control;
+    FIELD(i, "kvstash_aof_fsync:%s\r\nkvstash_save_enabled:%d", policies[config_fsync(&c->config.live) % 3], config_number(i->engine, PARAM_SAVE) > 0);
+    FIELD(i, "kvstash_aof_mode:%s\r\nkvstash_aof_paused:%s", modes[config_number(i->engine, PARAM_APPENDONLY) % 3],
+        default_log_pause_name(default_log_paused(c)));
+    fields(i, "kvstash_aof_pauses");
 }
 
 static void
@@ -342,7 +347,7 @@ info_persistence(struct info *i)
     persistence_rewriting(i);
     FIELD(i, "aof_last_write_status:%s", atomic_load(&c->persist.aof_errno) ? "err" : "ok");
     fields(i, "aof_last_cow_size module_fork_in_progress module_fork_last_cow_size");
-    if (config_yes(i->engine, PARAM_APPENDONLY))
+    if (config_wants_log(&c->config.live))
         fields(i, "aof_current_size aof_base_size aof_pending_rewrite aof_buffer_length aof_pending_bio_fsync aof_delayed_fsync");
     persistence_log(i);
     persistence_policies(i);

@@ -93,7 +93,7 @@ cmd_save(struct cmd *c)
 static bool
 rewrite_runs(const struct cmd *c)
 {
-    return atomic_load(&c->engine->control->persist.rewrite_runs) || order_is_open(order(c, ORDER_REWRITE));
+    return atomic_load(&c->engine->control->persist.rewrite_runs) == PERSIST_REWRITE_RUNS || order_is_open(order(c, ORDER_REWRITE));
 }
 
 /* The replies are Valkey's. */

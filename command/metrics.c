@@ -25,6 +25,7 @@
 #include "replication/replica/votes.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
+#include "runtime/server/default_log.h"
 #include "runtime/server/offload.h"
 #include "runtime/server/order.h"
 #include "runtime/server/received.h"
@@ -433,6 +434,16 @@ NUMBER(received_unsaved)
 NUMBER(save_is_well)
 {
     return atomic_load(&persist(r)->save.last_failed) == 0;
+}
+
+NUMBER(aof_is_paused)
+{
+    return default_log_paused(r->engine->control) != DEFAULT_LOG_NOT_PAUSED;
+}
+
+NUMBER(aof_is_enabled)
+{
+    return config_wants_log(&r->engine->control->config.live) && !aof_is_paused(r, member);
 }
 
 NUMBER(aof_is_well)

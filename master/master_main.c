@@ -61,8 +61,10 @@
 #include "master/start/start_data.h"
 #include "master/start/start_dir.h"
 #include "master/start/start_load.h"
+#include "master/start/start_log.h"
 #include "master/tls_keeper.h"
 #include "master/settings/users.h"
+#include "persist/aof_delete.h"
 #include "persist/history_file.h"
 #include "persist/last_save.h"
 #include "runtime/observe/trace_ring.h"
@@ -72,6 +74,7 @@
 #include "runtime/call/command_table.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
+#include "runtime/server/default_log.h"
 #include "runtime/connections/descriptors.h"
 #include "runtime/server/errand.h"
 #include "runtime/server/order.h"
@@ -272,13 +275,11 @@ fill_control(void)
     atomic_store(&c->pause_until_ms, handover_work().pause_until_ms);
     atomic_store(&c->pause_all, handover_work().pause_all);
     begin_saves(c);
-    if (settings_number(&settings, PARAM_APPENDONLY) && atomic_load(&c->persist.aof_state) != PERSIST_AOF_ON)
+    start_log_publish(&data, &c->persist);
+    if (config_requires_log(&settings.values) && atomic_load(&c->persist.aof_state) != PERSIST_AOF_ON)
         atomic_fetch_or(&c->persist.refuse_writes, PERSIST_REFUSE_NO_LOG);
     c->persist.save.file = data.may_replace;
     note_snapshot(c);
-    if (data.choice.keep_log) /* a region that is found may know so already */
-        atomic_store(&c->persist.other_log, 1);
-    atomic_store(&c->persist.log_ticket, data.choice.contains_log ? data.files.log.ticket : 0);
     atomic_store(&c->persist.save.beside_other, data.choice.what == BOOT_EMPTY && data.choice.keep_snapshot);
     const char *file = options.file ? options.file : options.redis_conf;
     char *absolute = file && strcmp(file, "-") != 0 ? realpath(file, NULL) : NULL;
@@ -347,7 +348,7 @@ open_directory(int *lock_fd)
     struct shm_error e;
     const char *dir = settings_text(&settings, PARAM_DIR);
     const struct data_dir_wish w = {.dir = dir, .dbfilename = settings_text(&settings, PARAM_DBFILENAME), .port = port_of_clients(),
-        .may_lack = !settings_text(&settings, PARAM_SAVE)[0] && !settings_number(&settings, PARAM_APPENDONLY),
+        .may_lack = !settings_text(&settings, PARAM_SAVE)[0] && !config_requires_log(&settings.values),
         .unnamed = settings.dir_unnamed};
     if (!data_dir_take(&w, lock_fd, &e))
         refuse(e.text);
@@ -695,13 +696,20 @@ prepare_backup(void)
     settle_workers();
 }
 
-/* Did the persister write the log to its end, and close it? With the log off there is nothing to write. */
+static bool
+ends_with_log(void)
+{
+    const struct control_sh *c = region.shared;
+    return atomic_load(&c->persist.aof_state) != PERSIST_AOF_OFF && config_value(&c->config.live, PARAM_APPENDONLY) != PARAM_BOOL_AUTO;
+}
+
+/* Did the persister write the log to its end, and close it? Only `appendonly yes` promises that. */
 static bool
 log_is_written(void)
 {
     const struct persist_sh *p = &((const struct control_sh *)region.shared)->persist;
     const struct shm_slot_sh *slot = &region.slots[heritage_first(&heritage, SHM_PROC_PERSISTER)];
-    if (atomic_load(&p->aof_state) == PERSIST_AOF_OFF)
+    if (!ends_with_log())
         return true;
     return atomic_load(&slot->state) == SHM_PROC_VACANT && atomic_load(&p->aof_state) == PERSIST_AOF_ON && atomic_load(&p->aof_errno) == 0;
 }
@@ -712,7 +720,7 @@ next_ticket(void)
 {
     const struct control_sh *control = region.shared;
     const struct persist_sh *p = &control->persist;
-    if (atomic_load(&p->aof_state) != PERSIST_AOF_OFF)
+    if (ends_with_log())
         return persist_place(p).ticket + 1;
     return control_changes(control) == atomic_load(&p->save.changes) ? atomic_load(&region.header->ticket) : 0;
 }
@@ -750,7 +758,12 @@ finish(const struct serve *s)
     if (partial)
         children_kill_but_agent(&children);
     timeout_s = timeout_s < SHUTDOWN_MIN_S ? SHUTDOWN_MIN_S : timeout_s > SHUTDOWN_MAX_S ? SHUTDOWN_MAX_S : timeout_s;
+    const bool is_saved = ending_is_saved(&s->ending, control);
+    if (is_saved)
+        default_log_pause(&region, DEFAULT_LOG_NOT_PAUSED);
     children_end(&children, (unsigned)timeout_s * 1000);
+    if (is_saved && default_log_may_delete(control))
+        aof_delete(settings_text(&settings, PARAM_DIR), settings_text(&settings, PARAM_APPENDDIRNAME), settings_text(&settings, PARAM_APPENDFILENAME));
     if (s->load.runs)
         start_data_undo_restore(&data);
     log_take(s->log_pipe);

@@ -119,7 +119,7 @@ work_of(const struct upgrade *u)
         .pause_until_ms = pause == INT64_MAX ? 0 : pause, /* a failover's, which has just begun */
         .pause_all = atomic_load(&c->pause_all) != 0,
         .save = order_is_open(order_of(c, ORDER_BGSAVE)) || order_is_open(order_of(c, ORDER_SAVE)),
-        .rewrite = atomic_load(&c->persist.rewrite_runs) ||
+        .rewrite = atomic_load(&c->persist.rewrite_runs) == PERSIST_REWRITE_RUNS ||
             order_is_open(order_of(c, ORDER_REWRITE)),
         .places = heritage_workers(u->heritage),
         .workers = u->workers ? u->workers : resize_workers(u->heritage, c),

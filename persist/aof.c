@@ -19,6 +19,7 @@
 #include "lib/base/log/log.h"
 #include "persist/aof_end.h"
 #include "persist/feed.h"
+#include "persist/last_save.h"
 #include "replication/replica/emptied.h"
 #include "shm/shm_crash.h"
 
@@ -133,12 +134,14 @@ void
 aof_fail(struct aof *a, enum aof_phase phase, int error, const char *why)
 {
     struct persist_sh *s = a->p->shared;
+    a->phase = phase;
+    a->retry_ns = clock_ns() + AOF_RETRY_NS;
+    if (aof_default_fail(a, error, why))
+        return;
     if (atomic_load(&s->aof_errno) != (uint32_t)error)
         log_warning("the append-only file cannot be written, so write commands are refused until it can: %s", why);
     atomic_store(&s->aof_errno, (uint32_t)error);
     aof_wake_workers(a, UINT64_MAX); /* reads wait no longer */
-    a->phase = phase;
-    a->retry_ns = clock_ns() + AOF_RETRY_NS;
 }
 
 /* The region says so at once: a successor would otherwise sync the file again, and the kernel would report success. */
@@ -155,6 +158,7 @@ aof_give_up_tail(struct aof *a, int error, const char *why)
     a->lost = true;
     a->phase = AOF_SYNC_FAILED;
     a->retry_ns = 0;
+    aof_default_pause(a);
 }
 
 void
@@ -216,9 +220,12 @@ aof_forget_groups(struct aof *a)
 
 /* ---- the beginning ------------------------------------------------------------------------------------------------------------ */
 
-static void
-set_state(struct aof *a, enum persist_aof_state state)
+/* A writer may pause the default log at any time. It stores the state before it clears the log's bit, so one of the two stores OFF last. */
+void
+aof_set_state(struct aof *a, enum persist_aof_state state)
 {
+    if (a->pausing || !shm_ring_used_for(a->p->engine.region, SHM_RING_FILE))
+        state = PERSIST_AOF_OFF;
     atomic_store(&a->p->shared->aof_state, state);
     if (state != PERSIST_AOF_ON)
         aof_wake_workers(a, UINT64_MAX);
@@ -373,6 +380,7 @@ then_first(struct aof *a, int error)
     aof_publish_place(a);
     aof_set_durable(a, a->tail.last, a->tail.offset);
     aof_tell_size(a);
+    aof_default_has_begun(a);
     be_running(a);
 }
 
@@ -380,7 +388,7 @@ static void
 be_running(struct aof *a)
 {
     a->phase = AOF_RUNNING;
-    set_state(a, a->published ? PERSIST_AOF_ON : PERSIST_AOF_STARTING);
+    aof_set_state(a, a->published ? PERSIST_AOF_ON : PERSIST_AOF_STARTING);
     aof_recovered(a);
 }
 
@@ -401,7 +409,17 @@ trusted_ticket(const struct aof *a)
     return open && lax ? 0 : atomic_load(&s->durable);
 }
 
-/* appendonly is yes, and the file has no phase yet. */
+/* The default log begins only on a disk with room for its base, and for the next snapshot. */
+static int
+work_open_anew(struct aof *a)
+{
+    if (!aof_default_lacks_room(a, a->p->dir))
+        return aof_work_open(a);
+    a->dir.why[0] = '\0';
+    return ENOSPC;
+}
+
+/* The log is wanted, and the file has no phase yet. */
 static void
 begin(struct aof *a)
 {
@@ -433,8 +451,9 @@ begin(struct aof *a)
         return;
     }
     if (atomic_load(&s->aof_state) != PERSIST_AOF_ON) /* replies that wait for a predecessor's file go on waiting */
-        set_state(a, PERSIST_AOF_STARTING);
-    aof_begin_task(a, AOF_PREPARING, aof_work_open, then_opened);
+        aof_set_state(a, PERSIST_AOF_STARTING);
+    aof_default_plan_room(a, 2);
+    aof_begin_task(a, AOF_PREPARING, work_open_anew, then_opened);
 }
 
 /* ---- what failed, again --------------------------------------------------------------------------------------------------------- */
@@ -569,11 +588,14 @@ mark_end(struct aof *a)
 static int
 work_close(struct aof *a)
 {
-    int error = a->tail.fd >= 0 ? aof_work_sync(a, "do the final sync of") : 0;
+    const bool syncs = a->tail.fd >= 0 && !a->pausing; /* a pause must not wait for a slow disk, nor vouch for a failed one */
+    int error = syncs ? aof_work_sync(a, "do the final sync of") : 0;
     if (a->dir.spoiled && a->ends)
         return error;
-    if (a->tail.fd >= 0 && error == 0)
+    if (syncs && error == 0)
         error = mark_end(a);
+    if (!a->ends && !a->pausing)
+        last_save_set_log(a->p->dir, LAST_SAVE_NO_LOG);
     if (a->tail.fd >= 0)
         close(a->tail.fd);
     a->tail = (struct aof_tail){.fd = -1};
@@ -585,7 +607,7 @@ static void
 then_closed(struct aof *a, int error)
 {
     struct persist_sh *s = a->p->shared;
-    a->closing = false;
+    a->closing = a->pausing = false;
     if (a->dir.spoiled && a->ends) { /* the region is about to go, so the data need another file */
         aof_give_up_tail(a, error, a->dir.why);
         return;
@@ -612,17 +634,21 @@ then_closed(struct aof *a, int error)
     a->base_again_ns = 0;
     atomic_store(&s->aof_errno, 0);
     atomic_store(&s->unsynced_since_ns, 0);
-    set_state(a, PERSIST_AOF_OFF);
+    aof_set_state(a, PERSIST_AOF_OFF);
     /* what nobody will read any more */
     shm_ring_open(&a->merge.reader, a->p->engine.region, atomic_load(&a->p->engine.region->header->ticket), feed_needs(a->p->feed));
     a->phase = AOF_OFF;
-    log_notice("the append-only file is off");
+    a->base_may_begin = a->lost = false;
+    if (!config_has_default_log(&a->p->engine.control->config.live))
+        log_notice("the append-only file is off");
 }
 
 /* Everything that was logged is written. */
 static bool
 is_drained(const struct aof *a)
 {
+    if (a->pausing)
+        return true;
     if (a->phase == AOF_WRITE_FAILED || a->phase == AOF_SYNC_FAILED || a->phase == AOF_RENEWING)
         return !a->p->draining; /* at the server's end it is tried again until its time is up */
     return a->phase != AOF_RUNNING ||
@@ -660,8 +686,18 @@ aof_begin_anew(struct aof *a)
 }
 
 bool
+aof_is_idle(const struct aof *a)
+{
+    if (a->phase == AOF_OFF)
+        return !a->closing;
+    return a->phase == AOF_RUNNING && !a->first && a->tail.last <= a->durable && is_drained(a);
+}
+
+bool
 aof_needs_rings(const struct aof *a)
 {
+    if (a->pausing)
+        return false;
     if (a->phase == AOF_OFF)
         return a->closing || shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
     return a->phase != AOF_NEEDS_BASE;
@@ -689,7 +725,7 @@ static void
 switch_off(struct aof *a)
 {
     struct shm_error e;
-    set_state(a, PERSIST_AOF_OFF);
+    aof_set_state(a, PERSIST_AOF_OFF);
     a->close_changes = control_changes(a->p->engine.control); /* before the switch: what comes in between counts as missing */
     if (!shm_ring_switch(a->p->engine.region, a->p->engine.slot, SHM_RING_FILE, false, &e))
         return;
@@ -700,7 +736,11 @@ switch_off(struct aof *a)
 bool
 aof_finish(struct aof *a)
 {
-    bool wanted = config_yes(&a->p->engine, PARAM_APPENDONLY) ||
+    if (!a->published && a->phase != AOF_OFF && a->phase != AOF_PREPARING) /* nobody waits for a first base of the default log */
+        aof_default_pause(a);
+    if (a->pausing)
+        return true;
+    bool wanted = config_requires_log(&a->p->engine.control->config.live) ||
         shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
     /* After a failed load the old files stay as they are: the next start needs them. */
     bool has_data = !loading_is_partial(&a->p->engine.control->loading);
@@ -725,7 +765,7 @@ aof_finish(struct aof *a)
 static void
 follow_parameter(struct aof *a)
 {
-    bool wanted = config_yes(&a->p->engine, PARAM_APPENDONLY), logging = shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
+    bool wanted = config_wants_log(&a->p->engine.control->config.live), logging = shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
     const uint32_t state = atomic_load(&a->p->engine.region->header->state);
     _Atomic uint32_t *refuses = &a->p->shared->refuse_writes;
     if ((atomic_load(refuses) & PERSIST_REFUSE_NO_LOG) && (!wanted || atomic_load(&a->p->shared->aof_state) == PERSIST_AOF_ON))
@@ -734,7 +774,7 @@ follow_parameter(struct aof *a)
     const bool resumes = state == SHM_REGION_GATED && wanted && logging && atomic_load(&a->p->shared->aof_state) == PERSIST_AOF_ON;
     if (a->p->draining || a->closing || (state != SHM_REGION_READY && !resumes))
         return; /* at a load: how the file begins is known behind it */
-    if (wanted && a->phase == AOF_OFF)
+    if (wanted && a->phase == AOF_OFF && aof_default_may_begin(a))
         begin(a);
     else if (!wanted && (logging || a->phase != AOF_OFF) && !a->task.runs)
         switch_off(a);
@@ -751,7 +791,7 @@ spare_former_data(struct aof *a)
     a->base_may_begin = false;
     if (a->base_runs && !a->base_cut)
         aof_rewrite_abort(a);
-    if (!emptied_by_full_sync(c) && a->phase == AOF_RUNNING && !a->task.runs && aof_is_at_rest(a))
+    if (!emptied_by_full_sync(c) && a->phase == AOF_RUNNING && !a->pausing && !a->task.runs && aof_is_at_rest(a))
         need_base(a);
 }
 
@@ -760,6 +800,10 @@ static bool
 step(struct aof *a)
 {
     bool soon = false;
+    if (a->pausing) {
+        close_file(a);
+        return false;
+    }
     if (a->phase == AOF_RUNNING && aof_wants_groups(a))
         soon = aof_take_groups(a);
     if (a->phase == AOF_WRITE_FAILED || a->phase == AOF_SYNC_FAILED)
@@ -779,6 +823,7 @@ aof_turn(struct aof *a)
     struct shm_slot_sh *own = &a->p->engine.region->slots[a->p->engine.slot];
     file_thread_collect(a->writer);
     file_thread_collect(a->syncer);
+    aof_default_turn(a);
     look_at_task(a);
     follow_parameter(a);
     spare_former_data(a);

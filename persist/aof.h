@@ -11,6 +11,8 @@
  *                   not held any more, or this process dies first, with a new base
  *     files lost    after each sync, and once a second, a thread looks whether the files still have their names; if not, a new base
  *
+ * The log of `appendonly auto` pauses instead of all that (runtime/server/default_log.h).
+ *
  * Process: persister, main thread; the disk is its file threads'. Locks: all shards' in turn when the log is switched. Crash: a
  * successor finds the place in the region (persist_sh.place) and goes on behind the last whole group (aof_end.h).
  */
@@ -34,6 +36,10 @@ bool aof_holds_replies(const struct aof *a);
 bool aof_is_at_rest(const struct aof *a);
 /* The data are others now: the file begins anew, with a base. What it had is history. It is at rest. */
 void aof_begin_anew(struct aof *a);
+/* The default log, if it runs, ends with what it has, and soon begins again with a base. */
+void aof_default_pause(struct aof *a);
+/* Has the file nothing to write or to sync? */
+bool aof_is_idle(const struct aof *a);
 /* Does the file still read the log's rings, or will it, from where it stopped? Then nobody else gives their room back. */
 bool aof_needs_rings(const struct aof *a);
 /* Is all in the file that was logged so far? */

@@ -1,5 +1,6 @@
 /* aof_parts.h - what the append-only file's modules share: aof.c (phases), aof_write.c (groups on their way), aof_rewrite.c
- * (new bases), aof_way_back.c (flushes and replaced logs), aof_aside.c (logs that were not loaded). Nobody else includes it. */
+ * (new bases), aof_way_back.c (flushes and replaced logs), aof_aside.c (logs that were not loaded), aof_default.c (pauses of
+ * the default log). Nobody else includes it. */
 #ifndef KVSTASH_PERSIST_AOF_PARTS_H
 #define KVSTASH_PERSIST_AOF_PARTS_H
 
@@ -10,6 +11,7 @@
 #include "persist/log_merge.h"
 #include "persist/persister.h"
 #include "persist/snapshot.h"
+#include "runtime/server/default_log.h"
 
 enum aof_phase {
     AOF_OFF,         /* the log is off */
@@ -45,6 +47,16 @@ struct aof_aside {
     int64_t next_ns; /* when to measure again */
 };
 
+/* What only the log of `appendonly auto` needs. Times are monotonic. */
+struct aof_default {
+    enum default_log_pause reported; /* the pause that the server's log has named last, if it lasts */
+    unsigned failures;               /* pauses in a row */
+    int64_t began_ns, not_before_ns; /* when its first base stood; when it may begin again */
+    uint64_t awaited_ticket;         /* all records below this one were in the rings at awaited_ns */
+    int64_t awaited_ns;
+    _Atomic uint64_t room_bytes;     /* that the disk must have free; the writer thread looks. 0: any */
+};
+
 struct aof {
     struct persister *p;
     struct file_thread *writer, *syncer;
@@ -52,6 +64,7 @@ struct aof {
     enum aof_phase phase;
     struct aof_task task;
     struct aof_aside aside;
+    struct aof_default by_default;
     _Atomic bool has_moved_log;     /* the writer thread has kept a log since they were measured */
     struct aof_dir dir;             /* the task's while one runs */
     struct aof_tail tail;           /* offset and last: what is written */
@@ -67,6 +80,7 @@ struct aof {
     bool lost;                      /* the file has lost its name, or a part: only a new base helps */
     int64_t fileless_ns;            /* since then replies may wait for a new base; 0: they do not */
     bool closing;                   /* the log is off: what is left is written, then no more */
+    bool pausing;                   /* with closing: nothing is written any more, and the rings are not needed */
     bool ends;                      /* it is closed because the server ends, not because it was switched off */
     bool finished;                  /* at the server's end: it was */
     /* groups that are not on the disk, oldest first */
@@ -97,6 +111,7 @@ struct aof {
     bool base_may_begin;            /* a task has made the directory ready for it */
     bool base_runs;                 /* from the begin of its snapshot until it is named, or has failed */
     bool base_cut, base_switched;   /* its cut was made; groups go to the increment behind it */
+    bool base_yields;               /* the default log has begun it unasked */
     bool base_dropped;              /* it is not wanted any more */
     bool base_ready;                /* its file stands, and waits to be named */
     bool base_left;                 /* it has failed after its file was complete, and that file is yet to be deleted */
@@ -116,7 +131,7 @@ enum aof_fsync { AOF_FSYNC_EVERYSEC = 0, AOF_FSYNC_ALWAYS = 1, AOF_FSYNC_NO = 2 
 static inline enum aof_fsync
 aof_policy(const struct aof *a)
 {
-    return (enum aof_fsync)config_number(&a->p->engine, PARAM_APPENDFSYNC);
+    return (enum aof_fsync)config_fsync(&a->p->engine.control->config.live);
 }
 
 /* ---- aof.c ---- */
@@ -136,6 +151,8 @@ void aof_publish_place(struct aof *a);
 void aof_fail(struct aof *a, enum aof_phase phase, int error, const char *why);
 /* Nothing may be added to the tail any more, because a sync has failed, or, with ENODATA, because it is lost. No group flies. */
 void aof_give_up_tail(struct aof *a, int error, const char *why);
+/* Stores persist_sh.aof_state, unless the log has paused. */
+void aof_set_state(struct aof *a, enum persist_aof_state state);
 /* The file can be written again. */
 void aof_recovered(struct aof *a);
 /* Groups go to this increment from now on. */
@@ -153,6 +170,27 @@ void aof_forget_groups(struct aof *a);
 int aof_aside_move(struct aof *a);
 /* Keeps aof_kept_size up to date. */
 void aof_aside_turn(struct aof *a);
+
+/* ---- aof_default.c ---- */
+/* Is appendonly `auto`? */
+bool aof_is_default(const struct aof *a);
+/* Completes a writer's pause, begins one, or deletes a log that is no longer needed. After the threads' results, before all else. */
+void aof_default_turn(struct aof *a);
+/* Has the log paused, perhaps only this moment? Then records that were just read must not reach the file. */
+bool aof_default_is_cut_off(const struct aof *a);
+/* Pauses the log for this errno. False: it is not the default log, so the caller deals with the failure. */
+bool aof_default_fail(struct aof *a, int error, const char *why);
+/* May a log that is wanted begin now? Always, unless it is the default log and needs a base. */
+bool aof_default_may_begin(struct aof *a);
+/* A manifest names the log now. */
+void aof_default_has_begun(struct aof *a);
+/* Does a save or a full sync wait for a snapshot? */
+bool aof_default_has_rival(const struct aof *a);
+/* Before a job that calls aof_default_lacks_room on the thread: the disk is to have room for so many snapshots. */
+void aof_default_plan_room(struct aof *a, unsigned snapshots);
+bool aof_default_lacks_room(const struct aof *a, int dir);
+/* On the thread, while a first base keeps saves from beginning: notes in the directory that the new log continues its snapshot. */
+void aof_default_note_base(struct aof *a);
 
 /* ---- aof_write.c ---- */
 /* Is there something to be taken from the rings, and may it be? */

@@ -44,6 +44,13 @@ control(const struct aof *a)
 
 /* ---- how it ends ------------------------------------------------------------------------------------------------------------- */
 
+/* Such an end is no failure; a pause has its own report. */
+static bool
+has_yielded(const struct aof *a)
+{
+    return a->base_yields && (a->base_dropped || a->pausing);
+}
+
 static void
 ended(struct aof *a, bool ok)
 {
@@ -53,18 +60,23 @@ ended(struct aof *a, bool ok)
     a->merge.until = UINT64_MAX;
     atomic_store(&s->rewrite_took_s, clock_wall_ms() / 1000 - a->base_begun_s);
     a->made_way &= !ok;
-    atomic_store(&s->rewrite_failed, !ok);
-    atomic_store(&s->rewrite_failures, ok ? 0 : atomic_load(&s->rewrite_failures) + 1);
+    if (ok || !has_yielded(a)) {
+        atomic_store(&s->rewrite_failed, !ok);
+        atomic_store(&s->rewrite_failures, ok ? 0 : atomic_load(&s->rewrite_failures) + 1);
+    }
     if (ok)
         atomic_store(&s->rewrites, atomic_load(&s->rewrites) + 1);
-    atomic_store(&s->rewrite_runs, 0);
+    atomic_store(&s->rewrite_runs, PERSIST_REWRITE_NONE);
     a->base_again_ns = ok ? 0 : clock_ns() + AGAIN_NS;
+    if (a->base_yields) /* a client of SAVE may wait */
+        persist_ask(&a->p->engine);
 }
 
 static void
 failed(struct aof *a, const char *why)
 {
-    log_warning("the append-only file rewrite failed: %s", why);
+    if (!has_yielded(a))
+        log_warning("the append-only file rewrite failed: %s", why);
     ended(a, false);
 }
 
@@ -86,6 +98,11 @@ owes_first_base(const struct aof *a)
 static void
 failed_on_disk(struct aof *a, int error, const char *why)
 {
+    const bool is_spared = a->phase == AOF_OFF || (a->published && shm_damage_is_known(a->p->engine.region)); /* a repair needs the log */
+    if (!is_spared && aof_default_fail(a, error, why)) {
+        failed(a, why);
+        return;
+    }
     if (fd_is_disk_full(error))
         atomic_store(&shared(a)->replaced.wants_room, 1 + MIN(atomic_load(&shared(a)->aof_base_size), shm_region_used(a->p->engine.region)));
     if (is_fileless(a) || owes_first_base(a))
@@ -163,6 +180,7 @@ then_rebased(struct aof *a, int error)
         failed(a, "its incremental file could not be synced");
         return;
     }
+    const bool is_first = !a->published;
     a->fileless_ns = 0;
     a->published = a->tail.fd >= 0;
     if (!a->published)
@@ -172,7 +190,9 @@ then_rebased(struct aof *a, int error)
     if (a->published && a->phase != AOF_SYNC_FAILED) {
         aof_publish_place(a);
         aof_set_durable(a, a->durable, a->durable_end);
-        atomic_store(&shared(a)->aof_state, PERSIST_AOF_ON);
+        if (is_first && !a->pausing)
+            aof_default_has_begun(a);
+        aof_set_state(a, PERSIST_AOF_ON);
         if (a->phase == AOF_RUNNING)
             aof_recovered(a);
     }
@@ -184,6 +204,8 @@ static void
 on_done(void *arg, const struct snapshot_result *r)
 {
     struct aof *a = arg;
+    if (!r->ok && !r->aborted && !a->published && a->phase != AOF_OFF && r->error == 0)
+        aof_default_fail(a, r->found_fault ? EIO : ENOMEM, r->why);
     a->base_left = r->ok && a->base_dropped;
     if (r->ok && !a->base_dropped)
         a->base_ready = true;
@@ -237,6 +259,7 @@ static int
 work_after_cut(struct aof *a)
 {
     const struct aof_head head = aof_new_head(a, a->base_ticket);
+    aof_default_note_base(a);
     return aof_dir_increment(&a->dir, &head, &a->fresh);
 }
 
@@ -295,7 +318,8 @@ begin(struct aof *a)
     a->base_first = INT64_MAX;
     a->base_begun_s = clock_wall_ms() / 1000;
     atomic_store(&shared(a)->rewrite_begun_s, a->base_begun_s);
-    atomic_store(&shared(a)->rewrite_runs, 1);
+    a->base_yields = aof_is_default(a) && !order_is_open(order_of(control(a), ORDER_REWRITE));
+    atomic_store(&shared(a)->rewrite_runs, a->base_yields ? PERSIST_REWRITE_YIELDS : PERSIST_REWRITE_RUNS);
     order_answer(order_of(control(a), ORDER_REWRITE), a->base_asked, 0);
     log_notice("rewriting the append-only file");
 }
@@ -388,6 +412,8 @@ is_wanted(struct aof *a)
 {
     bool asked = order_is_open(order_of(control(a), ORDER_REWRITE));
     a->base_asked = order_last(order_of(control(a), ORDER_REWRITE)).number;
+    if (!asked && aof_is_default(a) && aof_default_has_rival(a))
+        return false;
     if (a->phase == AOF_NEEDS_BASE)
         return clock_ns() >= a->base_again_ns && a->flying == 0 && !a->syncing && (asked || !aof_awaits_repair(a));
     if (save_is_awaited(a) || emptied_by_full_sync(control(a)))
@@ -401,7 +427,7 @@ void
 aof_rewrite_open(struct aof *a)
 {
     struct persist_sh *s = shared(a);
-    if (atomic_exchange(&s->rewrite_runs, 0) == 0)
+    if (atomic_exchange(&s->rewrite_runs, PERSIST_REWRITE_NONE) != PERSIST_REWRITE_RUNS)
         return;
     atomic_store(&s->rewrite_failed, 1);
     atomic_store(&s->rewrite_failures, atomic_load(&s->rewrite_failures) + 1);
@@ -420,7 +446,7 @@ make_way_for_save(struct aof *a)
     bool optional = a->published || a->phase == AOF_OFF;
     if (!optional && a->base_ready && a->phase == AOF_WRITE_FAILED && save_is_awaited(a))
         aof_rewrite_abort(a); /* the save waits for a manifest (saves.c) that cannot come now */
-    if (!optional || a->base_ready || a->base_dropped || a->made_way || !save_is_awaited(a))
+    if (!optional || a->base_yields || a->base_ready || a->base_dropped || a->made_way || !save_is_awaited(a))
         return;
     a->made_way = true; /* once: saves in a row would never let it end */
     log_notice("the append-only file rewrite is interrupted for a save, and restarts after it");

@@ -17,9 +17,10 @@ aof_way_back_rules(const struct aof *a)
 {
     const struct engine *e = &a->p->engine;
     uint32_t error = atomic_load(&a->p->shared->aof_errno);
+    const bool keeps = !atomic_load(&a->p->shared->default_log.is_on_disk);
     return (struct aof_keep_rules){.keep_s = config_number(e, PARAM_AOF_KEEP_HOURS) * 3600,
-        .max_bytes = (uint64_t)config_number(e, PARAM_AOF_KEEP_MAX_SIZE),
-        .forever = config_yes(e, PARAM_AOF_DISABLE_AUTO_GC),
+        .max_bytes = keeps ? (uint64_t)config_number(e, PARAM_AOF_KEEP_MAX_SIZE) : 0,
+        .forever = keeps && config_yes(e, PARAM_AOF_DISABLE_AUTO_GC),
         .disk_full = error == ENOSPC || error == EDQUOT};
 }
 
@@ -27,7 +28,7 @@ void
 aof_way_back_tell(const struct aof *a, const struct log_group *g)
 {
     char when[TIME_TEXT_MAX];
-    if (g->flushes == 0)
+    if (g->flushes == 0 || aof_is_default(a)) /* a shutdown deletes the default log */
         return;
     if (restoring_is_on(a->p->engine.control)) { /* the mark precedes that flush */
         log_notice("a restore has deleted the data; to undo this, run kvstash-cli restore with the "

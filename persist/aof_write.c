@@ -124,7 +124,7 @@ tell_unsynced(struct aof *a)
         since = MAX(since, a->put_off_ns);
     atomic_store_explicit(&s->unsynced_since_ns, since, memory_order_relaxed);
     bool late = since != 0 && clock_ns() - since > LATE_NS;
-    if (late && !a->late) {
+    if (late && !a->late && !aof_is_default(a)) {
         atomic_fetch_add(&s->aof_delayed_fsync, 1);
         log_notice("the disk is slow: fsync of the append-only file is more than 2 s overdue, so write commands are waiting");
     }
@@ -135,6 +135,8 @@ tell_unsynced(struct aof *a)
 void
 aof_release_groups(struct aof *a)
 {
+    if (a->pausing)
+        return;
     bool named = a->phase != AOF_RENEWING; /* what no manifest names yet would be lost with this process */
     for (struct log_group *g = a->first; g && named; g = g->next) {
         if (g->state == AOF_GROUP_RELEASED)
@@ -361,14 +363,14 @@ may_fly(const struct aof *a, unsigned most)
 bool
 aof_wants_groups(const struct aof *a)
 {
-    if (a->phase != AOF_RUNNING || a->failed)
+    if (a->phase != AOF_RUNNING || a->failed || a->pausing)
         return false;
     if (aof_policy(a) == AOF_FSYNC_ALWAYS)
         return a->flying == 0 && !a->syncing && rings_have(a); /* of two syncs at a time only one would learn of a failure */
     if (!may_fly(a, FLYING_MAX))
         return false;
     bool due = a->closing || a->merge.until != UINT64_MAX || clock_ns() - a->looked_ns >= LOOK_NS ||
-        room_wanted(a->p->engine.control) > 0;
+        room_wanted(a->p->engine.control) > 0 || atomic_load(&a->p->shared->default_log.hurry);
     return due ? rings_have(a) : log_merge_waiting(&a->merge) >= SHM_RING_WAKE;
 }
 
@@ -406,11 +408,16 @@ aof_take_groups(struct aof *a)
     unsigned most = aof_policy(a) == AOF_FSYNC_ALWAYS ? 1 : FLYING_MAX;
     enum shm_ring_result got = SHM_RING_RECORD;
     a->looked_ns = clock_ns();
+    atomic_store(&a->p->shared->default_log.hurry, 0);
     while (got == SHM_RING_RECORD && may_fly(a, most)) {
         struct log_group *g = log_merge_group(&a->merge);
         if (!g)
             return true; /* private memory is short: the rings keep it */
         got = log_merge_take(&a->merge, g, GROUP_BYTES);
+        if (aof_default_is_cut_off(a)) {
+            log_merge_done(&a->merge, g);
+            return true;
+        }
         if (g->records == 0) {
             log_merge_done(&a->merge, g);
             return got != SHM_RING_EMPTY;
@@ -443,7 +450,9 @@ check_work(struct file_job *job)
     const struct aof_tail *t = &a->sync_tail;
     if (atomic_load(&a->broken))
         return ECANCELED;
-    return aof_dir_is_intact(&a->dir, t->fd, t->sequence, t->offset, true) ? 0 : ENODATA;
+    if (!aof_dir_is_intact(&a->dir, t->fd, t->sequence, t->offset, true))
+        return ENODATA;
+    return aof_default_lacks_room(a, t->fd) ? ENOSPC : 0;
 }
 
 static void
@@ -451,12 +460,14 @@ on_checked(struct file_job *job)
 {
     struct aof *a = owner_of_sync(job);
     a->syncing = false;
-    if (job->error == 0 && a->sync_counts) {
+    if ((job->error == 0 || job->error == ENOSPC) && a->sync_counts) {
         aof_set_durable(a, a->sync_tail.last, a->sync_tail.offset);
         aof_release_groups(a);
     } else if (job->error == ENODATA) {
         aof_sync_failed(a, ENODATA);
     }
+    if (job->error == ENOSPC)
+        aof_default_fail(a, ENOSPC, "");
 }
 
 static void
@@ -468,6 +479,7 @@ begin_check(struct aof *a, bool after_sync)
     a->sync_counts = after_sync;
     a->syncing = true;
     a->checked_ns = clock_ns();
+    aof_default_plan_room(a, 1);
     file_thread_add(a->writer, &a->sync_job);
 }
 

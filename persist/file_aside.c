@@ -337,7 +337,9 @@ put_in_place(struct file_aside *f)
     if (f->guarded) {
         last_save_write(f->dir, LAST_SAVE_LATEST, &written);
         f->fingerprint = seen_fingerprint(f->dir, f->temp);
+        last_save_add_snapshot(f->dir, f->fingerprint);
     }
+    const uint64_t replaced = f->guarded ? seen_fingerprint(f->dir, f->name) : 0;
     int old = openat(f->dir, f->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (old < 0 && errno != ENOENT)
         log_notice("cannot open %s to free its disk space gradually, so other disk writes may stall briefly: %s", f->name, strerror(errno));
@@ -347,6 +349,8 @@ put_in_place(struct file_aside *f)
         fail(f, "sync the directory of the file", f->name);
     else
         f->kept = true;
+    if (f->kept && f->guarded)
+        last_save_drop_snapshot(f->dir, replaced);
     f->file = kept_look(f->dir, f->name);
     forget(f, old);
 }

@@ -110,8 +110,10 @@ history_file_render(const struct shm_region *r, char line[HISTORY_FILE_LINE])
 {
     const struct control_sh *c = r->shared;
     const struct replica_sh *replica = replica_shared(c);
-    if (!config_value(&c->config.live, PARAM_APPENDONLY) || !has_replicated(replica) ||
-        !replica_has_data(replica) || history_loaded(&replica->history, control_changes(c)))
+    const bool has_log = config_requires_log(&c->config.live) ||
+        atomic_load(&c->persist.aof_state) == PERSIST_AOF_ON;
+    if (!has_log || !has_replicated(replica) || !replica_has_data(replica) ||
+        history_loaded(&replica->history, control_changes(c)))
         return false;
     const struct history_end now = replica_end(replica);
     const struct history_list h = {.count = 1, .end = {history_make_end(now.id, 0, false)}};

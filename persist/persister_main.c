@@ -133,8 +133,8 @@ end_as_orphan(struct persister *p)
 static bool
 may_doze(const struct persister *p)
 {
-    return doze_is_on(p->engine.control) && !shm_ring_logging(p->engine.region) && !snapshot_runs(p->snapshot) &&
-        seen_watch_is_idle(p->watch);
+    return doze_is_on(p->engine.control) && !shm_ring_used_for(p->engine.region, SHM_RING_STREAM) && aof_is_idle(p->aof) &&
+        !snapshot_runs(p->snapshot) && seen_watch_is_idle(p->watch);
 }
 
 static void

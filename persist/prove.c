@@ -2,6 +2,7 @@
 #include "persist/prove.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/format/aof_check.h"
 #include "lib/format/aof_manifest.h"
@@ -12,6 +13,7 @@
 struct proof {
     char *why;
     size_t room;
+    uint64_t *ticket; /* may be NULL */
 };
 
 static bool
@@ -63,6 +65,8 @@ prove_file(const struct proof *p, enum loading_source source, const char *path, 
         aof_check_run(&check, f.bytes, f.n, end, NULL, NULL);
     if (!load_file_close(&f))
         return false;
+    if (p->ticket && last && check.annotated)
+        *p->ticket = MAX(check.last_ticket, check.head.first_ticket - 1);
     if (check.result == AOF_IN_END || (last && check.result == AOF_IN_TORN))
         return ok;
     return fail(p, path,
@@ -98,6 +102,12 @@ prove_manifest(const struct proof *p, const char *path)
 bool
 prove_whole(enum loading_source source, const char *path, char *why, size_t room)
 {
-    const struct proof p = {why, room};
+    const struct proof p = {why, room, NULL};
     return source == LOADING_AOF ? prove_manifest(&p, path) : prove_file(&p, source, path, true);
+}
+
+bool
+prove_log(const char *path, uint64_t *ticket, char *why, size_t room)
+{
+    return prove_manifest(&(struct proof){why, room, ticket}, path);
 }

@@ -65,7 +65,7 @@ received_save_look(struct received_save *s)
         return;
     if (!received_has_files(s->engine->control))
         answer(s, asked, true);
-    else if (config_yes(s->engine, PARAM_APPENDONLY))
+    else if (config_requires_log(&s->engine->control->config.live))
         look_at_log(s, asked);
 }
 
@@ -83,7 +83,7 @@ bool
 received_save_is_due(const struct received_save *s)
 {
     const struct control_sh *c = s->engine->control;
-    return received_is_unsaved(c) && !config_yes(s->engine, PARAM_APPENDONLY) &&
+    return received_is_unsaved(c) && !config_requires_log(&c->config.live) &&
         clock_ms() >= s->not_before_ms && replica_has_data(replica_shared(c)) &&
         !order_is_open(order_of(c, ORDER_RELOAD)) && !awaits_token(s);
 }
@@ -93,7 +93,8 @@ received_save_note_result(struct received_save *s, uint64_t number, bool ok, int
 {
     if (ok && number >= atomic_load(&shared(s)->copy))
         atomic_store(&shared(s)->changes, 0);
-    if (number <= atomic_load(&shared(s)->saved) || config_yes(s->engine, PARAM_APPENDONLY))
+    if (number <= atomic_load(&shared(s)->saved) ||
+        config_requires_log(&s->engine->control->config.live))
         return;
     const int64_t pause_ms = MAX(
         took_ms, ok ? PAUSE_MS : RETRY_MS << MIN(s->failures, DOUBLINGS_MAX));

@@ -255,13 +255,19 @@ replace_keys(struct reread *r)
     return result;
 }
 
+static bool
+has_log(const struct reread *r)
+{
+    return config_requires_log(&r->p->engine.control->config.live) || atomic_load(&r->p->shared->default_log.is_on_disk);
+}
+
 /* An empty snapshot would add nothing, but after a power cut an election would count it as data. */
 static bool
 copy_outdates_disk(const struct reread *r)
 {
     char file[PARAM_TEXT_MAX];
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    return votes_has_any_data(&r->p->engine) || config_yes(&r->p->engine, PARAM_APPENDONLY) || kept_look(r->p->dir, file).inode != 0;
+    return votes_has_any_data(&r->p->engine) || has_log(r) || kept_look(r->p->dir, file).inode != 0;
 }
 
 static void
@@ -378,7 +384,7 @@ protect_files(struct reread *r)
     struct history_sh *history = &replica_shared(p->engine.control)->history;
     if (!emptied_by_full_sync(p->engine.control)) {
         p->saves.files_are_last_copy = !r->keeps && votes_has_any_data(&p->engine);
-        if (votes_has_any_data(&p->engine) && config_yes(&p->engine, PARAM_APPENDONLY))
+        if (votes_has_any_data(&p->engine) && has_log(r))
             atomic_fetch_or(&p->shared->other_log, EMPTIED_LOG);
         if (!history_loaded(history, control_changes(p->engine.control)))
             history->loaded = replica_end(replica_shared(p->engine.control));
@@ -403,6 +409,8 @@ begin_load(struct reread *r)
         protect_files(r);
         saves_abandon(&r->p->saves);
     }
+    if (!wants(r, LOADING_RELOAD_LOG)) /* the log's next records would not fit its data */
+        aof_default_pause(r->p->aof);
     shm_gate_load(r->p->engine.region);
     struct buf waiting;
     buf_init(&waiting);

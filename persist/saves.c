@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -25,6 +26,7 @@
 #include "runtime/memory/room.h"
 #include "runtime/server/bgsave.h"
 #include "runtime/server/control.h"
+#include "runtime/server/default_log.h"
 #include "runtime/server/order.h"
 #include "runtime/server/process.h"
 #include "runtime/server/restoring.h"
@@ -93,6 +95,19 @@ note_success(struct saves *s, const struct snapshot_result *r, int64_t now_ms)
     atomic_fetch_and(&s->engine->control->persist.refuse_writes, ~(uint32_t)PERSIST_REFUSE_RDB);
 }
 
+/* Has the default log the room that a snapshot of so many bytes lacks? Then it is deleted, before the next save begins. */
+static bool
+takes_room_of_log(const struct saves *s, uint64_t bytes)
+{
+    struct persist_sh *p = &s->engine->control->persist;
+    struct statvfs disk;
+    if (!default_log_may_delete(s->engine->control) || fstatvfs(s->dir, &disk) != 0 ||
+        (uint64_t)disk.f_bavail * disk.f_frsize + atomic_load(&p->aof_current_size) < bytes)
+        return false;
+    atomic_store(&p->default_log.takes_room, 1);
+    return true;
+}
+
 /* Kept files must not stop saves, so this deletes one if the disk was full. */
 static enum outcome
 settle_outcome(const struct saves *s, const struct snapshot_result *r)
@@ -102,6 +117,8 @@ settle_outcome(const struct saves *s, const struct snapshot_result *r)
     if (r->aborted)
         return s->has_yielded ? FAILED : CANCELLED;
     const uint64_t bytes = MIN(s->shared->file.bytes, shm_region_used(s->engine->region));
+    if (s->disk_full && takes_room_of_log(s, bytes))
+        return MADE_ROOM;
     return s->disk_full && replaced_make_room(s->dir, s->name, bytes, "a newer snapshot") ? MADE_ROOM : FAILED;
 }
 
@@ -279,14 +296,14 @@ first_base_runs(const struct persist_sh *p)
     return atomic_load(&p->rewrite_runs) && atomic_load(&p->aof_state) == PERSIST_AOF_STARTING;
 }
 
-static bool
-is_ordered(const struct saves *s)
+bool
+saves_are_ordered(const struct saves *s)
 {
     return order_is_open(order(s, ORDER_SAVE)) || order_is_open(order(s, ORDER_BGSAVE));
 }
 
-static bool
-copy_waits(const struct saves *s)
+bool
+saves_copy_waits(const struct saves *s)
 {
     const struct replica_sh *r = replica_shared(s->engine->control);
     return replica_makes_snapshot(r) && replica_has_backlog(r);
@@ -296,7 +313,7 @@ copy_waits(const struct saves *s)
 static bool
 is_overruled(const struct saves *s)
 {
-    return is_ordered(s) || order_is_open(order(s, ORDER_REWRITE)) || config_yes(s->engine, PARAM_APPENDONLY) ||
+    return saves_are_ordered(s) || order_is_open(order(s, ORDER_REWRITE)) || config_requires_log(&s->engine->control->config.live) ||
         config_number(s->engine, PARAM_SAVE) == 0;
 }
 
@@ -304,7 +321,7 @@ is_overruled(const struct saves *s)
 static void
 make_way(struct saves *s)
 {
-    if (!s->runs || !s->is_extra || !(is_overruled(s) || (copy_waits(s) && !s->made_way)))
+    if (!s->runs || !s->is_extra || !(is_overruled(s) || (saves_copy_waits(s) && !s->made_way)))
         return;
     s->made_way = true;
     snapshot_abort(s->snapshot);
@@ -338,17 +355,17 @@ saves_look(struct saves *s)
     received_save_look(&s->received);
     if (!emptied_by_full_sync(s->engine->control) && !order_is_open(order(s, ORDER_RELOAD)))
         keep_last_copy(s);
-    if (snapshot_runs(s->snapshot) || first_base_runs(p) ||
+    if (snapshot_runs(s->snapshot) || first_base_runs(p) || atomic_load(&p->default_log.takes_room) ||
         loading_is_partial(&s->engine->control->loading))
         return;
-    if (is_ordered(s)) {
+    if (saves_are_ordered(s)) {
         begin(s);
     } else if (!waits && atomic_load(&s->shared->scheduled) && may_try(s)) {
         atomic_store(&s->shared->scheduled, 0);
         begin_background(s);
     } else if (!waits && !emptied_by_full_sync(s->engine->control) && is_due(s)) {
         begin_background(s);
-    } else if (!waits && received_save_is_due(&s->received) && !copy_waits(s)) {
+    } else if (!waits && received_save_is_due(&s->received) && !saves_copy_waits(s)) {
         log_notice("saving after a full sync, a slot move or a restore");
         begin(s);
     }

@@ -54,6 +54,9 @@ struct saves {
 void saves_open(struct saves *s, const struct heritage *h, struct engine *e, struct snapshot *snapshot, int dir);
 /* Is there something to begin or to end? When the process was woken, and a few times a second. */
 void saves_look(struct saves *s);
+/* Has somebody asked for a save? Does a replica wait for the snapshot of a full sync? */
+bool saves_are_ordered(const struct saves *s);
+bool saves_copy_waits(const struct saves *s);
 /* A full sync replaces the data, so a save that runs cannot end. INFO reports a BGSAVE as failed, but writes are not refused. */
 void saves_abandon(struct saves *s);
 

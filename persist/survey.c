@@ -365,6 +365,19 @@ look_for_saved(struct survey_file *rdb, const char *dir)
     return told;
 }
 
+static void
+read_note_on_log(struct survey *s, const char *dir)
+{
+    const int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    const struct last_save_log_note note = last_save_read_log(fd);
+    close(fd);
+    const uint64_t found = s->rdb.fingerprint;
+    s->log_kind = note.log;
+    s->log_fits_snapshot = note.log != LAST_SAVE_NO_LOG && (!s->rdb.there || (found != 0 && (found == note.snapshots[0] || found == note.snapshots[1])));
+}
+
 /* A log only grows, so its length and its last ticket stand for its content. */
 static uint64_t
 log_fingerprint(const struct survey_file *log)
@@ -388,6 +401,7 @@ survey_take(struct survey *s, const struct survey_names *names)
         cannot(&s->log, "%s is not a directory, but appenddirname must be one; move it away, or change appenddirname", dir);
     survey_rdb(&s->rdb);
     s->tells_saved = look_for_saved(&s->rdb, names->dir);
+    read_note_on_log(s, names->dir);
     if (!s->log.why[0])
         survey_log(&s->log, s->log_old.path);
     if (s->log.there) /* or the whole directory was put there */

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "lib/base/kept.h"
+#include "persist/last_save.h"
 #include "persist/seen.h"
 #include "runtime/server/loading.h"
 
@@ -49,6 +50,8 @@ struct survey {
     struct survey_file log;     /* of many files: its manifest */
     struct survey_file log_old; /* an append-only file by itself, as before Redis 7 */
     bool log_loose;             /* the log's directory has files of its name, but no manifest */
+    enum last_save_log log_kind; /* what the directory's note says of the log */
+    bool log_fits_snapshot;     /* by that note, the snapshot is the one that the log's server loaded or saved last; or there is none */
     bool tells_saved;           /* the directory knows which snapshot was written last */
 };
 

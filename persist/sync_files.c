@@ -77,7 +77,7 @@ static bool
 log_lacks_room(const struct sync_files *f)
 {
     const struct control_sh *c = f->p->engine.control;
-    return atomic_load(&c->persist.aof_state) != PERSIST_AOF_OFF &&
+    return config_requires_log(&c->config.live) &&
         atomic_load(&replica_shared(c)->upstream.state) != UPSTREAM_SYNC &&
         (fd_is_disk_full((int)atomic_load(&c->persist.aof_errno)) ||
             (f->usage.free_bytes < LOG_ROOM_BYTES && !snapshot_runs(f->p->snapshot)));

@@ -354,7 +354,9 @@ check_room_for_copies(struct restore_servers *s, const struct tool_options *o, u
     const uint64_t region = restore_servers_number(info, "region_limit_bytes");
     const uint64_t counted = c->bytes[primary].names + c->bytes[primary].values;
     const uint64_t peak = c->bytes[primary].peak - counted + MIN(bytes, counted);
-    const bool copies = !o->no_keep || restore_servers_field(info, "aof_enabled")[0] == '1' ||
+    const bool requires_log = restore_servers_field(info, "aof_enabled")[0] == '1' &&
+        restore_servers_field(info, "kvstash_aof_mode")[0] != 'a'; /* auto */
+    const bool copies = !o->no_keep || requires_log ||
         restore_servers_field(info, "repl_backlog_active")[0] == '1';
     return bytes == 0 || !copies ||
         check_fit(s, "the keys and a copy of a large value", peak, s->all[primary].name, region,

@@ -28,6 +28,16 @@ ask_field(struct restore_servers *s, struct restore_server *server, const char *
     return first;
 }
 
+/* The same for aof_enabled. The log of `appendonly auto` may pause, so it counts as off. */
+static char
+ask_required_log(struct restore_servers *s, struct restore_server *server)
+{
+    const char enabled = ask_field(s, server, "aof_enabled");
+    if (enabled == '1' && ask_field(s, server, "kvstash_aof_mode") == 'a')
+        return '0';
+    return enabled;
+}
+
 /* False: the operator has interrupted the wait. */
 static bool
 goes_on(struct restore_servers *s, const struct restore_server *server, bool reports)
@@ -84,7 +94,7 @@ has_room(struct restore_servers *s, const struct tool_options *o, struct restore
     resp_value_destroy(reply);
     if (count == 0)
         return true;
-    if (ask_field(s, server, "aof_enabled") == '1')
+    if (ask_required_log(s, server) == '1')
         disks[count - 1].log_bytes = primary->log_bytes + primary->log_bytes / MARGIN_PARTS;
     if (ask_field(s, server, "kvstash_save_enabled") == '1')
         disks[0].snapshot_bytes = primary->snapshot_bytes;
@@ -149,8 +159,7 @@ save_snapshot(struct restore_servers *s, struct restore_server *server)
 static bool
 syncs_log(struct restore_servers *s, struct restore_server *server)
 {
-    return ask_field(s, server, "aof_enabled") == '1' &&
-        ask_field(s, server, "kvstash_aof_fsync") != 'n';
+    return ask_required_log(s, server) == '1' && ask_field(s, server, "kvstash_aof_fsync") != 'n';
 }
 
 static unsigned
@@ -194,7 +203,7 @@ await_own_disk(struct restore_servers *s, struct restore_server *primary)
 {
     if (syncs_log(s, primary))
         return await_logs(s, primary, 0);
-    const char logs = ask_field(s, primary, "aof_enabled");
+    const char logs = ask_required_log(s, primary);
     if (logs != '0')
         return logs != 0;
     /* A cache must not get a snapshot, which its next start would load. */

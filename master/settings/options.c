@@ -151,7 +151,7 @@ is_odd_value(const struct parse *p, const struct param *row)
 static bool
 is_answer(const char *a)
 {
-    static const char *const words[] = {"yes", "no", "true", "false", "on", "off", "1", "0"};
+    static const char *const words[] = {"yes", "no", "true", "false", "on", "off", "1", "0", "auto"};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
         if (strcasecmp(a, words[i]) == 0)
             return true;
@@ -318,7 +318,7 @@ static const struct common_setting {
     {PARAM_BIND, "ADDRESS...", "Addresses to listen on"},
     {PARAM_REQUIREPASS, "PASSWORD", "Password; other machines can connect only if it is set"},
     {PARAM_DIR, "DIRECTORY", "Directory for snapshots and the append-only file"},
-    {PARAM_APPENDONLY, "yes|no", "Write every change to the append-only file"},
+    {PARAM_APPENDONLY, "yes|no|auto", "Write every change to the append-only file"},
     {PARAM_SAVE, "SECONDS CHANGES...", "When to write a snapshot"},
     {PARAM_MAXMEMORY, "SIZE", "Most memory for data and clients, such as 4gb; 0 sets no limit"},
     {PARAM_MAXMEMORY_POLICY, "POLICY", "Keys to evict at that limit, such as allkeys-lru"},

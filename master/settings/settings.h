@@ -48,7 +48,6 @@ struct settings {
     char warning[SETTINGS_WARNINGS_MAX][SETTINGS_ERROR_MAX]; /* about doubtful values, for the log */
     unsigned warnings;
     unsigned extra_port;         /* a second port for clients without TLS; 0: none */
-    bool in_former_dir;          /* dir is that of SETTINGS_FORMER_DIR */
     bool dir_unnamed;            /* for the data directory's lock file: data_dir_is_unnamed */
 };
 

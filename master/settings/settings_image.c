@@ -84,8 +84,7 @@ settings_keep_former_dir(struct settings *s)
         return;
     s->dir_unnamed = s->source[PARAM_DIR] <= SETTINGS_FILE;
     keep_directory(s, former);
-    s->in_former_dir = start_dir_is_same(former, settings_text(s, PARAM_DIR));
-    if (s->in_former_dir)
+    if (start_dir_is_same(former, settings_text(s, PARAM_DIR)))
         keep_snapshot_name(s, former);
 }
 

@@ -111,6 +111,29 @@ is_stale(const struct survey *s)
     return s->log.there && s->log.ours && s->rdb.unlogged && is_of(&s->rdb, s->log.lineage) && s->rdb.ticket > s->log.ticket;
 }
 
+/* Is the log a later state of the snapshot's data? */
+static bool
+continues_snapshot(const struct boot_facts *f)
+{
+    const struct survey *s = f->files;
+    if (!f->allows_log || !s->log.there || s->log.why[0] || f->log_is_unfit)
+        return false;
+    if (!s->rdb.there && f->default_log)
+        return true; /* whoever wrote it: these are the only data */
+    /* Without a note the log is of 0.10.0, or was switched off. */
+    const bool fits = s->log_kind != LAST_SAVE_NO_LOG ? s->log_fits_snapshot
+                                                      : f->default_log && !f->ended && s->rdb.saved && is_of(&s->rdb, s->log.lineage);
+    return fits && s->log.ours && !s->log.continued && !(is_of(&s->rdb, s->log.lineage) && s->rdb.ticket >= s->log.ticket);
+}
+
+/* The default log may have paused long before the snapshot, or have lost its end. */
+static bool
+outdates_default_log(const struct survey *s)
+{
+    return s->log_kind == LAST_SAVE_DEFAULT_LOG && s->log_fits_snapshot && s->log.there && s->log.ours && !s->log.continued && !s->rdb.why[0] &&
+        is_of(&s->rdb, s->log.lineage) && s->rdb.ticket >= s->log.ticket;
+}
+
 /* Is appendonly new at this start? The last server then shut down without a log, so its snapshot
  * has all data. After a crash it may not, and a member must not vote as if it had a log. A newer
  * snapshot lacks the writes of a log that its server has passed over. */
@@ -123,6 +146,29 @@ begins_log(const struct boot_facts *f)
         (!has_log || (is_stale(s) && s->rdb.log_ticket != 0 && s->rdb.log_ticket == s->log.ticket));
 }
 
+/* appendonly is yes, and the directory has no log. */
+static void
+without_log(struct boot_choice *c, const struct boot_facts *f)
+{
+    const struct survey *s = f->files;
+    const bool takes_snapshot = !f->needs_own_log || begins_log(f);
+    if (takes_snapshot && s->rdb.why[0])
+        say(c, BOOT_REFUSE, "%s", s->rdb.why);
+    else if (takes_snapshot && s->rdb.there)
+        load(c, LOADING_RDB, &s->rdb, "appendonly is yes, but there is only this snapshot");
+    else
+        say(c, BOOT_EMPTY, "starting empty: appendonly is yes, and there is neither a live region nor an append-only file");
+    if (s->log_loose)
+        warn(c, "%s is missing, so the files beside it are NOT loaded, but they are kept; to load them, stop the server, run kvstash-cli check "
+            "--fix on their directory, and start once with --restore-from that directory", s->log.path);
+    else if (c->what == BOOT_LOAD)
+        warn(c, "%s is missing, so a new append-only file begins with the snapshot's data; if there should be one, stop the server and put "
+            "it back", s->log.path);
+    else if (s->rdb.there)
+        warn(c, "%s exists but is NOT loaded, because appendonly is yes, and other servers may have newer data; it is kept as %s: to load it, "
+            "stop the server and start once with --restore-from that file", s->rdb.path, s->rdb.kept);
+}
+
 static void
 from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
 {
@@ -131,11 +177,10 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
     const struct survey_file *bad = s->log.why[0] ? &s->log : !s->log.there && s->log_old.why[0] ? &s->log_old : NULL;
     if (bad) {
         say(c, BOOT_REFUSE, "%s", bad->why);
-    } else if (begins_log(f)) {
+    } else if (outdates_default_log(s)) {
+        load(c, LOADING_RDB, &s->rdb, "appendonly is yes, but this snapshot has all that the append-only file has");
+    } else if (s->log.there && begins_log(f)) {
         load(c, LOADING_RDB, &s->rdb, "appendonly is yes, but this snapshot was saved without it");
-        if (!s->log.there)
-            warn(c, "%s is missing, so a new append-only file begins with the snapshot's data; if there should be one, stop the server and put "
-                "it back", s->log.path);
     } else if (is_stale(s)) {
         say(c, BOOT_REFUSE, "appendonly is yes, but %s holds changes that the append-only file %s lacks (snapshot: %s; log: %s); to use the snapshot, "
             "start with --restore-from %s; to use the append-only file, move the snapshot away", s->rdb.path, s->log.path, age(&s->rdb, rdb),
@@ -146,16 +191,8 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
         load(c, LOADING_AOF, &s->log_old, "appendonly is yes; this old-format file becomes the base of a multi-part append-only file");
         c->upgrade = true;
         c->path = s->log.path;
-    } else if (f->in_former_dir && s->rdb.there && s->rdb.ours && !s->rdb.why[0] && !s->log_loose) {
-        load(c, LOADING_RDB, &s->rdb, "appendonly is yes, but the previous container wrote only this snapshot");
     } else {
-        say(c, BOOT_EMPTY, "starting empty: appendonly is yes, and there is neither a live region nor an append-only file");
-        if (s->log_loose)
-            warn(c, "%s is missing, so the files beside it are NOT loaded, but they are kept; to load them, stop the server, run kvstash-cli check "
-                "--fix on their directory, and start once with --restore-from that directory", s->log.path);
-        else if (s->rdb.there)
-            warn(c, "%s exists but is NOT loaded, because appendonly is yes (as with Redis 7.0); it is kept as %s: to load it, stop the server and "
-                "start once with --restore-from that file", s->rdb.path, s->rdb.kept);
+        without_log(c, f);
     }
 }
 
@@ -163,6 +200,10 @@ static void
 from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why)
 {
     const struct survey *s = f->files;
+    if (continues_snapshot(f)) {
+        load(c, LOADING_AOF, &s->log, "it has writes that no snapshot has");
+        return;
+    }
     if (s->rdb.why[0])
         say(c, BOOT_REFUSE, "%s", s->rdb.why);
     else if (s->rdb.there)
@@ -170,8 +211,10 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
     else
         say(c, BOOT_EMPTY, "starting empty: there is neither a live region nor the snapshot %s", s->rdb.path);
     const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
-    if (c->what != BOOT_REFUSE && !f->appendonly && log->there)
-        warn(c, "the append-only file %s exists but is not loaded, because appendonly is no", log->path);
+    if (c->what == BOOT_REFUSE || f->appendonly || !log->there || log->why[0] || f->log_is_unfit || outdates_default_log(s))
+        return;
+    warn(c, "the append-only file %s exists but is not loaded, because %s", log->path,
+        f->allows_log ? "appendonly is not yes, and it does not continue this snapshot" : "appendonly is no");
 }
 
 /* As Redis does: the log if there is to be one, else the snapshot. */
@@ -181,7 +224,7 @@ from_files(struct boot_choice *c, const struct boot_facts *f, const char *why)
     if (f->appendonly)
         from_log(c, f, why ? why : "appendonly is yes, and there is no live region");
     else
-        from_snapshot(c, f, why ? why : "there is no live region, and appendonly is no");
+        from_snapshot(c, f, why ? why : "there is no live region, and appendonly is not yes");
 }
 
 static void
@@ -338,6 +381,13 @@ log_came(const struct boot_facts *f)
     return log->fingerprint != r->seen.log && !(r->moved && is_of(log, r->lineage)) && is_later(r, log);
 }
 
+/* Has a server with another region written the log, and crashed? */
+static bool
+has_gone_on_elsewhere(const struct boot_facts *f)
+{
+    return is_newer(&f->region, &f->files->log) || (f->region.whose == BOOT_OLDER && log_came(f));
+}
+
 static void
 attach(struct boot_choice *c, const struct boot_facts *f)
 {
@@ -357,7 +407,7 @@ attach(struct boot_choice *c, const struct boot_facts *f)
 static bool
 is_beyond_repair(const struct boot_facts *f)
 {
-    return f->region.damaged && !(f->appendonly && f->region.log_on && f->files->log.there);
+    return f->region.damaged && !((f->appendonly || f->default_log) && f->region.log_on && f->files->log.there);
 }
 
 /* Where the region's data are if the chosen file cannot be used, and how to go on with them. */
@@ -390,7 +440,7 @@ from_newest(struct boot_choice *c, const struct boot_facts *f)
         from_snapshot(c, f, anew);
     else if (f->appendonly && !are_outdated && log_came(f))
         from_log(c, f, came);
-    else if (snapshot == REPLACED)
+    else if (snapshot == REPLACED || (!are_outdated && continues_snapshot(f) && has_gone_on_elsewhere(f)))
         from_snapshot(c, f, came);
     else if (f->region.whose == BOOT_OLDER && f->ended)
         from_files(c, f, "a server with another region has used the directory since, and shut down cleanly");
@@ -445,6 +495,8 @@ is_replaceable(const struct boot_choice *c, const struct boot_facts *f)
         return false;
     if (c->what == BOOT_ATTACH)
         return !may_be_wanted(f);
+    if (!f->appendonly)
+        return true; /* the loaded log continues it */
     if (rdb->unlogged && !is_of(rdb, log->lineage))
         return false; /* the loaded log is another server's, and never had these writes */
     return f->files->tells_saved ? rdb->saved : is_of(rdb, log->lineage) && rdb->ticket <= log->ticket;
@@ -457,6 +509,8 @@ contains_log(const struct boot_choice *c, const struct boot_facts *f)
 {
     const struct survey_file *rdb = &f->files->rdb, *log = &f->files->log;
     const struct boot_region *r = &f->region;
+    if (is_loaded(c, rdb) && !f->named && outdates_default_log(f->files))
+        return true;
     if (f->appendonly || f->named || log->why[0] || log->continued)
         return false;
     if (c->what == BOOT_ATTACH)
@@ -471,10 +525,14 @@ keep_rest(struct boot_choice *c, const struct boot_facts *f)
     const struct boot_region *r = &f->region;
     c->keep_region = (r->found == BOOT_FOUND_VALID || r->keepable) && c->what != BOOT_ATTACH && r->keys > 0;
     c->keep_snapshot = f->files->rdb.kept[0] && !is_replaceable(c, f);
-    bool own = c->what == BOOT_ATTACH && f->appendonly && (r->log_follows || is_own_log(r, &f->files->log));
-    c->contains_log = contains_log(c, f);
-    c->keep_log = f->files->log_loose || (f->files->log.there && !c->contains_log);
-    c->keep_log = c->keep_log && !own && (!is_loaded(c, &f->files->log) || f->until.stops);
+    const bool own = c->what == BOOT_ATTACH && (f->appendonly || f->default_log) && (r->log_follows || is_own_log(r, &f->files->log));
+    const bool is_default = f->files->log_kind == LAST_SAVE_DEFAULT_LOG && !f->files->log.continued;
+    /* The server may delete the default log, so that one does not continue a log of appendonly yes. */
+    const bool continues = is_loaded(c, &f->files->log) && !f->until.stops && (f->appendonly || f->named || is_default);
+    const bool is_unfinished = is_default && f->files->log_fits_snapshot && is_loaded(c, &f->files->rdb); /* its first base was cut off */
+    c->contains_log = !own && contains_log(c, f);
+    c->keep_log = (f->files->log_loose && !is_unfinished) || (f->files->log.there && !c->contains_log);
+    c->keep_log = c->keep_log && !own && !continues;
 }
 
 void

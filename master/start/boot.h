@@ -4,6 +4,10 @@
  * file that Redis would load has other content than at the region's last write. Then it loads that
  * file. If it cannot know which is the case, it refuses. Whatever it passes over is kept.
  *
+ * With `appendonly auto` that file is the snapshot. But where a start would load the snapshot, it
+ * loads the log instead if that is a later state of it: the snapshot is still the one that the
+ * log's server loaded or saved last, and the log's whole groups reach a higher log sequence number.
+ *
  * The region knows a snapshot by its fingerprint (persist/seen.h), and a log by its lineage and its
  * last log sequence number. The directory's identity says which region had its data last, and
  * whether that server shut down cleanly.
@@ -106,8 +110,11 @@ struct boot_facts {
     struct boot_region region;
     bool ended;   /* the directory's last server ended in order, on whatever machine */
     bool goes_on; /* it has not ended at all: another program takes its process over */
-    bool appendonly;
-    bool in_former_dir; /* an older image may have ignored appendonly here (settings_image.c) */
+    bool appendonly;    /* it is yes */
+    bool allows_log;    /* it is auto, so a log may be loaded, */
+    bool default_log;   /* and one is to be written */
+    bool log_is_unfit;  /* read to its end, the log is damaged, or no newer than the snapshot */
+    bool needs_own_log; /* a member or node that has lost its log must not vote with an older snapshot */
     const struct survey *files;
     /* --restore-from; NOTHING: not given (or named->why) */
     enum loading_source forced;

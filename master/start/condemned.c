@@ -111,7 +111,7 @@ condemned_stop(const struct condemned *k, const char *dir, const struct control_
     char path[LOADING_PATH_MAX];
     if (remedy_has_log(control))
         return false;
-    if (!config_value(live, PARAM_APPENDONLY) && is_usable(k, dir, path) &&
+    if (!config_requires_log(live) && is_usable(k, dir, path) &&
         make_snapshot(k, dir, live->text[PARAM_TEXT_DBFILENAME]))
         return true;
     loss_note_write(dir, k->name, &k->saved);

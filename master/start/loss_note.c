@@ -94,7 +94,7 @@ loss_note_look(const struct control_sh *c)
         note.looked_ms = clock_ms();
     const bool follows = atomic_load(&replica_shared(c)->upstream.state) == UPSTREAM_CONNECTED;
     const bool is_restored = note.restores &&
-        (!config_value(&c->config.live, PARAM_APPENDONLY) || remedy_has_log(c));
+        (!config_requires_log(&c->config.live) || remedy_has_log(c));
     if (!is_restored && !follows && !(asks_disk && is_file_gone()))
         return;
     unlink(note.path);

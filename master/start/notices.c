@@ -63,6 +63,9 @@ notices_settings(const struct settings *s)
                     "full sync: send REPLICAOF NO ONE, then REPLICAOF again. If it has skipped "
                     "some in the append-only file, a load brings them back until BGREWRITEAOF",
             s->where[PARAM_RDB_SKIP_MODULES]);
+    if (config_fsync(&s->values) != settings_number(s, PARAM_APPENDFSYNC))
+        log_warning("%s: appendfsync always has no effect without appendonly yes",
+            s->where[PARAM_APPENDFSYNC]);
     if (users_doubt()[0])
         log_warning("%s", users_doubt());
     if (s->source[PARAM_REQUIREPASS] != SETTINGS_DEFAULT && !settings_text(s, PARAM_REQUIREPASS)[0])

@@ -310,7 +310,7 @@ loads_snapshot(const struct shm_region *r)
     const struct control_sh *c = r->shared;
     const struct config_sh *live = &c->config.live;
     char own[LOADING_PATH_MAX];
-    if (atomic_load(&r->header->state) != SHM_REGION_LOADING || control_lasts_is_foreign(r) || config_value(live, PARAM_APPENDONLY) == 0)
+    if (atomic_load(&r->header->state) != SHM_REGION_LOADING || control_lasts_is_foreign(r) || !config_requires_log(live))
         return false;
     int n = snprintf(own, sizeof own, "%s/%s", live->text[PARAM_TEXT_DIR], live->text[PARAM_TEXT_DBFILENAME]);
     return n < (int)sizeof own && strncmp(own, c->loading.path, sizeof own) == 0;

@@ -27,6 +27,7 @@
 #include "master/supervise/resize.h"
 #include "master/start/restored.h"
 #include "master/start/start_load.h"
+#include "master/start/start_log.h"
 #include "persist/prove.h"
 #include "persist/region_save.h"
 #include "replication/replica/token_file.h"
@@ -288,12 +289,13 @@ start_data_choose(struct start_data *d)
     struct boot_facts facts = {.region = d->found,
         .ended = d->place.ended,
         .goes_on = handover_has_come(),
-        .appendonly = settings_number(d->settings, PARAM_APPENDONLY) != 0,
-        /* a member that has lost its append-only file must not vote with older data */
-        .in_former_dir = d->settings->in_former_dir && !is_member(d) &&
-            !settings_number(d->settings, PARAM_CLUSTER_ENABLED),
+        .appendonly = config_requires_log(&d->settings->values),
+        .allows_log = config_allows_default_log(&d->settings->values),
+        .default_log = config_has_default_log(&d->settings->values),
+        .needs_own_log = is_member(d) || settings_number(d->settings, PARAM_CLUSTER_ENABLED),
         .files = &d->files};
     boot_decide(&d->choice, &facts);
+    start_log_verify(d, &facts);
     if (d->awaits_backup)
         give_up_unusable_data(d, &facts);
     d->own_ticket = last_ticket(&d->choice);
@@ -431,7 +433,7 @@ salvage_condemned(struct start_data *d)
     if (!save_beside_files(d))
         return false;
     if (condemned_start(&d->kept, &d->choice, &d->files, &names,
-            settings_number(d->settings, PARAM_APPENDONLY) != 0,
+            config_requires_log(&d->settings->values),
             settings_text(d->settings, PARAM_SAVE)[0] != '\0')) {
         d->own_ticket = UINT64_MAX;
         return d->choice.what != BOOT_REFUSE || fail(d, "%s", d->choice.text);
@@ -521,8 +523,9 @@ make_region(struct start_data *d, const struct region_wish *w)
     }
     if (!d->nameless && !identity_write(r, w->dir, &e))
         return abandon(d, e.text);
-    if (settings_number(d->settings, PARAM_APPENDONLY) &&
-        !persist_start_log(r, heritage_rings(d->heritage), PERSIST_START_EMPTY, &e))
+    const struct config_sh *values = &d->settings->values;
+    if (config_wants_log(values) &&
+        !persist_start_log(r, values, heritage_rings(d->heritage), PERSIST_START_EMPTY, &e))
         return abandon(d, e.text);
     atomic_store(&r->header->state, SHM_REGION_READY);
     return true;
@@ -556,7 +559,7 @@ take_region(struct start_data *d, const struct region_wish *w)
     /* an older program may have had fewer processes that write */
     if (shm_ring_logging(r) && !shm_ring_commit(r, heritage_rings(d->heritage), &e))
         return fail(d, "%s", e.text);
-    if (d->choice.keep_log && settings_number(d->settings, PARAM_APPENDONLY))
+    if (d->choice.keep_log && config_wants_log(&d->settings->values))
         forget_log(&((struct control_sh *)r->shared)->persist);
     atomic_store(
         &r->header->state, SHM_REGION_READY); /* or GATED: who had closed the gate is dead */

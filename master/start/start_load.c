@@ -53,7 +53,7 @@ config_of(const struct start_load *s)
 static bool
 is_wanted(const struct start_load *s)
 {
-    return config_value(config_of(s), PARAM_APPENDONLY) != 0;
+    return config_wants_log(config_of(s));
 }
 
 /* Is it the directory's own append-only file that is loaded, and is it to be written? Then it goes on behind what it holds; otherwise it
@@ -64,7 +64,8 @@ goes_on(const struct start_load *s)
     const struct config_sh *live = config_of(s);
     const struct loading_sh *l = words_of(s);
     char own[LOADING_PATH_MAX];
-    if (!is_wanted(s) || atomic_load(&l->source) != LOADING_AOF || l->restore.stops)
+    if (!is_wanted(s) || atomic_load(&l->source) != LOADING_AOF || l->restore.stops ||
+        atomic_load(&((struct control_sh *)s->heritage->region->shared)->persist.other_log))
         return false;
     int n = snprintf(own, sizeof own, "%s/%s/%s.manifest", s->dir, live->text[PARAM_TEXT_APPENDDIRNAME], live->text[PARAM_TEXT_APPENDFILENAME]);
     return n < (int)sizeof own && strcmp(own, l->path) == 0;
@@ -148,7 +149,7 @@ end(struct start_load *s)
     if (s->backup.checksum && !s->nameless)
         note_backup(s);
     l->restore = (struct loading_restore){0};
-    if (atomic_load(&l->goes_on) && is_wanted(s) && !persist_start_log(s->heritage->region, heritage_rings(s->heritage), PERSIST_START_FILES, &e))
+    if (atomic_load(&l->goes_on) && is_wanted(s) && !persist_start_log(s->heritage->region, config_of(s), heritage_rings(s->heritage), PERSIST_START_FILES, &e))
         return e.text;
     atomic_store(&l->keys, SUM(l, keys));
     atomic_store(&l->expired, SUM(l, expired));
@@ -156,6 +157,8 @@ end(struct start_load *s)
     atomic_store(&control->persist.save.changes, control_changes(control)); /* what was loaded is saved already */
     if (s->backup.checksum && !s->nameless)
         received_note_load(control, SUM(l, keys));
+    else if (atomic_load(&l->source) == LOADING_AOF && !config_requires_log(config_of(s)))
+        received_note_load(control, SUM(l, keys) + SUM(l, commands)); /* the snapshot is older */
     replica_loaded(s->heritage->region, heritage_rings(s->heritage));
     history_file_load(s->heritage->region, s->dir);
     atomic_store(&l->phase, LOADING_DONE);

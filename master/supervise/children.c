@@ -467,7 +467,7 @@ log_lacks_persister(const struct children *c)
     const struct control_sh *control = r->shared;
     const unsigned slot = heritage_first(c->heritage, SHM_PROC_PERSISTER);
     const pid_t pid = (pid_t)atomic_load(&r->slots[slot].pid);
-    return config_value(&control->config.live, PARAM_APPENDONLY) != 0 && !loading_is_partial(&control->loading) &&
+    return config_requires_log(&control->config.live) && !loading_is_partial(&control->loading) &&
         shm_proc_is_dead(r, slot) && (pid == 0 || place_of(c, pid) < 0);
 }
 

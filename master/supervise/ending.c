@@ -205,6 +205,15 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
 }
 
 bool
+ending_is_saved(const struct ending *e, const struct control_sh *c)
+{
+    unsigned failed;
+    if (e->step == ENDING_NOT || loading_is_partial(&c->loading))
+        return false;
+    return !e->saves || !e->keeps_data || (e->step == ENDING_SAVES && order_is_done(order_of(c, ORDER_SAVE), e->save, &failed) && !failed);
+}
+
+bool
 ending_is_held_up(const struct ending *e, int64_t timeout_ms)
 {
     return e->step == ENDING_HOLDS && e->moved_ns != 0 && clock_ns() - e->moved_ns > timeout_ms * 1000000;

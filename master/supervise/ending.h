@@ -37,6 +37,8 @@ struct ending {
 
 /* Has somebody been in the way of the last save for so long? Everything in a batch that began before e->epoch. */
 bool ending_is_held_up(const struct ending *e, int64_t timeout_ms);
+/* After the end was decided: does the snapshot have all data that are to stay? */
+bool ending_is_saved(const struct ending *e, const struct control_sh *c);
 /* True: the server ends now. Call it in each round of the loop. */
 bool ending_look(struct ending *e, const struct heritage *h, struct control_sh *c);
 

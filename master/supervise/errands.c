@@ -150,7 +150,7 @@ replaced_bytes(const struct control_sh *control, const struct settings *asked, c
 {
     const char *prefix = settings_text(asked, PARAM_APPENDFILENAME);
     const uint64_t current = atomic_load(&control->persist.aof_current_size);
-    const bool deletes = config_value(&control->config.live, PARAM_APPENDONLY) &&
+    const bool deletes = config_requires_log(&control->config.live) &&
         !config_value(&control->config.live, PARAM_AOF_DISABLE_AUTO_GC);
     DIR *dir = deletes ? opendir(log) : NULL;
     uint64_t bytes = 0;

@@ -70,7 +70,7 @@ fail_saves(struct control_sh *c, bool ends)
 static void
 fail_log(const struct heritage *h, struct control_sh *c)
 {
-    if (config_value(&c->config.live, PARAM_APPENDONLY) == 0 ||
+    if (!config_requires_log(&c->config.live) ||
         !atomic_compare_exchange_strong(&c->persist.aof_errno, &(uint32_t){0}, LOG_ERRNO))
         return;
     for (unsigned slot = 0; slot < heritage_workers(h); slot++)

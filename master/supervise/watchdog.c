@@ -90,12 +90,7 @@ memory_is_short(const struct shm_region *r)
 static bool
 log_waits(const struct shm_region *r)
 {
-    if (!shm_ring_logging(r))
-        return false;
-    for (unsigned i = 0; i < atomic_load(&r->header->ring_slots); i++)
-        if (shm_ring_filled(&r->rings[i]) > 0)
-            return true;
-    return false;
+    return shm_ring_logging(r) && shm_ring_has_records(r);
 }
 
 static bool

@@ -57,7 +57,7 @@ static enum persistence
 persistence_of(const struct engine *e)
 {
     enum { FSYNC_ALWAYS = 1 }; /* its index among the values of appendfsync */
-    if (!config_yes(e, PARAM_APPENDONLY))
+    if (!config_requires_log(&e->control->config.live)) /* the default log may have paused */
         return config_number(e, PARAM_SAVE) > 0 ? PERSISTENCE_SNAPSHOTS : PERSISTENCE_NONE;
     return config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS ? PERSISTENCE_SYNCED_LOG
                                                                : PERSISTENCE_LOG;

@@ -51,13 +51,6 @@ const struct part part_replica_wait = {.name = "replica_wait",
 
 /* ---- counting -------------------------------------------------------------------------------- */
 
-/* The first ticket that a start might not find on the disk; 0: there is no file. */
-static uint64_t
-synced(const struct engine *e)
-{
-    return config_yes(e, PARAM_APPENDONLY) ? atomic_load(&e->control->persist.synced) : 0;
-}
-
 static struct acks
 count(const struct engine *e, const struct session *s, struct ack_wait *w)
 {
@@ -66,7 +59,7 @@ count(const struct engine *e, const struct session *s, struct ack_wait *w)
         w->goal = s->written ? tickets_offset(&r->tickets, s->written) : 0;
     if (!w->disks)
         return (struct acks){.replicas = replica_count(r, REPLICA_HAS, w->goal)};
-    return (struct acks){.local = synced(e) > w->ticket,
+    return (struct acks){.local = persist_synced(e) > w->ticket,
         .replicas = replica_count(r, REPLICA_HAS_SYNCED, w->goal ? w->goal : 1)};
 }
 
@@ -92,7 +85,7 @@ put(struct resp_out *out, const struct ack_wait *w, const struct acks *n)
 static bool
 lacks_file(const struct engine *e, const struct ack_wait *w)
 {
-    return w->local > 0 && !config_yes(e, PARAM_APPENDONLY);
+    return w->local > 0 && !config_wants_log(&e->control->config.live);
 }
 
 static void
@@ -230,9 +223,9 @@ cmd_wait_turn(struct engine *e)
         e->role_seen = role;
     }
     if (__builtin_expect(
-            e->ack_waits && (acks != e->acks_seen || synced(e) != e->synced_seen), 0)) {
+            e->ack_waits && (acks != e->acks_seen || persist_synced(e) != e->synced_seen), 0)) {
         e->acks_seen = acks;
-        e->synced_seen = synced(e);
+        e->synced_seen = persist_synced(e);
         check_acks(e);
     }
 }

@@ -38,7 +38,7 @@ remedy_choose(const struct control_sh *c)
         return REMEDY_RELOAD;
     if (has_replica)
         return REMEDY_FAILOVER;
-    return config_value(&c->config.live, PARAM_APPENDONLY) ? REMEDY_RESTORE : REMEDY_RESTART;
+    return config_requires_log(&c->config.live) ? REMEDY_RESTORE : REMEDY_RESTART;
 }
 
 bool

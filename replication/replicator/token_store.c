@@ -111,7 +111,8 @@ bool
 token_store_is_durable(const struct replicator *r)
 {
     const struct engine *e = &r->engine;
-    return config_yes(e, PARAM_APPENDONLY) && config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS &&
+    return config_requires_log(&e->control->config.live) &&
+        config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS &&
         atomic_load(&e->control->persist.aof_state) == PERSIST_AOF_ON;
 }
 

@@ -36,8 +36,8 @@ bool
 upstream_stream_check_fsync(struct upstream *l)
 {
     const struct engine *e = &l->r->engine;
-    bool more = config_yes(e, PARAM_APPENDONLY) &&
-        fsync_offset_advance(&l->synced, atomic_load(&e->control->persist.synced));
+    bool more = config_wants_log(&e->control->config.live) &&
+        fsync_offset_advance(&l->synced, persist_synced(e));
     fsync_offset_note(
         &l->synced, atomic_load(&e->region->header->ticket) - 1, l->sh->applied, l->sh->applied_db);
     return more;

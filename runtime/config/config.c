@@ -148,6 +148,20 @@ config_snapshot(const struct config_page_sh *page, struct config_sh *to)
 }
 
 bool
+config_allows_default_log(const struct config_sh *c)
+{
+    return config_value(c, PARAM_APPENDONLY) == PARAM_BOOL_AUTO && !config_value(c, PARAM_CLUSTER_ENABLED) &&
+        !config_value(c, PARAM_QUORUM_MEMBERS);
+}
+
+bool
+config_has_default_log(const struct config_sh *c)
+{
+    const char *policy = params[PARAM_MAXMEMORY_POLICY].words[config_value(c, PARAM_MAXMEMORY_POLICY)];
+    return config_allows_default_log(c) && config_value(c, PARAM_SAVE) > 0 && strncmp(policy, "allkeys-", strlen("allkeys-")) != 0;
+}
+
+bool
 config_is_idle(const struct config_sh *c, int id, char value[PARAM_TEXT_MAX])
 {
     struct param_value v = {0}, fallback = {0};

@@ -58,6 +58,35 @@ config_value(const struct config_sh *c, enum param_id id)
     return atomic_load_explicit(&c->number[id], memory_order_relaxed);
 }
 
+/* `appendonly yes`: writes wait for the append-only file or fail with it, and a start loads it. */
+static inline bool
+config_requires_log(const struct config_sh *c)
+{
+    return config_value(c, PARAM_APPENDONLY) == 1;
+}
+
+/* `appendonly auto`, in a server that is neither a cluster's node nor a member of a group that votes. */
+bool config_allows_default_log(const struct config_sh *c);
+/* That, and no setting says that the data may go (runtime/server/default_log.h). */
+bool config_has_default_log(const struct config_sh *c);
+
+/* Is an append-only file to be written, of either kind? */
+static inline bool
+config_wants_log(const struct config_sh *c)
+{
+    return config_requires_log(c) || config_has_default_log(c);
+}
+
+enum config_fsync { CONFIG_FSYNC_EVERYSEC, CONFIG_FSYNC_ALWAYS, CONFIG_FSYNC_NO }; /* as the words of appendfsync stand in its row */
+
+/* The appendfsync in effect. No reply waits for the default log, so there `always` counts as `everysec`. */
+static inline enum config_fsync
+config_fsync(const struct config_sh *c)
+{
+    const enum config_fsync policy = (enum config_fsync)config_value(c, PARAM_APPENDFSYNC);
+    return policy == CONFIG_FSYNC_ALWAYS && config_value(c, PARAM_APPENDONLY) == PARAM_BOOL_AUTO ? CONFIG_FSYNC_EVERYSEC : policy;
+}
+
 struct config_output_limit {
     uint64_t hard, soft; /* bytes; 0: none */
     int64_t soft_s;

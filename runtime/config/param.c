@@ -20,6 +20,7 @@ const char *const param_group_names[PARAM_GROUPS] = {"server", "limits", "storag
 
 /* How the rows of tbl_params.h say their kind and flags. */
 #define BOOL .kind = PARAM_BOOL, .unit = ""
+#define BOOL_OR_AUTO BOOL, .words = {"auto"}
 #define INT(lo, hi, what) .kind = PARAM_INT, .min = lo, .max = hi, .unit = what
 #define INT_OR_WORD(lo, hi, what, word) INT(lo, hi, what), .words = {word}
 #define INT_WITHIN(lo, hi, least, most, what) .kind = PARAM_INT, .min = lo, .max = hi, .low = least, .high = most, .unit = what
@@ -203,8 +204,11 @@ read_string(const struct param *p, int argc, const struct param_arg *argv, struc
 }
 
 static bool
-read_bool(const struct param_arg *a, struct param_value *v, char *error)
+read_bool(const struct param *p, const struct param_arg *a, struct param_value *v, char *error)
 {
+    v->number = PARAM_BOOL_AUTO;
+    if (word_of(p, a) == 0)
+        return true;
     if (!is_name("yes", a->data, a->len) && !is_name("no", a->data, a->len))
         return fail(error, "argument must be 'yes' or 'no'");
     v->number = is_name("yes", a->data, a->len);
@@ -238,7 +242,7 @@ parse_value(const struct param *p, int argc, const struct param_arg *argv, struc
         return fail(error, "wrong number of arguments");
     switch (p->kind) {
     case PARAM_BOOL:
-        return read_bool(argv, v, error);
+        return read_bool(p, argv, v, error);
     case PARAM_INT:
         return read_int(p, argv, v, error);
     case PARAM_OCTAL:
@@ -328,7 +332,7 @@ param_format(const struct param *p, const struct param_value *v, char text[PARAM
 {
     switch (p->kind) {
     case PARAM_BOOL:
-        snprintf(text, PARAM_TEXT_MAX, "%s", v->number ? "yes" : "no");
+        snprintf(text, PARAM_TEXT_MAX, "%s", v->number == PARAM_BOOL_AUTO ? p->words[0] : v->number ? "yes" : "no");
         return;
     case PARAM_OCTAL:
         snprintf(text, PARAM_TEXT_MAX, "%lo", (unsigned long)v->number);
@@ -367,7 +371,7 @@ param_allowed(const struct param *p, char text[PARAM_TEXT_MAX])
 {
     switch (p->kind) {
     case PARAM_BOOL:
-        snprintf(text, PARAM_TEXT_MAX, "yes or no");
+        snprintf(text, PARAM_TEXT_MAX, p->words[0] ? "yes, no or auto" : "yes or no");
         return;
     case PARAM_OCTAL:
         snprintf(text, PARAM_TEXT_MAX, "an octal number from %lo to %lo", (unsigned long)p->min, (unsigned long)p->max);

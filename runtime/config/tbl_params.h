@@ -405,8 +405,10 @@ PARAM_NUMBER(RDB_SAVE_INCREMENTAL_FSYNC, "rdb-save-incremental-fsync", NULL, BOO
     PERSISTENCE, "Sync a snapshot incrementally while it is written.")
 PARAM_NUMBER(STOP_WRITES_ON_BGSAVE_ERROR, "stop-writes-on-bgsave-error", NULL, BOOL, "yes", 0,
     PERSISTENCE, "Refuse writes while snapshots fail.")
-PARAM_NUMBER(APPENDONLY, "appendonly", NULL, BOOL, "no", 0, PERSISTENCE,
-    "Write every change into the append-only file.")
+PARAM_NUMBER(APPENDONLY, "appendonly", NULL, BOOL_OR_AUTO, "auto", 0, PERSISTENCE,
+    "Write every change into the append-only file. With auto, a server with save points does so, "
+    "unless it has an allkeys policy, cluster-enabled or quorum-members; that file pauses where "
+    "it would hinder writes.")
 PARAM_TEXT(APPENDFILENAME, "appendfilename", NULL,
     CHECKED(param_check_file_prefix, "a file name without a directory"), "appendonly.aof",
     IMMUTABLE, PERSISTENCE, "Prefix for the names of the append-only file's parts.")
@@ -416,7 +418,7 @@ PARAM_TEXT(APPENDDIRNAME, "appenddirname", NULL,
 PARAM_NUMBER(APPENDFSYNC, "appendfsync", NULL, WORD("everysec", "always", "no"), "everysec", 0,
     PERSISTENCE,
     "When to sync writes to disk: once a second, before they are acknowledged, or when the "
-    "operating system decides.")
+    "operating system decides. always needs appendonly yes.")
 PARAM_NUMBER(NO_APPENDFSYNC_ON_REWRITE, "no-appendfsync-on-rewrite", NULL, BOOL, "no", 0,
     PERSISTENCE, "Do not sync the append-only file while a snapshot or a rewrite runs.")
 PARAM_NUMBER(AUTO_AOF_REWRITE_PERCENTAGE, "auto-aof-rewrite-percentage", NULL,

@@ -38,6 +38,7 @@
 #include "runtime/observe/trace.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/connections/conn_table.h"
+#include "runtime/server/default_log.h"
 #include "runtime/server/part.h"
 #include "runtime/server/refusals.h"
 #include "runtime/server/wait_event.h"
@@ -156,6 +157,8 @@ hope(struct cmd *c)
     if (c->tx->want != SHM_WANT_LIMIT || c->tx->too_long)
         return;
     enum room_answer room = room_command_ask(c);
+    if (room == ROOM_REFUSE && default_log_makes_room(c->engine))
+        room = ROOM_LATER;
     c->engine->exec.has_room = room == ROOM_NOW;
     c->tx->want = room == ROOM_REFUSE ? SHM_WANT_LIMIT : SHM_WANT_POOL;
 }

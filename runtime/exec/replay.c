@@ -8,6 +8,7 @@
 
 #include "runtime/call/command_table.h"
 #include "runtime/config/config.h"
+#include "runtime/server/default_log.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/log/shm_ring.h"
@@ -108,6 +109,10 @@ replay_could_copy(const struct cmd *c, uint64_t bytes)
 {
     const struct shm_region *r = c->engine->region;
     const uint64_t spans = c->inside ? shm_headroom_region_spans(r) / 2 : bytes / SHM_SPAN_BYTES;
-    return replay_is(c) || !shm_ring_logging(r) ||
-        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + spans);
+    if (replay_is(c) || !shm_ring_logging(r) ||
+        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT) + spans))
+        return true;
+    /* The copy would fail, or evict keys, only for the sake of the default log. */
+    return bytes > 0 && !shm_ring_used_for(r, SHM_RING_STREAM) &&
+        default_log_pause(c->engine->region, DEFAULT_LOG_NO_MEMORY);
 }

@@ -102,12 +102,20 @@ reserve_claim(struct engine *e, uint64_t bytes, int64_t left)
     return false;
 }
 
+/* The default log pauses if it lacks memory, so only `appendonly yes` needs some. */
+static int64_t
+steps_of(const struct config_sh *c, enum param_id id)
+{
+    return id == PARAM_APPENDONLY ? config_requires_log(c) : config_value(c, id);
+}
+
 bool
 reserve_admits(struct engine *e, const struct config_sh *wish, int *id, char why[PARAM_ERROR_MAX])
 {
     int64_t bytes = 0;
     for (size_t i = 0; i < sizeof needs / sizeof *needs; i++) {
-        const int64_t steps = config_value(wish, needs[i].id) - config_number(e, needs[i].id);
+        const int64_t steps = steps_of(wish, needs[i].id) -
+            steps_of(&e->control->config.live, needs[i].id);
         if (steps <= 0)
             continue;
         bytes += steps * (int64_t)needs[i].bytes;

@@ -11,8 +11,8 @@
  * A replicator with peers reports activity all the time, so the timers of replication and failover
  * never change.
  *
- * The persister dozes only without the append-only file, and while the kernel reports changes of
- * the snapshot file to it (persist/seen_watch.h).
+ * The persister dozes only while the append-only file lacks nothing, and the kernel reports changes
+ * of the snapshot file to it (persist/seen_watch.h).
  *
  * Process: any. Locks: none. Crash: if a process dies before it has set that timer, the others
  * wake up to DOZE_MS later.

@@ -16,13 +16,13 @@
 
 #define LATE_NS 2000000000LL /* as Redis lets writing go on for 2 s while a sync hangs */
 
-enum { FSYNC_EVERYSEC, FSYNC_ALWAYS, FSYNC_NO }; /* as the words of appendfsync stand in its row */
-
 bool
-persist_start_log(
-    struct shm_region *r, unsigned slots, enum persist_start kind, struct shm_error *e)
+persist_start_log(struct shm_region *r, const struct config_sh *settings, unsigned slots,
+    enum persist_start kind, struct shm_error *e)
 {
     struct persist_sh *p = &((struct control_sh *)r->shared)->persist;
+    if (!shm_ring_switch_alone(r, slots, SHM_RING_FILE, e))
+        return !config_requires_log(settings); /* the persister reports it, and tries again */
     p->start_ticket = atomic_load(&r->header->ticket);
     atomic_store(&p->start, kind);
     /* nothing that is logged is ever missing in the file then, so replies may wait for it */
@@ -30,7 +30,7 @@ persist_start_log(
         atomic_store(&p->aof_state, PERSIST_AOF_ON);
         atomic_fetch_and(&p->refuse_writes, ~(uint32_t)PERSIST_REFUSE_NO_LOG);
     }
-    return shm_ring_switch_alone(r, slots, SHM_RING_FILE, e);
+    return true;
 }
 
 struct persist_rewriting
@@ -38,7 +38,7 @@ persist_rewriting(const struct engine *e)
 {
     const struct persist_sh *p = &e->control->persist;
     bool fileless = persist_place(p).increment == 0 && atomic_load(&p->start) == PERSIST_START_BASE;
-    bool begins = config_yes(e, PARAM_APPENDONLY) &&
+    bool begins = config_requires_log(&e->control->config.live) &&
         (atomic_load(&p->aof_state) != PERSIST_AOF_ON || fileless);
     bool asked = order_is_open(order_of(e->control, ORDER_REWRITE));
     /* one that was asked for waits for its end only */
@@ -58,12 +58,25 @@ is_late(const struct engine *e)
 {
     const struct persist_sh *p = &e->control->persist;
     const struct shm_slot_sh *slot = &e->region->slots[e->control->first_slot[SHM_PROC_PERSISTER]];
+    const bool file_waits = config_number(e, PARAM_APPENDONLY) != PARAM_BOOL_AUTO;
+    if (!file_waits && !shm_ring_used_for(e->region, SHM_RING_STREAM))
+        return false;
     int64_t now = clock_ns(),
             since = atomic_load_explicit(&p->unsynced_since_ns, memory_order_relaxed);
-    if (since != 0 && now - since > LATE_NS)
+    if (file_waits && since != 0 && now - since > LATE_NS)
         return true;
     return shm_ring_filled(&e->region->rings[e->slot]) > 0 &&
         now - (int64_t)atomic_load_explicit(&slot->heartbeat_ns, memory_order_relaxed) > LATE_NS;
+}
+
+uint64_t
+persist_synced(const struct engine *e)
+{
+    const struct persist_sh *p = &e->control->persist;
+    return config_wants_log(&e->control->config.live) &&
+            atomic_load(&p->aof_state) == PERSIST_AOF_ON
+        ? atomic_load(&p->synced)
+        : 0;
 }
 
 bool
@@ -85,7 +98,8 @@ persist_quorum(const struct engine *e)
 static bool
 syncs_always(const struct engine *e)
 {
-    return config_yes(e, PARAM_APPENDONLY) && config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS;
+    const struct config_sh *live = &e->control->config.live;
+    return config_requires_log(live) && config_fsync(live) == CONFIG_FSYNC_ALWAYS;
 }
 
 void
@@ -117,12 +131,12 @@ persist_look(struct engine *e)
             x->log_errno = 0;
         return;
     }
-    int64_t policy = config_number(e, PARAM_APPENDFSYNC);
-    x->log_always = policy == FSYNC_ALWAYS &&
+    const enum config_fsync policy = config_fsync(&e->control->config.live);
+    x->log_always = policy == CONFIG_FSYNC_ALWAYS &&
         atomic_load_explicit(&e->control->persist.aof_state, memory_order_relaxed) ==
             PERSIST_AOF_ON;
     x->notes_tickets |= x->log_always || shm_ring_used_for(e->region, SHM_RING_STREAM);
-    x->writes_wait |= (policy == FSYNC_EVERYSEC && is_late(e)) || persist_is_throttled(e);
+    x->writes_wait |= (policy == CONFIG_FSYNC_EVERYSEC && is_late(e)) || persist_is_throttled(e);
 }
 
 unsigned
@@ -132,7 +146,8 @@ persist_wait_event(const struct engine *e)
     if (atomic_load(&p->refuse_writes) & PERSIST_REFUSE_ENDING)
         return WAIT_SHUTDOWN;
     /* A throttle may have run out since the look, so any counts unless the disk is late. */
-    const bool is_disk_late = config_number(e, PARAM_APPENDFSYNC) == FSYNC_EVERYSEC && is_late(e);
+    const bool is_disk_late = config_fsync(&e->control->config.live) == CONFIG_FSYNC_EVERYSEC &&
+        is_late(e);
     return is_disk_late || atomic_load(&p->throttled_until_ns) == 0 ? WAIT_LOG : WAIT_BACKPRESSURE;
 }
 

@@ -104,6 +104,23 @@ struct persist_replaced_sh {
     _Atomic uint64_t wants_room;   /* C: 1: a full sync has found the disk full */
 };
 
+/* The log of `appendonly auto` (default_log.h). The master fills this in at each start. */
+struct persist_default_log_sh {
+    _Atomic uint32_t pause;      /* C: enum default_log_pause; the persister clears it when a new base stands */
+    _Atomic uint32_t hurry;      /* C: 1: long records wait in the rings; the persister clears it */
+    _Atomic uint32_t is_on_disk; /* S: 1: the directory's log was written with `auto`, so the server may delete it */
+    _Atomic uint32_t takes_room; /* S: 1: a save has found the disk full, and waits until that log is deleted */
+    _Atomic uint64_t pauses;     /* S: pauses that were reported */
+    _Atomic uint64_t stops;      /* S: times that the log has given up its records and its base, for whatever reason */
+};
+
+/* Values of persist_sh.rewrite_runs. */
+enum persist_rewrite {
+    PERSIST_REWRITE_NONE,
+    PERSIST_REWRITE_RUNS,
+    PERSIST_REWRITE_YIELDS, /* the default log has begun it unasked, so no command is refused for it */
+};
+
 #define PERSIST_TROUBLE_MAX 512u
 
 struct persist_sh {
@@ -135,7 +152,7 @@ struct persist_sh {
     _Atomic uint64_t aof_delayed_fsync;    /* S: how often writers were parked because the disk was late */
     _Atomic uint64_t aof_records;          /* S: written since the region exists */
     /* ---- rewritings ---- */
-    _Atomic uint32_t rewrite_runs;         /* S: one is under way */
+    _Atomic uint32_t rewrite_runs;         /* S: enum persist_rewrite */
     _Atomic uint32_t rewrite_failed;       /* S: the last one failed */
     _Atomic uint64_t rewrites, rewrite_failures; /* S: done; failed in a row */
     _Atomic int64_t rewrite_begun_s, rewrite_took_s; /* S: wall clock of the one that runs; of the last one, -1: none */
@@ -149,6 +166,7 @@ struct persist_sh {
     _Atomic uint32_t sync_is_open;         /* S: 1: a sync for a rewrite, a takeover or the end has begun, and has not succeeded yet */
     struct persist_received_sh received;
     struct persist_replaced_sh replaced;
+    struct persist_default_log_sh default_log;
 };
 
 /* The place that is whole. Exact for the persister; others may read one that is being overwritten, which is good enough to show. */
@@ -159,15 +177,18 @@ persist_place(const struct persist_sh *p)
 }
 
 struct cmd;
+struct config_sh;
 struct engine;
 struct shm_error;
 struct shm_region;
 
 /* The log on for so many slots, and how the append-only file begins; by who made or filled the region, before anybody else is
- * there. */
-bool persist_start_log(struct shm_region *r, unsigned slots, enum persist_start kind, struct shm_error *e);
+ * there. False: there is no memory for a log that `appendonly yes` requires. */
+bool persist_start_log(struct shm_region *r, const struct config_sh *settings, unsigned slots, enum persist_start kind, struct shm_error *e);
 /* So many servers must have a write before anybody may see the reply: write-quorum, or the majority of a group that votes. */
 unsigned persist_quorum(const struct engine *e);
+/* persist_sh.synced; 0 as soon as the file lacks a change that it will never get. */
+uint64_t persist_synced(const struct engine *e);
 /* Does repl-backpressure hold writes back now? */
 bool persist_is_throttled(const struct engine *e);
 /* What commands have to mind, looked up once a batch: e->exec.log_always, writes_wait, log_errno, gated, saves_fail. Who comes to

@@ -15,8 +15,7 @@
 static inline bool
 received_has_files(const struct control_sh *c)
 {
-    return config_value(&c->config.live, PARAM_SAVE) > 0 ||
-        config_value(&c->config.live, PARAM_APPENDONLY) != 0;
+    return config_value(&c->config.live, PARAM_SAVE) > 0 || config_requires_log(&c->config.live);
 }
 
 /* Asks for a save of all that is in the region now. Returns the request's number. */
@@ -26,7 +25,7 @@ received_ask_save(struct control_sh *c)
     return atomic_fetch_add(&c->persist.received.asked, 1) + 1;
 }
 
-/* The master has loaded a backup with so many keys. They count as unsaved changes, in the slot of
+/* The master has loaded so many keys that no snapshot has. They count as unsaved changes, in the slot of
  * the persister, which counts none at that time. */
 static inline void
 received_note_load(struct control_sh *c, uint64_t keys)

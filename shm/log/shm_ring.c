@@ -47,17 +47,31 @@ shm_ring_switch_alone(struct shm_region *r, unsigned slots, enum shm_ring_use us
     return true;
 }
 
+void
+shm_ring_stop(struct shm_region *r, enum shm_ring_use use)
+{
+    atomic_fetch_and(&r->header->mode, ~((uint64_t)use << SHM_MODE_LOG_SHIFT));
+}
+
+bool
+shm_ring_has_records(const struct shm_region *r)
+{
+    for (unsigned i = 0; i < atomic_load(&r->header->ring_slots); i++)
+        if (shm_ring_filled(&r->rings[i]) > 0)
+            return true;
+    return false;
+}
+
 bool
 shm_ring_switch(struct shm_region *r, unsigned slot, enum shm_ring_use use, bool on, struct shm_error *e)
 {
     unsigned have = atomic_load(&r->header->ring_slots);
-    uint64_t bit = (uint64_t)use << SHM_MODE_LOG_SHIFT;
     if (on && !shm_ring_commit(r, have ? have : r->nslots, e))
         return false;
     if (on)
-        atomic_fetch_or(&r->header->mode, bit);
+        atomic_fetch_or(&r->header->mode, (uint64_t)use << SHM_MODE_LOG_SHIFT);
     else
-        atomic_fetch_and(&r->header->mode, ~bit);
+        shm_ring_stop(r, use);
     SHM_POINT();
     for (unsigned id = 0; id < r->nshards; id++) { /* whoever was inside has left, whoever comes sees the mode */
         shm_lock_take(r, slot, id);

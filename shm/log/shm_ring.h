@@ -65,6 +65,11 @@ bool shm_ring_commit(struct shm_region *r, unsigned slots, struct shm_error *e);
  * drops every shard lock once: who was inside has left, whoever comes sees the mode. `slot` is the caller's. False: no memory for the
  * rings. */
 bool shm_ring_switch(struct shm_region *r, unsigned slot, enum shm_ring_use use, bool on, struct shm_error *e);
+/* Switches a use off without a lock. Transactions that are under way may still publish records, and these may depend on changes that have
+ * none: so its reader must use no record that it reads afterwards. */
+void shm_ring_stop(struct shm_region *r, enum shm_ring_use use);
+/* Has any ring records that the reader has not released? */
+bool shm_ring_has_records(const struct shm_region *r);
 /* The log on for a use, for so many slots, by who knows that nobody else is there. */
 bool shm_ring_switch_alone(struct shm_region *r, unsigned slots, enum shm_ring_use use, struct shm_error *e);
 

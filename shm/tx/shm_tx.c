@@ -150,7 +150,7 @@ shm_tx_begin(struct shm_tx *tx)
     }
     tx->mode = atomic_load_explicit(&tx->region->header->mode, memory_order_acquire);
     /* the rings have memory only once the log was switched on */
-    if ((tx->mode & SHM_MODE_LOG_MASK) != 0 && !ring_has_room(tx)) {
+    if ((tx->mode & SHM_MODE_LOG_MASK) != 0 && !ring_has_room(tx) && shm_tx_record_is_needed(tx, 0)) {
         tx->want = SHM_WANT_RING;
         return false;
     }
@@ -642,7 +642,7 @@ commit_all(struct shm_tx *tx)
 {
     if (tx->bare)
         return commit_bare(tx);
-    bool log = tx->record_effects > 0;
+    bool log = tx->record_effects > 0 && tx->logging && (tx->record_len <= SHM_RECORD_INLINE || shm_tx_record_is_needed(tx, tx->record_len));
     if (!prepare(tx, log)) {
         shm_tx_abort(tx);
         return false;

@@ -121,6 +121,9 @@ struct shm_tx {
     size_t deferred_len;   /* bytes of its owner's private list of work for the commit: 0 at the begin, restored by a savepoint */
     uint32_t record_effects;
     uint16_t record_database, record_flags;
+    /* Its owner's to set; may be NULL. Called if the ring is full (record_bytes is 0), and before a long record takes memory. It may
+     * switch a use of the log off (shm_ring_stop), or set `want` for a long record. Without any use the transaction goes on unlogged. */
+    void (*log_hinders)(struct shm_tx *tx, uint64_t record_bytes);
     bool log_failed;       /* no private memory for the record: the commit refuses */
     uint64_t spilled;      /* the chain that holds a record too long for the ring; 0: it goes into the ring */
     struct shm_outbox *outbox; /* messages that the commit sends (shm_mail.h); NULL: never sent any */

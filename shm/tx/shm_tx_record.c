@@ -31,10 +31,23 @@ shm_tx_logging(const struct shm_tx *tx)
     return tx->logging;
 }
 
+bool
+shm_tx_record_is_needed(struct shm_tx *tx, uint64_t record_bytes)
+{
+    if (tx->log_hinders)
+        tx->log_hinders(tx, record_bytes);
+    if (shm_ring_logging(tx->region))
+        return true;
+    tx->logging = false;
+    return false;
+}
+
 static char *
 record_reserve(struct shm_tx *tx, size_t n)
 {
     if (tx->record_len + n > tx->record_cap) {
+        if (tx->record_len + n > KEPT_BYTES && !shm_tx_record_is_needed(tx, tx->record_len + n))
+            return NULL;
         size_t cap = tx->record_cap ? tx->record_cap * 2 : 512;
         while (cap < tx->record_len + n)
             cap *= 2;

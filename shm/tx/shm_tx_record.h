@@ -4,6 +4,8 @@
 
 #include "shm/tx/shm_tx.h"
 
+/* Calls tx->log_hinders. False: nobody reads the log any more, so the transaction has no record from now on. */
+bool shm_tx_record_is_needed(struct shm_tx *tx, uint64_t record_bytes);
 /* Puts a long record into a chain of spans, before the commit point. False: tx->want. */
 bool shm_tx_record_spill(struct shm_tx *tx);
 /* Writes the record at a position of the ring that nobody reads yet; tx->spilled names the chain that holds one longer than

@@ -11,6 +11,7 @@
 #include "runtime/server/data_loss.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
+#include "runtime/server/default_log.h"
 #include "shm/alloc/shm_hollow.h"
 
 #define NEARLY 0.9 /* of a limit */
@@ -160,6 +161,12 @@ alarms_tell(struct engine *e, bool *refuses)
         if (!(alarms[i].warns_of & refused) && rings(&r, &alarms[i], &number))
             json_array_append_new(all, json_sprintf(alarms[i].text, number));
     }
+    const enum default_log_pause pause = default_log_paused(e->control);
+    if (pause != DEFAULT_LOG_NOT_PAUSED)
+        json_array_append_new(all,
+            json_sprintf("the append-only file is paused, because %s: a crash of the machine or "
+                         "container would lose the writes since the last snapshot",
+                default_log_pause_text(pause)));
     char quorum[WRITE_STATUS_TEXT];
     if (write_status_alarm(e, quorum))
         json_array_append_new(all, json_string(quorum));

@@ -172,6 +172,7 @@ tell_disk(struct engine *e)
         {"save_runs", "redis_rdb_bgsave_in_progress"},
         {"changes", "redis_rdb_changes_since_last_save"},
         {"log", "redis_aof_enabled"},
+        {"log_paused", "kvstash_aof_paused"},
         {"log_well", "redis_aof_last_write_status"},
         {"log_waiting", "kvstash_log_waiting_records"},
         {"log_late_s", "kvstash_log_unsynced_seconds"},

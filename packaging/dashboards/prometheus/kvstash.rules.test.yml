@@ -88,6 +88,15 @@ tests:
       - expr: count(ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 4}]
+  - name: a log that pauses for a moment, and one that keeps pausing
+    interval: 1m
+    input_series:
+      - {series: 'kvstash_aof_paused{instance="a"}', values: 0x10 1x1 0x20}
+      - {series: 'kvstash_aof_paused{instance="b"}', values: 0x5 1x8 0 1x20}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="KvstashLogPaused", alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{labels: '{instance="b"}', value: 1}]
   - name: new indexing failures count for a while; old ones, and those of a dropped index, do not
     interval: 1m
     input_series:

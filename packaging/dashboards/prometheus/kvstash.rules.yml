@@ -23,6 +23,15 @@ groups:
         annotations:
           summary: "the append-only file of {{ $labels.instance }} cannot be written"
           description: Write commands are refused until this is fixed. See the server log; usually the disk is full.
+      - alert: KvstashLogPaused
+        expr: avg_over_time(kvstash_aof_paused[10m]) > 0.5
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the append-only file of {{ $labels.instance }} is paused most of the time"
+          description: >-
+            A crash of the machine would lose the writes since the last snapshot. kvstash_aof_paused in INFO and the
+            server log name the cause. See docs/persistence.md.
       - alert: KvstashDiskLate
         expr: kvstash_log_unsynced_seconds > 5
         for: 1m

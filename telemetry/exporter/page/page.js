@@ -183,7 +183,8 @@ function diskRows(disk) {
     const snapshot = (disk.save_runs ? 'being written; ' : '') +
         (disk.save_well ? saved : 'the last one failed') + changes;
     const waiting = disk.log_waiting ? count(disk.log_waiting) + ' changes to write, ' : '';
-    const log = !disk.log ? 'off' : !disk.log_well ? 'cannot be written'
+    const off = disk.log_paused ? 'paused' : 'off';
+    const log = !disk.log ? off : !disk.log_well ? 'cannot be written'
         : waiting + (disk.log_late_s ? disk.log_late_s.toFixed(1) + ' s behind' : 'up to date');
     return [[{word: 'snapshot'}, {note: snapshot}], [{word: 'append-only file'}, {note: log}]];
 }

@@ -389,12 +389,13 @@ Test(boot, snapshot_is_kept)
         {"the server saved it", BOOT_OWN, ABSENT, OWN, false, false, false},
         {"the server saved it beside the log", BOOT_OTHERS, OWN, OWN, true, false, false},
         {"a backup beside the log", BOOT_OTHERS, OWN, OLDER, true, false, true},
-        {"it begins empty", BOOT_OTHERS, ABSENT, OWN, true, false, true},
+        {"a member begins empty", BOOT_OTHERS, ABSENT, OWN, true, false, true},
         {"it was put there while the server ran", BOOT_OWN, ABSENT, OLDER, false, true, true},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct boot_facts f = region_facts(
             cases[i].whose, false, cases[i].log, cases[i].rdb, cases[i].appendonly);
+        f.needs_own_log = true;
         if (cases[i].put_before)
             f.region.seen.outdated = survey.rdb.fingerprint;
         boot_decide(&choice, &f);
@@ -447,6 +448,7 @@ Test(boot, log_without_manifest)
 Test(boot, tickets_go_on)
 {
     struct boot_facts f = region_facts(BOOT_OTHERS, true, ABSENT, NEWER, true);
+    f.needs_own_log = true;
     boot_decide(&choice, &f);
     cr_assert_eq(choice.what, BOOT_EMPTY);
     cr_assert_eq(choice.ticket, 110);
@@ -462,13 +464,94 @@ Test(boot, load_that_was_cut_off)
     cr_assert(choice.keep_log);
 }
 
-/* Redis 7.0 starts empty with appendonly yes and a snapshot alone; so does kv-stash, and says so. */
-Test(boot, snapshot_is_left_alone_with_appendonly)
+/* A member of a group that has lost its log must not vote with an older snapshot. */
+Test(boot, lone_snapshot_with_appendonly)
 {
-    struct boot_facts f = region_facts(BOOT_OTHERS, true, ABSENT, OLDER, true);
+    for (int i = 0; i < 4 * (FILES - 1); i++) {
+        struct boot_facts f = region_facts(BOOT_OTHERS, false, ABSENT, OWN + i / 4, true);
+        f.needs_own_log = i & 1;
+        survey.log_loose = i & 2;
+        boot_decide(&choice, &f);
+        cr_assert_str_eq(shown(), f.needs_own_log ? "E" : "F", "case %d: %s", i, choice.text);
+        cr_assert_eq(choice.keep_snapshot, f.needs_own_log, "case %d", i);
+        cr_assert_eq(choice.keep_log, survey.log_loose, "case %d", i);
+        cr_assert_neq(choice.warning[0], 0, "case %d", i);
+    }
+}
+
+/* ---- appendonly auto --------------------------------------------------------------------------- */
+
+static struct boot_facts
+default_facts(enum boot_whose whose, enum file log, enum file rdb, enum last_save_log kind)
+{
+    struct boot_facts f = region_facts(whose, false, log, rdb, false);
+    f.allows_log = f.default_log = f.region.log_begun = true;
+    survey.log_kind = kind;
+    survey.log_fits_snapshot = kind != LAST_SAVE_NO_LOG;
+    return f;
+}
+
+/* Compares each combination with a start that has `appendonly no`. */
+Test(boot, default_log_is_loaded_only_if_it_continues_the_snapshot)
+{
+    unsigned loads = 0;
+    for (unsigned i = 0; i < FILES * FILES * 3 * 4; i++) {
+        const enum file log = i % FILES, rdb = i / FILES % FILES;
+        const enum last_save_log kind = i / (FILES * FILES) % 3;
+        const bool is_replaced = i / (FILES * FILES * 3) & 1, is_unfit = i / (FILES * FILES * 6);
+        struct boot_facts f = default_facts(BOOT_OTHERS, log, rdb, kind);
+        survey.log_fits_snapshot &= !is_replaced || rdb == ABSENT;
+        f.log_is_unfit = is_unfit;
+        boot_decide(&choice, &f);
+        const bool is_kin = survey.rdb.ours && survey.rdb.lineage[0] == survey.log.lineage[0];
+        const bool is_ahead = survey.log.ours && !(is_kin && survey.rdb.ticket >= survey.log.ticket);
+        const bool fits = kind == LAST_SAVE_NO_LOG ? rdb == OWN && is_kin : !is_replaced;
+        const bool counts = !is_unfit && (rdb == ABSENT ? log != ABSENT : is_ahead && fits);
+        cr_assert_str_eq(shown(), counts ? "L" : rdb == ABSENT ? "E" : "F", "case %u", i);
+        /* The server may delete only a default log that it has loaded, or whose data it has. */
+        const bool may_go = kind == LAST_SAVE_DEFAULT_LOG && survey.log_fits_snapshot &&
+            survey.log.ours && (counts || !is_ahead);
+        cr_assert_eq(choice.keep_log, log != ABSENT && !may_go, "case %u", i);
+        cr_assert_not(choice.keep_snapshot, "case %u", i);
+        loads += counts;
+    }
+    cr_assert_gt(loads, 0);
+}
+
+Test(boot, default_log_beside_a_region)
+{
+    static const struct {
+        enum boot_whose whose;
+        enum file log, rdb;
+        bool fits;
+        const char *wanted;
+        bool keep_log;
+    } cases[] = {
+        {BOOT_OWN, OWN, OWN, true, "R", false},
+        {BOOT_OWN, OLDER, OWN, true, "R", true},
+        {BOOT_OWN, OWN, FOREIGN, false, "F+", true},
+        {BOOT_OWN, OWN, OLDER, true, "L+", false}, /* the whole directory was put back */
+        {BOOT_OLDER, NEWER, OWN, true, "L+", false},
+        {BOOT_OLDER, OWN, OWN, true, "R", false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct boot_facts f = default_facts(
+            cases[i].whose, cases[i].log, cases[i].rdb, LAST_SAVE_DEFAULT_LOG);
+        survey.log_fits_snapshot = cases[i].fits;
+        boot_decide(&choice, &f);
+        cr_assert_str_eq(shown(), cases[i].wanted, "case %zu: %s", i, choice.text);
+        cr_assert_eq(choice.keep_log, cases[i].keep_log, "case %zu", i);
+    }
+}
+
+Test(boot, appendonly_yes_does_not_load_a_default_log_that_is_behind)
+{
+    struct boot_facts f = region_facts(BOOT_OTHERS, false, OLDER, OWN, true);
+    survey.log_kind = LAST_SAVE_DEFAULT_LOG;
+    survey.log_fits_snapshot = true;
     boot_decide(&choice, &f);
-    cr_assert_eq(choice.what, BOOT_EMPTY);
-    cr_assert(strstr(choice.warning, "/d/dump.rdb"));
+    cr_assert_str_eq(shown(), "F", "%s", choice.text);
+    cr_assert_not(choice.keep_log);
 }
 
 /* ---- refusals ---------------------------------------------------------------------------------- */

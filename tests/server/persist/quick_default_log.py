@@ -1,0 +1,177 @@
+#!/usr/bin/python3
+"""With default settings a server survives the loss of its region, and the habits around dump.rdb
+work as they do without a log."""
+import glob
+import os
+import shutil
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from default_log import await_log, logs_in, lose_region  # noqa: E402
+
+
+def default_server(*options):
+    return harness.Kvstash(*options, workers=1, region_size=64 << 20, saves=True)
+
+
+def put(server, state):
+    assert server.command("SET", "state", state) == "OK"
+
+
+def restarted(server):
+    server.start()
+    state = server.command("GET", "state")
+    return state and state.decode()
+
+
+def crash_keeps_all_writes():
+    with default_server() as server:
+        assert server.command("CONFIG", "GET", "appendonly") == [b"appendonly", b"yes"]
+        for turn, saves in enumerate([False, False, True, False]):
+            put(server, "saved")
+            assert not saves or server.command("SAVE") == "OK"
+            put(server, turn)
+            await_log(server)
+            lose_region(server)
+            assert restarted(server) == str(turn)
+        assert not glob.glob(server.dir + "/*.kept-*")
+        server.stop()
+        assert logs_in(server) == []
+        assert restarted(server) == "3"
+        put(server, "after a stop")
+        await_log(server)
+        lose_region(server)
+        assert restarted(server) == "after a stop"
+
+
+def snapshot_that_is_put_back_wins():
+    for end in harness.Kvstash.stop, lose_region, harness.Kvstash.kill_everything:
+        with default_server() as server:
+            dump = server.dir + "/dump.rdb"
+            put(server, "monday")
+            server.command("SAVE")
+            shutil.copy(dump, server.dir + "/monday")
+            put(server, "tuesday")
+            server.command("SAVE")
+            put(server, "mistake")
+            await_log(server)
+            end(server)
+            shutil.copy(server.dir + "/monday", dump)
+            assert restarted(server) == "monday"
+            await_log(server)
+            assert len(logs_in(server)) == (1 if end is harness.Kvstash.stop else 2)
+            lose_region(server)
+            assert restarted(server) == "monday"
+            server.stop()
+            os.unlink(dump)
+            assert restarted(server) is None
+
+
+def nosave_goes_back():
+    with default_server() as server:
+        put(server, "saved")
+        server.command("SAVE")
+        put(server, "mistake")
+        await_log(server)
+        with server.connect() as c:
+            c.send("SHUTDOWN", "NOSAVE")
+            assert server.wait_end() == 0
+        assert logs_in(server) == [] and restarted(server) == "saved"
+
+
+def backup_under_another_name_changes_nothing():
+    with default_server("--enable-protected-configs", "yes") as server:
+        put(server, "old")
+        for name in "dump.rdb", "backup.rdb", "other.rdb":
+            assert server.command("CONFIG", "SET", "dbfilename", name) == "OK"
+            assert server.command("SAVE") == "OK"
+        put(server, "new")
+        await_log(server)
+        lose_region(server)
+        assert restarted(server) == "new"
+
+
+def reload_begins_a_new_log():
+    with default_server() as server:
+        put(server, "saved")
+        server.command("SAVE")
+        server.command("SET", "given up", 1)
+        assert server.command("DEBUG", "RELOAD", "NOSAVE") == "OK"
+        put(server, "new")
+        await_log(server)
+        lose_region(server)
+        assert restarted(server) == "new" and server.command("DBSIZE") == 1
+
+
+def settings_that_give_data_up_delete_the_log():
+    for setting in ("save", ""), ("maxmemory-policy", "allkeys-lru"), ("appendonly", "no"):
+        with default_server() as server:
+            put(server, "stale")
+            await_log(server)
+            assert server.command("CONFIG", "SET", *setting) == "OK"
+            assert server.command("CONFIG", "GET", "appendonly") == [b"appendonly", b"no"]
+            harness.wait_for("the log is gone", lambda: not logs_in(server))
+            lose_region(server)
+            assert restarted(server) is None
+
+
+def log_of_a_forgotten_option_is_loaded_and_stays():
+    for end in harness.Kvstash.stop, lose_region:
+        for later in [], ["--save", ""]:
+            with default_server() as server:
+                assert server.command("CONFIG", "SET", "appendonly", "yes", "save", "") == "OK"
+                put(server, "logged")
+                await_log(server)
+                end(server)
+                server.options = later
+                assert restarted(server) == "logged"
+                with server.connect() as c:
+                    c.send("SHUTDOWN", "NOSAVE")
+                    assert server.wait_end() == 0
+                assert glob.glob(server.dir + "/appendonlydir*/*.manifest")
+
+
+def appendonly_no_loads_no_log():
+    with default_server() as server:
+        put(server, "logged")
+        await_log(server)
+        lose_region(server)
+        server.options = ["--appendonly", "no"]
+        assert restarted(server) is None
+        server.stop()
+        assert glob.glob(server.dir + "/appendonlydir/*.manifest")
+
+
+def spoiled_log_does_not_beat_the_snapshot():
+    """A flipped byte, and an end that is torn behind the line of its last group."""
+    for is_torn in False, True:
+        with default_server() as server:
+            put(server, "first")
+            await_log(server)
+            with server.connect() as c:
+                c.pipeline([("SET", "state", "saved"), ("SAVE",)])
+            await_log(server)
+            put(server, "last")
+            await_log(server)
+            lose_region(server)
+            with open(glob.glob(server.dir + "/appendonlydir/*.incr.aof")[0], "r+b") as log:
+                text = log.read()
+                log.seek(text.index(b"saved") if is_torn else text.index(b"first"))
+                log.write(b"?")
+                if is_torn:  # the disk has the last group's line, and has lost bytes before it
+                    line = text.rindex(b"#KVG", 0, text.index(b"last"))
+                    log.truncate(line + 100)
+            assert restarted(server) == "saved"
+
+
+def main():
+    for case in (crash_keeps_all_writes, snapshot_that_is_put_back_wins, nosave_goes_back,
+                 backup_under_another_name_changes_nothing, reload_begins_a_new_log,
+                 settings_that_give_data_up_delete_the_log,
+                 log_of_a_forgotten_option_is_loaded_and_stays, appendonly_no_loads_no_log,
+                 spoiled_log_does_not_beat_the_snapshot):
+        harness.case(case)
+
+
+harness.run(main)

@@ -1,0 +1,208 @@
+#!/usr/bin/python3
+"""The log of `appendonly auto` refuses no write and holds none up for long. It pauses instead, says
+so, and begins again. A start after a crash has a state that the server had, and none that is older
+than the last snapshot."""
+import errno
+import os
+import signal
+import sys
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import aof_server  # noqa: E402
+import contained  # noqa: E402
+import exporting  # noqa: E402
+import harness  # noqa: E402
+import tap  # noqa: E402
+from default_log import await_log, logs_in, lose_region, pause_of, runs  # noqa: E402
+
+MB = 1 << 20
+LOG = "appendonlydir*"
+
+
+def tapped_server(*options, region_size=128 * MB):
+    return aof_server.Tapped(*options, region_size=region_size, saves=True)
+
+
+def write(server, megabytes, value_bytes):
+    """Each batch ends with an increment. Returns its result."""
+    value, count = os.urandom(value_bytes), max(1, 100000 // value_bytes)
+    with server.connect() as c:
+        for _ in range(megabytes * MB // (count * value_bytes)):
+            replies = c.pipeline([("SET", i, value) for i in range(count)] + [("INCR", "n")])
+            assert set(replies[:-1]) == {"OK"}, replies
+    return replies[-1]
+
+
+def count_after_crash(server):
+    lose_region(server)
+    server.start()
+    return int(server.command("GET", "n"))
+
+
+def failing_disk():
+    for ops, error, pause in ((["write"], errno.EIO, "error"), (["sync"], errno.EIO, "error"),
+                              (["write"], errno.ENOSPC, "space")):
+        with tapped_server() as server:
+            write(server, 1, 100)
+            await_log(server)
+            server.tap.arm(ops, error=error, match=LOG)
+            write(server, 1, 100)
+            harness.wait_for("the pause", lambda: pause_of(server) == pause)
+            info = server.info("persistence")
+            assert (info["aof_enabled"], info["aof_last_write_status"]) == ("0", "ok"), info
+            write(server, 10, 100)
+            assert server.command("WAITAOF", 1, 0, 100)[0] == 0
+            server.tap.disarm()
+            await_log(server)
+            assert pause_of(server) == "no"
+            last = write(server, 1, 100)
+            await_log(server)
+            assert count_after_crash(server) == last
+
+
+def paused_log_is_no_newer_than_it_is():
+    for saves in False, True:
+        with tapped_server() as server:
+            logged = write(server, 1, 100)
+            await_log(server)
+            server.tap.arm(["write"], error=errno.EIO, match=LOG)
+            last = write(server, 1, 100)
+            harness.wait_for("the pause", lambda: pause_of(server) == "error")
+            assert not saves or server.command("SAVE") == "OK"
+            write(server, 1, 100)
+            assert count_after_crash(server) == (last if saves else logged)
+            assert len(logs_in(server)) <= 1
+
+
+def hanging_disk():
+    with tapped_server() as server:
+        write(server, 1, 100)
+        await_log(server)
+        server.tap.arm(["sync"], times=1, error=errno.EIO, match="*.incr.aof", hangs=True)
+        while pause_of(server) == "no":
+            write(server, 1, 1000)
+        assert pause_of(server) == "slow", server.read_log()
+        last = write(server, 20, 1000)
+        assert server.command("SAVE") == "OK"
+        assert count_after_crash(server) == last
+
+
+def stopped_persister():
+    """Nobody reads the rings. Short records fill a ring, and long ones the region."""
+    for value_bytes, megabytes, pause in (100, 10, "slow"), (100000, 200, "memory"):
+        with tapped_server("--worker-timeout", 600000) as server:
+            write(server, 1, value_bytes)
+            await_log(server)
+            persister = aof_server.persister_pid(server)
+            harness.stop_at_rest(persister)
+            last = write(server, megabytes, value_bytes)
+            assert pause_of(server) == pause
+            assert server.command("WAITAOF", 1, 0, 100)[0] == 0
+            os.kill(persister, signal.SIGCONT)
+            await_log(server)
+            assert count_after_crash(server) == last
+
+
+def saves_go_before_a_base():
+    with tapped_server() as server:
+        server.command("DEBUG", "POPULATE", 20000)
+        server.stop()
+        server.options = ["--rdb-key-save-delay", "1000"]
+        for words, reply in (["SAVE"], "OK"), (["BGSAVE"], "Background saving started"), \
+                            (["SHUTDOWN", "NOSAVE"], None):
+            server.start()
+            harness.wait_for("the first base", lambda: server.info(
+                "persistence")["aof_rewrite_in_progress"] == "1")
+            since = len(server.read_log())
+            with server.connect() as c:
+                c.send(*words)
+                if reply:
+                    server.expect_logged("cancelled", since)
+                    server.command("CONFIG", "SET", "rdb-key-save-delay", 0)
+                    assert c.read() == reply
+                    await_log(server)
+                    assert server.info("persistence")["aof_last_bgrewrite_status"] == "ok"
+                    assert "file is paused" not in server.read_log()
+                    server.stop()
+                assert server.wait_end() == 0 and logs_in(server) == []
+
+
+def crash_in_the_first_base():
+    with tapped_server() as server:
+        last = write(server, 1, 100)
+        server.stop()
+        for _ in range(3):
+            server.tap.set_write_rate(tap.HANGS)
+            server.start()
+            harness.wait_for("an increment", lambda: logs_in(server) and any(
+                ".incr." in name for name in os.listdir(server.dir + "/appendonlydir")))
+            assert not runs(server)
+            lose_region(server)
+        server.tap.set_write_rate(0)
+        server.start()
+        await_log(server)
+        assert int(server.command("GET", "n")) == last and logs_in(server) == ["appendonlydir"]
+
+
+def page_and_metrics_tell():
+    port = harness.free_port()
+    with tapped_server("--prometheus-listen", "127.0.0.1:%d" % port) as server:
+        def is_shown():
+            metric = "\nkvstash_aof_paused 1" in exporting.ask(port, "/metrics")[2]
+            alarm = "is paused" in exporting.ask(port, "/status")[2]
+            return metric, alarm
+
+        await_log(server)
+        assert is_shown() == (False, False)
+        server.tap.arm(["write"], error=errno.EIO, match=LOG)
+        write(server, 1, 100)
+        harness.wait_for("the alarm", lambda: is_shown() == (True, True))
+        server.tap.disarm()
+        harness.wait_for("its end", lambda: is_shown() == (False, False))
+
+
+def large_values_in_a_small_container():
+    with contained.Contained(256 * MB, saves=True) as server, server.connect() as c:
+        assert c.command("SET", "large", os.urandom(60 * MB)) == "OK"
+        assert c.command("DEL", "large") == 1
+        while int(server.info("memory")["used_memory"]) < 100 * MB:
+            c.pipeline([("RPUSH", "a", os.urandom(2000)) for _ in range(1000)])
+        await_log(server)
+        assert c.pipeline([("RENAME", "a", "b"), ("RENAME", "b", "c")]) == ["OK", "OK"]
+        await_log(server)
+        assert c.pipeline([("MULTI",), ("RENAME", "c", "d"), ("EXEC",)])[-1] == ["OK"]
+        length = c.command("LLEN", "d")
+        await_log(server)
+        lose_region(server)
+        server.start()
+        assert server.command("LLEN", "d") == length
+
+
+def killed_under_writers():
+    """No write that was confirmed two seconds before the kill is lost."""
+    with harness.Kvstash(saves=True, region_size=128 * MB) as server:
+        for _ in range(3):
+            await_log(server)
+            confirmed, end = [], time.monotonic() + 3
+            with server.connect() as c:
+                while time.monotonic() < end:
+                    batch = [("SET", i, "v" * 100) for i in range(20)] + [("INCR", "n")]
+                    confirmed.append((c.pipeline(batch)[-1], time.monotonic()))
+                found = count_after_crash(server)
+            assert all(n <= found for n, when in confirmed if when < end - 2)
+            assert found <= confirmed[-1][0]
+
+
+def main():
+    for case in (failing_disk, paused_log_is_no_newer_than_it_is, hanging_disk, stopped_persister,
+                 saves_go_before_a_base, crash_in_the_first_base, page_and_metrics_tell,
+                 killed_under_writers):
+        harness.case(case)
+    try:
+        harness.case(large_values_in_a_small_container)
+    except harness.Skip as reason:
+        print("skipped: %s" % reason)
+
+
+harness.run(main)
