@@ -24,6 +24,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "lib/base/test_record.h"
+#include "lib/base/version.h"
 #include "lib/base/xassert.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/heritage.h"
@@ -129,7 +130,8 @@ static size_t
 write_text(char text[TEXT_MAX], int program, const struct handover_work *work)
 {
     size_t n = (size_t)snprintf(text, TEXT_MAX,
-        VARIABLE "=back=%d since=%ld save=%d rewrite=%d pause=%ld pause_all=%d places=%u "
+        VARIABLE "=version=" KVSTASH_VERSION
+                 " back=%d since=%ld save=%d rewrite=%d pause=%ld pause_all=%d places=%u "
                  "workers=%u settings=%d connections=%d map=%d save_failed=%d misconf=%d keep=",
         program, (long)here.since_ns, work->save, work->rewrite, (long)work->pause_until_ms,
         work->pause_all, work->places, work->workers, here.settings, here.connections, work->map,

@@ -80,14 +80,11 @@ struct server_state {
         struct in_sync_version version; /* of that list */
     } in_sync;
     /* ---- the membership that it stores (stored_group.h) ---- */
-    bool keeps;          /* its version stores it */
     int64_t silent_ms;   /* the time since a sentinel of its etcd contacted it */
     int64_t reminded_ms; /* the last KVSTASH GROUP */
     char members[STORED_GROUP_TEXT], etcd_at[STORED_GROUP_TEXT];
-    bool names; /* it also stores the next two, and the lease length */
     char known_as[IDENTITY_MAX + 1], sentinels[STORED_GROUP_TEXT];
     /* ---- checksums of --restore-from (receipts.h); 0: none ---- */
-    bool lists;            /* its version reports these */
     uint64_t argument;     /* with which it runs */
     uint64_t backup;       /* from which it is `restored`, if on a new disk */
     uint64_t backup_token; /* then: the `data` that it reported after loading */
@@ -145,7 +142,8 @@ struct member {
     uint64_t offset;      /* a replica's replication offset */
     bool lacks_pause;     /* this sentinel's user may not run CLIENT PAUSE there */
     bool is_kvstash;      /* it accepts the KVSTASH command */
-    bool refuses_kvstash; /* it is too old for that, or denies it */
+    bool refuses_kvstash; /* it denies that, or has renamed it */
+    bool is_too_old;      /* by its last INFO (lib/base/version.h) */
     bool stated;          /* it has reported its state */
     bool votes;           /* it is a voting member */
     int64_t leases_ms;    /* the maximum lease length that it last reported; 0: none */
@@ -216,7 +214,7 @@ struct record {
     bool is_foreign;           /* another group has the key; all other fields are empty */
 
     char receipts[RECEIPTS_TEXT]; /* those that the primary stores (receipts.h) */
-    struct in_sync_list in_sync;  /* an agent of 0.9.0 drops it when it writes the record */
+    struct in_sync_list in_sync;  /* empty: write-quorum in-sync is not in force */
 };
 
 /* The cause of a failover. */
@@ -308,13 +306,12 @@ struct group {
 
 /* The report in the last heartbeat of a cluster node's agent (node/health/report.h). */
 struct report {
-    int64_t time_ms;       /* by its own clock; 0: its version reports nothing */
+    int64_t time_ms;       /* by its own clock */
     int64_t read_ms;       /* when this sentinel read it, */
     int64_t written_ms;    /* and about when it was written */
     int64_t served_ms;     /* written_ms of the last one in which its server had a lease; 0: none */
     uint64_t data, offset; /* as in struct server_state; 0: its server cannot be promoted */
     json_t *missed;        /* owned; NULL: none */
-    bool knows_in_sync;    /* its version has write-quorum in-sync */
     char replaces[SENTINEL_ID + 1]; /* the node whose name it has got; "": none */
 };
 
@@ -325,16 +322,20 @@ struct other_sentinel {
     struct endpoint at;
     int64_t seen_ms; /* when its last heartbeat arrived */
     bool down;
-    bool relays;       /* its version has relays (etcd_transport.h), */
-    bool reaches;      /* and it has reached all etcd members through them */
-    bool is_unfit;     /* it cannot run an etcd member */
-    char machine[40];  /* its kernel's boot id; "": its version does not report it */
-    char domain[256];  /* its failure-domain; "": none */
-    bool moves_member; /* its version moves etcd members (node/membership/etcd_placement.h) */
-    unsigned merit;    /* its rating as a new etcd member (etcd_members_rate) */
-    char **watches;    /* names of groups, ended by NULL */
-    char **holds;      /* those whose primary it considers down */
+    bool reaches;     /* it has reached all etcd members through relays (etcd_transport.h) */
+    bool is_unfit;    /* it cannot run an etcd member */
+    char machine[40]; /* its kernel's boot id; "": not known */
+    char domain[256]; /* its failure-domain; "": none */
+    unsigned merit;   /* its rating as a new etcd member (etcd_members_rate) */
+    char **watches;   /* names of groups, ended by NULL */
+    char **holds;     /* those whose primary it considers down */
     struct report report;
+
+    /* ---- its version (other_versions.h) ---- */
+    char run_id[SENTINEL_ID + 1]; /* of the process that these fields describe */
+    bool has_version, is_too_old;
+    struct peer *asked; /* the connection that asks for it; NULL: none */
+    int64_t asked_ms;
 };
 
 /* SENTINEL DEBUG shows and sets them. */

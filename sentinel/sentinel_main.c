@@ -44,6 +44,7 @@
 #include "sentinel/need.h"
 #include "sentinel/node/node_process.h"
 #include "sentinel/groups/failover_check.h"
+#include "sentinel/groups/other_versions.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/forward/leader_port.h"
 #include "sentinel/front/pages.h"
@@ -203,6 +204,7 @@ sentinel_turn(struct sentinel *s)
     atomic_store(&log_level, s->settings.log_level);
     watch_turn(s);
     consensus_turn(s);
+    other_versions_turn(s);
     node_turn(s);
     stored_group_turn(s);
     owner_turn(s);

@@ -137,7 +137,6 @@ shm_upgrade_make_final(struct shm_region *r)
 void
 shm_upgrade_allow_cold(struct shm_region *r)
 {
-    xassert(shm_upgrade_is_final(r));
     raise_core_version(r, SHM_CORE_COLD);
 }
 

@@ -4,8 +4,8 @@
  *                   libraries; a control page of another size.
  *                   Keys, values, journals and log rings are as they were.
  *   core 10 -> 11  only the control page gets another place, which shm_page.h does.
- *   core 13 -> 14  nothing is converted. The number allows new layouts, so it rises only when no
- *                  older program can get the region back: mixed spans, tiny blocks, integers in
+ *   core 13 -> 14  nothing is converted, and the old layouts stay valid. The number allows new
+ *                  ones: mixed spans, tiny blocks, integers in
  *                  packed hashes, uniform or wide leaves of lists, leaves of sets, and packed
  *                  sorted sets of more than 4,000 bytes.
  *   core 14 -> 15  likewise: compressed strings and their dictionaries. Only a server with
@@ -35,15 +35,9 @@ typedef void shm_upgrade_fn(const void *old, void *new, uint32_t core_version);
 
 bool shm_upgrade(
     struct shm_region *r, uint64_t shared_bytes, shm_upgrade_fn *fill, struct shm_error *e);
-/* Allows the layouts of SHM_CORE_VERSION, by one store; the server may be running. */
+/* The last step of a start's conversion: allows the layouts of SHM_CORE_VERSION, by one store. */
 void shm_upgrade_make_final(struct shm_region *r);
-/* May the layouts of core 14 be written? Needs no lock; once true, it stays true. */
-static inline bool
-shm_upgrade_is_final(const struct shm_region *r)
-{
-    return __atomic_load_n(&r->header->core_version, __ATOMIC_SEQ_CST) >= SHM_CORE_MIXED;
-}
-/* Allows the layouts of SHM_CORE_COLD in a region that is final, by one store. */
+/* Allows the layouts of SHM_CORE_COLD, by one store; the server may be running. */
 void shm_upgrade_allow_cold(struct shm_region *r);
 /* May they be written? Needs no lock; once true, it stays true. */
 static inline bool

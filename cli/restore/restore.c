@@ -138,7 +138,7 @@ begin_on_all(struct restore *r, const struct tool_options *o)
     uint64_t random;
     if (getrandom(&random, sizeof random, 0) != sizeof random)
         return restore_servers_fail(s, "cannot get random bytes from the kernel");
-    /* An even number tells the server that this tool pings (runtime/server/restoring.c). */
+    /* 0.10.0 closes the connection of a silent tool only if this number is even. */
     snprintf(r->run, sizeof r->run, "%" PRIu64, (random >> 2 | 1) << 1);
     memcpy(r->join, RESTORE_WORDS("KVSTASH", "RESTORE", "JOIN", r->run), sizeof r->join);
     r->joined = restore_servers_options(o, s->all);

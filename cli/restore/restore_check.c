@@ -19,6 +19,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/keyslot.h"
+#include "lib/base/version.h"
 #include "lib/format/rdb_out.h"
 #include "lib/format/rdb_seen.h"
 #include "lib/format/restore_pieces.h"
@@ -231,10 +232,11 @@ read_file(struct restore_servers *s, struct contents *c, struct source *file, co
 
 /* ---- the servers ----------------------------------------------------------------------------- */
 
+/* False for Redis too, which has no such field. */
 static bool
 knows_restore(const struct resp_value *info)
 {
-    return restore_servers_field(info, "restoring")[0];
+    return !version_is_too_old(restore_servers_field(info, "kvstash_version"));
 }
 
 /* False: the replica would serve incomplete data. */
@@ -242,20 +244,20 @@ static bool
 check_replica(struct restore_servers *s, struct restore_replica *replica)
 {
     struct resp_value *info = replica->is_open
-        ? restore_servers_ask(s, &replica->server, RESTORE_WORDS("INFO", "persistence"))
+        ? restore_servers_ask(s, &replica->server, RESTORE_WORDS("INFO", "server"))
         : NULL;
     const bool answers = info && info->type == RESP_BULK, ok = !answers || knows_restore(info);
     replica->is_open = info != NULL;
     resp_value_destroy(info);
     if (!answers)
         plain_printf(stderr,
-            "kvstash-cli: cannot ask the replica %s for its version; if it is older than 0.8.0, "
+            "kvstash-cli: cannot ask the replica %s for its version; if it is not kv-stash, "
             "it serves incomplete data during the restore\n",
             replica->server.name);
     return ok ||
         restore_servers_fail(s,
-            "the replica %s would serve incomplete data during the restore: upgrade it to kv-stash "
-            "0.8.0 or later, or stop it meanwhile",
+            "the replica %s cannot take part in a restore: upgrade it to "
+            "kv-stash " KVSTASH_PREVIOUS_VERSION " or later, or stop it meanwhile",
             replica->server.name);
 }
 
@@ -391,7 +393,8 @@ check_server(struct restore_servers *s, const struct tool_options *o, unsigned p
     bool ok = info && info->type != RESP_ERROR;
     if (ok && !knows_restore(info))
         ok = restore_servers_fail(s,
-            "%s is not kv-stash 0.8.0 or later: upgrade it, or use kvstash-cli import",
+            "%s is not kv-stash " KVSTASH_PREVIOUS_VERSION
+            " or later: upgrade it, or use kvstash-cli import",
             server->name);
     if (ok && !o->members) /* a member has sent BEGIN already, whose reply tells it */
         server->marked = restore_servers_field(info, "restoring")[0] == '1';
@@ -454,7 +457,7 @@ restore_check_evicted(struct restore_servers *s, struct restore_server *server)
     return keys;
 }
 
-/* A server of 0.8.0 shows only used_memory, which may still include some of the former data. */
+/* A user without PRECHECK sees only used_memory, which may still include some of the former data. */
 void
 restore_check_limits(struct restore_servers *s, struct restore_server *server)
 {

@@ -24,14 +24,6 @@ lowest_limit(struct restore_servers *s, const char *name, uint64_t usual)
     return lowest;
 }
 
-/* Before 0.10.0, pieces need rights of their own, and the server lends no room for their layout. */
-static bool
-takes_pieces(const struct resp_value *info)
-{
-    return strverscmp(restore_servers_field(info, "kvstash_version"), "0.10") >= 0;
-}
-
-/* 0 if a primary takes no pieces. */
 static uint64_t
 large_bytes(struct restore_servers *s)
 {
@@ -40,7 +32,7 @@ large_bytes(struct restore_servers *s)
         struct resp_value *info = restore_servers_ask(s, &s->all[i], RESTORE_WORDS("INFO"));
         const uint64_t region = restore_servers_number(info, "region_limit_bytes");
         const uint64_t bytes = MAX(region / RESTORE_PIECES_PART, RESTORE_PIECES_FROM_BYTES);
-        least = takes_pieces(info) ? MIN(least, bytes) : 0;
+        least = MIN(least, bytes);
         resp_value_destroy(info);
     }
     return least;
@@ -73,33 +65,12 @@ missing_commands(struct restore_servers *s, struct restore_server *server)
     return missing;
 }
 
-/* An older one that the tool cannot reach drops its link at the first piece that it does not know. */
-static bool
-has_older_replica(struct restore_servers *s, struct restore_server *server)
-{
-    struct resp_value *info = restore_servers_ask(s, server, RESTORE_WORDS("INFO", "replication"));
-    struct restore_replica replica;
-    bool found = false;
-    for (unsigned i = 0; !found && restore_servers_open_replica(&replica, server, info, i); i++) {
-        struct resp_value *its = replica.is_open
-            ? restore_servers_ask(s, &replica.server, RESTORE_WORDS("INFO", "server"))
-            : NULL;
-        found = its && its->type == RESP_BULK && !takes_pieces(its);
-        resp_value_destroy(its);
-        link_close(&replica.server.link);
-    }
-    resp_value_destroy(info);
-    return found;
-}
-
 static void
 ask_for_commands(struct restore_requests *q, struct restore_servers *s)
 {
     q->knows_commands = s->pieces.appends = true;
-    for (unsigned i = 0; i < s->count; i++) {
+    for (unsigned i = 0; i < s->count; i++)
         s->pieces.missing |= missing_commands(s, &s->all[i]);
-        s->pieces.appends &= !has_older_replica(s, &s->all[i]);
-    }
 }
 
 static bool

@@ -37,8 +37,8 @@ static bool
 greet(struct restore_servers *s, struct restore_server *server)
 {
     if (!restore_servers_tell(s, server, RESTORE_WORDS("KVSTASH", "PRECHECK", "DISK"))) {
-        plain_printf(stderr, "kvstash-cli: types, memory and disk are not fully checked: %s\n",
-            strstr(s->error, "unknown sub") ? "the server is of version 0.8.0" : s->error);
+        plain_printf(
+            stderr, "kvstash-cli: types, memory and disk are not fully checked: %s\n", s->error);
         return false;
     }
     restore_servers_tell(s, server, RESTORE_WORDS("CLIENT", "NO-EVICT", "ON"));

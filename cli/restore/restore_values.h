@@ -5,7 +5,7 @@
  *
  * The primaries also build a sample of all values, and say how much memory each took. The sample
  * has the keys that lie at equal distances in the file, so a key's chance grows with its size, and
- * a small file is weighed whole. A server of 0.8.0 answers neither question.
+ * a small file is weighed whole.
  *
  * Process: kvstash-cli. Fails: false, with a sentence in s->error.
  */
@@ -25,7 +25,7 @@ struct restore_values {
 /* Call restore_values_end in either case. */
 bool restore_values_begin(struct restore_values *v, struct restore_servers *s,
     struct restore_plan *plan, uint64_t file_bytes, uint64_t payload_max);
-/* False: the primary is of 0.8.0, or this user may not ask it. */
+/* False: this user may not ask the primary. */
 bool restore_values_are_judged(const struct restore_values *v, unsigned primary);
 /* Is a value of so many bytes short enough for a primary to build it as a sample? */
 bool restore_values_can_weigh(const struct restore_values *v, uint64_t bytes);

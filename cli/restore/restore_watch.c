@@ -12,6 +12,7 @@
 
 #include "cli/plain.h"
 #include "lib/base/xassert.h"
+#include "lib/base/version.h"
 
 #define SILENCE_MS 3000
 #define QUICK_MS 20     /* clients wait from the first lease on */
@@ -19,7 +20,7 @@
 #define REFUSED_MS 5000 /* each refusal goes into the member's ACL LOG */
 #define REPLY_FIELDS 7
 
-/* The form for replicas comes first, because its failure on version 0.8.0 fills no ACL LOG. */
+/* The form for replicas comes first, because the user may have only their rights. */
 struct resp_value *
 restore_watch_ask(struct restore_servers *s, struct restore_server *member, bool announces)
 {
@@ -70,20 +71,6 @@ complain_once(const char *why)
     has_complained = true;
 }
 
-/* An earlier version tells only for how long it has run. Returns the next pause. */
-static int
-ask_earlier_version(
-    struct restore_servers *s, struct restore_server *member, struct restore_report *report)
-{
-    struct resp_value *info = restore_servers_ask(s, member, RESTORE_WORDS("INFO"));
-    const char *uptime = restore_servers_field(info, "uptime_in_seconds");
-    report->served_s = uptime[0] ? strtoll(uptime, NULL, 10) : -1;
-    if (restore_servers_field(info, "quorum_answers")[0] == '1')
-        complain_once("the primary runs a version before 0.8.0: upgrade all members");
-    resp_value_destroy(info);
-    return REFUSED_MS;
-}
-
 /* Returns the next pause; 0: the connection is lost. */
 static int
 ask_member(struct restore_server *member, bool announces, struct restore_report *report)
@@ -96,7 +83,8 @@ ask_member(struct restore_server *member, bool announces, struct restore_report 
     if (restore_watch_read(reply, report, &group) && report->served_s < 0) {
         pause_ms = QUICK_MS;
     } else if (strncmp(error, "ERR unknown", strlen("ERR unknown")) == 0) {
-        pause_ms = ask_earlier_version(&s, member, report);
+        complain_once("a member " VERSION_TOO_OLD);
+        pause_ms = REFUSED_MS;
     } else if (strncmp(error, "NO", strlen("NO")) == 0) { /* NOAUTH, NOPERM */
         complain_once(s.error);
         pause_ms = REFUSED_MS;

@@ -53,9 +53,8 @@ struct take {
     struct command_filter places;
     struct import_state state;
     struct import_pipe pipe;
-    const char *fill[4]; /* KVSTASH FILL, with NOWAIT if this node knows that */
-    int64_t flushes;     /* count_flushes, before the first key */
-    bool hands;          /* clients of the other node wait */
+    int64_t flushes; /* count_flushes, before the first key */
+    bool hands;      /* clients of the other node wait */
     char why[WHY_MAX];
 };
 
@@ -137,18 +136,6 @@ say(struct take *t, struct link *to, const char *word, const char *slots, const 
     return n;
 }
 
-/* A server of 0.7.0 refuses NOWAIT, and delays each reply until its replicas have the key. */
-static int64_t
-ask_to_fill(struct take *t)
-{
-    int64_t number = say(t, &t->here, "FILL", "NOWAIT", NULL);
-    t->fill[0] = "KVSTASH";
-    t->fill[1] = "FILL";
-    t->fill[2] = number >= 0 ? "NOWAIT" : NULL;
-    t->why[0] = '\0';
-    return number >= 0 ? number : say(t, &t->here, "FILL", NULL, NULL);
-}
-
 /* Deletes what this node has in the slots, though they are not its own. From now on nothing that is late
  * writes there, or deletes (cluster/handover.h). */
 static bool
@@ -156,7 +143,7 @@ clear(struct take *t)
 {
     int64_t left, least = INT64_MAX, since_ns = clock_ns(), fills;
     char number[24];
-    if ((fills = ask_to_fill(t)) < 0)
+    if ((fills = say(t, &t->here, "FILL", "NOWAIT", NULL)) < 0)
         return false;
     snprintf(number, sizeof number, "%" PRId64, fills);
     while ((left = say(t, &t->here, "CLEAR", t->ranges, number)) > 0) {
@@ -170,13 +157,11 @@ clear(struct take *t)
     return left == 0;
 }
 
-/* -1: the server does not tell, as up to 0.9.0. */
+/* -1: it has failed. */
 static int64_t
 count_flushes(struct take *t)
 {
-    const int64_t count = say(t, &t->here, "FILL", "FLUSHES", NULL);
-    t->why[0] = '\0';
-    return count;
+    return say(t, &t->here, "FILL", "FLUSHES", NULL);
 }
 
 static bool
@@ -330,7 +315,7 @@ catch_up(struct take *t)
 static bool
 needs_replicas(const struct take *t)
 {
-    return t->fill[2] && t->pipe.counts.keys + t->pipe.counts.commands > 0;
+    return t->pipe.counts.keys + t->pipe.counts.commands > 0;
 }
 
 /* The offset of this node's stream after all keys so far. A connection gets only one, and must not
@@ -461,7 +446,8 @@ open_all(struct take *t)
         return fail(t, "%s", error);
     if (!clear(t))
         return false;
-    t->o.at.first = t->fill;
+    static const char *const fill[] = {"KVSTASH", "FILL", "NOWAIT", NULL};
+    t->o.at.first = fill;
     t->flushes = count_flushes(t);
     return import_pipe_begin(&t->pipe, &t->o, &t->state, t->rejects.path) ||
         fail(t, "%s", t->pipe.error);

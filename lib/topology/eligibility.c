@@ -14,7 +14,7 @@
 
 /* ---- may a silent server have more? ---- */
 
-/* If an older version has renewed the lease, the server's own settings stand in. */
+/* If etcd's last renewal lacks the primary's settings, the server's own stand in. */
 static struct durability
 primary_durability(const struct eligibility_group *g, const struct eligibility_server *s)
 {

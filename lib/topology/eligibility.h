@@ -26,7 +26,7 @@ enum obstacle {
 
 /* A server's data files. KVSTASH STATE and etcd carry these numbers, so they never change. */
 enum persistence {
-    PERSISTENCE_UNKNOWN = 0, /* versions up to 0.9.0 do not report it */
+    PERSISTENCE_UNKNOWN = 0, /* not reported yet, or etcd has a renewal of 0.9.0 or older */
     PERSISTENCE_NONE = 1,
     PERSISTENCE_SNAPSHOTS = 2,
     PERSISTENCE_LOG = 3,

@@ -5,8 +5,8 @@
  * list of members. A primary creates one only when every member has reported that it has none, so a
  * group never gets two. A server drops its ID only when it leaves the group.
  *
- * A server without an ID is new, has lost its disk, or runs 0.5.0. Then the members' addresses
- * decide, as they are written.
+ * A server without an ID is new, has lost its disk, or has files of 0.5.0. Then the members'
+ * addresses decide, as they are written.
  *
  * Process: any. Locks, clocks, sockets and files: none.
  */

@@ -94,7 +94,7 @@ struct in_sync_list in_sync_next(const struct in_sync_list *now, const struct in
 
 /* ---- in the agent that finishes a failover ---- */
 
-/* The first list of a new primary. It is empty if `id` is none, as for a server of 0.9.0. */
+/* The first list of a new primary. It is empty if `id` is none. */
 struct in_sync_list in_sync_begin(const char *id);
 /* This node has promised the new primary's token. It stays listed if it was synced in `before`. */
 void in_sync_carry(struct in_sync_list *next, const struct in_sync_list *before, const char *id);

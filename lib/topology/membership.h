@@ -21,8 +21,7 @@ struct membership_version {
 
 /* A bit of `step`: the next list may have a new member. All members that stay store this first. So
  * one that misses the next list knows that its own may be outdated, even if the others then lose
- * their disks. The primary sets and clears the bit by adding it, so versions keep their order, also
- * for servers up to 0.6.0. */
+ * their disks. The primary sets and clears the bit by adding it, so versions keep their order. */
 #define MEMBERSHIP_GROWS (UINT64_C(1) << 32)
 
 bool membership_is_newer(struct membership_version a, struct membership_version b);
@@ -56,7 +55,7 @@ struct membership_voter {
     bool same_list; /* it is the one with which the candidate stands */
     bool same_wish; /* it is the candidate's quorum-members */
     bool related;   /* membership_is_related, and write-quorum is the same */
-    bool in_force;  /* a primary sent it; else the server is new, empty or of an earlier version */
+    bool in_force;  /* a primary sent it; else the server is new or empty */
 };
 
 enum membership_vote {

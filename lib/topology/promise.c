@@ -87,7 +87,6 @@ promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct
     a->granted = false;
     a->leads = atomic_load(&v->leads);
     a->promised = atomic_load(&v->promised);
-    a->forgets = a->promised == 0;
     a->led = a->leads ? 0 : atomic_load(&v->led);
     a->data = f->has_data ? atomic_load(&v->data) : 0;
     a->offset = a->leads || f->has_data ? f->offset : 0;

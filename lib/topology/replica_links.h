@@ -26,7 +26,7 @@ struct replica_link {
     uint64_t group_id;               /* as it has stated; 0: none */
     unsigned reaches;                /* members, as reported for a handover: bits */
     int64_t reported_ms;             /* when that report came; 0: never */
-    bool votes, reports;             /* it knows tokens; it can report, unlike 0.5.0 */
+    bool votes;                      /* it knows tokens */
     bool declines;                   /* its priority is 0 */
 };
 

@@ -32,7 +32,7 @@ choose_successor(struct resignation *r, const struct resignation_facts *f)
         xassert(l->member <= MEMBER_LIST_MOST);
         staying |= member_bit(l);
         able |= l->declines ? 0 : member_bit(l) & ~r->tried;
-        reaches[l->member - 1] = l->reports ? l->reaches : ~0u;
+        reaches[l->member - 1] = l->reaches;
     }
     if (able == 0 || (unsigned)__builtin_popcount(staying) < f->quorum)
         return RESIGNATION_DONE;

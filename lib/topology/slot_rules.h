@@ -7,7 +7,7 @@
  * A consent is void as soon as another primary may serve the slot by an older map: when the
  * consenting shard has another primary, or the map's fencing counter has risen. A primary raises
  * that counter before it serves released slots again, and before it uses its first map as a
- * primary. Earlier versions do not do the latter.
+ * primary.
  *
  * Process: any. Locks, clocks, sockets and files: none.
  */

@@ -16,19 +16,14 @@ struct votes_answer {
     int alive;                     /* it is a primary, or has a live one, or loads a full sync */
     uint64_t group;                /* votes_group of its list */
     char server[VOTES_RUN_ID + 1]; /* its run id: the candidate is a member too, and asks itself */
-    /* versions up to 6b70a199 do not send these; votes_read guesses `leads`: */
     enum election_memory memory;
-    bool unserved;  /* it is no primary that serves clients */
-    int forgets;    /* it has lost its promises, and made none since; for 0.6.0 and older */
-    uint64_t leads; /* its token as primary; 0: it is not the primary */
-    /* versions up to 5a9b743c do not send these, which count as 0 and "": */
+    bool unserved;           /* it is no primary that serves clients */
+    uint64_t leads;          /* its token as primary; 0: it is not the primary */
     uint64_t wish;           /* votes_group of its quorum-members */
     unsigned write_quorum;   /* the parameter */
     struct member_list list; /* votes_list */
-    /* versions up to 0.5.0 do not send these, which count as 0: */
     enum election_keys keys;
     uint64_t origin;
-    /* versions up to 0.6.0 do not send these: */
     uint64_t ancestry;       /* of its data, also if it has lost them; 0: not known */
     uint64_t ancestry_since; /* as in struct token_file */
     bool outside; /* `data` and `led` are tokens of sentinels, or of a group that it has left */

@@ -119,7 +119,6 @@ struct votes_sh {
     /* ---- for elections without votes (eligibility.h); the master sets these at a start ---- */
     _Atomic uint64_t restarted; /* the replicator clears it with the first link or promotion */
     bool shut_down;             /* the previous run left complete files */
-    bool offset_from_log;       /* the data's offset comes only from the log's last position */
 };
 
 /* Region and disk, for a transition that changes both. Borrowed for one call. */

@@ -17,6 +17,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/version.h"
 #include "master/supervise/children.h"
 #include "master/start/data_dir.h"
 #include "master/handover.h"
@@ -90,7 +91,7 @@ recover_in_child(struct shm_region *r)
 {
     if (clients_stay()) {
         shm_recover_data(r);
-    } else if (handover_has_come() && r->header->core_version >= SHM_CORE_CONVERTED) {
+    } else if (handover_has_come()) {
         shm_recover_data(r);
         shm_mail_shut_all(r);
     } else {
@@ -176,7 +177,7 @@ page_bytes_for(const struct shm_region *r, const struct region_wish *w)
 static bool
 is_foreign(const struct shm_region *r)
 {
-    return r->header->core_version < SHM_CORE_CONVERTED || control_lasts_is_foreign(r);
+    return r->header->core_version < SHM_CORE_VERSION || control_lasts_is_foreign(r);
 }
 
 /* Was the monotonic clock of the last server ahead of this one's, as in another time namespace? Then its times in the control page lie in the
@@ -216,17 +217,17 @@ upgrade(struct shm_region *r, const struct region_wish *w, struct shm_error *e)
         return true;
     if (!region_open_attach(r, REGION_OPEN_TRIES, e))
         return false;
-    if (from < SHM_CORE_CONVERTED)
-        handover_keep(r);
     if (foreign && !clients_stay() && !control_lasts_know_letters(r)) /* else workers put back what was on the way to clients */
         shm_mail_reset(r);
     bool done = from < SHM_CORE_COMMON ? shm_upgrade(r, bytes, control_lasts_take, e)
                                        : shm_page_renew(r, bytes, control_lasts_take, e);
-    if (done)
-        clear_future_heartbeats(r);
-    if (done && from < SHM_CORE_CONVERTED)
-        log_notice("the region %s was converted from format %u to format %u; its data are unchanged", r->path, from, SHM_CORE_CONVERTED);
-    return done;
+    if (!done)
+        return false;
+    clear_future_heartbeats(r);
+    shm_upgrade_make_final(r);
+    if (from < SHM_CORE_VERSION)
+        log_notice("the region %s was converted from format %u to format %u; its data are unchanged", r->path, from, SHM_CORE_VERSION);
+    return true;
 }
 
 bool
@@ -234,6 +235,19 @@ region_open_holds_nothing(const struct shm_region *r)
 {
     uint32_t state = atomic_load(&r->header->state);
     return state == SHM_REGION_CREATING || state == SHM_REGION_LOADING;
+}
+
+/* Does a version serve the region from which this one cannot take over? 0.10.0 was the first to list LAST_REPLICA_HISTORY. */
+static bool
+is_of_too_old_server(const struct shm_region *r, struct shm_error *e)
+{
+    const struct control_lasts_sh *lasts = r->shared;
+    const uint32_t count = r->header->core_version < SHM_CORE_VERSION ? 0 : lasts->count;
+    for (uint32_t i = 0; i < count && i < CONTROL_LASTS_MAX; i++)
+        if (lasts->last[i].number == LAST_REPLICA_HISTORY)
+            return false;
+    fail(e, "the running server " VERSION_TOO_OLD);
+    return true;
 }
 
 /* May the directory's own region be served? Else e tells why not. */
@@ -255,6 +269,8 @@ static enum boot_found
 judge(struct shm_region *r, const struct region_wish *w, const struct region_place *p, struct shm_error *why)
 {
     if (!shm_region_attach(r, p->path, why))
+        return BOOT_FOUND_FOREIGN;
+    if (handover_may_return() && is_of_too_old_server(r, why)) /* another program has rehearsed */
         return BOOT_FOUND_FOREIGN;
     if (!region_open_claim(r, why))
         return BOOT_FOUND_FOREIGN;
@@ -463,7 +479,7 @@ region_open_rehearse(const struct region_wish *w, const struct config_sh *c, str
     bool can = region_open_holds_nothing(&r) ? fail(e, "the region %s is incomplete", p.path)
         : handover_has_come() && !handover_lock(r.fd)
         ? fail(e, "the configuration selects the region %s, but the server uses another one: changing it requires a restart", p.path)
-        : is_servable(&r, w, e) && resize_rehearse(&r, c, e) && has_room_for_page(&r, w, e);
+        : !is_of_too_old_server(&r, e) && is_servable(&r, w, e) && resize_rehearse(&r, c, e) && has_room_for_page(&r, w, e);
     shm_region_close(&r, false);
     return can;
 }

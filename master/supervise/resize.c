@@ -15,7 +15,6 @@
 #include "runtime/memory/evict_rule.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
-#include "shm/shm_upgrade.h"
 
 /* Data need room beside them: to move, and for a transaction's old content. */
 #define SPARE_PART 8u
@@ -132,21 +131,17 @@ needed_extents(const struct shm_region *r, uint64_t extents)
 {
     const uint64_t all = shm_headroom_region_spans(r), unused = shm_span_available(r);
     const uint64_t taken = all > unused ? all - unused : 0, used = shm_region_used(r);
-    const enum shm_rank rank = shm_upgrade_is_final(r) ? SHM_RANK_SERVER : SHM_RANK_CLIENT;
-    if (taken + shm_headroom_floor(r, rank) <= extents * SHM_SPANS_PER_EXTENT)
+    if (taken + shm_headroom_floor(r, SHM_RANK_SERVER) <= extents * SHM_SPANS_PER_EXTENT)
         return 0;
     if (used + used / FRAGMENTED_PART < extents * SHM_EXTENT_BYTES) /* defragmentation makes room */
         return 0;
     return (taken + taken / SPARE_PART) / SHM_SPANS_PER_EXTENT + SPARE_EXTENTS;
 }
 
-/* Regions before SHM_CORE_MIXED had no headroom. If their data reach into it, this program refuses
- * all writes, and cannot build their search indexes again. A cache makes room by itself. */
+/* The data must fit into a smaller region-size. A cache makes room by itself. */
 bool
 resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct shm_error *e)
 {
-    if (r->header->core_version < SHM_CORE_CONVERTED) /* its counters lie elsewhere */
-        return true;
     if (evict_rule_takes_any_key((unsigned)config_value(c, PARAM_MAXMEMORY_POLICY)) &&
         r->shards[0].search_indexes == 0)
         return true;
@@ -154,7 +149,7 @@ resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct sh
     const uint64_t wanted = (uint64_t)config_value(c, PARAM_REGION_SIZE);
     const uint64_t now = atomic_load(&r->header->allowed_extents);
     const uint64_t then = wanted ? extents_for(r, wanted) : now;
-    if (shm_upgrade_is_final(r) && then >= now)
+    if (then >= now)
         return true;
     /* A merge of an index or a snapshot may fill the region for a moment. */
     uint64_t needed = needed_extents(r, then);

@@ -37,7 +37,6 @@
 #include "runtime/server/order.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_upgrade.h"
 
 #define OWN_FDS 5             /* polled beside listeners */
 #define QUICK_MS 1            /* until all are up */
@@ -102,7 +101,6 @@ become_ready(struct serve *s)
         return;
     }
     int64_t away_ns = handover_end();
-    shm_upgrade_make_final(s->heritage->region);
     if (away_ns) {
         log_notice("took over from the program before this one: clients were paused for %ld ms", (long)(away_ns / 1000000));
         deaths_watch_master(s->heritage);

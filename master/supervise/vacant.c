@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "lib/base/log/log.h"
-#include "master/handover.h"
 #include "master/ports.h"
 #include "master/supervise/resize.h"
 #include "runtime/connections/handed.h"
@@ -110,8 +109,7 @@ vacant_cooler(const struct heritage *h, const struct control_sh *control, bool s
 {
     static bool has_warned;
     const bool is_asked = cold_is_asked(control);
-    /* An older program may get the region back until this one serves. */
-    if (is_asked && (serves || !handover_has_come()) && shm_upgrade_is_final(h->region))
+    if (is_asked)
         shm_upgrade_allow_cold(h->region);
     if (is_asked && h->count[SHM_PROC_COOLER] == 0 && !has_warned) {
         has_warned = true;

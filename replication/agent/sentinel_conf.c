@@ -147,8 +147,7 @@ put_tls(struct conf_writer *f)
     put_text(f, "tls-ciphers", PARAM_TLS_CIPHERS);
     put_text(f, "tls-ciphersuites", PARAM_TLS_CIPHERSUITES);
     const long reload_s = (long)config_number(f->e, PARAM_TLS_AUTO_RELOAD_INTERVAL);
-    if (reload_s != 0) /* older sentinels refuse this line */
-        buf_printf(f->to, "tls-auto-reload-interval %ld\n", reload_s);
+    buf_printf(f->to, "tls-auto-reload-interval %ld\n", reload_s);
     buf_printf(
         f->to, "tls-auth-clients %s\n", clients[config_number(f->e, PARAM_TLS_AUTH_CLIENTS) % 3]);
 }
@@ -279,7 +278,7 @@ put_member(struct conf_writer *f)
 {
     buf_printf(f->to, "leader-port %ld\n", (long)config_number(f->e, PARAM_LEADER_PORT));
     put_text(f, "engine", PARAM_SENTINEL_ENGINE);
-    if (config_number(f->e, PARAM_SENTINEL_ENGINE_USER)) { /* older sentinels refuse these lines */
+    if (config_number(f->e, PARAM_SENTINEL_ENGINE_USER)) {
         put_text(f, "engine-user", PARAM_SENTINEL_ENGINE_USER);
         put_text(f, "engine-password", PARAM_SENTINEL_ENGINE_PASSWORD);
     }
@@ -314,8 +313,7 @@ sentinel_conf_is_removed(struct engine *e)
         (atomic_load(&votes_shared(e->control)->unlisted) || !may_announce_alias(e));
 }
 
-/* The capacity of `leader-port` grows with the server's. Older sentinels know `maxclients`, and
- * skip `io-threads`. */
+/* The capacity of `leader-port` grows with the server's. */
 static void
 put_capacity(struct conf_writer *f)
 {

@@ -305,8 +305,6 @@ take_error(struct gathering *g, struct ask *a, const char *text)
         return give_up(g, a, "ERR",
             "it refuses this node's login; check masterauth, and that masteruser has +kvstash and "
             "+psync");
-    if (begins(text, "ERR unknown subcommand"))
-        return give_up(g, a, "ERR", "it runs an older version; upgrade all nodes");
     cmd_error(g->cmd, "%s", text);
     return false;
 }

@@ -131,7 +131,7 @@ write_status_alarm(const struct engine *e, char text[WRITE_STATUS_TEXT])
     else if (s.inactive)
         snprintf(text, WRITE_STATUS_TEXT,
             "write-quorum in-sync is not in force, so a failover may lose writes: set it on this "
-            "shard's primary too, and upgrade all its nodes to 0.10.0 or later");
+            "shard's primary too");
     else if (s.copies == 1)
         snprintf(text, WRITE_STATUS_TEXT,
             "no replica of this shard is in sync, so new writes have one copy, and no replica can "

@@ -11,8 +11,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/host_port.h"
 #include "lib/base/log/log.h"
+#include "lib/base/version.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/startup_load.h"
 #include "replication/replica/sync_handoff.h"
@@ -23,7 +25,9 @@
 #include "runtime/server/restoring.h"
 
 #define PORT_MAX 65535
+#define REFUSAL_LOG_MS 600000 /* a refused replica tries again each second */
 
+#define VERSION_WORD " version=" KVSTASH_VERSION
 #define NO_LINK "NOMASTERLINK Can't SYNC while not connected with my master"
 
 /* The replica's statements during the handshake. */
@@ -34,7 +38,8 @@ struct link {
     bool is_own;     /* the replica is this server itself */
     bool is_foreign; /* it belongs to another group, whose primary had this address before */
     bool copies;     /* it is a candidate that fetches the newest data */
-    bool reads_ancestry, reads_history;
+    bool is_recent;  /* it has announced kvstash-history, as all versions since 0.10.0 do */
+    bool is_too_old; /* it has sent an option of kv-stash without that */
 };
 
 static void
@@ -79,6 +84,21 @@ static void
 set_option(struct link *l, uint32_t option, bool on)
 {
     l->handoff.options = on ? l->handoff.options | option : l->handoff.options & ~option;
+}
+
+/* True: the replica runs an older kv-stash, and an error was replied. */
+static bool
+refuses_version(struct cmd *c, const struct link *l)
+{
+    static int64_t next_log_ms;
+    if (!l->is_too_old)
+        return false;
+    if (clock_ms() >= next_log_ms) {
+        log_warning("refusing the replica %s, which " VERSION_TOO_OLD, c->session->peer);
+        next_log_ms = clock_ms() + REFUSAL_LOG_MS;
+    }
+    cmd_error(c, "ERR This replica " VERSION_TOO_OLD);
+    return true;
 }
 
 /* ---- in a group that votes (votes.h) --------------------------------------------------------- */
@@ -127,7 +147,7 @@ exchange_groups(struct cmd *c, struct link *l)
 
 /* A replica sends the token that it has promised. The reply has this server's token, the end of its
  * stream, the previous replication ID and its end, the database selected there, whether the server
- * has a lease, its uptime in seconds, its ancestry on request, and the members in force.
+ * has a lease, its uptime in seconds, its ancestry if it votes, and the members in force.
  *
  * If this server is a replica, it may lack writes of the primary. It then reports an end only to a
  * candidate that copies its data.
@@ -164,7 +184,7 @@ exchange_tokens(struct cmd *c, struct link *l, bool copies)
      * again */
     if (!(l->handoff.options & SYNC_HANDOFF_MEMBER))
         l->handoff.list = list.version;
-    if (l->reads_ancestry && votes_on(e))
+    if (votes_on(e))
         snprintf(ancestry, sizeof ancestry, "ancestry=%lx ",
             (unsigned long)promise_ancestry(votes_shared(e->control)));
     snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %s%s",
@@ -177,8 +197,7 @@ exchange_tokens(struct cmd *c, struct link *l, bool copies)
 }
 
 /* A candidate asks for this server's vote, or with token 0 only for its state. Options after the
- * token: "ordered 1" if it has a promotion order; "kvstash-member" with its group; and last "keys"
- * with an enum votes_form. */
+ * token: "ordered 1" if it has a promotion order, and "kvstash-member" with its group. */
 static void
 answer_vote_request(struct cmd *c)
 {
@@ -212,8 +231,7 @@ answer_vote_request(struct cmd *c)
     }
     votes_describe(c->engine, &a);
     promise_answer(votes_shared(c->engine->control), asked ? (uint64_t)token : 0, &a);
-    enum votes_form form = cmd_arg_is(c, c->argc - 1, "1") ? VOTES_WITH_KEYS : VOTES_WITH_OUTSIDE;
-    votes_write(&a, cmd_arg_is(c, c->argc - 2, "keys") ? form : VOTES_PLAIN, line);
+    votes_write(&a, line);
     resp_out_simple(c->out, line);
 }
 
@@ -243,8 +261,7 @@ take_option(struct cmd *c, struct link *l, int i)
     } else if (cmd_arg_is(c, i, "capa")) {
         if (cmd_arg_is(c, i + 1, "psync2"))
             set_option(l, SYNC_HANDOFF_PSYNC2, true);
-        l->reads_ancestry |= cmd_arg_is(c, i + 1, "kvstash-ancestry");
-        l->reads_history |= cmd_arg_is(c, i + 1, "kvstash-history");
+        l->is_recent |= cmd_arg_is(c, i + 1, "kvstash-history");
     } else if (cmd_arg_is(c, i, "rdb-only")) {
         if (!cmd_arg_int_range(
                 c, i + 1, 0, 1, &n, "ERR value is out of range, must be between 0 and 1"))
@@ -285,14 +302,14 @@ take_option(struct cmd *c, struct link *l, int i)
 
 /* The reply to REPLCONF kvstash-server. */
 static void
-describe_stream(struct cmd *c, const struct link *l)
+describe_stream(struct cmd *c)
 {
     const struct replica_sh *r = replica_shared(c->engine->control);
     const struct history_list h = history_get(&r->history);
-    char entries[HISTORY_TEXT], text[sizeof REPLICA_FROM_REDIS + HISTORY_TEXT];
-    snprintf(text, sizeof text, "%s%s",
+    char entries[HISTORY_TEXT], text[sizeof REPLICA_FROM_REDIS VERSION_WORD + HISTORY_TEXT];
+    snprintf(text, sizeof text, "%s%s" VERSION_WORD,
         atomic_load(&r->upstream.from_redis) ? REPLICA_FROM_REDIS : "OK",
-        l->reads_history ? history_write(&h, entries) : "");
+        history_write(&h, entries));
     resp_out_simple(c->out, text);
 }
 
@@ -313,6 +330,11 @@ cmd_replconf(struct cmd *c)
     }
     if (!(l = link_of(c)))
         return;
+    l->is_too_old |= !l->is_recent && c->argc == 3 &&
+        (cmd_arg_is(c, 1, "kvstash-server") || cmd_arg_is(c, 1, "kvstash-token") ||
+            cmd_arg_is(c, 1, "kvstash-copy"));
+    if (refuses_version(c, l))
+        return;
     if (c->argc == 3 && cmd_arg_is(c, 1, "kvstash-member")) {
         exchange_groups(c, l);
         return;
@@ -327,7 +349,7 @@ cmd_replconf(struct cmd *c)
         if (!take_option(c, l, i))
             return;
     if (c->argc == 3 && cmd_arg_is(c, 1, "kvstash-server"))
-        describe_stream(c, l);
+        describe_stream(c);
     else
         resp_out_ok(c->out);
 }
@@ -419,7 +441,7 @@ cmd_psync(struct cmd *c)
 {
     struct link *l = link_of(c);
     int64_t from;
-    if (!l || !cmd_arg_int(c, 2, &from) ||
+    if (!l || refuses_version(c, l) || !cmd_arg_int(c, 2, &from) ||
         (c->argc > 3 && cmd_arg_is(c, 3, "failover") && !promote_for_failover(c)) ||
         !has_stream(c, l))
         return;

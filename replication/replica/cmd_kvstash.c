@@ -63,16 +63,14 @@ persistence_of(const struct engine *e)
                                                                : PERSISTENCE_LOG;
 }
 
-/* The facts of eligibility.h that 0.9.0 does not report. */
 static void
-put_durability(struct buf *text, const struct engine *e, uint64_t log_offset)
+put_durability(struct buf *text, const struct engine *e)
 {
     const struct votes_sh *v = votes_shared(e->control);
     buf_printf(text, "persistence:%d\r\nwrite_quorum:%ld\r\n", (int)persistence_of(e),
         (long)config_number(e, PARAM_WRITE_QUORUM));
-    buf_printf(text, "restarted:%d\r\nshut_down:%d\r\nstated:%d\r\nlog_offset:%lu\r\n",
-        atomic_load(&v->restarted) != 0, v->shut_down, v->loaded.token != 0,
-        (unsigned long)log_offset);
+    buf_printf(text, "restarted:%d\r\nshut_down:%d\r\nstated:%d\r\n",
+        atomic_load(&v->restarted) != 0, v->shut_down, v->loaded.token != 0);
 }
 
 /* The snapshot of a new group's first full sync is older than all tokens. If its offset is 0, which
@@ -103,17 +101,10 @@ reply_state(struct cmd *c)
     buf_init(&text);
     bool loads = startup_load_is_running(e->control);
     votes_describe(e, &a);
-    /* a sentinel of 5a9b743c ignores `loading`, and takes data:0 for an empty server */
-    if (loads && managed_on(e))
+    if (managed_on(e) && loads) /* its files may have data of any token that it has promised */
         a.data = a.promised;
     else if (managed_on(e))
         correct_first_snapshot(e->control, &a);
-    /* A sentinel of 0.9.0 would prefer this offset to a newer log of 0.9.0, which has none. */
-    uint64_t log_offset = 0;
-    if (managed_on(e) && v->offset_from_log && !a.complete && a.offset == v->loaded.offset) {
-        log_offset = a.offset;
-        a.offset = 0;
-    }
     buf_printf(&text, "server:%s\r\nmanaged:%d\r\ngroup:%s\r\n", a.server, managed_on(e), m->group);
     buf_printf(&text, "token:%lu\r\nleads:%lu\r\nled:%lu\r\n", (unsigned long)a.promised,
         (unsigned long)atomic_load(&v->leads), (unsigned long)a.led);
@@ -133,7 +124,7 @@ reply_state(struct cmd *c)
     buf_printf(&text, "restored:%d\r\n", has_backup);
     buf_printf(&text, "argument:%lx\r\nbackup:%lx\r\nreceipts:%s\r\n", (unsigned long)m->argument,
         (unsigned long)(has_backup ? m->backup : 0), m->receipts);
-    put_durability(&text, e, log_offset);
+    put_durability(&text, e);
     awaited_describe(e, &text);
     if (buf_failed(&text))
         cmd_error(c, "ERR out of process memory");

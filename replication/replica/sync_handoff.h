@@ -26,7 +26,7 @@ enum sync_handoff_option {
     SYNC_HANDOFF_FUNCTIONS = 1 << 3, /* only functions */
     SYNC_HANDOFF_VOTES = 1 << 4,     /* it has sent its token (votes.h) */
     SYNC_HANDOFF_SLOTS = 1 << 5,     /* only the keys of slots that move to another node */
-    SYNC_HANDOFF_MEMBER = 1 << 6,    /* it has stated its group, so it is newer than 0.5.0 */
+    SYNC_HANDOFF_MEMBER = 1 << 6,    /* it has stated its group */
     SYNC_HANDOFF_VALKEY = 1 << 7,    /* it has sent REPLCONF version, as Valkey and kv-stash do */
 };
 

@@ -37,10 +37,7 @@
  *     list TOKEN STEP NAMED ADDRESS ..
  *                          the members in force (topology/membership.h); NAMED is 1 if this server
  *                          is one of them
- *     id HEX               the group's ID (topology/group_id.h); 0.5.0 drops this line
- *
- * Version 6b70a199 reads `promised`, `managed`, `data` and `led` from the file's first 319 bytes,
- * and drops the other lines.
+ *     id HEX               the group's ID (topology/group_id.h)
  *
  * Process: the replicator; the master reads it at a start. Locks: none. Crash: a new file replaces
  * the old one by rename.

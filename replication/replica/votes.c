@@ -116,7 +116,6 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
         replica_ids(replica_shared(c), &own);
         memcpy(s->id, own.id, sizeof s->id);
         s->offset = v->loaded.offset;
-        v->offset_from_log = true;
     }
     return token;
 }
@@ -377,87 +376,49 @@ votes_describe(struct engine *e, struct votes_answer *a)
     memcpy(a->server, e->control->run_id, REPLICA_ID);
 }
 
-/* Up to 6b70a199 an answer ended with the server's ID, and those versions ignore the rest. */
-#define FORM                                                                                       \
-    "granted=%d promised=%lu data=%lu offset=%lu complete=%d led=%lu lasts-ms=%ld alive=%d "       \
-    "group=%lx server=%"
-#define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu wish=%lx write-quorum=%u list=%"
-#define FORM_KEYS "keys=%d origin=%lx id=%lx " /* in front, because the list ends the line */
+/* 0.10.0 requires `forgets`, but does not use it. The list ends the line. */
 #define FORM_OUTSIDE "outside "
-#define FORM_ANCESTRY "ancestry=%lx since=%lu "
+#define FORM                                                                                       \
+    "keys=%d origin=%lx id=%lx ancestry=%lx since=%lu granted=%d promised=%lu data=%lu "           \
+    "offset=%lu complete=%d led=%lu lasts-ms=%ld alive=%d group=%lx server=%"
+#define FORM_MORE " memory=%d alone-ms=%d forgets=%"
+#define FORM_END " leads=%lu wish=%lx write-quorum=%u list="
 
-/* alone-ms is only 0 or 1. Candidates up to 0.6.0 would give absent members up at 10000. */
 void
-votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_ANSWER_MAX])
+votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX])
 {
     char list[MEMBER_LIST_LINE];
-    int at = 0;
-    if (form != VOTES_PLAIN)
-        at = snprintf(line, VOTES_ANSWER_MAX, "%s" FORM_KEYS,
-            form == VOTES_WITH_OUTSIDE && a->outside ? FORM_OUTSIDE : "", (int)a->keys,
-            (unsigned long)a->origin, (unsigned long)a->list.id);
-    if (form == VOTES_WITH_OUTSIDE)
-        at += snprintf(line + at, VOTES_ANSWER_MAX - (size_t)at, FORM_ANCESTRY,
-            (unsigned long)a->ancestry, (unsigned long)a->ancestry_since);
-    snprintf(line + at, VOTES_ANSWER_MAX - (size_t)at, FORM "s" FORM_MORE "s", a->granted,
-        (unsigned long)a->promised, (unsigned long)a->data, (unsigned long)a->offset, a->complete,
-        (unsigned long)a->led, a->lasts_ms, a->alive, (unsigned long)a->group, a->server,
-        (int)a->memory, (long)a->unserved, a->forgets, (unsigned long)a->leads,
-        (unsigned long)a->wish, a->write_quorum, member_list_write(&a->list, list));
-}
-
-/* Returns the rest of the line. */
-static const char *
-read_keys(const char *line, struct votes_answer *a)
-{
-    unsigned long origin, id, ancestry, since;
-    int keys, end = 0;
-    if (sscanf(line, FORM_KEYS "%n", &keys, &origin, &id, &end) != 3 || keys < ELECTION_NO_KEYS ||
-        keys > ELECTION_OWN_KEYS)
-        return line;
-    a->keys = (enum election_keys)keys;
-    a->origin = origin;
-    a->list.id = id;
-    line += end;
-    if (sscanf(line, FORM_ANCESTRY "%n", &ancestry, &since, &end) != 2)
-        return line;
-    a->outside |= !ancestry_is_valid(ancestry);
-    a->ancestry = ancestry_is_valid(ancestry) ? ancestry : 0;
-    a->ancestry_since = since;
-    return line + end;
+    snprintf(line, VOTES_ANSWER_MAX, "%s" FORM "s" FORM_MORE "d" FORM_END "%s",
+        a->outside ? FORM_OUTSIDE : "", (int)a->keys, a->origin, a->list.id, a->ancestry,
+        a->ancestry_since, a->granted, a->promised, a->data, a->offset, a->complete, a->led,
+        a->lasts_ms, a->alive, a->group, a->server, (int)a->memory, a->unserved, 0, a->leads,
+        a->wish, a->write_quorum, member_list_write(&a->list, list));
 }
 
 bool
 votes_read(const char *line, struct votes_answer *a)
 {
-    unsigned long promised, data, offset, led, group, leads = 0, wish = 0;
-    int memory, list_at = 0;
-    long alone_ms = -1;
+    uint64_t id;
+    int keys, memory, unserved, list_at = 0;
     *a = (struct votes_answer){.outside = strncmp(line, FORM_OUTSIDE, strlen(FORM_OUTSIDE)) == 0};
-    line = read_keys(line + (a->outside ? strlen(FORM_OUTSIDE) : 0), a);
-    int n = sscanf(line, FORM "40s" FORM_MORE "n", &a->granted, &promised, &data, &offset,
-        &a->complete, &led, &a->lasts_ms, &a->alive, &group, a->server, &memory, &alone_ms,
-        &a->forgets, &leads, &wish, &a->write_quorum, &list_at);
-    if (n < 10 || a->lasts_ms < 0 || a->lasts_ms > LASTS_MAX_MS)
+    line += a->outside ? strlen(FORM_OUTSIDE) : 0;
+    sscanf(line, FORM "40s" FORM_MORE "*d" FORM_END "%n", &keys, &a->origin, &id, &a->ancestry,
+        &a->ancestry_since, &a->granted, &a->promised, &a->data, &a->offset, &a->complete, &a->led,
+        &a->lasts_ms, &a->alive, &a->group, a->server, &memory, &unserved, &a->leads, &a->wish,
+        &a->write_quorum, &list_at);
+    if (list_at == 0 || keys < ELECTION_NO_KEYS || keys > ELECTION_OWN_KEYS ||
+        memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || a->lasts_ms < 0 ||
+        a->lasts_ms > LASTS_MAX_MS)
         return false;
-    uint64_t id = a->list.id;
-    if (list_at && member_list_read(&a->list, line + list_at))
+    if (member_list_read(&a->list, line + list_at))
         a->list.id = id;
-    if (n < 13 || memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || alone_ms < 0) {
-        memory = a->complete ? ELECTION_WHOLE : data ? ELECTION_LACKS : ELECTION_EMPTY;
-        a->forgets = 0;
+    if (!ancestry_is_valid(a->ancestry)) {
+        a->outside = true;
+        a->ancestry = 0;
     }
-    if (n < 14 && a->alive && a->complete && a->lasts_ms == 0) /* else it is a replica */
-        leads = promised;
+    a->keys = (enum election_keys)keys;
     a->memory = (enum election_memory)memory;
-    a->unserved = alone_ms != 0;
-    a->promised = promised;
-    a->data = data;
-    a->offset = offset;
-    a->led = led;
-    a->group = group;
-    a->leads = leads;
-    a->wish = wish;
+    a->unserved = unserved != 0;
     return true;
 }
 

@@ -142,15 +142,9 @@ bool votes_has_outside_data(const struct engine *e);
 bool votes_has_any_data(const struct engine *e);
 /* The same for keys alone. */
 bool votes_has_keys(const struct engine *e);
-/* The form of answer that a candidate has requested; older versions cannot read the longer ones. */
-enum votes_form {
-    VOTES_PLAIN,
-    VOTES_WITH_KEYS,    /* `keys`, `origin` and the ID */
-    VOTES_WITH_OUTSIDE, /* these, `outside` and `ancestry` */
-};
 /* These format and parse an answer, as a line without a line ending. False: the line is
  * malformed. */
-void votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_ANSWER_MAX]);
+void votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX]);
 bool votes_read(const char *line, struct votes_answer *a);
 /* The error that a candidate gets if the promise could not be stored. */
 #define VOTES_DISK_FAULT                                                                           \

@@ -173,6 +173,7 @@ ask_member(struct ask *a, uint64_t token)
     snprintf(a->reason, sizeof a->reason, "it does not answer");
     snprintf(number, sizeof number, "%lu", (unsigned long)token);
     peer_request_auth(&a->c->r->engine, &a->link.out);
+    /* 0.10.0 gives its whole answer only after "keys 2" */
     peer_request_add(&a->link.out,
         (const char *const[]){"REPLCONF", "kvstash-hold", number,
             a->c->elector.order ? "ordered" : "keys", "1", "kvstash-member",

@@ -920,6 +920,5 @@ downstream_links(const struct replicator *r, struct replica_links *links)
                 .reaches = f->reaches,
                 .reported_ms = f->reported_ms,
                 .votes = f->asked.options & SYNC_HANDOFF_VOTES,
-                .reports = f->asked.options & SYNC_HANDOFF_MEMBER,
                 .declines = f->declines};
 }

@@ -50,7 +50,7 @@ memory_of(struct replicator *r)
 }
 
 /* Writes "10.0.0.4/6379/RUN-ID", with the address that this server would announce as a replica.
- * Older sentinels ignore an argument without a colon. "": the address is not known, or is IPv6. */
+ * "": the address is not known, or is IPv6. */
 static void
 write_own(struct replicator *r, char text[OWN_TEXT])
 {
@@ -82,7 +82,7 @@ write_greeting(struct replicator *r, struct token_memory *m)
     if (r->members.list.id != 0)
         words[n++] = id;
     if (m->known_as[0])
-        words[n++] = m->known_as; /* older sentinels ignore it */
+        words[n++] = m->known_as;
     for (char *x = strtok_r(m->members, " ", &rest); x && n < WORDS - 1;
          x = strtok_r(NULL, " ", &rest))
         words[n++] = x;
@@ -107,7 +107,7 @@ begin_greeting(struct replicator *r)
     struct greet *g = &r->greet;
     struct token_memory m = memory_of(r);
     struct replica_role sentinel[VOTES_MEMBERS];
-    /* older sentinels report only the addresses of etcd */
+    /* a file of 0.4.0 has only the addresses of etcd */
     unsigned n = votes_split(m.sentinels[0] ? m.sentinels : m.etcd_at, sentinel);
     g->began_ms = clock_ms();
     if (n == 0 || !m.members[0])

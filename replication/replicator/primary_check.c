@@ -19,14 +19,7 @@ primary_check_read_group(struct primary_check *t, struct replicator *r, const ch
     if (line[0] != '+' || !group_id_read(&peer, line + 1, strlen(line + 1), room))
         return strcmp(line, "-" VOTES_OTHER_GROUP) != 0;
     t->group_id = peer.id;
-    t->admitted = votes_is_own_group(&r->engine, &peer);
-    return t->admitted;
-}
-
-bool
-primary_check_is_foreign(const struct primary_check *t, struct replicator *r)
-{
-    return !t->admitted && !votes_is_own_group(&r->engine, &(struct group_id){0, t->list.text, ""});
+    return votes_is_own_group(&r->engine, &peer);
 }
 
 bool
@@ -35,16 +28,14 @@ primary_check_read(struct primary_check *t, const struct replicator *r, const ch
     unsigned long token = 0, end = 0, second = 0, db = 0, ancestry = 0;
     char id[REPLICA_ID + 1] = "";
     struct replica_ids ids;
-    t->answers = 1;
     t->list = (struct member_list){0};
     int list_at = 0, skip = 0;
     if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %*d %n", &token, &end, id, &second, &db,
-            &t->answers, &list_at) < 2)
+            &t->answers, &list_at) != 6 ||
+        list_at == 0)
         return false;
-    if (list_at) {
-        sscanf(line + list_at, "ancestry=%lx %n", &ancestry, &skip);
-        member_list_read(&t->list, line + list_at + skip);
-    }
+    sscanf(line + list_at, "ancestry=%lx %n", &ancestry, &skip);
+    member_list_read(&t->list, line + list_at + skip);
     t->ancestry = ancestry_is_valid(ancestry) ? ancestry : 0;
     t->list.id = t->group_id;
     t->token = token;

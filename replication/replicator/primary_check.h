@@ -18,20 +18,15 @@ struct primary_check {
     /* The primary has this server's own stream up to this offset; UINT64_MAX: it is not known to
      * have any. */
     uint64_t common, common_db;
-    /* Builds up to 6b70a199 send none of the following fields, which then have defaults. */
-    int answers;             /* 1 (the default): the primary may serve clients */
-    struct member_list list; /* its current members; version 0: not sent (up to 5a9b743c) */
-    bool admitted;     /* it has stated its group, which is this server's; 0.5.0 states none */
-    uint64_t group_id; /* then: its ID, or 0 */
-    uint64_t ancestry; /* belongs to `token`; 0: not sent (up to 0.6.0) */
+    int answers;             /* 1: the primary may serve clients */
+    struct member_list list; /* its current members; version 0: it has none */
+    uint64_t group_id;       /* as it has stated; 0: none */
+    uint64_t ancestry;       /* belongs to `token`; 0: not known */
     char why[120];
 };
 
 /* Reads the answer to REPLCONF kvstash-member. False: the other server is in another group. */
 bool primary_check_read_group(struct primary_check *t, struct replicator *r, const char *line);
-/* After primary_check_read: is it a server of 0.5.0 whose list shows that it is in another
- * group? */
-bool primary_check_is_foreign(const struct primary_check *t, struct replicator *r);
 /* Reads the answer to REPLCONF kvstash-token. False: the other server knows no tokens. */
 bool primary_check_read(struct primary_check *t, const struct replicator *r, const char *line);
 

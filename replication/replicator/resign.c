@@ -17,8 +17,7 @@ try_successor(struct replicator *r, const struct replica_link *link)
 {
     struct replica_role to = {.port = link->port};
     snprintf(to.host, sizeof to.host, "%s", link->host);
-    if (link->reports)
-        atomic_store(&votes_shared(r->engine.control)->successor, link->member);
+    atomic_store(&votes_shared(r->engine.control)->successor, link->member);
     log_notice("this primary is shutting down: asking %s:%u to take over", to.host, to.port);
     return failover_begin(&r->engine, &to, RESIGNATION_TRY_MS);
 }
@@ -63,7 +62,7 @@ resign_survey(struct replicator *r)
     struct replica_links links;
     downstream_links(r, &links);
     for (const struct replica_link *l = links.link; l < links.link + links.n; l++) {
-        unsigned bit = l->reports ? 1u << l->member >> 1 : 0;
+        unsigned bit = 1u << l->member >> 1;
         if (l->reported_ms < r->resign.survey_ms)
             survey.pending |= waits ? bit : 0;
         else if (!(l->reaches & bit) || (unsigned)__builtin_popcount(l->reaches) < majority)

@@ -9,8 +9,7 @@
  *      for its vote, and runs until the successor is primary. If it is not asked, it tries the
  *      next replica.
  *
- * A successor that runs 0.5.0 is promoted as by FAILOVER. The primary shuts down at once if the
- * others are too few to continue without it.
+ * The primary shuts down at once if the others are too few to continue without it.
  *
  * Process: replicator. Locks: CONFIG (replica/failover.h). Crash: the next replicator starts the
  * handover again.

@@ -14,6 +14,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/version.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/downstream.h"
@@ -40,11 +41,12 @@ conf(struct upstream *l, const char *option, const char *value)
 void
 upstream_handshake_begin(struct upstream *l)
 {
+    static const char own_version[] = "kvstash-" KVSTASH_VERSION;
     struct engine *e = &l->r->engine;
     char ip[PARAM_TEXT_MAX], port[16], token[24], group[GROUP_ID_TEXT];
     config_read_text(e, PARAM_REPLICA_ANNOUNCE_IP, ip);
     snprintf(port, sizeof port, "%ld", (long)peer_request_own_port(e));
-    l->check.admitted = false;
+    l->lacks_version = false;
     l->check.group_id = 0;
     l->history.count = 0;
     peer_request_add(&l->link.out, (const char *const[]){"PING", NULL});
@@ -54,8 +56,8 @@ upstream_handshake_begin(struct upstream *l)
     if (ip[0])
         conf(l, "ip-address", ip);
     peer_request_add(&l->link.out,
-        (const char *const[]){
-            "REPLCONF", "capa", "eof", "capa", "psync2", "capa", "kvstash-history", NULL});
+        (const char *const[]){"REPLCONF", "capa", "eof", "capa", "psync2", "capa",
+            "kvstash-history", "capa", own_version, NULL});
     l->confs++;
     conf(l, "version", VALKEY_VERSION);
     const char *node = managed_shared(e->control)->awaited.node;
@@ -70,7 +72,7 @@ upstream_handshake_begin(struct upstream *l)
         conf(l, "capa", "kvstash-ancestry");
         conf(l, "kvstash-member", votes_write_group(e, group));
     }
-    if (votes_needs_lease(e)) { /* the last one: take_token reads its answer */
+    if (votes_needs_lease(e)) { /* the last one: read_token reads its answer */
         snprintf(token, sizeof token, "%lu",
             (unsigned long)atomic_load(&votes_shared(e->control)->promised));
         conf(l, l->copies ? "kvstash-copy" : "kvstash-token", token);
@@ -99,20 +101,32 @@ ask_for_stream(struct upstream *l, bool may_resume)
     upstream_flush(l);
 }
 
-/* A replica that is stuck for lack of memory first asks how much the primary uses. The reply to
- * REPLCONF marks the end of the reply to INFO; a primary may refuse either. */
+/* The reply to REPLCONF marks the end of the reply to INFO; a primary may refuse either. */
+static void
+ask_for_info(struct upstream *l, const char *section, enum line expected)
+{
+    peer_request_add(&l->link.out, (const char *const[]){"INFO", section, NULL});
+    l->confs = 1;
+    conf(l, "capa", "psync2");
+    l->line = expected;
+    upstream_flush(l);
+}
+
+/* Each of the two replies has one line that begins with its type. */
+static bool
+ends_info(struct upstream *l, const char *line)
+{
+    return strchr("$+-", line[0]) && --l->confs == 0;
+}
+
+/* A replica that is stuck for lack of memory first asks how much the primary uses. */
 static void
 ask_for_size_or_stream(struct upstream *l)
 {
-    if (!oom_resync_is_stuck(&l->oom, l->sh->applied)) {
+    if (oom_resync_is_stuck(&l->oom, l->sh->applied))
+        ask_for_info(l, "memory", LINE_INFO);
+    else
         ask_for_stream(l, true);
-        return;
-    }
-    peer_request_add(&l->link.out, (const char *const[]){"INFO", "memory", NULL});
-    l->confs = 1;
-    conf(l, "capa", "psync2");
-    l->line = LINE_INFO;
-    upstream_flush(l);
 }
 
 static void
@@ -120,7 +134,7 @@ take_size(struct upstream *l, const char *line)
 {
     const struct engine *e = &l->r->engine;
     oom_resync_take_info(&l->oom, line);
-    if (!strchr("$+-", line[0]) || --l->confs > 0) /* each reply has one such line */
+    if (!ends_info(l, line))
         return;
     const uint64_t spans = shm_headroom_region_spans(e->region),
                    floor = shm_headroom_floor(e->region, SHM_RANK_CLIENT);
@@ -224,42 +238,34 @@ note_outside_data(struct upstream *l)
         data_token_drop_outside(&s);
 }
 
-static void
-fail_for_group(struct upstream *l)
+/* Reads the reply to the last REPLCONF. False: the link has ended. */
+static bool
+read_token(struct upstream *l, const char *line)
 {
-    upstream_fail(l,
-        "that address leads to a server of another group. To move this server to that group, "
-        "start it with an empty directory");
+    if (!votes_needs_lease(&l->r->engine) || primary_check_read(&l->check, l->r, line))
+        return true;
+    if (strstr(line, MANAGED_OTHER_GROUP))
+        upstream_fail(l,
+            "it is not in this server's group: %.140s; if the group was renamed, run KVSTASH "
+            "ROLE %lu free here",
+            line + 1, (unsigned long)atomic_load(&votes_shared(l->r->engine.control)->promised));
+    else if (managed_on(&l->r->engine))
+        upstream_fail(l, "kvstash-sentinel does not manage it yet");
+    else
+        upstream_back_off(
+            l, "it does not support voting, so it cannot be the primary of a quorum-members group");
+    return false;
 }
 
 /* In a group that votes, or under sentinels: does this server accept the primary? If so, it stores
  * the primary's token on the disk before it acknowledges anything. */
 static bool
-take_token(struct upstream *l, const char *line)
+take_token(struct upstream *l)
 {
     struct primary_check *t = &l->check;
     const char *why;
     if (!votes_needs_lease(&l->r->engine))
         return true;
-    if (!primary_check_read(t, l->r, line)) {
-        if (strstr(line, MANAGED_OTHER_GROUP))
-            upstream_fail(l,
-                "it is not in this server's group: %.140s; if the group was renamed, run KVSTASH "
-                "ROLE %lu free here",
-                line + 1,
-                (unsigned long)atomic_load(&votes_shared(l->r->engine.control)->promised));
-        else if (managed_on(&l->r->engine))
-            upstream_fail(l, "kvstash-sentinel does not manage it yet");
-        else
-            upstream_back_off(l,
-                "it does not support voting, so it cannot be the primary of a quorum-members "
-                "group");
-        return false;
-    }
-    if (primary_check_is_foreign(t, l->r)) {
-        fail_for_group(l);
-        return false;
-    }
     note_outside_data(l);
     if (l->copies) {
         if (t->token != l->copies_token || t->whole < l->copies_end)
@@ -274,6 +280,17 @@ take_token(struct upstream *l, const char *line)
     return l->link.fd >= 0;
 }
 
+/* Only INFO tells 0.10.0 from older versions. */
+static void
+take_version(struct upstream *l, const char *line)
+{
+    static const char field[] = "kvstash_version:";
+    if (strncmp(line, field, strlen(field)) == 0 && version_is_too_old(line + strlen(field)))
+        upstream_fail(l, "it " VERSION_TOO_OLD);
+    else if (ends_info(l, line) && take_token(l))
+        ask_for_size_or_stream(l);
+}
+
 /* Finds out whether Redis writes the stream. Redis does not know REPLCONF kvstash-server, and a
  * kv-stash that relays Redis's stream reports that. */
 static void
@@ -282,6 +299,7 @@ take_writer(struct upstream *l, const char *line)
     static const char passed_on[] = "+" REPLICA_FROM_REDIS;
     const bool is_passed_on = strncmp(line, passed_on, strlen(passed_on)) == 0;
     atomic_store(&l->sh->from_redis, strncmp(line, "-ERR", 4) == 0 || is_passed_on);
+    l->lacks_version = line[0] == '+' && !strstr(line, " version=");
     if (strncmp(line, "+OK", 3) == 0)
         l->history = history_read(line + (is_passed_on ? strlen(passed_on) : 3));
 }
@@ -318,9 +336,18 @@ upstream_handshake_take(struct upstream *l, const char *line)
         if (l->confs == l->own_confs && !l->copies)
             take_writer(l, line);
         if (l->confs == 2 && !primary_check_read_group(&l->check, l->r, line))
-            fail_for_group(l);
-        else if (--l->confs == 0 && take_token(l, line))
+            upstream_fail(l,
+                "that address leads to a server of another group. To move this server to that "
+                "group, start it with an empty directory");
+        else if (--l->confs > 0 || !read_token(l, line))
+            break;
+        else if (l->lacks_version)
+            ask_for_info(l, "server", LINE_VERSION);
+        else if (take_token(l))
             ask_for_size_or_stream(l);
+        break;
+    case LINE_VERSION:
+        take_version(l, line);
         break;
     case LINE_INFO:
         take_size(l, line);

@@ -19,7 +19,7 @@
 
 #define UPSTREAM_RETRY_NS 100000000LL /* a primary restarts a dead replicator within this time */
 
-enum line { LINE_PING, LINE_AUTH, LINE_CONF, LINE_INFO, LINE_PSYNC, LINE_COPY };
+enum line { LINE_PING, LINE_AUTH, LINE_CONF, LINE_VERSION, LINE_INFO, LINE_PSYNC, LINE_COPY };
 
 struct upstream {
     struct replicator *r;
@@ -30,6 +30,7 @@ struct upstream {
     struct applier applier;
     enum line line;     /* the answer that is expected next */
     bool logs_in;       /* the handshake includes AUTH */
+    bool lacks_version; /* the primary is a kv-stash that has not stated its version */
     unsigned confs;     /* answers to REPLCONF that are still to come */
     unsigned own_confs; /* the last this many are kv-stash's own, with kvstash-server first */
     bool copies;        /* this server is a candidate, and copies a member's data (candidate.h) */

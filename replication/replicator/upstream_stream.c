@@ -106,7 +106,7 @@ send_rules(struct upstream *l)
 }
 
 /* For write-quorum in-sync. The handshake is not enough, because a node learns its ID from its
- * first cluster map, which may come later. Versions up to 0.9.0 ignore it. */
+ * first cluster map, which may come later. */
 static void
 send_node_id(struct upstream *l)
 {

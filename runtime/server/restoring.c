@@ -76,20 +76,12 @@ restoring_refuses(const struct control_sh *c, uint64_t client)
     return restoring_is_on(c) && !restoring_admits(c, client);
 }
 
-/* The tool of 0.8.0 sends nothing while it keeps the former data, however long that takes. Only it
- * chooses large odd numbers. */
-static bool
-tool_pings(uint64_t run)
-{
-    return run % 2 == 0 || run <= UINT32_MAX;
-}
-
 bool
 restoring_gives_up(const struct control_sh *c, uint64_t client, double silent_s)
 {
     const struct restoring_sh *r = restoring_shared(c);
     if (silent_s <= RESTORING_SILENCE_S || client == 0 || atomic_load(&r->client[0]) != client ||
-        restoring_is_marked(c) || !tool_pings(*(const volatile uint64_t *)&r->run))
+        restoring_is_marked(c))
         return false;
     log_warning("the tool of a restore has been silent for %d s, and the data are whole: closing "
                 "its connection",

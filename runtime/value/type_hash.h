@@ -38,7 +38,7 @@ enum type_hash_encoding {
 /* How the value part of a pack or a chain begins; not aligned. T. */
 struct hash_count_sh {
     uint32_t pairs : 31;
-    /* The form of its packs (type_pack.h). Set when the hash is created, if shm_upgrade_is_final;
+    /* The form of its packs (type_pack.h). Set in hashes created since core 14;
      * never in a TIMED_PACK. */
     uint32_t integers : 1;
 };

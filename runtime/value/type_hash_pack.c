@@ -12,7 +12,6 @@
 #include "runtime/value/type_hash_parts.h"
 #include "runtime/value/type_hash_timed.h"
 #include "shm/alloc/shm_alloc.h"
-#include "shm/shm_upgrade.h"
 
 #define COUNT_BYTES sizeof(struct hash_count_sh)
 
@@ -75,7 +74,7 @@ type_hash_pack_length(const struct shm_entry_sh *e)
 bool
 type_hash_pack_has_integers(const struct type_at *h)
 {
-    return h->entry ? count_of(h->entry).integers : shm_upgrade_is_final(h->region);
+    return !h->entry || count_of(h->entry).integers;
 }
 
 /* ---- finding and walking --------------------------------------------------------------------------------------------------- */

@@ -8,12 +8,11 @@
 #include "runtime/value/type_run.h"
 
 #include "runtime/value/type_entry.h"
-#include "shm/shm_upgrade.h"
 
 size_t
 type_run_limit(const struct type_at *v)
 {
-    if (v->type != SHM_TYPE_ZSET || !shm_upgrade_is_final(v->region))
+    if (v->type != SHM_TYPE_ZSET)
         return TYPE_ELEMENTS_ENTRY_MAX;
     return SHM_BLOCK_MAX - shm_entry_size_for(v->klen, TYPE_RUN_HEAD, true);
 }

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/version.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/hello.h"
+#include "sentinel/groups/other_versions.h"
 #include "sentinel/need.h"
 
 #define DUPLICATE_MS 10000 /* a copy has taken a new ID by then */
@@ -33,10 +35,10 @@ advert_boot_id(void)
 json_t *
 advert_build(const struct sentinel *s)
 {
-    return needed(json_pack("{s:b, s:b, s:b, s:s, s:s, s:I, s:s}", "relays", 1, "reaches",
+    return needed(json_pack("{s:b, s:b, s:b, s:s, s:s, s:I, s:s, s:s}", "relays", 1, "reaches",
         etcd_of(s)->reaches, "unfit", advert_is_unfit(s), "machine", advert_boot_id(), "run",
         s->run_id, "runs_ms", (json_int_t)(clock_ms() - s->started_ms), "domain",
-        s->settings.failure_domain ?: ""));
+        s->settings.failure_domain ?: "", "version", KVSTASH_VERSION));
 }
 
 void
@@ -71,9 +73,9 @@ advert_read(struct other_sentinel *o, const json_t *value)
     const json_t *advert = json_object_get(value, "engine");
     const char *machine = json_string_value(json_object_get(advert, "machine"));
     const char *domain = json_string_value(json_object_get(advert, "domain"));
-    o->moves_member = domain != NULL;
+    other_versions_take(o, json_string_value(json_object_get(advert, "run")),
+        json_string_value(json_object_get(advert, "version")));
     snprintf(o->domain, sizeof o->domain, "%s", domain ?: "");
-    o->relays = json_is_true(json_object_get(advert, "relays"));
     o->reaches = json_is_true(json_object_get(advert, "reaches"));
     o->is_unfit = json_is_true(json_object_get(advert, "unfit"));
     snprintf(o->machine, sizeof o->machine, "%s", machine ? machine : "");

@@ -2,8 +2,8 @@
  * sentinel IDs.
  *
  * Each sentinel writes this into its own key in etcd, and reads it from the others' keys: "engine":
- * {"relays", "reaches", "unfit", "machine", "run", "runs_ms", "domain"}. Earlier versions omit the
- * object, its last three fields, or its last field.
+ * {"relays", "reaches", "unfit", "machine", "run", "runs_ms", "domain", "version"}. Only 0.10.0
+ * reads "relays", which is always true.
  *
  * Process: sentinel.
  */

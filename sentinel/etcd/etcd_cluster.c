@@ -278,7 +278,7 @@ load_state(struct sentinel *s)
 /* ---- the local member ------------------------------------------------------------------------ */
 
 bool
-etcd_cluster_name_member(struct sentinel *s, bool ports)
+etcd_cluster_name_member(struct sentinel *s)
 {
     struct etcd_process *x = &s->etcd->process;
     char ip[ENDPOINT_HOST];
@@ -290,10 +290,7 @@ etcd_cluster_name_member(struct sentinel *s, bool ports)
     const char *form = strchr(ip, ':') ? "https://[%s]:%d" : "https://%s:%d";
     snprintf(x->name, sizeof x->name, "%s", s->id);
     snprintf(x->client, sizeof x->client, form, ip, etcd_port);
-    if (ports)
-        snprintf(x->peer, sizeof x->peer, form, ip, etcd_port + step);
-    else
-        snprintf(x->peer, sizeof x->peer, TRANSPORT_PEER_URL, s->id);
+    snprintf(x->peer, sizeof x->peer, TRANSPORT_PEER_URL, s->id);
     return true;
 }
 
@@ -324,7 +321,7 @@ create_cluster(struct sentinel *s)
     struct etcd_cluster *e = s->etcd;
     e->since_ms = clock_ms(); /* delays the next attempt if this one fails */
     e->cannot_write_files = !make_dir(e) || !certs_make_authority(e->authority, e->authority_key) ||
-        !etcd_cluster_name_member(s, false) || !etcd_cluster_sign_cert(s);
+        !etcd_cluster_name_member(s) || !etcd_cluster_sign_cert(s);
     if (e->cannot_write_files)
         return;
     snprintf(

@@ -56,7 +56,7 @@ struct etcd_cluster {
     char learner[24];  /* etcd's ID of the local member while it is a learner; else "" */
     int64_t added_ms;  /* when the learner was added, or this process started */
     bool is_late;      /* the learner has waited too long for its vote */
-    int64_t relays_ms; /* since when all sentinels use relays; 0: not yet */
+    int64_t relays_ms; /* since when all members use relays; 0: not yet */
     bool has_listed;   /* the local member has listed the members to this process */
     bool reaches;      /* all members have answered over relays, or none has ports */
     bool busy;         /* a request is in flight */
@@ -126,10 +126,8 @@ void etcd_cluster_drop(struct sentinel *s);
 void etcd_cluster_consider(struct sentinel *s, const struct resp_value *reply);
 
 /* ---- for etcd_members.c ---- */
-/* Sets the name and URLs of the local member. ports: the other members connect to it directly, as
- * in earlier versions; otherwise over relays (etcd_transport.h). False: this sentinel's address is
- * not known yet. */
-bool etcd_cluster_name_member(struct sentinel *s, bool ports);
+/* Sets the name and URLs of the local member. False: this sentinel's address is not known yet. */
+bool etcd_cluster_name_member(struct sentinel *s);
 /* Creates and signs this sentinel's certificate. */
 bool etcd_cluster_sign_cert(struct sentinel *s);
 /* Sends a request to the local member, even if etcd has no majority. Takes ownership of the JSON

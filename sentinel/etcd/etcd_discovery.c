@@ -119,21 +119,29 @@ lose(void *arg, const char *why)
     end_request(m);
 }
 
+struct peer *
+etcd_discovery_connect(
+    struct sentinel *s, const struct endpoint *at, const struct peer_callbacks *callbacks)
+{
+    const struct settings *x = &s->settings;
+    const char *password = x->sentinel_pass ? x->sentinel_pass : x->requirepass;
+    const char *user = x->sentinel_pass && x->sentinel_user ? x->sentinel_user : "default";
+    struct peer *p = peer_open(
+        s->loop, at, x->source ? x->source : "", tls_sentinels(s), callbacks);
+    if (password)
+        peer_ask(p, NULL, NULL, "AUTH", user, password, NULL);
+    return p;
+}
+
 static void
 ask(struct discovered *m)
 {
     struct sentinel *s = m->sentinel;
-    const struct settings *x = &s->settings;
-    const char *password = x->sentinel_pass ? x->sentinel_pass : x->requirepass;
     end_request(m);
     m->asked_ms = clock_ms();
-    if (x->resolve) /* DNS may have learned its new address late */
+    if (s->settings.resolve) /* DNS may have learned its new address late */
         endpoint_renew(&m->at);
-    m->peer = peer_open(s->loop, &m->at, x->source ? x->source : "", tls_sentinels(s),
-        &(struct peer_callbacks){.lost = lose, .arg = m});
-    const char *user = x->sentinel_pass && x->sentinel_user ? x->sentinel_user : "default";
-    if (password)
-        peer_ask(m->peer, NULL, NULL, "AUTH", user, password, NULL);
+    m->peer = etcd_discovery_connect(s, &m->at, &(struct peer_callbacks){.lost = lose, .arg = m});
     peer_ask(m->peer, take_id, m, "SENTINEL", "MYID", NULL);
     peer_ask(m->peer, take_etcd, m, "SENTINEL", "ENGINE", NULL);
 }

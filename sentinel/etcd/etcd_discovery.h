@@ -9,8 +9,7 @@
  *
  * An offer also has `groups` (identity_of_groups), so that no sentinel joins another group's etcd.
  * `part` is "yes" if the sentinel runs a voting member, and "unfit" if it could not create an etcd
- * cluster. `voters` is the number of voting members that its member reports. Earlier versions omit
- * `part`, `voters` and `ways`.
+ * cluster. `voters` is the number of voting members that its member reports.
  *
  * Process: sentinel. Fails: logged once for each sentinel; the request is repeated.
  */
@@ -20,6 +19,7 @@
 #include <stdbool.h>
 
 #include "lib/resp/resp_read.h"
+#include "sentinel/peer.h"
 #include "sentinel/sentinel.h"
 
 struct etcd_cluster;
@@ -42,5 +42,8 @@ unsigned etcd_discovery_count_members(const struct etcd_cluster *e, unsigned *vo
 void etcd_discovery_close(struct sentinel *s);
 /* A field of a reply; "": it is missing. */
 const char *etcd_discovery_field(const struct resp_value *map, const char *name);
+/* Opens a connection to another sentinel, and logs in. The caller closes it. */
+struct peer *etcd_discovery_connect(
+    struct sentinel *s, const struct endpoint *at, const struct peer_callbacks *callbacks);
 
 #endif

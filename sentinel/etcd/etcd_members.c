@@ -20,7 +20,7 @@
 #define PAUSE_MS 1000 /* between checks */
 #define STEP_MS 250   /* between steps while a member joins or leaves */
 
-/* ---- new URLs, and members of earlier versions ----------------------------------------------- */
+/* ---- new URLs, and members that 0.3.0 created ------------------------------------------------ */
 
 static void
 moved(void *arg, long status, const json_t *answer, const char *why)
@@ -29,7 +29,7 @@ moved(void *arg, long status, const json_t *answer, const char *why)
     (void)answer;
     if (!etcd_members_answered(s, status, why, "update this member's URL"))
         return;
-    etcd_cluster_name_member(s, false);
+    etcd_cluster_name_member(s);
     etcd_cluster_save(etcd_of(s));
     log_notice("the other etcd members now reach this one through the sentinel port; it needs no "
                "ports of its own");
@@ -56,7 +56,7 @@ rename_own(struct sentinel *s)
     struct etcd_cluster *e = etcd_of(s);
     char old[sizeof e->process.client];
     memcpy(old, e->process.client, sizeof old);
-    if (!e->member || etcd_process_has_ports(&e->process) || !etcd_cluster_name_member(s, false) ||
+    if (!e->member || etcd_process_has_ports(&e->process) || !etcd_cluster_name_member(s) ||
         strcmp(old, e->process.client) == 0)
         return;
     memcpy(e->before, old, sizeof old);
@@ -125,7 +125,7 @@ etcd_members_turn(struct sentinel *s)
             s, etcd_members_without(e, ""), etcd_members_joiner(e), s->id);
     } else if (e->member && etcd_process_has_ports(&e->process) && legacy_ports_may_close(s)) {
         etcd_members_list(s, give_ports_up);
-    } else if (!e->member && e->record && etcd_cluster_name_member(s, legacy_ports_are_needed(s))) {
+    } else if (!e->member && e->record && etcd_cluster_name_member(s)) {
         etcd_members_join_step(s);
     }
 }

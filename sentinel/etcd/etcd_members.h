@@ -22,8 +22,8 @@
  * one joins, then one of the four leaves. The member of a node that shuts down or leaves the
  * cluster moves in the same order.
  *
- * Members reach each other over relays (etcd_transport.h). Members that an earlier version created
- * use TCP ports, and give them up one by one once no sentinel of that version is running.
+ * Members reach each other over relays (etcd_transport.h). Members that 0.3.0 created give up
+ * their TCP ports one by one (legacy_ports.h).
  *
  * The etcd key `engine` holds the membership record: the members, the sentinel that is about to
  * join, and the member that is about to leave. If the only member wants to leave, any other

@@ -108,17 +108,6 @@ etcd_members_has_left(const struct sentinel *s)
         (!e->member && (!etcd_members_get(e, s->id) || !consensus_is_fresh(s)));
 }
 
-/* A node of 0.9.0, which also lacks write-quorum in-sync, joins only after a member has left. The
- * other nodes may let it go first. */
-static bool
-has_earlier_spare(const struct sentinel *s)
-{
-    for (const struct other_sentinel *o = s->others; o; o = o->next)
-        if (etcd_members_could_join(s, o, "") && !o->report.knows_in_sync)
-            return true;
-    return false;
-}
-
 /* With fewer than three members, etcd is lost with any one's disk. So a cluster's node stays until
  * a fourth member has joined. The wait is bounded, because a node that exits with its member may
  * take etcd's majority with it. */
@@ -127,7 +116,7 @@ waits_for_fourth_member(const struct sentinel *s)
 {
     const struct etcd_cluster *e = etcd_of(s);
     return s->node && json_array_size(etcd_members_recorded(e)) <= PLACEMENT_MEMBERS &&
-        etcd_members_has_spare(s) && !has_earlier_spare(s) && clock_ms() < e->stays_until_ms;
+        etcd_members_has_spare(s) && clock_ms() < e->stays_until_ms;
 }
 
 void

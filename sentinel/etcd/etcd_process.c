@@ -80,8 +80,8 @@ etcd_process_has_ports(const struct etcd_process *e)
     return strncmp(e->peer, "https:", strlen("https:")) == 0;
 }
 
-/* Tools on this machine reach it at a port of the loopback address. Only sentinels of earlier
- * versions, and their members, need ports at the machine's own address. */
+/* Tools on this machine reach it at a port of the loopback address. Only a member that 0.3.0
+ * created needs ports at the machine's own address (legacy_ports.h). */
 static void
 add_listeners(struct etcd_process *e, char ***argv)
 {

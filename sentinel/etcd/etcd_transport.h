@@ -13,9 +13,7 @@
  *
  * While etcd is silent, a sentinel also opens sockets for an unknown member that connects to it.
  *
- * A member keeps the URL that users and earlier versions know (https://HOST:PORT), but requests to
- * it go over its socket. They go to the URL itself only if its sentinel is of an earlier version,
- * without relays.
+ * A member has a URL for users (https://HOST:PORT), but requests to it go over its socket.
  *
  * Process: sentinel. Fails: logged; each turn tries again.
  */

@@ -25,23 +25,6 @@ members_relay(const struct sentinel *s)
     return true;
 }
 
-/* Sentinels of earlier versions ask members at their ports. */
-static bool
-asks_ports(const struct sentinel *s, const struct other_sentinel *o)
-{
-    return !o->relays && consensus_away_ms(s, o->id) < s->settings.etcd_member_ms;
-}
-
-/* Do all sentinels relay? */
-static bool
-all_relay(const struct sentinel *s)
-{
-    for (const struct other_sentinel *o = s->others; o; o = o->next)
-        if (asks_ports(s, o))
-            return false;
-    return members_relay(s);
-}
-
 void
 legacy_ports_take_members(struct sentinel *s, const json_t *list)
 {
@@ -59,7 +42,7 @@ void
 legacy_ports_try_without(struct sentinel *s)
 {
     struct etcd_cluster *e = etcd_of(s);
-    if (e->reaches || !e->has_listed || !all_relay(s)) {
+    if (e->reaches || !e->has_listed || !members_relay(s)) {
         e->relays_ms = 0;
         return;
     }
@@ -76,8 +59,6 @@ legacy_ports_may_close(const struct sentinel *s)
     const struct etcd_cluster *e = etcd_of(s);
     size_t i;
     const json_t *m;
-    if (!all_relay(s))
-        return false;
     json_array_foreach(etcd_members_recorded(etcd_of(s)), i, m)
     {
         const struct other_sentinel *o = other_find(s, etcd_members_text(m, "id"));
@@ -85,13 +66,4 @@ legacy_ports_may_close(const struct sentinel *s)
             return false;
     }
     return true;
-}
-
-bool
-legacy_ports_are_needed(const struct sentinel *s)
-{
-    for (const struct other_sentinel *o = s->others; o; o = o->next)
-        if (o->seen_ms && asks_ports(s, o))
-            return true;
-    return !members_relay(s);
 }

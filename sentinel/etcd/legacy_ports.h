@@ -1,7 +1,7 @@
-/* legacy_ports.h - decides when etcd members can switch from the TCP ports of earlier versions to
- * relays.
+/* legacy_ports.h - decides when the members of an etcd that 0.3.0 has created can switch from TCP
+ * ports to relays.
  *
- * Up to commit 6b70a199, members and sentinels reached each member at its own ports. A sentinel
+ * That etcd stores the ports as its members' URLs, and needs them for its first majority. A sentinel
  * needed a login at another one only to join, so a working group may refuse relays
  * (etcd_transport.h). Members therefore keep their ports until each has reached all others over
  * relays.
@@ -16,9 +16,6 @@
 
 #include "sentinel/sentinel.h"
 
-/* Does a new member need ports? A sentinel that is known only from the configuration file does not
- * count: its version is unknown, and in a group without old sentinels the ports may be closed. */
-bool legacy_ports_are_needed(const struct sentinel *s);
 /* Takes etcd's list of its members. If none has ports, legacy_ports_try_without polls nobody: each
  * poll that times out costs a TLS handshake, which a busy machine cannot afford after a restart. */
 void legacy_ports_take_members(struct sentinel *s, const json_t *list);

@@ -90,8 +90,8 @@ fits_subscribed(const struct command *row)
     return false;
 }
 
-/* A user who may run SENTINEL ENGINE may also run SENTINEL RELAY. Up to commit 6b70a199 a sentinel
- * needed only that permission, and without relays it would lose access to etcd. */
+/* A user who may run SENTINEL ENGINE may also run SENTINEL RELAY. The first one hands out the
+ * keys of etcd, so the second one grants no more. */
 static bool
 has_right(const struct acl_user *u, const struct command *row, const struct request *q)
 {

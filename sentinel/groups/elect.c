@@ -290,13 +290,11 @@ is_silent(const struct member *m)
         (!candidates_answers(m) || clock_ms() - m->state.at_ms > m->group->down_after_ms);
 }
 
-/* Its list would be empty, which ends write-quorum in-sync. Only a server of 0.9.0 never has an
- * ID. */
+/* Its list would be empty, which ends write-quorum in-sync. */
 static bool
 awaits_node_id(const struct member *m)
 {
-    return m->group->record.in_sync.count > 0 && !m->state.node[0] &&
-        m->state.durability.persistence != PERSISTENCE_UNKNOWN;
+    return m->group->record.in_sync.count > 0 && !m->state.node[0];
 }
 
 struct member *
@@ -308,6 +306,8 @@ elect_choose(struct group *g)
     bool living = true;
     int64_t now = clock_ms();
     struct elected r;
+    if (group_older_peer(g))
+        return NULL;
     for (unsigned i = 0; i < n; i++) {
         bool holds = all[i]->commands && all[i]->state.held == c->epoch;
         bool known = all[i]->state.at_ms || !RULE(LEFT_OUT); /* it may be another process now */

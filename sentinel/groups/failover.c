@@ -8,6 +8,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/base/version.h"
 #include "lib/base/xassert.h"
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/failover_start.h"
@@ -695,6 +696,8 @@ failover_request(struct group *g, struct member *wanted, bool may_lose)
         !g->failover.may_lose && candidates_explain_wait(g, wait, sizeof wait);
     if ((g->failover.state != FAILOVER_IDLE && !ends_wait) || (!may_lose && awaits_renewal(g)))
         return "INPROG Failover already in progress";
+    if (group_older_peer(g))
+        return "NOQUORUM A server or sentinel of this group " VERSION_TOO_OLD;
     const bool replaces = !wanted || wanted != g->primary;
     if (wanted ? replaces && !select_is_eligible(wanted) : !select_best(g))
         return "NOGOODSLAVE No suitable replica to promote";

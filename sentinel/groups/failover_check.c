@@ -8,6 +8,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
 #include "lib/base/log/log.h"
+#include "lib/base/version.h"
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/groups.h"
@@ -136,9 +137,12 @@ bool
 failover_check_passes(const struct group *g, char text[FAILOVER_CHECK_TEXT])
 {
     const struct member *rival = owner_rival(g);
+    const struct endpoint *older = group_older_peer(g);
     char fault[FAULT_TEXT];
     text[0] = '\0';
-    if (g->record.is_foreign)
+    if (older)
+        add(text, "%s:%d " VERSION_TOO_OLD, older->host, older->port);
+    else if (g->record.is_foreign)
         add(text, "Another group uses the name %s in this etcd: see the log", g->name);
     else if (rival)
         add(text,

@@ -92,8 +92,7 @@ failover_start_update_odown(struct group *g)
     }
 }
 
-/* SENTINEL REMOVE on the other sentinel aborts its failover. A sentinel built from commit 6b70a199
- * may know no replica, and cannot discover any (stored_group.h). */
+/* SENTINEL REMOVE on the other sentinel aborts its failover. */
 bool
 failover_start_is_claimed(const struct group *g)
 {
@@ -101,8 +100,7 @@ failover_start_is_claimed(const struct group *g)
     /* in a cluster, that agent may not reach the server that it must promote */
     int64_t patience_ms = g->sentinel->node ? g->down_after_ms + FIND_MS : g->failover_timeout_ms;
     return g->record.changing && by && consensus_is_alive(g->sentinel, by) &&
-        other_watches(by, g->name) &&
-        clock_ms() - g->record.seen_ms < (by->relays ? patience_ms : FIND_MS);
+        other_watches(by, g->name) && clock_ms() - g->record.seen_ms < patience_ms;
 }
 
 /* A sentinel that knows no suitable replica yet leaves the failover to the others for a while. */
@@ -128,7 +126,7 @@ failover_start_is_due(const struct group *g)
 {
     return g->odown && g->record.revision && consensus_is_fresh(g->sentinel) &&
         !failover_start_is_claimed(g) && owner_allows(g) && could_complete(g) &&
-        !needs_manual_failover(g) &&
+        !needs_manual_failover(g) && !group_older_peer(g) &&
         (!g->failover.started_ms || clock_ms() - g->failover.started_ms > backoff_ms(g));
 }
 

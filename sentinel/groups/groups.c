@@ -530,7 +530,20 @@ other_remove(struct sentinel *s, struct other_sentinel *o)
     names_clear(&o->watches);
     names_clear(&o->holds);
     json_decref(o->report.missed);
+    peer_close(o->asked);
     free(o);
+}
+
+const struct endpoint *
+group_older_peer(const struct group *g)
+{
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (m->is_too_old && m->commands && clock_ms() - m->answered_ms < g->down_after_ms)
+            return &m->at;
+    for (const struct other_sentinel *o = g->sentinel->others; o; o = o->next)
+        if (o->is_too_old && !o->down && other_watches(o, g->name))
+            return &o->at;
+    return NULL;
 }
 
 bool

@@ -42,6 +42,11 @@ const char *group_command(const struct group *g, const char *name);
 const char *group_name_for_servers(const struct group *g);
 void group_rename(struct group *g, const char *from, const char *to);
 
+/* The address of a running server or sentinel of the group that is too old for this version
+ * (lib/base/version.h); NULL: there is none. Its reports lack facts that an election needs, so this
+ * sentinel runs no failover. It still renews leases, so the primary keeps serving. */
+const struct endpoint *group_older_peer(const struct group *g);
+
 /* Frees the record's lists, and zeroes it. */
 void record_clear(struct record *r);
 

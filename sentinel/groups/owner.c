@@ -181,16 +181,16 @@ set_owner(struct member *m, const char *etcd)
     char at[STORED_GROUP_TEXT] = "";
     /* a server that stores where etcd runs can report that to sentinels that have lost their
      * disks */
-    if (etcd[0] && !e->is_external && m->state.names)
+    if (etcd[0] && !e->is_external)
         stored_group_etcd_at(m->group->sentinel, at);
-    if (etcd[0] && !e->is_external && m->state.names && !at[0] && !m->group->sentinel->node &&
+    if (etcd[0] && !e->is_external && !at[0] && !m->group->sentinel->node &&
         clock_ms() - e->identified_ms < TIMEOUT_MS)
         return;
     if (m->state.etcd[0] && etcd[0])
         log_notice("moving %s from the etcd cluster '%s' to '%s'", m->name, m->state.etcd, etcd);
     m->state.claimed_ms = clock_ms();
-    peer_ask(m->commands, server_state_on_reply, m, "KVSTASH", "ENGINE", m->state.etcd, etcd,
-        m->state.names ? at : NULL, NULL);
+    peer_ask(
+        m->commands, server_state_on_reply, m, "KVSTASH", "ENGINE", m->state.etcd, etcd, at, NULL);
 }
 
 /* A restarted primary answers, but is considered down because it waits for its role. It needs an

@@ -110,7 +110,6 @@ void
 receipts_take(struct member *m, const char *state, bool had_lease)
 {
     struct server_state *o = &m->state;
-    o->lists = strstr(state, "\nreceipts:") != NULL;
     o->argument = read_checksum(state, "argument");
     o->backup = m->votes ? 0 : read_checksum(state, "backup");
     o->backup_token = o->backup != 0 && !lines_number(state, "loading") ? o->data : 0;

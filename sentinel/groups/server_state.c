@@ -36,21 +36,14 @@ is_foreign(const struct member *m, const char *state)
         !hooks->admits(g, m->at.ip, m->at.port);
 }
 
-/* For a server of 0.9.0, this derives some values from INFO and the older fields. */
 static void
-take_durability(struct member *m, const char *state)
+take_durability(struct server_state *o, const char *state)
 {
-    struct server_state *o = &m->state;
     o->durability.persistence = (enum persistence)lines_number(state, "persistence");
     o->durability.write_quorum = (unsigned)lines_number(state, "write_quorum");
     o->restarted = lines_number(state, "restarted") != 0;
     o->shut_down = lines_number(state, "shut_down") != 0;
     o->stated = lines_number(state, "stated") != 0;
-    if (o->durability.persistence != PERSISTENCE_UNKNOWN)
-        return;
-    o->restarted = o->from_files || o->data == 0;
-    if (lines_number(m->info, "aof_enabled"))
-        o->durability.persistence = PERSISTENCE_LOG;
 }
 
 static void
@@ -82,6 +75,7 @@ server_state_parse(struct member *m, const struct resp_value *v)
     o->led = lines_number(v->text, "led");
     o->data = lines_number(v->text, "loading") ? SERVER_STATE_LOADING
                                                : lines_number(v->text, "data");
+    /* 0.10.0 reports the offset of a log in a field of its own */
     o->offset = lines_number(v->text, "offset") ?: lines_number(v->text, "log_offset");
     o->complete = lines_number(v->text, "complete") != 0;
     o->from_files = lines_number(v->text, "from_files") != 0;
@@ -97,15 +91,13 @@ server_state_parse(struct member *m, const struct resp_value *v)
     o->is_primary = strstr(v->text, "role:leader") != NULL;
     lines_copy(v->text, "engine", o->etcd, sizeof o->etcd);
     o->is_owned = o->etcd[0] && owner_has(m);
-    o->keeps = strstr(v->text, "\nsilent_ms:") != NULL;
     o->silent_ms = (int64_t)lines_number(v->text, "silent_ms");
     lines_copy(v->text, "members", o->members, sizeof o->members);
     lines_copy(v->text, "engine_at", o->etcd_at, sizeof o->etcd_at);
-    o->names = strstr(v->text, "\nsentinels:") != NULL;
     lines_copy(v->text, "known_as", o->known_as, sizeof o->known_as);
     lines_copy(v->text, "sentinels", o->sentinels, sizeof o->sentinels);
     m->leases_ms = (int64_t)lines_number(v->text, "leases_ms");
-    take_durability(m, v->text);
+    take_durability(o, v->text);
     take_in_sync(o, v->text);
     receipts_take(m, v->text, lease_has_begun(m->group));
     if (o->token > m->group->sentinel->epoch && o->token < TOKEN_MOST)

@@ -174,15 +174,13 @@ stored_group_etcd_at(const struct sentinel *s, char text[STORED_GROUP_TEXT])
         text[0] = '\0';
 }
 
-/* The live sentinel with the lowest ID updates the servers. Versions without relays cannot, and do
- * not count. */
+/* The live sentinel with the lowest ID updates the servers. */
 static bool
 should_update(const struct group *g)
 {
     const struct sentinel *s = g->sentinel;
     for (const struct other_sentinel *o = s->others; o; o = o->next)
-        if (o->relays && consensus_is_alive(s, o) && other_watches(o, g->name) &&
-            strcmp(o->id, s->id) < 0)
+        if (consensus_is_alive(s, o) && other_watches(o, g->name) && strcmp(o->id, s->id) < 0)
             return false;
     return true;
 }
@@ -193,7 +191,7 @@ update_servers(struct group *g)
     const struct etcd_cluster *e = etcd_of(g->sentinel);
     char members[STORED_GROUP_TEXT] = "", etcd_at[STORED_GROUP_TEXT] = "",
          sentinels[STORED_GROUP_TEXT] = "";
-    const char *known_as = group_name_for_servers(g);
+    const char *known_as = group_name_for_servers(g) ?: "";
     char leases_ms[DIGITS], receipts[RECEIPTS_TEXT];
     bool settled = group_votes(g) || (g->record.leases && g->renewal.revision);
     if (!settled || g->record.changing || !should_update(g) || !list_members(g, members) ||
@@ -204,21 +202,16 @@ update_servers(struct group *g)
     for (struct member *m = NULL; (m = member_next(g, m));) {
         struct server_state *o = &m->state;
         int64_t longest = lease_time_to_keep(m);
-        bool knows = !o->names ||
-            (strcmp(o->known_as, known_as ? known_as : "") == 0 && m->leases_ms == longest &&
-                strcmp(o->sentinels, sentinels) == 0 &&
-                (!o->lists || strcmp(m->receipts, receipts) == 0));
-        if (!m->commands || !o->keeps || !owner_has(m) || clock_ms() - o->reminded_ms < REPEAT_MS ||
-            (knows && strcmp(o->members, members) == 0 && strcmp(o->etcd_at, etcd_at) == 0))
+        const bool knows = strcmp(o->members, members) == 0 && strcmp(o->etcd_at, etcd_at) == 0 &&
+            strcmp(o->known_as, known_as) == 0 && m->leases_ms == longest &&
+            strcmp(o->sentinels, sentinels) == 0 && strcmp(m->receipts, receipts) == 0;
+        if (!m->commands || !o->at_ms || !owner_has(m) || clock_ms() - o->reminded_ms < REPEAT_MS ||
+            knows)
             continue;
         o->reminded_ms = clock_ms();
         snprintf(leases_ms, sizeof leases_ms, "%" PRId64, longest);
         peer_ask(m->commands, server_state_on_reply, m, "KVSTASH", "GROUP", e->identity, members,
-            etcd_at,
-            !o->names      ? NULL
-                : known_as ? known_as
-                           : "",
-            leases_ms, sentinels, o->lists ? receipts : NULL, NULL);
+            etcd_at, known_as, leases_ms, sentinels, receipts, NULL);
     }
 }
 
@@ -378,7 +371,7 @@ stored_group_is_silent(const struct group *g)
         const struct server_state *o = &m->state;
         /* a server that waits for its role answers, although it is considered down */
         if (!m->is_kvstash || !o->at_ms || clock_ms() - o->at_ms > ANSWERS_MS ||
-            (!owner_has(m) && (!o->keeps || o->silent_ms < SILENT_MS || !sees_all(m))))
+            (!owner_has(m) && (o->silent_ms < SILENT_MS || !sees_all(m))))
             return false;
         named |= o->members[0] != '\0';
     }

@@ -36,8 +36,7 @@ void stored_group_turn(struct sentinel *s);
 /* Adds the server at this address, which another server, a sentinel or etcd has listed. */
 void stored_group_add(struct group *g, const char *address);
 /* SENTINEL GREET: a data server sends its address, its group's name, and all servers that may be
- * the primary, in n words, at most STORED_GROUP_GREET_WORDS. Earlier versions send only the
- * servers. */
+ * the primary, in n words, at most STORED_GROUP_GREET_WORDS. */
 #define STORED_GROUP_GREET_WORDS 10
 void stored_group_on_greeting(struct sentinel *s, char *const words[], int n);
 /* Writes the addresses of the sentinels that run etcd, as servers store them. "": some are unknown,

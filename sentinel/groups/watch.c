@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/version.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/failover_start.h"
 #include "sentinel/groups/failover.h"
@@ -397,6 +398,18 @@ take_lines(struct member *m, const char *text, enum role *role)
     return changed;
 }
 
+static void
+check_version(struct member *m)
+{
+    size_t len;
+    const char *version = lines_value(m->info, "kvstash_version", &len);
+    const bool was_too_old = m->is_too_old;
+    m->is_too_old = version && version_is_too_old(version);
+    if (m->is_too_old && !was_too_old)
+        log_warning("this sentinel runs no failover of %s, because %s " VERSION_TOO_OLD,
+            m->group->name, m->name);
+}
+
 /* False: the server is in another group, and was disconnected. */
 static bool
 verify_group(struct member *m, const char *info)
@@ -428,6 +441,7 @@ take_info(void *arg, const struct resp_value *v)
     if ((v->type != RESP_BULK && v->type != RESP_VERBATIM) || !verify_group(m, v->text))
         return;
     need_replace(&m->info, v->text);
+    check_version(m);
     bool changed = take_lines(m, v->text, &role);
     m->info_ms = clock_ms();
     if (role != m->reported) {

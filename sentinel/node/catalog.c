@@ -106,16 +106,6 @@ catalog_is_read(struct sentinel *s, uint64_t number)
     return false;
 }
 
-/* Did any node last run a version that reads only the inline form? */
-static bool
-has_older_node(const struct sentinel *s)
-{
-    for (const struct other_sentinel *o = s->others; o; o = o->next)
-        if (o->report.read_ms && !o->report.time_ms && stored_map_find(&s->node->map, o->id))
-            return true;
-    return false;
-}
-
 bool
 catalog_write(struct sentinel *s, const struct catalog_edit *edit)
 {
@@ -123,19 +113,10 @@ catalog_write(struct sentinel *s, const struct catalog_edit *edit)
     struct store_txn *t = buf_failed(edit->text) ? NULL : begin_transaction(s);
     if (!t)
         return false;
-    catalog_log_write(&c->log, t, edit, has_older_node(s));
+    catalog_log_write(&c->log, t, edit);
     catalog_log_read(&c->log, t);
     store_send(t, TIMEOUT_MS, catalog_written, s);
     return true;
-}
-
-/* Rewrites the catalog inline when such a node has joined, or a node was downgraded. */
-static void
-convert_for_older_node(struct sentinel *s)
-{
-    const struct catalog_log *log = &s->node->catalog->log;
-    if (s->node->state == NODE_MEMBER && log->revision && !log->is_inline && has_older_node(s))
-        catalog_write(s, &(struct catalog_edit){.text = &log->text, .task = log->task});
 }
 
 /* ---- this node's server ---- */
@@ -267,7 +248,7 @@ take_digest(void *arg, const struct resp_value *v)
     struct sentinel *s = arg;
     struct catalog *c = s->node->catalog;
     c->step = CATALOG_IDLE;
-    if (v->type != RESP_ARRAY || v->count < 2) /* it is loading, or an older version */
+    if (v->type != RESP_ARRAY || v->count < 2) /* it is loading */
         return;
     const bool matches = (uint64_t)v->child[0].integer == c->log.digest;
     c->has_matched |= matches;
@@ -314,7 +295,6 @@ catalog_turn(struct sentinel *s)
     const bool is_member = s->node->state == NODE_MEMBER,
                is_replica = is_member && !node_is_primary(s);
     update_lacks_catalog(s);
-    convert_for_older_node(s);
     /* A replica's definitions are its primary's, and may be behind when it takes over. */
     c->has_offered |= is_replica && s->node->is_new && strcmp(node_own_group(s), s->id) != 0;
     if (!is_member || (is_replica && c->has_matched)) {

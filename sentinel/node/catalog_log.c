@@ -112,16 +112,13 @@ may_append(const struct catalog_log *log, const struct buf *change)
 }
 
 void
-catalog_log_write(const struct catalog_log *log, struct store_txn *t,
-    const struct catalog_edit *edit, bool is_inline)
+catalog_log_write(
+    const struct catalog_log *log, struct store_txn *t, const struct catalog_edit *edit)
 {
     json_t *head = needed(
         json_pack("{s:s, s:I}", "task", edit->task, "time", (json_int_t)time(NULL)));
     store_if(t, HEAD_KEY, log->revision);
-    if (is_inline) {
-        json_object_set_new(head, "text", encode_text(edit->text));
-        store_drop_all(t, TEXT_KEYS);
-    } else if (may_append(log, edit->change)) {
+    if (may_append(log, edit->change)) {
         char key[sizeof CHANGE_KEYS + 20];
         snprintf(key, sizeof key, CHANGE_KEYS "%020" PRId64, log->revision);
         store_put(t, key,

@@ -8,8 +8,8 @@
  * `catalog`, and adds one change. After 256 changes, or when they exceed 1 MiB together, it
  * replaces them with a new base. etcd returns the keys in the order in which they apply.
  *
- * Version 0.6.0 has the whole catalog as "text" in the key `catalog`. That inline form is read too,
- * and written while the cluster has such a node. Without "text" that version changes no index.
+ * Version 0.6.0 stored the whole catalog as "text" in the key `catalog`. That inline form is read
+ * too, and the next change replaces it.
  *
  * Process: sentinel, as a cluster's node. Fails: damage is logged, and leaves the copy incomplete.
  */
@@ -48,7 +48,7 @@ struct catalog_edit {
     const char *task;
 };
 /* Adds the writes, on the condition that etcd still has the copy's revision. */
-void catalog_log_write(const struct catalog_log *log, struct store_txn *t,
-    const struct catalog_edit *edit, bool is_inline);
+void catalog_log_write(
+    const struct catalog_log *log, struct store_txn *t, const struct catalog_edit *edit);
 
 #endif

@@ -101,19 +101,6 @@ observe_replicas(const struct member *primary, const char *state)
 
 /* ---- the next list ---- */
 
-/* An agent without a heartbeat counts as new. If it is old, its first one ends the option. */
-static bool
-all_agents_know_option(const struct group *g)
-{
-    const struct stored_map *r = &g->sentinel->node->map;
-    for (const struct stored_node *n = r->nodes; n < r->nodes + r->count; n++) {
-        const struct other_sentinel *agent = is_peer(g, n) ? other_find(g->sentinel, n->id) : NULL;
-        if (agent && agent->report.read_ms && !agent->report.knows_in_sync)
-            return false;
-    }
-    return true;
-}
-
 static struct record
 next_record(const struct member *primary, const char *state)
 {
@@ -132,7 +119,7 @@ next_record(const struct member *primary, const char *state)
         .barrier = lines_number(state, "in_sync_barrier"),
         .replicas = s->node->in_sync.replicas,
         .count = s->node->in_sync.count};
-    if (primary->state.in_sync.wanted && all_agents_know_option(g))
+    if (primary->state.in_sync.wanted)
         next.in_sync = in_sync_next(&next.in_sync, &facts);
     else
         next.in_sync.count = 0;

@@ -5,8 +5,7 @@
  * changes the record, and so freezes the list. Every agent passes each record's list on to its own
  * server.
  *
- * The option is in force if the primary has the setting, and all agents of the shard support it: an
- * agent of 0.9.0 would promote any replica.
+ * The option is in force if the primary has the setting.
  *
  * Process: sentinel, as a cluster's node. Crash: the next agent measures the lag from its start.
  * Fails: while etcd does not answer, the list stays as it is.

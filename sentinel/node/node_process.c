@@ -92,9 +92,6 @@ node_set(struct sentinel *s, int argc, char *const *argv, char *why, size_t size
         good = set_server(s, argc, argv);
     } else if (strcmp(name, "announced") == 0) {
         good = set_announced(n, argc, argv);
-    } else if (strcmp(name, "login") == 0 && argc == 3) {
-        /* a server of an earlier version writes this line */
-        good = node_settings_set(s, "user", argv[1]) && node_settings_set(s, "password", argv[2]);
     } else if (strcmp(name, "map") == 0 && argc == 2) {
         need_replace(&n->map_file, argv[1]);
         good = true;

@@ -44,7 +44,6 @@ struct own_server {
     bool has_warned;               /* the rejection of a map was logged */
     bool was_replica;              /* see own_server_was_replica */
     bool must_flush;               /* flush its data as soon as it is released */
-    bool waits;                    /* it lacks LEAVE, so its release waits for its lease to end */
 };
 
 struct peer *
@@ -333,13 +332,12 @@ own_server_update_map(struct sentinel *s)
 
 /* ---- releasing the server from a former shard ------------------------------------------------ */
 
-/* The server now accepts a role in its new shard, so the agent polls that shard's servers at once.
- * A server of an earlier version does not know LEAVE. */
+/* The server now accepts a role in its new shard, so the agent polls that shard's servers at once. */
 static void
 server_released(void *arg, const struct resp_value *v)
 {
     const struct sentinel *s = arg;
-    s->node->own_server->waits |= v->type == RESP_ERROR && strstr(v->text, "syntax");
+    (void)v;
     for (struct group *g = s->groups; g; g = g->next)
         for (struct member *m = NULL; (m = member_next(g, m));)
             watch_request_info(m);
@@ -372,7 +370,7 @@ take_state(void *arg, const struct resp_value *v)
         peer_ask(h->peer, NULL, NULL, "KVSTASH", "ROLE", digits, "HOLD", NULL);
         peer_ask(h->peer, NULL, NULL, "KVSTASH", "ROLE", digits, "LEAD", NULL);
     }
-    const char *how = alone || h->waits || h->acked < h->version ? "FREE" : "LEAVE";
+    const char *how = alone || h->acked < h->version ? "FREE" : "LEAVE";
     peer_ask(h->peer, server_released, s, "KVSTASH", "ROLE", digits, how, NULL);
     h->was_replica |= is_unused(s) && strstr(v->text, "role:follower");
     if (h->was_replica && h->must_flush)

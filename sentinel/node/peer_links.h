@@ -9,7 +9,7 @@
  *     SENTINEL NODE CHANGED revision               of the map; 0: something else, like a primary
  *
  * A node that has received the map need not read it from etcd, which takes longer than the rest of
- * a slot's move. Large maps are not sent, and nodes of earlier versions know only CHANGED.
+ * a slot's move. Large maps are not sent.
  *
  * While etcd does not answer, agents also PING each other: its members may just be restarting one
  * after the other, with no node down.

@@ -33,7 +33,7 @@ struct stored_node {
 };
 
 /* The MIGRATING or IMPORTING state of a slot that moves key by key. Both shards have a mark until
- * one of them has the whole slot. Agents of an earlier version mark only their own side. */
+ * one of them has the whole slot. A map of an old version may have only one mark. */
 struct stored_map_mark {
     int slot;
     bool imports; /* false: MIGRATING */

@@ -24,7 +24,6 @@
 #include "shm/alloc/shm_span_list.h"
 #include "shm/alloc/shm_supply.h"
 #include "shm/alloc/shm_waste.h"
-#include "shm/shm_upgrade.h"
 
 #define CACHE_LINE 64u
 #define PREFETCH_BYTES 256u
@@ -329,15 +328,14 @@ shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n)
     return alloc_class(tx, shard, room[other] ? other : class);
 }
 
-/* Finds or claims a span for tiny blocks. Older programs know none, so an upgrade must be final. */
+/* Finds or claims a span for tiny blocks. */
 static bool
 open_tiny(struct shm_tx *tx, unsigned shard, unsigned class)
 {
     const struct shm_shard_sh *s = &tx->region->shards[shard];
     if (s->room[class])
         return true;
-    if (tx->want != SHM_WANT_NOTHING || (int64_t)s->used_bytes + tx->used_delta[shard] < TINY_FROM_BYTES ||
-        !shm_upgrade_is_final(tx->region))
+    if (tx->want != SHM_WANT_NOTHING || (int64_t)s->used_bytes + tx->used_delta[shard] < TINY_FROM_BYTES)
         return false;
     size_t claimed = tx->nclaims;
     if (add_span(tx, shard, class))

@@ -218,8 +218,7 @@ shm_mixed_set_limit(struct shm_region *r, uint64_t bytes)
     const uint64_t limit = bytes < region ? bytes : region;
     const uint64_t spans = limit / OPEN_PART / SHM_SPAN_BYTES / r->nshards;
     const uint32_t classes = spans < 1 ? 1 : spans < SHM_CLASSES ? (uint32_t)spans : SHM_CLASSES;
-    if (__atomic_load_n(&h->core_version, __ATOMIC_SEQ_CST) >= SHM_CORE_MIXED &&
-        atomic_load(&h->open_classes) != classes)
+    if (atomic_load(&h->open_classes) != classes)
         atomic_store(&h->open_classes, classes);
 }
 

@@ -44,8 +44,7 @@ shm_mixed_takes(unsigned class)
 /* ---- which classes are mixed ---- */
 
 /* Master and housekeeper, without a lock: sets how many classes a shard may keep open, from the
- * region's limit and the server's, in `bytes`. Nothing is mixed before the first call, or in a
- * format before SHM_CORE_MIXED. */
+ * region's limit and the server's, in `bytes`. Nothing is mixed before the first call. */
 void shm_mixed_set_limit(struct shm_region *r, uint64_t bytes);
 /* Has the shard opened all the classes that it may, and `more`? Only a hint without the lock. */
 bool shm_mixed_is_due(const struct shm_region *r, unsigned shard, uint64_t more);

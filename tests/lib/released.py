@@ -1,4 +1,4 @@
-"""released.py - the programs of released versions, for tests of upgrades and of mixed groups."""
+"""released.py - the programs of released versions, for tests of upgrades and of stored data."""
 import os
 import re
 import subprocess
@@ -15,12 +15,6 @@ def commits():
         return {v: commit for commit, v in re.findall(r"^(\w+) +# (\S+)", f.read(), re.M)}
 
 
-def since(commit):
-    """The commits of this release and of all later ones, the newest first."""
-    known = list(commits().values())
-    return known[:known.index(commit) + 1]
-
-
 def program(commit, name="kvstash", tuned=False):
     """The path of kvstash or kvstash-sentinel as released with this commit. The first call builds
     them, which takes a minute; `tuned`, for measurements, takes several. Raises harness.Skip in a
@@ -32,3 +26,14 @@ def program(commit, name="kvstash", tuned=False):
         raise harness.Skip("no history here that has the released version %s" % commit)
     done.check_returncode()
     return os.path.join(done.stdout.strip(), name)
+
+
+def previous(name="kvstash"):
+    """The same of the newest release: the only one that this version upgrades from in place, and
+    runs beside."""
+    return program(next(iter(commits().values())), name)
+
+
+def too_old(name="kvstash"):
+    """The same of the release before that one."""
+    return program(list(commits().values())[1], name)

@@ -16,6 +16,7 @@ import threading
 import harness
 
 CRASH = ": (SIGILL$|Trace/breakpoint trap)"  # how a planted crash is recorded
+CHECK = os.path.join(harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"), "kvstash")
 CRASHES_MAX = 30  # each child that tries to take the slot crashes, until the upgrade is undone
 TOOK_OVER = "took over from the program before"  # a server's log says it
 with open(os.path.join(harness.TOP, "lib/base/version.h"), encoding="ascii") as header:
@@ -71,6 +72,38 @@ def make(path, program=harness.KVSTASH, **functions):
     os.chmod(path, 0o755)
 
 
+def install(folder, program, server=None):
+    """Links the programs beside this one into the folder, as a package replaces them. Returns the
+    server's path there. server: another file in its place."""
+    for suffix in "", "-sentinel", "-cli":
+        source = server if server and not suffix else program + suffix
+        os.symlink(os.path.abspath(source), os.path.join(folder, "link"))
+        os.rename(os.path.join(folder, "link"), os.path.join(folder, "kvstash" + suffix))
+    return os.path.join(folder, "kvstash")
+
+
+def fail_upgrade(folder, process, read_log):
+    """A server that install() has set up gets a successor that hangs when its workers serve. The
+    old program comes back."""
+    def count(words):
+        return read_log()[begun:].count(words)
+
+    begun, hanging = len(read_log()), os.path.join(folder, "hanging")
+    make(hanging, CHECK, handover_end="hang")
+    install(folder, CHECK, hanging)
+    process.send_signal(signal.SIGUSR2)
+    harness.wait_for("the new program", lambda: count("found and recovered"))
+    process.send_signal(signal.SIGALRM)
+    harness.wait_for("the old one", lambda: count("did not take over") and count(harness.READY))
+
+
+def expect_refusal(process, read_log):
+    """Of an upgrade in place, because the running server is too old."""
+    begun = len(read_log())
+    process.send_signal(signal.SIGUSR2)
+    harness.wait_for("the refusal", lambda: "running server is older than" in read_log()[begun:])
+
+
 class Upgradable(harness.Kvstash):
     """A server whose program another one can replace, as a package does it."""
 
@@ -89,6 +122,12 @@ class Upgradable(harness.Kvstash):
 
     def says(self, words, count=1):
         harness.wait_for(words, lambda: self.read_log().count(words) >= count)
+
+    def take_region(self, program):
+        """The program starts with what a kill has left."""
+        self.kill_everything()
+        self.replace(program)
+        self.start()
 
     def upgrade(self, program):
         self.replace(program)

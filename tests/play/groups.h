@@ -64,7 +64,8 @@ struct server {
     bool full;          /* it is at maxclients, and closes new connections */
     bool zero_priority; /* replica-priority 0 */
     bool unlisted;      /* it is not in quorum-members, and notices that at its promotion */
-    bool old;           /* version 6b70a199, which stores no member list for new sentinels */
+    bool hides_members; /* it does not report the group's members */
+    bool is_too_old;    /* its INFO names a version that sentinels refuse */
     bool redis;   /* a redis-server: it has no leases, and is promoted only as a last resort */
     bool stalled; /* its replicator hangs: the link seems up, but no data arrive */
     int moves;    /* how often its port has changed */
@@ -97,7 +98,7 @@ struct server {
     /* ---- its settings and files ---- */
     unsigned priority;              /* replica-priority; 0: the default */
     struct token_position snapshot; /* token 0: it has none */
-    bool is_0_9_0; /* 0.9.0, which reports no durability, and whose files state no position */
+    bool states_no_position;        /* its files are as 0.9.0 wrote them */
     /* ---- write-quorum in-sync ---- */
     unsigned write;        /* the last write that it has (groups_writes.c); 0: none */
     unsigned saved_write;  /* the last one in its snapshot */
@@ -213,7 +214,7 @@ void etcd_lose_member(int sentinel); /* it loses its disk, and with it its etcd 
 
 extern struct sentinel sentinels[SENTINELS];
 extern bool sentinel_runs[SENTINELS];
-extern bool sentinel_old[SENTINELS]; /* version 6b70a199, which ignores the servers' member lists */
+
 void world_begin(uint64_t seed);
 void sentinel_end(int i);
 /* new: with an empty disk, a new id, and a file that names server 0. */

@@ -360,13 +360,15 @@ etcd_members_set_record(struct sentinel *s, const json_t *value, int64_t revisio
 json_t *
 advert_build(const struct sentinel *s)
 {
-    return needed(json_pack("{s:b}", "relays", !sentinel_old[s - sentinels]));
+    (void)s;
+    return needed(json_object());
 }
 
 void
 advert_read(struct other_sentinel *o, const json_t *value)
 {
-    o->relays = json_is_true(json_object_get(json_object_get(value, "engine"), "relays"));
+    (void)o;
+    (void)value;
 }
 
 void

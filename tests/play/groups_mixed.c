@@ -1,5 +1,5 @@
-/* groups_mixed.c - tests groups with mixed or changing members: redis-servers beside kv-stash, old
- * sentinels beside new ones, and servers that return empty or at new addresses (see groups.h). Part
+/* groups_mixed.c - tests groups with mixed or changing members: redis-servers beside kv-stash, a
+ * server that is too old, and servers that return empty or at new addresses (see groups.h). Part
  * of test_groups.
  */
 #include <criterion/criterion.h>
@@ -145,15 +145,12 @@ Test(groups_mixed, a_planned_failover_waits_for_the_replica_that_will_lead)
 Test(groups_mixed, sentinels_are_upgraded_one_by_one_while_leaders_die)
 {
     while (next_group(false, 0)) {
-        for (int i = 0; i < FIRST_SENTINELS; i++)
-            sentinel_old[i] = true;
         play_run_ms(BEGIN_MS);
         expect_primary(0);
         for (int i = 0; i < FIRST_SENTINELS; i++) {
             play_run_ms(play_between(0, 10000));
             sentinel_end(i);
             play_run_ms(play_between(0, 3000));
-            sentinel_old[i] = false;
             sentinel_start(i, false);
             play_run_ms(play_between(0, 5000));
             int primary = world_primary();
@@ -168,14 +165,29 @@ Test(groups_mixed, sentinels_are_upgraded_one_by_one_while_leaders_die)
     }
 }
 
-/* A sentinel of the previous version does not ask the others for the replicas. */
+/* Its reports lack facts that an election needs. */
+Test(groups_mixed, a_server_that_is_too_old_prevents_failovers_while_it_runs)
+{
+    while (next_group(false, BEGIN_MS)) {
+        servers[2].is_too_old = true;
+        play_run_ms(START_MS);
+        cr_assert(world_primary() == 0, "seed %lu: the lease has ended", (unsigned long)seed);
+        play_actor = 0;
+        cr_assert(strstr(failover_request(sentinels[0].groups, NULL, true), "is older than"));
+        server_end(0);
+        play_run_ms(START_MS);
+        cr_assert(world_primary() < 0, "seed %lu: there was a failover", (unsigned long)seed);
+        server_end(2);
+        expect_primary(START_MS);
+    }
+}
+
 static void
 lose_primary_with_new_sentinel(void)
 {
     while (next_group(false, BEGIN_MS)) {
         int new = (int)(play_random() % FIRST_SENTINELS);
         sentinel_end(new);
-        sentinel_old[new] = play_random() % 2;
         sentinel_start(new, true);
         play_run_ms(play_between(0, 20));
         server_end(world_primary());
@@ -240,34 +252,6 @@ Test(groups_mixed, leaders_get_new_addresses)
             expect_primary(SOON_MS);
             expect_replicas();
         }
-}
-
-/* The group fails over with any mix of versions. The moved server is found again if it and at least
- * one sentinel had the new version. */
-Test(groups_mixed, a_leader_gets_a_new_address_during_an_upgrade)
-{
-    while (next_group(false, 0)) {
-        for (int i = 0; i < FIRST_SENTINELS; i++) {
-            sentinel_old[i] = play_random() % 2;
-            servers[i].old = play_random() % 2;
-        }
-        play_run_ms(BEGIN_MS);
-        int moved = world_primary();
-        bool lost = servers[moved].old || (sentinel_old[0] && sentinel_old[1] && sentinel_old[2]);
-        server_move(moved);
-        play_run_ms(100);
-        expect_primary(SOON_MS);
-        for (int i = 0; i < FIRST_SENTINELS; i++) {
-            play_run_ms(play_between(0, 10000));
-            sentinel_end(i);
-            sentinel_old[i] = servers[i].old = false;
-            sentinel_start(i, false);
-        }
-        play_run_ms(SOON_MS);
-        if (lost)
-            server_end(moved);
-        expect_replicas();
-    }
 }
 
 /* This happens with NAT, or with two networks. No server may be ordered to replicate itself. */

@@ -188,7 +188,7 @@ run_command(int i, struct message *m)
     int type = server_run_command(i, m->argc, m->argv, m->text);
     if (servers[i].redis)
         leave_out(m->text, version, sizeof version - 1);
-    if (sentinel_old[m->peer->from])
+    if (servers[i].hides_members)
         leave_out(m->text, "members:", 0);
     return type;
 }

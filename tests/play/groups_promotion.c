@@ -157,7 +157,7 @@ Test(copies, a_replica_with_its_region_leads_if_both_were_killed_together)
 Test(copies, a_rebooted_replica_without_a_log_waits)
 {
     while (next_seed(2, PERSISTENCE_SNAPSHOTS, 1)) {
-        servers[1].is_0_9_0 = seed & 4;
+        servers[1].states_no_position = seed & 4;
         if (seed & 2)
             save(1);
         stop(0), stop(1);
@@ -169,8 +169,6 @@ Test(copies, a_rebooted_replica_without_a_log_waits)
 Test(copies, half_a_cache_comes_back)
 {
     while (next_seed(2, PERSISTENCE_NONE, 1)) {
-        servers[0].is_0_9_0 = seed & 1;
-        servers[1].is_0_9_0 = seed & 2;
         play_run_ms(DOWN_AFTER_MS);
         stop(0), stop(1);
         start(1, KEPT_FILES);
@@ -323,7 +321,7 @@ Test(copies, a_log_without_a_position_is_not_taken_for_a_short_one)
 {
     for (int nodes = NO_CLUSTER; nodes <= 2; nodes += 2) {
         while (next_seed(nodes, PERSISTENCE_LOG, 1)) {
-            servers[0].is_0_9_0 = servers[1].stalled = true;
+            servers[0].states_no_position = servers[1].stalled = true;
             play_run_ms(2000);
             stop(0), stop(1), server_end(2);
             start(0, KEPT_FILES), start(1, KEPT_FILES);

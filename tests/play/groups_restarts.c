@@ -271,7 +271,7 @@ Test(restarts, sentinels_tell_each_other_names)
     next_seed();
     servers[1].zero_priority = servers[2].zero_priority = true; /* prevents a failover */
     play_run_ms(11000);
-    servers[1].old = servers[2].old = true; /* they report no members themselves */
+    servers[1].hides_members = servers[2].hides_members = true;
     server_end(0);
     play_run_ms(2000);
     struct group *g = sentinels[0].groups;

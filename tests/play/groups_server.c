@@ -202,7 +202,7 @@ load_files(struct server *x, struct token_position position, bool whole, int64_t
         .promised = x->disk.promised, .known = 1, .acked_ns = now, .end.next = whole};
     if ((x->disk.promised == 0 || !has_log()) && x->content == DATA_NONE)
         return;
-    if (!x->is_0_9_0)
+    if (!x->states_no_position)
         x->v.loaded = position;
     uint64_t token = data_token_load(&x->v, &x->disk, &files, &whole);
     data_token_set(&disk, token, whole || data_token_is_restored(&x->disk, token));
@@ -296,20 +296,18 @@ put_state(int i, char *text)
         lease_state_lasts(&x->v, now) ? (x->v.lease_ns - now) / MS : 0, (int64_t)a.lasts_ms, now,
         priority_of(x), servers_vote, x->disk.memory.etcd);
     size_t n = strlen(text);
-    if (!x->old)
-        snprintf(text + n, TEXT - n,
-            "members:%s\r\nfrom_files:%d\r\nends:%d\r\nengine_at:%s\r\nsilent_ms:%" PRId64
-            "\r\nknown_as:%s\r\nleases_ms:%" PRIu32 "\r\nsentinels:%s\r\n",
-            x->disk.memory.members, x->v.from_files != 0, x->ends, x->disk.memory.etcd_at,
-            now > x->spoken ? (now - x->spoken) / MS : 0, x->disk.memory.known_as,
-            x->disk.memory.leases_ms, x->disk.memory.sentinels);
+    snprintf(text + n, TEXT - n,
+        "members:%s\r\nfrom_files:%d\r\nends:%d\r\nengine_at:%s\r\nsilent_ms:%" PRId64
+        "\r\nknown_as:%s\r\nleases_ms:%" PRIu32 "\r\nsentinels:%s\r\n",
+        x->disk.memory.members, x->v.from_files != 0, x->ends, x->disk.memory.etcd_at,
+        now > x->spoken ? (now - x->spoken) / MS : 0, x->disk.memory.known_as,
+        x->disk.memory.leases_ms, x->disk.memory.sentinels);
     n = strlen(text);
-    if (!x->old && !x->is_0_9_0)
-        snprintf(text + n, TEXT - n,
-            "persistence:%d\r\nwrite_quorum:%u\r\nrestarted:%d\r\nshut_down:%d\r\nstated:%d\r\n"
-            "log_offset:%" PRIu64 "\r\n",
-            (int)servers_durability.persistence, servers_durability.write_quorum,
-            x->v.restarted != 0, x->v.shut_down, x->v.loaded.token != 0, log_offset);
+    snprintf(text + n, TEXT - n,
+        "persistence:%d\r\nwrite_quorum:%u\r\nrestarted:%d\r\nshut_down:%d\r\nstated:%d\r\n"
+        "log_offset:%" PRIu64 "\r\n",
+        (int)servers_durability.persistence, servers_durability.write_quorum, x->v.restarted != 0,
+        x->v.shut_down, x->v.loaded.token != 0, log_offset);
     n = strlen(text);
     writes_describe(i, text + n, TEXT - n);
     return RESP_BULK;
@@ -320,8 +318,9 @@ put_info(int i, char *text)
 {
     const struct server *x = &servers[i];
     int n = snprintf(text, TEXT,
-        "kvstash_version:1\r\nrun_id:%s\r\nuptime_in_seconds:%" PRId64 "\r\nrole:%s\r\n", x->run_id,
-        (play_now - x->began) / 1000 / MS, x->role == PRIMARY ? "master" : "slave");
+        "kvstash_version:%s\r\nrun_id:%s\r\nuptime_in_seconds:%" PRId64 "\r\nrole:%s\r\n",
+        x->is_too_old ? "0.9.0" : "1", x->run_id, (play_now - x->began) / 1000 / MS,
+        x->role == PRIMARY ? "master" : "slave");
     n += snprintf(text + n, (size_t)(TEXT - n), "aof_enabled:%d\r\n", has_log());
     if (servers_vote)
         n += snprintf(text + n, (size_t)(TEXT - n), "quorum_group_id:%d\r\nquorum_list:%s\r\n",
@@ -475,7 +474,7 @@ run_kvstash(int i, int argc, char *const argv[], char *text)
         return writes_take_list(i, argv) ? put_state(i, text) : put_error(text, "ERR Refused");
     if (strcmp(argv[1], "ENGINE") == 0)
         return take_etcd(i, argc, argv, text);
-    if (strcmp(argv[1], "GROUP") == 0 && !servers[i].old)
+    if (strcmp(argv[1], "GROUP") == 0)
         return take_group(i, argv, text);
     return put_error(text, "ERR unknown subcommand");
 }

@@ -32,7 +32,7 @@
 #define GROUP "mymaster"
 
 struct sentinel sentinels[SENTINELS];
-bool sentinel_runs[SENTINELS], sentinel_old[SENTINELS];
+bool sentinel_runs[SENTINELS];
 unsigned world_split_brain;
 enum rule rule_left_out;
 static unsigned process[SENTINELS];
@@ -46,8 +46,7 @@ turn(struct sentinel *s)
     s->hurries = false;
     watch_turn(s);
     consensus_turn(s);
-    if (!sentinel_old[s - sentinels])
-        stored_group_turn(s);
+    stored_group_turn(s);
     owner_turn(s);
     lease_turn(s);
     unwatch_turn(s);
@@ -227,7 +226,7 @@ greet(int i)
     for (int s = 0; s < SENTINELS; s++) {
         char address[32];
         snprintf(address, sizeof address, "10.0.1.%d:%d", s + 1, SENTINEL_PORT);
-        if (!sentinel_runs[s] || sentinel_old[s] || !play_reaches(SERVER(i), s) ||
+        if (!sentinel_runs[s] || !play_reaches(SERVER(i), s) ||
             !strstr(x->disk.memory.sentinels, address))
             continue;
         play_actor = s;
@@ -277,7 +276,6 @@ world_begin(uint64_t seed)
         if (sentinel_runs[i])
             sentinel_end(i);
     memset(servers, 0, sizeof servers);
-    memset(sentinel_old, 0, sizeof sentinel_old);
     writes = (struct writes){0};
     play_seed(seed);
     network_begin();

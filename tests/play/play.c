@@ -306,25 +306,21 @@ begin_group(uint64_t seed)
     else if (odds(20))
         group.quorum = (unsigned)between(group.n / 2 + 1, group.n + 1);
     group.members = (1u << group.n) - 1;
-    group.mixed = odds(20);
-    group.unguided = !group.mixed && !group.changes && odds(30);
-    for (int i = 0; i < group.n; i++) {
+    group.unguided = !group.changes && odds(30);
+    for (int i = 0; i < group.n; i++)
         voter_begin(i, group.members, 0);
-        group.server[i].old = group.mixed && odds(50);
-    }
     world_set_timer(SENTINELS, 0);
     for (int i = 0; i < NODES; i++)
         group.address[i] = i;
-    if (!group.mixed && odds(30)) { /* one member was a single server before */
+    if (odds(30)) { /* one member was a single server before */
         struct history *keys = &group.server[between(0, group.n)].log;
         keys->end = 1000;
         judge_begins_with(*keys);
         world_calm(true);
     }
     primary_seen_at = ordered_at = guided_at = back_at = world_now();
-    trace("seed %" PRIu64 ": %d servers, write-quorum %u, appendfsync %s%s", seed, group.n,
-        voter_quorum(0), group.always ? "always" : "everysec",
-        group.mixed ? ", old and new programs" : "");
+    trace("seed %" PRIu64 ": %d servers, write-quorum %u, appendfsync %s", seed, group.n,
+        voter_quorum(0), group.always ? "always" : "everysec");
 }
 
 static int
@@ -415,7 +411,7 @@ limit(void)
         if (!is_member(i) || !is_here(i))
             continue;
         whole += !x->dead && data_token_memory(&x->v) == ELECTION_WHOLE &&
-            (x->old || x->v.list.version.token != 0);
+            x->v.list.version.token != 0;
         forget += !x->dead && x->v.promised == 0;
     }
     int most = count_members(), needed = most - (int)list_quorum() + 1;
@@ -460,7 +456,7 @@ static void
 take_over(void)
 {
     group.late_s = odds(50) ? between(0, 3600) : 0;
-    for (int tries = 0; play_primary() < 0 && !group.mixed; tries += !play_has_full_sync()) {
+    for (int tries = 0; play_primary() < 0; tries += !play_has_full_sync()) {
         int i = (int)between(0, group.n);
         while (!is_member(i) || !voter_runs(i))
             i = (i + 1) % group.n;
@@ -512,7 +508,7 @@ planned_failover(void)
 {
     int primary = play_primary(), next = (primary + 1) % group.n;
     if (primary < 0 || !voter_runs(next) || !is_member(next) || !is_member(primary) ||
-        play_has_full_sync() || group.server[next].old || group.server[primary].old)
+        play_has_full_sync())
         return;
     voter_order(next);
     int64_t until = world_now() + PLANNED;
@@ -793,7 +789,7 @@ change_list(void)
     int primary = play_primary(),
         who = odds(50) && primary >= 0 ? primary : (int)between(0, group.n);
     unsigned next = odds(40) ? group.members ^ 1u << who : (unsigned)between(0, 1 << group.n);
-    if (group.quorum || group.mixed || group.unguided || next == group.members ||
+    if (group.quorum || group.unguided || next == group.members ||
         __builtin_popcount(next & group.members) < 2 || !is_healthy(primary))
         return;
     trace("the members are to be %x", next);
@@ -831,8 +827,7 @@ static void
 lose_sentinels(void)
 {
     int primary = play_primary();
-    if (group.mixed || !is_healthy(primary) || !is_member(primary) ||
-        (int)list_quorum() >= count_members())
+    if (!is_healthy(primary) || !is_member(primary) || (int)list_quorum() >= count_members())
         return;
     trace("the sentinels fail");
     tally.faults++;
@@ -888,7 +883,7 @@ static void
 take_over_twice(void)
 {
     int first = play_primary(), second = (first + 1) % group.n, third = (first + 2) % group.n;
-    if (group.mixed || group.quorum || group.n != 3 || count_members() != 3 || !is_healthy(first))
+    if (group.quorum || group.n != 3 || count_members() != 3 || !is_healthy(first))
         return;
     for (int k = 0; k < 2; k++) {
         tally.faults += 2;
@@ -945,8 +940,8 @@ grow_by_two(void)
     unsigned old = group.members;
     int primary = play_primary();
     bool calm = odds(50);
-    if (!group.changes || group.mixed || group.n != 5 || count_members() != 3 ||
-        !is_healthy(primary) || !is_member(primary))
+    if (!group.changes || group.n != 5 || count_members() != 3 || !is_healthy(primary) ||
+        !is_member(primary))
         return;
     group.former = old;
     group.members = (1u << group.n) - 1;
@@ -1002,8 +997,7 @@ static void
 replace_pod(void)
 {
     int primary = play_primary();
-    if (group.mixed || group.quorum || count_members() < 3 || !is_healthy(primary) ||
-        !is_member(primary))
+    if (group.quorum || count_members() < 3 || !is_healthy(primary) || !is_member(primary))
         return;
     if (group.n == 3 && odds(50))
         faults_reuse_address(primary);

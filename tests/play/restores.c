@@ -378,7 +378,7 @@ some_members(void)
 void
 restores_play(void)
 {
-    if (group.mixed || orders == ORDERS - 1 || written > WRITES / 2)
+    if (orders == ORDERS - 1 || written > WRITES / 2)
         return;
     if (odds(20)) {
         tools[OPERATOR].step = LOOKS;
@@ -406,7 +406,7 @@ has_restored(unsigned order)
 void
 restores_start_from_backup(void)
 {
-    if (group.mixed || group.large || group.changes || texts == TEXTS || orders == ORDERS - 1)
+    if (group.large || group.changes || texts == TEXTS || orders == ORDERS - 1)
         return;
     tally.faults++;
     world_heal();

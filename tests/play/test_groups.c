@@ -716,26 +716,6 @@ PLAY(a_server_returns_when_the_group_gives_it_up)
     expect_replicas(DATA_FIRST);
 }
 
-/* During an upgrade some servers run the previous version. */
-PLAY(old_and_new_servers_lose_their_leader)
-{
-    for (int i = 0; i < SERVERS; i++)
-        servers[i].old = play_random() % 2;
-    if (play_random() % 2) {
-        end_sentinels(0, FIRST_SENTINELS);
-        start_sentinels(0, FIRST_SENTINELS, false);
-    }
-    play_run_ms(play_between(5000, 10000));
-    server_end(0);
-    play_run_ms(100);
-    expect_primary(START_MS);
-    servers[0].old = false;
-    server_start(0, KEPT_FILES);
-    play_run_ms(20000);
-    expect_primary(0);
-    expect_replicas(DATA_FIRST);
-}
-
 /* ---- random faults --------------------------------------------------------------------------- */
 
 #define ROUNDS 40
@@ -753,12 +733,9 @@ enum fault {
 
 static bool has_moved;
 
-/* Skips servers of the previous version, which do not announce a new address to sentinels. */
 static void
 move(int i)
 {
-    if (servers[i].old)
-        return;
     has_moved = true;
     server_move(i);
 }
@@ -822,17 +799,14 @@ Test(groups, any_faults)
 {
     for (seed = first_seed(); seed <= last_seed(); seed++) {
         begin();
-        bool mixed = play_random() % 4 == 0;
         has_moved = false;
-        for (int i = 0; i < SERVERS; i++)
-            servers[i].old = mixed && play_random() % 2;
         for (int round = 0; round < ROUNDS; round++) {
             unsigned lost = 0;
             for (int64_t n = play_between(1, 5); n > 0; n--) {
                 make_fault((enum fault)(play_random() % FAULTS), &lost);
                 play_run_ms(play_between(1, 8000));
             }
-            repair(lost, !mixed && play_random() % 2);
+            repair(lost, play_random() % 2);
             expect_primary(45000); /* etcd may be lost, which takes long to detect */
             play_run_ms(play_between(5000, 30000));
             forget_old_address();

@@ -94,14 +94,14 @@ become_primary(int i)
 {
     struct voter *x = &group.server[i];
     const struct votes_store disk = disk_of(i);
-    x->v.lacks = x->elector.vote.elected.may_lack && !x->old;
+    x->v.lacks = x->elector.vote.elected.may_lack;
     trace("%d leads under %" PRIu64 " with ancestry %" PRIx64 "%s", i, x->file.promised,
         x->elector.ancestry, x->v.lacks ? ", and may lack writes" : "");
     if (i < group.n)
         judge_elected(i, x->elector.vote.elected.may_lack);
     x->v.own = *address_of(i);
     disk_adopt(i, &x->elector.won);
-    x->v.next_ancestry = x->old ? 0 : x->elector.ancestry;
+    x->v.next_ancestry = x->elector.ancestry;
     lease_state_begin(&disk);
     x->log = history_begin_term(x->log, x->v.leads);
     x->wrote = world_now();
@@ -183,13 +183,6 @@ answer(int i, const struct message *m)
         .outside_keys = x->v.data == 0 && x->log.end > 0};
     promise_describe(&x->v, &f, a);
     promise_answer(&x->v, stored ? m->token : 0, a);
-    if (x->old) {
-        a->unserved = true;
-        a->outside = false;
-        a->wish = 0;
-    }
-    if (x->old || group.server[m->from].old)
-        a->leads = a->ancestry = 0;
 }
 
 /* Sends the data to a candidate, unless this server has since promised another token or lost
@@ -202,7 +195,7 @@ send_data(int i, const struct message *m)
         return;
     struct message *reply = link_send(i, m->from, MESSAGE_GIVE, m->link);
     reply->token = promise_token(&x->v);
-    reply->offer.ancestry = x->old || group.server[m->from].old ? 0 : promise_ancestry(&x->v);
+    reply->offer.ancestry = promise_ancestry(&x->v);
 }
 
 /* ---- a candidate ----------------------------------------------------------------------------- */
@@ -332,7 +325,7 @@ run_elector(int i)
     struct voter *x = &group.server[i];
     struct elector *e = &x->elector;
     struct elector_facts f = facts_of(i);
-    f.looks = !x->ordered && !x->old && elector_looks(e, &f);
+    f.looks = !x->ordered && elector_looks(e, &f);
     if (x->looks && !f.looks)
         elector_reset(e);
     x->looks = f.looks;
@@ -445,8 +438,7 @@ voter_tick(int i)
 {
     struct voter *x = &group.server[i];
     if (x->role == PRIMARY && world_now() >= x->writes_at) {
-        if (!x->old)
-            run_list_change(i);
+        run_list_change(i);
         link_write(i);
     }
     world_set_timer(

@@ -30,7 +30,6 @@ struct voter {
     bool dead, stopped;
     bool full;   /* it has no memory for the stream, and drops its link */
     bool behind; /* the backlog no longer has what it lacks */
-    bool old;    /* a version from before topology/, whose messages have fewer fields */
     unsigned life;
     enum comes_back comes;
     bool foreign_disk; /* WITH_NOTHING: its next disk comes from another group */
@@ -91,7 +90,6 @@ struct group {
     bool changes;     /* its list of members changes often */
     bool always;      /* appendfsync always */
     bool large;       /* a full sync takes half a minute */
-    bool mixed;       /* some servers run an old version, which cannot handle lost disks */
     bool joins;       /* quorum-bootstrap is no */
     bool unguided;    /* sentinels do not reconfigure servers that have no primary */
     bool unwatched;   /* the sentinels are down, so members watch their primary themselves */

@@ -86,7 +86,7 @@ void
 disk_adopt(int i, const struct member_list *list)
 {
     struct voter *x = &group.server[i];
-    if (x->old || member_list_is_same(list, &x->v.list))
+    if (member_list_is_same(list, &x->v.list))
         return;
     member_list_copy(&x->file.list, list);
     apply_list(i);
@@ -179,8 +179,6 @@ voter_end(int i, enum comes_back comes)
     struct voter *x = &group.server[i];
     if (x->dead)
         return;
-    if (comes == WITH_NOTHING && group.mixed)
-        comes = AFTER_POWER_CUT;
     trace("%d %s", i, how[comes]);
     restores_note_end(i);
     x->dead = true;
@@ -189,7 +187,7 @@ voter_end(int i, enum comes_back comes)
     x->link.number = 0;
     link_close_replicas(i);
     bool synced = comes != AFTER_POWER_CUT || group.always;
-    x->file.end.next = synced && x->v.complete && !x->old;
+    x->file.end.next = synced && x->v.complete;
     int64_t unsynced_ms = odds(10) ? 60000 : 1000; /* the disk may be slow */
     int64_t lost = synced ? 0 : between(0, unsynced_ms) - (world_now() - x->wrote) / MS;
     x->position = (struct token_position){x->v.list.id, x->v.list.version.token ? x->v.data : 0, 0};

@@ -86,13 +86,13 @@ hear_hello(struct voter *x, const struct message *m)
 {
     if (!link_is_own_group(m))
         return;
-    promise_hear_replica(&x->v, m->token, !x->old && (x->members >> m->from & 1), own_ns(m->to));
+    promise_hear_replica(&x->v, m->token, (x->members >> m->from & 1), own_ns(m->to));
     struct message *reply = link_send(m->to, m->from, MESSAGE_OFFER, m->link);
     reply->version = x->v.list.version;
     reply->offer = (struct promise_offer){.token = promise_token(&x->v),
-        .ancestry = x->old || group.server[m->from].old ? 0 : promise_ancestry(&x->v),
+        .ancestry = promise_ancestry(&x->v),
         .leads = x->role == PRIMARY,
-        .serves = x->old || voter_answers(m->to)};
+        .serves = voter_answers(m->to)};
     if (promise_is_deposed(&x->v))
         voter_step_down(m->to, "a replica holds for a higher token, or has lost its promises");
 }
@@ -112,8 +112,7 @@ hear_sync(struct voter *x, const struct message *m)
         .member = place_of(m->from, x->members),
         .wish = wish,
         .group_id = m->id,
-        .votes = true,
-        .reports = true};
+        .votes = true};
     link_write(m->to);
 }
 
@@ -193,12 +192,11 @@ accepts_offer(struct voter *x, const struct message *m)
 {
     const struct votes_store disk = disk_of(m->to);
     struct promise_offer offer = m->offer;
-    offer.serves |= x->old;
     offer.named = offer.leads && (m->members >> m->to & 1);
     offer.has_list = m->version.token != 0;
     offer.same_list = m->members == x->members;
     offer.votes = true;
-    if (!x->old && offer.leads && m->version.token != 0 && data_token_is_outside(&disk))
+    if (offer.leads && m->version.token != 0 && data_token_is_outside(&disk))
         data_token_drop_outside(&disk);
     enum promise_verdict verdict = promise_judge(&x->v, &offer);
     if (verdict == PROMISE_DEPOSE)

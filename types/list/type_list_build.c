@@ -37,10 +37,10 @@ next_leaf_of(struct type_take *t)
 /* ---- leaves ---- */
 
 static inline bool
-fits_leaf(const struct shm_region *r, size_t used, size_t count)
+fits_leaf(size_t used, size_t count)
 {
     return used <= TYPE_LIST_LEAF_ROOM ||
-        (count <= TYPE_LIST_LEAF_WIDE_COUNT && used <= type_list_leaf_limit(r, used, count));
+        (count <= TYPE_LIST_LEAF_WIDE_COUNT && used <= type_list_leaf_limit(used, count));
 }
 
 /* The sizes of large blocks lie far apart. If `all` elements would leave much of theirs unused, the
@@ -133,8 +133,8 @@ used_with(const struct next_leaf *b, size_t size, size_t stride)
 static uint8_t *
 add_to_leaf(struct type_take *t, struct next_leaf *b, size_t size, bool is_long)
 {
-    const size_t stride = is_long ? 0 : type_list_leaf_stride_for(t->at.region, size);
-    while (b->count > 0 && !fits_leaf(t->at.region, used_with(b, size, stride), b->count + 1))
+    const size_t stride = is_long ? 0 : type_list_leaf_stride_for(size);
+    while (b->count > 0 && !fits_leaf(used_with(b, size, stride), b->count + 1))
         if (!write_leaf(t, b, false))
             return NULL;
     if (b->count == 0)
@@ -241,14 +241,14 @@ copy_element(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh
 /* Adds at once those elements of a plain leaf, from offset `at` on, that the next leaf takes as they
  * are. Returns their bytes. */
 static size_t
-copy_plain(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f, size_t at)
+copy_plain(struct next_leaf *b, const struct list_leaf_sh *f, size_t at)
 {
     const uint8_t *run = type_list_leaf_run(f) + at;
     const size_t left = type_list_leaf_used(f) - at;
     size_t bytes = 0, count = b->count;
     while (bytes < left) {
         const size_t with = bytes + type_elements_size(run + bytes);
-        if (!fits_leaf(t->at.region, b->used + with, count + 1))
+        if (!fits_leaf(b->used + with, count + 1))
             break;
         bytes = with;
         count++;
@@ -262,13 +262,13 @@ copy_plain(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *
 
 /* The same if the next leaf is uniform. It stops at an element of another size. */
 static size_t
-copy_equal_sizes(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f, size_t at)
+copy_equal_sizes(struct next_leaf *b, const struct list_leaf_sh *f, size_t at)
 {
     const uint8_t *run = type_list_leaf_run(f);
     const size_t stride = b->stride, all = type_list_leaf_used(f);
     size_t end = at, used = b->used, count = b->count;
     while (end < all && type_elements_size(run + end) == stride + 1 &&
-        fits_leaf(t->at.region, used + stride, count + 1)) {
+        fits_leaf(used + stride, count + 1)) {
         bytes_copy((char *)b->run + used, (const char *)run + end, stride);
         end += stride + 1;
         used += stride;
@@ -287,7 +287,7 @@ copy_uniform(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh
 {
     const uint8_t *run = type_list_leaf_run(f);
     const size_t stride = f->stride, end = type_list_leaf_used(f);
-    const size_t most = type_list_leaf_limit(t->at.region, stride, 1) / stride;
+    const size_t most = type_list_leaf_limit(stride, 1) / stride;
     const struct list_leaf_plan full = {.used = most * stride, .count = most, .stride = stride};
     while (b->used + end - at >= full.used) {
         const struct list_leaf_plan plan = plan_leaf(full, NULL, false);
@@ -319,7 +319,7 @@ copy_leaf(struct type_take *t, struct next_leaf *b, const struct list_leaf_sh *f
             return false;
         at += type_list_leaf_step(f, at);
         if (t->at.entry && !f->stride && !f->head.refers)
-            at += b->stride ? copy_equal_sizes(t, b, f, at) : copy_plain(t, b, f, at);
+            at += b->stride ? copy_equal_sizes(b, f, at) : copy_plain(b, f, at);
     }
     return true;
 }

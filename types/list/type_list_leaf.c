@@ -2,7 +2,6 @@
 #include "types/list/type_list_leaf.h"
 
 #include "shm/index/shm_blob.h"
-#include "shm/shm_upgrade.h"
 
 #define HEAD sizeof(struct list_leaf_sh)
 #define CACHE_LINE 64u
@@ -21,15 +20,15 @@
 /* ---- forms ---- */
 
 static bool
-may_be_uniform(const struct shm_region *r, size_t element_size)
+may_be_uniform(size_t element_size)
 {
-    return element_size <= STRIDE_MAX + 1 && shm_upgrade_is_final(r);
+    return element_size <= STRIDE_MAX + 1;
 }
 
 size_t
-type_list_leaf_stride_for(const struct shm_region *r, size_t size)
+type_list_leaf_stride_for(size_t size)
 {
-    return may_be_uniform(r, size) ? size - 1 : 0;
+    return may_be_uniform(size) ? size - 1 : 0;
 }
 
 size_t
@@ -79,9 +78,9 @@ type_list_leaf_unpack(const struct list_leaf_sh *f, size_t from, size_t end, uin
 /* ---- fresh leaves ---- */
 
 size_t
-type_list_leaf_limit(const struct shm_region *r, size_t used, size_t count)
+type_list_leaf_limit(size_t used, size_t count)
 {
-    if (used < count * WIDE_FROM || used >= count * SINGLE_FROM || !shm_upgrade_is_final(r))
+    if (used < count * WIDE_FROM || used >= count * SINGLE_FROM)
         return TYPE_LIST_LEAF_ROOM;
     if (used < count * WIDEST_FROM)
         return SHM_BLOCK_MAX / 2 - HEAD;
@@ -119,7 +118,7 @@ type_list_leaf_unused(size_t used)
 static size_t
 planned_room(const struct shm_seq *s, const struct list_leaf_plan *plan)
 {
-    const size_t limit = type_list_leaf_limit(s->region, plan->used, plan->count);
+    const size_t limit = type_list_leaf_limit(plan->used, plan->count);
     if (plan->growth == LIST_GROWS_NOT || plan->used >= limit)
         return least_room(plan->used);
     const size_t mean = plan->used / plan->count, spare = allowed_spare(s, plan);
@@ -164,7 +163,7 @@ type_list_leaf_pack(
     const struct shm_seq *s, const uint8_t *run, size_t used, size_t count, bool refers)
 {
     const size_t size = type_elements_size(run);
-    bool uniform = !refers && used == count * size && may_be_uniform(s->region, size);
+    bool uniform = !refers && used == count * size && may_be_uniform(size);
     for (size_t at = size; uniform && at < used; at += size)
         uniform = type_elements_size(run + at) == size;
     const struct list_leaf_plan plan = {.used = uniform ? used - count : used,
@@ -208,11 +207,11 @@ each_blob(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg)
 }
 
 static bool
-is_sound_uniform(const struct shm_region *r, const struct list_leaf_sh *f)
+is_sound_uniform(const struct list_leaf_sh *f)
 {
     uint8_t element[STRIDE_MAX + 1] = {0};
     const size_t used = type_list_leaf_used(f), stride = f->stride;
-    if (!may_be_uniform(r, stride + 1) || f->head.refers || used != f->head.count * stride ||
+    if (!may_be_uniform(stride + 1) || f->head.refers || used != f->head.count * stride ||
         used + f->head.count > TYPE_LIST_LEAF_PLAIN_MAX)
         return false;
     for (size_t at = 0; at < used; at += stride) {
@@ -231,13 +230,13 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
     const struct list_leaf_sh *f = (const void *)leaf;
     struct type_element_blob_sh b;
     unsigned count = 0;
-    if (f->from > f->to || f->to > f->room || HEAD + f->room > room ||
-        (f->room > TYPE_LIST_LEAF_ROOM && leaf->count != 1 && !shm_upgrade_is_final(r)))
+    (void)r;
+    if (f->from > f->to || f->to > f->room || HEAD + f->room > room)
         return "a leaf of a list has invalid bounds";
     if (!fn)
         return NULL;
     if (f->stride)
-        return is_sound_uniform(r, f) ? NULL : "a uniform leaf of a list is damaged";
+        return is_sound_uniform(f) ? NULL : "a uniform leaf of a list is damaged";
     for (size_t at = f->from, n; at < f->to; at += n, count++) {
         if (!(n = type_elements_check(f->bytes + at, f->to - at)))
             return "an element of a list is damaged";

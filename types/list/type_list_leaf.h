@@ -7,9 +7,6 @@
  * multiplication. A leaf of either form is wide, 4 or 8 KiB, if its elements are so long that the
  * unused end of a smaller one would matter.
  *
- * Uniform and wide leaves are made only when shm_upgrade_is_final. Before that, a leaf with more
- * room than TYPE_LIST_LEAF_ROOM has a single element.
- *
  * Process: workers, loaders. Locks: the shard's. Crash: class T; fresh leaves need no notes.
  */
 #ifndef KVSTASH_TYPES_TYPE_LIST_LEAF_H
@@ -69,10 +66,10 @@ void type_list_leaf_write(const struct list_leaf_sh *f, uint8_t *to, const struc
 uint8_t *type_list_leaf_unpack(const struct list_leaf_sh *f, size_t from, size_t end, uint8_t *to);
 
 /* The room, in bytes, up to which a leaf grows whose `count` elements take `used` bytes. */
-size_t type_list_leaf_limit(const struct shm_region *r, size_t used, size_t count);
+size_t type_list_leaf_limit(size_t used, size_t count);
 /* The stride for a uniform leaf of elements of this size, which are no blobs; 0: there can be no such
  * leaf. */
-size_t type_list_leaf_stride_for(const struct shm_region *r, size_t size);
+size_t type_list_leaf_stride_for(size_t size);
 /* The bytes that stay unused in the smallest leaf that holds `used` bytes. */
 size_t type_list_leaf_unused(size_t used);
 

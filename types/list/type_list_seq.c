@@ -15,7 +15,6 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_upgrade.h"
 #include "types/list/type_list_leaf.h"
 #include "types/list/type_list_parts.h"
 #include "runtime/value/type_root.h"
@@ -137,10 +136,8 @@ deal(const struct shm_seq *s, struct shm_path *p, unsigned gone, const uint8_t *
     size_t elements, bool refers)
 {
     struct shm_seq_new new[PIECES_MAX];
-    const size_t limit = type_list_leaf_limit(s->region, used, elements);
-    const size_t most = used > 2 * limit && shm_upgrade_is_final(s->region)
-        ? TYPE_LIST_LEAF_ROOM_MAX
-        : limit;
+    const size_t limit = type_list_leaf_limit(used, elements);
+    const size_t most = used > 2 * limit ? TYPE_LIST_LEAF_ROOM_MAX : limit;
     const size_t aim = used > limit && used <= 2 * most ? (used + 1) / 2 : most;
     unsigned n = 0, count;
     for (size_t at = 0, piece; at < used; at += piece) {
@@ -218,9 +215,8 @@ add_leaf(const struct shm_seq *s, struct shm_path *p, const struct type_element 
 {
     const struct list_leaf_sh *f = leaf_of(p);
     const bool alike = type_list_leaf_used(f) == f->head.count * type_list_leaf_size_of(f, e);
-    const size_t stride = alike && !type_element_is_long(e)
-        ? type_list_leaf_stride_for(s->region, e->size)
-        : 0;
+    const size_t stride = alike && !type_element_is_long(e) ? type_list_leaf_stride_for(e->size)
+                                                            : 0;
     const struct list_leaf_plan plan = {.used = stride ? stride : e->size,
         .count = 1,
         .stride = stride,
@@ -281,7 +277,7 @@ edit_anew(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
     uint8_t all[RUN_MAX];
     const struct list_leaf_sh *f = leaf_of(p);
     struct list_leaf_plan plan = plan_edit(s, p, at, old, e);
-    const size_t limit = type_list_leaf_limit(s->region, plan.used, plan.count);
+    const size_t limit = type_list_leaf_limit(plan.used, plan.count);
     /* A queue's last leaf is not copied for each element that has left it. */
     const bool spent = f->room == limit && plan.stride == f->stride;
     if (plan.growth != LIST_GROWS_INSIDE &&
@@ -307,14 +303,14 @@ edit_anew(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
 
 /* May `new` bytes take the place of `old` ones in this block? A large one is not kept for little. */
 static bool
-has_room(const struct shm_seq *s, const struct list_leaf_sh *f, size_t old, size_t new)
+has_room(const struct list_leaf_sh *f, size_t old, size_t new)
 {
     const size_t used = type_list_leaf_used(f) - old + new;
     if (used > f->room || f->room <= FULL)
         return used <= f->room;
     if (old)
         return new >= old || used > FULL;
-    return f->head.count < TYPE_LIST_LEAF_WIDE_COUNT && shm_upgrade_is_final(s->region);
+    return f->head.count < TYPE_LIST_LEAF_WIDE_COUNT;
 }
 
 static bool
@@ -324,7 +320,7 @@ edit(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
     uint8_t *to;
     struct list_leaf_sh *f = leaf_of(p);
     const size_t size = type_list_leaf_size_of(f, e);
-    if (size == 0 || !has_room(s, f, old, size))
+    if (size == 0 || !has_room(f, old, size))
         return edit_anew(s, p, at, old, e);
     if (!shm_seq_own(s, p))
         return false;

@@ -14,7 +14,6 @@
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_members.h"
 #include "runtime/value/type_run.h"
-#include "shm/shm_upgrade.h"
 #include "types/set/type_set_leaf.h"
 #include "types/set/type_set_seq.h"
 #include "types/set/type_set_snapshot.h"
@@ -248,7 +247,7 @@ large_encoding(const struct type_at *v, size_t n)
 {
     size_t average = ((v->entry ? shm_entry_vlen(v->entry) : 0) + n) / (type_set_length(v) + 1);
     const bool is_long = average > TYPE_SET_SHORT_MAX || has_mostly_long_members(v->entry);
-    return !is_long && shm_upgrade_is_final(v->region) ? TYPE_SET_SEQ : TYPE_SET_TREE;
+    return is_long ? TYPE_SET_TREE : TYPE_SET_SEQ;
 }
 
 #define INT_ELEMENT_MAX (LISTPACK_HEAD_MAX + 1u)

@@ -12,7 +12,6 @@
 #include "lib/base/decimal.h"
 #include "runtime/value/type_build.h"
 #include "runtime/value/type_run.h"
-#include "shm/shm_upgrade.h"
 #include "types/set/type_set_leaf.h"
 #include "types/set/type_set_seq.h"
 
@@ -237,7 +236,7 @@ type_set_build_finish(struct type_take *t)
         if (n > 0 && n * width_of(type_build_items(t), n) <= TYPE_SET_INTS_MAX)
             return write_integers(&t->at, type_build_items(t), n);
     }
-    if (gathered > TYPE_SET_RUN_MAX && shm_upgrade_is_final(t->at.region)) {
+    if (gathered > TYPE_SET_RUN_MAX) {
         key_by_hash(t);
         if (!type_build_sort(t, NULL))
             return false;

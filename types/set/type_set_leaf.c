@@ -7,7 +7,6 @@
 #include "runtime/value/type_leaf.h"
 #include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_upgrade.h"
 
 #define HEAD sizeof(struct set_leaf_sh)
 #define SLOT_BYTES (sizeof(uint8_t) + sizeof(uint16_t))
@@ -383,8 +382,6 @@ check_set_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_
 {
     const struct set_leaf_sh *f = (const void *)leaf;
     unsigned count = 0;
-    if (!shm_upgrade_is_final(r))
-        return "the region's format has no leaves of sets";
     if (f->slots > f->capacity || f->capacity > TYPE_SET_LEAF_SLOTS || f->capacity % 2 ||
         HEAD + f->capacity * SLOT_BYTES + f->room > room)
         return "a leaf of a set has invalid bounds";

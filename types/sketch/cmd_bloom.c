@@ -234,7 +234,7 @@ add_items(struct cmd *c, int first, bool create, const struct reserve *asked, bo
     keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, added ? added : 1);
     if (fresh)
         log_reserve(c, &r);
-    /* Without the items that a full filter refused: their error stops a replica of 0.4.0. */
+    /* Without the items that a full filter refused: a replica would report their error. */
     if ((fresh || i < c->argc) && i > first)
         cmd_effect(c, i, (const struct shm_effect_arg *)(const void *)c->argv);
 }

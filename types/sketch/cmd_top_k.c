@@ -130,7 +130,7 @@ add_items(struct cmd *c, int step)
     if (!ok || end == 2)
         return;
     keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);
-    if (has_bad) /* a replica of release 0.4.0 would refuse the whole command */
+    if (has_bad) /* a replica would report the error */
         cmd_effect(c, end, (const struct shm_effect_arg *)(const void *)c->argv);
 }
 

@@ -48,7 +48,6 @@ report_read(const struct sentinel *s, struct report *to, const json_t *value)
         to->served_ms = to->written_ms;
     to->data = (uint64_t)json_integer_value(json_object_get(value, "data"));
     to->offset = (uint64_t)json_integer_value(json_object_get(value, "offset"));
-    to->knows_in_sync = json_is_true(json_object_get(value, "in_sync"));
     snprintf(to->replaces, sizeof to->replaces, "%s",
         json_string_value(json_object_get(value, "replaces")) ?: "");
     json_decref(to->missed);

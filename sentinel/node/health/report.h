@@ -6,10 +6,8 @@
  *     "missed"          the servers that do not reply to it (probes.h)
  *     "serves"          its server is a primary with a lease
  *     "data", "offset"  the token and the offset of its server's data, if that could be primary
- *     "in_sync"         true: its version supports write-quorum in-sync
+ *     "in_sync"         true; 0.10.0 switches write-quorum in-sync off without it
  *     "replaces"        the silent node that this new one waits to replace (replacement.h)
- *
- * Agents up to version 0.6.0 write none of this, and ignore it.
  *
  * Process: sentinel, as a cluster's node. Fails: a field of another type counts as absent.
  */

@@ -27,8 +27,7 @@
  * A node that forms or joins the cluster of cluster-members asks the same addresses for their state
  * (listed_nodes.h).
  *
- * Process: sentinel, as a cluster's node. Fails: silently, and it asks again; earlier versions
- * answer with an error.
+ * Process: sentinel, as a cluster's node. Fails: silently, and it asks again.
  */
 #ifndef KVSTASH_SENTINEL_DISCOVERY_H
 #define KVSTASH_SENTINEL_DISCOVERY_H

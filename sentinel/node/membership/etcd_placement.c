@@ -34,15 +34,6 @@ compare_ids(const void *a, const void *b)
     return strcmp((*x)->id, (*y)->id);
 }
 
-static bool
-has_earlier_version(const struct sentinel *s)
-{
-    for (const struct other_sentinel *o = s->others; o; o = o->next)
-        if (!o->moves_member && consensus_is_alive(s, o))
-            return true;
-    return false;
-}
-
 static struct placement_node
 describe_node(const struct sentinel *s, const struct stored_node *n)
 {
@@ -59,7 +50,7 @@ describe_node(const struct sentinel *s, const struct stored_node *n)
 static bool
 may_place(const struct sentinel *s)
 {
-    return s->node->state == NODE_MEMBER && consensus_is_fresh(s) && !has_earlier_version(s);
+    return s->node->state == NODE_MEMBER && consensus_is_fresh(s);
 }
 
 /* Rates the nodes for etcd_members.h, so that the best ones join first while etcd lacks members, or

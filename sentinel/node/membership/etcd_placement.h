@@ -2,8 +2,7 @@
  *
  * Each node asks lib/topology/placement.h for the next step, and takes it if the step is its own.
  * The record of members in etcd lets one node join or leave at a time
- * (sentinel/etcd/etcd_members.h). Nothing moves while a node of an earlier version is up, because
- * its member would not leave.
+ * (sentinel/etcd/etcd_members.h).
  *
  * Process: sentinel, as a cluster's node. Fails: never; sentinel/etcd logs its own errors.
  */

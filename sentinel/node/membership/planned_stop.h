@@ -4,7 +4,7 @@
  *     AWAY END s       the server shuts down: a primary first fails over to one of its replicas
  *     AWAY DESERTED s  the same for a primary whose replicas have all gone: it does not fail over
  *
- * s is the server's shutdown-timeout; release 0.9.0 leaves it out.
+ * s is the server's shutdown-timeout.
  * The server sends these as tasks (tasks.h). While the answer is "failed" it asks again, for a
  * limited time. If it keeps running after all, it stops asking, and the agent promotes no replica.
  *

@@ -25,7 +25,6 @@ struct drain {
     enum step step;
     int slot;
     char to[SENTINEL_ID + 1];
-    bool knows_tls;   /* that server's MIGRATE supports TLS */
     uint64_t version; /* of the map that has the mark */
     int64_t asked_ms; /* when a caller last polled */
     unsigned moved;   /* keys that were migrated */
@@ -89,7 +88,7 @@ drain_send_migrate(const struct sentinel *s, struct peer *own, peer_answer *answ
 {
     const struct node *n = s->node;
     const struct stored_node *to = m->to;
-    const bool tls = to->tls_port && ((s->settings.tls_links && m->knows_tls) || !to->port);
+    const bool tls = to->tls_port && (s->settings.tls_links || !to->port);
     char port[DIGITS];
     snprintf(port, sizeof port, "%d", tls ? to->tls_port : to->port);
     const char *const options[] = {"MIGRATE", to->ip, port, "", "0", m->timeout_ms, "REPLACE",
@@ -120,8 +119,7 @@ migrate(struct drain *d, const struct stored_node *to, const struct resp_value *
 {
     d->going = (unsigned)keys->count;
     drain_send_migrate(d->sentinel, d->peer, moved, d,
-        &(struct drain_migrate){
-            .to = to, .keys = keys, .timeout_ms = MIGRATE_MS, .knows_tls = d->knows_tls});
+        &(struct drain_migrate){.to = to, .keys = keys, .timeout_ms = MIGRATE_MS});
 }
 
 static void
@@ -186,7 +184,7 @@ drain_begin(struct sentinel *s, struct drain *d, int slot, const char *to)
 /* ---- the entry point ------------------------------------------------------------------------- */
 
 enum request_result
-drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
+drain_slot(struct sentinel *s, int slot, const char *to, const char **why)
 {
     struct drain *d = s->node->drain;
     bool other = d->step != IDLE && (d->slot != slot || strcmp(d->to, to) != 0);
@@ -195,7 +193,6 @@ drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const c
     if (other)
         drain_end(d, IDLE, "");
     d->asked_ms = clock_ms();
-    d->knows_tls = knows_tls;
     /* SETSLOT STABLE may have removed the mark, and the target accepts no key without it. */
     if (d->step == IDLE || (d->step == AWAITS_MAP && !stored_map_migrates_to(&s->node->map, slot)))
         drain_begin(s, d, slot, to);

@@ -23,17 +23,15 @@
 
 void drain_open(struct sentinel *s);
 void drain_close(struct sentinel *s);
-/* Call this until it is done, or refused with *why. It drains one slot at a time, and others wait.
- * knows_tls: MIGRATE of this node's server supports TLS; that of 6b70a199 does not. */
-enum request_result drain_slot(
-    struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why);
+/* Call this until it is done, or refused with *why. It drains one slot at a time, and others
+ * wait. */
+enum request_result drain_slot(struct sentinel *s, int slot, const char *to, const char **why);
 
 /* One MIGRATE with REPLACE. All fields are borrowed for the call. */
 struct drain_migrate {
     const struct stored_node *to;
     const struct resp_value *keys; /* an array of names */
     const char *timeout_ms;
-    bool knows_tls; /* as above */
 };
 /* Sends it to this node's server over `own`. */
 void drain_send_migrate(const struct sentinel *s, struct peer *own, peer_answer *answer, void *arg,

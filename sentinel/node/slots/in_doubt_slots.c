@@ -102,9 +102,7 @@ in_doubt_slots_scanned(void *arg, const struct resp_value *v)
     const bool is_scan = v->type == RESP_ARRAY && v->count == 2 && v->child[0].type == RESP_BULK &&
         v->child[1].type == RESP_ARRAY;
     w->scanned_ms = 0;
-    if (v->type == RESP_ERROR && strstr(v->text, "unknown subcommand")) {
-        in_doubt_slots_end(w); /* a target of 0.9.0 gives no guarantee anyway */
-    } else if (!is_scan || !to) {
+    if (!is_scan || !to) {
         in_doubt_slots_stop(w, v->type == RESP_ERROR ? v->text : "the target has changed");
     } else {
         snprintf(w->cursor, sizeof w->cursor, "%s", v->child[0].text);
@@ -112,8 +110,7 @@ in_doubt_slots_scanned(void *arg, const struct resp_value *v)
             in_doubt_slots_go_on(w);
         else
             drain_send_migrate(w->sentinel, w->own, in_doubt_slots_migrated, w,
-                &(struct drain_migrate){
-                    .to = to, .keys = &v->child[1], .timeout_ms = MIGRATE_MS, .knows_tls = true});
+                &(struct drain_migrate){.to = to, .keys = &v->child[1], .timeout_ms = MIGRATE_MS});
     }
 }
 

@@ -58,7 +58,7 @@ end_abort(struct migration_abort *c, int64_t keys)
     tasks_turn(c->sentinel);
 }
 
-/* An owner of an earlier version answers KNOWS with an error. */
+/* An owner that refuses KNOWS does not delay the end. */
 static void
 owner_answered(void *arg, const struct resp_value *v)
 {

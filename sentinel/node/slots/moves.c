@@ -126,7 +126,6 @@ program_ended(void *arg, const char *why)
     /* else the pending etcd transaction decides */
 }
 
-/* A server of 0.9.0 answers with an error, and cannot do this. */
 static void
 writes_revoked(void *arg, const struct resp_value *v)
 {
@@ -207,7 +206,7 @@ begin_handover(struct slot_move *m)
     moves_program_send(&m->program, "go\n");
 }
 
-/* One move runs at a time. A server of 0.9.0 answers with an error. */
+/* One move runs at a time. */
 static void
 take_receipt(void *arg, const struct resp_value *v)
 {

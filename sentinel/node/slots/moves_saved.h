@@ -11,9 +11,6 @@
  * If the shard has lost the keys meanwhile, only former owners have them. Step 3 then also ends
  * their leftovers, so that they keep the keys and report them as strays (stray_keys.h).
  *
- * Agents of 0.9.0 ignore the list and drop it when they write the roster, as each new primary does
- * (own_server.c); nobody waits then.
- *
  * Process: sentinel, as a cluster's node. Crash: the next agent or primary begins at step 1.
  */
 #ifndef KVSTASH_SENTINEL_MOVES_SAVED_H

@@ -30,7 +30,6 @@ struct release {
         DRAINS, /* the server has keys, and serves them while they migrate (drain.h) */
         READY,
     } step;
-    bool marked;      /* the server cannot pause slots; the MIGRATING mark keeps new keys out */
     unsigned unread;  /* answers of the server that are still to come */
     uint64_t epoch;   /* of this primary; a failover ends the pause */
     int64_t asked_ms; /* when a caller last polled */
@@ -76,8 +75,7 @@ release_keep(struct sentinel *s, const struct slot_set *slots)
 
 /* ---- pausing slots --------------------------------------------------------------------------- */
 
-/* The reply is the number of keys in the slots. A server of an earlier version does not know the
- * command; it stops serving unassigned slots when it gets the map. */
+/* The reply is the number of keys in the slots. */
 static void
 release_answered(void *arg, const struct resp_value *v)
 {
@@ -86,10 +84,9 @@ release_answered(void *arg, const struct resp_value *v)
     bool drops = strcmp(r->to, node_own_group(s)) == 0;
     if (--r->unread > 0 || r->step != PAUSES)
         return;
-    r->marked = v->type == RESP_ERROR && strstr(v->text, "unknown subcommand");
-    if (v->type != RESP_INT && !r->marked) {
+    if (v->type != RESP_INT) {
         r->step = SERVED; /* ask again: the slots may be in another handover */
-    } else if (drops || (!r->marked && !slot_must_drain(v->integer))) {
+    } else if (drops || !slot_must_drain(v->integer)) {
         r->step = READY;
     } else {
         r->step = DRAINS;
@@ -153,10 +150,10 @@ release_slot(struct sentinel *s, int slot, const char *to, const char **why)
     struct release *r = release_one(s, slot, to);
     *why = "the node does not own the slot, or is migrating it to another node";
     if (r && r->step == DRAINS) {
-        enum request_result result = drain_slot(s, slot, to, !r->marked, why);
+        enum request_result result = drain_slot(s, slot, to, why);
         if (result != REQUEST_DONE)
             return result;
-        r->step = r->marked ? READY : SERVED; /* pause again, now without keys */
+        r->step = SERVED; /* pause again, now without keys */
     }
     return !r ? REQUEST_REFUSED : is_ready(r) ? REQUEST_DONE : REQUEST_WAITS;
 }

@@ -33,7 +33,7 @@ end_count(struct sentinel *s, const struct resp_value *answer)
     x->counted_ms = x->asked_ms;
 }
 
-/* [keys, their slots]. A server of an earlier version answers with an error. */
+/* [keys, their slots]. */
 static void
 take_strays(void *arg, const struct resp_value *v)
 {

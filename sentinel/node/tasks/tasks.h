@@ -5,8 +5,8 @@
  *
  * Changes of search indexes and ACL users, and the server's planned stops, are tasks too.
  *
- * The server signals a new task through an eventfd (agent/subprocess.h). Without that, as with a
- * server of an earlier version, the agent polls.
+ * The server signals a new task through an eventfd (agent/subprocess.h). Without that, the
+ * agent polls.
  *
  * The agent runs one task at a time. The server gets the result after the new map, so the client
  * sees the effect of its command.

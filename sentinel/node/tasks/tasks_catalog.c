@@ -33,7 +33,7 @@ struct probe {
     struct peer *peer; /* NULL: it is down, or has replied with an error */
     struct endpoint at;
     bool is_own, has_slots;
-    bool has_answered, is_old;
+    bool has_answered;
     uint64_t digest;
     int64_t flushed_ms; /* the time since its last flush; -1: never */
 };
@@ -69,7 +69,6 @@ take_probe(void *probe, const struct resp_value *v)
         p->digest = (uint64_t)v->child[0].integer;
         p->flushed_ms = v->child[1].integer;
     } else {
-        p->is_old = v->type == RESP_ERROR && strstr(v->text, "unknown subcommand");
         lose_probe(p, NULL);
     }
 }
@@ -185,16 +184,8 @@ check_servers(struct sentinel *s, struct catalog_change *change)
 
 /* False: the task has failed. */
 static bool
-may_grow(struct sentinel *s, const struct catalog_change *change, size_t bytes)
+may_grow(struct sentinel *s, size_t bytes)
 {
-    for (const struct probe *p = change->probes; p < change->probes + change->count; p++) {
-        if (p->is_old) {
-            tasks_fail(s,
-                "ERR The node %s:%d runs a version without search in a cluster: upgrade it first",
-                p->at.host, (int)p->at.port);
-            return false;
-        }
-    }
     if (bytes > CATALOG_BYTES_MAX)
         tasks_fail(s, "ERR The definitions of a cluster's indexes are limited to 1 MiB: drop some");
     return bytes <= CATALOG_BYTES_MAX;
@@ -220,7 +211,7 @@ write_change(struct sentinel *s, struct catalog_change *change)
     const struct catalog_edit edit = {.text = &next,
         .change = change->command.len > 0 ? &change->command : NULL,
         .task = change->name};
-    if ((next.len <= c->log.text.len || may_grow(s, change, next.len)) && catalog_write(s, &edit)) {
+    if ((next.len <= c->log.text.len || may_grow(s, next.len)) && catalog_write(s, &edit)) {
         change->has_sent = true;
         change->awaited = c->sent;
     }

@@ -172,7 +172,7 @@ def skipped_arrays_arrive_whole(*setting):
         harness.wait_for("the link",
                          lambda: replica.info("replication")["master_link_status"] == "up")
         assert full_syncs() == 1
-        replica.upgrade(harness.KVSTASH)
+        replica.take_region(harness.KVSTASH)
         assert full_syncs() == 1
         c.command("CONFIG", "SET", "repl-diskless-sync-delay", 600)
         c.command("ARSET", "k", 1, "b")

@@ -20,7 +20,6 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import aof_server  # noqa: E402
 import harness  # noqa: E402
 import seeds  # noqa: E402
-import released  # noqa: E402
 import rewinding  # noqa: E402
 
 SECONDS = int(sys.argv[1]) if sys.argv[1:] else 3
@@ -83,22 +82,11 @@ def has_other_persister(server, dead):
         return False
 
 
-def older_programs_load(folder, digest):
-    try:
-        program = released.program("5a9b743c")
-    except harness.Skip as reason:
-        print("skipped: 0.4.0 loads the log: %s" % reason)
-        program = None
-    readers = [harness.Redis("--appendonly", "yes")]
-    if program:
-        old = rewinding.server("--appendonly", "yes")
-        arguments = old.arguments
-        old.announced, old.arguments = None, lambda: [program] + arguments()[1:]
-        readers.append(old)
-    for reader in readers:
-        shutil.copytree(folder + "/appendonlydir", reader.dir + "/appendonlydir")
-        with reader:
-            assert reader.command("DEBUG", "DIGEST") == digest, reader.name
+def redis_loads(folder, digest):
+    reader = harness.Redis("--appendonly", "yes")
+    shutil.copytree(folder + "/appendonlydir", reader.dir + "/appendonlydir")
+    with reader:
+        assert reader.command("DEBUG", "DIGEST") == digest
 
 
 def main():
@@ -122,7 +110,7 @@ def main():
                 assert then.command("DEBUG", "DIGEST") == digests[second], (second, SEED)
         assert rewinding.files_of(server.dir) == before
         assert ", and " not in rewinding.check(server.dir).split("reaches")[1], "a gap"
-        older_programs_load(server.dir, last)
+        redis_loads(server.dir, last)
         print(
             "%d of %d seconds restored, %d of them inside a rewrite; %d replaced logs"
             % (SECONDS, len(digests), len(inside & set(drawn)), len(rewinding.replaced(server)))

@@ -67,7 +67,7 @@ class Primary:
         while b"PSYNC" not in (said := link.recv(4096)):
             if not said:
                 return
-            link.sendall(b"+OK\r\n" * (said.count(b"PING") + said.count(b"REPLCONF")))
+            link.sendall(b"+OK\r\n" * sum(map(said.count, (b"PING", b"REPLCONF", b"INFO"))))
         self.asked.append((time.monotonic(), said))
         link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(EMPTY_RDB), EMPTY_RDB))
         link.sendall(self.stream)

@@ -15,7 +15,6 @@ import harness  # noqa: E402
 import released  # noqa: E402
 import replica_pair  # noqa: E402
 
-RELEASES = released.since("5a9b743c")[::-1]  # all that have JSON
 ITEMS = 1500
 SMALL = 5000  # bytes of the log; the document has more than 200,000
 BLANKS = 400000
@@ -140,9 +139,8 @@ def main():
     with contextlib.ExitStack() as servers:
         primary = harness.Kvstash("--appendonly", "yes", "--appendfsync", "always",
                                   "--auto-aof-rewrite-percentage", 0)
-        replicas = [harness.Kvstash(workers=1) for _ in range(len(RELEASES) + 1)]
-        for replica, commit in zip(replicas, RELEASES):
-            replica.program = released.program(commit)
+        replicas = [harness.Kvstash(workers=1) for _ in range(2)]
+        replicas[0].program = released.previous()
         for server in primary, *replicas:
             server.announced = "8.8.0"
             servers.enter_context(server)

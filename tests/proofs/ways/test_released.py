@@ -149,10 +149,11 @@ def as_replica(program):
 
 def main():
     program = released.program("5a9b743c")
-    for case in its_log, its_t_digests, its_documents_and_vector_sets, as_replica:
+    for case in its_log, its_t_digests, its_documents_and_vector_sets:
         harness.case(case, program)
-    for case in its_log, its_documents_and_vector_sets, as_replica:
+    for case in its_log, its_documents_and_vector_sets:
         harness.case(case, released.program("e5f2332d"))
+    harness.case(as_replica, released.previous())
 
 
 harness.run(main)

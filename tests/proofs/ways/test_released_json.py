@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Some JSON writes mean something else than in release 0.4.0 (5a9b743c). Each must keep the result
-that it had where it ran first: in logs and on replicas, from either version to the other.
+that it had where it ran first: in the logs of 0.4.0, and for the previous release, which reads logs
+and streams by those rules.
 
     tests/proofs/ways/test_released_json.py
 """
@@ -142,13 +143,13 @@ def log_of_both(program):
             assert_same(old, new)
             write_as_new(new)
             assert_log_loads(new)
-            assert_log_loads(new, program)
+            assert_log_loads(new, released.previous())
 
 
-def upgrade_in_place(program):
+def its_region(program):
     with successor.Upgradable(*LOGS, program=program) as server:
         write_as_old(server)
-        server.upgrade(harness.KVSTASH)
+        server.take_region(harness.KVSTASH)
         write_as_new(server)
         before = server.command("DEBUG", "DIGEST")
         assert server.command("DEBUG", "LOADAOF") == "OK"
@@ -169,7 +170,7 @@ def large_objects(program):
     with successor.Upgradable(*LOGS, program=program) as server, Server() as fresh:
         write(server, [document, ["SAVE"]])
         write(fresh, [document])
-        server.upgrade(harness.KVSTASH)
+        server.take_region(harness.KVSTASH)
         assert_same(server, fresh)
         with Server() as reader:
             shutil.copy(server.dir + "/dump.rdb", reader.dir)
@@ -186,21 +187,8 @@ def large_objects(program):
         assert_log_loads(server)
 
 
-def old_primary(program):
-    with Server(program=program) as old, Server(*LOGS) as new, Server() as last:
-        chain(old, new, last)
-        write_as_old(old)
-        write(old, OTHER_TYPES)
-        assert_follows(new, old)
-        assert_follows(last, old)
-        assert replica_pair.full_copies(new) == 1
-        new.command("REPLICAOF", "NO", "ONE")
-        write_as_new(new)
-        assert_log_loads(new)
-
-
-def old_replica(program):
-    with Server() as new, Server(program=program) as old:
+def previous_replica():
+    with Server() as new, Server(program=released.previous()) as old:
         replica_pair.follow(old, new)
         write_as_new(new)
         assert_follows(old, new)
@@ -252,9 +240,9 @@ def stream_of_redis():
 
 def main():
     program = released.program("5a9b743c")
-    for case in versions_differ, log_of_both, upgrade_in_place, large_objects, old_primary, \
-            old_replica:
+    for case in versions_differ, log_of_both, its_region, large_objects:
         harness.case(case, program)
+    harness.case(previous_replica)
     harness.case(each_document_once)
     harness.case(log_of_redis)
     harness.case(stream_of_redis)

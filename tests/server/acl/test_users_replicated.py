@@ -27,7 +27,6 @@ ON = "--acl-replicate", "yes"
 LIBRARY = "kvstash_replicated_users"
 CODE = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)"
 CLI = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
-RELEASE = "96192b10"
 CHECKING = os.path.join(harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"))
 
 
@@ -264,7 +263,7 @@ def pair():
         redis.any_version = True
         harness.case(others_carry_the_users, servers[0], redis)
         old = harness.Kvstash()
-        old.program = released.program(RELEASE)
+        old.program = released.previous()
         harness.case(others_carry_the_users, servers[0], old)
 
 
@@ -578,7 +577,7 @@ def starts_keep_the_users():
 
 
 def upgrades_keep_the_users():
-    server = successor.Upgradable("--aclfile", "users.acl", program=released.program(RELEASE))
+    server = successor.Upgradable("--aclfile", "users.acl", program=released.previous())
     write(server, "users.acl", "")
     with server:
         create(server, "ann")

@@ -26,8 +26,6 @@ import harness  # noqa: E402
 import released  # noqa: E402
 from restoring import CLI, make_backup, tool  # noqa: E402
 
-RELEASE = "1fcd5c2d"
-
 
 def fill(server, prefix, keys, db=0):
     with server.connect() as c:
@@ -259,7 +257,7 @@ def delete_takes_just_what_was_asked(folder):
 
 def the_last_release_reads_exports_and_takes_restores(folder):
     old = harness.Kvstash("--appendonly", "yes", workers=1)
-    old.program = released.program(RELEASE)
+    old.program = released.previous()
     with harness.Kvstash(workers=1) as server, old:
         for keys in 0, 1, 3:
             if keys:

@@ -30,7 +30,6 @@ from restoring import stopped_midway, tool  # noqa: E402
 
 LIBRARY = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)"
 MARK = "kvstash_unfinished_restore"
-LAST_RELEASE = "96192b10"
 HIDES_CONFIG = "--rename-command", "CONFIG", "hidden"
 
 
@@ -501,16 +500,18 @@ def a_group_loses_its_primary(folder):
         assert a.command("DBSIZE") == KEYS
 
 
+def an_older_server_is_refused(folder):
+    old = harness.Kvstash()
+    old.program = released.too_old()
+    with old:
+        assert "or later: upgrade it" in tool("restore", old, make_backup(folder), status=1)
+
+
 def the_last_release_keeps_the_mark(folder):
     backup = make_backup(folder)
     old = harness.Kvstash()
-    old.program = released.program(LAST_RELEASE)
+    old.program = released.previous()
     with harness.Kvstash() as server, old:
-        assert "not kv-stash 0.8.0" in tool("restore", old, backup, status=1)
-        follow(server, old)
-        assert "would serve incomplete data" in tool("restore", server, backup, status=1)
-        old.command("REPLICAOF", "NO", "ONE")
-        harness.wait_for("it has gone", lambda: "slave0" not in server.info("replication"))
         with stopped_midway(server, backup):
             follow(server, old)
         old.command("REPLICAOF", "NO", "ONE")
@@ -546,6 +547,7 @@ def main():
         a_failed_snapshot_is_no_success,
         the_command_keeps_its_name,
         a_group_loses_its_primary,
+        an_older_server_is_refused,
         the_last_release_keeps_the_mark,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:

@@ -8,7 +8,6 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-import released  # noqa: E402
 import replica_pair as pair  # noqa: E402
 from contained import Contained  # noqa: E402
 from restoring import tool  # noqa: E402
@@ -250,20 +249,6 @@ def values_of_renamed_commands_go_whole(backup, wanted):
         assert_contents(server, wanted)
 
 
-def older_servers_get_what_they_know(backup, wanted):
-    """Release 0.9.0 as the primary, and as a replica."""
-    old = harness.Kvstash(region_size=64 * MB)
-    old.program = released.program("8fac3fdf")
-    with old, harness.Kvstash(region_size=48 * MB) as server:
-        tool("restore", old, "--no-keep", backup)
-        assert_contents(old, wanted)
-        pair.catch_up(old, server)
-        tool("restore", server, "--no-keep", backup)
-        pair.catch_up(old, server)
-        assert_contents(old, wanted)
-        assert pair.full_copies(server) == 1
-
-
 def a_key_that_stands_twice_is_no_success():
     with harness.Kvstash(*SMALL_REQUESTS) as server:
         server.command("RPUSH", "list", *texts(9000))
@@ -377,7 +362,6 @@ def main():
             harness.case(case, backup, wanted)
         assert source.command("DEL", "array") == 1  # the release has none
         tool("snapshot", source, backup := source.dir + "/older.rdb")
-        harness.case(older_servers_get_what_they_know, backup, contents(source))
 
 
 harness.run(main)

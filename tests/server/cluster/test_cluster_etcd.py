@@ -13,7 +13,6 @@ import cluster  # noqa: E402
 import cluster_engine  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
-import released  # noqa: E402
 
 OPTIONS = "--cluster-node-timeout", 60000, "--shutdown-timeout", 0
 QUOTA_BYTES = 8 << 20
@@ -39,14 +38,6 @@ def add_synonyms(node, name, *words):
 def wait_for_one_catalog(*nodes):
     words = "KVSTASH", "CATALOG"
     harness.wait_for("one catalog", lambda: len({n.ask(*words)[0] for n in nodes}) == 1)
-
-
-def restart(node, program):
-    node.stop()
-    node.program = program
-    node.start()
-    harness.wait_for("it serves", lambda: cluster_nodes.info(node)["cluster_state"] == "ok")
-    harness.wait_for("its lease", lambda: node.ask("PING") == "PONG")
 
 
 def a_joining_node_says_tryagain(first, second):
@@ -84,21 +75,6 @@ def old_changes_are_deleted(first, second):
     add_synonyms(first, "missed")
     second.start()
     wait_for_one_catalog(first, second)
-
-
-def a_node_goes_back_and_upgrades_again(first, second):
-    restart(second, released.program("005182ab"))
-    harness.wait_for("the form of 0.6.0", lambda: len(stored(first)) == 1)
-    wait_for_one_catalog(first, second)
-    add_synonyms(second, "old")
-    add_synonyms(first, "new")
-    wait_for_one_catalog(first, second)
-    restart(second, harness.KVSTASH)
-    wait_for_one_catalog(first, second)
-    add_synonyms(second, "last")
-    assert len(stored(first)) > 1
-    wait_for_one_catalog(first, second)
-    assert {b"small", b"missed", b"old", b"new", b"last"} <= set(first.ask("FT.SYNDUMP", "i")[::2])
 
 
 def wait_for_no_alarm(node):
@@ -148,7 +124,6 @@ def main():
         harness.case(a_full_etcd_recovers, first, second)
         harness.case(the_alarm_of_a_former_member_is_cleared, first, second)
         harness.case(old_changes_are_deleted, first, second)
-        harness.case(a_node_goes_back_and_upgrades_again, first, second)
 
 
 harness.run(main)

@@ -9,7 +9,6 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
-import released  # noqa: E402
 
 NODES = 5
 WAITS = "waiting for another node to join etcd"
@@ -17,12 +16,6 @@ WAITS = "waiting for another node to join etcd"
 
 def new_node():
     return cluster.Node("--shutdown-timeout", harness.STOP_S, "--cluster-node-timeout", 15000)
-
-
-def new_node_of(program):
-    node = new_node()
-    node.program = program
-    return node
 
 
 def voters(nodes):
@@ -146,16 +139,6 @@ def two_nodes_shut_down_and_the_later_one_loses_its_disk(nodes):
     harness.wait_for("a write", lambda: first.ask("SET", "k", 1) == "OK")
 
 
-def no_node_waits_for_one_of_an_earlier_release(nodes):
-    node = with_members(nodes)[0]
-    with new_node_of(released.program(released.commits()["0.9.0"])) as old:
-        cluster_nodes.meet(old, node)
-        harness.wait_for("all know it", lambda: all(len(n.nodes()) == 4 for n in [old, *nodes]))
-        node.stop()
-        assert WAITS not in node.read_log()
-        cluster_nodes.three_vote([old, *nodes])
-
-
 def main():
     if not shutil.which("etcd"):
         raise harness.Skip("etcd is not installed")
@@ -170,8 +153,6 @@ def main():
         harness.case(a_primary_shuts_down_while_its_replica_does, nodes)
     with cluster_nodes.started(NODES, new_node) as nodes:
         harness.case(a_primary_says_that_it_waits_for_its_replica, nodes)
-    with cluster_nodes.started(3, new_node) as nodes:
-        harness.case(no_node_waits_for_one_of_an_earlier_release, nodes)
 
 
 harness.run(main)

@@ -19,10 +19,9 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_listed  # noqa: E402
 import harness  # noqa: E402
-import released  # noqa: E402
 import slot_writers  # noqa: E402
 import successor  # noqa: E402
-from cluster_nodes import follow, forget, has_copy, process_of, started, three_vote  # noqa: E402
+from cluster_nodes import follow, forget, process_of, started, three_vote  # noqa: E402
 from managed import state  # noqa: E402
 
 OPTION = ["--write-quorum", "in-sync"]
@@ -292,20 +291,6 @@ def backups_are_restored(*shard):
     harness.wait_for("the backup", lambda: shard[0].ask("GET", "k") == b"saved")
 
 
-def beside_0_9_0_it_is_not_in_force(primary, replica, _):
-    old = released.program(released.commits()["0.9.0"])
-    new, options = replica.program, replica.options
-    with writing([primary]):
-        replica.shut_down()
-        replica.program, replica.options = old, [o for o in options if o not in OPTION]
-        replica.start()
-        harness.wait_for("a copy", lambda: has_copy(replica, primary))
-        primary.expect("inactive", "inactive 1", "upgrade all its nodes")
-        replica.shut_down()
-        replica.program, replica.options = new, options
-        replica.start()
-
-
 def a_shard_waits_until_a_silent_node_is_forgotten(primary, replica, other):
     write(primary, "saved")
     harness.wait_for("a snapshot", lambda: primary.command("SAVE") == "OK")
@@ -400,7 +385,6 @@ def main():
                      a_planned_failover_keeps_all_copies, the_list_outlives_an_upgrade,
                      a_replica_with_another_address_takes_over,
                      a_healthy_replica_stays_listed_under_load, backups_are_restored,
-                     beside_0_9_0_it_is_not_in_force,
                      a_shard_waits_until_a_silent_node_is_forgotten):
             if is_chosen(case):
                 three_vote(shard)

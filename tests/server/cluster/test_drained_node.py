@@ -14,7 +14,6 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
-import released  # noqa: E402
 
 KEYS = ["{b}%d" % n for n in range(1000)]
 SLOT = cluster.slot_of("b")
@@ -117,29 +116,9 @@ def libraries_are_no_lost_writes():
             assert glob.glob(node.dir + "/*.replaced") == []
 
 
-def older_replica_replaces_the_target():
-    """Version 0.9.0 reports no save, so nobody may wait for one."""
-    program = released.program(released.commits()["0.9.0"])
-    with filled(3) as (target, source, replica):
-        cluster_nodes.three_vote((target, source, replica))
-        replica.stop()
-        replica.program = program
-        replica.start()
-        cluster_nodes.follow(replica, target)
-        cluster_nodes.wait_for_heirs(replica)
-        with harness.settings(SLOW, target):
-            cluster.import_slots(target, SLOT, SLOT)
-            time.sleep(2)
-            assert source.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) == len(KEYS)
-            assert replica.ask("CLUSTER", "FAILOVER") == "OK"
-            source.expect_logged("deleted the keys that migrations left")
-            assert target.info()["kvstash_received_unsaved"] != "0"
-        assert replica.ask("DBSIZE") == len(KEYS)
-
-
 def main():
     for case in (during_the_save, before_the_deletion, source_cannot_delete, source_has_a_replica,
-                 libraries_are_no_lost_writes, older_replica_replaces_the_target):
+                 libraries_are_no_lost_writes):
         harness.case(case)
 
 

@@ -38,6 +38,7 @@ def expect_replaced_link(primary, earlier_id, later_id):
             link = stack.enter_context(primary.connect())
             assert link.command("REPLCONF", "listening-port", port) == "OK"
             assert not name or link.command("REPLCONF", "kvstash-node", name) == "OK"
+            link.command("REPLCONF", "capa", "kvstash-history")
             link.command("REPLCONF", "kvstash-token", state(primary)["token"])
             link.send("PSYNC", "?", -1)
             primary.expect_logged(":%d is starting a full sync" % port, since)

@@ -134,7 +134,7 @@ def a_record_that_moves_keeps_its_dictionary():
 def a_failed_upgrade_goes_back():
     """Compression is switched on in a program that never takes over, at the limit of memory."""
     numbers = range(2000)
-    server = successor.Upgradable("--maxmemory", "3mb", program=released.program("005182ab"))
+    server = successor.Upgradable("--maxmemory", "3mb", program=released.previous())
     with server:
         hanging = os.path.join(server.dir, "hanging")
         successor.make(hanging, handover_end="hang")

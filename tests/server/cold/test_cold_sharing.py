@@ -9,7 +9,6 @@ import sys
 sys.dont_write_bytecode = True
 sys.path.append(os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-import released  # noqa: E402
 import replica_pair  # noqa: E402
 from cold_values import ON, document, send, store, verify, wait_ratio  # noqa: E402
 
@@ -120,33 +119,29 @@ def file_bytes(server, name):
 
 def others_ignore_the_dictionary():
     numbers, increment = range(1500), "appendonlydir/appendonly.aof.1.incr.aof"
-    old = harness.Kvstash(*ON, check=False)
-    old.program = released.program("96192b10")
-    with harness.Kvstash(*ON, *LOG) as server, harness.Redis() as redis, old:
-        for replica in redis, old:
-            replica_pair.follow(replica, server)
+    with harness.Kvstash(*ON, *LOG) as server, harness.Redis() as redis:
+        replica_pair.follow(redis, server)
         store(server, "a", numbers)
         harness.wait_for("the log has it", lambda: NAME in file_bytes(server, increment))
         send(server, [("SAVE",)])
         assert NAME in file_bytes(server, "dump.rdb")
-        for other in redis, old:
-            replica_pair.wait_for_all(other, server)
-            verify(other, "a", numbers)
-            other.stop()
-            os.link(os.path.join(server.dir, "dump.rdb"), os.path.join(other.dir, "theirs.rdb"))
-            other.options += ["--dbfilename", "theirs.rdb"]
-            other.start()
-            verify(other, "a", numbers)
-            other.stop()
-            os.mkdir(os.path.join(other.dir, "appendonlydir"))
-            for name in os.listdir(os.path.join(server.dir, "appendonlydir")):
-                with open(os.path.join(other.dir, "appendonlydir", name), "wb") as f:
-                    f.write(file_bytes(server, "appendonlydir/" + name))
-            os.unlink(os.path.join(other.dir, "theirs.rdb"))
-            other.options += ["--appendonly", "yes"]
-            other.start()
-            verify(other, "a", numbers)
-        assert replica_pair.full_copies(server) == 2
+        replica_pair.wait_for_all(redis, server)
+        verify(redis, "a", numbers)
+        redis.stop()
+        os.link(os.path.join(server.dir, "dump.rdb"), os.path.join(redis.dir, "theirs.rdb"))
+        redis.options += ["--dbfilename", "theirs.rdb"]
+        redis.start()
+        verify(redis, "a", numbers)
+        redis.stop()
+        os.mkdir(os.path.join(redis.dir, "appendonlydir"))
+        for name in os.listdir(os.path.join(server.dir, "appendonlydir")):
+            with open(os.path.join(redis.dir, "appendonlydir", name), "wb") as f:
+                f.write(file_bytes(server, "appendonlydir/" + name))
+        os.unlink(os.path.join(redis.dir, "theirs.rdb"))
+        redis.options += ["--appendonly", "yes"]
+        redis.start()
+        verify(redis, "a", numbers)
+        assert replica_pair.full_copies(server) == 1
         send(server, [("CONFIG", "SET", "cold-compression", "no"), ("SAVE",)])
         assert NAME not in file_bytes(server, "dump.rdb"), "fragments of values reach the disk"
 

@@ -16,7 +16,7 @@ import values_dump  # noqa: E402
 
 INTEGER_ARRAYS = {64: "B", 69: "H", 70: "I", 71: "Q", 72: "b", 77: "h", 78: "i", 79: "q"}
 FLOAT16, FLOAT32, FLOAT64, BFLOAT16 = 84, 85, 86, 65536
-HANDSHAKE = {b"PING\r\n": b"+PONG\r\n", b"REPLCONF\r\n": b"+OK\r\n"}
+HANDSHAKE = {b"PING\r\n": b"+PONG\r\n", b"REPLCONF\r\n": b"+OK\r\n", b"INFO\r\n": b"-ERR\r\n"}
 
 
 def head(major, n):

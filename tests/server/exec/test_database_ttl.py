@@ -11,7 +11,6 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import harness  # noqa: E402
-import released  # noqa: E402
 import replica_pair  # noqa: E402
 import restoring  # noqa: E402
 import successor  # noqa: E402
@@ -184,17 +183,6 @@ def replicas(server):
         has(r, "new", 5000)
 
 
-def released_replica(server):
-    c, replica = begin(server), harness.Kvstash(workers=1)
-    replica.program = released.program("96192b10")
-    with replica:
-        replica_pair.follow(replica, server)
-        c.pipeline([["LPUSH", "a", 1], ["SET", "b", 1, "EX", LONG]])
-        replica_pair.wait_for_all(replica, server)
-        for key in "ab":
-            assert replica.command("PEXPIRETIME", key) == c.command("PEXPIRETIME", key) > 0
-
-
 def kills(server):
     def write(c, turn):
         replies = c.pipeline([["HSET", "%d:%d" % (turn, i), "f", 1] for i in range(100)])
@@ -303,7 +291,6 @@ def main():
             harness.case(case, server)
         for case in parameter, full_memory, moved_slots, an_upgrade_keeps_the_rule:
             harness.case(case)
-        harness.case(released_replica, server)
 
 
 harness.run(main)

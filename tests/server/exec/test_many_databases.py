@@ -134,17 +134,11 @@ def replica(primary):
 
 
 def released_region(databases):
-    """Up to 1024 databases the region is that of release 0.7.0, in both directions."""
+    """Up to 1024 databases the region is that of release 0.7.0."""
     program = released.program("96192b10")
     with server_with(databases, program=program) as server:
         fill(server)
-        server.upgrade(harness.KVSTASH)
-        assert_filled(server)
-        assert server.command("FLUSHALL") == "OK"
-        fill(server)
-        server.kill_everything()
-        server.replace(program)
-        server.start()
+        server.take_region(harness.KVSTASH)
         assert_filled(server)
 
 

@@ -202,7 +202,7 @@ def main():
             harness.case(closed_clients_leave_nothing, ["prlimit", "--nofile=200"],
                          harness.KVSTASH, program)
     harness.case(closed_clients_leave_nothing, imitate(lacks="tid_address"),
-                 released.program(released.commits()["0.9.0"]), harness.KVSTASH)
+                 released.previous(), harness.KVSTASH)
 
 
 harness.run(main)

@@ -93,15 +93,6 @@ def default_returns():
             assert server.count_workers() == 4 and "worker_per_core" not in server.fallbacks()
 
 
-def number_of_a_release_stays():
-    """0.9.0 started one worker for each core."""
-    old = released.program(released.commits()["0.9.0"])
-    with Server(imitate(6), workers=None, region_size=128 << 20, program=old) as server:
-        for _ in range(2):
-            server.upgrade(harness.KVSTASH)
-            assert server.count_workers() == 6
-
-
 def fewer_workers_after_a_kill(program):
     """The region still has the records of the former workers' clients."""
     with Server([], workers=16, program=program) as server:
@@ -241,8 +232,7 @@ def main():
     harness.case(number_returns_without_shared_descriptors)
     harness.case(number_stays)
     harness.case(default_returns)
-    harness.case(number_of_a_release_stays)
-    for program in harness.KVSTASH, released.program(released.commits()["0.9.0"]):
+    for program in harness.KVSTASH, released.previous():
         harness.case(fewer_workers_after_a_kill, program)
     harness.case(script_of_a_former_worker_is_over)
     for numbers in (12, None, 1), (50, None, 12), (19, 8, 8):

@@ -1,11 +1,8 @@
 #!/usr/bin/python3
-"""What a release held, this version holds with the same settings. If it cannot serve a full region
-as the release did, it refuses the upgrade and names a size that works."""
+"""What a release held, this version holds with the same settings."""
 import itertools
 import os
 import random
-import re
-import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -14,8 +11,7 @@ import harness  # noqa: E402
 import released  # noqa: E402
 import successor  # noqa: E402
 
-V050, V060, V070 = "e5f2332d", "005182ab", "96192b10"
-INDEX = "FT.CREATE i SCHEMA t TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 768 DISTANCE_METRIC L2"
+V050, V060 = "e5f2332d", "005182ab"
 keys = itertools.count()
 
 
@@ -55,48 +51,14 @@ def files_of_a_full_release_load():
             assert server.command("DBSIZE") == stored
 
 
-def finds(server, documents):
-    query = "FT.SEARCH", "i", "word", "LIMIT", 0, 0
-    harness.wait_for("the index", lambda: server.command(*query) == [documents])
-
-
-def add_indexed(server, documents):
-    with server.connect() as c:
-        for done in range(100, documents + 1, 100):
-            assert set(c.pipeline([document() for _ in range(100)])) == {2}
-            finds(server, done)
-
-
-def the_refusal_names_a_size_that_works():
-    with release(V050) as server:
-        assert server.command(*INDEX.split()) == "OK"
-        add_indexed(server, 3000)
-        fill(server, collection("SET", 1, 3000))
-        server.replace(harness.KVSTASH)
-        server.process.send_signal(signal.SIGUSR2)
-        server.says("need region-size")
-        assert server.info()["kvstash_version"] == "0.5.0"
-        size = re.search(r"need region-size (\d+mb)", server.read_log())[1]
-        assert server.command("CONFIG", "SET", "region-size", size) == "OK"
-        server.upgrade(harness.KVSTASH)
-        finds(server, 3000)
-        assert server.command(*document()) == 2
-
-
-def writers_leave_an_index_its_memory():
-    with release(V050) as server:
-        assert server.command(*INDEX.split()) == "OK"
-        add_indexed(server, 3000)
-        server.upgrade(harness.KVSTASH)
-        fill(server, collection("SET", 1, 100000))
-        finds(server, 3000)
-
-
-def full_servers_that_lose_nothing_are_upgraded():
-    for commit, policy in (V050, "allkeys-lru"), (V060, "noeviction"):
-        with release(commit, "--maxmemory-policy", policy) as server:
+def full_servers_keep_their_keys():
+    previous = released.previous()
+    for program, way in (released.program(V050), "take_region"), (previous, "upgrade"):
+        with successor.Upgradable(program=program, region_size=48 << 20) as server:
             fill(server, document)
-            server.upgrade(harness.KVSTASH)
+            digest = server.command("DEBUG", "DIGEST")
+            getattr(server, way)(harness.KVSTASH)
+            assert server.command("DEBUG", "DIGEST") == digest
 
 
 class Container(contained.Contained, successor.Upgradable):
@@ -107,11 +69,8 @@ def a_full_container_keeps_its_keys():
     """Through an upgrade in place, a kill of all processes, and a start from its files."""
     for limit_mb, log in (128, "yes"), (192, "no"):
         options = "--appendonly", log, "--rdbcompression", "no", "--auto-aof-rewrite-percentage", 0
-        with Container(limit_mb << 20, *options, program=released.program(V070)) as server:
-            # The persister of 0.7.0 outgrows such a container if the disk falls behind.
-            assert server.command("CONFIG", "SET", "appendfsync", "always") == "OK"
+        with Container(limit_mb << 20, *options, program=released.previous()) as server:
             server.fill(4000)
-            assert server.command("CONFIG", "SET", "appendfsync", "everysec") == "OK"
             digest = server.command("DEBUG", "DIGEST")
             server.upgrade(harness.KVSTASH)
             assert server.command("DEBUG", "DIGEST") == digest
@@ -128,9 +87,7 @@ def a_full_container_keeps_its_keys():
 
 
 def main():
-    harness.case(the_refusal_names_a_size_that_works)
-    harness.case(writers_leave_an_index_its_memory)
-    harness.case(full_servers_that_lose_nothing_are_upgraded)
+    harness.case(full_servers_keep_their_keys)
     harness.case(files_of_a_full_release_load)
     try:
         harness.case(a_full_container_keeps_its_keys)

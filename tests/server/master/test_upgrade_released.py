@@ -1,11 +1,10 @@
 #!/usr/bin/python3
-"""A released version upgrades in place to this one, and clients of each kind stay connected.
+"""The previous release upgrades in place to this one, and clients of each kind stay connected.
 
 The other tests of SIGUSR2 replace a program by a copy of itself. Here the new program reads the
 connection table and the clients' records that another version has written.
 """
 import os
-import random
 import signal
 import sys
 
@@ -15,11 +14,7 @@ import harness  # noqa: E402
 import own_sentinels  # noqa: E402
 import released  # noqa: E402
 import successor  # noqa: E402
-import workers  # noqa: E402
 
-# Earlier ones exit on SIGUSR2.
-RELEASED = released.since("6b70a199")
-CHECK = os.path.join(harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"), "kvstash")
 MB = 1 << 20
 ENTRY = [b"1-1", [b"f", b"v"]]
 LIBRARY = "#!lua name=lib\nredis.register_function('f', function() return 7 end)"
@@ -94,7 +89,7 @@ class Clients:
         counts = b" db=3 ", b" multi=1 ", b" sub=1 ", b" psub=1 ", b" ssub=1 "
         return all(count in lines for count in counts) and lines.count(b" resp=3") == 2
 
-    def check(self, keeps_watches):
+    def check(self):
         blocked(self.server, len(WAITS))
         harness.wait_for("all are listed as before", lambda: listed(self.admin) == self.before)
         for c, (_, command, reply) in zip(self.waiters + self.listeners, WAITS + LISTENS):
@@ -107,7 +102,7 @@ class Clients:
         assert self.elsewhere.pipeline(fails)[-1].text.startswith("EXECABORT")
         assert self.in_multi.pipeline([("INCR", "n"), ("EXEC",)]) == ["QUEUED", [1, 2]]
         watched = self.watches.pipeline([("MULTI",), ("EXEC",)])
-        assert watched == ["OK", [] if keeps_watches else None]
+        assert watched == ["OK", []]
         assert self.tracks.read() == [b"invalidate", None]
         self.half_sent.send_raw(b"lf\r\n")
         assert self.half_sent.read() == b"half"
@@ -115,18 +110,7 @@ class Clients:
         assert self.admin.command("FCALL", "f", 0) == 7
 
 
-def large_reply_outlives_its_worker(server):
-    """The released program has made the connection table without room for copies of replies."""
-    value = random.randbytes(20 * MB)
-    with server.connect() as c:
-        c.command("SET", "large", value)
-        c.send("GETDEL", "large")
-        harness.wait_for("it has run", lambda: workers.has_answer(c))
-        server.upgrade(harness.KVSTASH)
-        assert c.read() == value
-
-
-def upgrade_from(program, keeps_watches):
+def upgrade_from(program):
     server = successor.Upgradable("--appendonly", "yes", program=program)
     server.announced = None
     with server:
@@ -140,13 +124,11 @@ def upgrade_from(program, keeps_watches):
         server.upgrade(harness.KVSTASH)
         assert server.info("server")["kvstash_version"] == successor.VERSION
         successor.check(counters, server)
-        clients.check(keeps_watches)
-        large_reply_outlives_its_worker(server)
+        clients.check()
 
 
-def users_stay(program, hands_over_users):
-    """The region may also hold the users of an earlier life, which must not come back. From 0.8.0
-    on a server hands over the users that it has read, so its successor has nothing to warn of."""
+def users_stay(program):
+    """The region may also hold the users of an earlier life, which must not come back."""
     def log_in(password):
         with server.connect(greets=False) as c:
             return c.command("AUTH", "shop", password) == "OK"
@@ -168,31 +150,11 @@ def users_stay(program, hands_over_users):
             assert shop.command("AUTH", "shop", "s") == "OK"
             server.upgrade(harness.KVSTASH)
             assert shop.command("PING") == "PONG" and log_in("s")
-        if hands_over_users:
-            assert "differ from the configuration" not in server.read_log()
-        else:
-            server.says("2 differ from the configuration: shop default.")
         connect_as_default(server, "new").close()
 
 
-def ignored_edits_are_logged(program):
-    """The old version does not say what it has read, so an edit looks like an unsaved command."""
-    server = successor.Upgradable(program=program, check=False)
-    server.announced = None
-    users = os.path.join(server.dir, "users")
-    server.options = ["--aclfile", users]
-    with open(users, "w", encoding="utf-8") as f:
-        f.write("user same on >s ~a* &b +@read -keys\nuser removed on >r\n")
-    with server:
-        assert server.command("ACL", "LOAD") == "OK"
-        with open(users, "w", encoding="utf-8") as f:
-            f.write("user same on >s ~a* &b +@read -keys\nuser added on >a\n")
-        server.upgrade(harness.KVSTASH)
-        server.says("2 differ from the configuration: removed added.")
-
-
 def failed_upgrade_goes_back(program):
-    """The new workers have stored values of many sizes by then, still in the old format."""
+    """The new workers have stored values of many sizes by then."""
     def store(prefix):
         with server.connect() as c:
             replies = c.pipeline([("SET", prefix + str(n), "v" * n) for n in range(40, 2000, 9)])
@@ -209,7 +171,7 @@ def failed_upgrade_goes_back(program):
     server.announced = None
     with server:
         hanging = os.path.join(server.dir, "hanging")
-        successor.make(hanging, CHECK, handover_end="hang")
+        successor.make(hanging, successor.CHECK, handover_end="hang")
         server.replace(hanging)
         server.process.send_signal(signal.SIGUSR2)
         server.says("found and recovered")
@@ -218,7 +180,6 @@ def failed_upgrade_goes_back(program):
         server.process.send_signal(signal.SIGSEGV)
         server.says("Ready to accept connections", 2)
         assert successor.TOOK_OVER not in server.read_log()
-        server.expect_logged("the old binary has only the users of its files")
         assert server.command("DEBUG", "DIGEST") == digest
         server.check_region()
         server.upgrade(harness.KVSTASH)
@@ -232,39 +193,23 @@ def failed_upgrade_goes_back(program):
 
 def a_member_goes_back_and_forth(old):
     """The old server gets back clients that the new one has saved, and starts the new sentinel."""
-
-    def install(server, beside):
-        for name, source in ("kvstash", server), ("kvstash-sentinel", beside + "-sentinel"):
-            os.symlink(os.path.abspath(source), os.path.join(pod.dir, "link"))
-            os.rename(os.path.join(pod.dir, "link"), os.path.join(pod.dir, name))
-
     with own_sentinels.single() as pod:
-        pod.program, hanging = (os.path.join(pod.dir, name) for name in ("kvstash", "hanging"))
-        successor.make(hanging, CHECK, handover_end="hang")
-        install(old, old)
+        pod.program = successor.install(pod.dir, old)
         pod.start()
         own_sentinels.write(pod, "k", 1)
         with pod.log_in(pod.port) as blocked:
             blocked.send("BLPOP", "jobs", 0)
-            install(hanging, CHECK)
-            pod.process.send_signal(signal.SIGUSR2)
-            harness.wait_for("a forwarder", lambda: own_sentinels.forwarders_of(pod.leader_port))
-            pod.process.send_signal(signal.SIGALRM)
-            pod.expect_logged("did not take over")
+            successor.fail_upgrade(pod.dir, pod.process, pod.server.read_log)
             own_sentinels.write(pod, "k", 2)
-            install(CHECK, CHECK)
+            successor.install(pod.dir, successor.CHECK)
             pod.upgrade()
             own_sentinels.write(pod, "k", 3)
             assert pod.command("RPUSH", "jobs", "a") == 1 and blocked.read() == [b"jobs", b"a"]
 
 
 def main():
-    harness.case(a_member_goes_back_and_forth, released.program("005182ab"))
-    harness.case(failed_upgrade_goes_back, released.program("e5f2332d"))
-    harness.case(ignored_edits_are_logged, released.program("96192b10"))
-    for commit in RELEASED:
-        harness.case(upgrade_from, released.program(commit), commit in released.since("8fac3fdf"))
-        harness.case(users_stay, released.program(commit), commit in released.since("1fcd5c2d"))
+    for case in a_member_goes_back_and_forth, failed_upgrade_goes_back, upgrade_from, users_stay:
+        harness.case(case, released.previous())
 
 
 harness.run(main)

@@ -165,7 +165,7 @@ class Mock:
         while said and b"PSYNC" not in said:
             said = link.recv(4096)
             self.said += said
-            link.sendall(b"+PONG\r\n" * said.count(b"PING") + b"+OK\r\n" * said.count(b"REPLCONF"))
+            link.sendall(b"+OK\r\n" * sum(map(said.count, (b"PING", b"REPLCONF", b"INFO"))))
         self.asked += 1
         length = len(self.copy) + self.lacks
         link.sendall(b"+FULLRESYNC %s 100\r\n$%d\r\n%s" % (b"a" * 40, length, self.copy))

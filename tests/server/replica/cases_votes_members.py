@@ -45,7 +45,7 @@ def one_vote_each(group):
     """A member comes again before its old link is seen to be dead."""
     a, b, _ = led(group)
     with a.connect() as again:
-        again.command("REPLCONF", "listening-port", b.port)
+        again.command("REPLCONF", "listening-port", b.port, "capa", "kvstash-history")
         again.command("REPLCONF", "kvstash-token", a.info()["quorum_token"])
         again.send("PSYNC", "?", -1)
         a.expect_logged("it opened a new connection")
@@ -64,7 +64,9 @@ def garbage(group):
     """A token that nobody can be above."""
     a, _, c = led(group)
     a.command("REPLCONF", "kvstash-hold", 2**63 - 1)
-    a.command("REPLCONF", "kvstash-token", 2**63 - 1)
+    with a.connect() as link:
+        link.command("REPLCONF", "capa", "kvstash-history")
+        link.command("REPLCONF", "kvstash-token", 2**63 - 1)
     lead(c)
 
 

@@ -124,7 +124,7 @@ def bad_snapshots_leave_the_old_data(primary, replica):
             replica.command("REPLICAOF", *listener.getsockname())
             with listener.accept()[0] as link, link.makefile("rb") as lines:
                 while (line := next(lines)) != b"PSYNC\r\n":
-                    if line in (b"PING\r\n", b"REPLCONF\r\n"):
+                    if line in (b"PING\r\n", b"REPLCONF\r\n", b"INFO\r\n"):
                         link.sendall(b"+OK\r\n")
                 link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(good), sent))
                 link.shutdown(socket.SHUT_WR)

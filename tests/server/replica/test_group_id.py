@@ -7,20 +7,18 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-import released  # noqa: E402
 from replica_group import Member, elected, facts_of, follows, vote  # noqa: E402
 
 NO_ID = "0" * 16
 
 
 @contextlib.contextmanager
-def running_group(size, owner, program=harness.KVSTASH):
+def running_group(size, owner):
     with contextlib.ExitStack() as stack:
         group = [Member("kvstash", "appendonly yes") for _ in range(size)]
         vote(group)
         for member in group:
             stack.callback(member.end)
-            member.program = program
             member.start(None if member is group[0] else group[0])
         harness.wait_for("a write", lambda: group[0].command("SET", "owner", owner) == "OK")
         expect_owner(group, owner)
@@ -79,16 +77,6 @@ def an_address_passes_to_another_group():
         assert id_of(a) == own_id
 
 
-def a_rolling_upgrade_gives_an_id():
-    with running_group(3, b"old", released.program("e5f2332d")) as group:
-        for member in group:
-            stop(member)
-            member.program = harness.KVSTASH
-            member.start()
-            expect_owner(group, b"old")
-        id_of(group)
-
-
 def a_group_of_one_has_a_lease_and_an_id():
     with running_group(1, b"alone") as group:
         harness.wait_for("no fault", lambda: elected(*group).info()["quorum_fault"] == "")
@@ -98,7 +86,6 @@ def a_group_of_one_has_a_lease_and_an_id():
 def main():
     harness.case(a_group_of_one_has_a_lease_and_an_id)
     harness.case(an_address_passes_to_another_group)
-    harness.case(a_rolling_upgrade_gives_an_id)
 
 
 harness.run(main)

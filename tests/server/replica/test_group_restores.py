@@ -27,11 +27,11 @@ from lost_disks import (  # noqa: E402
     wipe,
     write,
 )
-from replica_group import Member, elected, follow, follows, lead, vote  # noqa: E402
+from replica_group import Member, elected, vote  # noqa: E402
 from restoring import is_loading, tool  # noqa: E402
 from rewinding import rewrite  # noqa: E402
 
-LAST_RELEASE = "96192b10"
+WITHOUT_RECEIPTS = "96192b10"  # 0.7.0
 RECEIPTS = "kvstash_restore_receipts"
 
 
@@ -129,7 +129,7 @@ def an_earlier_backup_of_the_group_is_no_order(folder):
         harness.wait_for("an ID", lambda: all(map(has_group_id, group)))
         write(a, "earlier", 2)
         earlier = [back_up(b, folder + "/copy"), folder + "/export"]
-        old_tool = released.program(LAST_RELEASE, "kvstash-cli")
+        old_tool = released.program(WITHOUT_RECEIPTS, "kvstash-cli")
         tool("export", a, earlier[1], "--format", "rdb", program=old_tool)
         backup = other_backup(folder + "/latest", "first")
         write_and_end(group)
@@ -488,9 +488,9 @@ def a_restored_server_founds_a_group_while_it_runs(folder):
 
 
 def an_upgrade_keeps_the_argument_spent(folder):
-    """The last release has restored. Then one of its members repeats that on a new disk, beside
-    upgraded ones, and is upgraded with that restore pending."""
-    old = released.program(LAST_RELEASE)
+    """0.7.0 has restored. Then one of its members repeats that on a new disk, and is upgraded with
+    that restore pending."""
+    old = released.program(WITHOUT_RECEIPTS)
     with group_of_three() as group:
         a, b, c = group
         backup = other_backup(folder + "/b", "saved")
@@ -503,12 +503,6 @@ def an_upgrade_keeps_the_argument_spent(folder):
         expect_value(b"saved", *group)
         write_and_end(group)
         a.program = b.program = harness.KVSTASH
-        start_all((a, b), backup)
-        wipe(c)
-        c.start(None, "--restore-from", backup)
-        harness.wait_for("it follows", lambda: follows(c, a) or follows(c, b))
-        expect_value(b"new", *group)
-        write_and_end(group)
         wipe(c)
         c.start(None, "--restore-from", backup)
         end(c)
@@ -566,40 +560,7 @@ def an_upgrade_waits_for_the_restore(folder):
         expect_value(b"old", a, b, c)
 
 
-def a_backup_during_a_rolling_upgrade_is_no_order(folder):
-    """The last release has made it, so it has no receipts, like one of other servers."""
-    old = released.program(LAST_RELEASE)
-    with group_of_three() as group:
-        a, b, c = group
-        backup = other_backup(folder + "/b", "saved")
-        for member in group:
-            end(member)
-            wipe(member)
-            member.program = old
-        for member in group:
-            member.start(None, "--restore-from", backup)
-        expect_value(b"saved", *group)
-        write(elected(*group), "saved", 2)  # a member that has not followed yet could not lead
-        end(c)
-        lead(a)  # c may have led, and ended before it could hand over
-        follow(a, b)
-        write(a, "nightly", 1)
-        back_up(a, folder + "/nightly")
-        c.program = harness.KVSTASH
-        await_decision = begin(c, backup)
-        shutil.move(folder + "/nightly", backup)
-        for member in a, b:
-            end(member)
-            member.program = harness.KVSTASH
-        a.start()
-        b.start()
-        await_decision()
-        write_and_end(group)
-        start_from_backup(c, (a, b), backup)
-        expect_value(b"new", *group)
-
-
-def only_a_new_disk_has_the_argument_of_the_last_release(folder):
+def only_a_new_disk_has_the_argument_of_0_7_0(folder):
     """No member has a note or a receipt of that restore."""
     with group_of_three() as group:
         a, b, c = group
@@ -607,7 +568,7 @@ def only_a_new_disk_has_the_argument_of_the_last_release(folder):
         for member in group:
             end(member)
             wipe(member)
-            member.program = released.program(LAST_RELEASE)
+            member.program = released.program(WITHOUT_RECEIPTS)
         c.start(None, "--restore-from", backup)
         a.start(None)
         b.start(None)
@@ -648,11 +609,10 @@ def main():
         a_restore_on_a_single_server_does_not_replace_a_group,
         a_restored_server_founds_a_group_while_it_runs,
         an_upgrade_keeps_the_argument_spent,
-        only_a_new_disk_has_the_argument_of_the_last_release,
+        only_a_new_disk_has_the_argument_of_0_7_0,
         a_file_of_its_own_log_can_be_the_backup,
         a_corrected_backup_counts,
         an_upgrade_waits_for_the_restore,
-        a_backup_during_a_rolling_upgrade_is_no_order,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             with tempfile.TemporaryDirectory() as folder:

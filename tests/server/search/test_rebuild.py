@@ -58,7 +58,7 @@ def another_release():
                  "DISTANCE_METRIC L2 M 8 EF_CONSTRUCTION 16")
             c.pipeline([["HSET", n, "v", point(n)] for n in range(VECTORS)])
         check(["no", "yes"])
-        server.upgrade(harness.KVSTASH)
+        server.take_region(harness.KVSTASH)
         assert check(["yes"]) == {point(7)}
 
 

@@ -3,12 +3,11 @@
 
 At each step every sentinel changes the leader, and one leader dies; no acknowledged write is lost.
 
-The etcds of 6b70a199 reach each other at ports; in the end nobody needs these. But as long as
-sentinels may not log in at each other, which it needed only to join, the etcds keep their ports.
-Those of 5a9b743c use relays from the start, and must go on with them.
+The etcds that 0.3.0 created reach each other at ports. As long as sentinels may not log in at each
+other, which that version needed only to join, the etcds keep their ports.
 
-    test_engine_upgrade.py     # an engine with ports; then a group of each release that votes
-    test_engine_upgrade.py leases|votes|redis-server ...     # these groups of each release
+    test_engine_upgrade.py     # an etcd with ports; then a group that votes
+    test_engine_upgrade.py leases|votes|redis-server ...     # these groups
     EARLIER=FOLDER test_engine_upgrade.py ...     # of the version whose programs are there
 """
 import contextlib
@@ -30,7 +29,6 @@ from replica_group import Member, vote  # noqa: E402
 MOVED = "reach this one through the sentinel port"
 LOCKS = "-sentinel|engine", "-sentinel|relay"
 REMEDY = "a user who may run SENTINEL ENGINE there"
-RELEASES = released.since("5a9b743c")
 
 
 class Server(Member):
@@ -51,10 +49,6 @@ class Server(Member):
 def engine_file(sentinel):
     with open(sentinel.folder() + "engine.json", encoding="utf-8") as f:
         return json.load(f)
-
-
-def has_ports(sentinel):
-    return engine_file(sentinel)["peer"].startswith("https:")
 
 
 def take_ports(sentinel):
@@ -140,9 +134,7 @@ def restart(sentinel):
 
 def upgrade(members, sentinels, writer, kind):
     """One machine after the other: its sentinel, then its server."""
-    with_ports = [s for s in sentinels if has_ports(s)]
     for s, m in zip(sentinels, members):
-        assert not any(MOVED in x.log() for x in sentinels), "an old one needs the ports"
         restart(s)
         look_at_failovers(members, sentinels)
         if kind != "redis-server":
@@ -151,12 +143,6 @@ def upgrade(members, sentinels, writer, kind):
             m.upgrade()
             look_at_failovers(members, sentinels)
         look_at_data(members, sentinels, writer)
-    harness.wait_for("no ports", lambda: all(MOVED in s.log() for s in with_ports))
-    assert not any(has_ports(s) for s in sentinels)
-    look_at_failovers(members, sentinels)
-    for s in sentinels:  # the etcds begin without them
-        restart(s)
-    look_at_failovers(members, sentinels)
 
 
 @contextlib.contextmanager
@@ -180,10 +166,7 @@ def main():
     if not sys.argv[1:]:
         with watched([Member("redis-server") for _ in range(2)]) as sentinels:
             look_at_locked_ones(sentinels)
-    if "EARLIER" in os.environ:
-        return upgrade_from(os.environ["EARLIER"])
-    for commit in RELEASES:
-        upgrade_from(os.path.dirname(released.program(commit)))
+    upgrade_from(os.environ.get("EARLIER") or os.path.dirname(released.previous()))
 
 
 def upgrade_from(earlier):

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
-"""test_group_upgrade.py - the members of a `group` restart in turn from a release into this version
-and back, with their disks and without. No operator acts, and a client that writes loses nothing.
+"""test_group_upgrade.py - the members of a `group` of the previous release are upgraded in place,
+and restart in turn into this version and back, with their disks and without. No operator acts, and
+a client that writes loses nothing. Groups of older releases come back after a stop of all members.
 
-    test_group_upgrade.py [COMMIT ...]
+    test_group_upgrade.py [WORD ...]    only the cases whose names have one of these words
 """
+import contextlib
 import os
 import sys
 import threading
@@ -11,9 +13,8 @@ import threading
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import released  # noqa: E402
-from own_sentinels import leader_of, pods, wait_until_ready  # noqa: E402
-
-RELEASES = released.since("005182ab")
+import successor  # noqa: E402
+from own_sentinels import NAME, leader_of, pods, wait_until_ready  # noqa: E402
 
 
 def write(group, confirmed, done):
@@ -25,6 +26,53 @@ def write(group, confirmed, done):
             confirmed.add(b"%d" % n)
 
 
+@contextlib.contextmanager
+def written(program):
+    """A running group, and the numbers that it has acknowledged."""
+    confirmed, done = set(), threading.Event()
+    with pods() as group:
+        for pod in group:
+            pod.program = successor.install(pod.dir, program)
+            pod.start()
+        wait_until_ready(*group)
+        writer = threading.Thread(target=write, args=(group, confirmed, done))
+        writer.start()
+        try:
+            expect_writes(group, confirmed)
+            yield group, confirmed
+        finally:
+            done.set()
+            writer.join()
+
+
+def expect_writes(group, confirmed):
+    wait_until_ready(*group)
+    before = set(confirmed)
+    harness.wait_for("another write", lambda: len(confirmed) > len(before))
+    assert before <= set(leader_of(group).command("SMEMBERS", "numbers"))
+
+
+def fail_over(group, confirmed):
+    primary = leader_of(group)
+    harness.wait_for("a failover", lambda: leader_of(group) is not primary
+                     or primary.sentinel("FAILOVER", NAME) == "OK")
+    harness.wait_for("another primary", lambda: leader_of(group) is not primary)
+    expect_writes(group, confirmed)
+
+
+def in_place():
+    with written(released.previous()) as (group, confirmed):
+        for pod in group:
+            successor.fail_upgrade(pod.dir, pod.process, pod.server.read_log)
+            expect_writes(group, confirmed)
+            successor.install(pod.dir, harness.KVSTASH)
+            pod.upgrade()
+            assert pod.info("server")["kvstash_version"] == successor.VERSION
+            expect_writes(group, confirmed)
+            fail_over(group, confirmed)
+        assert not any("is older than" in pod.server.read_log() for pod in group)
+
+
 def restart_in_turn(group, program, volumes, confirmed):
     primary = leader_of(group)
     for pod in sorted(group, key=lambda p: p is not primary):  # so both versions elect together
@@ -33,33 +81,43 @@ def restart_in_turn(group, program, volumes, confirmed):
             pod.lose_disk()
         pod.program = program
         pod.start()
-        wait_until_ready(*group)
-        before = set(confirmed)
-        harness.wait_for("another write", lambda b=before: len(confirmed) > len(b))
-        assert before <= set(leader_of(group).command("SMEMBERS", "numbers"))
+        expect_writes(group, confirmed)
 
 
-def upgrade_from(old):
-    confirmed, done = set(), threading.Event()
-    with pods() as group:
+def by_restarts():
+    with written(released.previous()) as (group, confirmed):
+        for volumes in True, False:
+            for program in harness.KVSTASH, released.previous():
+                harness.case(restart_in_turn, group, program, volumes, confirmed)
+
+
+def an_older_group_is_refused_and_comes_back_after_a_stop():
+    with written(released.too_old()) as (group, confirmed):
         for pod in group:
-            pod.program = old
+            successor.install(pod.dir, harness.KVSTASH)
+            successor.expect_refusal(pod.process, pod.server.read_log)
+        expect_writes(group, confirmed)
+
+        primary = leader_of(group)
+        new = next(pod for pod in group if pod is not primary)
+        new.stop()
+        new.start()
+        harness.wait_for("the refusal", lambda: "is older than" in
+                         new.info().get("master_link_error", ""))
+        expect_writes([pod for pod in group if pod is not new], confirmed)
+
+        for pod in group:
+            pod.stop()
+        for pod in group:
             pod.start()
-        wait_until_ready(*group)
-        writer = threading.Thread(target=write, args=(group, confirmed, done))
-        writer.start()
-        try:
-            for volumes in True, False:
-                for program in harness.KVSTASH, old:
-                    harness.case(restart_in_turn, group, program, volumes, confirmed)
-        finally:
-            done.set()
-            writer.join()
+        expect_writes(group, confirmed)
+        fail_over(group, confirmed)
 
 
 def main():
-    for release in sys.argv[1:] or RELEASES:
-        upgrade_from(released.program(release))
+    for case in in_place, an_older_group_is_refused_and_comes_back_after_a_stop, by_restarts:
+        if not sys.argv[1:] or any(word in case.__name__ for word in sys.argv[1:]):
+            harness.case(case)
 
 
 harness.run(main)

@@ -20,17 +20,14 @@ import unittest.mock
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import administrator  # noqa: E402
 import harness  # noqa: E402
-import released  # noqa: E402
 import tls_parts  # noqa: E402
 from cluster_nodes import process_of  # noqa: E402
 from own_sentinels import (  # noqa: E402
     NAME, PASSWORD, READY_S, leader_of, pods, wait_until_ready, write,
 )  # fmt: skip
-from replica_group import elected, follow  # noqa: E402
 
 DOWN_AFTER = "sentinel-down-after-milliseconds 3000"
 LEADS = "this server is now the primary, with token"
-NEW_LINES = "group ", "leader-port ", "sentinel-"
 
 
 class Writer(threading.Thread):
@@ -286,27 +283,6 @@ def over_tls():
         assert not harness.is_gone(sentinel)
 
 
-def the_last_release_becomes_such_a_group():
-    """The leader is upgraded second: a new server follows an old one, then they elect together."""
-    with pods(DOWN_AFTER, 'masterauth "%s"' % PASSWORD) as group:
-        for p in group:
-            p.write([line for line in p.lines if not line.startswith(NEW_LINES)])
-            p.program = released.program("5a9b743c")
-            p.start()
-        leader = elected(*group)
-        first, last = (p for p in group if p is not leader)
-        follow(leader, first, last)
-        assert leader.command("INCR", "n") == 1
-        for n, p in enumerate((first, leader, last), 2):
-            p.stop()
-            p.write(p.lines)
-            p.program = harness.KVSTASH
-            p.start()
-            wait_until_ready(p)
-            assert elected(*group).command("INCR", "n") == n
-        wait_for_engine(group)
-
-
 def main():
     for case in (
         rolling_updates,
@@ -320,7 +296,6 @@ def main():
         the_leader_dies_without_an_engine,
         a_new_password,
         over_tls,
-        the_last_release_becomes_such_a_group,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)

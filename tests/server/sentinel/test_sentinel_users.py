@@ -14,7 +14,6 @@ import released  # noqa: E402
 import seeds  # noqa: E402
 import sentinels  # noqa: E402
 
-RELEASE = "96192b10"
 NOBODY = types.SimpleNamespace(address="127.0.0.1", port=harness.silent_port())
 OPEN = "user default on nopass ~* &* +@all\n"
 WORDS = """on off nopass resetpass >a >b <a reset allkeys resetkeys ~* ~app:* %R~r %W~w allchannels
@@ -108,7 +107,7 @@ def as_released(path):
     """Random rules give the same users and rights. Only the words of some errors differ."""
     rand = random.Random(seeds.SEED)
     write(path, OPEN + "user twice on >a +info\nuser twice\ton >b +ping\nuser odd on %X~a +role\n")
-    with running(released.program(RELEASE, "kvstash-sentinel"), "aclfile " + path) as old, \
+    with running(released.previous("kvstash-sentinel"), "aclfile " + path) as old, \
             running(sentinels.OWN, "aclfile " + path) as new, \
             old.connect() as before, new.connect() as now:
         def same(*commands):

@@ -9,13 +9,11 @@ import contextlib
 import os
 import shutil
 import sys
-import unittest.mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
 import managed  # noqa: E402
-import released  # noqa: E402
 import sentinels  # noqa: E402
 from cluster import SLOTS, Node  # noqa: E402
 from replica_group import Member, follows, led, make_group  # noqa: E402
@@ -54,7 +52,7 @@ def lose_disk(member):
 
 
 @contextlib.contextmanager
-def watched(program=sentinels.OWN):
+def watched():
     """A primary, its replica, and their sentinel."""
     with contextlib.ExitStack() as stack:
         primary, replica = (Member("kvstash", "appendonly yes") for _ in range(2))
@@ -62,8 +60,7 @@ def watched(program=sentinels.OWN):
         stack.callback(replica.end)
         primary.start()
         replica.start(primary)
-        with unittest.mock.patch.object(sentinels, "OWN", program):
-            sentinel = sentinels.Sentinel(primary, own=True)
+        sentinel = sentinels.Sentinel(primary, own=True)
         stack.callback(sentinel.end)
         harness.wait_for("the sentinel", sentinel.answers)
         assert sentinel.command("SENTINEL", "SET", sentinels.NAME, "quorum", 1) == "OK"
@@ -87,8 +84,8 @@ def wait_for_reboot(sentinel, member):
     harness.wait_for("the sentinel sees the new process", has_seen)
 
 
-def the_primary_loads(end_replica, end_primary, program=sentinels.OWN):
-    with watched(program) as (primary, replica, sentinel):
+def the_primary_loads(end_replica, end_primary):
+    with watched() as (primary, replica, sentinel):
         end_replica(replica)
         write_newest(primary)
         end_primary(primary)
@@ -97,12 +94,12 @@ def the_primary_loads(end_replica, end_primary, program=sentinels.OWN):
             replica.start(primary)
             expect_no_writes(replica)
         expect_everywhere(NEWEST, primary, replica)
-        assert program != sentinels.OWN or WAITS in sentinel.log()
+        assert WAITS in sentinel.log()
 
 
-def the_replica_loads(program=sentinels.OWN):
+def the_replica_loads():
     """The primary has a new disk. Its sentinel cannot keep it from taking writes at first."""
-    with watched(program) as (primary, replica, sentinel):
+    with watched() as (primary, replica, sentinel):
         write_newest(primary, replicas=1)
         stop(replica)
         lose_disk(primary)
@@ -110,18 +107,15 @@ def the_replica_loads(program=sentinels.OWN):
             wait_for_reboot(sentinel, replica)
             primary.start()
             wait_for_reboot(sentinel, primary)
-            if program == sentinels.OWN:
-                harness.wait_for("it is stopped", lambda: not takes_writes(primary))
-                expect_no_writes(primary)
-            else:
-                harness.wait_for("a failover", lambda: "does not lead: LOADING" in sentinel.log())
+            harness.wait_for("it is stopped", lambda: not takes_writes(primary))
+            expect_no_writes(primary)
         harness.wait_for("it follows", lambda: follows(primary, replica))
         expect_everywhere(NEWEST, primary, replica)
 
 
-def a_running_replica_takes_over(program=sentinels.OWN):
+def a_running_replica_takes_over():
     """It need not wait for down-after-milliseconds, which no wait of this test would outlast."""
-    with watched(program) as (primary, replica, sentinel):
+    with watched() as (primary, replica, sentinel):
         longer = "down-after-milliseconds", 3600000
         assert sentinel.command("SENTINEL", "SET", sentinels.NAME, *longer) == "OK"
         write_newest(primary, replicas=1)
@@ -155,14 +149,6 @@ def group_with_an_empty_primary():
 
 def group_with_a_running_replica():
     a_running_replica_takes_over()
-
-
-def old_sentinel():
-    """It does not wait for the load if a replica has older data, so no case here has one."""
-    program = released.program("5a9b743c", "kvstash-sentinel")
-    the_primary_loads(lose_disk, stop, program)
-    the_replica_loads(program)
-    a_running_replica_takes_over(program)
 
 
 # ---- in a cluster ----
@@ -280,7 +266,6 @@ def main():
         shard_after_a_power_cut,
         shard_with_an_empty_replica,
         shard_with_a_running_replica,
-        old_sentinel,
     ):
         if not sys.argv[1:] or any(word in case.__name__ for word in sys.argv[1:]):
             harness.case(case)

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""test_upgrade.py - what each released version left in shared memory opens in this one, whole.
+"""test_upgrade.py [VERSION ...] - what each released version left in shared memory and in its files
+opens in this one, whole.
 
-Each released program (RELEASED) is built from the history, fills a region with every encoding that
-it has, with and without the append-only file, and everything is killed with -9 under writes. Then
-this program starts on the region, also where an upgrade has died before (upgrade_deaths.c).
+Each released program is built from the history, fills a region with every encoding that it has,
+with and without the append-only file, and everything is killed with -9 under writes. Then this
+program starts on the region, also where an upgrade has died before (upgrade_deaths.c).
 """
 import os
 import subprocess
@@ -34,10 +35,8 @@ ALL_TYPES = FILL + [
     ["PFADD", "counter", "a", "b"], ["SETBIT", "bits", "100000", "1"],
     ["FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 7 end)"],
 ]
-# commit: what that version can store
-RELEASED = {"824b2bb": FILL, "f60c9d8": ALL_TYPES, "6b70a199": ALL_TYPES, "5a9b743c": ALL_TYPES,
-            "e5f2332d": ALL_TYPES}
-TODAYS_FORMAT = {"e5f2332d"}  # those of them whose region needs no conversion
+FIRST = "0.1.0"  # it has only the types of FILL
+CONVERTED = FIRST, "0.2.0", "0.3.0", "0.4.0", "0.5.0"  # their regions have a format before 14
 
 
 class Upgraded(harness.Kvstash):
@@ -61,7 +60,22 @@ def writes(connection):
         connection.send("SET", "w%d" % (i % 100), str(i))
 
 
-def check(released, fill, is_todays, *options):
+def files(released, fill, *options):
+    with Upgraded(released, *options) as server:
+        with server.connect() as c:
+            c.pipeline(fill if options else fill + [["SAVE"]])
+            before = contents(c)
+        server.stop()
+        assert not os.path.exists(server.region)
+        server.program = harness.KVSTASH
+        server.start()
+        with server.connect() as c:
+            assert contents(c) == before
+            assert fill is FILL or c.command("FCALL", "f", 0) == 7
+
+
+def region(released, fill, version, *options):
+    is_todays = version not in CONVERTED
     with Upgraded(released, *options, workers=3, region_size=300 << 20) as server:
         with server.connect() as c:
             c.pipeline(fill)
@@ -77,7 +91,7 @@ def check(released, fill, is_todays, *options):
             c.command("SELECT", 5)
             writes(c)  # their answers are not read: something is under way when all die
         server.kill_everything()
-        if os.path.exists(DEATHS) and not is_todays:  # else there is no upgrade to die in
+        if os.path.exists(DEATHS) and version in CONVERTED[:-1]:  # else only a number changes
             subprocess.run([DEATHS, server.region, "3"], check=True, timeout=100)
         if options:  # an upgrade died before it counted: the file is longer than its header says
             os.truncate(server.region, os.path.getsize(server.region) + (4 << 20))
@@ -113,6 +127,8 @@ def check(released, fill, is_todays, *options):
         server.start()
         with server.connect() as c:
             assert contents(c) == after
+        if is_todays:
+            return
         server.program = released
         server.kill_everything()
         try:
@@ -128,10 +144,12 @@ def check(released, fill, is_todays, *options):
 
 
 def main():
-    for commit, fill in RELEASED.items():
-        program = releases.program(commit)
-        check(program, fill, commit in TODAYS_FORMAT)
-        check(program, fill, commit in TODAYS_FORMAT, "--appendonly", "yes")
+    for version in sys.argv[1:] or releases.commits():
+        program = releases.program(releases.commits()[version])
+        fill = FILL if version == FIRST else ALL_TYPES
+        for options in (), ("--appendonly", "yes"):
+            harness.case(region, program, fill, version, *options)
+            harness.case(files, program, fill, *options)
 
 
 harness.run(main)

@@ -14,9 +14,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import exporting  # noqa: E402
 import harness  # noqa: E402
 import own_sentinels  # noqa: E402
-import released  # noqa: E402
 import sentinels  # noqa: E402
-import successor  # noqa: E402
 import tls_parts  # noqa: E402
 from replica_group import Member  # noqa: E402
 
@@ -238,23 +236,9 @@ def a_member_passes_the_interval_to_its_sentinel(files):
         harness.wait_for("both stop reading", ignores_new_files)
 
 
-def a_member_runs_an_older_sentinel(files):
-    """During an upgrade, the operator replaces one program after the other."""
-    port, sentinel_port = harness.free_port(), harness.free_port()
-    lines = [*files.lines(port, interval=0), "group g", "quorum-members 127.0.0.1:%d" % port,
-             "sentinel-port %d" % sentinel_port,
-             "sentinel-engine http://127.0.0.1:%d" % harness.silent_port()]
-    server = successor.Upgradable(*(word for line in lines for word in ("--" + line).split(" ", 1)))
-    os.symlink(released.program(released.commits()["0.9.0"]) + "-sentinel",
-               server.dir + "/kvstash-sentinel")
-    with server:
-        harness.wait_for("the sentinel", lambda: files.is_shown_at(sentinel_port))
-
-
 def main():
     with tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
         files = Files(folder)
-        harness.case(a_member_runs_an_older_sentinel, files)
         harness.case(a_member_passes_the_interval_to_its_sentinel, files)
         servers_and_a_sentinel(files)
     with exporting.Exporting() as plain:

@@ -47,7 +47,7 @@ Test(votes, an_answer_is_read_as_it_was_written)
                         b;
     char line[VOTES_ANSWER_MAX];
     memset(a.server, 'f', REPLICA_ID);
-    votes_write(&a, VOTES_PLAIN, line);
+    votes_write(&a, line);
     cr_assert(votes_read(line, &b));
     cr_expect(b.granted && b.complete && b.alive);
     cr_expect_eq(b.promised, a.promised);
@@ -59,7 +59,7 @@ Test(votes, an_answer_is_read_as_it_was_written)
     cr_expect_eq(b.leads, a.leads);
     cr_expect_str_eq(b.server, a.server);
     a.lasts_ms = 1000000;
-    votes_write(&a, VOTES_PLAIN, line);
+    votes_write(&a, line);
     cr_expect_not(votes_read(line, &b), "a candidate would wait for ever");
     cr_expect_not(votes_read("OK", &b));
     cr_expect_not(votes_read("granted=1 promised=2", &b));
@@ -72,7 +72,7 @@ Test(votes, a_list_of_members_is_read_as_it_was_written)
     char line[VOTES_ANSWER_MAX];
     a.list = (struct member_list){.version = {UINT64_MAX, UINT64_MAX}, .named = true};
     memset(a.list.text, 'x', sizeof a.list.text - 1);
-    votes_write(&a, VOTES_PLAIN, line);
+    votes_write(&a, line);
     cr_assert(votes_read(line, &b));
     cr_expect(b.write_quorum == 2 && b.list.named && b.list.version.step == UINT64_MAX);
     cr_expect_str_eq(b.list.text, a.list.text);
@@ -94,24 +94,26 @@ Test(votes, lists_of_one_group_share_two_members)
     cr_expect_eq(membership_next(0x7, 0xb, 0xb, 3), 0x3, "a full list shrinks first");
 }
 
-/* What released programs say and store: members of one group may run different versions. */
-Test(votes, texts_of_released_programs_are_read)
+Test(votes, answers_are_those_of_0_10_0)
 {
     static const char answer[] =
-        "granted=1 promised=18 data=17 offset=4242 complete=1 led=16 lasts-ms=1250 alive=0 "
-        "group=9ae16a3b2f90404f server=0123456789abcdef0123456789abcdef01234567";
-    char dir[] = "/tmp/kvstash-test-XXXXXX", path[64], line[VOTES_ANSWER_MAX];
+        "outside keys=1 origin=abc id=7 ancestry=5 since=3 granted=1 promised=18 data=17 "
+        "offset=4242 complete=1 led=16 lasts-ms=1250 alive=0 group=9ae16a3b2f90404f server=0123 "
+        "memory=0 alone-ms=1 forgets=0 leads=2 wish=f write-quorum=2 list=9 1 1 a:1 b:1";
+    char line[VOTES_ANSWER_MAX];
     struct votes_answer a;
-    struct token_file f;
-    cr_assert(votes_read(answer, &a)); /* 6b70a199 */
+    cr_assert(votes_read(answer, &a));
+    cr_expect(a.outside && a.keys == 1 && a.origin == 0xabc && a.list.id == 7 && a.ancestry == 5);
     cr_expect(a.granted && a.promised == 18 && a.data == 17 && a.offset == 4242 && a.led == 16);
-    cr_expect(a.memory == ELECTION_WHOLE && a.unserved && !a.forgets && a.leads == 0);
-    static const char leader[] = "granted=0 promised=18 data=18 offset=4242 complete=1 led=0 "
-                                 "lasts-ms=0 alive=1 group=1 server=0123456789abcdef";
-    struct votes_answer b;
-    cr_expect(votes_read(leader, &b) && b.leads == 18, "nobody would follow it after a restart");
-    votes_write(&a, VOTES_PLAIN, line);
-    cr_expect_eq(strncmp(line, answer, strlen(answer)), 0, "they read the beginning of ours");
+    votes_write(&a, line);
+    cr_expect_str_eq(line, answer);
+    cr_expect_not(votes_read(strstr(answer, "granted="), &a), "an answer of 0.5.0 lacks facts");
+}
+
+Test(votes, files_of_released_programs_are_read)
+{
+    char dir[] = "/tmp/kvstash-test-XXXXXX", path[64];
+    struct token_file f;
     cr_assert(mkdtemp(dir));
     snprintf(path, sizeof path, "%s/kvstash.token", dir);
     int fd = open(path, O_WRONLY | O_CREAT, 0600);
@@ -213,35 +215,11 @@ Test(votes, a_promise_outlives_its_server)
     cr_expect_not(token_file_write(&f, dir));
 }
 
-Test(votes, only_a_candidate_that_asks_hears_of_keys)
-{
-    struct votes_answer a = {.server = "id", .keys = ELECTION_OWN_KEYS, .origin = 0xabc}, b;
-    char line[VOTES_ANSWER_MAX];
-    votes_write(&a, VOTES_WITH_KEYS, line);
-    cr_assert(votes_read(line, &b));
-    cr_expect(b.keys == a.keys && b.origin == a.origin);
-    votes_write(&a, VOTES_PLAIN, line);
-    cr_expect_eq(strstr(line, "granted="), line);
-    cr_assert(votes_read(line, &b));
-    cr_expect_eq(b.keys, ELECTION_NO_KEYS);
-}
-
-Test(votes, only_a_candidate_that_asks_hears_of_an_outside_token)
-{
-    struct votes_answer a = {.server = "id", .outside = true, .ancestry = INT64_MAX}, b;
-    char line[VOTES_ANSWER_MAX];
-    votes_write(&a, VOTES_WITH_OUTSIDE, line);
-    cr_expect(votes_read(line, &b) && b.outside && b.ancestry == a.ancestry);
-    votes_write(&a, VOTES_WITH_KEYS, line);
-    cr_expect_eq(strstr(line, "keys="), line, "0.6.0 could not read it");
-    cr_expect_null(strstr(line, "ancestry"));
-}
-
 /* Its token is above all others, and its tag may be the one that the group's newer data have. */
 Test(votes, a_pending_backup_of_0_7_0_counts_as_data_from_outside)
 {
     struct votes_answer a = {.server = "id", .data = 9, .ancestry = UINT64_C(1) << 63 | 5}, b;
     char line[VOTES_ANSWER_MAX];
-    votes_write(&a, VOTES_WITH_OUTSIDE, line);
+    votes_write(&a, line);
     cr_expect(votes_read(line, &b) && b.outside && b.ancestry == 0);
 }

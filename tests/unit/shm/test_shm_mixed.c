@@ -116,19 +116,6 @@ Test(mixed, a_common_size_gets_its_own_spans)
     fixture_check(&f);
 }
 
-Test(mixed, only_after_the_upgrade_is_final)
-{
-    f.region.header->core_version = SHM_CORE_CONVERTED;
-    f.region.header->open_classes = 0;
-    shm_mixed_set_limit(&f.region, 1);
-    put_many_sizes();
-    cr_assert_eq(count_mixed(NULL), 0);
-    shm_upgrade_make_final(&f.region);
-    shm_mixed_set_limit(&f.region, 1);
-    put(100, 5000);
-    cr_assert_eq(count_mixed(NULL), 1);
-}
-
 static bool
 passes_check(void)
 {

@@ -225,7 +225,6 @@ Test(type_list, as_an_array_again)
     random_changes(2);
 }
 
-/* Begins with plain leaves, as during an upgrade; the region's check refuses others until then. */
 static void
 mostly_alike(uint32_t usual)
 {
@@ -235,7 +234,6 @@ mostly_alike(uint32_t usual)
     fixture_open(&m->f, 60);
     m->shard = fixture_shard(&m->f.region, "l");
     for (unsigned i = 0; i < 4000; i++) {
-        m->f.region.header->core_version = i <= 500 ? SHM_CORE_CONVERTED : SHM_CORE_VERSION;
         transaction(m, i < 3000);
         if (i % 100 == 0)
             compare(m);

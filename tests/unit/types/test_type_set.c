@@ -218,11 +218,14 @@ fill_and_drain(unsigned encoding, unsigned most_left)
     char name[64];
     const unsigned many = 40000;
     open_model(&m, true, 512);
-    if (encoding == TYPE_SET_TREE)
-        m.f.region.header->core_version = SHM_CORE_CONVERTED;
+    static const char long_member[SHM_BLOCK_MAX]; /* it makes the set a tree, which stays one */
     for (unsigned i = 0; i < many; i++) {
         begin(&m, &v);
+        if (encoding == TYPE_SET_TREE && i == 0)
+            cr_assert_eq(type_set_add(&v.at, long_member, sizeof long_member), 1);
         cr_assert_eq(type_set_add(&v.at, name, (size_t)snprintf(name, sizeof name, "m%u", i)), 1);
+        if (encoding == TYPE_SET_TREE && i == 0)
+            cr_assert_eq(type_set_remove(&v.at, long_member, sizeof long_member), 1);
         cr_assert(i < TYPE_SET_RUN_MAX || shm_entry_encoding(v.at.entry) == encoding);
         cr_assert(shm_tx_commit(&m.f.tx));
         if (i + 1 == 100 || i + 1 == NAMES)

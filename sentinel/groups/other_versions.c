@@ -1,0 +1,75 @@
+/* other_versions.c - see other_versions.h. */
+#include "sentinel/groups/other_versions.h"
+
+#include <stdio.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "lib/base/version.h"
+#include "sentinel/etcd/etcd_discovery.h"
+#include "sentinel/groups/consensus.h"
+#include "sentinel/lines.h"
+#include "sentinel/peer.h"
+
+#define ASK_AGAIN_MS 10000
+
+static void
+end_request(struct other_sentinel *o)
+{
+    peer_close(o->asked);
+    o->asked = NULL;
+}
+
+static void
+note_version(struct other_sentinel *o, const char *version)
+{
+    o->has_version = true;
+    o->is_too_old = version && version_is_too_old(version);
+    if (o->is_too_old)
+        log_warning(
+            "this sentinel runs no failover beside the sentinel at %s:%d, which " VERSION_TOO_OLD,
+            o->at.host, o->at.port);
+    end_request(o);
+}
+
+void
+other_versions_take(struct other_sentinel *o, const char *run_id, const char *version)
+{
+    if (run_id && strncmp(run_id, o->run_id, SENTINEL_ID) != 0) {
+        snprintf(o->run_id, sizeof o->run_id, "%s", run_id);
+        o->has_version = o->is_too_old = false;
+        o->asked_ms = 0;
+        end_request(o);
+    }
+    if (version && !o->has_version)
+        note_version(o, version);
+}
+
+static void
+take_info(void *arg, const struct resp_value *v)
+{
+    size_t len;
+    note_version(arg, v->type == RESP_BULK ? lines_value(v->text, "kvstash_version", &len) : NULL);
+}
+
+static void
+lose_request(void *arg, const char *why)
+{
+    (void)why;
+    end_request(arg);
+}
+
+void
+other_versions_turn(struct sentinel *s)
+{
+    for (struct other_sentinel *o = s->others; o; o = o->next) {
+        if (o->has_version || !consensus_is_alive(s, o) ||
+            (o->asked_ms && clock_ms() - o->asked_ms < ASK_AGAIN_MS))
+            continue;
+        end_request(o);
+        o->asked_ms = clock_ms();
+        o->asked = etcd_discovery_connect(
+            s, &o->at, &(struct peer_callbacks){.lost = lose_request, .arg = o});
+        peer_ask(o->asked, take_info, o, "INFO", "server", NULL);
+    }
+}

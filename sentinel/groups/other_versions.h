@@ -1,0 +1,18 @@
+/* other_versions.h - finds out whether another sentinel is too old to work with (version.h).
+ *
+ * A sentinel states its version in its heartbeat (etcd_advert.h). 0.10.0 and older ones do not, so
+ * this sentinel asks each of their processes once, with INFO. It runs no failover of a group that
+ * an older one watches (group_older_peer).
+ *
+ * Process: sentinel. Fails: a sentinel that refuses INFO counts as 0.10.0.
+ */
+#ifndef KVSTASH_SENTINEL_GROUPS_OTHER_VERSIONS_H
+#define KVSTASH_SENTINEL_GROUPS_OTHER_VERSIONS_H
+
+#include "sentinel/sentinel.h"
+
+/* Takes the run ID and the version from a heartbeat; NULL: it has none. */
+void other_versions_take(struct other_sentinel *o, const char *run_id, const char *version);
+void other_versions_turn(struct sentinel *s);
+
+#endif
