@@ -135,7 +135,7 @@ groups:
         annotations:
           summary: "Other shards have write-quorum in-sync, but that of {{ $labels.instance }} does not"
           description: >-
-            Its failover may lose writes. Upgrade its nodes, and give them the setting. This rule takes the nodes
+            Its failover may lose writes. Give its nodes the setting. This rule takes the nodes
             of one job, or of one Kubernetes Service, for one cluster. See docs/failures.md.
       - alert: KvstashLogCommandsSkipped
         expr: kvstash_aof_load_skipped_commands > 0
