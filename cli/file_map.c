@@ -88,8 +88,8 @@ unmap(struct file_map *m)
 static bool
 decode(struct file_map *m)
 {
-    size_t mark, n;
-    if (text_form(m->bytes, m->n, &mark) == TEXT_UTF8)
+    size_t n;
+    if (!text_is_utf16(m->bytes, m->n))
         return true;
     char *text = text_decode(m->bytes, m->n, &n);
     void *at = text && n > 0 ? mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) : MAP_FAILED;
@@ -123,7 +123,7 @@ file_map_open(struct file_map *m, const char *path, char *error)
         m->inode = st.st_ino;
         if (decode(m))
             return true;
-        fail(error, "cannot be decoded", path);
+        fail(error, "cannot be decoded as UTF-16", path);
         file_map_close(m);
         return false;
     }

@@ -6,7 +6,6 @@
 
 #include "lib/acl/acl_names.h"
 #include "lib/acl/acl_rules.h"
-#include "lib/base/text.h"
 
 /* A line, and where it stands. */
 struct line {
@@ -152,21 +151,17 @@ free_users(struct acl_file *f)
 static void
 read_lines(struct acl_file *f, const char *text, size_t n, const char *name, bool channels)
 {
-    size_t len = 0;
-    char *plain = text_decode(text, n, &len);
     buf_init(&f->errors);
     struct line l = {.file = name, .number = 1};
-    for (size_t at = 0; plain && at < len; at += l.len + 1, l.number++) {
-        const char *end = memchr(plain + at, '\n', len - at);
-        l.text = plain + at;
-        l.len = end ? (size_t)(end - l.text) : len - at;
+    for (size_t at = 0; at < n; at += l.len + 1, l.number++) {
+        const char *end = memchr(text + at, '\n', n - at);
+        l.text = text + at;
+        l.len = end ? (size_t)(end - l.text) : n - at;
         struct line trimmed = l;
         trim(&trimmed);
         if (trimmed.len > 0 && trimmed.text[0] != '#')
             take_line(f, &trimmed, channels);
     }
-    f->errors.failed |= !plain;
-    free(plain);
 }
 
 void

@@ -2,7 +2,7 @@
  *
  *     user alice on #5e88... ~cache:* resetchannels -@all +@read
  *
- * Lines may end as on Windows, be empty, and the text may begin with a byte-order mark. As in
+ * The caller has decoded the file (base/text.h). Lines may end as on Windows, and be empty. As in
  * Redis 8.8, a line that begins with # is a comment, which ACL SAVE does not keep. Every mistake in
  * the text is told, with its line, in Redis's words.
  *

@@ -46,14 +46,22 @@ users_doubt(void)
 }
 
 void
-users_look(const char *path, const struct buf *text)
+users_look(const char *path, struct buf *text)
 {
     size_t len = 0, line = 1;
     char *plain = text_decode(buf_head(text), buf_pending(text), &len);
-    size_t wrong = plain ? text_first_wrong(plain, len) : len;
+    doubt[0] = '\0';
+    if (!plain || !buf_reserve(text, len)) {
+        snprintf(doubt, sizeof doubt, "%s cannot be decoded: %s; save it as UTF-8", path,
+            strerror(errno));
+        free(plain);
+        return;
+    }
+    buf_clear(text, SIZE_MAX);
+    buf_append(text, plain, len);
+    const size_t wrong = text_first_wrong(plain, len);
     for (size_t i = 0; i < wrong && wrong < len; i++)
         line += plain[i] == '\n';
-    doubt[0] = '\0';
     if (wrong < len)
         snprintf(doubt, sizeof doubt,
             "%s:%zu: the line has bytes that are not UTF-8 (is the file in cp1252?): save it as "

@@ -23,8 +23,9 @@ bool users_are_open(void);
 bool users_all_channels(const struct settings *s);
 /* Where a user stands a second time, NULL: none does. */
 const char *users_repeated(const struct settings *s);
-/* Looks whether an aclfile's text can be meant as it is; users_doubt has the sentence for the log, or "". */
-void users_look(const char *path, const struct buf *text);
+/* Turns an aclfile's text into UTF-8, which a sealed worker cannot do. Damaged UTF-16 stays, so its
+ * lines are refused. users_doubt then has a sentence for the log about the encoding, or "". */
+void users_look(const char *path, struct buf *text);
 const char *users_doubt(void);
 /* Where the aclfile is: a relative name is below the data directory. */
 void users_path(const struct settings *s, char path[USERS_PATH_MAX]);

@@ -15,7 +15,6 @@
 
 #define CONF_TEXT_MAX 65536       /* of one value: a user may have many rules */
 #define CONF_FILE_MAX (1u << 20)  /* of a file */
-#define CONF_NUMBER_MAX 64        /* of a number without quotes */
 #define CONF_ERROR_MAX 512
 #define CONF_OWN "#!kvstash: " /* begins a line of a redis.conf that redis-server is to take for a comment */
 
@@ -41,6 +40,9 @@ bool conf_redis_read_text(const char *text, size_t n, const char *file, conf_ent
 
 /* The values of a line alone, as an entry's text has them: without quotes, and one blank between two. False: unbalanced quotes, or they do not fit. */
 bool conf_redis_words(const char *text, size_t n, char *to, size_t size);
+
+/* False with the message in error: it has NUL bytes, as UTF-16 without a byte-order mark does. True: error is empty. */
+bool conf_is_text(const char *text, size_t n, const char *file, char error[CONF_ERROR_MAX]);
 
 /* Whose syntax is it? Seen by the first words; an empty text is libconfig's. */
 bool conf_is_redis(const char *text, size_t n);

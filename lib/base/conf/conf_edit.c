@@ -1,6 +1,6 @@
 /* conf_edit.c - values replaced in place (see conf_edit.h).
  *
- * libconfig forgets comments, so the text itself is edited: a small scanner knows tokens, comments and brackets, enough to find
+ * libconfig forgets comments, so the text itself is edited: conf_source.h and a count of brackets are enough to find
  * where a setting's value begins and ends, and nothing of what it means. redis.conf is edited by whole lines. The change is
  * built aside and takes the text's place when it is complete. Process: master. Fails: false, the text as it was.
  */
@@ -11,85 +11,27 @@
 #include <strings.h>
 
 #include "lib/base/conf/conf.h"
+#include "lib/base/conf/conf_source.h"
 
-/* ---- libconfig's tokens -------------------------------------------------------------------------------------------------- */
-
-struct scan {
-    const char *at, *end;
-};
-
-/* Blanks and comments: # and // to the end of the line, and the others. */
-static void
-skip(struct scan *s)
-{
-    while (s->at < s->end) {
-        size_t left = (size_t)(s->end - s->at);
-        if (isspace((unsigned char)*s->at)) {
-            s->at++;
-        } else if (*s->at == '#' || (left > 1 && s->at[0] == '/' && s->at[1] == '/')) {
-            const char *newline = memchr(s->at, '\n', left);
-            s->at = newline ? newline + 1 : s->end;
-        } else if (left > 1 && s->at[0] == '/' && s->at[1] == '*') {
-            const char *close = memmem(s->at + 2, left - 2, "*/", 2);
-            s->at = close ? close + 2 : s->end;
-        } else {
-            return;
-        }
-    }
-}
-
-static bool
-skip_string(struct scan *s)
-{
-    for (s->at++; s->at < s->end && *s->at != '"'; s->at++)
-        if (*s->at == '\\')
-            s->at++;
-    if (s->at >= s->end)
-        return false;
-    s->at++;
-    return true;
-}
-
-static bool
-is_word(char c)
-{
-    return isalnum((unsigned char)c) || c == '-' || c == '_' || c == '*' || c == '+' || c == '.';
-}
-
-/* Over one token: a string, a word, or a single character. */
-static bool
-skip_token(struct scan *s)
-{
-    if (s->at >= s->end)
-        return false;
-    if (*s->at == '"')
-        return skip_string(s);
-    if (!is_word(*s->at)) {
-        s->at++;
-        return true;
-    }
-    while (s->at < s->end && is_word(*s->at))
-        s->at++;
-    return true;
-}
+/* ---- libconfig's settings ------------------------------------------------------------------------------------------------ */
 
 /* Over a value, which may be in brackets; *last is behind its last character. */
 static bool
-skip_value(struct scan *s, const char **last)
+skip_value(struct conf_source *s, const char **last)
 {
     int depth = 0;
     bool more;
     do {
-        skip(s);
+        conf_source_skip_blanks(s);
         if (s->at < s->end && strchr("{[(", *s->at))
             depth++;
         if (s->at < s->end && strchr("}])", *s->at) && --depth < 0)
             return false;
-        if (!skip_token(s))
+        if (!conf_source_skip_token(s))
             return false;
         *last = s->at;
-        struct scan ahead = *s;
-        skip(&ahead);
+        struct conf_source ahead = *s;
+        conf_source_skip_blanks(&ahead);
         /* strings that follow each other are one */
         more = depth > 0 || ((*last)[-1] == '"' && ahead.at < ahead.end && *ahead.at == '"');
     } while (more);
@@ -98,30 +40,30 @@ skip_value(struct scan *s, const char **last)
 
 /* The next setting: its name and where its value stands. False: the end, or something else. */
 static bool
-next_setting(struct scan *s, const char **name, size_t *len, const char **from, const char **to)
+next_setting(struct conf_source *s, const char **name, size_t *len, const char **from, const char **to)
 {
-    skip(s);
+    conf_source_skip_blanks(s);
     while (s->at < s->end && (*s->at == ';' || *s->at == ',')) {
         s->at++;
-        skip(s);
+        conf_source_skip_blanks(s);
     }
     if (s->at >= s->end || !(isalpha((unsigned char)*s->at) || *s->at == '*'))
         return false;
     *name = s->at;
-    skip_token(s);
+    conf_source_skip_token(s);
     *len = (size_t)(s->at - *name);
-    skip(s);
+    conf_source_skip_blanks(s);
     if (s->at >= s->end || (*s->at != '=' && *s->at != ':'))
         return false;
     s->at++;
-    skip(s);
+    conf_source_skip_blanks(s);
     *from = s->at;
     return skip_value(s, to);
 }
 
 /* Looks a setting up among those of a text or group. */
 static bool
-find(struct scan s, const char *wanted, const char **from, const char **to)
+find(struct conf_source s, const char *wanted, const char **from, const char **to)
 {
     const char *name;
     size_t len;
@@ -163,7 +105,7 @@ bool
 conf_edit_set(struct buf *text, const char *group, const char *name, const char *value)
 {
     const char *begin = buf_head(text), *from, *to;
-    struct scan all = {begin, begin + buf_pending(text)};
+    struct conf_source all = {begin, begin + buf_pending(text)};
     struct buf added;
     buf_init(&added);
     if (!find(all, group, &from, &to)) {
@@ -173,7 +115,7 @@ conf_edit_set(struct buf *text, const char *group, const char *name, const char 
     }
     if (*from != '{')
         return false;
-    struct scan inner = {from + 1, to - 1};
+    struct conf_source inner = {from + 1, to - 1};
     const char *close = to - 1;
     if (find(inner, name, &from, &to))
         return splice(text, (size_t)(from - begin), (size_t)(to - from), value, strlen(value));

@@ -134,7 +134,8 @@ conf_redis_read_text(const char *text, size_t n, const char *file, conf_entry_fn
 {
     struct conf_entry e = {.file = file};
     const char *end = text + n;
-    error[0] = '\0';
+    if (!conf_is_text(text, n, file, error))
+        return false;
     while (text < end) {
         struct line l = {.at = text};
         const char *newline = memchr(text, '\n', (size_t)(end - text));

@@ -152,12 +152,15 @@ def forms_of_text(server, top):
     """JSON lines as Windows's programs save them: UTF-16 is read, a code page is told from UTF-8 by its line."""
     path = os.path.join(top, "text.json")
     line = '{"db":0,"key":"gru\u00df","type":"string","value":"K\u00f6ln"}'
-    for form in ("utf-8", "utf-8-sig", "utf-16", "utf-16-be"):
+    for form in ("utf-8", "utf-8-sig", "utf-16"):
         with open(path, "wb") as f:
             f.write((line + "\r\n").encode(form))
         server.command("FLUSHALL")
         run(server, "import", path)
         assert server.command("GET", "gru\u00df") == "K\u00f6ln".encode(), form
+    with open(path, "wb") as f:
+        f.write(line.encode("utf-16-le"))  # without its mark
+    assert "0 keys" in run(server, "import", path, status=1)
     with open(path, "wb") as f:
         f.write((line + "\n").encode("cp1252"))
     run(server, "import", path, status=1)

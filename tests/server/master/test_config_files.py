@@ -329,11 +329,14 @@ def forms_of_text(directory):
     """As editors save them."""
     path = os.path.join(directory, "t.conf")
     for text in ("requirepass \"geheim\u00fc\"\nport x\n", "server: {\nport = \"x\"; };\n"):
-        for form in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
+        for form in ("utf-8", "utf-8-sig", "utf-16"):
             for end in ("\n", "\r\n"):
                 refused(
                     ["t.conf:2", "port is 'x'"], _file(path, text.replace("\n", end).encode(form))
                 )
+        for form in ("utf-16-le", "utf-16-be"):  # without a mark
+            refused(["t.conf", "UTF-8"], _file(path, ("# first\n" + text).encode(form)))
+        refused(["t.conf", "damaged UTF-16"], _file(path, text.encode("utf-16")[:-1]))
     refused(["t.conf:2", "port is 'x'"], _file(path, b"hz 10\rport x\r"))
     status, said = tested(_file(path, "port 1\nrequirepass geheim\u00fc\n".encode("cp1252")))
     assert status == 0 and "t.conf:2: requirepass has bytes that are not UTF-8" in said, said
@@ -344,6 +347,10 @@ def forms_of_text(directory):
         assert status == 0 and ("t.acl:2: the line has bytes" in said) == odd, said
     acl = _file(os.path.join(directory, "t.acl"), users.replace("\n", "\r").encode())
     good("--aclfile", acl)
+    with harness.Kvstash("--aclfile", acl) as server:  # a worker may not open iconv's files
+        _file(acl, users.replace("user j", "user new-j").encode("utf-16"))
+        assert server.command("ACL", "LOAD") == "OK"
+        assert "new-j\u00fcrgen".encode() in server.command("ACL", "USERS")
 
 
 def written_whole():

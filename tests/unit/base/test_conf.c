@@ -1,5 +1,6 @@
 /* test_conf.c - reading and editing configuration files. */
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -83,7 +84,7 @@ read_written(const char *text)
 Test(conf, numbers_stay_as_written)
 {
     static const char *const cases[][2] = {{"00417733", "417733"}, {"0x1F", "31"}, {"0X00ff", "255"}, {"1e3", "1000"}, {"1E+2", "100"}, {"10L", "10"}, {"10LL", "10"},
-        {"+7", "7"}, {"-07", "-7"}, {"1.50", "1.5"}, {".5", "0.5"}, {"5.", "5"}, {"true", "yes"}, {"False", "no"}, {"0", "0"}, {"000", "0"},
+        {"+7", "7"}, {"-07", "-7"}, {"1.50", "1.5"}, {".5", "0.5"}, {"5.", "5"}, {"true", "yes"}, {"False", "no"}, {"0", "0"}, {"000", "0"}, {"0089", "89"},
         {"99999999999999999999", "99999999999999999999"}, {"0xffffffffffffffff", "18446744073709551615"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char text[100], expected[200];
@@ -92,7 +93,7 @@ Test(conf, numbers_stay_as_written)
         cr_assert(read_written(text), "%s: %s", text, error);
         cr_assert_str_eq(seen, expected, "%s gave %s", text, seen);
     }
-    static const char *const wrong[] = {"64mb", "127.0.0.1", "1b", "0x", "1e", "5-3", "--1", "10l", "."};
+    static const char *const wrong[] = {"64mb", "127.0.0.1", "1b", "0x", "1e", "5-3", "--1", "10l", ".", "-", "-inf", "0x1p3"};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         char text[100];
         snprintf(text, sizeof text, "\n a = %s;", wrong[i]);
@@ -127,6 +128,10 @@ Test(conf, included_files)
     unlink(path);
     cr_assert_not(read_written(text));
     cr_assert(strstr(error, "f:1: @include: cannot read "), "%s", error);
+    cr_assert_not(read_written("@include \"/tmp\""), "libconfig itself would end the process");
+    cr_assert(strstr(error, "f:1: @include: cannot read /tmp: "), "%s", error);
+    cr_assert_not(read_written("@include 5"));
+    cr_assert(strstr(error, "f:1: @include: the file's name must be in quotes"), "%s", error);
 }
 
 Test(conf, whose_syntax)
@@ -140,14 +145,14 @@ Test(conf, whose_syntax)
         cr_assert_not(conf_is_redis(own[i], strlen(own[i])), "%s", own[i]);
 }
 
-/* As editors save it: with a mark, in UTF-16 of both orders, with and without one. */
+/* As editors save it: with a mark, in UTF-16 of both orders. */
 Test(conf, forms_of_text)
 {
     static const struct {
         const char *bytes;
         size_t n;
     } forms[] = {{"a\xc3\xbc\xf0\x9f\x98\x80", 7}, {"\xef\xbb\xbf" "a\xc3\xbc\xf0\x9f\x98\x80", 10}, {"\xff\xfe" "a\0\xfc\0\x3d\xd8\0\xde", 10},
-        {"\xfe\xff\0a\0\xfc\xd8\x3d\xde\0", 10}, {"a\0\xfc\0\x3d\xd8\0\xde", 8}, {"\0a\0\xfc\xd8\x3d\xde\0", 8}};
+        {"\xfe\xff\0a\0\xfc\xd8\x3d\xde\0", 10}};
     for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
         size_t n;
         char *text = text_decode(forms[i].bytes, forms[i].n, &n);
@@ -155,6 +160,9 @@ Test(conf, forms_of_text)
         cr_assert_eq(text_first_wrong(text, n), n);
         free(text);
     }
+    cr_assert(!text_decode("\xff\xfe" "a\0\x3d\xd8", 6, &(size_t){0}) && errno == EILSEQ); /* half of a pair */
+    cr_assert(!text_decode("\xff\xfe" "a\0b", 5, &(size_t){0}) && errno == EILSEQ);
+    cr_assert_eq(text_first_wrong("\xf4\x90\x80\x80", 4), 0); /* beyond Unicode */
     cr_assert_eq(text_first_wrong("ab\xfc" "c", 4), 2);
     cr_assert_eq(text_first_wrong("ab\xc3", 3), 2);
     cr_assert_eq(text_first_wrong("\xed\x9f\xbf\xed\xa0\x80", 6), 3); /* half of a pair */
