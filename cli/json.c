@@ -5,6 +5,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <utf8proc.h>
 
 #include "lib/base/text.h"
 
@@ -20,8 +21,8 @@ json_bytes_text(const char *bytes, size_t n)
         buf_append(&text, bytes, right);
         if (right == n)
             break;
-        unsigned char c = (unsigned char)bytes[right];
-        buf_append(&text, (char[]){(char)(0xC0 | c >> 6), (char)(0x80 | (c & 0x3F))}, 2);
+        uint8_t encoded[4];
+        buf_append(&text, encoded, (size_t)utf8proc_encode_char((uint8_t)bytes[right], encoded));
         bytes += right + 1;
         n -= right + 1;
     }

@@ -12,6 +12,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <utf8proc.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -102,18 +103,6 @@ read_hex(struct escape *e, uint32_t *code)
     return NULL;
 }
 
-static void
-put_utf8(struct buf *to, uint32_t c)
-{
-    char b[4];
-    size_t n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-    static const uint8_t first[] = {0, 0, 0xC0, 0xE0, 0xF0};
-    for (size_t i = n; i-- > 1; c >>= 6)
-        b[i] = (char)(0x80 | (c & 63));
-    b[0] = (char)(first[n] | c);
-    buf_append(to, b, n);
-}
-
 /* Behind \u. Characters beyond 16 bits are two of these. */
 static const char *
 read_unicode(struct escape *e)
@@ -135,7 +124,8 @@ read_unicode(struct escape *e)
             return "lone leading surrogate in hex escape";
         code = 0x10000 + ((code - 0xD800) << 10 | (low - 0xDC00));
     }
-    put_utf8(e->to, code);
+    uint8_t encoded[4];
+    buf_append(e->to, encoded, (size_t)utf8proc_encode_char((int32_t)code, encoded));
     return NULL;
 }
 

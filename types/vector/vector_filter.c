@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <math.h>
 #include <string.h>
+#include <utf8proc.h>
 
 #include "lib/base/real.h"
 #include "shm/shm_region.h"
@@ -366,24 +367,6 @@ skip_value(struct json *j)
     return true;
 }
 
-static size_t
-put_utf8(char *to, unsigned code)
-{
-    if (code < 0x80) {
-        to[0] = (char)code;
-        return 1;
-    }
-    if (code < 0x800) {
-        to[0] = (char)(0xc0 | code >> 6);
-        to[1] = (char)(0x80 | (code & 63));
-        return 2;
-    }
-    to[0] = (char)(0xe0 | code >> 12);
-    to[1] = (char)(0x80 | (code >> 6 & 63));
-    to[2] = (char)(0x80 | (code & 63));
-    return 3;
-}
-
 /* A string without its escapes; each is at least as long as what it stands for. The room for them does not
  * move while an expression runs: what finds none stays as it is. */
 static const char *
@@ -409,7 +392,7 @@ unescape(struct vector_filter *f, const char *text, size_t *n)
                 unsigned char x = (unsigned char)text[i + d];
                 code = code * 16 + (unsigned)(isdigit(x) ? x - '0' : (tolower(x) - 'a' + 10) & 15);
             }
-            at += put_utf8(at, code);
+            at += utf8proc_encode_char((int32_t)code, (uint8_t *)at);
             i += 4;
         }
     }
