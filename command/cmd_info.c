@@ -247,8 +247,7 @@ info_memory(struct info *i)
     FIELD(i, "allocator_rss_ratio:%.2f\r\nallocator_rss_bytes:%ld", ratio(m.extents, m.lent), (long)(m.extents - m.lent));
     FIELD(i, "rss_overhead_ratio:%.2f\r\nrss_overhead_bytes:%ld", ratio(m.resident, m.extents), (long)(m.resident - m.extents));
     FIELD(i, "mem_fragmentation_ratio:%.2f\r\nmem_fragmentation_bytes:%ld", ratio(m.resident, m.used), (long)(m.resident - m.used));
-    FIELD(i, "mem_not_counted_for_evict:%lu",
-        (unsigned long)(m.kept + m.unlinked + m.stream + m.clients - limit_counted_buffers(i->engine, m.clients)));
+    FIELD(i, "mem_not_counted_for_evict:%lu", (unsigned long)(m.kept + m.unlinked + m.stream));
     FIELD(i, "mem_fragmentation_counted_for_evict:%lu", (unsigned long)room_charged_bytes(i->engine));
     FIELD(i, "writes_slowed_for_snapshots:%lu", (unsigned long)room_throttled_writes(i->engine->control));
     FIELD(i, "mem_replication_backlog:%lu\r\nmem_total_replication_buffers:%lu\r\nmem_clients_slaves:0", (unsigned long)m.stream, (unsigned long)m.stream);

@@ -13,6 +13,7 @@ def run(out, short):
             with contained.Contained(limit << 20, check=False) as server:
                 region = int(server.info("memory")["region_bytes"])
                 out.row("limit of %d MiB, region" % limit, "MiB", region >> 20)
-                out.row("limit of %d MiB, data" % limit, "MiB", server.fill(VALUE_BYTES) >> 20)
+                used = server.fill_to_limit(VALUE_BYTES)
+                out.row("limit of %d MiB, data" % limit, "MiB", used >> 20)
     except harness.Skip as reason:
         out.note("left out: %s" % reason)

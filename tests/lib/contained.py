@@ -66,6 +66,11 @@ class Contained(harness.Kvstash):
         return stat["shmem"] + stat["rss" if self.version == 1 else "anon"]
 
     def fill(self, value_bytes):
+        """Lifts the limit below the region's size until the next start, and fills the region."""
+        self.command("CONFIG", "SET", "auto-maxmemory", "no")  # 0.10.0 has no such limit
+        return self.fill_to_limit(value_bytes)
+
+    def fill_to_limit(self, value_bytes):
         """Stores strings until one is refused; returns used_memory."""
         value, count = random.randbytes(value_bytes), 1 + (1 << 19) // value_bytes
         with self.connect() as c:

@@ -47,6 +47,7 @@ START_S = 60  # whoever comes up to one of these hangs: no machine is so busy
 WAIT_S = 180
 STOP_S = 60
 REPLY_S = 120
+WHOLE_REGION = "--auto-maxmemory", "no"  # for tests of a full region: no limit stops clients before
 READY = "Ready to accept connections"
 BULK = ord("$")
 STARTS = 3  # attempts: another program may take the port between finding it and binding it

@@ -49,8 +49,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its memory in use"
           description: >-
-            At the limit, maxmemory or the region's size, commands that need memory are refused, because of
-            maxmemory-policy noeviction. Raise maxmemory, or raise region-size and restart.
+            At the limit, maxmemory or about seven eighths of the region, commands that need memory are refused, because of
+            maxmemory-policy noeviction. Raise maxmemory or region-size.
       - alert: KvstashRefusesWrites
         expr: increase(kvstash_refused_writes_total[5m]) > 0
         labels: {severity: page}

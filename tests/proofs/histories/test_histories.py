@@ -75,7 +75,7 @@ class Round:
         ]
         os.environ["KVSTASH_TEST_LONG"] = str(self.rng.choice(LONG_FROM))
         log = ["--appendonly", "yes", "--repl-diskless-sync-delay", 0] if mode.log else []
-        self.primary = self.start(stack, *log)
+        self.primary = self.start(stack, *log, *harness.WHOLE_REGION * mode.full)
         with self.primary.connect() as c:
             assert c.command("FUNCTION", "LOAD", LIBRARY) == b"histories"
             self.workload.prepare(c)

@@ -261,7 +261,8 @@ def full_region():
     """With three streams, a deletion's entries need more memory than it frees."""
     streams = "log", "second", "third"
     rules = " ".join(stream + " 0 * g 10000000" for stream in streams)
-    with started("replica", ("--change-stream", rules, "--save", "")) as shape:
+    with started("replica", ("--change-stream", rules, "--save", "",
+                             *harness.WHOLE_REGION)) as shape:
         primary, replica = shape.nodes
         with primary.connect() as c:
             keys = fill(c)

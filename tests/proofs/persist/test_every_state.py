@@ -148,6 +148,7 @@ class Round:
         self.memory = memory
         self.shape = SHAPES[shape](
             directory, [*files, "--maxmemory-policy", policy, *limit * (memory == "limit"),
+                        *harness.WHOLE_REGION * (memory == "full"),
                         *(feature.OPTIONS if feature else ())])
         may_refuse = policy == "noeviction" and memory in ("limit", "full")
         self.evicts = policy != "noeviction" and memory in ("limit", "full")

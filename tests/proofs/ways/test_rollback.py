@@ -259,7 +259,7 @@ def during_a_snapshot(cases):
 
 
 def in_a_full_region(cases):
-    with kvstash(region_size=64 << 20) as server, server.connect() as c:
+    with kvstash(*harness.WHOLE_REGION, region_size=64 << 20) as server, server.connect() as c:
         all_writes = fill_all(server, cases)
         c.command("SELECT", contents.DATABASES)
         for size in 100000, 3000:

@@ -791,7 +791,8 @@ def a_value_without_room_for_its_copy_is_known_first(folder):
 
 def a_full_region_is_no_plain_success(folder):
     """A few more keys than clients could write still fit, because a restore may borrow."""
-    with harness.Kvstash("--region-size", "64mb", workers=1) as server, server.connect() as c:
+    with harness.Kvstash(*harness.WHOLE_REGION, "--region-size", "64mb", workers=1) as server, \
+            server.connect() as c:
         keys = 0
         while set(c.pipeline([("SET", keys + n, "x" * 1000) for n in range(200)])) == {"OK"}:
             keys += 200

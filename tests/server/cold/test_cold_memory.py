@@ -68,7 +68,7 @@ def a_burst_is_not_refused():
             (("--maxmemory", "8mb"), 128, 16),
             (("--maxmemory", "8mb", "--maxmemory-policy", "volatile-lfu"), 128, 16),
             (("--database-limit", "0 8mb noeviction"), 128, 16),
-            ((), 32, 40)):
+            ((), 32, 40), (harness.WHOLE_REGION, 32, 40)):
         with harness.Kvstash(*LATE, *options, region_size=region_mb * MB) as server:
             write_burst(server, writes[:data_mb * PER_MB])
             assert figure(server, "evicted_keys") == 0, options

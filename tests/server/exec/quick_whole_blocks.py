@@ -25,7 +25,8 @@ FORMS = {
 
 
 def a_full_region_undoes_all():
-    with harness.Kvstash(workers=1, region_size=32 << 20) as server, server.connect() as c:
+    with harness.Kvstash(*harness.WHOLE_REGION, workers=1, region_size=32 << 20) as server, \
+            server.connect() as c:
         assert c.command("FUNCTION", "LOAD", LIBRARY % (PUSH % "call")) == b"jobs"
         for form, requests in FORMS.items():
             assert c.command("FLUSHALL") == "OK"

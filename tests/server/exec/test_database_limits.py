@@ -173,7 +173,7 @@ def at_maxmemory(server):
 
 def in_a_full_region():
     options = "--shards", "4", "--database-limit", "1 0 allkeys-lru"
-    with harness.Kvstash(*options, region_size=64 * MB) as server:
+    with harness.Kvstash(*harness.WHOLE_REGION, *options, region_size=64 * MB) as server:
         only_caches_make_room(server, 18000)
 
 

@@ -201,7 +201,7 @@ def full_memory():
     def fill(first, n):
         return c.pipeline([["SET", i, "v" * 3000] for i in range(first, first + n)])
 
-    with harness.Kvstash(workers=1, region_size=64 << 20) as server:
+    with harness.Kvstash(*harness.WHOLE_REGION, workers=1, region_size=64 << 20) as server:
         c = begin(server, *[["RPUSH", "old%d" % i, "a", "b"] for i in range(200)])
         keys = 0
         while all(reply == "OK" for reply in fill(keys, 500)):

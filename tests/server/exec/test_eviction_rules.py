@@ -26,7 +26,7 @@ def number(server, field):
 
 @contextlib.contextmanager
 def limited(limit, policy, megabytes=32):
-    options = {"maxmemory": ("--maxmemory", megabytes * MB), "region": (),
+    options = {"maxmemory": ("--maxmemory", megabytes * MB), "region": harness.WHOLE_REGION,
                "db_limit": ("--database-limit", 0, megabytes * MB, policy)}[limit]
     size = megabytes * MB if limit == "region" else 256 * MB
     with harness.Kvstash("--maxmemory-policy", policy, *options, region_size=size) as server:
@@ -281,8 +281,9 @@ def a_lagging_log_costs_no_keys():
 
 def short_writes_do_not_wait_for_a_lagging_log():
     """Each would wait for 5 s, and all of them for longer than any test waits."""
-    with harness.Kvstash("--maxmemory-policy", "allkeys-lru", region_size=64 * MB,
-                         workers=1) as server, server.connect() as c, server.connect() as other:
+    with harness.Kvstash("--maxmemory-policy", "allkeys-lru", *harness.WHOLE_REGION, workers=1,
+                         region_size=64 * MB) as server, \
+            server.connect() as c, server.connect() as other:
         store(c, "idle", 5000, 8000)
         with waiting_for_the_log(server, c, NOISE[:660000]):
             end = time.monotonic() + harness.WAIT_S

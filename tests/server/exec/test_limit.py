@@ -15,7 +15,6 @@ import successor  # noqa: E402
 MB = 1 << 20
 REGION = 64 * MB
 NOISE = random.Random(1).randbytes(4000)
-WHOLE = "--auto-maxmemory", "no"
 
 
 def number(server, field):
@@ -44,8 +43,9 @@ def fill(server, request=string, first=0, batch=200):
 def fill_to_limit(server, *arguments, **more):
     """The limit has stopped the writes, and not a lack of spans."""
     after = fill(server, *arguments, **more)
-    counted = number(server, "used_memory") - number(server, "mem_not_counted_for_evict")
-    assert 0 < counted - number(server, "maxmemory_effective") < MB // 8, counted
+    memory = server.info("memory")
+    stored = int(memory["used_memory"]) - int(memory["mem_clients_normal"])
+    assert 0 < stored - int(memory["maxmemory_effective"]) < MB // 8, memory
     return after
 
 
@@ -79,7 +79,7 @@ def the_limit_follows_the_settings():
 def it_costs_less_than_seven_percent():
     for size, length in itertools.product((48 * MB, 160 * MB), (1000, 4000)):
         keys = []
-        for options in (), WHOLE:
+        for options in (), harness.WHOLE_REGION:
             with harness.Kvstash(*options, region_size=size) as server:
                 fill(server, lambda n, value=NOISE[:length]: ("SET", n, value))
                 keys.append(server.command("DBSIZE"))
@@ -145,7 +145,7 @@ def restarts_add_no_data():
 
 def a_replica_follows_beyond_it():
     """The primary takes writes up to its headroom, as one of 0.10.0 does."""
-    for options in (), WHOLE:
+    for options in (), harness.WHOLE_REGION:
         with harness.Kvstash(*options, region_size=REGION) as primary, \
                 harness.Kvstash(region_size=REGION) as replica:
             keys = fill(primary)

@@ -211,7 +211,8 @@ def a_replica_passes_what_it_cannot_run():
 
 
 def main():
-    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+    with harness.Kvstash(*harness.WHOLE_REGION, region_size=REGION) as server, \
+            server.connect() as c:
         fill(c)
         for case in (every_type_fits, loops_over_one_value_fit, rollback_is_exact,
                      a_failed_script_leaves_what_its_transaction_made, a_snapshot_keeps_its_state,

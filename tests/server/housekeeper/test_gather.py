@@ -105,7 +105,8 @@ def defragmentation():
 
 def main():
     defragmentation()
-    with harness.Kvstash(region_size=96 << 20) as server, server.connect() as c:
+    with harness.Kvstash(*harness.WHOLE_REGION, region_size=96 << 20) as server, \
+            server.connect() as c:
         held = []
         for turn, size in enumerate(SIZES):
             prefix = "abcd"[turn]

@@ -239,7 +239,8 @@ def a_full_container_survives():
     for log, script_kb in ("yes", 1), ("no", 40000):
         with contained.Contained(512 * MB, "--appendonly", log, "--auto-aof-rewrite-percentage", 0,
                                  "--rdbcompression", "no") as server:
-            assert server.fill(4000) > 0.97 * promised * MB
+            assert server.fill_to_limit(4000) > 0.97 * promised * MB
+            server.fill(4000)
             assert server.command("EVAL", script, 0, script_kb) == script_kb
             assert server.command("SAVE") == "OK"
 

@@ -18,7 +18,7 @@ from restoring import tool  # noqa: E402
 MB = 1 << 20
 NOISE = random.Random(0).randbytes(30000)
 PLAIN = "--rdbcompression", "no"
-WHOLE = "--auto-maxmemory", "no"
+WHOLE = harness.WHOLE_REGION
 CACHE = "--maxmemory-policy", "allkeys-lru"
 LOG = "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0"
 
@@ -28,13 +28,9 @@ def write(c, first, count=50):
     return c.pipeline([("SET", i, NOISE[:2000 + i * 7919 % 28000]) for i in keys])
 
 
-def whole_region(server):
-    return harness.settings({"auto-maxmemory": "no"}, server)
-
-
 def fill(server):
     """Until the region is full, so that it refuses or evicts. Returns the number of keys."""
-    with whole_region(server), server.connect() as c:
+    with harness.settings({"auto-maxmemory": "no"}, server), server.connect() as c:
         first = 0
         while set(write(c, first)) == {"OK"} and server.info("stats")["evicted_keys"] == "0":
             first += 50
@@ -204,7 +200,8 @@ def clients_get_nothing_of_a_region_that_shrinks(options):
                 c.pipeline([user(first + n) for n in range(100)])
                 if time.monotonic() > until:
                     break
-        assert server.command("DBSIZE") <= keys * (1.05 if options else 1)
+        assert options or server.command("DBSIZE") == keys
+        assert int(server.info("memory")["used_memory"]) < 52 * MB
         save_and_stop(server)
 
 
@@ -213,20 +210,21 @@ def what_does_not_fit_is_refused_soon(request):
     def children_s():
         return sum(os.times()[2:4])
 
-    with harness.Kvstash(*LOG, region_size=112 * MB) as server:
+    with harness.Kvstash(*LOG, region_size=112 * MB, check=False) as server:
         with server.connect() as c:
             for first in itertools.count(0, 500):
                 if isinstance(c.pipeline([request(first + n) for n in range(500)])[-1],
                               harness.Error):
                     break
         server.stop()
+        before_s = children_s()
         server.start()
-        fitting_s = server.busy_s()
         server.stop()
-        server.region_size = 80 * MB
+        fitting_s = children_s() - before_s
+        server.region_size = 68 * MB
         before_s = children_s()
         assert missing_mb(server) > 0
-        assert children_s() - before_s < 1 + 6 * fitting_s, (children_s() - before_s, fitting_s)
+        assert children_s() - before_s < 1 + 5 * fitting_s, (children_s() - before_s, fitting_s)
 
 
 def restarts_add_no_room():
@@ -298,8 +296,7 @@ def long_strings_load():
 
 def own_backup_fits(limit_mb, value_bytes, options):
     with Contained(limit_mb * MB, *options) as server:
-        with whole_region(server):
-            server.fill(value_bytes)
+        server.fill(value_bytes)
         keys = server.command("DBSIZE")
         tool("snapshot", server, backup := server.dir + "/backup.rdb")
         tool("restore", server, "--no-keep", backup)
@@ -320,8 +317,7 @@ def long_compressed_elements_are_restored(limit_mb, command):
         for n in range(2):
             words = [n] * (command != "RPUSH") + [make_text(limit_mb * MB // 16)]
             assert server.command(command, "long", *words) > 0
-        with whole_region(server):
-            server.fill(20000)
+        server.fill(20000)
         server.command("DEL", *range(limit_mb * MB // 16 // 20000))  # room for the whole request
         digest = server.command("DEBUG", "DIGEST")
         tool("snapshot", server, backup := server.dir + "/backup.rdb")
@@ -370,11 +366,10 @@ def a_backup_keeps_no_stream():
 
 def long_fields_kill_no_restore(limit_mb, hashes, status):
     """The server has room for the copies of their pieces, or the tool refuses in time."""
-    with Contained(limit_mb * MB, *LOG, check=False) as server:
+    with Contained(limit_mb * MB, *LOG, *WHOLE, check=False) as server:
         for key, field in itertools.product(range(hashes), range(4)):
             assert server.command("HSET", "hash:%d" % key, field, random.randbytes(3 * MB)) == 1
-        with whole_region(server):
-            server.fill(20000)
+        server.fill(20000)
         keys = server.command("DBSIZE")
         tool("snapshot", server, backup := server.dir + "/backup.rdb")
         tool("restore", server, *(() if status else ("--ignore-memory",)), backup, status=status)

@@ -25,7 +25,8 @@ GIVEN_UP = "the snapshot makes no progress"
 
 
 def small_server(*options):
-    return Tapped("--save", "3600 1", *options, region_size=64 * MB, saves=True)
+    return Tapped("--save", "3600 1", *harness.WHOLE_REGION, *options, region_size=64 * MB,
+                  saves=True)
 
 
 def wait_for_info(server, **values):

@@ -209,9 +209,10 @@ def play_cases(server, *cases):
 
 
 def main():
-    play_cases(harness.Kvstash("--shards", 8, region_size=32 << 20),
+    play_cases(harness.Kvstash(*harness.WHOLE_REGION, "--shards", 8, region_size=32 << 20),
                full_region, build_in_full_region, changes_in_full_region, deadly_documents)
-    play_cases(harness.Kvstash(region_size=48 << 20), build_beside_small_writes)
+    play_cases(harness.Kvstash(*harness.WHOLE_REGION, region_size=48 << 20),
+               build_beside_small_writes)
     play_cases(harness.Kvstash("--shards", 8),
                many_synonyms, many_fields_expire, large_cursor, endless_query)
 

@@ -153,7 +153,7 @@ def full_file_system():
 
 
 def main():
-    with harness.Kvstash("--auto-maxmemory", "no", workers=2, region_size=100 << 20) as server:
+    with harness.Kvstash(*harness.WHOLE_REGION, workers=2, region_size=100 << 20) as server:
         with server.connect() as c:
             keys = fill(c)
             assert len(keys) > 50000

@@ -26,7 +26,7 @@ class Whole(harness.Kvstash):
     """No limit stops its clients before the headroom, as when fragmentation fills a region."""
 
     def __init__(self, *options, **more):
-        super().__init__("--auto-maxmemory", "no", *options, **more)
+        super().__init__(*harness.WHOLE_REGION, *options, **more)
 
 
 def members(count, size):

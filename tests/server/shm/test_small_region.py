@@ -157,7 +157,7 @@ def empty_spans_are_free(server, c):
 
 
 def main():
-    with harness.Kvstash(workers=2, region_size=REGION) as server:
+    with harness.Kvstash(*harness.WHOLE_REGION, workers=2, region_size=REGION) as server:
         with server.connect() as c:
             keys_make_room(server, c)
             sizes_change(c)

@@ -220,8 +220,8 @@ def rebuilding(*options):
                          lambda: server.info("memory")["mem_not_counted_for_evict"] == "0")
         must(c, *(batch(key, number) for number in range(room * 2 // 5)))
 
-    with harness.Kvstash("--shards", 16, *options, region_size=48 * MB) as server, \
-            server.connect() as c:
+    with harness.Kvstash("--shards", 16, *harness.WHOLE_REGION, *options,
+                         region_size=48 * MB) as server, server.connect() as c:
         must(c, *(("SET", "small:%d" % i, "x" * 1000) for i in range(500)))
         room = next(n for n in range(999) if c.command(*batch("probe", n)) != 200)
         must(c, ("DEL", "probe"))

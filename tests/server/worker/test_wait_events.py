@@ -226,7 +226,8 @@ def compression():
 
 def region():
     """The old versions of a slow snapshot fill it."""
-    with serving(region_size=32 * MB) as (server, asker, client), slow_saves(asker):
+    with serving(*harness.WHOLE_REGION, region_size=32 * MB) as (server, asker, client), \
+            slow_saves(asker):
         fill(asker, 2500, 5000)
         begin_save(server)
         provoke("region", asker, client, new_keys(5000, 2500))
