@@ -208,18 +208,24 @@ log_open_access(void)
     notices_client_access(&settings, false);
 }
 
-/* An upgrade is no save, so LASTSAVE stays, and so do BGSAVE SCHEDULE and the failure of the last save. */
+/* Neither an upgrade nor a crash is a save, so LASTSAVE stays, and so does the failure of the last save. A start repeats a save whose failure
+ * refuses writes: the operator may have repaired the disk. */
 static void
 begin_saves(struct control_sh *c)
 {
-    struct persist_save_sh *save = &c->persist.save;
-    const int64_t last_s = handover_has_come() ? atomic_load(&save->last_s) : 0;
-    const uint32_t scheduled = handover_has_come() && atomic_load(&save->scheduled);
-    persist_save_reset(&c->persist, last_s ? last_s : c->started_ms / 1000);
-    atomic_store(&save->scheduled, scheduled);
-    atomic_store(&save->last_failed, data.attached && handover_work().save_failed);
-    if (data.attached && handover_work().saves_refuse)
-        atomic_fetch_or(&c->persist.refuse_writes, PERSIST_REFUSE_RDB);
+    struct persist_sh *p = &c->persist;
+    const bool upgrades = handover_has_come();
+    const int64_t last_s = data.attached ? atomic_load(&p->save.last_s) : 0;
+    /* the master reports a missing persister anew (no_persister.h) */
+    const bool failed = data.attached &&
+        (upgrades ? handover_work().save_failed : atomic_load(&p->save.last_failed) && atomic_load(&p->trouble_since_ns) == 0);
+    const bool refuses = failed && (upgrades ? handover_work().saves_refuse : atomic_load(&p->refuse_writes) & PERSIST_REFUSE_RDB);
+    const bool scheduled = upgrades ? atomic_load(&p->save.scheduled) : refuses && settings_text(&settings, PARAM_SAVE)[0];
+    persist_save_reset(p, last_s ? last_s : c->started_ms / 1000);
+    atomic_store(&p->save.scheduled, scheduled);
+    atomic_store(&p->save.last_failed, failed);
+    if (refuses)
+        atomic_fetch_or(&p->refuse_writes, PERSIST_REFUSE_RDB);
 }
 
 /* A snapshot that this start cannot see may come back, so a region that was found keeps what it knew of it. */
@@ -235,6 +241,7 @@ static void
 fill_control(void)
 {
     struct control_sh *c = region.shared;
+    char error[SETTINGS_ERROR_MAX];
     uint8_t id[CONTROL_RUN_ID / 2];
     if (getrandom(id, sizeof id, 0) != sizeof id)
         abandon("cannot get random bytes from the kernel");
@@ -253,19 +260,21 @@ fill_control(void)
         control_clear_gauges(c, slot);
     c->descriptors = limits_own_descriptors(&settings);
     c->ns_per_tick = ticks_measure();
-    bool users_stay = carried_users_begin(c, &settings.values, handover_has_come());
+    if (data.attached && !handover_has_come() && !carried_resume_users(&region, &settings, error))
+        abandon(error);
+    bool users_stay = carried_users_begin(c, &settings.values, handover_has_come() || carried_users_have_come());
     const bool has_own_log = data.choice.source != LOADING_RDB && data.files.log.ours &&
         restored_may_be_own(&data.files.log, settings_text(&settings, PARAM_DIR));
     filed_users_begin(c, &settings, data.backup.checksum != 0, data.attached || has_own_log);
-    if (handover_has_come() && !users_stay)
+    if (!users_stay)
         log_open_access();
     limits_publish(&region, c);
     usage_publish_inherited(c);
-    /* a region that is found again takes its parameters from the files and options of this start */
     config_copy(&c->config.live, &settings.values);
     atomic_store(&c->config.next_whole, 0);
     atomic_store(&c->config.reload_whole, 0);
     atomic_store(&c->config.reload_refused, 0);
+    carried_note(c);
     parts_start(c);
     resize_begin(&heritage, c, &settings.values, data.attached);
     notices_room(&settings, &region, data.attached);
@@ -415,6 +424,8 @@ open_region(int *lock_fd)
     }
     if (data.choice.what != BOOT_ATTACH && handover_may_return())
         leave("cannot find the region that the server used before the upgrade");
+    if (data.choice.what == BOOT_ATTACH && !handover_has_come())
+        carried_resume_parameters(&region, &settings);
     open_listeners(); /* a port that is taken is the commonest refusal: it must come before anything is changed */
     if (!start_data_take(&data))
         refuse(data.why);
@@ -650,8 +661,6 @@ start(struct serve *s)
     notices_status_page(&settings);
     if (!filed_users_read(&settings, error))
         refuse(error);
-    if (!handover_has_come()) /* else the region says which users count */
-        log_open_access();
     try_machine();
     int log_pipe = open_channels();
     open_region(&lock_fd);
@@ -767,6 +776,7 @@ finish(const struct serve *s)
     if (s->load.runs)
         start_data_undo_restore(&data);
     log_take(s->log_pipe);
+    carried_forget(region.shared);
     bool whole = partial || (!s->ending.stuck && log_is_written());
     if (s->ending.stuck)
         log_warning("the data were not saved: %s", shm_region_fate(&region));

@@ -401,8 +401,9 @@ void
 saves_open(struct saves *s, const struct heritage *h, struct engine *e, struct snapshot *snapshot, int dir)
 {
     *s = (struct saves){.heritage = h, .engine = e, .shared = &e->control->persist.save, .snapshot = snapshot, .dir = dir,
-        .received.engine = e, .generation = UINT64_MAX, .tried_s = clock_wall_ms() / 1000,
-        .files_are_last_copy = emptied_by_full_sync(e->control)};
+        .received.engine = e, .generation = UINT64_MAX, .files_are_last_copy = emptied_by_full_sync(e->control)};
+    if (!atomic_load(&s->shared->scheduled)) /* a start repeats a failed save at once: writes are refused until then */
+        s->tried_s = clock_wall_ms() / 1000;
     atomic_store(&s->shared->since_ms, 0);
     fail_interrupted_bgsave(s);
 }

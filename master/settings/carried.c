@@ -2,10 +2,14 @@
  *
  * The file: name, asked, live, each with a NUL behind it, for each parameter. The users' lines stand in
  * the place of `asked`, under a name that no parameter has.
+ *
+ * The note has no `live` for parameters. For the users it has the lines that count as long as the
+ * region has edits that no worker has applied. Lines that do not fit are replaced by checksums.
  */
 #include "master/settings/carried.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,17 +18,38 @@
 #include <unistd.h>
 
 #include "lib/base/buf.h"
+#include "lib/base/crc.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
+#include "lib/base/xassert.h"
 #include "master/settings/carried_users.h"
 #include "master/settings/users.h"
 #include "master/start/headcount.h"
 #include "replication/replica/replica.h"
+#include "runtime/acl/acl_store.h"
 #include "runtime/server/control.h"
+#include "shm/tx/shm_recover.h"
 
 #define FILE_MAX (1 << 30)
 #define USERS "user"
+#define USERS_CHECKSUM "user-checksum"
+#define CHECKSUM_TEXT 17
 #define DEFAULT_WORKERS "default-workers" /* older programs skip a name that they do not know */
+
+/* These keep clients out, or keep data from being evicted, overwritten or lost. A replica's login
+ * is among them because its primary keeps a changed password. */
+static const enum param_id protecting[] = {PARAM_REQUIREPASS, PARAM_PROTECTED_MODE, PARAM_BIND,
+    PARAM_MASTERUSER, PARAM_MASTERAUTH, PARAM_MAXMEMORY, PARAM_MAXMEMORY_POLICY,
+    PARAM_DATABASE_LIMIT, PARAM_DATABASE_TTL, PARAM_SAVE, PARAM_STOP_WRITES_ON_BGSAVE_ERROR,
+    PARAM_APPENDFSYNC, PARAM_AOF_KEEP_HOURS, PARAM_AOF_KEEP_MAX_SIZE, PARAM_AOF_DISABLE_AUTO_GC,
+    PARAM_MIN_REPLICAS_TO_WRITE, PARAM_MIN_REPLICAS_MAX_LAG, PARAM_WRITE_QUORUM,
+    PARAM_REPLICA_READ_ONLY};
+#define PROTECTING (sizeof protecting / sizeof protecting[0])
+_Static_assert((PROTECTING + 1) * (PARAM_TEXT_MAX + 64) <= CONFIG_NOTE_BYTES, "the note has room");
+
+struct entry {
+    const char *name, *said, *live;
+};
 
 static struct config_sh asked; /* what files and options said last */
 /* Those whose value has come from the program before, or for which the file has changed: the value
@@ -44,6 +69,30 @@ static void
 put(struct buf *b, const char *text)
 {
     buf_append(b, text, strlen(text) + 1);
+}
+
+static void
+put_text(struct buf *b, const struct buf *text)
+{
+    buf_append(b, buf_head(text), buf_pending(text));
+    put(b, "");
+}
+
+/* Reads one and moves *at behind it. end[-1] is a NUL. */
+static struct entry
+read_entry(const char **at, const char *end)
+{
+    const char *word[3] = {"", "", ""};
+    for (int i = 0; i < 3 && *at < end; i++, *at += strlen(*at) + 1)
+        word[i] = *at;
+    return (struct entry){word[0], word[1], word[2]};
+}
+
+/* Is the file's value about to replace the one in force? */
+static bool
+is_reloading(const struct control_sh *control, int id)
+{
+    return atomic_load(&control->config.reload_whole) && control->config.reload_marked[id];
 }
 
 static bool
@@ -108,15 +157,14 @@ carried_write(const struct settings *begun, const struct control_sh *control)
         if ((params[id].flags & PARAM_IMMUTABLE) || strcmp(now, said) == 0 ||
             (strcmp(now, was) == 0 && !carried[id])) /* the machine had no more to give */
             continue;
-        if (atomic_load(&control->config.reload_whole) && control->config.reload_marked[id])
-            continue; /* the file's value is about to replace it */
+        if (is_reloading(control, id))
+            continue;
         put(&b, params[id].name);
         put(&b, said);
         put(&b, now);
     }
     put(&b, USERS);
-    buf_append(&b, buf_head(users), buf_pending(users));
-    put(&b, ""); /* the end of the lines */
+    put_text(&b, users);
     put(&b, "");
     errno = ENOMEM;
     int fd = buf_failed(&b) ? -1 : memfd_create("kvstash-settings", MFD_CLOEXEC);
@@ -172,13 +220,165 @@ carried_take(int fd, struct settings *s)
         return;
     }
     for (const char *p = text; p < end;) {
-        const char *word[3] = {"", "", ""};
-        for (int i = 0; i < 3 && p < end; i++, p += strlen(p) + 1)
-            word[i] = p;
-        if (strcmp(word[0], USERS) == 0)
-            carried_users_take(word[1]);
+        const struct entry e = read_entry(&p, end);
+        if (strcmp(e.name, USERS) == 0)
+            carried_users_take(e.said);
         else
-            take_one(s, word[0], word[1], word[2]);
+            take_one(s, e.name, e.said, e.live);
     }
     free(text);
+}
+
+/* ---- through a crash ------------------------------------------------------------------------- */
+
+static const char *
+checksum_of(const struct buf *lines, char text[CHECKSUM_TEXT])
+{
+    snprintf(text, CHECKSUM_TEXT, "%" PRIx64, crc64(0, buf_head(lines), buf_pending(lines)));
+    return text;
+}
+
+static void
+put_users(struct buf *b, const struct control_sh *control)
+{
+    const struct buf *said = carried_users_said(), *unapplied = carried_users_lines(control);
+    const size_t more = unapplied == said ? 0 : buf_pending(unapplied);
+    char text[CHECKSUM_TEXT];
+    if (buf_pending(b) + sizeof USERS + buf_pending(said) + more + 2 > CONFIG_NOTE_BYTES) {
+        put(b, USERS_CHECKSUM);
+        put(b, checksum_of(said, text));
+        put(b, checksum_of(unapplied, text));
+        return;
+    }
+    put(b, USERS);
+    put_text(b, said);
+    buf_append(b, buf_head(unapplied), more);
+    put(b, "");
+}
+
+static void
+publish_note(struct config_note_sh *note, const char *text, size_t len)
+{
+    const uint64_t next = atomic_load(&note->now) + 1;
+    xassert(len <= CONFIG_NOTE_BYTES);
+    memcpy(note->copy[next % 2].text, text, len);
+    note->copy[next % 2].len = len;
+    atomic_store(&note->now, next);
+}
+
+void
+carried_note(struct control_sh *control)
+{
+    char said[PARAM_TEXT_MAX];
+    struct buf b;
+    buf_init(&b);
+    for (size_t i = 0; i < PROTECTING; i++) {
+        put(&b, params[protecting[i]].name);
+        put(&b, text_of(&asked, protecting[i], said));
+        put(&b, "");
+    }
+    put_users(&b, control);
+    if (buf_failed(&b))
+        log_warning("no memory to note the configuration in the region: after a crash, a start may "
+                    "undo what CONFIG SET and ACL have changed");
+    else
+        publish_note(&control->config.note, buf_head(&b), buf_pending(&b));
+    buf_destroy(&b);
+    atomic_store(&control->config.is_filled, 1);
+}
+
+void
+carried_forget(struct control_sh *control)
+{
+    publish_note(&control->config.note, "", 0);
+}
+
+/* False: the note has none of this name, or is damaged. */
+static bool
+find_noted(const struct control_sh *control, const char *name, struct entry *e)
+{
+    const struct config_note_sh *note = &control->config.note;
+    const uint64_t now = atomic_load(&note->now) % 2, len = note->copy[now].len;
+    const char *at = note->copy[now].text;
+    if (len == 0 || len > CONFIG_NOTE_BYTES || at[len - 1] != '\0')
+        return false;
+    for (const char *end = at + len; at < end;) {
+        *e = read_entry(&at, end);
+        if (strcmp(e->name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void
+resume_one(const struct control_sh *control, struct settings *s, int id, const char *live)
+{
+    struct entry e;
+    if (!find_noted(control, params[id].name, &e) || strcmp(e.said, live) == 0 ||
+        is_reloading(control, id))
+        return;
+    take_one(s, e.name, e.said, live);
+    if (carried[id])
+        log_notice("%s stays as CONFIG SET left it before the crash; after a shutdown the "
+                   "configuration counts",
+            e.name);
+}
+
+void
+carried_resume_parameters(const struct shm_region *region, struct settings *s)
+{
+    const struct control_sh *control = region->shared;
+    const struct config_page_sh *page = &control->config;
+    static struct config_sh values; /* too large for the stack */
+    char live[PARAM_TEXT_MAX];
+    if (control_lasts_is_foreign(region) || !atomic_load(&page->is_filled))
+        return;
+    config_copy(&values, atomic_load(&page->next_whole) ? &page->next : &page->live);
+    for (size_t i = 0; i < PROTECTING; i++)
+        if (protecting[i] != PARAM_REQUIREPASS)
+            resume_one(control, s, protecting[i], text_of(&values, protecting[i], live));
+}
+
+static const char *
+noted_users(const struct control_sh *control, const struct entry *e)
+{
+    return acl_store_edits(control) & ACL_EDITED_USERS ? e->live : e->said;
+}
+
+static void
+resume_by_checksum(const char *checksum)
+{
+    char own[CHECKSUM_TEXT];
+    if (strcmp(checksum_of(carried_users_said(), own), checksum) == 0)
+        carried_users_take_unedited();
+    else
+        log_warning("the configuration's users were edited, and are too many to compare: they "
+                    "replace those that commands had changed before the crash");
+}
+
+static void
+take_noted_users(const struct control_sh *control)
+{
+    struct entry e;
+    if (find_noted(control, USERS, &e))
+        carried_users_take(noted_users(control, &e));
+    else if (find_noted(control, USERS_CHECKSUM, &e))
+        resume_by_checksum(noted_users(control, &e));
+}
+
+bool
+carried_resume_users(
+    const struct shm_region *region, struct settings *s, char error[SETTINGS_ERROR_MAX])
+{
+    const struct control_sh *control = region->shared;
+    char live[PARAM_TEXT_MAX];
+    const bool all_channels = users_all_channels(s);
+    snprintf(live, sizeof live, "%.*s", PARAM_TEXT_MAX - 1,
+        control->config.live.text[PARAM_TEXT_REQUIREPASS]);
+    resume_one(control, s, PARAM_REQUIREPASS, live);
+    if (settings_number(s, PARAM_ACL_REPLICATE)) /* the file and the data have the users */
+        return true;
+    if (shm_recover_keeps_users(region))
+        take_noted_users(control);
+    return users_begin(s, all_channels, error);
 }

@@ -70,6 +70,12 @@ carried_users_take(const char *lines)
     buf_append_str(&before, lines);
 }
 
+void
+carried_users_take_unedited(void)
+{
+    buf_append(&before, buf_head(&said), buf_pending(&said));
+}
+
 bool
 carried_users_have_come(void)
 {
@@ -121,7 +127,7 @@ log_kept(unsigned edits)
 }
 
 bool
-carried_users_begin(struct control_sh *c, const struct config_sh *next, bool upgraded)
+carried_users_begin(struct control_sh *c, const struct config_sh *next, bool goes_on)
 {
     unsigned edits = acl_start_edited()->n > 0 ? ACL_EDITED_USERS : 0;
     if (!carried_users_have_come())
@@ -129,7 +135,7 @@ carried_users_begin(struct control_sh *c, const struct config_sh *next, bool upg
     if (strncmp(c->config.live.text[PARAM_TEXT_REQUIREPASS], next->text[PARAM_TEXT_REQUIREPASS],
             PARAM_TEXT_MAX) != 0)
         edits |= ACL_EDITED_PASSWORD;
-    acl_store_begin(c, upgraded, edits);
+    acl_store_begin(c, goes_on, edits);
     if (acl_shared(c)->changes == 0)
         return false;
     if (filed_users_count()) {
@@ -161,6 +167,12 @@ carried_users_note(const struct buf *text, bool all_channels)
     }
     acl_user_free(plain);
     acl_file_close(&f);
+}
+
+const struct buf *
+carried_users_said(void)
+{
+    return &said;
 }
 
 /* Edits that no worker could apply yet are found again by the next program. */

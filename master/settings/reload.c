@@ -93,6 +93,7 @@ reload(struct settings *last, const struct options *o, struct control_sh *contro
     carried_reloaded(&now);
     limits_fit_clients(&now, control->descriptors);
     hand_over(last, &now, control);
+    carried_note(control);
     tell_changes(last, &now);
     *last = now;
     log_notice("SIGHUP: the configuration was reloaded");

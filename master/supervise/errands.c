@@ -218,6 +218,7 @@ errands_do(struct control_sh *control, const struct options *o, const struct set
             continue;
         }
         int error = do_one(control, slot, kind, o, asked);
+        carried_note(control);
         users_path(asked, path);
         tell(kind, error, kind <= ERRAND_REWRITE_ALL ? control->config_file : path);
         order_answer(order, last.number, (unsigned)error);

@@ -13,6 +13,7 @@
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_field.h"
+#include "shm/tx/shm_recover.h"
 
 static const struct part_last lasts[] = {{LAST_USERS, 0, offsetof(struct acl_sh, swept)}, {0}};
 
@@ -39,6 +40,7 @@ acl_store_edits(const struct control_sh *c)
 
 #define TREE (CHANNELS_KINDS + 1) /* behind the channels' and the scripts' */
 _Static_assert(TREE < SHM_COMMON_TREES, "the common shard has a tree for users");
+_Static_assert(TREE == SHM_RECOVER_USERS_TREE, "a start keeps that tree");
 
 /* In front of the rules. */
 struct head {

@@ -6,10 +6,11 @@
  * page: whoever finds that number as it was when he last read a user need not read again
  * (acl_users.h).
  *
- * The records end with the server, though the region may be kept: as with redis-server, a start has
+ * The records end with a shutdown, though the region may be kept: as with redis-server, a start has
  * the users of its configuration, and what ACL SETUSER made lasts if ACL SAVE or CONFIG REWRITE
- * wrote it down. An upgrade in place keeps the records, and replaces only those users whom somebody
- * has edited in the configuration (acl_start.h). With acl-replicate, acl_list.h has other rules.
+ * wrote it down. An upgrade in place and a start on the region of a crashed server keep the records,
+ * and replace only those users whom somebody has edited in the configuration (acl_start.h). With
+ * acl-replicate, acl_list.h has other rules.
  *
  * Process: workers, housekeeper; the master calls acl_store_begin.
  * Locks: the common shard's, CHANNELS (channels.h). Crash: class T.

@@ -25,6 +25,18 @@ struct config_sh {
     char text[PARAM_TEXTS][PARAM_TEXT_MAX];
 };
 
+#define CONFIG_NOTE_BYTES 32768u
+
+/* What files and options have said, for a start after a crash (master/settings/carried.h). Only the master uses it. The layout lasts through
+ * upgrades. */
+struct config_note_sh {
+    _Atomic uint64_t now; /* copy[now % 2] counts */
+    struct {
+        uint64_t len; /* 0: there is no note */
+        char text[CONFIG_NOTE_BYTES];
+    } copy[2];
+};
+
 /* The part of the control page; zero at creation. */
 struct config_page_sh {
     struct config_sh live;              /* C: written under the lock, numbers read by all; a stale read is one that came earlier */
@@ -36,6 +48,8 @@ struct config_page_sh {
     uint8_t reload_marked[PARAM_COUNT];
     _Atomic uint32_t reload_whole;      /* 1: written by the master, 0: taken by the housekeeper */
     _Atomic uint32_t reload_refused;    /* S of the master: 1: what it read last had a mistake, and changed nothing; lies in what was padding */
+    _Atomic uint32_t is_filled;         /* the master's: 1: a start has filled `live`; a page that was just renewed has only its lasting words */
+    struct config_note_sh note;
 };
 
 /* ---- one set of values, private or under the lock --------------------------------------------------------------------- */

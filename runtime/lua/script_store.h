@@ -1,8 +1,8 @@
 /* script_store.h - the texts of scripts, by their SHA1: loaded by one worker, called by any.
  *
  * They lie in the common shard, so they outlive a worker, and are gone when the server ends, as with
- * redis-server. Each worker compiles what it is asked for and keeps that (script_engine.h) as long as
- * the store's generation is the same.
+ * redis-server, unless a start keeps that shard for its users (shm_recover.h). Each worker compiles
+ * what it is asked for and keeps that (script_engine.h) as long as the store's generation is the same.
  *
  * Process: workers. Locks: the common shard's, CHANNELS (channels.h). Crash: class T.
  */

@@ -51,6 +51,9 @@ static const struct control_last_sh lasting[] = {
     ONE(LAST_SCRIPTS_CALL_ALL, scripts_call_all),
     ONE(LAST_FORMER_EXTENTS, region_former_extents),
     ONE(LAST_RECEIVED, persist.received),
+    ONE(LAST_CONFIG_NOTE, config.note),
+    ONE(LAST_SAVE_FAILED, persist.save.last_failed),
+    ONE(LAST_REFUSE_WRITES, persist.refuse_writes),
 };
 #define LASTING (sizeof lasting / sizeof lasting[0])
 _Static_assert(LASTING <= CONTROL_LASTS_MAX, "they have room in each page");

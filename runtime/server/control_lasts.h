@@ -59,6 +59,9 @@ enum control_last {
     LAST_RECEIVED,
     LAST_REPLICA_HISTORY, /* a row of its part */
     LAST_MANAGED_IN_SYNC, /* likewise */
+    LAST_CONFIG_NOTE,     /* from here on they are rows in control_lasts.c again */
+    LAST_SAVE_FAILED,
+    LAST_REFUSE_WRITES,
 };
 
 /* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */

@@ -320,11 +320,19 @@ shm_recover_data(struct shm_region *r)
     }
 }
 
+bool
+shm_recover_keeps_users(const struct shm_region *r)
+{
+    const unsigned common = shm_region_common(r);
+    return r->header->core_version >= SHM_CORE_VERSION && atomic_load(&r->locks[common].state) == SHM_SHARD_ON &&
+        shm_region_dbroot(r, common, SHM_RECOVER_USERS_TREE)->tree.count > 0;
+}
+
 void
 shm_recover_all(struct shm_region *r)
 {
     shm_recover_data(r);
     shm_mail_shut_all(r);
-    if (r->header->core_version >= SHM_CORE_COMMON) /* older ones have none */
+    if (r->header->core_version >= SHM_CORE_COMMON && !shm_recover_keeps_users(r)) /* older ones have none */
         shm_wipe_common(r);
 }

@@ -25,8 +25,12 @@ void shm_recover_lock(struct shm_region *r, unsigned slot, unsigned id);
  * must be known to be dead (its life lock was seen free). */
 bool shm_recover_slot(struct shm_region *r, unsigned slot, uint32_t generation);
 /* Finishes all journals of a region that nobody else uses (attach, checks). Takes no lock: the words of old ones say
- * nothing any more. Shards that were read-only are on again, those that are off stay so. */
+ * nothing any more. Shards that were read-only are on again, those that are off stay so. Wipes the common shard,
+ * unless shm_recover_keeps_users. */
 void shm_recover_all(struct shm_region *r);
+#define SHM_RECOVER_USERS_TREE 4u /* of the common shard */
+/* Does the common shard have users, and is it sound? They protect the data, so they stay as long. */
+bool shm_recover_keeps_users(const struct shm_region *r);
 /* The same where the clients of the dead are still connected, and others will go on with them: mail stays where it is, and who
  * listens to channels. */
 void shm_recover_data(struct shm_region *r);

@@ -187,13 +187,14 @@ def at_once(server, path):
 
 
 def ends_with_the_server(server, path):
-    """As with redis-server, who was not saved is gone after a start, though the data were kept."""
+    """As with redis-server, a shutdown ends the unsaved users, though the region is kept."""
     write(path, BY_HAND)
     assert server.command("ACL", "LOAD") == "OK" == server.command("SET", "kept", 1)
     of_file = server.command("ACL", "USERS")
     assert server.command("ACL", "SETUSER", "eve", "on", "nopass", "~*", "+@all") == "OK"
     assert server.command("ACL", "SETUSER", "alice", "nopass", "+@all") == "OK"
-    server.kill_everything()
+    assert server.command("CONFIG", "SET", "region-keep", "yes") == "OK"
+    harness.Server.stop(server)
     server.start()
     assert server.command("GET", "kept") == b"1"
     for _ in range(2):

@@ -146,7 +146,7 @@ def commands_stay(good, failing):
         harness.wait_for("it waits", lambda: b"blocked_clients:1" in admin.command("INFO"))
         server.kill_everything()
         server.start()
-        assert logins(server, *tried) == list(tried[2:]), "a restart has the configuration's users"
+        assert logins(server, *tried) == list(tried[:3]), "a start after a crash keeps the users"
 
 
 def edits_count(good):
