@@ -7,6 +7,8 @@
 #include "command/cmd_save.h"
 
 #include "types/common/cmd_rows.h"
+#include "replication/replica/emptied.h"
+#include "replication/replica/votes.h"
 #include "runtime/clients/clients.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/long/script_busy.h"
@@ -63,9 +65,12 @@ cmd_save_emptied(struct cmd *c)
 static bool
 refuses_incomplete_data(struct cmd *c)
 {
-    if (!restoring_bars_saves(c->engine->control))
+    if (restoring_bars_saves(c->engine->control))
+        cmd_error(c, RESTORING_TEXT);
+    else if (emptied_awaits_copy(c->engine->region) && !votes_has_any_data(c->engine))
+        cmd_error(c, EMPTIED_TEXT);
+    else
         return false;
-    cmd_error(c, RESTORING_TEXT);
     return true;
 }
 

@@ -165,7 +165,7 @@ on_cut(void *arg, uint64_t ticket)
     order_amend(order(s, ORDER_BGSAVE), s->bgsave, 0, BGSAVE_HAS_POINT);
 }
 
-/* Somebody has asked an emptied replica to save, or has promoted it. */
+/* An emptied replica was promoted, or saves what clients have written to it. */
 static void
 keep_last_copy(struct saves *s)
 {
@@ -343,6 +343,12 @@ yield_to_writes(struct saves *s)
     snapshot_abort(s->snapshot);
 }
 
+static bool
+has_nothing_to_save(const struct saves *s)
+{
+    return emptied_by_full_sync(s->engine->control) || emptied_awaits_copy(s->engine->region);
+}
+
 void
 saves_look(struct saves *s)
 {
@@ -360,10 +366,10 @@ saves_look(struct saves *s)
         return;
     if (saves_are_ordered(s)) {
         begin(s);
-    } else if (!waits && atomic_load(&s->shared->scheduled) && may_try(s)) {
+    } else if (!waits && atomic_load(&s->shared->scheduled) && !has_nothing_to_save(s) && may_try(s)) {
         atomic_store(&s->shared->scheduled, 0);
         begin_background(s);
-    } else if (!waits && !emptied_by_full_sync(s->engine->control) && is_due(s)) {
+    } else if (!waits && !has_nothing_to_save(s) && is_due(s)) {
         begin_background(s);
     } else if (!waits && received_save_is_due(&s->received) && !saves_copy_waits(s)) {
         log_notice("saving after a full sync, a slot move or a restore");

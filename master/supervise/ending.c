@@ -35,10 +35,13 @@ refuse(struct ending *e, struct control_sh *c, const char *why)
 }
 
 static bool
-save_is_due(const struct control_sh *c, unsigned flags)
+save_is_due(const struct shm_region *region, unsigned flags)
 {
+    const struct control_sh *c = region->shared;
     bool points = config_value(&c->config.live, PARAM_SAVE) > 0; /* the text is not empty */
     if (loading_is_partial(&c->loading)) /* half of the data must not take the file's place */
+        return false;
+    if (emptied_awaits_copy(region) && (control_changes(c) == 0 || emptied_by_full_sync(c)))
         return false;
     if (flags & CONTROL_END_SAVE)
         return true;
@@ -73,7 +76,7 @@ begin(struct ending *e, const struct heritage *h, struct control_sh *c, unsigned
 {
     int64_t timeout_s = patience_s(c, flags);
     bool followed = timeout_s > 0 && replica_count(replica_shared(c), REPLICA_IS_ONLINE, 0) > 0;
-    e->saves = save_is_due(c, flags);
+    e->saves = save_is_due(h->region, flags);
     if (!e->saves && !followed)
         return true;
     e->offset = UINT64_MAX;
@@ -164,7 +167,7 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
     if (flags & CONTROL_END_ABORT)
         return refuse(e, c, "shutdown cancelled on request");
     if (e->step == ENDING_NOT) {
-        e->saves = save_is_due(c, flags);
+        e->saves = save_is_due(h->region, flags);
         e->step = ENDING_LEAVES;
         e->began_ns = clock_ns();
     }

@@ -1,7 +1,10 @@
-/* emptied.h - has a full sync deleted this replica's data, and not loaded others?
+/* emptied.h - a replica is empty because it has no copy of its primary.
  *
- * Its files then still have the former data, perhaps the only copy. So it begins no save and no
- * rewrite by itself. The state ends with the next full sync, a promotion, or a start from files.
+ * Either its first full sync has not come, or one has deleted its data and not loaded others. In
+ * both cases it cannot tell whether a key exists, and has nothing to save.
+ *
+ * In the second case its files still have the former data, perhaps the only copy. So it begins no
+ * rewrite either. That state ends with the next full sync, a promotion, or a start from files.
  * Unless a full sync continues those data, the persister keeps the files before it writes others.
  *
  * Process: any. Locks: none.
@@ -11,7 +14,26 @@
 
 #include "replication/replica/replica.h"
 
-/* A load clears the history with the data. history_sh.loaded then records where those ended. */
+#define EMPTIED_TEXT "LOADING This replica has no data until a full sync from its primary is done"
+
+/* Either case. The copy of an empty primary is a copy, also after a start from its files. */
+static inline bool
+emptied_awaits_copy(const struct shm_region *region)
+{
+    const struct control_sh *c = region->shared;
+    const struct replica_sh *r = replica_shared(c);
+    if (atomic_load(&r->upstream.data) != UPSTREAM_DATA_NONE || !replica_role(r).host[0] ||
+        history_loaded(&r->history, control_changes(c)))
+        return false;
+    for (unsigned shard = 0; shard < region->nshards; shard++)
+        for (unsigned db = 0; db < region->databases; db++)
+            if (*(volatile uint64_t *)&shm_region_dbroot(region, shard, db)->tree.count != 0)
+                return false;
+    return true;
+}
+
+/* The second case. A load clears the history with the data. history_sh.loaded then records
+ * where those ended. */
 static inline bool
 emptied_by_full_sync(const struct control_sh *c)
 {

@@ -1,10 +1,13 @@
 /* role_checks.c - refuses commands on a replica, or on a primary with too few replicas: the checks
- * `redirect`, `replicas`, `readonly` and `masterdown`.
+ * `redirect`, `replicas`, `readonly`, `masterdown` and `no_copy`.
  *
  * Process: workers. Locks: none.
  */
+#include <string.h>
+
 #include "lib/base/clock.h"
 #include "runtime/clients/cmd_self.h"
+#include "replication/replica/emptied.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/replica_info.h"
 #include "replication/replica/votes.h"
@@ -63,4 +66,23 @@ check_masterdown(const struct check_request *q)
         resp_out_error(q->out,
             "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.");
     return true;
+}
+
+/* Clients of a replica know LOADING from each full sync, and try again. DBSIZE describes this server,
+ * as INFO does, and tools watch a full sync with it. During a load the gate decides. */
+const char *
+role_refuses_read(const struct engine *e, const struct command_row *row, uint64_t flags)
+{
+    const bool refuses = e->exec.follows && (flags & CMD_READONLY) && !e->exec.gated &&
+        !e->exec.applies && emptied_awaits_copy(e->region) && strcmp(row->name, "dbsize") != 0;
+    return refuses ? "-" EMPTIED_TEXT : NULL;
+}
+
+bool
+check_no_copy(const struct check_request *q)
+{
+    const char *refusal = role_refuses_read(q->engine, q->row, q->flags);
+    if (refusal)
+        resp_out_error(q->out, refusal + 1);
+    return refusal != NULL;
 }

@@ -23,6 +23,7 @@
 #include "runtime/lua/script_vm.h"
 #include "runtime/observe/admin_log.h"
 #include "runtime/observe/monitor.h"
+#include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
 
@@ -178,6 +179,8 @@ refusal(const struct script_run *run, const struct command_row *row, int argc,
     }
     if (!(row->flags & CMD_STALE) && exec_refuses_stale(e, text, 512))
         return "Can not execute the command on a stale replica";
+    if (e->exec.follows && (denied = role_refuses_read(e, row, row->flags)) != NULL)
+        return denied;
     if (!run->may_write && (row->flags & (CMD_WRITE | CMD_MAY_REPLICATE)))
         return "Write commands are not allowed from read-only scripts.";
     if (!(row->flags & CMD_WRITE) || run->wrote)

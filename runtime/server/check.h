@@ -39,6 +39,10 @@ bool lease_holds(const struct check_request *q);
 /* Does this server lead such a group, and has no lease? Another one may lead by now: so nothing expires
  * here, and nothing is evicted. */
 bool lease_is_missing(const struct engine *e);
+/* Why a replica without a copy of its primary refuses this command, with a leading '-'; NULL: it
+ * does not. `flags`: as in check_request. */
+const char *role_refuses_read(
+    const struct engine *e, const struct command_row *row, uint64_t flags);
 /* In a cluster: this server has just begun to follow another one, or to lead, and its map names the new
  * master in a moment. */
 bool role_holds(const struct check_request *q);

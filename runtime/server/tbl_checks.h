@@ -44,6 +44,7 @@ CHECK(readonly,
 CHECK(listening, !(q->row->flags & CMD_WHILE_LISTENING) && session_listens(q->session))
 CHECK(masterdown,
     q->engine->exec.stale && !(q->flags & CMD_STALE) && !(q->engine->map && role_holds(q)))
+CHECK(no_copy, q->engine->exec.follows && (q->flags & CMD_READONLY))
 CHECK(lease, q->engine->exec.quorum) /* of a group whose members vote */
 CHECK(loading, q->engine->exec.gated && !(q->flags & CMD_LOADING))
 CHECK(restore, restoring_is_on(q->engine->control))

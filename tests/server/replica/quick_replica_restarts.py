@@ -96,7 +96,7 @@ def nothing_to_pass_on():
         middle.start()
         last.command("REPLICAOF", "127.0.0.1", middle.port)
         last.expect_logged("NOMASTERLINK")
-        assert last.command("GET", "own") is None
+        assert last.command("DBSIZE") == 0 and "LOADING" in last.command("GET", "own").text
         leader.start()
         harness.wait_for("the link", lambda: last.info("replication")["master_link_status"] == "up")
         assert last.command("GET", "own") is None
@@ -110,7 +110,8 @@ def a_restart_is_no_copy():
     with Again() as leader:
         leader.end(False)
         with Again("--replicaof", "127.0.0.1 %d" % leader.fixed) as follower:
-            assert follower.command("SAVE") == "OK"
+            assert follower.command("CONFIG", "SET", "replica-read-only", "no") == "OK"
+            assert follower.command("SET", "own", 1) == follower.command("SAVE") == "OK"
             restart(follower, False)
             harness.wait_for("its attempt", lambda: follower.info().get("master_link_error"))
             with follower.connect() as c:

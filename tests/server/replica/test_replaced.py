@@ -338,7 +338,13 @@ def load_fails_before_the_first_base():
 def emptied_replica_is_told_to_save(is_promoted):
     with emptied() as (_, replica):
         cut_off(replica)
-        assert not is_promoted or replica.command("REPLICAOF", "NO", "ONE") == "OK"
+        if not is_promoted:
+            for words in ("SAVE",), ("BGSAVE",), ("GET", "old"):
+                assert "LOADING This replica has no data" in repr(replica.command(*words))
+            with harness.Kvstash("--restore-from", replica.dir + "/dump.rdb", workers=1) as reader:
+                assert reader.command("GET", "old") == b"1"
+            return
+        assert replica.command("REPLICAOF", "NO", "ONE") == "OK"
         assert replica.command("SAVE") == replica.command("SAVE") == "OK"
         expect_old_key_kept(replica)
 
