@@ -14,7 +14,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -23,23 +22,23 @@
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/file_mode.h"
+#include "lib/base/kept.h"
 #include "lib/base/log/log.h"
 #include "persist/aof_parts.h"
 
-#define KEPT ".kept-"
 #define MEASURE_EVERY_NS 3000000000LL
 #define KEPT_MAX (2 * PARAM_TEXT_MAX + 64)
 
-/* A free name in the data directory, or `inside` the log's own. */
 static void
-choose_name(const struct persister *p, bool inside, char kept[KEPT_MAX])
+path_inside(const struct persister *p, char path[KEPT_MAX])
 {
-    struct stat st;
-    int64_t second = clock_wall_s();
-    do /* an earlier start may have been in the same second */
-        snprintf(kept, KEPT_MAX, "%s%s%s" KEPT "%ld", inside ? p->append_dir : "",
-            inside ? "/" : "", p->append_dir, (long)second++);
-    while (fstatat(p->dir, kept, &st, AT_SYMLINK_NOFOLLOW) == 0);
+    snprintf(path, KEPT_MAX, "%s/%s", p->append_dir, p->append_dir);
+}
+
+static bool
+choose_name(const struct persister *p, const char *name, char kept[KEPT_MAX])
+{
+    return kept_new_name(p->dir, name, KEPT_LOG, clock_wall_s(), NULL, kept, KEPT_MAX);
 }
 
 static int
@@ -70,7 +69,9 @@ static int
 move_inside(const struct persister *p, char kept[KEPT_MAX])
 {
     char path[KEPT_MAX];
-    choose_name(p, true, kept);
+    path_inside(p, path);
+    if (!choose_name(p, path, kept))
+        return EEXIST;
     snprintf(path, sizeof path, "%s/%s", p->dir_path, p->append_dir);
     if (mkdirat(p->dir, kept, FILE_MODE_FOLDER) != 0)
         return errno;
@@ -95,7 +96,8 @@ move_log(const struct persister *p, char kept[KEPT_MAX])
         S_ISLNK(st.st_mode);
     if (link && faccessat(p->dir, p->append_dir, W_OK, 0) == 0)
         return move_inside(p, kept);
-    choose_name(p, false, kept);
+    if (!choose_name(p, p->append_dir, kept))
+        return EEXIST;
     if (renameat(p->dir, p->append_dir, p->dir, kept) == 0 || errno == ENOENT)
         return 0;
     /* EXDEV: overlayfs renames no directory of a container's image */
@@ -125,46 +127,17 @@ aof_aside_move(struct aof *a)
     return 0;
 }
 
-static uint64_t
-directory_bytes(const char *parent, const char *name)
-{
-    char path[KEPT_MAX + NAME_MAX + 2];
-    struct stat st;
-    uint64_t bytes = 0;
-    snprintf(path, sizeof path, "%s/%s", parent, name);
-    DIR *dir = opendir(path);
-    if (!dir)
-        return 0;
-    for (const struct dirent *e; (e = readdir(dir)) != NULL;)
-        if (fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode))
-            bytes += (uint64_t)st.st_size;
-    closedir(dir);
-    return bytes;
-}
-
-static int
-measure_in(struct aof_aside *s, const char *parent)
-{
-    const size_t n = strlen(s->p->append_dir);
-    DIR *dir = opendir(parent);
-    if (!dir)
-        return errno;
-    for (const struct dirent *e; (e = readdir(dir)) != NULL;)
-        if (strncmp(e->d_name, s->p->append_dir, n) == 0 &&
-            strncmp(e->d_name + n, KEPT, strlen(KEPT)) == 0)
-            s->bytes += directory_bytes(parent, e->d_name);
-    closedir(dir);
-    return 0;
-}
-
 static int
 aof_aside_measure(struct file_job *job)
 {
     struct aof_aside *s = (struct aof_aside *)job;
+    struct kept_usage usage = {0};
     char inside[KEPT_MAX];
-    snprintf(inside, sizeof inside, "%s/%s", s->p->dir_path, s->p->append_dir);
-    measure_in(s, inside); /* it need not exist */
-    return measure_in(s, s->p->dir_path);
+    path_inside(s->p, inside);
+    kept_measure(s->p->dir, inside, KEPT_LOG, &usage); /* that directory need not exist */
+    const int error = kept_measure(s->p->dir, s->p->append_dir, KEPT_LOG, &usage) ? 0 : errno;
+    s->bytes = usage.bytes;
+    return error;
 }
 
 static void

@@ -11,6 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/kept_rule.h"
 #include "lib/base/log/log.h"
 #include "lib/format/aof_replaced.h"
 #include "persist/aof_dir.h"
@@ -21,15 +22,12 @@
 struct replaced {
     struct aof_log log;
     char name[AOF_NAME_MAX + 1]; /* of its manifest */
-    uint64_t bytes;
-    int64_t until_s;
-    bool has_flush, given_up;
 };
 
 struct all_replaced {
-    struct replaced *log; /* oldest first */
+    struct replaced *log;   /* oldest first */
+    struct kept_copy *copy; /* likewise; one with a flush has the worth 1 */
     size_t count;
-    uint64_t bytes; /* of those that are not given up */
 };
 
 static int64_t
@@ -187,11 +185,9 @@ read_one(const struct aof_dir *d, int64_t sequence, struct all_replaced *all, in
         return error == EBADMSG;
     int64_t own_s = last_flush_s(d, &r->log.files), keep_s = d->keep.rules.keep_s;
     *flushed_s = later(*flushed_s, own_s);
-    r->has_flush = own_s != 0;
-    r->until_s = later(keep_s > 0 ? r->log.written_s + keep_s : 0, *flushed_s + AFTER_FLUSH_S);
-    r->bytes = aof_dir_size_of(d, &r->log.files);
-    all->bytes += r->bytes;
-    all->count++;
+    all->copy[all->count++] = (struct kept_copy){.bytes = aof_dir_size_of(d, &r->log.files),
+        .worth = own_s != 0,
+        .until_s = later(keep_s > 0 ? r->log.written_s + keep_s : 0, *flushed_s + AFTER_FLUSH_S)};
     return true;
 }
 
@@ -200,7 +196,8 @@ read_all(const struct aof_dir *d, struct all_replaced *all)
 {
     int64_t flushed_s = 0;
     all->log = calloc(d->manifest.files + 1, sizeof *all->log);
-    bool ok = all->log != NULL;
+    all->copy = calloc(d->manifest.files + 1, sizeof *all->copy);
+    bool ok = all->log && all->copy;
     for (size_t i = 0; i < d->manifest.files && ok; i++) {
         const struct aof_file *f = &d->manifest.file[i];
         if (f->type == AOF_FILE_HISTORY && aof_replaced_is_increment(f, d->prefix))
@@ -209,29 +206,15 @@ read_all(const struct aof_dir *d, struct all_replaced *all)
     return ok;
 }
 
-/* why: NULL if its time is over. */
 static void
-give_up(const struct aof_dir *d, struct all_replaced *all, struct replaced *r, const char *why)
+give_up(const struct aof_dir *d, const struct replaced *r, const struct kept_copy *c)
 {
-    if (why)
+    if (c->fate != KEPT_EXPIRED)
         log_warning("the old append-only file %s (%lu bytes%s) is deleted early: %s", r->name,
-            (unsigned long)r->bytes, r->has_flush ? ", with a flush" : "", why);
+            (unsigned long)c->bytes, c->worth ? ", with a flush" : "",
+            c->fate == KEPT_NO_ROOM ? "disk space is low"
+                                    : "old append-only files exceed aof-keep-max-size");
     unlinkat(d->fd, r->name, 0);
-    r->given_up = true;
-    all->bytes -= r->bytes;
-}
-
-static void
-shrink_to(const struct aof_dir *d, struct all_replaced *all, uint64_t bytes, const char *why)
-{
-    /* smaller logs need not go for one that cannot stay anyway */
-    for (struct replaced *r = all->log; r < all->log + all->count; r++)
-        if (!r->given_up && r->bytes > bytes)
-            give_up(d, all, r, why);
-    for (int has_flush = 0; has_flush < 2; has_flush++)
-        for (struct replaced *r = all->log; r < all->log + all->count && all->bytes > bytes; r++)
-            if (!r->given_up && r->has_flush == has_flush)
-                give_up(d, all, r, why);
 }
 
 static void
@@ -239,22 +222,23 @@ apply_rules(const struct aof_dir *d, struct all_replaced *all)
 {
     if (all->count == 0)
         return;
-    uint64_t lacking = bytes_lacking(d);
-    uint64_t room = all->bytes > lacking ? all->bytes - lacking : 0;
-    int64_t now_s = clock_wall_s();
-    for (struct replaced *r = all->log; r < all->log + all->count; r++)
-        if (r->until_s <= now_s)
-            give_up(d, all, r, NULL);
-    shrink_to(d, all, d->keep.rules.max_bytes, "old append-only files exceed aof-keep-max-size");
-    shrink_to(d, all, room, "disk space is low");
+    const struct kept_limits limits = {.now_s = clock_wall_s(),
+        .max_superseded = SIZE_MAX,
+        .max_bytes = d->keep.rules.max_bytes,
+        .lacking_bytes = bytes_lacking(d)};
+    kept_rule_decide(all->copy, all->count, &limits);
+    for (size_t i = 0; i < all->count; i++)
+        if (all->copy[i].fate != KEPT_STAYS)
+            give_up(d, &all->log[i], &all->copy[i]);
 }
 
 static bool
-note_needed(struct aof_keep *k, const struct replaced *r, struct aof_manifest *needed)
+note_needed(
+    struct aof_keep *k, const struct replaced *r, int64_t until_s, struct aof_manifest *needed)
 {
     const struct aof_manifest *m = &r->log.files;
     k->any = true;
-    k->next_s = r->until_s < k->next_s ? r->until_s : k->next_s;
+    k->next_s = until_s < k->next_s ? until_s : k->next_s;
     for (size_t i = 0; i < m->files; i++)
         if (!aof_manifest_add(needed, m->file[i].name, m->file[i].sequence, AOF_FILE_HISTORY))
             return false;
@@ -271,10 +255,12 @@ aof_keep_prune(struct aof_dir *d, struct aof_manifest *needed)
         apply_rules(d, &all);
     *k = (struct aof_keep){.rules = k->rules, .applied = k->rules, .next_s = INT64_MAX};
     for (size_t i = 0; i < all.count; i++) {
-        ok = ok && (all.log[i].given_up || note_needed(k, &all.log[i], needed));
+        const struct kept_copy *c = &all.copy[i];
+        ok = ok && (c->fate != KEPT_STAYS || note_needed(k, &all.log[i], c->until_s, needed));
         aof_manifest_destroy(&all.log[i].log.files);
     }
     free(all.log);
+    free(all.copy);
     if (!ok) { /* the next look tries again */
         k->any = true;
         k->next_s = 0;

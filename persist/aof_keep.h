@@ -2,7 +2,7 @@
  *
  * A replaced log stays for aof-keep-hours, and until an hour after the last flush in it or before
  * it. It goes earlier if all replaced logs together exceed aof-keep-max-size, or if the disk runs
- * short of room: first the logs without a flush, oldest first, then the others.
+ * short of room: first the logs without a flush, oldest first, then the others (base/kept_rule.h).
  *
  * The directory holds all that decides (lib/format/aof_replaced.h), so the rules outlast a restart.
  * This module writes and removes those small files. aof_dir.c then deletes the history that no

@@ -16,6 +16,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/kept.h"
+#include "lib/base/kept_replaced.h"
 #include "lib/base/log/log.h"
 #include "runtime/lua/users_library.h"
 #include "runtime/clients/waiting_kept.h"
@@ -29,7 +30,6 @@
 #include "persist/load_team.h"
 #include "persist/loader.h"
 #include "persist/persister.h"
-#include "persist/replaced.h"
 #include "persist/sync_files.h"
 #include "replication/replica/emptied.h"
 #include "replication/replica/remedy.h"
@@ -45,6 +45,7 @@
 #include "shm/tx/shm_gate.h"
 #include "shm/alloc/shm_span.h"
 
+#define TAIL_PART 16 /* a copy that is smaller by more than this part lacks more than the last writes */
 #define ATTEMPTS_MAX 3u
 #define WRITTEN_NS (10 * 1000000000LL) /* that the log's end may take to reach its file */
 
@@ -347,6 +348,15 @@ is_only_copy(const struct reread *r)
     return !wants(r, LOADING_RELOAD_ANYWAY) && votes_on(e) && !votes_had_primary(e->control) && !replica_shared(e->control)->upstream.configured.host[0];
 }
 
+/* The primary's log does not say how much it has lost, and somebody may have put an old one back. So the copy must also be about as large. */
+static enum kept_worth
+worth_of_snapshot(const struct reread *r, const char *file)
+{
+    const uint64_t bytes = kept_look(r->p->dir, file).bytes;
+    const bool is_as_large = atomic_load(&r->sh->total_bytes) >= bytes - bytes / TAIL_PART;
+    return wants(r, LOADING_RELOAD_TAIL) && is_as_large ? KEPT_SUPERSEDED : KEPT_LAST_COPY;
+}
+
 /* Keeps the snapshot that was just saved of the data that a full copy replaces. False: the order was answered. */
 static bool
 keep_snapshot(struct reread *r)
@@ -356,7 +366,7 @@ keep_snapshot(struct reread *r)
     if (!r->keeps)
         return true;
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    const bool is_kept = is_only_copy(r) ? replaced_keep_for_good(dir, file) : replaced_keep(dir, file);
+    const bool is_kept = is_only_copy(r) ? kept_replaced_add_for_good(dir, file) : kept_replaced_add(dir, file, worth_of_snapshot(r, file));
     if (!is_kept && wants(r, LOADING_RELOAD_ANYWAY)) {
         log_warning("this server may have writes that its primary lacks, and cannot keep %.200s as a backup: %s; the full sync proceeds", file,
             strerror(errno));

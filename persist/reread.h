@@ -10,7 +10,7 @@
  * The master orders a LOADAOF to repair a damaged region (master/supervise/repair.h).
  *
  * A leader's full copy is loaded in the same way. If it is ordered without LOADING_RELOAD_NOSAVE, the data that it replaces may have
- * writes that no other server has: they are saved, and the snapshot gets a second name (replaced.h). If the disk is full
+ * writes that no other server has: they are saved, and the snapshot gets a second name (base/kept_replaced.h). If the disk is full
  * they are given up with a warning; after any other failure they stay, except with LOADING_RELOAD_ANYWAY.
  * An order to take another role during that save cancels the full sync.
  *

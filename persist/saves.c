@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/kept_replaced.h"
 #include "lib/base/log/log.h"
 #include "persist/last_save.h"
-#include "persist/replaced.h"
 #include "persist/seen.h"
 #include "replication/replica/emptied.h"
 #include "replication/replica/replica.h"
@@ -108,6 +108,14 @@ takes_room_of_log(const struct saves *s, uint64_t bytes)
     return true;
 }
 
+/* A snapshot that a full sync is about to supersede is not worth a last copy. */
+static enum kept_worth
+worth_of_save(const struct saves *s)
+{
+    const struct order_sh *reload = order(s, ORDER_RELOAD);
+    return order_is_open(reload) && (order_last(reload).what & LOADING_RELOAD_TAIL) ? KEPT_SUPERSEDED : KEPT_LAST_COPY;
+}
+
 /* Kept files must not stop saves, so this deletes one if the disk was full. */
 static enum outcome
 settle_outcome(const struct saves *s, const struct snapshot_result *r)
@@ -119,7 +127,7 @@ settle_outcome(const struct saves *s, const struct snapshot_result *r)
     const uint64_t bytes = MIN(s->shared->file.bytes, shm_region_used(s->engine->region));
     if (s->disk_full && takes_room_of_log(s, bytes))
         return MADE_ROOM;
-    return s->disk_full && replaced_make_room(s->dir, s->name, bytes, "a newer snapshot") ? MADE_ROOM : FAILED;
+    return s->disk_full && kept_replaced_make_room(s->dir, s->name, worth_of_save(s), bytes, "a newer snapshot") ? MADE_ROOM : FAILED;
 }
 
 static void
@@ -175,7 +183,7 @@ keep_last_copy(struct saves *s)
     s->files_are_last_copy = false;
     emptied_keep_log(&s->engine->control->persist);
     config_read_text(s->engine, PARAM_DBFILENAME, name);
-    if (replaced_keep(s->dir, name))
+    if (kept_replaced_add(s->dir, name, KEPT_LAST_COPY))
         atomic_fetch_add(&s->engine->control->persist.replaced.files, 1); /* sync_files.c then counts them */
 }
 

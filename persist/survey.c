@@ -521,8 +521,8 @@ static bool
 keep_loose(const char *dir)
 {
     char kept[LOADING_PATH_MAX + 32];
-    snprintf(kept, sizeof kept, "%s.kept-%ld", dir, (long)time(NULL));
-    if (rename(dir, kept) != 0)
+    errno = EEXIST;
+    if (!kept_new_name(AT_FDCWD, dir, KEPT_LOG, time(NULL), NULL, kept, sizeof kept) || rename(dir, kept) != 0)
         return false;
     log_warning("%s has append-only files without a manifest, which are NOT loaded: they are kept in %s; to load them, stop the server, run "
         "kvstash-cli check --fix on that directory, and start once with --restore-from that directory", dir, kept);

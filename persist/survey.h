@@ -69,8 +69,6 @@ enum loading_source survey_named(struct survey_file *f, const char *path, const 
 enum loading_source survey_manifest(struct survey_file *f, const char *path);
 /* Names the first files in the directory that look like data, and are none that a start looks at. False: there are none. */
 bool survey_others(const struct survey_names *names, char *text, size_t size);
-/* Counts the files lost-TOKEN.aof in the directory (replication/replicator/lost_writes.h), and their bytes. */
-unsigned survey_lost(const char *dir, uint64_t *bytes);
 
 /* Makes an old append-only file the base of a log of many files, as Redis 7 does: directory, manifest, then the file moved. False:
  * why tells. Done again after a crash in the middle it goes on. */

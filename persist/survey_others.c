@@ -4,7 +4,6 @@
  * directory that it belongs into. Names are all that is looked at.
  */
 #include <dirent.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -47,21 +46,4 @@ survey_others(const struct survey_names *names, char *text, size_t size)
     if (dir)
         closedir(dir);
     return told > 0;
-}
-
-unsigned
-survey_lost(const char *dir, uint64_t *bytes)
-{
-    unsigned files = 0;
-    DIR *entries = opendir(dir);
-    *bytes = 0;
-    for (const struct dirent *d; entries && (d = readdir(entries)) != NULL;) {
-        if (fnmatch("lost-[0-9]*.aof", d->d_name, 0) != 0)
-            continue;
-        files++;
-        *bytes += kept_look(dirfd(entries), d->d_name).bytes;
-    }
-    if (entries)
-        closedir(entries);
-    return files;
 }

@@ -6,9 +6,9 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/kept_replaced.h"
 #include "persist/history_file.h"
 #include "persist/persister.h"
-#include "persist/replaced.h"
 #include "replication/replica/replica.h"
 
 #define COUNT_MS 1000
@@ -24,7 +24,7 @@ struct sync_files {
     /* The thread owns these fields during a job. */
     char line[HISTORY_FILE_LINE];
     char name[PARAM_TEXT_MAX];
-    struct replaced_usage usage;
+    struct kept_replaced_usage usage;
 };
 
 /* ---- kvstash.history ------------------------------------------------------------------------- */
@@ -47,7 +47,7 @@ wrote_history(struct file_job *job)
 /* ---- snapshots of replaced data -------------------------------------------------------------- */
 
 static void
-publish_usage(const struct sync_files *f, struct replaced_usage usage)
+publish_usage(const struct sync_files *f, struct kept_replaced_usage usage)
 {
     atomic_store(&f->p->shared->replaced.files, usage.files);
     atomic_store(&f->p->shared->replaced.bytes, usage.bytes);
@@ -58,7 +58,7 @@ sync_files_count(struct sync_files *f)
 {
     char name[PARAM_TEXT_MAX];
     config_read_text(&f->p->engine, PARAM_DBFILENAME, name);
-    publish_usage(f, replaced_measure(f->p->dir, name));
+    publish_usage(f, kept_replaced_measure(f->p->dir, name));
     atomic_store(&f->p->shared->replaced.wants_room, 0);
     f->is_outdated = true;
 }
@@ -67,7 +67,7 @@ static int
 measure(struct file_job *job)
 {
     struct sync_files *f = (struct sync_files *)job;
-    f->usage = replaced_measure(f->p->dir, f->name);
+    f->usage = kept_replaced_measure(f->p->dir, f->name);
     return 0;
 }
 
@@ -94,9 +94,11 @@ measured(struct file_job *job)
     /* The failed work has stored how many bytes it needs, or 1 if it does not know. */
     const uint64_t wanted = atomic_exchange(&f->p->shared->replaced.wants_room, 0);
     if (wanted > 0)
-        replaced_make_room(f->p->dir, f->name, wanted, "a full sync or a rewrite");
+        kept_replaced_make_room(
+            f->p->dir, f->name, KEPT_LAST_COPY, wanted, "a full sync or a rewrite");
     else if (log_lacks_room(f))
-        replaced_make_room(f->p->dir, f->name, LOG_ROOM_BYTES, "the append-only file");
+        kept_replaced_make_room(
+            f->p->dir, f->name, KEPT_LAST_COPY, LOG_ROOM_BYTES, "the append-only file");
 }
 
 /* ---- both ------------------------------------------------------------------------------------ */

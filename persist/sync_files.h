@@ -1,7 +1,7 @@
 /* sync_files.h - the persister's regular work on the files that full syncs need or leave.
  *
  * It keeps kvstash.history up to date (history_file.h). It counts the snapshots of replaced data
- * (replaced.h) for INFO, and deletes them when the append-only file or a full sync needs their room.
+ * (base/kept_replaced.h) for INFO, and deletes them when the append-only file or a full sync needs their room.
  * A server without replication and without such snapshots reads its directory only once.
  *
  * Process: persister; a file thread waits for the disk. Locks: none. Crash: the successor does all

@@ -1,6 +1,7 @@
 /* restore_keep.c - see restore_keep.h. */
 #include "cli/restore/restore_keep.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,26 +11,18 @@
 
 #include "cli/plain.h"
 #include "cli/transfer/snapshot.h"
-
-#define NAMES_MAX 100 /* of restores in the same second */
+#include "lib/base/kept.h"
 
 /* dump.rdb.kept-20261220-094226, as a server names the data that it does not load. */
 static void
 name_beside(char path[PATH_MAX], const char *backup)
 {
-    const time_t now = time(NULL);
     const bool is_input = strcmp(backup, "/dev/stdin") == 0; /* /dev outlasts no reboot */
     const char *slash = is_input ? NULL : strrchr(backup, '/');
-    char when[32], more[16] = "";
-    struct tm tm;
-    strftime(when, sizeof when, "%Y%m%d-%H%M%S", gmtime_r(&now, &tm));
-    for (unsigned n = 2; n <= NAMES_MAX; n++) {
-        snprintf(path, PATH_MAX, "%.*sdump.rdb.kept-%s%s", slash ? (int)(slash - backup) + 1 : 0,
-            backup, when, more);
-        if (access(path, F_OK) != 0)
-            return;
-        snprintf(more, sizeof more, "-%u", n);
-    }
+    char name[PATH_MAX];
+    snprintf(name, sizeof name, "%.*sdump.rdb", slash ? (int)(slash - backup) + 1 : 0, backup);
+    /* if no name is free, the save refuses the last one */
+    kept_new_name(AT_FDCWD, name, KEPT_FILE, time(NULL), NULL, path, PATH_MAX);
 }
 
 static bool

@@ -1,4 +1,4 @@
-/* kept.c - second names for files that would be lost (see kept.h).
+/* kept.c - names for kept data (see kept.h).
  *
  * A hard link costs nothing and leaves the first name where it is: who takes back what made the
  * start pass the file over finds it in its place. The name comes from the file's own time. A file
@@ -9,6 +9,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,8 +19,23 @@
 #include <unistd.h>
 
 #include "lib/base/log/log.h"
+#include "lib/base/xassert.h"
 
 #define NAMES_MAX 100 /* of files that were written in the same second */
+#define INFIX ".kept-"
+
+static const char *
+suffix_of(enum kept_kind kind)
+{
+    return kind == KEPT_REPLACED ? ".replaced" : "";
+}
+
+static const char *
+last_part(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
 
 struct kept_file
 kept_look(int dir, const char *name)
@@ -39,58 +56,92 @@ kept_is_same(const struct kept_file *a, const struct kept_file *b)
         a->changed_ns == b->changed_ns;
 }
 
-/* Finds a second name that the file has already. Its time may have changed since it got that. */
+/* ---- names ----------------------------------------------------------------------------------- */
+
+/* The nth name for this time, from 1 on. False: it is too long. */
 static bool
-find_kept(int dir, const char *name, const struct kept_file *f, char *kept, size_t room)
+format_name(const char *name, enum kept_kind kind, int64_t time_s, int n, char *kept, size_t room)
 {
-    char folder[PATH_MAX];
-    const char *slash = strrchr(name, '/'), *own = slash ? slash + 1 : name;
-    size_t n = strlen(own);
-    bool found = false;
-    snprintf(folder, sizeof folder, "%.*s.", (int)(own - name), name);
-    int fd = openat(dir, folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *entries = fd < 0 ? NULL : fdopendir(fd);
-    if (!entries)
+    const time_t seconds = (time_t)time_s;
+    char when[32], more[16] = "";
+    struct tm tm;
+    if (kind == KEPT_LOG)
+        snprintf(when, sizeof when, "%" PRId64, time_s + n - 1);
+    else
+        strftime(when, sizeof when, "%Y%m%d-%H%M%S", gmtime_r(&seconds, &tm));
+    if (kind != KEPT_LOG && n > 1)
+        snprintf(more, sizeof more, "-%d", n);
+    return snprintf(kept, room, "%s" INFIX "%s%s%s", name, when, more, suffix_of(kind)) < (int)room;
+}
+
+bool
+kept_new_name(int dir, const char *name, enum kept_kind kind, int64_t time_s, const char *taken,
+    char *kept, size_t room)
+{
+    struct stat st;
+    xassert(kind != KEPT_LOST);
+    for (int n = 1; n <= NAMES_MAX && format_name(name, kind, time_s, n, kept, room); n++)
+        if (fstatat(dir, kept, &st, AT_SYMLINK_NOFOLLOW) != 0 &&
+            !(taken && strcmp(kept, taken) == 0))
+            return true;
+    return false;
+}
+
+struct second_name {
+    struct kept_file of;
+    char entry[NAME_MAX + 1]; /* "": none was found */
+};
+
+static void
+note_second_name(void *arg, int folder, const char *entry)
+{
+    struct second_name *s = arg;
+    const struct kept_file there = kept_look(folder, entry);
+    if (kept_is_same(&there, &s->of))
+        snprintf(s->entry, sizeof s->entry, "%s", entry);
+}
+
+/* The file's time may have changed since it got a second name, so all names are looked at. */
+void
+kept_name_as(int dir, const char *name, enum kept_kind kind, char *kept, size_t room)
+{
+    struct second_name s = {.of = kept_look(dir, name)};
+    const int folder_len = (int)(last_part(name) - name);
+    kept[0] = '\0';
+    if (s.of.bytes == 0)
+        return;
+    if (!kept_each(dir, name, kind, note_second_name, &s))
         log_notice("cannot look for a second name of %s: %s", name, strerror(errno));
-    for (const struct dirent *e; entries && !found && (e = readdir(entries)) != NULL;) {
-        int end = 0;
-        if (strncmp(e->d_name, own, n) == 0)
-            sscanf(e->d_name + n, ".kept-%*[-0-9]%n", &end);
-        if (end == 0 || e->d_name[n + (size_t)end] != '\0')
-            continue;
-        const struct kept_file there = kept_look(fd, e->d_name);
-        found = kept_is_same(&there, f) &&
-            snprintf(kept, room, "%s%s", name, e->d_name + n) < (int)room;
-    }
-    if (entries)
-        closedir(entries);
-    else if (fd >= 0)
-        close(fd);
-    return found;
+    const bool has_name = s.entry[0]
+        ? snprintf(kept, room, "%.*s%s", folder_len, name, s.entry) < (int)room
+        : kept_new_name(dir, name, kind, s.of.changed_ns / 1000000000, NULL, kept, room);
+    if (!has_name)
+        kept[0] = '\0';
 }
 
 void
 kept_name(int dir, const char *name, char *kept, size_t room)
 {
-    const struct kept_file f = kept_look(dir, name);
-    const time_t seconds = (time_t)(f.changed_ns / 1000000000);
-    char when[32];
-    struct tm tm;
-    kept[0] = '\0';
-    if (f.bytes == 0 || find_kept(dir, name, &f, kept, room))
-        return;
-    strftime(when, sizeof when, "%Y%m%d-%H%M%S", gmtime_r(&seconds, &tm));
-    for (int i = 1; i <= NAMES_MAX; i++) {
-        char more[16] = "";
-        if (i > 1)
-            snprintf(more, sizeof more, "-%d", i);
-        if (snprintf(kept, room, "%s.kept-%s%s", name, when, more) >= (int)room)
-            break;
-        const struct kept_file there = kept_look(dir, kept);
-        if (there.inode == 0 || kept_is_same(&there, &f))
-            return;
-    }
-    kept[0] = '\0';
+    kept_name_as(dir, name, KEPT_FILE, kept, room);
+}
+
+void
+kept_lost_path(const char *dir, uint64_t token, char *path, size_t room)
+{
+    snprintf(path, room, "%s/lost-%" PRIu64 ".aof", dir, token);
+}
+
+bool
+kept_is_name(const char *entry, const char *name, enum kept_kind kind)
+{
+    const size_t n = strlen(name);
+    int end = 0;
+    if (kind == KEPT_LOST)
+        return fnmatch("lost-[0-9]*.aof", entry, 0) == 0;
+    if (strncmp(entry, name, n) != 0)
+        return false;
+    sscanf(entry + n, INFIX "%*[-0-9]%n", &end);
+    return end > 0 && strcmp(entry + n + end, suffix_of(kind)) == 0;
 }
 
 bool
@@ -102,4 +153,63 @@ kept_make(int dir, const char *name, const char *kept)
     if (errno == EROFS || errno == ENOSPC || errno == EEXIST)
         return false;
     return renameat(dir, name, dir, kept) == 0;
+}
+
+/* ---- what is kept ---------------------------------------------------------------------------- */
+
+/* NULL with errno. */
+static DIR *
+open_entries(int dir, const char *path)
+{
+    const int fd = openat(dir, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *entries = fd < 0 ? NULL : fdopendir(fd);
+    if (!entries && fd >= 0)
+        close(fd);
+    return entries;
+}
+
+bool
+kept_each(int dir, const char *name, enum kept_kind kind, kept_visit_fn *visit, void *arg)
+{
+    char folder[PATH_MAX];
+    const char *own = last_part(name);
+    snprintf(folder, sizeof folder, "%.*s.", (int)(own - name), name);
+    DIR *entries = open_entries(dir, folder);
+    if (!entries)
+        return false;
+    for (const struct dirent *e; (e = readdir(entries)) != NULL;)
+        if (kept_is_name(e->d_name, own, kind))
+            visit(arg, dirfd(entries), e->d_name);
+    closedir(entries);
+    return true;
+}
+
+static void
+measure_file(void *arg, int folder, const char *entry)
+{
+    struct kept_usage *usage = arg;
+    usage->count++;
+    usage->bytes += kept_look(folder, entry).bytes;
+}
+
+/* A link in it takes no room. */
+static void
+measure_log(void *arg, int folder, const char *entry)
+{
+    struct kept_usage *usage = arg;
+    struct stat st;
+    DIR *files = open_entries(folder, entry);
+    if (!files)
+        return;
+    usage->count++;
+    for (const struct dirent *e; (e = readdir(files)) != NULL;)
+        if (fstatat(dirfd(files), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode))
+            usage->bytes += (uint64_t)st.st_size;
+    closedir(files);
+}
+
+bool
+kept_measure(int dir, const char *name, enum kept_kind kind, struct kept_usage *usage)
+{
+    return kept_each(dir, name, kind, kind == KEPT_LOG ? measure_log : measure_file, usage);
 }

@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/base/kept.h"
 #include "lib/format/aof_group.h"
 #include "lib/format/aof_replaced.h"
 
 #define MANIFEST_END ".manifest"
-#define KEPT ".kept-"
 
 /* The search goes from the newest log to the oldest, so that the newest tells the lineage. */
 struct search {
@@ -97,7 +97,6 @@ add_kept_directories(struct search *s, const char *dir)
     char parent[PATH_MAX], path[PATH_MAX + NAME_MAX + 1];
     struct dirent **entries;
     const char *slash = strrchr(dir, '/'), *own = slash ? slash + 1 : dir;
-    size_t n = strlen(own);
     bool ok = true;
     snprintf(parent, sizeof parent, "%.*s", (int)(own - dir), dir);
     int count = scandir(slash ? parent : ".", &entries, NULL, versionsort);
@@ -106,7 +105,7 @@ add_kept_directories(struct search *s, const char *dir)
     while (count-- > 0) {
         const char *name = entries[count]->d_name;
         snprintf(path, sizeof path, "%s%s", parent, name);
-        if (strncmp(name, own, n) == 0 && strncmp(name + n, KEPT, strlen(KEPT)) == 0)
+        if (kept_is_name(name, own, KEPT_LOG))
             ok = ok && add_directory(s, path);
         free(entries[count]);
     }

@@ -37,7 +37,6 @@
 #include "shm/shm_damage.h"
 
 #define POOL_AT_START 4 /* extents committed before anybody serves */
-#define NAMES_MAX 100   /* of regions that were given up in the same second */
 #define LOOK_NS 20000000
 #define TOKEN_FAULT                                                                                \
     "kvstash.token cannot be written, so a group could not tell a backup from other data; check "  \
@@ -333,23 +332,14 @@ prove_files(struct start_data *d)
 static bool
 name_for_region(const struct start_data *d, char name[PARAM_TEXT_MAX])
 {
-    const time_t seconds = (time_t)(d->found.alive_ns / 1000000000);
     const char *dir = settings_text(d->settings, PARAM_DIR);
-    char when[32], path[2 * PARAM_TEXT_MAX];
-    struct tm tm;
-    strftime(when, sizeof when, "%Y%m%d-%H%M%S", gmtime_r(&seconds, &tm));
-    for (unsigned n = 1; n <= NAMES_MAX; n++) {
-        char more[16] = "";
-        if (n > 1)
-            snprintf(more, sizeof more, "-%u", n);
-        snprintf(name, PARAM_TEXT_MAX, "%.255s.kept-%s%s",
-            settings_text(d->settings, PARAM_DBFILENAME), when, more);
-        snprintf(path, sizeof path, "%s/%s", dir, name);
-        /* the directory's snapshot gets its second name only after this */
-        if (access(path, F_OK) != 0 && strcmp(path, d->files.rdb.kept) != 0)
-            return true;
-    }
-    return false;
+    char file[2 * PARAM_TEXT_MAX], path[2 * PARAM_TEXT_MAX];
+    snprintf(file, sizeof file, "%s/%.255s", dir, settings_text(d->settings, PARAM_DBFILENAME));
+    /* the directory's snapshot gets its second name only after this */
+    const bool is_free = kept_new_name(AT_FDCWD, file, KEPT_FILE, d->found.alive_ns / 1000000000,
+        d->files.rdb.kept, path, sizeof path);
+    snprintf(name, PARAM_TEXT_MAX, "%s", path + strlen(dir) + 1);
+    return is_free;
 }
 
 /* What the process that saves the region tells the master. */
@@ -572,13 +562,14 @@ take_region(struct start_data *d, const struct region_wish *w)
 static void
 tell_of_lost_writes(const char *dir)
 {
-    uint64_t bytes;
-    unsigned files = survey_lost(dir, &bytes);
-    if (files > 0)
+    char inside[PARAM_TEXT_MAX + 1];
+    struct kept_usage lost = {0};
+    snprintf(inside, sizeof inside, "%s/", dir);
+    if (kept_measure(AT_FDCWD, inside, KEPT_LOST, &lost) && lost.count > 0)
         log_warning(
             "%s has lost-TOKEN.aof files (%u, with %lu bytes) holding writes that a new primary "
             "lacked. The server never deletes them: replay them if needed, then delete them",
-            dir, files, (unsigned long)bytes);
+            dir, (unsigned)lost.count, (unsigned long)lost.bytes);
 }
 
 static void

@@ -22,6 +22,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/fd_pass.h"
 #include "lib/base/host.h"
+#include "lib/base/kept.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/votes.h"
 #include "runtime/config/config.h"
@@ -140,7 +141,7 @@ open_file(const struct message *m, const char *dir)
     if (m->task == OPEN_COPY)
         snprintf(path, sizeof path, "%s/" LOADING_COPY_NAME, dir);
     else
-        snprintf(path, sizeof path, "%s/lost-%lu.aof", dir, (unsigned long)m->token.promised);
+        kept_lost_path(dir, m->token.promised, path, sizeof path);
     return open(path, m->task == OPEN_COPY ? flags : flags | O_DSYNC, 0600);
 }
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/kept.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/emptied.h"
 #include "replication/replica/votes.h"
@@ -102,7 +103,7 @@ keep_commands(struct replicator *r, uint64_t token, uint64_t n, const struct buf
     struct votes_sh *v = votes_shared(r->engine.control);
     char dir[PARAM_TEXT_MAX], path[PATH_MAX];
     config_read_text(&r->engine, PARAM_DIR, dir);
-    snprintf(path, sizeof path, "%s/lost-%lu.aof", dir, (unsigned long)token);
+    kept_lost_path(dir, token, path, sizeof path);
     bool written = !buf_failed(commands) && write_file(r, token, commands);
     if (written)
         log_warning("the new primary lacks %lu commands from this server: they are in %s, which is "
@@ -203,6 +204,8 @@ lost_writes_save(struct replicator *r, const struct history_list *copy, uint64_t
     if (was_primary || was_lone_primary)
         return LOST_SNAPSHOT_REQUIRED;
     const struct history_end own = replica_end(r->sh);
-    const bool has_left = strcmp(own.id, r->left_shard.id) == 0;
-    return received_has_files(e->control) && !has_left ? LOST_SNAPSHOT_WANTED : LOST_NO_SNAPSHOT;
+    if (!received_has_files(e->control) || strcmp(own.id, r->left_shard.id) == 0)
+        return LOST_NO_SNAPSHOT;
+    const struct history_end *theirs = history_find(copy, own.id);
+    return theirs && !theirs->is_exact ? LOST_SNAPSHOT_OF_TAIL : LOST_SNAPSHOT_WANTED;
 }

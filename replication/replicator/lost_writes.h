@@ -23,7 +23,8 @@
 /* Do the data need a snapshot before the full sync replaces them? */
 enum lost_writes_snapshot {
     LOST_NO_SNAPSHOT,
-    LOST_SNAPSHOT_WANTED, /* the full sync continues if the snapshot fails */
+    LOST_SNAPSHOT_WANTED,  /* the full sync continues if the snapshot fails */
+    LOST_SNAPSHOT_OF_TAIL, /* likewise, and it lacks only what the primary's log lost in a crash */
     /* The full sync continues without the snapshot only if the disk is full: this group member has
      * the only copy. */
     LOST_SNAPSHOT_REQUIRED,

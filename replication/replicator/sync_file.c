@@ -40,7 +40,7 @@ sync_file_begin(
     return true;
 }
 
-/* Backup snapshots are deleted only if the new snapshot then fits (persist/replaced.h). So if the
+/* Backup snapshots are deleted only if the new snapshot then fits (kept_replaced.h). So if the
  * disk is full and the size unknown, this function counts the remaining bytes. False: see errno. */
 static bool
 write_or_count(struct sync_file *c, struct replicator *r, const char *bytes, size_t n)

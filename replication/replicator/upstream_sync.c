@@ -60,6 +60,7 @@ load_copy(struct upstream *l)
     downstream_forget_absent(l->r);
     static const unsigned options[] = {[LOST_NO_SNAPSHOT] = LOADING_RELOAD_NOSAVE,
         [LOST_SNAPSHOT_WANTED] = LOADING_RELOAD_ANYWAY,
+        [LOST_SNAPSHOT_OF_TAIL] = LOADING_RELOAD_ANYWAY | LOADING_RELOAD_TAIL,
         [LOST_SNAPSHOT_REQUIRED] = 0};
     l->loads = order_ask(&l->r->engine, ORDER_RELOAD, LOADING_RELOAD_COPY | options[l->keeps]) != 0;
     if (!l->loads) {

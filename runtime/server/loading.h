@@ -74,6 +74,7 @@ enum loading_reload {
     LOADING_RELOAD_MERGE = 8,   /* and gives way to what is read */
     LOADING_RELOAD_COPY = 16,   /* read what came from a leader */
     LOADING_RELOAD_ANYWAY = 32, /* even if the data that it replaces cannot be kept */
+    LOADING_RELOAD_TAIL = 64,   /* it lacks only the end of those data, which the primary's log lost in a crash */
 };
 enum loading_reloaded { LOADING_RELOADED, LOADING_RELOAD_FAILED, LOADING_SAVE_FAILED };
 

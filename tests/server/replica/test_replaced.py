@@ -4,6 +4,7 @@ import contextlib
 import errno
 import glob
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
@@ -135,6 +136,54 @@ def primary_loses_unsaved_writes():
         primary.lose_memory()
         primary.start()
         expect_kept(replica, primary, "new")
+
+
+def kept_files_with(replica, key):
+    return [path for path in replica.kept() if key in pathlib.Path(path).read_bytes()]
+
+
+def each_loss_keeps_its_file():
+    """Each time the primary comes back empty, it gets more data than before."""
+    with linked() as (primary, replica):
+        for turn in range(5):
+            assert primary.command("SET", "only-%d" % turn, os.urandom(1000 << turn)) == "OK"
+            settle(replica, primary)
+            primary.come_back_empty()
+            settle(replica, primary)
+        for turn in range(5):
+            assert len(kept_files_with(replica, b"only-%d" % turn)) == 1, turn
+        assert replica.field("kvstash_replaced_files") == 5
+
+
+def lose_end_of_log(primary, replica, key, size):
+    """A power cut takes the last write, which the replica has."""
+    path = max(glob.glob(primary.dir + "/appendonlydir/*.incr.aof"), key=os.path.getmtime)
+    stream = primary.info("replication")["master_replid"]
+    note = pathlib.Path(primary.dir, "kvstash.history")
+    harness.wait_for("its note", lambda: note.exists() and stream in note.read_text())
+    before = os.path.getsize(path)
+    assert primary.command("SET", key, os.urandom(size)) == "OK"
+    settle(replica, primary)
+    primary.lose_memory()
+    os.truncate(path, before)
+    primary.start()
+    settle(replica, primary)
+    assert replica.command("EXISTS", key) == 0 and len(kept_files_with(replica, key)) == 1
+
+
+def power_cuts_push_out_no_last_copy():
+    with linked(*LOG, "--appendfsync", "always") as (primary, replica):
+        primary.come_back_empty()
+        assert primary.command("SET", "bulk", os.urandom(100000)) == "OK"
+        first = expect_kept(replica, primary, "old")
+        lose_end_of_log(primary, replica, b"large-end", 50000)
+        for turn in range(5):
+            lose_end_of_log(primary, replica, b"small-end-%d" % turn, 10)
+            if turn == 2:
+                replica.restart()
+                settle(replica, primary)
+        assert first in replica.kept() and kept_files_with(replica, b"large-end")
+        assert len(replica.kept()) == 5, replica.kept()
 
 
 def ordinary_restarts(*options):
@@ -445,7 +494,8 @@ def main():
     harness.case(primary_loses_a_deletion)
     for case in (primary_loses_unsaved_writes, backlog_has_expired, cache_keeps_nothing,
                  readers_do_not_wait, failure_stops_no_sync, diskless_sync_gets_room_if_it_fits,
-                 promoted_replica_begins_a_new_log, load_fails_before_the_first_base):
+                 promoted_replica_begins_a_new_log, load_fails_before_the_first_base,
+                 each_loss_keeps_its_file, power_cuts_push_out_no_last_copy):
         harness.case(case)
     for case in (new_role_cancels_the_sync, failed_load_spares_the_snapshot,
                  failed_load_spares_the_log, emptied_replica_is_told_to_save):
