@@ -25,10 +25,9 @@
 #include "lib/base/log/log.h"
 #include "lib/base/test_record.h"
 #include "lib/base/version.h"
-#include "lib/base/xassert.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/heritage.h"
-#include "shm/shm_page.h"
+#include "shm/shm_layout.h"
 
 #define VARIABLE "KVSTASH_HANDOVER"
 #define LEFT_MAX (SHM_SLOTS_MAX * HERITAGE_LISTENERS_MAX + HERITAGE_LISTENERS_MAX + 8)
@@ -71,19 +70,10 @@ static struct {
     char **environment;           /* the variable comes last */
     size_t variables;             /* before it */
     void (*stop_children)(void);
-    volatile pid_t other;        /* that is in no table of children; 0: none */
-    volatile int signal;         /* that asked for the server's end; 0: none did */
-    char too_late[64];           /* the reason that the alarm gives */
-    const char *_Atomic warning; /* follows each reason */
-} back = {.program = -1, .warning = ""};
-
-/* What an older program needs of a region that gets another format. */
-static struct {
-    int fd;
-    struct shm_header_sh header;
-    struct shm_page_place_sh place;
-    void *page; /* NULL: nothing is kept */
-} kept;
+    volatile pid_t other; /* that is in no table of children; 0: none */
+    volatile int signal;  /* that asked for the server's end; 0: none did */
+    char too_late[64];    /* the reason that the alarm gives */
+} back = {.program = -1};
 
 /* ---- what is left ----------------------------------------------------------------------------- */
 
@@ -254,34 +244,21 @@ end_children(void)
         back.stop_children();
 }
 
-static void
-put_format_back(void)
-{
-    if (!kept.page)
-        return;
-    ssize_t page = pwrite(kept.fd, kept.page, kept.place.bytes, (off_t)kept.place.off);
-    ssize_t header = pwrite(kept.fd, &kept.header, sizeof kept.header, 0);
-    (void)page;
-    (void)header; /* the old program says what it does not understand */
-}
-
 /* Also in a signal's handler. */
 static void
 return_now(const char *why)
 {
-    const char *warning = atomic_load(&back.warning);
-    size_t n = strnlen(why, WHY_MAX - strlen(warning));
+    size_t n = strnlen(why, WHY_MAX);
     int program = back.program;
     back.program = -1;
     if (program < 0 || getpid() != back.master)
         return;
     alarm(0);
     end_children();
-    put_format_back();
     struct way_text *way = atomic_load(&back.way);
     char *reason = way->text + way->length;
     memcpy(reason, why, n);
-    memcpy(reason + n, warning, strlen(warning) + 1);
+    reason[n] = '\0';
     back.environment[back.variables] = way->text;
     for (char *p = reason; *p; p++)
         if (*p == '\n')
@@ -292,13 +269,6 @@ return_now(const char *why)
     if (back.signal)
         kill(back.master, back.signal); /* it is blocked, and waits for the old program */
     start_anew(program, back.environment);
-}
-
-void
-handover_warn_on_return(const char *warning)
-{
-    xassert(strlen(warning) < WHY_MAX);
-    atomic_store(&back.warning, warning);
 }
 
 void
@@ -646,39 +616,6 @@ handover_hold_alarm(bool holds)
     sigemptyset(&set);
     sigaddset(&set, SIGALRM);
     sigprocmask(holds ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL);
-}
-
-void
-handover_keep(const struct shm_region *r)
-{
-    if (back.program < 0)
-        return;
-    kept.place = shm_page_place(r->header);
-    kept.header = *r->header;
-    kept.fd = fcntl(r->fd, F_DUPFD_CLOEXEC, 3);
-    void *page = malloc(kept.place.bytes);
-    if (kept.fd < 0 || !page) {
-        log_warning("out of memory for the region's rollback data: this upgrade cannot fall back "
-                    "to the old binary");
-        free(page);
-        close_way_back();
-        return;
-    }
-    memcpy(page, r->base + kept.place.off, kept.place.bytes);
-    kept.page = page;
-}
-
-void
-handover_keep_end(void)
-{
-    if (!kept.page)
-        return;
-    free(kept.page);
-    kept.page = NULL;
-    close(kept.fd);
-    log_notice("the region was converted to a new format: this upgrade cannot fall back to the old "
-               "binary");
-    close_way_back();
 }
 
 void

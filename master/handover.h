@@ -21,10 +21,6 @@
  * signal, an alarm, and the death of a child that never served. The old program finds the region as
  * after a crash of everything, so nothing that was answered meanwhile is lost.
  *
- * A region's format may change on the way (shm_upgrade.h). handover_keep notes what the older program
- * needs, and the way back puts it there. That ends with the first child, because what children
- * change is in the new format.
- *
  * Process: master. Locks: none. Crash: the way back works in a signal's handler. Fails: where the old
  * program cannot be executed either, the server ends, and its region stays.
  */
@@ -35,8 +31,6 @@
 #include <stdint.h>
 #include <sys/socket.h>
 #include <sys/types.h>
-
-#include "shm/shm_region.h"
 
 /* What was under way in the old program, and goes on in the next one: its persister's work, which
  * begins anew, CLIENT PAUSE, and the map of a cluster. */
@@ -109,14 +103,9 @@ void handover_watch(pid_t pid);
 /* Delays the alarm from before a fork until the child is listed: else the way back would leave it
  * running. Keeps errno. */
 void handover_hold_alarm(bool holds);
-/* The region is about to get another format; then: children start. */
-void handover_keep(const struct shm_region *r);
-void handover_keep_end(void);
 /* In a child: it has no use for the old program's file. */
 void handover_forget(void);
 
-/* The old program is to log this constant text after the reason, if it gets the process back. */
-void handover_warn_on_return(const char *warning);
 /* The server was asked to end by this signal: the old program gets it anew, if that goes on. */
 void handover_end_asked(int signal);
 /* Gives the process back. Returns if there is no way back. */

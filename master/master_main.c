@@ -520,8 +520,6 @@ read_settings(void)
     carried_take(handover_settings(), &settings);
     if (whole && asked.source[PARAM_WORKERS] == SETTINGS_DEFAULT)
         headcount_inherit(&asked, headcount_default(&asked));
-    if (!carried_users_have_come())
-        handover_warn_on_return("; the old binary has only the users of its files: repeat each ACL SETUSER and ACL DELUSER that was not saved");
     if (!whole || !settings_check(&settings, error) || !users_begin(&settings, users_all_channels(&asked), error) ||
         (!options.given[OPTION_CHECK_REGION] && !options.given[OPTION_REGIONS] && !tls_keeper_check(&settings, error)))
         refuse(error);
@@ -614,7 +612,6 @@ begin_work(void)
         order_give(region.shared, ORDER_REWRITE, 0);
     barrier_hold_start(&children);
     handover_before(stop_children);
-    handover_keep_end();
 }
 
 /* An upgrade that adds no worker needs no more processes than the server had, and its clients would wait for the check. */

@@ -19,6 +19,8 @@
  *   etcd_advert.c          "relays" in a heartbeat
  *   health/report.c        "in_sync" in a heartbeat
  *   cli/restore/restore.c  that the number of a run is even
+ *   cluster/handover.c     the word NOWAIT of KVSTASH FILL, which take_slots.c sends
+ *   conn_table.h           CONN_HAS_START, which always comes with CONN_WAITS
  *
  * 0.10.0 also reads JSON writes in logs and streams by the rules of 0.4.0 (json_legacy.h), and so
  * does this version. types/json/json_log.c can go one release after logs state their rules. */

@@ -22,7 +22,7 @@
  * idle and when it is closed, it leaves nothing that could be taken for a torn tail.
  *
  * A server of a group or a shard ends a group with its position in the replication stream: the command PING with one argument that
- * begins with AOF_POSITION. It is no annotation line, because versions up to 0.6.0 refuse unknown ones.
+ * begins with AOF_POSITION. It is no annotation line, and so no reader needs to know it.
  *
  * Tickets rise through the file: first > the last of the group before, last >= first (a mark: last = first - 1).
  * Process: any. Locks: none. Fails: a bad line is returned.

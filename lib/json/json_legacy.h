@@ -1,10 +1,10 @@
 /* json_legacy.h - the rules of release 0.4.0, by which kv-stash's logs and streams are read.
  *
  * 0.4.0 logged JSON writes as they were sent, and some of them mean something else today. Nothing
- * in a log says which version wrote a command, and 0.4.0 refuses a log with further annotations. So
- * every version applies the commands of a kv-stash with the old rules (work->legacy), and logs a
- * command as it was sent only if both rules agree on it. Otherwise (work->ambiguous) it logs
- * plain paths (types/json/json_log.h). Commands of clients and of Redis have today's rules.
+ * in a log says which version wrote a command. So every version applies the commands of a kv-stash
+ * with the old rules (work->legacy), and logs a command as it was sent only if both rules agree on
+ * it. Otherwise (work->ambiguous) it logs plain paths (types/json/json_log.h). Commands of clients
+ * and of Redis have today's rules.
  *
  * In 0.4.0:
  *

@@ -7,7 +7,7 @@
  * last tag. Otherwise the two have diverged, and neither tokens nor clocks can order them.
  *
  * An ancestry has up to three tags, the last one in the lowest bits. Data that have missed more
- * events count as diverged. 0: not known, as with versions up to 0.6.0; tokens then decide. They
+ * events count as diverged. 0: not known, as in files of up to 0.6.0; tokens then decide. They
  * also do if two events get the same tag, which one pair in a million does.
  *
  * Process: any. Locks, clocks, sockets and files: none.

@@ -26,7 +26,7 @@ bool data_token_stays_whole(const struct votes_sh *v);
 enum election_memory data_token_memory(const struct votes_sh *v);
 
 /* The ID with which a server that does not vote states positions in its files; never 0. It keeps
- * other shards, voting groups and versions up to 0.9.0 from taking them for their own. */
+ * other shards and voting groups from taking them for their own. */
 uint64_t data_token_managed_id(const char name[TOKEN_FILE_GROUP]);
 
 /* A server of a group has loaded its files. */

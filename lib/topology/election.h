@@ -104,7 +104,7 @@ const char *election_explain(const struct election *e, const struct elected *r,
     enum election_result result, const char *const name[ELECTION_MEMBERS],
     char text[ELECTION_TEXT]);
 
-/* A forced token is this far ahead of the seconds since 1970, which versions up to 0.6.0 use as a
+/* A forced token is this far ahead of the seconds since 1970, which versions up to 0.6.0 stored as a
  * token after the loss of a disk. */
 #define ELECTION_FORCED_STEP (1u << 20)
 

@@ -20,8 +20,8 @@ struct member_list {
     char text[MEMBER_LIST_TEXT];
 };
 
-/* Parses "TOKEN STEP NAMED ADDRESS ..." up to the end of the line. That form lacks the ID, because
- * 0.5.0 reads it too. False: the text is malformed, and *list is zero. */
+/* Parses "TOKEN STEP NAMED ADDRESS ..." up to the end of the line. That form lacks the ID.
+ * False: the text is malformed, and *list is zero. */
 bool member_list_read(struct member_list *list, const char *text);
 #define MEMBER_LIST_LINE (MEMBER_LIST_TEXT + 48)
 /* Returns line. */

@@ -34,7 +34,7 @@
 #define USERS "user"
 #define USERS_CHECKSUM "user-checksum"
 #define CHECKSUM_TEXT 17
-#define DEFAULT_WORKERS "default-workers" /* older programs skip a name that they do not know */
+#define DEFAULT_WORKERS "default-workers" /* the name of no parameter */
 
 /* These keep clients out, or keep data from being evicted, overwritten or lost. A replica's login
  * is among them because its primary keeps a changed password. */
@@ -176,14 +176,9 @@ carried_write(const struct settings *begun, const struct control_sh *control)
     return fd;
 }
 
-/* 0.9.0 does not state its default. The number that it had before a CONFIG SET stands for that. */
 static void
 take_default_workers(struct settings *s, const char *number)
 {
-    static bool is_taken;
-    if (is_taken)
-        return;
-    is_taken = true;
     headcount_inherit(s, (unsigned)strtoul(number, NULL, 10));
     note_asked(&s->values, PARAM_WORKERS);
 }
@@ -194,8 +189,6 @@ take_one(struct settings *s, const char *name, const char *said, const char *liv
     char own[PARAM_TEXT_MAX], why[PARAM_ERROR_MAX];
     struct param_value v = {0};
     int id = param_find(name, strlen(name));
-    if (id == PARAM_WORKERS || strcmp(name, DEFAULT_WORKERS) == 0)
-        take_default_workers(s, said);
     if (id < 0 || strcmp(text_of(&s->values, id, own), said) != 0)
         return;
     config_get(&s->values, id, &v);
@@ -223,6 +216,8 @@ carried_take(int fd, struct settings *s)
         const struct entry e = read_entry(&p, end);
         if (strcmp(e.name, USERS) == 0)
             carried_users_take(e.said);
+        else if (strcmp(e.name, DEFAULT_WORKERS) == 0)
+            take_default_workers(s, e.said);
         else
             take_one(s, e.name, e.said, e.live);
     }

@@ -130,8 +130,6 @@ bool
 carried_users_begin(struct control_sh *c, const struct config_sh *next, bool goes_on)
 {
     unsigned edits = acl_start_edited()->n > 0 ? ACL_EDITED_USERS : 0;
-    if (!carried_users_have_come())
-        edits |= ACL_EDITED_UNKNOWN;
     if (strncmp(c->config.live.text[PARAM_TEXT_REQUIREPASS], next->text[PARAM_TEXT_REQUIREPASS],
             PARAM_TEXT_MAX) != 0)
         edits |= ACL_EDITED_PASSWORD;

@@ -4,7 +4,7 @@
  * The users that are in force stay in the region (acl_store.h). The master remembers what the
  * configuration said about users when it last read or wrote them, and hands that to the next program
  * (carried.h). That program compares it with what the configuration says now: only a user whom
- * somebody has edited there is replaced. Versions up to 0.7.0 hand over no such text.
+ * somebody has edited there is replaced.
  *
  * "Lines" are those of ACL LIST, each with its end, without what requirepass adds.
  *
@@ -24,7 +24,7 @@ struct control_sh;
 void carried_users_take(const char *lines);
 /* The same if the configuration is known to say what it said to that program. */
 void carried_users_take_unedited(void);
-/* Were there any? Otherwise that program does not keep users, if it comes back. */
+/* Were there any? */
 bool carried_users_have_come(void);
 /* Notes the users of the start (acl_start.h) as what the configuration says, and marks the edited
  * ones there. False: no memory. */

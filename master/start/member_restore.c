@@ -221,7 +221,6 @@ is_file_unchanged(const struct member_backup *b)
     return kept_is_same(&now, &b->found);
 }
 
-/* Version 0.7.0 reads the first line, and so does not load the same file after a way back. */
 static void
 note_decision(struct member_restore *m, bool has_receipt)
 {

@@ -2,8 +2,8 @@
  *
  * A pod has the same arguments at every start. Without this file each start would go back to the
  * backup, and give up what was written since. Its first line has the numbers of struct restored, in
- * hexadecimal, and a third one for version 0.5.0, which repeats last-flush for higher tickets. The
- * other two lines are struct restored_argument, which versions up to 0.7.0 neither read nor write.
+ * hexadecimal, and a third one that nobody reads. The other two lines are struct restored_argument;
+ * files of versions up to 0.7.0 lack them.
  *
  * The master writes it when the backup is loaded, before any client is served, and so before any
  * file has the restored data. If the region is lost then, the restore must be repeated. So the

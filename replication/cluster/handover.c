@@ -6,7 +6,6 @@
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_change.h"
 #include "replication/cluster/cluster_route.h"
-#include "runtime/clients/cmd_self.h"
 #include "runtime/exec/departure.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/check.h"
@@ -293,15 +292,15 @@ cmd_kvstash_fill(struct cmd *c)
 {
     if (!cluster_is_on(c))
         return;
-    if (c->argc == 3 && cmd_arg_is(c, 2, "revoke")) {
+    if (cmd_arg_is(c, 2, "revoke")) {
         revoke_right(c);
         return;
     }
-    if (c->argc == 3 && cmd_arg_is(c, 2, "flushes")) {
+    if (cmd_arg_is(c, 2, "flushes")) {
         resp_out_int(c->out, (int64_t)atomic_load(&cluster_shared(c->engine->control)->flushes));
         return;
     }
-    if (c->argc > 3 || (c->argc == 3 && !cmd_arg_is(c, 2, "nowait"))) {
+    if (!cmd_arg_is(c, 2, "nowait")) {
         cmd_error_syntax(c);
         return;
     }
@@ -312,8 +311,6 @@ cmd_kvstash_fill(struct cmd *c)
         }
         c->session->flags |= SESSION_FILLS;
         c->session->flags &= ~SESSION_ROLLS_BACK; /* it repeats what has committed elsewhere */
-        if (c->argc == 2)
-            cmd_self_await_replicas(c);
         c->engine->exec.fills = c->session->id; /* this worker is in the middle of a turn */
         cluster_change_await(c);
     }

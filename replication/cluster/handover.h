@@ -11,9 +11,9 @@
  *     KVSTASH HAND               replies the slots of stuck handovers, for the agent to resume
  *     KVSTASH HANDED slots id    the node with this ID owns them: redirects the paused clients
  *     KVSTASH KEEP slots         the slots stay here: resumes the paused clients
- *     KVSTASH FILL [NOWAIT]      lets this connection write to other nodes' slots, and replies
- *                                its client id. Later replies wait for the replicas, as 0.7.0's
- *                                tool expects; with NOWAIT the client checks that (shard_acks.h)
+ *     KVSTASH FILL NOWAIT        lets this connection write to other nodes' slots, and replies
+ *                                its client id. Later replies do not wait for the replicas: the
+ *                                client checks that they have the writes (shard_acks.h)
  *     KVSTASH FILL REVOKE        takes that right from all current connections
  *     KVSTASH FILL FLUSHES       replies a count of flushes. They also delete keys that are on
  *                                their way here, so a move fails if the count has changed

@@ -26,8 +26,6 @@
 enum acl_edits {
     ACL_EDITED_USERS = 1 << 0,    /* acl_start_edited names them */
     ACL_EDITED_PASSWORD = 1 << 1, /* requirepass */
-    ACL_EDITED_UNKNOWN =
-        1 << 2, /* an old version does not say what it has read: nothing is applied */
 };
 
 /* What becomes of a list of users that a load has brought with the data. */

@@ -4,15 +4,12 @@
 #include <string.h>
 
 #include "lib/acl/acl_names.h"
-#include "lib/base/log/log.h"
 #include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/acl/acl_tool.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"
-
-#define NAMES_BYTES 400 /* of users in a line of the log */
 
 static void
 end_session(struct engine *e, struct session *s)
@@ -22,65 +19,12 @@ end_session(struct engine *e, struct session *s)
 
 /* ---- after an upgrade ------------------------------------------------------------------------ */
 
-/* The summary is the same for the same rights, whichever rules gave them. */
-static bool
-is_as_configured(struct engine *e, const char *name, size_t len)
-{
-    const struct acl_user *configured = acl_start_find(name, len);
-    struct acl_user *stored;
-    struct buf a = {0}, b = {0};
-    uint64_t seen;
-    if (!configured || acl_store_read(e, name, len, &stored, &seen) != ACL_FOUND)
-        return false;
-    acl_text_user(&a, configured, acl_text_commands_summary);
-    acl_text_user(&b, stored, acl_text_commands_summary);
-    const bool same = !buf_failed(&a) && a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
-    buf_destroy(&a);
-    buf_destroy(&b);
-    acl_user_free(stored);
-    return same;
-}
-
-/* Returns 1 if the user differs from the configuration's, and lists him if there is room. */
-static unsigned
-list_if_different(struct engine *e, const char *name, size_t len, struct buf *names)
-{
-    shm_region_progress(e->region);
-    if (is_as_configured(e, name, len))
-        return 0;
-    if (names->len + len <= NAMES_BYTES)
-        buf_printf(names, " %.*s", (int)len, name);
-    return 1;
-}
-
-/* A command or an edit may have made each difference, and only the operator knows which. */
-static void
-warn_of_differences(struct engine *e)
-{
-    struct acl_lines stored;
-    struct buf names = {0};
-    unsigned count = 0;
-    acl_store_list(e, &stored);
-    for (size_t i = 0; i < stored.n; i++)
-        if (!acl_start_find(stored.line[i].name, stored.line[i].name_len))
-            count += list_if_different(e, stored.line[i].name, stored.line[i].name_len, &names);
-    for (unsigned i = 0; i < acl_start_count(); i++)
-        count += list_if_different(e, acl_start_at(i)->name, acl_start_at(i)->name_len, &names);
-    if (count > 0)
-        log_warning("the upgrade has kept all users, though %u differ from the configuration:%.*s. "
-                    "If you have edited them there, apply that with ACL LOAD or ACL SETUSER",
-            count, (int)names.len, names.data ? names.data : "");
-    buf_destroy(&names);
-    acl_lines_close(&stored);
-}
-
 /* The first worker after an upgrade applies the edits of the configuration, before it takes over
  * its clients. If that fails, each worker tries again ten times a second. */
 static void
 apply_edits(struct engine *e)
 {
-    const unsigned edits = acl_store_edits(e->control);
-    if (edits == 0 || !shm_tx_begin(&e->tx))
+    if (acl_store_edits(e->control) == 0 || !shm_tx_begin(&e->tx))
         return;
     if (!acl_store_enter(e)) {
         shm_tx_abort(&e->tx);
@@ -88,8 +32,6 @@ apply_edits(struct engine *e)
     }
     if (!shm_tx_commit(&e->tx))
         return;
-    if (edits & ACL_EDITED_UNKNOWN)
-        warn_of_differences(e);
     for (unsigned slot = 0; e->hooks.wake && slot < e->control->workers; slot++)
         e->hooks.wake(e->hooks.arg, slot, SHM_PROC_WANTED_KILLS);
 }

@@ -174,8 +174,7 @@ conn_table_fits(int file)
     return read_head(file, &head);
 }
 
-/* An older program's table ends behind the pieces, the note, the transits or the spills: then it
- * holds nothing of the parts that follow. */
+/* A version may add parts at the table's end. They are empty in the table that it takes over. */
 bool
 conn_table_attach(int file)
 {

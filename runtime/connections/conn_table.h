@@ -114,11 +114,11 @@ enum conn_session_mark {
     CONN_WATCHES = 1 << 2,   /* keys */
     CONN_WAITS = 1 << 3,     /* for data: the text ends with the command, which has no reply yet */
     CONN_WILL_WAIT = 1 << 4, /* the client began `wait`; the worker has not saved its request */
-    CONN_HAS_START = 1 << 5, /* with CONN_WAITS: `start_ns` is set; 0.6.0 and older do not set it */
-    CONN_PRIORITY = 1 << 6,  /* session.has_priority; 0.7.0 and older do not set it */
+    CONN_HAS_START = 1 << 5, /* with CONN_WAITS: `start_ns` is set */
+    CONN_PRIORITY = 1 << 6,  /* session.has_priority */
 };
 /* While a connection moves, the bits of its marks from this one on have the number of its last
- * command (stats_id) + 1. They are 0 otherwise; older programs pass over them. */
+ * command (stats_id) + 1. They are 0 otherwise. */
 #define CONN_COMMAND_SHIFT 16
 struct conn_session_sh {
     uint64_t place;
@@ -179,7 +179,7 @@ struct conn_slot_sh {
                                        sent from the region (worker/early.h), */
     _Atomic uint32_t early_of; /* and its descriptor + 1; 0: none is */
 };
-_Static_assert(sizeof(struct conn_slot_sh) == 64, "older programs know it, too");
+_Static_assert(sizeof(struct conn_slot_sh) == 64, "the previous release reads it, too");
 #define CONN_MASTER SHM_SLOTS_MAX
 /* In a journal's note, where others have a descriptor + 1: what lies at this place of the mailbox was put
  * back (worker/inbox.h). */
@@ -201,7 +201,7 @@ struct conn_table_sh {
 #define CONN_PIECES 2048u
 
 /* In the place of a piece's number: the replies lie in private memory, and have a copy that is
- * complete up to the word's position (worker/progress.h). Older programs take it for 0. */
+ * complete up to the word's position (worker/progress.h). */
 #define CONN_SPILLED 0xFFFEu
 #define CONN_SPILL_BYTES (1ull << 32) /* address space: one byte for each position */
 

@@ -29,11 +29,9 @@ struct mail_published {
 /* MAIL_CHANGED; the key follows. */
 struct mail_changed {
     uint64_t client : 48; /* whose command did it; 0: nobody's */
-    /* Releases up to 0.5.0 write 0 here, and read these bits as part of `client`. Both are harmless:
-     * after an upgrade, or its way back, clients are told to forget all keys. */
     uint64_t db_plus_1 : 16;
     uint64_t one : 56; /* 0: all keys, and none follows; else 1 + the change's number (cached.h) */
-    uint64_t slot : 8; /* whose number that is; the client may have moved since. 0.6.0: as above */
+    uint64_t slot : 8; /* whose number that is; the client may have moved since. */
 };
 
 #endif

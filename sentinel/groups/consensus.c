@@ -581,8 +581,8 @@ consensus_forget(struct sentinel *s, const char *id)
     store_send(t, TIMEOUT_MS, NULL, NULL); /* on failure, repeat SENTINEL RESET */
 }
 
-/* Cluster nodes up to version 0.6.0 trust any single report that a primary is down, so a node
- * reports the cluster's verdict. */
+/* Other nodes trust a primary's report about itself (health/down.c), so a node reports only its
+ * verdict. */
 static bool
 reports_down(const struct group *g)
 {

@@ -45,7 +45,7 @@ json_log_begin(struct json_call *j)
 
 /* ---- paths ----------------------------------------------------------------------------------- */
 
-/* All other characters stand for themselves, because release 0.4.0 does not know \u. */
+/* All other characters stand for themselves, because the rules of logs do not know \u. */
 static void
 append_name(const char *name, size_t len)
 {

@@ -45,7 +45,7 @@ void json_log_defer(struct json_call *j, size_t n, const struct shm_effect_arg *
 bool json_log_end(struct json_call *j);
 
 /* Logs JSON.SET or JSON.MERGE with this value and without options, if it has changed something and
- * is not logged yet. The options have had their effect, and replicas of 0.4.0 refuse FORMAT. */
+ * is not logged yet. The options have had their effect, so no reader needs them. */
 void json_log_value(struct cmd *c, const char *text, size_t n);
 
 /* The arguments of the request from number i on, as words for json_log_command. */

@@ -170,7 +170,7 @@ tasks_reset(struct sentinel *s)
     map_edit_guarded(s, node_own_group(s), leave, left, t->words);
 }
 
-/* The RESET of a primary with keys. It has its own name, so that an older agent refuses it. */
+/* The RESET of a primary with keys. */
 void
 tasks_reset_copy(struct sentinel *s)
 {

@@ -7,7 +7,7 @@ had then.
 Clients write on two workers. Before each second ends they rest, the test takes the digest, and they
 go on as soon as the next second has begun. Rewrites are slow, so that seconds begin inside them.
 Now and then the persister is stopped across the end of a second, or killed. Afterwards redis-server
-and kv-stash 0.4.0 load the directory.
+loads the directory.
 """
 import os
 import random

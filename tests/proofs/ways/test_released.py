@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """This version loads what 0.4.0 and 0.5.0 have written, also what 0.4.0 cannot load itself; and
-each, as a replica during an upgrade, takes this one's stream and files.
+the previous release, as a replica during an upgrade, takes this one's stream and files.
 
     tests/proofs/ways/test_released.py
 """

@@ -26,7 +26,7 @@ def slow_script(cluster):
         listener, slow, agent, node = (workers.connect_to(server, 0) for _ in range(4))
         since = len(server.read_log())
         listener.command("SUBSCRIBE", "news")
-        fills = agent.command("KVSTASH", "FILL")
+        fills = agent.command("KVSTASH", "FILL", "NOWAIT")
         assert agent.command("SET", "b", 1) == "OK"  # in a slot of the first node
         assert slow.command("CLIENT", "TRACKING", "on") == "OK"  # so its script does not move
         slow.send("EVAL", SCRIPT, 1, "key")

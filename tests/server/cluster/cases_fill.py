@@ -23,7 +23,7 @@ def connected(server, count):
 
 
 def fill(c, value):
-    number = c.command("KVSTASH", "FILL")
+    number = c.command("KVSTASH", "FILL", "NOWAIT")
     assert isinstance(number, int), number
     replies = c.pipeline([("SET", "key:%d" % n, value) for n in range(KEYS)])
     assert set(replies) == {"OK"}, set(replies)
@@ -58,7 +58,7 @@ def rights(cluster):
         error(c.command("SET", "key:1", 3), LATE)
         error(c.command("DEL", "key:1"), LATE)
         error(c.command("EVAL", "return redis.call('DEL', KEYS[1])", 1, "key:1"), LATE)
-        error(c.command("KVSTASH", "FILL"), LATE)
+        error(c.command("KVSTASH", "FILL", "NOWAIT"), LATE)
         error(other.command("KVSTASH", "CLEAR", ALL, first), LATE)
         error(other.command("SET", "key:1", 0), moved)
         assert d.command("GET", "key:1") == b"2"
@@ -83,7 +83,7 @@ def owned(cluster):
         assert d.command("KVSTASH", "CLEAR", ALL, number) == 0
         assert d.command("DBSIZE") == len(d.command("KEYS", "key:*")) == KEYS
         assert d.command("RANDOMKEY").startswith(b"key:")
-        assert isinstance(d.command("KVSTASH", "FILL"), int)
+        assert isinstance(d.command("KVSTASH", "FILL", "NOWAIT"), int)
         error(c.command("SET", "key:1", 2), LATE)
         assert d.command("GET", "key:1") == b"1"
 

@@ -2,7 +2,6 @@
 """The source of a slot move keeps its keys until the target's replica has them."""
 import contextlib
 import os
-import select
 import shutil
 import signal
 import sys
@@ -96,16 +95,6 @@ def the_last_writes_wait_for_no_replica(_, target, replica):
         assert isinstance(c.command("KVSTASH", "FILL", "NOWAIT"), int)
         assert c.pipeline([("SET", "g", 1), ("DEL", "g")]) == ["OK", 1]
         assert target.command("WAIT", 0, 0) == 1, "the target has dropped the replica"
-
-
-def an_older_tool_waits_for_the_replica(_, target, replica):
-    """It asks no question before the hand-over."""
-    with target.connect() as c:
-        assert isinstance(c.command("KVSTASH", "FILL"), int)
-        with lagging(replica):
-            c.send("SET", "g", 1)
-            assert not select.select([c.sock], [], [], LAG_S)[0]
-        assert c.read() == "OK" and c.command("DEL", "g") == 1
 
 
 def a_replica_without_a_link_is_awaited(source, target, replica):
@@ -236,7 +225,7 @@ def the_hand_over_waits_for_no_later_write(source, target, _):
 def wrong_arguments(_, target, __):
     for words in (1,), (1, 2, 3), (-1, 0), (0, "x"):
         assert isinstance(target.command("KVSTASH", "REPLICATED", *words), harness.Error), words
-    for words in ("soon",), ("NOWAIT", 1):
+    for words in (), ("soon",), ("NOWAIT", 1):
         assert isinstance(target.command("KVSTASH", "FILL", *words), harness.Error), words
 
 
@@ -255,7 +244,6 @@ def main():
         harness.case(a_flush_of_the_target_loses_no_key, "k", True, *nodes)
         harness.case(a_waiting_move_can_be_cancelled, *nodes)
         harness.case(the_last_writes_wait_for_no_replica, *nodes)
-        harness.case(an_older_tool_waits_for_the_replica, *nodes)
         harness.case(a_replica_without_a_link_is_awaited, *nodes)
         harness.case(key_by_key, "b", True, *nodes)
         harness.case(key_by_key, "c", False, *nodes)

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""A cluster's etcd stays small and clears its alarm. Its catalog of search indexes serves nodes of
-0.6.0 too, and a joining node does not deny an index."""
+"""A cluster's etcd stays small and clears its alarm. A joining node does not deny a search index."""
 import base64
 import contextlib
 import os

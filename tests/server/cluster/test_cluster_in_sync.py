@@ -186,8 +186,6 @@ def a_number_counts_until_the_list_is_in_force(primary, replica, _):
             c.send("SET", "k", "awaited")
             assert not select.select([c.sock], [], [], 0.5)[0], "the reply has not waited"
         assert c.read() == "OK"
-    for value in 1, "in-sync":  # later cases run beside 0.9.0, where the number would count again
-        primary.set_quorum(value)
 
 
 def a_dead_replica_pauses_writes_briefly(primary, replica, _):

@@ -31,7 +31,7 @@ def expect_stable_links(primary):
 
 
 def expect_replaced_link(primary, earlier_id, later_id):
-    """Two links from one address. None: no ID, as from 0.9.0."""
+    """Two links from one address. None: the link names no ID."""
     since, port = len(primary.read_log()), harness.silent_port()
     with contextlib.ExitStack() as stack:
         for name in earlier_id, later_id:

@@ -354,7 +354,7 @@ def check_changes(server, c):
 
 
 def check_logged_options(server, c):
-    """A replica of version 0.4.0 would refuse FORMAT."""
+    """They have had their effect, so the log leaves them out."""
     def expect_last(*words):
         harness.wait_for("%s at the end of the log" % words[0], lambda: any(
             file.read_bytes().endswith(harness.encode(*words))

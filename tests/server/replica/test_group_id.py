@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""test_group_id.py - groups stay apart when an address passes from one to the other, and a group of
-0.5.0 gets its ID in a rolling upgrade."""
+"""test_group_id.py - groups stay apart when an address passes from one to the other."""
 import contextlib
 import os
 import sys
