@@ -141,7 +141,7 @@ aof_fail(struct aof *a, enum aof_phase phase, int error, const char *why)
     if (atomic_load(&s->aof_errno) != (uint32_t)error)
         log_warning("the append-only file cannot be written, so write commands are refused until it can: %s", why);
     atomic_store(&s->aof_errno, (uint32_t)error);
-    aof_wake_workers(a, UINT64_MAX); /* reads wait no longer */
+    aof_wake_workers(a, true); /* reads wait no longer */
 }
 
 /* The region says so at once: a successor would otherwise sync the file again, and the kernel would report success. */
@@ -228,7 +228,7 @@ aof_set_state(struct aof *a, enum persist_aof_state state)
         state = PERSIST_AOF_OFF;
     atomic_store(&a->p->shared->aof_state, state);
     if (state != PERSIST_AOF_ON)
-        aof_wake_workers(a, UINT64_MAX);
+        aof_wake_workers(a, true);
 }
 
 static int

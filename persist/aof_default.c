@@ -107,7 +107,7 @@ stop_file(struct aof *a, enum default_log_pause why, const char *detail)
     withdraw_file(a);
     aof_rewrite_abort(a);
     atomic_fetch_add(&shared_of(a)->stops, 1);
-    aof_wake_workers(a, UINT64_MAX);
+    aof_wake_workers(a, true);
 }
 
 void

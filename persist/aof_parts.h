@@ -205,8 +205,8 @@ void aof_give_up_fresh(struct aof *a);
 void aof_look_at_syncs(struct aof *a);
 /* A sync of the tail has failed, or its check. Groups may fly. */
 void aof_sync_failed(struct aof *a, int error);
-/* Has the workers look whose held replies wait for a ticket up to this one. */
-void aof_wake_workers(struct aof *a, uint64_t durable);
+/* Wakes the processes that wait for the disk. frees_replies: also workers that hold replies for it. */
+void aof_wake_workers(struct aof *a, bool frees_replies);
 /* Everything up to here is on the disk; `end`: where that is in the tail's file. */
 void aof_set_durable(struct aof *a, uint64_t ticket, uint64_t end);
 

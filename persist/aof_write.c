@@ -150,15 +150,15 @@ aof_release_groups(struct aof *a)
 }
 
 void
-aof_wake_workers(struct aof *a, uint64_t durable)
+aof_wake_workers(struct aof *a, bool frees_replies)
 {
     const struct replica_sh *r = replica_shared(a->p->engine.control);
     unsigned replicator = heritage_first(a->p->heritage, SHM_PROC_REPLICATOR);
     if (atomic_load(&a->p->shared->wanted[replicator]) != 0) /* it acknowledges what the disk has (replicator/upstream_stream.c) */
         process_want(a->p->heritage, replicator, SHM_PROC_WANTED_DURABLE);
     for (unsigned i = 0; i < heritage_workers(a->p->heritage); i++) {
-        uint64_t wanted = atomic_load(&a->p->shared->wanted[i]);
-        if ((wanted != 0 && wanted <= durable) || (atomic_load(&r->awaited[i]) & REPLICA_DISKS_WAIT))
+        const bool holds_replies = atomic_load(&a->p->shared->wanted[i]) != 0;
+        if ((frees_replies && holds_replies) || (atomic_load(&r->awaited[i]) & REPLICA_DISKS_WAIT))
             process_want(a->p->heritage, i, SHM_PROC_WANTED_DURABLE);
     }
 }
@@ -173,7 +173,7 @@ tell_durable(struct aof *a, uint64_t ticket)
     SHM_POINT();
     atomic_store(&s->durable, ticket); /* seq_cst; pairs with the look of who has stored `wanted` */
     SHM_POINT();
-    aof_wake_workers(a, ticket);
+    aof_wake_workers(a, true);
 }
 
 /* For WAITAOF, here and at a leader. */
@@ -184,7 +184,7 @@ tell_synced(struct aof *a)
     if (!a->published || a->durable + 1 == atomic_load(&s->synced))
         return;
     atomic_store(&s->synced, a->durable + 1); /* seq_cst; pairs with the look of who has stored `awaited` */
-    aof_wake_workers(a, 0);
+    aof_wake_workers(a, false);
 }
 
 void

@@ -283,9 +283,9 @@ write_plainly(struct rdb_write *w)
 static bool
 has_memory_to_pack(const struct rdb_write *w)
 {
-    const struct control_sh *c = w->control;
+    const struct control_sh *c = w->region->shared;
     const uint64_t bytes = 2 * w->now.string * buf_pending(&w->packed) / buf_pending(&w->pieces);
-    return !c || bytes <= reserve_buffer_bytes(c) || (int64_t)bytes <= reserve_spare(c) - reserve_cushion(c);
+    return !w->obeys_reserve || bytes <= reserve_buffer_bytes(c) || (int64_t)bytes <= reserve_spare(c) - reserve_cushion(c);
 }
 
 /* Compresses what came, if it is enough; writes the string if that was all of it. */

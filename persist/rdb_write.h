@@ -45,7 +45,6 @@ struct rdb_write_place {
 #define RDB_WRITE_LIST_NODES (-2) /* list-max-listpack-size, as Redis has it: a start cuts lists as it likes */
 #define RDB_WRITE_NO_DB UINT32_MAX
 
-struct control_sh;
 struct engine;
 
 struct rdb_write {
@@ -57,7 +56,7 @@ struct rdb_write {
     unsigned copies_db;
     uint8_t sized[SHM_DATABASES_MAX / 8 + 1]; /* a bit for each database whose counts the file has */
     const struct engine *engine; /* by its policies the file tells when, or how often, keys were used; NULL: it does not */
-    const struct control_sh *control; /* a long string is compressed only if its reserve has room for that; NULL: always */
+    bool obeys_reserve;        /* a long string is compressed only if the server's reserve has room for that */
     int key_clock;             /* of the key that comes next; -1: not known */
     enum rdb_dialect dialect;  /* set after rdb_write_begin; 0: Redis */
     const struct slot_set *slots; /* likewise: the file gets only the keys of these slots of a cluster; NULL: all keys, and functions */

@@ -370,7 +370,7 @@ begin_walk(struct snapshot *s)
     s->write.slots = s->order.slots;
     evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000));
     s->write.engine = evict_saves_clocks(s->engine) ? s->engine : NULL;
-    s->write.control = s->engine->control;
+    s->write.obeys_reserve = true;
     type_walk_begin(&s->walk, &s->engine->tx, &s->cut);
     feed_cut(s->feed, s->cut.ticket, s->cut.noted);
     if (s->order.cut)

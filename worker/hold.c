@@ -195,7 +195,7 @@ static void
 ask_for_more(struct worker *w)
 {
     _Atomic uint64_t *wanted = &persist_of(w)->wanted[w->engine.slot];
-    /* Each durable ticket is at least 1. seq_cst; pairs with the look in aof_wake_workers */
+    /* seq_cst; pairs with the look in aof_wake_workers */
     if (atomic_exchange(wanted, 1) == 1)
         return;
     for (struct conn *c = w->held.first; c; c = c->held_next)

@@ -158,14 +158,19 @@ is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s
         (s->complete || !RULE(STILL_COMPLETE));
 }
 
+static bool
+has_data(const struct eligibility_server *s)
+{
+    return s->token != 0 || s->offset != 0;
+}
+
 /* A primary with data does not wait for a replica with cluster-replica-no-failover. The other
  * replicas must not wait then either, or it would replace their newer data. */
 static bool
 primary_goes_on(const struct eligibility_group *g)
 {
     for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
-        if (x->was_primary && x->synced && x->answers && x->priority != 0 &&
-            (x->token != 0 || x->offset != 0))
+        if (x->was_primary && x->synced && x->answers && x->priority != 0 && has_data(x))
             return true;
     return false;
 }
@@ -200,7 +205,7 @@ memory_of(const struct eligibility_server *s, bool is_recent)
 {
     if (s->complete || (s->first_replica && is_recent && RULE(BEGINS)))
         return ELECTION_WHOLE;
-    return s->token != 0 || s->offset != 0 ? ELECTION_LACKS : ELECTION_EMPTY;
+    return has_data(s) ? ELECTION_LACKS : ELECTION_EMPTY;
 }
 
 static struct eligibility

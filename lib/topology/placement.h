@@ -12,8 +12,17 @@
 #define KVSTASH_TOPOLOGY_PLACEMENT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #define PLACEMENT_MEMBERS 3u
+
+/* How long a server that shuts down waits until others have taken its role and its etcd member.
+ * The last fifth of its shutdown-timeout is left for the replicas to get its last writes. */
+static inline int64_t
+placement_hand_over_ms(int64_t shutdown_timeout_s)
+{
+    return shutdown_timeout_s * 800;
+}
 
 struct placement_node {
     const char *domain; /* nodes with equal texts can fail together */

@@ -17,7 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SLOT_CONSENT_MS 3000 /* the new owner must update the map within this time */
+#define SLOT_CONSENT_MS 3000  /* the new owner must update the map within this time */
+#define SLOT_HANDOVER_MS 5000 /* clients wait so long for a slot that is being handed over */
 
 struct slot_consent {
     bool same_owner,

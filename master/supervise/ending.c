@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/topology/placement.h"
 #include "replication/replica/emptied.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/bgsave.h"
@@ -56,17 +57,17 @@ patience_s(const struct control_sh *c, unsigned flags)
     return flags & CONTROL_END_NOW ? 0 : config_value(&c->config.live, PARAM_SHUTDOWN_TIMEOUT);
 }
 
-/* A fifth of the time is left for the followers. */
 static bool
 may_leave(struct ending *e, const struct control_sh *c, unsigned flags)
 {
     bool followed = replica_count(replica_shared(c), REPLICA_IS_ONLINE, 0) > 0;
     const bool has_asked = e->away.order != 0;
+    const int64_t patience_ms = placement_hand_over_ms(patience_s(c, flags));
     if (loading_is_partial(&c->loading) ||
-        away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_s(c, flags) * 800))
+        away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_ms))
         return true;
     if (followed && !has_asked) /* the first words are Redis's */
-        log_notice("Waiting for replicas before shutting down: one may take over within %.1f s", (double)patience_s(c, flags) * 0.8);
+        log_notice("Waiting for replicas before shutting down: one may take over within %.1f s", (double)patience_ms / 1000);
     return false;
 }
 

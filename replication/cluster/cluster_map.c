@@ -5,11 +5,12 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
+#include "lib/topology/slot_rules.h"
 
 bool
 cluster_map_handover_is_late(const struct cluster_map_sh *m)
 {
-    return m->handover_ms != 0 && clock_ms() - m->handover_ms >= CLUSTER_HANDOVER_MS;
+    return m->handover_ms != 0 && clock_ms() - m->handover_ms >= SLOT_HANDOVER_MS;
 }
 
 /* Sets the bits of `own` for the range's slots that are neither migrating nor in handover. */

@@ -23,7 +23,6 @@
 #define CLUSTER_IP_MAX 46u
 #define CLUSTER_HOST_MAX 256u
 #define CLUSTER_NOBODY UINT16_MAX
-#define CLUSTER_HANDOVER_MS 5000 /* clients wait so long for a slot that is being handed over */
 
 enum cluster_flag {
     CLUSTER_MYSELF = 1 << 0,
@@ -97,7 +96,7 @@ cluster_map_in_handover(const struct cluster_map_sh *m, unsigned slot)
     return m->handover[slot / 64] >> (slot % 64) & 1;
 }
 
-/* Have its clients waited for CLUSTER_HANDOVER_MS? */
+/* Have its clients waited for SLOT_HANDOVER_MS? */
 bool cluster_map_handover_is_late(const struct cluster_map_sh *m);
 
 /* Computes the counts, `own` and the replica lists from the other fields, which must be

@@ -32,7 +32,7 @@
  *
  * No node serves the slots between HAND and its outcome. The agent may still send a map that is
  * older than the handover (KVSTASH MAP), so the slots stay in handover until a map gives them away,
- * or until KEEP. Clients wait for CLUSTER_HANDOVER_MS at most, and then get TRYAGAIN. This node
+ * or until KEEP. Clients wait for SLOT_HANDOVER_MS at most, and then get TRYAGAIN. This node
  * serves the slots again only after KEEP, because until then the target may have become their
  * owner.
  *

@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/topology/slot_rules.h"
 #include "replication/cluster/cmd_cluster.h"
 #include "replication/replica/awaited.h"
 #include "replication/replica/votes.h"
@@ -107,7 +108,7 @@ in_doubt_judge(const struct engine *e, unsigned slot, bool departs)
         return IN_DOUBT_RUNS;
     if (!in_doubt_has(s, slot))
         return departs ? IN_DOUBT_WAITS : IN_DOUBT_RUNS;
-    const bool is_late = clock_ms() - atomic_load(&s->in_doubt_ms) >= CLUSTER_HANDOVER_MS;
+    const bool is_late = clock_ms() - atomic_load(&s->in_doubt_ms) >= SLOT_HANDOVER_MS;
     return is_late ? IN_DOUBT_FAILS : IN_DOUBT_WAITS;
 }
 

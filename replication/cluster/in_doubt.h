@@ -37,7 +37,7 @@ bool in_doubt_is_late_copy(const struct cmd *c);
 enum in_doubt_write {
     IN_DOUBT_RUNS,
     IN_DOUBT_WAITS,
-    IN_DOUBT_FAILS, /* the latest doubt is older than CLUSTER_HANDOVER_MS */
+    IN_DOUBT_FAILS, /* the latest doubt is older than SLOT_HANDOVER_MS */
 };
 /* Decides about a write to keys that this node has in an open slot. Needs their locks. departs:
  * MIGRATE is sending one of them. */

@@ -213,13 +213,18 @@ replica_ask_role(struct engine *e, const struct replica_role *role)
 }
 
 bool
-replica_has_all_before(const struct replica_sh *r, const char *id, uint64_t from)
+replica_continues(const struct replica_sh *r, const char *id, uint64_t offset)
 {
     struct replica_ids ids;
     replica_ids(r, &ids);
-    const bool now = strcmp(id, ids.id) == 0;
-    const bool before = strcmp(id, ids.id2) == 0 && from <= ids.second;
-    return from != 0 && (now || before) && replica_has_data(r) && from - 1 <= replica_offset(r);
+    return strcmp(id, ids.id) == 0 || (strcmp(id, ids.id2) == 0 && offset < ids.second);
+}
+
+bool
+replica_has_all_before(const struct replica_sh *r, const char *id, uint64_t from)
+{
+    return from != 0 && replica_continues(r, id, from - 1) && replica_has_data(r) &&
+        from - 1 <= replica_offset(r);
 }
 
 /* The offset of the snapshot that is being written. Its receivers need the stream from there on. */

@@ -206,6 +206,8 @@ replica_offset(const struct replica_sh *r)
     return shm_stream_place(&r->stream).end;
 }
 void replica_ids(const struct replica_sh *r, struct replica_ids *ids);
+/* Does this server's stream continue data that end at this offset of the stream with this ID? */
+bool replica_continues(const struct replica_sh *r, const char *id, uint64_t offset);
 /* Does this server have all the data of a replica that sends PSYNC with these arguments? */
 bool replica_has_all_before(const struct replica_sh *r, const char *id, uint64_t from);
 /* Where the data end in the present stream, if replica_has_data. */

@@ -432,22 +432,14 @@ refuse_if_restoring(struct downstream *f)
 
 /* A snapshot from before a full sync or a promotion may not fit the current stream. check_snapshot
  * then requests another one. */
-static bool
-is_outdated(const struct replicator *r, const struct sync_handoff *snapshot)
-{
-    struct replica_ids ids;
-    replica_ids(r->sh, &ids);
-    const bool continues = strcmp(snapshot->id, ids.id2) == 0 && snapshot->from < ids.second;
-    return strcmp(snapshot->id, ids.id) != 0 && !continues;
-}
-
 void
 downstream_take_snapshot(struct replicator *r, const struct sync_handoff *p, int fd)
 {
     const off_t length = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1;
     for (struct downstream *f = r->replicas; f; f = f->next) {
         refuse_if_restoring(f);
-        if (f->gone || f->copy != p->number || f->file >= 0 || is_outdated(r, p))
+        if (f->gone || f->copy != p->number || f->file >= 0 ||
+            !replica_continues(r->sh, p->id, p->from))
             continue;
         if (length < 0 || (f->file = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0)
             drop(f, "cannot open the full sync file");

@@ -43,8 +43,14 @@ upstream_stream_check_fsync(struct upstream *l)
     return more;
 }
 
-/* The offset to acknowledge. In a group that votes, with appendfsync always, it must survive a
- * power cut: the disk has the data, and the offset too. */
+/* In a group that votes, with appendfsync always, an acknowledged offset must survive a power cut:
+ * the disk has the data, and the offset too. */
+static bool
+acks_only_durable(const struct upstream *l)
+{
+    return votes_on(&l->r->engine) && token_store_is_durable(l->r);
+}
+
 static uint64_t
 offset_to_ack(struct upstream *l)
 {
@@ -59,7 +65,7 @@ offset_to_ack(struct upstream *l)
         persist_wake(&l->r->engine);
     else
         atomic_store(wanted, 0);
-    bool all = votes_on(&l->r->engine) && is_durable;
+    const bool all = acks_only_durable(l);
     if (!all)
         l->told = l->sh->applied;
     if (!all || l->synced.offset < l->told)
@@ -149,8 +155,7 @@ upstream_stream_acknowledge(struct upstream *l)
 static void
 answer_getack(struct upstream *l)
 {
-    l->owes_ack = votes_on(&l->r->engine) && token_store_is_durable(l->r) &&
-        clock_ns() - l->acked_ns < SHARED_ACK_NS;
+    l->owes_ack = acks_only_durable(l) && clock_ns() - l->acked_ns < SHARED_ACK_NS;
     if (!l->owes_ack)
         upstream_stream_acknowledge(l);
 }

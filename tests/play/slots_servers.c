@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/topology/slot_rules.h"
 #include "sentinel/need.h"
 #include "tests/play/slots.h"
 
 #define TASKS 8            /* pending on one server, at most */
 #define TASK_MS 10000      /* CLUSTER_TASK_MS */
-#define HANDS_MS 5000      /* CLUSTER_HANDOVER_MS */
 #define FIRST_SLOT_FIELD 8 /* the field at which the slots begin in a node's line */
 
 struct server servers[SERVERS];
@@ -166,7 +166,7 @@ report_stuck(int i, struct question *q)
 {
     const struct server *s = &servers[i];
     char text[SLOTS * 8] = "";
-    bool late = play_now / MS - s->hands_ms > HANDS_MS || s->handed_by != agent_life(i);
+    bool late = play_now / MS - s->hands_ms > SLOT_HANDOVER_MS || s->handed_by != agent_life(i);
     for (int slot = 0; slot < SLOTS && late; slot++)
         if (s->hands[slot])
             snprintf(

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/topology/placement.h"
 #include "lib/topology/rule.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/etcd/etcd_members.h"
@@ -258,8 +259,8 @@ tasks_planned_stop(struct sentinel *s)
     }
     x->asked_ms = now;
     bool is_deserted = shuts_down && strcmp(t->words[1], "DESERTED") == 0;
-    /* a shutdown waits for four fifths of shutdown-timeout */
-    int64_t patience_ms = shuts_down && t->words[2] ? strtol(t->words[2], NULL, 10) * 800 : 0;
+    int64_t patience_ms = placement_hand_over_ms(
+        shuts_down && t->words[2] ? strtol(t->words[2], NULL, 10) : 0);
     bool gives_member = shuts_down && s->node->state == NODE_MEMBER &&
         !etcd_members_hand_over(s, x->begun_ms, patience_ms - REMOVAL_MS, x->served_slots);
     bool is_awaited = shuts_down && s->groups && now - x->begun_ms < UNLIST_MS &&

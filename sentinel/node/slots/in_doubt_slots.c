@@ -8,6 +8,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
+#include "lib/topology/slot_rules.h"
 #include "sentinel/need.h"
 #include "sentinel/node/node_primaries.h"
 #include "sentinel/node/own_server.h"
@@ -16,7 +17,6 @@
 #define ASK_MS 200
 #define SCAN_MS 3000       /* for each answer of the target */
 #define MIGRATE_MS "60000" /* as with redis-cli: a large value takes long */
-#define LATE_MS 5000       /* writes fail after this time */
 #define WARN_MS 30000      /* between two warnings */
 #define DIGITS 24
 
@@ -154,7 +154,7 @@ in_doubt_slots_listed(void *arg, const struct resp_value *v)
         w->warn_ms = 0;
         return;
     }
-    w->warn_ms = w->warn_ms ?: clock_ms() + LATE_MS;
+    w->warn_ms = w->warn_ms ?: clock_ms() + SLOT_HANDOVER_MS;
     size_t next = 0;
     while (next < v->count && v->child[next].integer <= w->slot)
         next += 2;

@@ -645,7 +645,7 @@ moves_answer_take(struct client *c, const struct request *q)
     struct slot_set slots;
     struct buf line;
     const char *why = "ERR Invalid migration ID or slot list";
-    if (!m && q->len[3] == SENTINEL_ID && strspn(q->argv[3], "0123456789abcdef") == SENTINEL_ID &&
+    if (!m && q->len[3] == SENTINEL_ID && is_sentinel_id(q->argv[3]) &&
         slot_set_read(&slots, q->argv[5], q->len[5]))
         m = take_from(s, q->argv[4], &slots, &why);
     if (!m) {

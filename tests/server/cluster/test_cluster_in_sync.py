@@ -186,6 +186,8 @@ def a_number_counts_until_the_list_is_in_force(primary, replica, _):
             c.send("SET", "k", "awaited")
             assert not select.select([c.sock], [], [], 0.5)[0], "the reply has not waited"
         assert c.read() == "OK"
+    for value in 1, "in-sync":  # else the number counts again whenever no list is in force
+        primary.set_quorum(value)
 
 
 def a_dead_replica_pauses_writes_briefly(primary, replica, _):
