@@ -424,8 +424,10 @@ open_region(int *lock_fd)
     }
     if (data.choice.what != BOOT_ATTACH && handover_may_return())
         leave("cannot find the region that the server used before the upgrade");
-    if (data.choice.what == BOOT_ATTACH && !handover_has_come())
+    if (data.choice.what == BOOT_ATTACH && !handover_has_come()) {
         carried_resume_parameters(&region, &settings);
+        start_data_choose_kept(&data);
+    }
     open_listeners(); /* a port that is taken is the commonest refusal: it must come before anything is changed */
     if (!start_data_take(&data))
         refuse(data.why);
@@ -745,6 +747,14 @@ salvage(bool *unsaved)
     return true;
 }
 
+/* A server that never wrote the default log has only read it, as it would a snapshot. */
+static bool
+drops_default_log(const struct ending *e, const struct control_sh *control)
+{
+    const bool wrote_log = config_has_default_log(&settings.values) || config_has_default_log(&control->config.live);
+    return ending_is_saved(e, control) || (wrote_log && ending_gives_changes_up(e, control));
+}
+
 /* The orderly end; a second SIGINT or SIGTERM ends at once. Returns the exit status. What the append-only file lacks is only in the region,
  * which then stays, as after a crash. */
 static int
@@ -764,11 +774,11 @@ finish(const struct serve *s)
     if (partial)
         children_kill_but_agent(&children);
     timeout_s = timeout_s < SHUTDOWN_MIN_S ? SHUTDOWN_MIN_S : timeout_s > SHUTDOWN_MAX_S ? SHUTDOWN_MAX_S : timeout_s;
-    const bool is_saved = ending_is_saved(&s->ending, control);
-    if (is_saved)
+    const bool drops_log = !partial && drops_default_log(&s->ending, control);
+    if (drops_log)
         default_log_pause(&region, DEFAULT_LOG_NOT_PAUSED);
     children_end(&children, (unsigned)timeout_s * 1000);
-    if (is_saved && default_log_may_delete(control))
+    if (drops_log && default_log_may_delete(control))
         aof_delete(settings_text(&settings, PARAM_DIR), settings_text(&settings, PARAM_APPENDDIRNAME), settings_text(&settings, PARAM_APPENDFILENAME));
     if (s->load.runs)
         start_data_undo_restore(&data);

@@ -293,8 +293,7 @@ delete_needless_log(struct aof *a)
         return;
     }
     if (a->phase == AOF_OFF && !a->closing && !a->task.runs && !a->base_runs &&
-        (atomic_load(&shared_of(a)->takes_room) || !config_wants_log(&c->config.live) ||
-            is_in_snapshot(a)))
+        (atomic_load(&shared_of(a)->takes_room) || is_in_snapshot(a)))
         aof_begin_task(a, AOF_OFF, work_delete, then_deleted);
 }
 

@@ -295,7 +295,7 @@ put_ticket(struct snapshot *s)
         ticket = atomic_fetch_add(&s->engine->region->header->ticket, 1);
     s->file_ticket = ticket;
     rdb_out_aux_int(&s->out, "kvstash-ticket", (int64_t)ticket);
-    if (!logged && !base)
+    if (!base && (!logged || atomic_load(&control->persist.default_log.is_on_disk))) /* a shutdown deletes the default log */
         rdb_out_aux_int(&s->out, "kvstash-unlogged", 1);
     uint64_t log_ticket = logged ? ticket : atomic_load(&control->persist.log_ticket);
     if (log_ticket != 0 && !base)

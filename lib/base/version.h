@@ -14,6 +14,7 @@
  *   other_versions.c       the request for INFO: a heartbeat without "version" is too old then
  *   region_open.c          is_of_too_old_server looks for a word of 0.10.0: check the version in
  *                          KVSTASH_HANDOVER instead
+ *   carried.c              was_default
  *   candidate.c, votes.c   "keys 2" in a request for a vote, and `forgets` in the answer
  *   server_state.c         log_offset
  *   etcd_advert.c          "relays" in a heartbeat

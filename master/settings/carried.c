@@ -41,9 +41,9 @@
 static const enum param_id protecting[] = {PARAM_REQUIREPASS, PARAM_PROTECTED_MODE, PARAM_BIND,
     PARAM_MASTERUSER, PARAM_MASTERAUTH, PARAM_MAXMEMORY, PARAM_MAXMEMORY_POLICY,
     PARAM_DATABASE_LIMIT, PARAM_DATABASE_TTL, PARAM_SAVE, PARAM_STOP_WRITES_ON_BGSAVE_ERROR,
-    PARAM_APPENDFSYNC, PARAM_AOF_KEEP_HOURS, PARAM_AOF_KEEP_MAX_SIZE, PARAM_AOF_DISABLE_AUTO_GC,
-    PARAM_MIN_REPLICAS_TO_WRITE, PARAM_MIN_REPLICAS_MAX_LAG, PARAM_WRITE_QUORUM,
-    PARAM_REPLICA_READ_ONLY};
+    PARAM_APPENDONLY, PARAM_APPENDFSYNC, PARAM_AOF_KEEP_HOURS, PARAM_AOF_KEEP_MAX_SIZE,
+    PARAM_AOF_DISABLE_AUTO_GC, PARAM_MIN_REPLICAS_TO_WRITE, PARAM_MIN_REPLICAS_MAX_LAG,
+    PARAM_WRITE_QUORUM, PARAM_REPLICA_READ_ONLY};
 #define PROTECTING (sizeof protecting / sizeof protecting[0])
 _Static_assert((PROTECTING + 1) * (PARAM_TEXT_MAX + 64) <= CONFIG_NOTE_BYTES, "the note has room");
 
@@ -183,13 +183,28 @@ take_default_workers(struct settings *s, const char *number)
     note_asked(&s->values, PARAM_WORKERS);
 }
 
+/* The previous release reports its own default for a parameter that no file or option names. */
+static bool
+was_default(int id, const char *said)
+{
+    return id == PARAM_APPENDONLY && strcmp(said, "no") == 0;
+}
+
+static bool
+is_edited(const struct settings *s, int id, const char *said)
+{
+    char own[PARAM_TEXT_MAX];
+    return strcmp(text_of(&s->values, id, own), said) != 0 &&
+        !(s->source[id] == SETTINGS_DEFAULT && was_default(id, said));
+}
+
 static void
 take_one(struct settings *s, const char *name, const char *said, const char *live)
 {
-    char own[PARAM_TEXT_MAX], why[PARAM_ERROR_MAX];
+    char why[PARAM_ERROR_MAX];
     struct param_value v = {0};
     int id = param_find(name, strlen(name));
-    if (id < 0 || strcmp(text_of(&s->values, id, own), said) != 0)
+    if (id < 0 || is_edited(s, id, said))
         return;
     config_get(&s->values, id, &v);
     if (!param_parse_text(&params[id], live, strlen(live), &v, why)) {
@@ -319,6 +334,14 @@ resume_one(const struct control_sh *control, struct settings *s, int id, const c
             e.name);
 }
 
+/* A job may have switched saves or the log off for a bulk load, and the crash has ended that job. */
+static bool
+gives_files_up(const struct config_sh *values, int id)
+{
+    return id == PARAM_SAVE ? config_value(values, id) == 0
+                            : id == PARAM_APPENDONLY && !config_requires_log(values);
+}
+
 void
 carried_resume_parameters(const struct shm_region *region, struct settings *s)
 {
@@ -330,7 +353,7 @@ carried_resume_parameters(const struct shm_region *region, struct settings *s)
         return;
     config_copy(&values, atomic_load(&page->next_whole) ? &page->next : &page->live);
     for (size_t i = 0; i < PROTECTING; i++)
-        if (protecting[i] != PARAM_REQUIREPASS)
+        if (protecting[i] != PARAM_REQUIREPASS && !gives_files_up(&values, protecting[i]))
             resume_one(control, s, protecting[i], text_of(&values, protecting[i], live));
 }
 

@@ -519,18 +519,18 @@ contains_log(const struct boot_choice *c, const struct boot_facts *f)
 }
 
 /* Everything that this start does not go on with stays somewhere. */
-static void
-keep_rest(struct boot_choice *c, const struct boot_facts *f)
+void
+boot_decide_kept(struct boot_choice *c, const struct boot_facts *f)
 {
     const struct boot_region *r = &f->region;
     c->keep_region = (r->found == BOOT_FOUND_VALID || r->keepable) && c->what != BOOT_ATTACH && r->keys > 0;
     c->keep_snapshot = f->files->rdb.kept[0] && !is_replaceable(c, f);
-    const bool own = c->what == BOOT_ATTACH && (f->appendonly || f->default_log) && (r->log_follows || is_own_log(r, &f->files->log));
     const bool is_default = f->files->log_kind == LAST_SAVE_DEFAULT_LOG && !f->files->log.continued;
     /* The server may delete the default log, so that one does not continue a log of appendonly yes. */
+    const bool own = c->what == BOOT_ATTACH && (f->appendonly || (f->default_log && is_default)) && (r->log_follows || is_own_log(r, &f->files->log));
     const bool continues = is_loaded(c, &f->files->log) && !f->until.stops && (f->appendonly || f->named || is_default);
     const bool is_unfinished = is_default && f->files->log_fits_snapshot && is_loaded(c, &f->files->rdb); /* its first base was cut off */
-    c->contains_log = !own && contains_log(c, f);
+    c->contains_log = !own && contains_log(c, f) && (is_default || !f->default_log);
     c->keep_log = (f->files->log_loose && !is_unfinished) || (f->files->log.there && !c->contains_log);
     c->keep_log = c->keep_log && !own && !continues;
 }
@@ -560,5 +560,5 @@ boot_decide(struct boot_choice *c, const struct boot_facts *f)
     if (c->what == BOOT_REFUSE)
         return;
     warn_of_unreadable(c, f);
-    keep_rest(c, f);
+    boot_decide_kept(c, f);
 }

@@ -154,5 +154,7 @@ struct boot_choice {
 };
 
 void boot_decide(struct boot_choice *c, const struct boot_facts *f);
+/* Its last step: which regions and files the start keeps, given the data that it has chosen. */
+void boot_decide_kept(struct boot_choice *c, const struct boot_facts *f);
 
 #endif

@@ -276,6 +276,27 @@ give_up_unusable_data(struct start_data *d, struct boot_facts *facts)
         log_warning("this member's own data cannot be used: %s", why);
 }
 
+static struct boot_facts
+gather_facts(const struct start_data *d)
+{
+    return (struct boot_facts){.region = d->found,
+        .ended = d->place.ended,
+        .goes_on = handover_has_come(),
+        .appendonly = config_requires_log(&d->settings->values),
+        .allows_log = config_allows_default_log(&d->settings->values),
+        .default_log = config_has_default_log(&d->settings->values),
+        .needs_own_log = is_member(d) || settings_number(d->settings, PARAM_CLUSTER_ENABLED),
+        .files = &d->files};
+}
+
+void
+start_data_choose_kept(struct start_data *d)
+{
+    const struct boot_facts facts = gather_facts(d);
+    xassert(d->choice.what == BOOT_ATTACH);
+    boot_decide_kept(&d->choice, &facts);
+}
+
 bool
 start_data_choose(struct start_data *d)
 {
@@ -285,14 +306,7 @@ start_data_choose(struct start_data *d)
     if (!region_open_look(d->region, &w, &d->place, &d->found, &e))
         return fail(d, "%s", e.text);
     survey_take(&d->files, &names);
-    struct boot_facts facts = {.region = d->found,
-        .ended = d->place.ended,
-        .goes_on = handover_has_come(),
-        .appendonly = config_requires_log(&d->settings->values),
-        .allows_log = config_allows_default_log(&d->settings->values),
-        .default_log = config_has_default_log(&d->settings->values),
-        .needs_own_log = is_member(d) || settings_number(d->settings, PARAM_CLUSTER_ENABLED),
-        .files = &d->files};
+    struct boot_facts facts = gather_facts(d);
     boot_decide(&d->choice, &facts);
     start_log_verify(d, &facts);
     if (d->awaits_backup)

@@ -51,6 +51,8 @@ struct start_data {
 struct region_wish start_data_wish(const struct start_data *d);
 
 bool start_data_choose(struct start_data *d);
+/* The start goes on with the region, and the settings have changed since that choice. */
+void start_data_choose_kept(struct start_data *d);
 bool start_data_take(struct start_data *d);
 /* Call it if the start's load did not finish, after all children have ended. The next start would
  * undo the restore too, but not if it is of an older version. A failure is logged. */

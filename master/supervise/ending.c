@@ -172,7 +172,8 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
         e->step = ENDING_LEAVES;
         e->began_ns = clock_ns();
     }
-    e->keeps_data = !(flags & CONTROL_END_NOSAVE) && (e->saves || atomic_load(&c->persist.aof_state) != PERSIST_AOF_OFF);
+    e->is_nosave = flags & CONTROL_END_NOSAVE;
+    e->keeps_data = !e->is_nosave && (e->saves || atomic_load(&c->persist.aof_state) != PERSIST_AOF_OFF);
     if (e->saves && (flags & CONTROL_END_NOSAVE))
         return true; /* a second SHUTDOWN does not want to wait */
     if (e->step == ENDING_LEAVES && !may_leave(e, c, flags))
@@ -212,9 +213,13 @@ bool
 ending_is_saved(const struct ending *e, const struct control_sh *c)
 {
     unsigned failed;
-    if (e->step == ENDING_NOT || loading_is_partial(&c->loading))
-        return false;
-    return !e->saves || !e->keeps_data || (e->step == ENDING_SAVES && order_is_done(order_of(c, ORDER_SAVE), e->save, &failed) && !failed);
+    return e->step == ENDING_SAVES && order_is_done(order_of(c, ORDER_SAVE), e->save, &failed) && !failed;
+}
+
+bool
+ending_gives_changes_up(const struct ending *e, const struct control_sh *c)
+{
+    return e->step != ENDING_NOT && (e->is_nosave || (!e->saves && config_value(&c->config.live, PARAM_SAVE) == 0));
 }
 
 bool

@@ -26,6 +26,7 @@ struct ending {
     struct away away; /* LEAVES */
     uint64_t epoch;   /* HOLDS: when it has passed, no writer is under way any more */
     bool saves;       /* a last save is due */
+    bool is_nosave;   /* the last order is SHUTDOWN NOSAVE */
     bool keeps_data;  /* files are to have the data: by that save, or by the append-only file */
     uint64_t offset;  /* FOLLOWED: what followers are to have; UINT64_MAX: not known yet */
     int64_t until_ns; /* and by when */
@@ -37,8 +38,10 @@ struct ending {
 
 /* Has somebody been in the way of the last save for so long? Everything in a batch that began before e->epoch. */
 bool ending_is_held_up(const struct ending *e, int64_t timeout_ms);
-/* After the end was decided: does the snapshot have all data that are to stay? */
+/* After the end was decided: has the last save succeeded? */
 bool ending_is_saved(const struct ending *e, const struct control_sh *c);
+/* Or has the operator declined it, with NOSAVE or `save ""`? */
+bool ending_gives_changes_up(const struct ending *e, const struct control_sh *c);
 /* True: the server ends now. Call it in each round of the loop. */
 bool ending_look(struct ending *e, const struct heritage *h, struct control_sh *c);
 

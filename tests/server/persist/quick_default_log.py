@@ -8,7 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from default_log import await_log, logs_in, lose_region  # noqa: E402
+from default_log import await_log, logs_in, lose_region, runs  # noqa: E402
 
 
 def default_server(*options):
@@ -104,23 +104,81 @@ def reload_begins_a_new_log():
         assert restarted(server) == "new" and server.command("DBSIZE") == 1
 
 
-def settings_that_give_data_up_delete_the_log():
+def switched_off_log_stays_until_a_snapshot_has_it():
     for setting in ("save", ""), ("maxmemory-policy", "allkeys-lru"), ("appendonly", "no"):
         with default_server() as server:
-            put(server, "stale")
+            for state in "logged", "saved":
+                put(server, "logged")
+                await_log(server)
+                assert server.command("CONFIG", "SET", *setting) == "OK"
+                assert server.command("CONFIG", "GET", "appendonly") == [b"appendonly", b"no"]
+                harness.wait_for("the log stops", lambda: not runs(server))
+                put(server, "saved")
+                if state == "saved":
+                    assert server.command("SAVE") == "OK"
+                    harness.wait_for("the log is gone", lambda: not logs_in(server))
+                lose_region(server)
+                assert restarted(server) == state
+
+
+def shutdown_without_save_points_goes_back():
+    with default_server() as server:
+        put(server, "saved")
+        server.command("SAVE")
+        put(server, "mistake")
+        await_log(server)
+        assert server.command("CONFIG", "SET", "save", "") == "OK"
+        server.stop()
+        assert restarted(server) == "saved"
+
+
+def start_without_saves_changes_no_file():
+    for crash in lose_region, harness.Kvstash.kill_everything:
+        for words in ["SHUTDOWN"], ["SHUTDOWN", "NOSAVE"]:
+            with default_server() as server:
+                put(server, "logged")
+                await_log(server)
+                crash(server)
+                server.options = ["--save", ""]
+                assert restarted(server) == "logged"
+                with server.connect() as c:
+                    c.send(*words)
+                    assert server.wait_end() == 0
+                server.options = []
+                assert restarted(server) == "logged"
+
+
+def crash_switches_no_files_off():
+    for appendonly, mode in ("yes", "yes"), ("no", "auto"):
+        with default_server() as server:
+            assert server.command("CONFIG", "SET", "appendonly", appendonly, "save", "") == "OK"
+            put(server, "before")
+            assert appendonly == "no" or await_log(server) is None
+            server.kill_everything()
+            assert restarted(server) == "before"
+            assert server.info("persistence")["kvstash_aof_mode"] == mode
+            assert server.command("CONFIG", "GET", "save")[1]
+            put(server, "after")
             await_log(server)
-            assert server.command("CONFIG", "SET", *setting) == "OK"
-            assert server.command("CONFIG", "GET", "appendonly") == [b"appendonly", b"no"]
-            harness.wait_for("the log is gone", lambda: not logs_in(server))
+            assert logs_in(server) == ["appendonlydir"]
             lose_region(server)
-            assert restarted(server) is None
+            assert restarted(server) == "after"
+
+
+def snapshot_of_a_shutdown_begins_a_node():
+    with default_server() as server:
+        put(server, "saved")
+        await_log(server)
+        server.stop()
+        server.options = ["--appendonly", "yes", "--cluster-enabled", "yes"]
+        server.start()
+        assert server.command("DBSIZE") == 1
 
 
 def log_of_a_forgotten_option_is_loaded_and_stays():
-    for end in harness.Kvstash.stop, lose_region:
+    for end in harness.Kvstash.stop, lose_region, harness.Kvstash.kill_everything:
         for later in [], ["--save", ""]:
-            with default_server() as server:
-                assert server.command("CONFIG", "SET", "appendonly", "yes", "save", "") == "OK"
+            with default_server("--appendonly", "yes", "--save", "") as server:
                 put(server, "logged")
                 await_log(server)
                 end(server)
@@ -168,7 +226,9 @@ def spoiled_log_does_not_beat_the_snapshot():
 def main():
     for case in (crash_keeps_all_writes, snapshot_that_is_put_back_wins, nosave_goes_back,
                  backup_under_another_name_changes_nothing, reload_begins_a_new_log,
-                 settings_that_give_data_up_delete_the_log,
+                 switched_off_log_stays_until_a_snapshot_has_it,
+                 shutdown_without_save_points_goes_back, start_without_saves_changes_no_file,
+                 crash_switches_no_files_off, snapshot_of_a_shutdown_begins_a_node,
                  log_of_a_forgotten_option_is_loaded_and_stays, appendonly_no_loads_no_log,
                  spoiled_log_does_not_beat_the_snapshot):
         harness.case(case)
