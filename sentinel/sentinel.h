@@ -330,9 +330,11 @@ struct other_sentinel {
     char **watches;   /* names of groups, ended by NULL */
     char **holds;     /* those whose primary it considers down */
     struct report report;
+    char run_id[SENTINEL_ID + 1];
+    char version[32]; /* "": its heartbeat has none */
 
-    /* ---- its version (other_versions.h) ---- */
-    char run_id[SENTINEL_ID + 1]; /* of the process that these fields describe */
+    /* ---- the check of its version (other_versions.h) ---- */
+    char checked_run_id[SENTINEL_ID + 1]; /* of the process that these fields describe */
     bool has_version, is_too_old;
     struct peer *asked; /* the connection that asks for it; NULL: none */
     int64_t asked_ms;

@@ -8,7 +8,6 @@
 #include "lib/base/version.h"
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/hello.h"
-#include "sentinel/groups/other_versions.h"
 #include "sentinel/need.h"
 
 #define DUPLICATE_MS 10000 /* a copy has taken a new ID by then */
@@ -73,8 +72,10 @@ advert_read(struct other_sentinel *o, const json_t *value)
     const json_t *advert = json_object_get(value, "engine");
     const char *machine = json_string_value(json_object_get(advert, "machine"));
     const char *domain = json_string_value(json_object_get(advert, "domain"));
-    other_versions_take(o, json_string_value(json_object_get(advert, "run")),
-        json_string_value(json_object_get(advert, "version")));
+    const char *run_id = json_string_value(json_object_get(advert, "run"));
+    const char *version = json_string_value(json_object_get(advert, "version"));
+    snprintf(o->run_id, sizeof o->run_id, "%s", run_id ?: "");
+    snprintf(o->version, sizeof o->version, "%s", version ?: "");
     snprintf(o->domain, sizeof o->domain, "%s", domain ?: "");
     o->reaches = json_is_true(json_object_get(advert, "reaches"));
     o->is_unfit = json_is_true(json_object_get(advert, "unfit"));

@@ -32,17 +32,17 @@ note_version(struct other_sentinel *o, const char *version)
     end_request(o);
 }
 
-void
-other_versions_take(struct other_sentinel *o, const char *run_id, const char *version)
+static void
+check_heartbeat(struct other_sentinel *o)
 {
-    if (run_id && strncmp(run_id, o->run_id, SENTINEL_ID) != 0) {
-        snprintf(o->run_id, sizeof o->run_id, "%s", run_id);
+    if (strcmp(o->run_id, o->checked_run_id) != 0) {
+        memcpy(o->checked_run_id, o->run_id, sizeof o->run_id);
         o->has_version = o->is_too_old = false;
         o->asked_ms = 0;
         end_request(o);
     }
-    if (version && !o->has_version)
-        note_version(o, version);
+    if (o->version[0] && !o->has_version)
+        note_version(o, o->version);
 }
 
 static void
@@ -63,6 +63,7 @@ void
 other_versions_turn(struct sentinel *s)
 {
     for (struct other_sentinel *o = s->others; o; o = o->next) {
+        check_heartbeat(o);
         if (o->has_version || !consensus_is_alive(s, o) ||
             (o->asked_ms && clock_ms() - o->asked_ms < ASK_AGAIN_MS))
             continue;

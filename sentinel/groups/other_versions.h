@@ -11,8 +11,6 @@
 
 #include "sentinel/sentinel.h"
 
-/* Takes the run ID and the version from a heartbeat; NULL: it has none. */
-void other_versions_take(struct other_sentinel *o, const char *run_id, const char *version);
 void other_versions_turn(struct sentinel *s);
 
 #endif
