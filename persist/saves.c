@@ -32,6 +32,7 @@
 #include "runtime/server/restoring.h"
 #include "shm/shm_cut.h"
 
+#define FULL_DISK_BYTES (1u << 20)
 #define RETRY_S 5 /* after a failure, before a save that nobody asked for; as in Redis */
 #define DELAY_MS 200 /* a save of received data may delay writes for so long */
 
@@ -95,14 +96,17 @@ note_success(struct saves *s, const struct snapshot_result *r, int64_t now_ms)
     atomic_fetch_and(&s->engine->control->persist.refuse_writes, ~(uint32_t)PERSIST_REFUSE_RDB);
 }
 
-/* Has the default log the room that a snapshot of so many bytes lacks? Then it is deleted, before the next save begins. */
+/* Has the default log the room that a snapshot of so many bytes lacks? Then it is deleted, before the next save begins. The log pauses
+ * long before the disk is full, so a full disk means that another program takes all room, and would take the log's too. */
 static bool
 takes_room_of_log(const struct saves *s, uint64_t bytes)
 {
     struct persist_sh *p = &s->engine->control->persist;
     struct statvfs disk;
-    if (!default_log_may_delete(s->engine->control) || fstatvfs(s->dir, &disk) != 0 ||
-        (uint64_t)disk.f_bavail * disk.f_frsize + atomic_load(&p->aof_current_size) < bytes)
+    if (!default_log_may_delete(s->engine->control) || fstatvfs(s->dir, &disk) != 0)
+        return false;
+    const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    if (free_bytes < FULL_DISK_BYTES || free_bytes + atomic_load(&p->aof_current_size) < bytes)
         return false;
     atomic_store(&p->default_log.takes_room, 1);
     return true;

@@ -13,6 +13,7 @@ import aof_server  # noqa: E402
 import contained  # noqa: E402
 import exporting  # noqa: E402
 import harness  # noqa: E402
+import small_disk  # noqa: E402
 import tap  # noqa: E402
 from default_log import await_log, logs_in, lose_region, pause_of, runs  # noqa: E402
 
@@ -179,6 +180,24 @@ def large_values_in_a_small_container():
         assert server.command("LLEN", "d") == length
 
 
+def another_program_fills_the_disk():
+    """The log is the only file with data. It goes only for a save that then succeeds."""
+    for free_mb in 0, 4:
+        with small_disk.mounted(128) as disk, \
+                harness.Kvstash("--dir", disk, saves=True, region_size=128 * MB) as server:
+            await_log(server)
+            for i in range(8):
+                server.command("SET", i, os.urandom(MB))
+            server.command("INCR", "n")
+            await_log(server)
+            small_disk.fill(disk, free_mb)
+            assert (server.command("SAVE") == "OK") == (free_mb > 0), server.read_log()
+            lose_region(server)
+            small_disk.resize(disk, 256)
+            server.start()
+            assert server.command("DBSIZE") == 9
+
+
 def killed_under_writers():
     """No write that was confirmed two seconds before the kill is lost."""
     with harness.Kvstash(saves=True, region_size=128 * MB) as server:
@@ -199,10 +218,11 @@ def main():
                  saves_go_before_a_base, crash_in_the_first_base, page_and_metrics_tell,
                  killed_under_writers):
         harness.case(case)
-    try:
-        harness.case(large_values_in_a_small_container)
-    except harness.Skip as reason:
-        print("skipped: %s" % reason)
+    for case in another_program_fills_the_disk, large_values_in_a_small_container:
+        try:
+            harness.case(case)
+        except harness.Skip as reason:
+            print("skipped: %s" % reason)
 
 
 harness.run(main)

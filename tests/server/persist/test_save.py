@@ -3,14 +3,13 @@
 import os
 import random
 import signal
-import subprocess
 import sys
-import tempfile
 import threading
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import saved  # noqa: E402
+import small_disk  # noqa: E402
 
 OPTIONS = ("--save", "", "--enable-protected-configs", "yes")
 ACCOUNTS = 400      # of each writer, as keys and as fields
@@ -295,13 +294,7 @@ def all_killed():
 
 
 def full_disk():
-    if os.geteuid() != 0:
-        raise harness.Skip("mounting a small file system needs root")
-    small = tempfile.mkdtemp(prefix="kvstash-test-small-")
-    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "kvstash-test", small], check=False).returncode != 0:
-        os.rmdir(small)
-        raise harness.Skip("mount is not allowed here")
-    try:
+    with small_disk.mounted(1) as small:
         with harness.Kvstash(*OPTIONS, "--dir", small) as server, server.connect() as c:
             c.command("SET", "a", "1")
             assert c.command("SAVE") == "OK"
@@ -315,12 +308,9 @@ def full_disk():
             save_in_background(server, c)
             harness.wait_for("end of the save", lambda: persistence(server)["rdb_bgsave_in_progress"] == "0")
             assert c.command("SET", "b", "1").text.startswith("MISCONF") and c.command("GET", "a") == b"1"
-            subprocess.run(["mount", "-o", "remount,size=20m", small], check=True)
+            small_disk.resize(small, 20)
             assert c.command("SAVE") == "OK" and c.command("SET", "b", "1") == "OK"
             saved.check(os.path.join(small, "dump.rdb"))
-    finally:
-        subprocess.run(["umount", "-l", small], check=False)
-        os.rmdir(small)
 
 
 # ---- size -----------------------------------------------------------------------------------------------------------------
