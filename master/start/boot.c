@@ -211,6 +211,8 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
     else
         say(c, BOOT_EMPTY, "starting empty: there is neither a live region nor the snapshot %s", s->rdb.path);
     const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
+    if (c->what != BOOT_REFUSE && f->allows_log && s->log.why[0])
+        warn(c, "the append-only file is kept but NOT loaded, so the server may lack the writes since its last snapshot. %s", s->log.why);
     if (c->what == BOOT_REFUSE || f->appendonly || !log->there || log->why[0] || f->log_is_unfit || outdates_default_log(s))
         return;
     warn(c, "the append-only file %s exists but is not loaded, because %s", log->path,
@@ -509,9 +511,11 @@ contains_log(const struct boot_choice *c, const struct boot_facts *f)
 {
     const struct survey_file *rdb = &f->files->rdb, *log = &f->files->log;
     const struct boot_region *r = &f->region;
-    if (is_loaded(c, rdb) && !f->named && outdates_default_log(f->files))
+    if (f->named || log->why[0] || f->log_is_unfit) /* later writes may stand behind the damage */
+        return false;
+    if (is_loaded(c, rdb) && outdates_default_log(f->files))
         return true;
-    if (f->appendonly || f->named || log->why[0] || log->continued)
+    if (f->appendonly || log->continued)
         return false;
     if (c->what == BOOT_ATTACH)
         return r->whose == BOOT_OWN && r->log_begun && is_own_log(r, log) && !is_newer(r, log);

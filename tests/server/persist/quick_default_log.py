@@ -202,9 +202,13 @@ def appendonly_no_loads_no_log():
 
 
 def spoiled_log_does_not_beat_the_snapshot():
-    """A flipped byte, and an end that is torn behind the line of its last group."""
-    for is_torn in False, True:
+    """A flipped byte, a missing file, and an end that is torn behind the line of its last group.
+    The damage may hide later writes, so the log is kept."""
+    for damage in "flipped", "missing", "torn":
+        is_torn = damage == "torn"
         with default_server() as server:
+            assert server.command("BGREWRITEAOF").startswith("Background")
+            harness.wait_for("a base", lambda: server.info("persistence")["aof_rewrites"] == "1")
             put(server, "first")
             await_log(server)
             with server.connect() as c:
@@ -220,7 +224,12 @@ def spoiled_log_does_not_beat_the_snapshot():
                 if is_torn:  # the disk has the last group's line, and has lost bytes before it
                     line = text.rindex(b"#KVG", 0, text.index(b"last"))
                     log.truncate(line + 100)
+            if damage == "missing":
+                os.rename(log.name, server.dir + "/away")
             assert restarted(server) == "saved"
+            await_log(server)
+            assert len(logs_in(server)) == 2, (damage, logs_in(server))
+            assert "is kept but NOT loaded" in server.read_log(), damage
 
 
 def main():

@@ -510,7 +510,7 @@ Test(boot, default_log_is_loaded_only_if_it_continues_the_snapshot)
         cr_assert_str_eq(shown(), counts ? "L" : rdb == ABSENT ? "E" : "F", "case %u", i);
         /* The server may delete only a default log that it has loaded, or whose data it has. */
         const bool may_go = kind == LAST_SAVE_DEFAULT_LOG && survey.log_fits_snapshot &&
-            survey.log.ours && (counts || !is_ahead);
+            survey.log.ours && !is_unfit && (counts || !is_ahead);
         cr_assert_eq(choice.keep_log, log != ABSENT && !may_go, "case %u", i);
         cr_assert_not(choice.keep_snapshot, "case %u", i);
         loads += counts;
