@@ -387,6 +387,8 @@ static void
 then_ready_for_base(struct aof *a, int error)
 {
     a->base_may_begin = error == 0;
+    if (error && !a->dir.spoiled) /* an open order would be repeated at once, and save points wait for it */
+        order_answer(order_of(control(a), ORDER_REWRITE), a->base_asked, 0);
     if (error && a->dir.spoiled)
         aof_sync_failed(a, error);
     else if (error)

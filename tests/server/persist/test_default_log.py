@@ -76,6 +76,26 @@ def paused_log_is_no_newer_than_it_is():
             assert len(logs_in(server)) <= 1
 
 
+def failed_rewrite_ends():
+    """BGREWRITEAOF cannot open the files of a log that runs, is paused or is off. It must not stay
+    due, because save points wait for it."""
+    for state in "runs", "paused", "off":
+        with tapped_server() as server:
+            write(server, 1, 100)
+            await_log(server)
+            if state == "off":
+                assert server.command("CONFIG", "SET", "appendonly", "no") == "OK"
+                harness.wait_for("the end", lambda: "file is off" in server.read_log())
+            server.tap.arm(["open", "write"][:1 + (state == "paused")], error=errno.EIO, match=LOG)
+            write(server, 1, 100)
+            harness.wait_for("the pause", lambda: state != "paused" or pause_of(server) == "error")
+            assert server.command("BGREWRITEAOF").startswith("Background")
+            assert server.command("CONFIG", "SET", "save", "1 1") == "OK"
+            harness.wait_for("a save point", lambda: os.path.exists(server.dir + "/dump.rdb"))
+            assert server.read_log().count("rewrite failed") < 10, state
+            server.tap.disarm()
+
+
 def hanging_disk():
     with tapped_server() as server:
         write(server, 1, 100)
@@ -214,9 +234,9 @@ def killed_under_writers():
 
 
 def main():
-    for case in (failing_disk, paused_log_is_no_newer_than_it_is, hanging_disk, stopped_persister,
-                 saves_go_before_a_base, crash_in_the_first_base, page_and_metrics_tell,
-                 killed_under_writers):
+    for case in (failing_disk, paused_log_is_no_newer_than_it_is, failed_rewrite_ends,
+                 hanging_disk, stopped_persister, saves_go_before_a_base, crash_in_the_first_base,
+                 page_and_metrics_tell, killed_under_writers):
         harness.case(case)
     for case in another_program_fills_the_disk, large_values_in_a_small_container:
         try:
