@@ -46,7 +46,7 @@ dist_completions_DATA = packaging/completion/kvstash
 # The rooms from server/ to command/ make one library: commands and what runs them call each other.
 noinst_LIBRARIES += libexec.a
 libexec_a_SOURCES =
-EXEC_LIBS = libexec.a libsearch.a libexec.a libtopology.a libresp.a libtypes.a libshm.a libtypes.a libjson.a libformat.a libresp.a libweb.a libbase.a -lm
+EXEC_LIBS = libexec.a libsearch.a libexec.a libtopology.a libresp.a libtypes.a libshm.a libtypes.a libformat.a libjson.a libresp.a libweb.a libbase.a -lm
 
 include lib/base/module.am
 include lib/web/module.am

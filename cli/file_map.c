@@ -15,6 +15,7 @@
 #include "lib/base/file_mode.h"
 #include "lib/base/mapped.h"
 #include "lib/base/text.h"
+#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_envelope.h"
 
 struct file_mapping {
@@ -63,6 +64,13 @@ map_file(struct file_map *m, int fd, size_t n, const char *path, char *error)
     if (!rdb_envelope_unpack(&f->map, path, why)) {
         m->is_damaged = errno == EBADMSG;
         snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: %s", path, why);
+        free(f);
+        return false;
+    }
+    if (rdb_dragonfly_is_dfs(path, f->map.bytes, f->map.n)) {
+        m->is_damaged = true;
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: %s", path, rdb_dragonfly_dfs);
+        mapped_close(&f->map);
         free(f);
         return false;
     }

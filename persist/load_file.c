@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "lib/format/packed.h"
+#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_envelope.h"
 
 static bool
@@ -40,10 +41,13 @@ static bool
 is_loadable(struct load_file *f, char *why, size_t room)
 {
     const char *packed = packed_how(f->bytes, f->n);
-    if (!packed && mapped_is_whole(&f->map))
+    const bool is_part = rdb_dragonfly_is_dfs(f->path, f->bytes, f->n);
+    if (!packed && !is_part && mapped_is_whole(&f->map))
         return true;
     if (packed)
         snprintf(why, room, "%s %s", f->path, packed);
+    if (is_part)
+        snprintf(why, room, "%s: %s", f->path, rdb_dragonfly_dfs);
     load_file_close(f);
     return false;
 }

@@ -5,6 +5,7 @@
 #include "persist/load_key.h"
 
 #include "lib/format/rdb_bitmap.h"
+#include "lib/format/rdb_verify.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/memory/evict.h"
 #include "runtime/memory/reserve.h"
@@ -122,14 +123,6 @@ load_key(struct load_keys *k, const struct load_key *key)
 /* ---- a key that is only looked at --------------------------------------------------------------------------------------- */
 
 static bool
-pass(void *arg, const struct rdb_piece *piece)
-{
-    (void)arg;
-    (void)piece;
-    return true;
-}
-
-static bool
 is_there(struct load_keys *k, const struct load_key *key)
 {
     uint16_t shard = (uint16_t)key->shard;
@@ -148,13 +141,13 @@ load_key_check(struct load_keys *k, const struct load_key *key)
     struct rdb_read r = value_of(k, key);
     if (k->absent && is_there(k, key))
         return LOAD_KEY_THERE;
-    k->value.fn = pass;
     /* Without memory for a table of all members, only the load finds one that stands twice. */
     const bool has_memory = (key->to - key->from) * SEEN_TIMES <= reserve_share(k->cmd.engine->control, 0, LOADING_PARTS_MAX);
     k->value.depth = has_memory ? RDB_DEEP : RDB_HEADS;
-    if (!rdb_value_read(&k->value, key->form, &r))
-        return result_of(k, r.wrong == rdb_no_memory ? TYPE_RDB_NO_MEMORY : TYPE_RDB_BAD, &r);
-    return k->value.count == 0 && rdb_form(key->form)->family != RDB_STREAM ? LOAD_KEY_EMPTY : LOAD_KEY_DONE;
+    const enum rdb_verdict verdict = rdb_verify(&k->value, key->form, &r);
+    if (!rdb_verdict_loads(verdict))
+        return result_of(k, verdict == RDB_VERDICT_NO_MEMORY ? TYPE_RDB_NO_MEMORY : TYPE_RDB_BAD, &r);
+    return verdict == RDB_VERDICT_EMPTY ? LOAD_KEY_EMPTY : LOAD_KEY_DONE;
 }
 
 void

@@ -7,7 +7,7 @@
 #include "lib/format/aof_check.h"
 #include "lib/format/aof_manifest.h"
 #include "lib/format/rdb_in.h"
-#include "lib/format/rdb_value.h"
+#include "lib/format/rdb_verify.h"
 #include "persist/load_file.h"
 
 struct proof {
@@ -34,7 +34,8 @@ reads_to_its_end(struct rdb_in *in)
     bool ok = true;
     while (ok && (item = rdb_in_next(in)) != RDB_IN_END) {
         struct rdb_read r = rdb_in_value(in);
-        ok = item != RDB_IN_WRONG && (item != RDB_IN_KEY || rdb_value_read(&v, in->type, &r));
+        ok = item != RDB_IN_WRONG &&
+            (item != RDB_IN_KEY || rdb_verdict_loads(rdb_verify(&v, in->type, &r)));
     }
     rdb_value_free(&v);
     return ok && rdb_in_sum_fits(in);

@@ -332,7 +332,9 @@ check_file(const struct tool_options *o, const char *given)
         check_kind(&c, path, &m);
         file_map_close(&m);
     }
-    if (c.status == CHECK_WHOLE)
+    if (c.status == CHECK_WHOLE && c.foreign[0])
+        check_say(path, "intact, but kv-stash cannot load all of it: rdb-skip-modules '%.*s' leaves the rest out", (int)strlen(c.foreign) - 2, c.foreign + 1);
+    else if (c.status == CHECK_WHOLE)
         check_say(path, "whole");
     return c.status;
 }

@@ -21,6 +21,7 @@ struct check {
     struct aof_head head;
     bool have_head;
     uint64_t last_ticket;
+    char foreign[128]; /* the modules whose data kv-stash cannot load, each between blanks */
 };
 
 /* Checks the files, or the server (check_server.h); the program's exit status. */

@@ -7,7 +7,9 @@
 
 #include "cli/progress.h"
 #include "lib/format/rdb_in.h"
-#include "lib/format/rdb_value.h"
+#include "lib/format/rdb_module.h"
+#include "lib/format/rdb_search.h"
+#include "lib/format/rdb_verify.h"
 #include "lib/format/reserved.h"
 
 #define DAMAGES_TOLD 10u /* values, in words; more are only counted */
@@ -24,7 +26,7 @@ check_value(struct check *c, const char *path, const struct rdb_in *in, struct r
 {
     struct buf key;
     struct rdb_read r = rdb_in_value(in);
-    if (rdb_value_read(v, in->type, &r))
+    if (rdb_verdict_loads(rdb_verify(v, in->type, &r)))
         return;
     if (r.wrong == rdb_no_memory) {
         check_unreadable(c, "out of memory for a value");
@@ -37,6 +39,22 @@ check_value(struct check *c, const char *path, const struct rdb_in *in, struct r
     check_wrong(c, path, "offset %zu: key %.*s in database %llu: %s", r.wrong_at, (int)buf_pending(&key),
                 buf_failed(&key) ? "" : buf_head(&key), (unsigned long long)in->db, r.wrong);
     buf_destroy(&key);
+}
+
+/* Notes the module of a key or record that a start takes only with rdb-skip-modules. */
+static void
+note_foreign(struct check *c, const struct rdb_in *in, enum rdb_in_item item)
+{
+    const struct rdb_read record = rdb_read_of(in->r.bytes, in->from, in->to);
+    char type[RDB_MODULE_NAME], word[RDB_MODULE_NAME + 16];
+    const bool is_foreign = item == RDB_IN_KEY ? !rdb_module_has_type(in->type, in->module)
+                                               : !rdb_module_aux_is_empty(record) && !rdb_search_each(record, NULL, NULL);
+    if (!is_foreign)
+        return;
+    const size_t used = strlen(c->foreign);
+    snprintf(word, sizeof word, " %s ", rdb_module_skipped_as(item == RDB_IN_KEY ? in->type : RDB_FORM_MODULE_2, in->module, type));
+    if (!strstr(c->foreign, word) && used + strlen(word) < sizeof c->foreign)
+        strcpy(c->foreign + (used ? used - 1 : 0), word);
 }
 
 static void
@@ -58,6 +76,8 @@ read_records(struct check *c, const char *path, struct rdb_in *in, struct counts
     while ((item = rdb_in_next(in)) != RDB_IN_END && item != RDB_IN_WRONG) {
         if (item == RDB_IN_KEY)
             check_value(c, path, in, &v, n);
+        if (item == RDB_IN_KEY || item == RDB_IN_MODULE_AUX)
+            note_foreign(c, in, item);
         n->keys += item == RDB_IN_KEY;
         n->expires += item == RDB_IN_KEY && in->expires_ms >= 0;
         n->functions += item == RDB_IN_FUNCTION;

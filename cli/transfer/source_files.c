@@ -21,11 +21,12 @@
 #include "lib/format/cold_codec.h"
 #include "lib/format/rdb_in.h"
 #include "lib/format/rdb_search.h"
-#include "lib/format/rdb_value.h"
+#include "lib/format/rdb_verify.h"
 
 #define INDEX_AUX "kvstash-search" /* one field for each index (search/store/search_files.h) */
 #define DICTIONARY_AUX "kvstash-dictionary" /* runtime/memory/cold_share.h */
 #define SHARDS_AUX "kvstash-shards" /* persist/snapshot.c */
+#define EMPTY_MAX_BYTES 32u /* of a collection without elements, in any form */
 
 enum phase { PHASE_OPEN, PHASE_RDB, PHASE_COMMANDS };
 
@@ -93,25 +94,23 @@ judge_rdb(struct files *f, const struct file_map *m)
     return result;
 }
 
-/* Is it whole? No server keeps a collection without elements; only a stream may have none. */
-static bool
-read_value(struct files *f, struct rdb_read *r)
+/* A checksum proves only that the writer had this value. It may still be empty, which takes few bytes, or be too deep a document. */
+static enum rdb_verdict
+verify_value(struct files *f, struct rdb_read *r)
 {
-    const struct rdb_form_row *row = rdb_form(f->rdb.type);
-    bool may_be_empty = row == NULL || row->family == RDB_STREAM || row->family == RDB_MODULE;
-    return rdb_value_read(&f->value, f->rdb.type, r) &&
-           (may_be_empty || f->value.count > 0 || rdb_read_fail_at(r, f->rdb.from, "it has no elements"));
+    f->value.depth = RDB_DEEP;
+    if (f->vouched && rdb_read_left(r) > EMPTY_MAX_BYTES && !rdb_verify_is_document(f->rdb.type, *r))
+        return RDB_VERDICT_SOUND;
+    return rdb_verify(&f->value, f->rdb.type, r);
 }
 
-/* Reads the value of the current key; SOURCE_SKIPPED: it is damaged. */
+/* r: where the verdict has left it. SOURCE_SKIPPED: the value is damaged. */
 static enum source_result
-judge_value(struct files *f, struct item *item)
+judge_value(struct files *f, struct item *item, enum rdb_verdict verdict, struct rdb_read r)
 {
     const struct rdb_in *in = &f->rdb;
-    struct rdb_read r = rdb_in_value(in);
     struct buf key;
-    f->value.depth = RDB_DEEP;
-    if (f->vouched || read_value(f, &r)) {
+    if (verdict == RDB_VERDICT_SOUND) {
         r = rdb_in_value(in);
         if (item_expand(item, &r, &f->expanded))
             return SOURCE_ITEM;
@@ -205,9 +204,14 @@ next_of_rdb(struct files *f, struct item *item)
             return f->trust ? give_up(f) : rdb_failed(f);
         case RDB_IN_END:
             return SOURCE_END;
-        case RDB_IN_KEY:
+        case RDB_IN_KEY: {
+            struct rdb_read r = rdb_in_value(&f->rdb);
+            const enum rdb_verdict verdict = verify_value(f, &r);
+            if (verdict == RDB_VERDICT_EMPTY)
+                break;
             give_key(f, item);
-            return judge_value(f, item);
+            return judge_value(f, item, verdict, r);
+        }
         case RDB_IN_FUNCTION:
             give_function(f, item);
             return SOURCE_ITEM;

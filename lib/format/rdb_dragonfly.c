@@ -143,6 +143,15 @@ const char rdb_dragonfly_dfs[] = "this is a part of a Dragonfly .dfs snapshot, w
                                  "read: send SAVE RDB to Dragonfly to get an .rdb file";
 
 bool
+rdb_dragonfly_is_dfs(const char *path, const void *bytes, size_t n)
+{
+    static const char head[] = "REDIS0009";
+    const char *dot = strrchr(path, '.');
+    return dot && strcmp(dot, ".dfs") == 0 && n >= strlen(head) &&
+        memcmp(bytes, head, strlen(head)) == 0;
+}
+
+bool
 rdb_dragonfly_take_aux(struct rdb_in *in)
 {
     in->names_dragonfly |= rdb_in_aux_is(in, "df-ver");
@@ -176,9 +185,13 @@ rdb_dragonfly_read_record(struct rdb_in *in, unsigned opcode)
 /* Dragonfly writes no checksum, and names itself only since November 2024. Any other such file may
  * be an append-only file of Redis 5 or 6, whose commands follow. */
 bool
-rdb_dragonfly_skip_padding(struct rdb_in *in)
+rdb_dragonfly_read_end(struct rdb_in *in)
 {
     struct rdb_read *r = &in->r;
+    if (in->names_dragonfly && in->type_at == 0)
+        return rdb_read_fail(r,
+            "this file of Dragonfly has no keys, like the summary of a .dfs snapshot: send SAVE "
+            "RDB to Dragonfly to get an .rdb file, or start without a file if it has no keys");
     const size_t left = rdb_read_left(r);
     const bool is_padding = in->version == RDB_VERSION_DRAGONFLY && in->sum == 0 && left > 0 &&
         left < FILE_BLOCK_BYTES && r->n % FILE_BLOCK_BYTES == 0 &&

@@ -3,7 +3,7 @@
  * Dragonfly writes version 9, in which Redis has no type above 15. So that version tells its types
  * 30 to 37 from those of Redis 8.10, also in a payload. u is a length, s a string, d a double:
  *
- *   30  JSON       s text
+ *   30  JSON       s text; up to 1.14 its type was 20
  *   31  hash       u count; for each: s field, s value, s expiry
  *   32  set        u count; for each: s member, s expiry
  *   33  Bloom      u 0, d, d, u, u, u, u filters; for each: u, s
@@ -13,7 +13,8 @@
  *   37  cuckoo     six u, u filters; chunks for each
  *
  * An expiry is -1, or seconds since February 2023. Sketches have Dragonfly's own layouts, so they are
- * only stepped over. A file of a .dfs snapshot has just a part of the keys, and is refused.
+ * only stepped over. A file of a .dfs snapshot has just a part of the keys, and is refused. Before
+ * 1.32 only its name tells so, or, for the summary, that it has no key.
  *
  * Process: any. Locks: none. Fails: in the cursor. Source: Dragonfly's repository of August 2026.
  */
@@ -24,6 +25,7 @@
 
 #define RDB_VERSION_DRAGONFLY 9u
 #define RDB_TYPE_DRAGONFLY_FIRST 30u
+#define RDB_TYPE_DRAGONFLY_OLD_JSON 20u
 
 /* More values of enum rdb_form, in the order of their types. Exports store those of sketches. */
 enum {
@@ -56,6 +58,8 @@ rdb_dragonfly_is_sketch(unsigned form)
 static inline unsigned
 rdb_dragonfly_form_of_byte(unsigned byte, unsigned version, bool valkey)
 {
+    if (version == RDB_VERSION_DRAGONFLY && byte == RDB_TYPE_DRAGONFLY_OLD_JSON)
+        return RDB_FORM_DRAGONFLY_JSON;
     const unsigned form = byte + (RDB_FORM_DRAGONFLY_JSON - RDB_TYPE_DRAGONFLY_FIRST);
     const bool is_its_own = version == RDB_VERSION_DRAGONFLY && rdb_dragonfly_is(form);
     return is_its_own ? form : rdb_form_of_byte(byte, valkey);
@@ -70,18 +74,21 @@ uint64_t rdb_dragonfly_json_id(void);
 /* Appends the document at the cursor as that value, in RDB_FORM_MODULE_2. */
 bool rdb_dragonfly_expand_json(struct rdb_read *r, struct buf *out);
 
-/* ---- for rdb_in.c ---- */
-
 /* What the cursor says of a .dfs file, with the remedy. */
 extern const char rdb_dragonfly_dfs[];
+/* Do the name and the first of n bytes belong to such a file? */
+bool rdb_dragonfly_is_dfs(const char *path, const void *bytes, size_t n);
+
+/* ---- for rdb_in.c ---- */
+
 /* Looks at the AUX field that was just read. False: it belongs to a .dfs file. */
 bool rdb_dragonfly_take_aux(struct rdb_in *in);
 /* Does this byte, in the place of a type, begin a record of Dragonfly? */
 bool rdb_dragonfly_is_opcode(const struct rdb_in *in, unsigned byte);
 /* Reads the rest of that record. */
 bool rdb_dragonfly_read_record(struct rdb_in *in, unsigned opcode);
-/* Steps over any padding after the checksum. Dragonfly writes with O_DIRECT, and fills the last
- * block with the old contents of its buffer. */
-bool rdb_dragonfly_skip_padding(struct rdb_in *in);
+/* After the checksum: refuses a summary, and steps over any padding. Dragonfly writes with O_DIRECT,
+ * and fills the last block with the old contents of its buffer. */
+bool rdb_dragonfly_read_end(struct rdb_in *in);
 
 #endif

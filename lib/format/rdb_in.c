@@ -168,7 +168,7 @@ read_end(struct rdb_in *in)
     in->summed = in->r.at;
     in->sum = 0;
     if (in->version >= RDB_VERSION_SUM)
-        return rdb_read_u64(&in->r, &in->sum) && rdb_dragonfly_skip_padding(in);
+        return rdb_read_u64(&in->r, &in->sum) && rdb_dragonfly_read_end(in);
     /* no such old file is the head of an AOF; but a version that is damaged looks like this */
     return in->r.at == in->r.n || rdb_read_fail(&in->r, "unexpected data after the end marker (this RDB version has no checksum)");
 }

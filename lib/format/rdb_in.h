@@ -52,7 +52,7 @@ struct rdb_in {
     int64_t freq;       /* -1: not told */
     unsigned type;      /* enum rdb_form; RDB_FORMS: not known */
     unsigned type_byte; /* as it stands in the file */
-    size_t type_at;     /* the place of that byte */
+    size_t type_at;     /* the place of that byte; 0 before the first key */
     size_t from, to;    /* the value, behind its type and key */
     uint64_t module;    /* id of the module whose the value is, 0: none (rdb_form_module_name) */
 

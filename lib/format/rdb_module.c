@@ -5,6 +5,7 @@
 #include "lib/format/rdb_module.h"
 
 #include "lib/base/xassert.h"
+#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_value_parts.h"
 
 static bool
@@ -94,6 +95,49 @@ rdb_module_owner(const char *type)
         if (strstr(owners[i].types, type)) /* all names have nine letters and no blank */
             return owners[i].module;
     return NULL;
+}
+
+bool
+rdb_module_is_loadable(uint64_t id)
+{
+    static const struct {
+        const char *type;
+        unsigned oldest, newest;
+    } loadable[] = {
+        {"ReJSON-RL", 0, 4},
+        {"MBbloom--", 4, 4},
+        {"MBbloomCF", 4, 4},
+        {"CMSk-TYPE", 0, 1}, /* 1, of Redis 8.12, has the size of a cell before the cells */
+        {"TopK-TYPE", 0, 0},
+        {"TDIS-TYPE", 0, 0},
+        {"TSDB-TYPE", 7, 9},
+        {"vectorset", 0, 0},
+    };
+    const unsigned version = RDB_MODULE_VERSION(id);
+    char type[RDB_MODULE_NAME];
+    rdb_form_module_name(id, type);
+    for (size_t i = 0; i < sizeof loadable / sizeof loadable[0]; i++)
+        if (strcmp(type, loadable[i].type) == 0)
+            return version >= loadable[i].oldest && version <= loadable[i].newest;
+    return false;
+}
+
+bool
+rdb_module_has_type(unsigned form, uint64_t id)
+{
+    if (form == RDB_FORM_MODULE_2)
+        return rdb_module_is_loadable(id);
+    return form == RDB_FORM_DRAGONFLY_JSON || rdb_form(form)->family != RDB_MODULE;
+}
+
+const char *
+rdb_module_skipped_as(unsigned form, uint64_t id, char *type)
+{
+    if (form != RDB_FORM_MODULE_2)
+        return rdb_dragonfly_is_sketch(form) ? "bf" : rdb_form(form)->name;
+    rdb_form_module_name(id, type);
+    const char *owner = rdb_module_owner(type);
+    return owner ? owner : type;
 }
 
 static bool

@@ -6,11 +6,19 @@
 #ifndef KVSTASH_FORMAT_RDB_MODULE_H
 #define KVSTASH_FORMAT_RDB_MODULE_H
 
-#include "lib/format/rdb_read.h"
+#include "lib/format/rdb_form.h"
 
 /* The module that has the type of this name (rdb_form_module_name), as MODULE LIST calls it. NULL:
  * it is not known. */
 const char *rdb_module_owner(const char *type);
+
+/* Does kv-stash have the type of this id, and read its version of the encoding? */
+bool rdb_module_is_loadable(uint64_t id);
+/* Does it have the type of a key of this form? id: rdb_in.module. */
+bool rdb_module_has_type(unsigned form, uint64_t id);
+/* The name for rdb-skip-modules of a key that it cannot load. The result is static, or
+ * `type`, which needs RDB_MODULE_NAME bytes for RDB_FORM_MODULE_2. */
+const char *rdb_module_skipped_as(unsigned form, uint64_t id, char *type);
 
 /* Steps over the next part of a module's data without unpacking it. *n is an integer's value or a
  * string's length, and 0 for other parts. False: the data are damaged. */

@@ -412,12 +412,14 @@ drop_twins(struct parser *p, struct open *o, const struct name *name, size_t n)
     return !buf_failed(&p->plain);
 }
 
+const char json_parse_too_deep[] = "recursion limit exceeded";
+
 static bool
 open_container(struct parser *p, enum json_kind kind)
 {
     static const uint8_t room[JSON_HEAD_MAX];
     if (p->depth == JSON_DEPTH_MAX)
-        return fail(p, "recursion limit exceeded");
+        return fail(p, json_parse_too_deep);
     p->open[p->depth++] = (struct open){
         .head = p->out->len, .names = p->names.len, .first = ++p->tokens, .kind = (uint8_t)kind};
     buf_append(p->out, room, sizeof room);

@@ -18,6 +18,9 @@ struct json_parse {
     size_t line, column; /* from 1; the column counts bytes */
 };
 
+/* The `what` of a text with more than JSON_DEPTH_MAX containers in one another. */
+extern const char json_parse_too_deep[];
+
 /* Appends the value's tokens. False: see *e; the buffer has anything behind its old end then. */
 bool json_parse(struct buf *tokens, const char *text, size_t n, struct json_parse *e);
 /* Appends the character that the escape at the text's beginning means, in UTF-8. Returns the

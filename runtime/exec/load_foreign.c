@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "lib/format/rdb_dragonfly.h"
 #include "lib/format/rdb_module.h"
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_rdb.h"
@@ -36,8 +35,7 @@ load_foreign_key(const struct rdb_in *in, struct load_foreign *f)
         return false;
     snprintf(f->why, sizeof f->why, "%s", why);
     if (in->type != RDB_FORM_MODULE_2) {
-        snprintf(f->module, sizeof f->module, "%s",
-            rdb_dragonfly_is_sketch(in->type) ? "bf" : rdb_form(in->type)->name);
+        snprintf(f->module, sizeof f->module, "%s", rdb_module_skipped_as(in->type, 0, NULL));
         f->alias[0] = '\0';
         snprintf(f->type, sizeof f->type, "%s", rdb_form(in->type)->name);
         return true;

@@ -4,6 +4,7 @@
  */
 #include "runtime/value/type_module.h"
 
+#include "lib/format/rdb_module.h"
 #include <string.h>
 
 #include "runtime/value/type_save.h"
@@ -25,10 +26,8 @@ type_module_of(uint64_t id)
     rdb_form_module_name(id, name);
     for (unsigned type = SHM_TYPE_JSON; type < SHM_TYPES; type++) {
         const struct type_ops *row = type_row_of(type);
-        if (row && row->module.id && strcmp(row->module.id, name) == 0 &&
-            RDB_MODULE_VERSION(id) >= row->module.oldest &&
-            RDB_MODULE_VERSION(id) <= row->module.reads)
-            return type;
+        if (row && row->module.id && strcmp(row->module.id, name) == 0)
+            return rdb_module_is_loadable(id) ? type : SHM_TYPE_MODULE;
     }
     return SHM_TYPE_MODULE;
 }

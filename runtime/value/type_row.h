@@ -130,12 +130,11 @@ struct type_ops {
      * front of the type's own words there. They only help to find members: deleting drops them at once,
      * a copy gets them from `rejoin`, and the housekeeper leaves the members where they are. */
     uint8_t blobs;
-    /* Values that Redis keeps in modules (type_module.h): the id in files, the latest version that is
-     * read, and the one that is written. id NULL: the type has a form of its own. */
+    /* Values that Redis keeps in modules (type_module.h): the id in files, and the version that is
+     * written; rdb_module_is_loadable has those that are read. id NULL: the type has a form of its own. */
     struct {
         const char *id;
-        uint16_t reads, writes;
-        uint16_t oldest; /* the earliest version that is read */
+        uint16_t writes;
         /* The version in which this value is written, if that is not always `writes`. May be NULL. */
         unsigned (*version)(const struct type_at *v);
     } module;

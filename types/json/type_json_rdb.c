@@ -344,7 +344,7 @@ check(const struct shm_entry_sh *e)
 const struct type_ops type_json_ops = {
     .name = "ReJSON-RL",
     .sequences = TYPE_JSON_SEQUENCES,
-    .module = {.id = "ReJSON-RL", .reads = CBOR, .writes = TEXT},
+    .module = {.id = "ReJSON-RL", .writes = TEXT},
     .encoding = {[TYPE_JSON_RUN] = {"raw", TYPE_BODY_INLINE},
         [TYPE_JSON_SEQ] = {"raw", TYPE_BODY_ROOT, .lacks = 1},
         [TYPE_JSON_INDEXED] = {"raw", TYPE_BODY_ROOT}},

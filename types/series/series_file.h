@@ -31,7 +31,7 @@
 
 #include "runtime/value/type_row.h"
 
-enum series_file_version { SERIES_FILE_OLDEST = 7, SERIES_FILE_IGNORE = 8, SERIES_FILE_NAN = 9 };
+enum series_file_version { SERIES_FILE_IGNORE = 8, SERIES_FILE_NAN = 9 };
 enum series_file_chunks { SERIES_FILE_PLAIN = 1, SERIES_FILE_COMPRESSED = 2 };
 #define SERIES_FILE_NO_BUCKET UINT64_MAX
 

@@ -306,8 +306,6 @@ const struct type_ops type_series_ops = {
     .name = "TSDB-TYPE",
     .sequences = 1,
     .module = {.id = "TSDB-TYPE",
-        .oldest = SERIES_FILE_OLDEST,
-        .reads = SERIES_FILE_NAN,
         .writes = SERIES_FILE_IGNORE,
         .version = series_version},
     .encoding = {[SERIES_ENCODING] = {"raw", TYPE_BODY_ROOT}},

@@ -554,7 +554,7 @@ type_bloom_piece(const struct type_at *v, uint64_t at, size_t *place, size_t *n)
 
 const struct type_ops type_bloom_ops = {
     .name = "MBbloom--",
-    .module = {"MBbloom--", READ_VERSION, READ_VERSION},
+    .module = {"MBbloom--", READ_VERSION},
     .encoding = TYPE_FLAT_ENCODINGS,
     .length = type_flat_length,
     .give = type_flat_give,

@@ -11,7 +11,6 @@
 #include "types/sketch/counter_rows.h"
 
 #define WRITE_VERSION 0u
-#define READ_VERSION 1u /* of Redis 8.12: the size of a cell stands before the cells */
 #define BYTES_PER_STEP 1024u
 #define ROW_COST 64u       /* finding a counter takes as long as hashing so many bytes */
 #define CELLS_AT_ONCE 512u /* of a merge */
@@ -315,7 +314,7 @@ type_count_min_append_record(struct type_at *v, struct type_append *in)
 
 const struct type_ops type_count_min_ops = {
     .name = "CMSk-TYPE",
-    .module = {"CMSk-TYPE", READ_VERSION, WRITE_VERSION},
+    .module = {"CMSk-TYPE", WRITE_VERSION},
     .encoding = TYPE_FLAT_ENCODINGS,
     .length = type_flat_length,
     .give = type_flat_give,

@@ -559,7 +559,7 @@ take(struct type_take *t, const struct rdb_piece *p)
 
 const struct type_ops type_cuckoo_ops = {
     .name = "MBbloomCF",
-    .module = {"MBbloomCF", READ_VERSION, READ_VERSION},
+    .module = {"MBbloomCF", READ_VERSION},
     .encoding = TYPE_FLAT_ENCODINGS,
     .length = type_flat_length,
     .give = type_flat_give,

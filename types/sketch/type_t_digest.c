@@ -272,7 +272,7 @@ take(struct type_take *t, const struct rdb_piece *p)
 
 const struct type_ops type_t_digest_ops = {
     .name = "TDIS-TYPE",
-    .module = {"TDIS-TYPE", READ_VERSION, READ_VERSION},
+    .module = {"TDIS-TYPE", READ_VERSION},
     .encoding = TYPE_FLAT_ENCODINGS,
     .length = type_flat_length,
     .give = type_flat_give,

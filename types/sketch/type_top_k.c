@@ -624,7 +624,7 @@ type_top_k_append_record(struct type_at *v, struct type_append *in)
 
 const struct type_ops type_top_k_ops = {
     .name = "TopK-TYPE",
-    .module = {"TopK-TYPE", READ_VERSION, READ_VERSION},
+    .module = {"TopK-TYPE", READ_VERSION},
     .encoding = TYPE_FLAT_ENCODINGS,
     .length = type_flat_length,
     .give = type_flat_give,

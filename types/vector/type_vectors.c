@@ -410,7 +410,7 @@ const struct type_ops type_vectors_ops = {
     .name = "vectorset",
     .has_members = true,
     .blobs = 1,
-    .module = {"vectorset", 0, 0},
+    .module = {"vectorset", 0},
     .encoding = {[TREE] = {"raw", TYPE_BODY_ROOT}},
     .length = type_members_length,
     .give = type_vectors_give,

@@ -160,7 +160,7 @@ def damage(redis, top):
 
 
 def empty_set(redis, top):
-    """A length that was damaged to 0: no server has a set without members."""
+    """A set without members is left out, as by every load. A length that was damaged to 0 is refused."""
     path, saved = os.path.join(top, "empty.rdb"), os.path.join(top, "empty.json")
     with redis.connect() as c:
         c.command("FLUSHALL")
@@ -170,7 +170,10 @@ def empty_set(redis, top):
     data = read(os.path.join(redis.dir, "dump.rdb"))
     assert whole in data
     write(path, data[:-8].replace(whole, b"\x02\x01u\x00") + bytes(8))
-    assert "it has no elements" in run("export", "-q", "--from", path, saved, status=1)
+    run("export", "-q", "--from", path, saved)
+    assert b'"u"' not in read(saved)
+    write(path, data[:-8].replace(whole, b"\x02\x01u\x00\x01a") + bytes(8))
+    run("export", "-q", "--from", path, saved + "2", status=1)
 
 
 # ---- JSON ----

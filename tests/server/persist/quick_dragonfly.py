@@ -12,6 +12,7 @@ import types
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from restoring import tool  # noqa: E402
+from rewinding import refusal  # noqa: E402
 from values_dump import payload  # noqa: E402
 
 LATER_S = 3 * 10**9
@@ -113,6 +114,47 @@ def the_rest_is_refused_by_name(server):
         assert_refused(server, "send SAVE RDB")
 
 
+def all_readers(server, path, *words):
+    """What check, restore and a start say of the file. The server has a key before."""
+    assert server.command("SET", "former", 1) == "OK"
+    status = 1 if words else 0
+    said = [tool("check", server, path, status=status),
+            tool("restore", server, "--no-keep", path, status=status)]
+    assert server.command("EXISTS", "former") == status
+    started = harness.Kvstash("--restore-from", str(path))
+    if words:
+        said.append(refusal(started))
+    else:
+        with started:
+            assert started.command("DEBUG", "DIGEST") == server.command("DEBUG", "DIGEST")
+    assert all(word in text for word in words for text in said), said
+    return said[0]
+
+
+def all_readers_agree(server):
+    def copy(records, name="copy.rdb"):
+        return snapshot(server, records).rename(f"{server.dir}/{name}")
+
+    def document(kind, levels):
+        length = (0x4000 | 2 * levels).to_bytes(2, "big")
+        return kind + b"\1d" + length + b"[" * levels + b"]" * levels
+
+    emptied = b"\x20\2s0\0" + b"\x1f\2h0\0" + b"\2\2t0\0"
+    for records in emptied, document(b"\x1e", 127), document(b"\x14", 127):
+        assert all_readers(server, copy(records)).endswith(": whole\n")
+        assert server.command("DBSIZE") == 4 + (records != emptied)
+    all_readers(server, copy(b"", "dump-0000.dfs"), "SAVE RDB")
+    all_readers(server, copy(document(b"\x1e", 128)), "more than 128 levels", '"d"')
+    all_readers(server, copy(b"\x1e\1d\1{"), "JSON document is damaged", '"d"')
+    summary = pathlib.Path(server.dir, "summary.rdb")
+    summary.write_bytes(b"REDIS0009\xfa\6df-ver\4df-v\xff" + bytes(8))
+    all_readers(server, summary, "SAVE RDB")
+    sketch = SKETCHES[0][1][:1] + b"\1b" + SKETCHES[0][1][1:]
+    said = tool("check", server, copy(sketch))
+    assert "rdb-skip-modules 'bf'" in said and "whole" not in said, said
+    assert server.command("FLUSHALL") == "OK"
+
+
 def answer(listener):
     def bulk(text):
         return b"$%d\r\n%b\r\n" % (len(text), text)
@@ -146,7 +188,8 @@ def a_server_is_exported_and_checked(server):
 def main():
     with harness.Kvstash() as server:
         for case in (snapshots_and_payloads_load, padding_is_no_log, payloads_are_logged_as_dumped,
-                     the_rest_is_refused_by_name, a_server_is_exported_and_checked):
+                     the_rest_is_refused_by_name, all_readers_agree,
+                     a_server_is_exported_and_checked):
             harness.case(case, server)
 
 
