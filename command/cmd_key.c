@@ -3,6 +3,7 @@
  * Process: workers. Locks: exec.c took those of the keys. Crash: changes are the transaction's.
  */
 #include "types/common/cmd_rows.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
@@ -33,6 +34,14 @@ is_lengthy(const struct cmd *c, const struct key_ref *ref)
     return type_row(e)->length(&v) > LAZY_PIECES;
 }
 
+/* After a slot has moved, a primary deletes its copies of the keys, and its replicas get a DEL for each. */
+static bool
+has_only_moved(const struct cmd *c, const struct key_ref *ref)
+{
+    const struct exec_cluster *cluster = c->engine->exec.cluster;
+    return cluster && c->engine->exec.applies && cluster->is_of_other_shard(c->engine, ref->position);
+}
+
 void
 cmd_del(struct cmd *c)
 {
@@ -45,7 +54,7 @@ cmd_del(struct cmd *c)
         c->freed_lazily += lazy && is_lengthy(c, &ref);
         if (!keyspace_delete(c, &ref))
             return;
-        keyspace_changed(c, &ref, KEYSPACE_GENERIC, "del", 1);
+        keyspace_changed(c, &ref, KEYSPACE_GENERIC, has_only_moved(c, &ref) ? NULL : "del", 1);
         n++;
     }
     resp_out_int(c->out, n);

@@ -19,10 +19,13 @@
 #include <stdlib.h>
 
 #include "lib/base/decimal.h"
+#include "lib/base/keyslot.h"
 #include "lib/base/sort_part.h"
 #include "lib/base/sort_steps.h"
 #include "command/sort_pattern.h"
+#include "runtime/config/redis_version.h"
 #include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/long_read.h"
@@ -68,17 +71,37 @@ struct sorting {
 
 /* ---- options --------------------------------------------------------------------------------------------- */
 
-/* BY and GET lead to keys anywhere. */
+/* In a cluster, a pattern must lead to the slot of the sorted key, and that slot must be whole. */
 static bool
-may_lead_away(struct cmd *c, const char *option)
+stays_in_slot(struct cmd *c, const char *option, const struct resp_arg *pattern)
 {
-    static const struct acl_keys all = {.name = "", .is_prefix = true, .rights = ACL_KEY_READ};
-    if (replay_has_cluster_limits(c))
+    const uint64_t position = c->keys[0].position;
+    const enum sort_pattern_kind kind = sort_pattern_of(pattern).kind;
+    if (!redis_is(c->engine, REDIS_7_4) && !replay_is(c))
         cmd_error(c, "ERR %s option of SORT denied in Cluster mode.", option);
-    else if (!acl_permit_keys(c, &all))
-        cmd_error(c, "ERR %s option of SORT denied due to insufficient ACL permissions.", option);
+    else if (kind != SORT_PATTERN_ELEMENT &&
+        keyslot_of_pattern(pattern->data, pattern->len) != shm_table_keyslot(position))
+        cmd_error(c,
+            "ERR %s option of SORT denied in Cluster mode when keys formed by the pattern may be in "
+            "different slots.",
+            option);
+    else if (kind == SORT_PATTERN_KEY && !replay_is(c) && exec_cluster_is_split(c->engine, position))
+        cmd_error(c, "TRYAGAIN Multiple keys request during rehashing of slot");
     else
         return true;
+    return false;
+}
+
+/* BY and GET lead to keys that the command does not name. */
+static bool
+may_lead_away(struct cmd *c, const char *option, const struct resp_arg *pattern)
+{
+    static const struct acl_keys all = {.name = "", .is_prefix = true, .rights = ACL_KEY_READ};
+    if (replay_has_cluster_limits(c) && !stays_in_slot(c, option, pattern))
+        return false;
+    if (acl_permit_keys(c, &all))
+        return true;
+    cmd_error(c, "ERR %s option of SORT denied due to insufficient ACL permissions.", option);
     return false;
 }
 
@@ -106,10 +129,10 @@ read_option(struct cmd *c, struct sorting *s, int i, bool read_only)
         s->by_pattern = sort_pattern_of(&c->argv[i + 1]);
         if (s->by_pattern.kind != SORT_PATTERN_KEY)
             s->as_it_is = true; /* for good, as in Redis */
-        return s->by_pattern.kind != SORT_PATTERN_KEY || may_lead_away(c, "BY") ? 1 : -1;
+        return s->by_pattern.kind != SORT_PATTERN_KEY || may_lead_away(c, "BY", &c->argv[i + 1]) ? 1 : -1;
     }
     if (cmd_arg_is(c, i, "get") && left >= 1) {
-        if (!may_lead_away(c, "GET"))
+        if (!may_lead_away(c, "GET", &c->argv[i + 1]))
             return -1;
         s->gets[s->ngets++] = sort_pattern_of(&c->argv[i + 1]);
         return 1;

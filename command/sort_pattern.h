@@ -17,7 +17,7 @@
 #include "runtime/call/cmd.h"
 
 struct sort_pattern {
-    enum { SORT_PATTERN_NOTHING, SORT_PATTERN_ELEMENT, SORT_PATTERN_KEY } kind;
+    enum sort_pattern_kind { SORT_PATTERN_NOTHING, SORT_PATTERN_ELEMENT, SORT_PATTERN_KEY } kind;
     struct resp_arg before, behind; /* the element */
     struct resp_arg field;          /* len 0: a string is meant */
 };

@@ -193,3 +193,15 @@ keyslot_end(const struct keyslot *k)
 {
     return (k->closed && k->tag_filled ? k->tag : k->whole) & MASK;
 }
+
+unsigned
+keyslot_of_pattern(const char *pattern, size_t n)
+{
+    struct keyslot slot = {0};
+    for (size_t i = 0; i < n && !(slot.closed && slot.tag_filled); i++) {
+        if (pattern[i] && strchr("*?[\\", pattern[i]))
+            return KEYSLOT_ANY;
+        keyslot_add(&slot, pattern + i, 1);
+    }
+    return keyslot_end(&slot);
+}

@@ -15,7 +15,11 @@
 
 uint16_t keyslot_of(const char *key, size_t n);
 
-/* The same of a key that comes in pieces; all zero at first. */
+/* The one slot of all keys that the glob pattern matches; KEYSLOT_ANY: they may have several. */
+#define KEYSLOT_ANY 16384u
+unsigned keyslot_of_pattern(const char *pattern, size_t n);
+
+/* The slot of a key that comes in pieces; all zero at first. */
 struct keyslot {
     uint16_t whole, tag;             /* checksums so far */
     bool opened, tag_filled, closed; /* {, something behind it, and the next } */

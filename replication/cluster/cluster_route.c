@@ -14,6 +14,7 @@
 #include "runtime/clients/cmd_self.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_address.h"
+#include "replication/cluster/cluster_unblock.h"
 #include "replication/cluster/in_doubt.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/departure.h"
@@ -43,6 +44,8 @@ enum verdict {
 
 struct route {
     struct cmd *cmd;
+    /* NULL under the command's locks */
+    const struct check_request *request;
     uint64_t flags;               /* of its row; of EXEC, also of what it will run */
     bool locked;                  /* the keys' shards are held */
     const struct resp_arg *first; /* the first key; NULL: there is none */
@@ -179,6 +182,13 @@ is_about_channels(const struct cmd *c)
     return c->row->flags & CMD_PUBSUB;
 }
 
+/* For a script this looks its text up, so the owner of a slot does not ask. */
+static bool
+writes(const struct route *q)
+{
+    return (q->flags & CMD_WRITE) || (q->request && write_hold_declares_write(q->request));
+}
+
 /* Decides while the cluster is down. HERE: routing continues. */
 static enum verdict
 route_while_down(const struct route *q)
@@ -188,7 +198,7 @@ route_while_down(const struct route *q)
         return config_yes(e, PARAM_CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN) ? HERE : DOWN;
     if (!config_yes(e, PARAM_CLUSTER_ALLOW_READS_WHEN_DOWN))
         return DOWN;
-    return q->flags & CMD_WRITE ? READS_ONLY : HERE;
+    return writes(q) ? READS_ONLY : HERE;
 }
 
 /* Decides for a migrating or importing slot. HERE: the request is served as usual. */
@@ -268,8 +278,8 @@ route_request(struct route *q)
         if (open != MOVED)
             return open;
     }
-    bool reads_here = ((s->flags & SESSION_READONLY) || channels) && !(q->flags & CMD_WRITE) &&
-        cluster_map_myself(m)->master == m->owner[q->slot];
+    bool reads_here = ((s->flags & SESSION_READONLY) || channels) &&
+        cluster_map_myself(m)->master == m->owner[q->slot] && !writes(q);
     if (own || reads_here || sends_strays(q, m))
         return HERE;
     if (cluster_has_failed(e, q->slot))
@@ -364,7 +374,7 @@ bool
 check_slot(const struct check_request *r)
 {
     struct cmd c = cmd_of(r->engine, r->session, r->row, r->argc, r->argv, r->out);
-    struct route q = {.cmd = &c, .flags = r->flags};
+    struct route q = {.cmd = &c, .request = r, .flags = r->flags};
     enum verdict v = route_request(&q);
     if ((v == MOVED || v == DOWN) && !r->engine->exec.follows && role_holds(r))
         return false; /* the request waits */
@@ -446,6 +456,22 @@ is_elsewhere(const struct engine *e, uint64_t position)
     return m && cluster_is_foreign(m, shm_table_keyslot(position));
 }
 
+static bool
+is_of_other_shard(const struct engine *e, uint64_t position)
+{
+    const struct cluster_map_sh *m = newest_map(e);
+    const unsigned slot = shm_table_keyslot(position);
+    return m && m->owner[slot] != m->myself && m->owner[slot] != CLUSTER_NOBODY &&
+        m->owner[slot] != cluster_map_myself(m)->master && m->other[slot] == CLUSTER_NOBODY;
+}
+
+static bool
+is_split(const struct engine *e, uint64_t position)
+{
+    const struct cluster_map_sh *m = newest_map(e);
+    return m && m->other[shm_table_keyslot(position)] != CLUSTER_NOBODY;
+}
+
 static uint64_t
 count_elsewhere(const struct engine *e)
 {
@@ -463,6 +489,9 @@ count_elsewhere_in(const struct engine *e, unsigned shard)
 const struct exec_cluster cluster_exec_hooks = {.has_keys = has_keys,
     .refuses_call = refuses_call,
     .is_elsewhere = is_elsewhere,
+    .is_of_other_shard = is_of_other_shard,
+    .is_split = is_split,
+    .redirect = cluster_unblock_redirect,
     .count_elsewhere = count_elsewhere,
     .count_elsewhere_in = count_elsewhere_in,
     .note_in_doubt = in_doubt_note_key,

@@ -37,12 +37,30 @@ only_reads(const struct session *s)
     return (s->flags & SESSION_READONLY) && row && !(row->flags & CMD_WRITE);
 }
 
+void
+cluster_unblock_redirect(
+    struct engine *e, const struct session *s, uint64_t position, char *error, size_t room)
+{
+    const struct cluster_map_sh *m = e->map;
+    const unsigned slot = shm_table_keyslot(position);
+    const bool is_own = m->owner[slot] == m->myself;
+    const unsigned to = is_own ? m->other[slot] : m->owner[slot];
+    char own[CLUSTER_HOST_MAX];
+    if (to != CLUSTER_NOBODY)
+        snprintf(error, room, "%s %u %s:%u", is_own ? "ASK" : "MOVED", slot,
+            cluster_address_endpoint(e, &m->node[to], s, own),
+            cluster_address_port(&m->node[to], s));
+    else if (is_own) /* the move has been cancelled since */
+        snprintf(error, room, "TRYAGAIN The slot is being migrated to another node");
+    else
+        snprintf(error, room, "CLUSTERDOWN Hash slot not served");
+}
+
 static bool
 must_unblock(struct engine *e, struct session *s, uint64_t position, char error[WAITING_ERROR_MAX])
 {
     const struct cluster_map_sh *m = e->map;
     unsigned slot = shm_table_keyslot(position);
-    char own[CLUSTER_HOST_MAX];
     if (cluster_is_down(e)) {
         snprintf(error, WAITING_ERROR_MAX, "CLUSTERDOWN The cluster is down");
         return true;
@@ -50,13 +68,7 @@ must_unblock(struct engine *e, struct session *s, uint64_t position, char error[
     if (m->owner[slot] == m->myself || m->other[slot] != CLUSTER_NOBODY ||
         (is_of_group(m, slot) && only_reads(s)))
         return false;
-    if (m->owner[slot] == CLUSTER_NOBODY) {
-        snprintf(error, WAITING_ERROR_MAX, "CLUSTERDOWN Hash slot not served");
-        return true;
-    }
-    const struct cluster_node_sh *n = &m->node[m->owner[slot]];
-    snprintf(error, WAITING_ERROR_MAX, "MOVED %u %s:%u", slot,
-        cluster_address_endpoint(e, n, s, own), cluster_address_port(n, s));
+    cluster_unblock_redirect(e, s, position, error, WAITING_ERROR_MAX);
     return true;
 }
 

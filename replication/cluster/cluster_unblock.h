@@ -12,6 +12,11 @@
 
 #include "runtime/server/engine.h"
 
+struct session;
+
 void cluster_unblock(struct engine *e);
+/* exec_cluster.redirect: for a blocked client whose key is gone from a slot that moves key by key. */
+void cluster_unblock_redirect(
+    struct engine *e, const struct session *s, uint64_t position, char *error, size_t room);
 
 #endif

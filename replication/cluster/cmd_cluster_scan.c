@@ -18,7 +18,6 @@
 #include "types/common/cmd_scan.h"
 #include "types/common/option_table.h"
 
-#define ANY_SLOT CLUSTER_SLOTS
 #define CURSOR_MAX 64u /* bytes */
 
 /* ---- cursors ---- */
@@ -85,7 +84,7 @@ read_cursor(struct cmd *c, uint64_t *position)
 
 struct request {
     struct cmd_scan_options scan;
-    unsigned slot; /* of the option SLOT, or ANY_SLOT */
+    unsigned slot; /* of the option SLOT, or KEYSLOT_ANY */
 };
 
 static bool
@@ -100,7 +99,7 @@ static bool
 read_slot(struct cmd *c, const struct option_row *row, int *at, void *slot)
 {
     (void)row;
-    if (*(unsigned *)slot == ANY_SLOT)
+    if (*(unsigned *)slot == KEYSLOT_ANY)
         return cmd_cluster_slot(c, (*at)++, slot);
     cmd_error(c, "ERR SLOT option can only be specified once");
     return false;
@@ -114,27 +113,14 @@ static const struct option_table scan_options = {OPTION_ROWS(
     {OPTION_CUSTOM("slot", struct request, slot, read_slot, 1)})};
 /* clang-format on */
 
-/* The one slot of all keys that the pattern matches, or ANY_SLOT. */
-static unsigned
-slot_of_pattern(const struct resp_arg *pattern)
-{
-    struct keyslot slot = {0};
-    for (size_t i = 0; pattern && i < pattern->len && !(slot.closed && slot.tag_filled); i++) {
-        if (pattern->data[i] && strchr("*?[\\", pattern->data[i]))
-            return ANY_SLOT;
-        keyslot_add(&slot, pattern->data + i, 1);
-    }
-    return pattern ? keyslot_end(&slot) : ANY_SLOT;
-}
-
 /* ---- the command ---- */
 
-/* Replies without keys, and sends the client to the beginning of a slot. ANY_SLOT ends the scan. */
+/* Replies without keys, and sends the client to the beginning of a slot. KEYSLOT_ANY ends the scan. */
 static void
 refer_to_slot(struct cmd *c, unsigned slot)
 {
     resp_out_array(c->out, 2);
-    if (slot == ANY_SLOT)
+    if (slot == KEYSLOT_ANY)
         resp_out_bulk_str(c->out, "0");
     else
         out_cursor_at(c, shm_table_keyslot_begin(slot));
@@ -163,24 +149,25 @@ scan_served_slots(struct cmd *c, const struct request *r, uint64_t position, uns
 void
 cmd_clusterscan(struct cmd *c)
 {
-    struct request r = {.scan.count = CMD_SCAN_COUNT, .slot = ANY_SLOT};
+    struct request r = {.scan.count = CMD_SCAN_COUNT, .slot = KEYSLOT_ANY};
     const bool begins = cmd_arg_is(c, 1, "0");
     uint64_t position = 0;
     int at = 2;
     if (!cluster_is_on(c) || !option_table_read(c, &scan_options, &at, &r) ||
         (!begins && !read_cursor(c, &position)))
         return;
-    const unsigned slot = shm_table_keyslot(position), matched = slot_of_pattern(r.scan.match);
-    const unsigned only = r.slot != ANY_SLOT ? r.slot : matched;
-    const unsigned first = only == ANY_SLOT ? 0 : only;
+    const unsigned slot = shm_table_keyslot(position);
+    const unsigned matched = cmd_scan_slot(c, r.scan.match);
+    const unsigned only = r.slot != KEYSLOT_ANY ? r.slot : matched;
+    const unsigned first = only == KEYSLOT_ANY ? 0 : only;
     if (r.scan.match && r.scan.match->len == 1 && r.scan.match->data[0] == '*')
         r.scan.match = NULL; /* as a pattern it would miss the empty key */
-    if (!begins && r.slot != ANY_SLOT && r.slot != slot)
+    if (!begins && r.slot != KEYSLOT_ANY && r.slot != slot)
         cmd_error(c, "ERR Cursor slot mismatch with SLOT argument");
-    else if (matched != ANY_SLOT && (matched != only || slot > only))
-        refer_to_slot(c, ANY_SLOT);
+    else if (matched != KEYSLOT_ANY && (matched != only || slot > only))
+        refer_to_slot(c, KEYSLOT_ANY);
     else if (begins || slot < first)
         refer_to_slot(c, first);
     else
-        scan_served_slots(c, &r, position, only == ANY_SLOT ? CLUSTER_SLOTS : only + 1);
+        scan_served_slots(c, &r, position, only == KEYSLOT_ANY ? CLUSTER_SLOTS : only + 1);
 }

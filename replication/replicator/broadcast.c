@@ -2,6 +2,7 @@
 #include "replication/replicator/broadcast.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,7 @@ struct broadcast {
     struct publish_sh *sh;
     struct message *first, *last; /* some node lacks the first one */
     size_t bytes;                 /* memory of all queued messages */
+    uint64_t added_bytes;         /* and of all that were ever queued */
     bool open;                    /* the mailbox is open */
     struct node *nodes;
     uint64_t map; /* number of the cluster map that `nodes` comes from */
@@ -174,6 +176,8 @@ add(struct broadcast *b, const char *bytes, size_t len)
         b->first = m;
     b->last = m;
     b->bytes += memory_of(m);
+    m->offset = b->added_bytes;
+    b->added_bytes += memory_of(m);
     for (struct node *n = b->nodes; n; n = n->next)
         pubsub_link_add(n->link, m);
 }
@@ -226,13 +230,9 @@ miss(struct broadcast *b, struct node *n)
 static bool
 is_too_much(const struct broadcast *b)
 {
-    const struct engine *e = &b->r->engine;
-    uint64_t most = (uint64_t)config_number(e, PARAM_CLUSTER_LINK_SENDBUF_LIMIT);
     if (!b->first)
         return false;
-    if (most == 0 || most > BROADCAST_BYTES)
-        most = BROADCAST_BYTES;
-    return (b->bytes > most && b->first != b->last) ||
+    return b->bytes - memory_of(b->last) > publish_queue_limit(&b->r->engine) ||
         clock_ns() - b->first->came_ns > pubsub_link_limit_ns(b->r);
 }
 
@@ -259,6 +259,17 @@ serve_all(struct broadcast *b)
             pubsub_link_node(n->link)->at.host, pubsub_link_node(n->link)->at.port, n->missed);
         n->missed = 0;
     }
+}
+
+/* Replaces `counted`, which the shared backlog was before this process last took its mail. */
+static void
+correct_backlog(struct broadcast *b, uint64_t counted)
+{
+    uint64_t bytes = 0;
+    for (const struct node *n = b->nodes; n; n = n->next)
+        if (pubsub_link_first(n->link) && pubsub_link_is_reading(n->link))
+            bytes = MAX(bytes, b->added_bytes - pubsub_link_first(n->link)->offset);
+    atomic_fetch_add(&b->sh->backlog, bytes - counted);
 }
 
 /* ---- the mailbox ----------------------------------------------------------------------------- */
@@ -346,7 +357,10 @@ broadcast_close(struct broadcast *b)
 void
 broadcast_turn(struct broadcast *b)
 {
-    if (!b || !b->open ||
+    if (!b || !b->open)
+        return;
+    const uint64_t counted = atomic_load(&b->sh->backlog);
+    if (counted == 0 &&
         shm_mail_front(b->r->engine.region, b->r->engine.slot) ==
             shm_mail_end(b->r->engine.region, b->r->engine.slot))
         return;
@@ -354,6 +368,7 @@ broadcast_turn(struct broadcast *b)
     if (take_mail(b))
         serve_all(b);
     drop_old(b);
+    correct_backlog(b, counted);
 }
 
 bool

@@ -5,10 +5,10 @@
  * queue holds a single copy of it until it has been sent to all nodes. Each node has its own link
  * (pubsub_link.h) and its own position in the queue.
  *
- * So a slow node needs no buffer of its own. The replicator drops messages that are older than
- * cluster-node-timeout, and the oldest ones when the queue exceeds BROADCAST_BYTES or
- * cluster-link-sendbuf-limit. CLUSTER INFO counts the messages that nodes miss in this way, and the
- * log names the nodes.
+ * So a slow node needs no buffer of its own. While a node that still reads is far behind,
+ * publishers wait (publish_is_backlogged). The replicator drops messages that are older than
+ * cluster-node-timeout, and the oldest ones when the queue exceeds publish_queue_limit. CLUSTER INFO
+ * counts the messages that nodes miss in this way, and the log names the nodes.
  *
  * Process: replicator. Locks: none held between calls. Crash: unsent messages in the queue are
  * lost; the next replicator continues with the mailbox. Fails: without private memory a message is
@@ -18,8 +18,6 @@
 #define KVSTASH_REPLICATOR_BROADCAST_H
 
 #include "replication/replicator/replicator.h"
-
-#define BROADCAST_BYTES (32u << 20)
 
 /* Opens the process's mailbox. Returns NULL outside a cluster, or without private memory; the other
  * functions then do nothing. */

@@ -23,6 +23,7 @@
 #define MESSAGES 64   /* sent by one system call */
 #define TURN_CALLS 16 /* before other links have their turn */
 #define LIMIT_MOST_MS 86400000
+#define STALLED_NS 500000000 /* publishers wait so long for a node that has stopped reading */
 #define KEEPALIVE_S 5 /* TCP keepalive interval */
 
 enum state {
@@ -41,6 +42,7 @@ struct pubsub_link {
     struct connection link; /* its `out` goes before the first message */
     uint64_t answers;       /* that are still to come */
     int64_t tried_ns, pause_ns;
+    int64_t progress_ns;   /* when it last took bytes, or began to lack a message */
     char why[CONNECT_WHY]; /* why the link last broke; "": it has worked since */
 };
 
@@ -138,8 +140,10 @@ send_some(struct pubsub_link *l)
     part[0].iov_len -= l->sent;
     ssize_t done = sendmsg(
         l->link.fd, &(struct msghdr){.msg_iov = part, .msg_iovlen = (size_t)n}, MSG_NOSIGNAL);
-    if (done > 0)
+    if (done > 0) {
+        l->progress_ns = clock_ns();
         count_sent(l, (size_t)done);
+    }
     return done > 0; /* the next read reports any error */
 }
 
@@ -328,8 +332,10 @@ pubsub_link_move(struct pubsub_link *l, const struct node_address *node)
 void
 pubsub_link_add(struct pubsub_link *l, const struct message *m)
 {
-    if (!l->first && takes(l, m))
+    if (!l->first && takes(l, m)) {
         l->first = m;
+        l->progress_ns = m->came_ns;
+    }
 }
 
 void
@@ -343,6 +349,12 @@ pubsub_link_serve(struct pubsub_link *l)
         connect_now(l);
     else if (l->state == CONNECTING && now - l->tried_ns >= pubsub_link_limit_ns(l->r))
         fail(l, "it does not answer");
+}
+
+bool
+pubsub_link_is_reading(const struct pubsub_link *l)
+{
+    return !l->why[0] && (!l->first || clock_ns() - l->progress_ns < STALLED_NS);
 }
 
 const struct message *

@@ -25,6 +25,7 @@
 struct message {
     struct message *next;
     int64_t came_ns;
+    uint64_t offset; /* the memory of all earlier messages, in bytes */
     enum channels_kind kind;
     size_t len;
     char bytes[];
@@ -51,6 +52,8 @@ void pubsub_link_close(struct pubsub_link *l);
 const struct node_address *pubsub_link_node(const struct pubsub_link *l);
 /* Does the node take messages? */
 bool pubsub_link_is_up(const struct pubsub_link *l);
+/* Has it taken bytes lately, or had no message to take? False if the link has failed since. */
+bool pubsub_link_is_reading(const struct pubsub_link *l);
 /* Updates the node's address after the cluster map has changed. */
 void pubsub_link_move(struct pubsub_link *l, const struct node_address *node);
 

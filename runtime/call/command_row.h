@@ -253,9 +253,9 @@ struct command_row {
     int (*find_keys)(int argc, const struct resp_arg *argv, struct command_key *found, int cap);
     /* Likewise, where COMMAND GETKEYS and the users' rights go by neither the specifications nor find_keys. */
     int (*tell_keys)(int argc, const struct resp_arg *argv, struct command_key *found, int cap);
-    /* CMD_MAY_REPLICATE: does this request say of itself that it changes and tells nothing (the first line of a script)? Asked only
-     * while such commands are held back. */
-    bool (*only_reads)(struct engine *e, int argc, const struct resp_arg *argv);
+    /* CMD_MAY_REPLICATE: what does this request say of itself (the first line of a script)? CMD_READONLY, CMD_WRITE, or 0 for nothing.
+     * Asked only while such commands are held back, or may belong to another node. */
+    uint64_t (*declared)(struct engine *e, int argc, const struct resp_arg *argv);
     /* About how many elements is it going to touch (command/touches.h)? With very many it does not run beside other
      * clients (long/exec_offload.h). NULL: never many, or only with options that it judges itself (SET). */
     uint64_t (*touches)(struct cmd *c);

@@ -17,6 +17,7 @@
 #include "runtime/clients/unserved.h"
 #include "runtime/clients/waited.h"
 #include "runtime/connections/conn_table.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/exec/own_write.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/long/exec_offload.h"
@@ -47,9 +48,6 @@ struct pin {
     int arg;
     size_t len;
 };
-
-/* A letter's `unblocked`. */
-enum { UNBLOCKED_TIMEOUT = 1, UNBLOCKED_ERROR = 2 };
 
 /* ---- beginning ------------------------------------------------------------------------------- */
 
@@ -536,9 +534,10 @@ deliver(struct engine *e, const char *bytes, size_t len, bool gone)
     if (!gone)
         waited_end(e, s, s->waiting->request, head.ns);
     if (head.unblocked) {
-        end_unserved(e, s,
-            head.unblocked == UNBLOCKED_ERROR ? "UNBLOCKED client unblocked via CLIENT UNBLOCK"
-                                              : NULL);
+        char error[WAITING_ERROR_MAX] = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+        if (head.unblocked == WAIT_UNBLOCKED_KEY_LEFT)
+            e->exec.cluster->redirect(e, s, s->waiting->keys->key[0].position, error, sizeof error);
+        end_unserved(e, s, head.unblocked == WAIT_UNBLOCKED_TIMEOUT ? NULL : error);
         return;
     }
     observing_end(e, forget(e, s));
@@ -613,7 +612,7 @@ waiting_unblock(struct cmd *c, unsigned worker, uint64_t wait, bool error)
     struct engine *e = c->engine;
     const struct wait_letter head = {.number = wait / WAIT_MOST,
         .cell = (uint32_t)(wait % WAIT_MOST),
-        .unblocked = error ? UNBLOCKED_ERROR : UNBLOCKED_TIMEOUT};
+        .unblocked = error ? WAIT_UNBLOCKED_ERROR : WAIT_UNBLOCKED_TIMEOUT};
     if ((!c->tx->active && !shm_tx_begin(c->tx)) || !channels_enter(e) ||
         *wait_cell(e, worker, head.cell) != wait_word(head.number, WAIT_LASTS))
         return false;

@@ -8,6 +8,7 @@
 #include "runtime/server/engine.h"
 
 struct cmd;
+struct session;
 
 struct exec_cluster {
     /* Under the locks of the command's keys, or of all that EXEC will run: are they here? False: an
@@ -19,7 +20,13 @@ struct exec_cluster {
     /* Does another node serve the position's slot? A key there is on its way here, or was left
      * behind: clients do not see it, and this node neither expires nor evicts it. Needs no lock. */
     bool (*is_elsewhere)(const struct engine *e, uint64_t position);
-    /* How many such keys are there, and how many in one shard? */
+    /* The same for a replica too, whose keys are never `elsewhere`. */
+    bool (*is_of_other_shard)(const struct engine *e, uint64_t position);
+    /* Does the position's slot move key by key, so that each of two nodes has some keys? Needs no lock. */
+    bool (*is_split)(const struct engine *e, uint64_t position);
+    /* Writes the error that sends the client to the node that has a key which has just left. */
+    void (*redirect)(struct engine *e, const struct session *s, uint64_t position, char *error, size_t room);
+    /* How many keys of other nodes are here, and how many in one shard? */
     uint64_t (*count_elsewhere)(const struct engine *e);
     uint64_t (*count_elsewhere_in)(const struct engine *e, unsigned shard);
     /* MIGRATE may have left a copy of the key at another node (cluster/in_doubt.h). */
@@ -32,6 +39,13 @@ static inline bool
 exec_cluster_is_elsewhere(const struct engine *e, uint64_t position)
 {
     return e->exec.cluster && e->exec.cluster->is_elsewhere(e, position);
+}
+
+/* is_split; false outside a cluster. */
+static inline bool
+exec_cluster_is_split(const struct engine *e, uint64_t position)
+{
+    return e->exec.cluster && e->exec.cluster->is_split(e, position);
 }
 
 /* count_elsewhere_in; 0 outside a cluster. */

@@ -5,15 +5,26 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/multi.h"
+#include "runtime/pubsub/publish.h"
 #include "runtime/server/check.h"
 #include "shm/tx/shm_mode.h"
+
+typedef bool command_test_fn(
+    struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv);
 
 static bool
 command_may_write(
     struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv)
 {
     return (row->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) && !(row->flags & CMD_PUBSUB) &&
-        !(row->only_reads && row->only_reads(e, argc, argv));
+        !(row->declared && row->declared(e, argc, argv) == CMD_READONLY);
+}
+
+static bool
+command_declares_write(
+    struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv)
+{
+    return row->declared && row->declared(e, argc, argv) == CMD_WRITE;
 }
 
 static bool
@@ -29,14 +40,26 @@ transaction_of(const struct check_request *q)
     return q->row->in_multi == IN_MULTI_EXEC ? q->session->multi : NULL;
 }
 
-bool
-write_hold_may_write(const struct check_request *q)
+static bool
+any_command(const struct check_request *q, command_test_fn *test)
 {
     const struct multi *m = transaction_of(q);
     for (int i = 0; m && i < m->count; i++)
-        if (command_may_write(q->engine, m->command[i].row, m->command[i].argc, m->command[i].argv))
+        if (test(q->engine, m->command[i].row, m->command[i].argc, m->command[i].argv))
             return true;
-    return command_may_write(q->engine, q->row, q->argc, q->argv);
+    return test(q->engine, q->row, q->argc, q->argv);
+}
+
+bool
+write_hold_may_write(const struct check_request *q)
+{
+    return any_command(q, command_may_write);
+}
+
+bool
+write_hold_declares_write(const struct check_request *q)
+{
+    return any_command(q, command_declares_write);
 }
 
 static bool
@@ -71,6 +94,12 @@ write_hold_throttles_message(const struct check_request *q)
     /* A cluster's messages are not in the stream. */
     return !q->engine->broadcasts && request_publishes(q) && !is_sentinel_hello(q) &&
         persist_is_throttled(q->engine);
+}
+
+bool
+write_hold_awaits_nodes(const struct check_request *q)
+{
+    return request_publishes(q) && publish_is_backlogged(q->engine) && !is_sentinel_hello(q);
 }
 
 bool

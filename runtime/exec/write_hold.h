@@ -21,6 +21,8 @@
 
 /* May the request change data? EXEC may if one of its commands may. */
 bool write_hold_may_write(const struct check_request *q);
+/* Does it run a function, or a script with a first line of "#!", without the flag no-writes? */
+bool write_hold_declares_write(const struct check_request *q);
 /* Does CLIENT PAUSE hold some commands back now? */
 bool write_hold_is_paused(const struct engine *e);
 /* Does the current pause hold the request? As in Redis, a pause of writes also holds PUBLISH,
@@ -29,6 +31,8 @@ bool write_hold_pauses(const struct check_request *q);
 /* Does repl-backpressure hold the request because it publishes? Messages fill the stream as writes
  * do, so otherwise publishers could keep the lag high and all writers waiting. */
 bool write_hold_throttles_message(const struct check_request *q);
+/* In a cluster: does it publish while another node is far behind with this node's messages? */
+bool write_hold_awaits_nodes(const struct check_request *q);
 /* Is a pause or a shutdown holding writes? For writes that no new request starts: the later steps
  * of MIGRATE, a blocked client's timer, a primary's stream, expiry and eviction. */
 bool write_hold_is_on(const struct engine *e);

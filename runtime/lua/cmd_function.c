@@ -66,8 +66,8 @@ cmd_fcall_ro(struct cmd *c)
     call(c, true);
 }
 
-bool
-cmd_fcall_only_reads(struct engine *e, int argc, const struct resp_arg *argv)
+uint64_t
+cmd_fcall_declared(struct engine *e, int argc, const struct resp_arg *argv)
 {
     struct buf error;
     (void)argc;
@@ -75,7 +75,7 @@ cmd_fcall_only_reads(struct engine *e, int argc, const struct resp_arg *argv)
     struct functions *all = functions_open(e, false, &error);
     const struct function *f = all ? function_set_find(&all->set, argv[1].data, argv[1].len) : NULL;
     buf_destroy(&error);
-    return f && (f->flags & SCRIPT_NO_WRITES);
+    return !f ? 0 : f->flags & SCRIPT_NO_WRITES ? CMD_READONLY : CMD_WRITE;
 }
 
 /* ---- changes --------------------------------------------------------------------------------------- */

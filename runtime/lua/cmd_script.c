@@ -110,37 +110,39 @@ cmd_eval_remains(struct cmd *c)
 
 /* ---- before they run ------------------------------------------------------------------------------ */
 
-/* Does the first line say that the script writes nothing? */
-static bool
-says_no_writes(const char *text, size_t n)
+/* Only a script with a first line of "#!" declares whether it writes. */
+static uint64_t
+declared_by(const char *text, size_t n)
 {
     struct script_head head;
     char error[256];
-    return !script_read_shebang(text, n, &head, error) && (head.flags & SCRIPT_NO_WRITES);
+    if (script_read_shebang(text, n, &head, error) || (head.flags & SCRIPT_COMPAT))
+        return 0;
+    return head.flags & SCRIPT_NO_WRITES ? CMD_READONLY : CMD_WRITE;
 }
 
-bool
-cmd_eval_only_reads(struct engine *e, int argc, const struct resp_arg *argv)
+uint64_t
+cmd_eval_declared(struct engine *e, int argc, const struct resp_arg *argv)
 {
     (void)e;
     (void)argc;
-    return says_no_writes(argv[1].data, argv[1].len);
+    return declared_by(argv[1].data, argv[1].len);
 }
 
-bool
-cmd_evalsha_only_reads(struct engine *e, int argc, const struct resp_arg *argv)
+uint64_t
+cmd_evalsha_declared(struct engine *e, int argc, const struct resp_arg *argv)
 {
     char sha[SCRIPT_SHA];
     struct buf text;
     (void)argc;
     if (argv[1].len != SCRIPT_SHA)
-        return false;
+        return 0;
     lower_sha(argv[1].data, sha);
     buf_init(&text);
     bool found = script_store_find(e, sha, &text) && !buf_failed(&text);
-    bool reads = found && says_no_writes(buf_head(&text), buf_pending(&text));
+    const uint64_t declared = found ? declared_by(buf_head(&text), buf_pending(&text)) : 0;
     buf_destroy(&text);
-    return reads;
+    return declared;
 }
 
 /* ---- SCRIPT --------------------------------------------------------------------------------------- */

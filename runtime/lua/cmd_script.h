@@ -13,8 +13,8 @@ command_fn cmd_eval, cmd_eval_ro, cmd_evalsha, cmd_evalsha_ro, cmd_fcall, cmd_fc
 
 command_fn cmd_eval_remains;
 
-bool cmd_eval_only_reads(struct engine *e, int argc, const struct resp_arg *argv);
-bool cmd_evalsha_only_reads(struct engine *e, int argc, const struct resp_arg *argv);
-bool cmd_fcall_only_reads(struct engine *e, int argc, const struct resp_arg *argv);
+uint64_t cmd_eval_declared(struct engine *e, int argc, const struct resp_arg *argv);
+uint64_t cmd_evalsha_declared(struct engine *e, int argc, const struct resp_arg *argv);
+uint64_t cmd_fcall_declared(struct engine *e, int argc, const struct resp_arg *argv);
 
 #endif

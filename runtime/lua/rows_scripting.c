@@ -115,7 +115,7 @@ const struct command_row command_rows_scripting[] = {
     {.name = "eval", .run = cmd_eval, .arity = -3, .first_named = 3, .remains = cmd_eval_remains,
         .flags = CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX | CMD_NO_MANDATORY_KEYS |
             CMD_MOVABLE_KEYS | CMD_MAY_REPLICATE,
-        .only_reads = cmd_eval_only_reads,
+        .declared = cmd_eval_declared,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0",
         .complexity = "Depends on the script", .summary = "Runs a Lua script.",
         KEY_SPECS(0, 0, 0,
@@ -139,7 +139,7 @@ const struct command_row command_rows_scripting[] = {
     {.name = "evalsha", .run = cmd_evalsha, .arity = -3, .first_named = 3,
         .flags = CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX | CMD_NO_MANDATORY_KEYS |
             CMD_MOVABLE_KEYS | CMD_MAY_REPLICATE,
-        .only_reads = cmd_evalsha_only_reads,
+        .declared = cmd_evalsha_declared,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0",
         .complexity = "Depends on the script",
         .summary = "Runs a loaded Lua script, named by its SHA1.",
@@ -162,7 +162,7 @@ const struct command_row command_rows_scripting[] = {
     {.name = "fcall", .run = cmd_fcall, .arity = -3, .first_named = 3,
         .flags = CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX | CMD_NO_MANDATORY_KEYS |
             CMD_MOVABLE_KEYS | CMD_MAY_REPLICATE,
-        .only_reads = cmd_fcall_only_reads,
+        .declared = cmd_fcall_declared,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
         .complexity = "Depends on the function", .summary = "Calls a function of a library.",
         KEY_SPECS(0, 0, 0,

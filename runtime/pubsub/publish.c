@@ -11,6 +11,7 @@
 
 /* A replicator that is alive says so ten times a second. */
 #define REPLICATOR_AWAY_NS 2000000000LL
+#define QUEUE_DEFAULT_BYTES (32u << 20)
 
 static bool
 open_router(struct engine *e)
@@ -65,16 +66,40 @@ publish_post(struct engine *e, enum channels_kind kind, uint64_t count, const ch
     post(e, MAIL_PUBLISHED, &head, channel, message, len);
 }
 
+static bool
+is_replicator_away(const struct engine *e)
+{
+    const struct shm_slot_sh *s = &e->region->slots[e->control->first_slot[SHM_PROC_REPLICATOR]];
+    return clock_ns() - (int64_t)atomic_load(&s->heartbeat_ns) >= REPLICATOR_AWAY_NS;
+}
+
+uint64_t
+publish_queue_limit(const struct engine *e)
+{
+    return (uint64_t)config_number(e, PARAM_CLUSTER_LINK_SENDBUF_LIMIT) ?: QUEUE_DEFAULT_BYTES;
+}
+
+/* The other half is for scripts, which do not wait, and for messages that are under way. */
+bool
+publish_is_backlogged(const struct engine *e)
+{
+    return atomic_load(&publish_shared(e->control)->backlog) > publish_queue_limit(e) / 2 &&
+        !is_replicator_away(e);
+}
+
 void
 publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel, size_t clen,
     const char *message, size_t len)
 {
     const struct mail_published head = {.channel_len = (uint32_t)clen, .kind = kind};
-    const struct shm_slot_sh *to = &e->region->slots[e->control->first_slot[SHM_PROC_REPLICATOR]];
-    if (clock_ns() - (int64_t)atomic_load(&to->heartbeat_ns) < REPLICATOR_AWAY_NS)
-        post(e, MAIL_BROADCAST, &head, channel, message, len);
-    else
-        atomic_fetch_add(&publish_shared(e->control)->dropped, 1);
+    struct publish_sh *shared = publish_shared(e->control);
+    if (is_replicator_away(e)) {
+        atomic_fetch_add(&shared->dropped, 1);
+        return;
+    }
+    post(e, MAIL_BROADCAST, &head, channel, message, len);
+    atomic_fetch_add(&shared->backlog, PUBLISH_OVERHEAD_BYTES + clen + len);
+    e->exec.passed = NULL; /* the next message is checked again */
 }
 
 static unsigned

@@ -30,7 +30,12 @@ struct publish_sh {
     _Atomic uint64_t sent[2];      /* S of the replicator, as the rest */
     _Atomic uint64_t behind;       /* how often a node began to miss messages */
     _Atomic uint64_t links, waits; /* to nodes that take messages; bytes that wait for nodes */
+    /* Bytes that the slowest node which still reads has yet to get. Workers add what they post, and the
+     * replicator corrects the sum. */
+    _Atomic uint64_t backlog;
 };
+
+#define PUBLISH_OVERHEAD_BYTES 128u /* of a queued message, beside its channel and text */
 
 static inline struct publish_sh *
 publish_shared(const struct control_sh *c)
@@ -47,9 +52,13 @@ void publish_post(struct engine *e, enum channels_kind kind, uint64_t count, con
     size_t clen, const char *message, size_t len);
 
 /* Likewise hands it over for the cluster's other nodes: all, or with CHANNELS_SHARD those of this group.
- * While the replicator does not come to it the message is dropped, and counted: it holds up nobody. */
+ * While the replicator is away the message is dropped, and counted. */
 void publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel, size_t clen,
     const char *message, size_t len);
+/* The bytes of messages that may wait for other nodes. */
+uint64_t publish_queue_limit(const struct engine *e);
+/* Must publishers wait, so that a node which still reads misses no message? Only in a cluster. */
+bool publish_is_backlogged(const struct engine *e);
 
 enum publish_result {
     PUBLISH_SENT,

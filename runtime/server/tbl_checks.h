@@ -61,6 +61,8 @@ HOLD(WAIT_LOADING,
         loading_answer(q->engine) != LOADING_GO_ON)
 HOLD(persist_wait_event(q->engine), (q->engine->exec.writes_wait && write_hold_may_write(q)))
 HOLD(WAIT_BACKPRESSURE, (q->engine->exec.writes_wait && write_hold_throttles_message(q)))
+HOLD(WAIT_BACKPRESSURE,
+    (q->flags & CMD_PUBSUB) && q->engine->broadcasts && write_hold_awaits_nodes(q))
 HOLD(WAIT_FAILOVER,
     q->engine->map &&
         (q->engine->exec.follows != q->engine->exec.map_follows || q->engine->exec.stale ||

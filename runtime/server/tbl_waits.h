@@ -51,7 +51,7 @@ WAIT(LOADING, "loading", 0,
 
 /* other servers */
 WAIT(BACKPRESSURE, "backpressure", 0,
-    "A replica is behind, and repl-backpressure holds writes. Check its link.")
+    "A replica is behind with writes, or a cluster's node with messages. Check its link.")
 WAIT(QUORUM, "quorum", 0,
     "A reply waits until replicas have the write, for repl-timeout at most.")
 WAIT(FAILOVER, "failover", 0,

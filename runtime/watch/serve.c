@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "runtime/call/command_table.h"
 #include "runtime/config/redis_version.h"
+#include "runtime/exec/exec_cluster.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/keyspace.h"
@@ -269,6 +270,11 @@ serve_one(struct serving *s, const struct shm_observer_sh *o, unsigned type)
     struct wait_letter head = {.number = o->id, .cell = wait_cell_of(o->state), .db = o->db};
     const struct shm_mail_address to = shm_mail_address(c->engine->region, o->slot);
     bool for_group = o->state & WAIT_FOR_GROUP, fits = awaited_type(o) == type;
+    if (type == NO_TYPE && exec_cluster_is_split(c->engine, o->position)) {
+        head.unblocked = WAIT_UNBLOCKED_KEY_LEFT;
+        wait_send(c->engine, to, &head, NULL, 0);
+        return true;
+    }
     buf_init(&reply);
     /* since Redis 7.2 the command runs then, too, and says itself that the stream is gone */
     bool rewords = for_group && !redis_is(c->engine, REDIS_7_2), lost = !fits && rewords;

@@ -88,10 +88,17 @@ int64_t wait_start_ns(const struct shm_region *r, const struct shm_observer_sh *
 
 /* ---- letters ---- */
 
+/* Why a wait ends without a reply in the letter. The client's worker makes the reply then. */
+enum wait_unblocked {
+    WAIT_UNBLOCKED_TIMEOUT = 1, /* CLIENT UNBLOCK */
+    WAIT_UNBLOCKED_ERROR = 2,   /* CLIENT UNBLOCK ... ERROR */
+    WAIT_UNBLOCKED_KEY_LEFT = 3 /* another node of the cluster may have the key now */
+};
+
 struct wait_letter {
     uint64_t number;
     uint32_t cell;
-    uint32_t unblocked;  /* CLIENT UNBLOCK: no reply follows, the client's worker makes it */
+    uint32_t unblocked;  /* enum wait_unblocked; 0: the reply follows */
     uint32_t popped, db; /* what is put back if the client has gone: enum cmd_popped */
     uint64_t ns;         /* that it took to serve the client */
 };

@@ -8,8 +8,10 @@
  */
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "lib/base/glob.h"
+#include "lib/base/keyslot.h"
 #include "types/common/cmd_rows.h"
 #include "types/common/cmd_scan.h"
 #include "runtime/exec/cmd_enter.h"
@@ -44,14 +46,6 @@ is_expired(struct cmd *c, const struct shm_entry_sh *e)
     return (e->flags & SHM_ENTRY_EXPIRES) && cmd_now(c) > shm_entry_expiry(e);
 }
 
-/* Is it another node's, in a cluster? */
-static bool
-is_elsewhere(const struct cmd *c, uint64_t position)
-{
-    const struct exec_cluster *q = c->engine->exec.cluster;
-    return q && q->is_elsewhere(c->engine, position);
-}
-
 /* Is the value of the type that was asked for, in whatever case? */
 static bool
 is_asked_for(const struct scan *s, const struct shm_entry_sh *e)
@@ -76,7 +70,7 @@ collect(struct scan *s, uint64_t position, const struct shm_entry_sh *e)
 {
     struct string_view key;
     size_t mark = s->names.len;
-    if (is_expired(s->c, e) || is_elsewhere(s->c, position) || !is_asked_for(s, e))
+    if (is_expired(s->c, e) || exec_cluster_is_elsewhere(s->c->engine, position) || !is_asked_for(s, e))
         return;
     type_string_view_key(&key, s->c->engine->region, e);
     char *to = resp_out_bulk_begin(&s->found, key.len);
@@ -153,6 +147,21 @@ pattern(const struct cmd *c, int arg)
     return cmd_arg_is(c, arg, "*") ? NULL : &c->argv[arg];
 }
 
+unsigned
+cmd_scan_slot(const struct cmd *c, const struct resp_arg *match)
+{
+    return c->engine->cluster && match ? keyslot_of_pattern(match->data, match->len) : KEYSLOT_ANY;
+}
+
+/* The positions of all keys that may match; *end is 0 behind the last one. */
+static void
+positions_of(const struct cmd *c, const struct resp_arg *match, uint64_t *begin, uint64_t *end)
+{
+    const unsigned slot = cmd_scan_slot(c, match);
+    *begin = slot == KEYSLOT_ANY ? 0 : shm_table_keyslot_begin(slot);
+    *end = slot == KEYSLOT_ANY ? 0 : shm_table_keyslot_begin(slot + 1);
+}
+
 bool
 cmd_scan_options(struct cmd *c, int first, bool has_type, struct cmd_scan_options *o)
 {
@@ -200,19 +209,20 @@ cmd_scan_range(struct cmd *c, const struct cmd_scan_options *o, uint64_t from, u
 }
 
 static void
-out_number_cursor(struct cmd *c, uint64_t next, const void *arg)
+out_number_cursor(struct cmd *c, uint64_t next, const void *end)
 {
-    (void)arg;
-    resp_out_bulk_int(c->out, (int64_t)(next >> CURSOR_SHIFT));
+    resp_out_bulk_int(c->out, next == *(const uint64_t *)end ? 0 : (int64_t)(next >> CURSOR_SHIFT));
 }
 
 void
 cmd_scan(struct cmd *c)
 {
-    uint64_t from;
+    uint64_t cursor, begin, end;
     struct cmd_scan_options options = {.count = CMD_SCAN_COUNT};
-    if (cmd_arg_cursor(c, 1, &from) && cmd_scan_options(c, 2, true, &options))
-        cmd_scan_range(c, &options, from << CURSOR_SHIFT, 0, out_number_cursor, NULL);
+    if (!cmd_arg_cursor(c, 1, &cursor) || !cmd_scan_options(c, 2, true, &options))
+        return;
+    positions_of(c, options.match, &begin, &end);
+    cmd_scan_range(c, &options, MAX(cursor << CURSOR_SHIFT, begin), end, out_number_cursor, &end);
 }
 
 struct walk {
@@ -254,17 +264,18 @@ static void
 scan_all(struct scan *s)
 {
     struct shm_region *r = s->c->engine->region;
-    uint64_t position = 0;
+    uint64_t position, end;
+    positions_of(s->c, s->match, &position, &end);
     do {
         struct shm_tree t = shm_tree_of_db(r, shm_region_shard(r, position), s->c->db);
-        for (bool more = true; more;) {
+        for (bool more = true; more && position <= end - 1;) {
             uint64_t seen = s->seen;
             more = shm_table_walk(&t, &position, scan_segment, &(struct walk){s, position});
             for (uint64_t steps = (s->seen - seen) / STEP_ENTRIES; steps > 0; steps--)
                 shm_region_rest(r);
         }
         cmd_progress(s->c);
-    } while (position != 0);
+    } while (position != 0 && position <= end - 1);
 }
 
 /* Positions of keys that were created or deleted while KEYS looked at others. */
@@ -470,7 +481,7 @@ meet_key(struct cmd *c, uint16_t shard, struct buf *name, bool *hidden, bool *ex
         return false;
     bool met = shm_table_random(&t, random, &p);
     if (met) {
-        bool elsewhere = c->engine->exec.cluster && is_elsewhere(c, shm_table_key_position(t.region, p.entry));
+        bool elsewhere = c->engine->exec.cluster && exec_cluster_is_elsewhere(c->engine, shm_table_key_position(t.region, p.entry));
         *expired = !elsewhere && is_expired(c, p.entry);
         *hidden = elsewhere || *expired;
         type_string_view_key(&key, c->engine->region, p.entry);

@@ -23,4 +23,7 @@ typedef void cmd_scan_cursor_fn(struct cmd *c, uint64_t next, const void *arg);
 void cmd_scan_range(struct cmd *c, const struct cmd_scan_options *o, uint64_t from, uint64_t end, cmd_scan_cursor_fn *out_cursor,
     const void *arg);
 
+/* The one slot of all keys that match. KEYSLOT_ANY: several slots, no pattern (NULL), or no cluster. */
+unsigned cmd_scan_slot(const struct cmd *c, const struct resp_arg *match);
+
 #endif

@@ -12,6 +12,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import cases_busy  # noqa: E402
+import cases_clients  # noqa: E402
 import cases_compare  # noqa: E402
 import cases_fill  # noqa: E402
 import cases_leave  # noqa: E402
@@ -27,7 +28,7 @@ from cluster_agent import started  # noqa: E402
 MODULES = (
     cases_map,  # first: nobody has told the servers a map
     cases_compare, cases_leave, cases_moves, cases_tasks, cases_fill, cases_stats, cases_take,
-    cases_scan, cases_busy,
+    cases_scan, cases_clients, cases_busy,
     cases_restarts,  # last: the first server ends without a cluster
 )  # fmt: skip
 

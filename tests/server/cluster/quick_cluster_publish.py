@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """quick_cluster_publish.py - who listens at any node of a cluster gets what is published at any,
-once and in order; and nobody waits for a node that does not take it."""
+once and in order; and nobody waits for a node that has stopped taking it."""
 import contextlib
 import os
 import select
@@ -191,6 +191,23 @@ def too_slow(cluster):
         assert one.server.command("CONFIG", "SET", "cluster-link-sendbuf-limit", 0) == "OK"
 
 
+def bursts(cluster):
+    """Publishers wait for nodes that read, so a burst of many times the queue loses nothing."""
+    one, *others = cluster.nodes
+    with listeners(others[:1]) as (heard,), one.server.connect() as c, \
+            harness.settings({"cluster-link-sendbuf-limit": "1mb"}, one.server):
+        last = -1
+        for size, begin, end in (100000, [], []), (2000, [], []), (2000, [("MULTI",)], [("EXEC",)]):
+            noise = begin + [("PUBLISH", "noise", "x" * size)] * (100000 // size) + end
+            c.pipeline([words for i in range(last + 1, last + 101)
+                        for words in noise + [("PUBLISH", "news", "0 %d" % i)]])
+            last += 100
+            assert "cluster_stats_messages_dropped" not in numbers(one), size
+        for listener in heard:
+            listener.take_to(0, last)
+            assert listener.seen[0] == list(range(last + 1))
+
+
 def link(publisher, node):
     """The connection between them as the node's CLIENT LIST shows it."""
     for line in node.server.command("CLIENT", "LIST").decode().splitlines():
@@ -357,6 +374,7 @@ def main():
         everywhere(cluster)
         together(cluster)
         shards(cluster)
+        bursts(cluster)
         stopped(cluster)
         too_slow(cluster)
         killed(cluster)
