@@ -7,8 +7,9 @@
  * Process: persister. Locks: none. Crash: a successor finds the log off, and begins it with a base.
  */
 #include <errno.h>
+#include <linux/magic.h>
 #include <sys/param.h>
-#include <sys/statvfs.h>
+#include <sys/statfs.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
@@ -18,6 +19,7 @@
 #include "persist/feed.h"
 #include "persist/last_save.h"
 #include "replication/replica/emptied.h"
+#include "runtime/memory/reserve.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/order.h"
 #include "runtime/server/received.h"
@@ -209,12 +211,21 @@ aof_default_plan_room(struct aof *a, unsigned snapshots)
     a->by_default.room_bytes = counts ? snapshots * next_snapshot_bytes(a) + DISK_MARGIN_BYTES : 0;
 }
 
+/* The kernel counts files on a tmpfs as the server's memory, and would kill it for them. */
+static bool
+may_exhaust_memory(const struct aof *a, const struct statfs *disk)
+{
+    const uint64_t spare = (uint64_t)MAX(reserve_spare(control_of(a)), 0);
+    return disk->f_type == TMPFS_MAGIC && disk->f_blocks * (uint64_t)disk->f_frsize > spare;
+}
+
 bool
 aof_default_lacks_room(const struct aof *a, int dir)
 {
-    struct statvfs disk;
-    return a->by_default.room_bytes > 0 && fstatvfs(dir, &disk) == 0 && disk.f_blocks > 0 &&
-        (uint64_t)disk.f_bavail * disk.f_frsize < a->by_default.room_bytes;
+    struct statfs disk;
+    return a->by_default.room_bytes > 0 && fstatfs(dir, &disk) == 0 && disk.f_blocks > 0 &&
+        (disk.f_bavail * (uint64_t)disk.f_frsize < a->by_default.room_bytes ||
+            may_exhaust_memory(a, &disk));
 }
 
 /* ---- the directory's note, and deletion ------------------------------------------------------ */

@@ -101,8 +101,9 @@ received_save_note_result(struct received_save *s, uint64_t number, bool ok, int
     s->not_before_ms = clock_ms() + pause_ms;
     s->failures = ok ? 0 : s->failures + 1;
     if (!ok)
-        log_warning("the data of a full sync, a slot move or a restore are not on the disk, so a "
-                    "power cut would lose them; trying again in %ld s, or when you send BGSAVE",
+        log_warning("the data of a full sync, a slot move, a restore or a pause of the append-only "
+                    "file are not on the disk, so a power cut would lose them; trying again in "
+                    "%ld s, or when you send BGSAVE",
             (long)(pause_ms / 1000));
     answer(s, number, ok);
 }

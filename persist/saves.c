@@ -96,22 +96,6 @@ note_success(struct saves *s, const struct snapshot_result *r, int64_t now_ms)
     atomic_fetch_and(&s->engine->control->persist.refuse_writes, ~(uint32_t)PERSIST_REFUSE_RDB);
 }
 
-/* Has the default log the room that a snapshot of so many bytes lacks? Then it is deleted, before the next save begins. The log pauses
- * long before the disk is full, so a full disk means that another program takes all room, and would take the log's too. */
-static bool
-takes_room_of_log(const struct saves *s, uint64_t bytes)
-{
-    struct persist_sh *p = &s->engine->control->persist;
-    struct statvfs disk;
-    if (!default_log_may_delete(s->engine->control) || fstatvfs(s->dir, &disk) != 0)
-        return false;
-    const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    if (free_bytes < FULL_DISK_BYTES || free_bytes + atomic_load(&p->aof_current_size) < bytes)
-        return false;
-    atomic_store(&p->default_log.takes_room, 1);
-    return true;
-}
-
 /* A snapshot that a full sync is about to supersede is not worth a last copy. */
 static enum kept_worth
 worth_of_save(const struct saves *s)
@@ -120,7 +104,26 @@ worth_of_save(const struct saves *s)
     return order_is_open(reload) && (order_last(reload).what & LOADING_RELOAD_TAIL) ? KEPT_SUPERSEDED : KEPT_LAST_COPY;
 }
 
-/* Kept files must not stop saves, so this deletes one if the disk was full. */
+/* Neither the default log nor kept files may stop a save of so many bytes, so this gives one of them up. The log goes first. */
+static bool
+make_room(const struct saves *s, uint64_t bytes)
+{
+    struct persist_sh *p = &s->engine->control->persist;
+    struct statvfs disk;
+    if (default_log_may_delete(s->engine->control) && fstatvfs(s->dir, &disk) == 0) {
+        const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+        const bool suffices = free_bytes + atomic_load(&p->aof_current_size) >= bytes;
+        /* Another program may be taking all room, and would take the log's too. This save can fail without harm. */
+        if (s->is_extra && (free_bytes < FULL_DISK_BYTES || !suffices))
+            return false;
+        if (suffices) {
+            atomic_store(&p->default_log.takes_room, 1); /* it is deleted before the next save begins */
+            return true;
+        }
+    }
+    return kept_replaced_make_room(s->dir, s->name, worth_of_save(s), bytes, "a newer snapshot");
+}
+
 static enum outcome
 settle_outcome(const struct saves *s, const struct snapshot_result *r)
 {
@@ -128,10 +131,7 @@ settle_outcome(const struct saves *s, const struct snapshot_result *r)
         return SAVED;
     if (r->aborted)
         return s->has_yielded ? FAILED : CANCELLED;
-    const uint64_t bytes = MIN(s->shared->file.bytes, shm_region_used(s->engine->region));
-    if (s->disk_full && takes_room_of_log(s, bytes))
-        return MADE_ROOM;
-    return s->disk_full && kept_replaced_make_room(s->dir, s->name, worth_of_save(s), bytes, "a newer snapshot") ? MADE_ROOM : FAILED;
+    return s->disk_full && make_room(s, MIN(s->shared->file.bytes, shm_region_used(s->engine->region))) ? MADE_ROOM : FAILED;
 }
 
 static void
@@ -384,7 +384,7 @@ saves_look(struct saves *s)
     } else if (!waits && !has_nothing_to_save(s) && is_due(s)) {
         begin_background(s);
     } else if (!waits && received_save_is_due(&s->received) && !saves_copy_waits(s)) {
-        log_notice("saving after a full sync, a slot move or a restore");
+        log_notice("saving after a full sync, a slot move, a restore or a pause of the append-only file");
         begin(s);
     }
 }

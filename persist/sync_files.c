@@ -10,6 +10,7 @@
 #include "persist/history_file.h"
 #include "persist/persister.h"
 #include "replication/replica/replica.h"
+#include "runtime/server/default_log.h"
 
 #define COUNT_MS 1000
 #define LOG_ROOM_BYTES (1u << 20)
@@ -93,7 +94,9 @@ measured(struct file_job *job)
     publish_usage(f, f->usage);
     /* The failed work has stored how many bytes it needs, or 1 if it does not know. */
     const uint64_t wanted = atomic_exchange(&f->p->shared->replaced.wants_room, 0);
-    if (wanted > 0)
+    if (wanted > 0 && default_log_may_delete(f->p->engine.control))
+        atomic_store(&f->p->shared->default_log.takes_room, 1);
+    else if (wanted > 0)
         kept_replaced_make_room(
             f->p->dir, f->name, KEPT_LAST_COPY, wanted, "a full sync or a rewrite");
     else if (log_lacks_room(f))

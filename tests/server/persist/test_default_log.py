@@ -201,21 +201,32 @@ def large_values_in_a_small_container():
 
 
 def another_program_fills_the_disk():
-    """The log is the only file with data. It goes only for a save that then succeeds."""
-    for free_mb in 0, 4:
+    """The log is the only file with data. It stays until a save that somebody needs takes its room."""
+    for free_mb, saves in (0, False), (0, True), (4, True):
         with small_disk.mounted(128) as disk, \
                 harness.Kvstash("--dir", disk, saves=True, region_size=128 * MB) as server:
             await_log(server)
-            for i in range(8):
-                server.command("SET", i, os.urandom(MB))
-            server.command("INCR", "n")
+            for i in range(24):
+                server.command("SET", i % 8, os.urandom(MB))
             await_log(server)
             small_disk.fill(disk, free_mb)
-            assert (server.command("SAVE") == "OK") == (free_mb > 0), server.read_log()
+            if saves:
+                assert server.command("SAVE") == "OK", server.read_log()
+            else:
+                server.command("SET", 0, os.urandom(MB))
+                server.expect_logged("are not on the disk")
+            assert server.command("SET", 0, "v") == "OK"
             lose_region(server)
             small_disk.resize(disk, 256)
             server.start()
-            assert server.command("DBSIZE") == 9
+            assert server.command("DBSIZE") == 8
+
+
+def tmpfs_in_a_small_container():
+    with small_disk.mounted(1000) as disk, \
+            contained.Contained(128 * MB, "--dir", disk, saves=True) as server:
+        write(server, 200, 100000)
+        assert pause_of(server) == "space" and server.command("SAVE") == "OK"
 
 
 def killed_under_writers():
@@ -238,7 +249,8 @@ def main():
                  hanging_disk, stopped_persister, saves_go_before_a_base, crash_in_the_first_base,
                  page_and_metrics_tell, killed_under_writers):
         harness.case(case)
-    for case in another_program_fills_the_disk, large_values_in_a_small_container:
+    for case in (another_program_fills_the_disk, tmpfs_in_a_small_container,
+                 large_values_in_a_small_container):
         try:
             harness.case(case)
         except harness.Skip as reason:
