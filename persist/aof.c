@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 #include "persist/aof_end.h"
 #include "persist/feed.h"
@@ -236,6 +237,7 @@ open_dir(struct aof *a)
 {
     if (a->dir.fd >= 0)
         return 0;
+    a->dir.snapshot_mode = file_mode_after(a->p->dir, a->p->shared->seen.name);
     int error = aof_dir_open(&a->dir, a->p->dir, a->p->append_dir, a->p->append_name);
     if (error == 0)
         file_aside_sweep(a->dir.fd);

@@ -147,6 +147,8 @@ aof_dir_read_mode(struct aof_dir *d)
 {
     char name[AOF_NAME_MAX + 1];
     d->mode = aof_name_manifest(name, d->prefix) ? file_mode_after(d->fd, name) : FILE_MODE;
+    if (d->manifest.files == 0)
+        d->mode &= d->snapshot_mode;
     for (size_t i = 0; i < d->manifest.files; i++)
         if (d->manifest.file[i].type != AOF_FILE_HISTORY)
             d->mode &= file_mode_after(d->fd, d->manifest.file[i].name);

@@ -28,6 +28,7 @@ struct aof_dir {
     char prefix[AOF_NAME_MAX + 1]; /* appendfilename */
     struct aof_manifest manifest; /* as it is on the disk */
     struct kept_file manifest_file; /* the file that has it */
+    mode_t snapshot_mode;         /* for a log without files; the caller sets it before aof_dir_open */
     mode_t mode;                  /* of new files, as aof_dir_read_mode found it */
     int64_t checked_sequence;     /* the increment whose content was checked last, */
     uint64_t checked_end;         /* and where its last group ended then; 0: none */

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import own_sentinels  # noqa: E402
 import sentinels  # noqa: E402
+from default_log import await_log  # noqa: E402
 from replica_group import Member, vote  # noqa: E402
 
 CLI = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
@@ -113,6 +114,17 @@ def data_that_a_restore_replaces(backup):
         assert {mode_of(server.dir, name) for name in snapshots} == {PRIVATE}, snapshots
 
 
+def the_default_log_is_as_strict_as_the_snapshot():
+    """Each clean shutdown deletes it."""
+    with harness.Kvstash(saves=True) as server:
+        server.stop()
+        os.chmod(os.path.join(server.dir, "dump.rdb"), PRIVATE)
+        os.chmod(server.log_path, FILE)
+        server.start()
+        await_log(server)
+        check(server.dir + "/appendonlydir", "*.base.rdb", "*.incr.aof", most=PRIVATE)
+
+
 def a_stricter_mode_stays():
     server = Member("kvstash", "appendonly yes")
     log = os.path.join(server.dir, "appendonlydir")
@@ -200,6 +212,7 @@ def main():
     os.umask(0)
     harness.case(a_server_and_its_replica)
     harness.case(a_stricter_mode_stays)
+    harness.case(the_default_log_is_as_strict_as_the_snapshot)
     with tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
         harness.case(the_tools, folder)
         harness.case(data_that_a_restore_replaces, folder + "/backup.rdb")
