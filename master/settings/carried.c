@@ -3,8 +3,9 @@
  * The file: name, asked, live, each with a NUL behind it, for each parameter. The users' lines stand in
  * the place of `asked`, under a name that no parameter has.
  *
- * The note has no `live` for parameters. For the users it has the lines that count as long as the
- * region has edits that no worker has applied. Lines that do not fit are replaced by checksums.
+ * For a parameter, the note's `live` is UNNAMED if no file or option named it. For the users it has
+ * the lines that count as long as the region has edits that no worker has applied. Lines that do not
+ * fit are replaced by checksums.
  */
 #include "master/settings/carried.h"
 
@@ -33,6 +34,7 @@
 #define FILE_MAX (1 << 30)
 #define USERS "user"
 #define USERS_CHECKSUM "user-checksum"
+#define UNNAMED "unnamed"
 #define CHECKSUM_TEXT 17
 #define DEFAULT_WORKERS "default-workers" /* the name of no parameter */
 
@@ -40,12 +42,13 @@
  * is among them because its primary keeps a changed password. */
 static const enum param_id protecting[] = {PARAM_REQUIREPASS, PARAM_PROTECTED_MODE, PARAM_BIND,
     PARAM_MASTERUSER, PARAM_MASTERAUTH, PARAM_MAXMEMORY, PARAM_MAXMEMORY_POLICY,
-    PARAM_DATABASE_LIMIT, PARAM_DATABASE_TTL, PARAM_SAVE, PARAM_STOP_WRITES_ON_BGSAVE_ERROR,
+    PARAM_AUTO_MAXMEMORY, PARAM_REGION_SIZE, PARAM_DATABASE_LIMIT, PARAM_DATABASE_TTL, PARAM_SAVE,
+    PARAM_STOP_WRITES_ON_BGSAVE_ERROR,
     PARAM_APPENDONLY, PARAM_APPENDFSYNC, PARAM_AOF_KEEP_HOURS, PARAM_AOF_KEEP_MAX_SIZE,
     PARAM_AOF_DISABLE_AUTO_GC, PARAM_MIN_REPLICAS_TO_WRITE, PARAM_MIN_REPLICAS_MAX_LAG,
     PARAM_WRITE_QUORUM, PARAM_REPLICA_READ_ONLY};
 #define PROTECTING (sizeof protecting / sizeof protecting[0])
-_Static_assert((PROTECTING + 1) * (PARAM_TEXT_MAX + 64) <= CONFIG_NOTE_BYTES, "the note has room");
+_Static_assert((PROTECTING + 2) * (PARAM_TEXT_MAX + 64) <= CONFIG_NOTE_BYTES, "the note has room");
 
 struct entry {
     const char *name, *said, *live;
@@ -55,6 +58,7 @@ static struct config_sh asked; /* what files and options said last */
 /* Those whose value has come from the program before, or for which the file has changed: the value
  * with which the server started is no longer what this machine makes of the file's. */
 static bool carried[PARAM_COUNT];
+static bool is_named[PARAM_COUNT]; /* by a file or an option, at the start or since */
 
 static const char *
 text_of(const struct config_sh *c, int id, char text[PARAM_TEXT_MAX])
@@ -111,9 +115,17 @@ note_asked(const struct config_sh *now, int id)
     config_put(&asked, id, &v);
 }
 
+static void
+note_names(const struct settings *now)
+{
+    for (int id = 0; id < PARAM_COUNT; id++)
+        is_named[id] |= now->source[id] != SETTINGS_DEFAULT;
+}
+
 void
 carried_reloaded(const struct settings *now)
 {
+    note_names(now);
     for (int id = 0; id < PARAM_COUNT; id++)
         if (!(params[id].flags & PARAM_LISTENS)) /* these wait for the next program */
             note_asked(&now->values, id);
@@ -127,6 +139,7 @@ carried_rewritten(const struct options *o, struct control_sh *control, const str
     char error[SETTINGS_ERROR_MAX];
     if (!settings_load(&now, o, error))
         return; /* the next program will refuse it, too */
+    note_names(&now);
     config_copy(&live, &control->config.live);
     for (int id = 0; id < PARAM_COUNT; id++)
         if (is_equal(&now.values, &live, id))
@@ -220,6 +233,7 @@ carried_take(int fd, struct settings *s)
 {
     struct stat st;
     config_copy(&asked, &s->values);
+    note_names(s);
     if (fd < 0 || fstat(fd, &st) != 0 || st.st_size <= 0 || st.st_size > FILE_MAX)
         return;
     char *text = malloc((size_t)st.st_size), *end = text + st.st_size;
@@ -276,17 +290,23 @@ publish_note(struct config_note_sh *note, const char *text, size_t len)
     atomic_store(&note->now, next);
 }
 
+static void
+put_asked(struct buf *b, int id)
+{
+    char said[PARAM_TEXT_MAX];
+    put(b, params[id].name);
+    put(b, text_of(&asked, id, said));
+    put(b, is_named[id] ? "" : UNNAMED);
+}
+
 void
 carried_note(struct control_sh *control)
 {
-    char said[PARAM_TEXT_MAX];
     struct buf b;
     buf_init(&b);
-    for (size_t i = 0; i < PROTECTING; i++) {
-        put(&b, params[protecting[i]].name);
-        put(&b, text_of(&asked, protecting[i], said));
-        put(&b, "");
-    }
+    for (size_t i = 0; i < PROTECTING; i++)
+        put_asked(&b, protecting[i]);
+    put_asked(&b, PARAM_ACL_REPLICATE);
     put_users(&b, control);
     if (buf_failed(&b))
         log_warning("no memory to note the configuration in the region: after a crash, a start may "
@@ -325,7 +345,7 @@ resume_one(const struct control_sh *control, struct settings *s, int id, const c
 {
     struct entry e;
     if (!find_noted(control, params[id].name, &e) || strcmp(e.said, live) == 0 ||
-        is_reloading(control, id))
+        is_reloading(control, id) || (is_named[id] && strcmp(e.live, UNNAMED) == 0))
         return;
     take_one(s, e.name, e.said, live);
     if (carried[id])
@@ -384,6 +404,13 @@ take_noted_users(const struct control_sh *control)
         resume_by_checksum(noted_users(control, &e));
 }
 
+static bool
+had_asked_for_replicated_users(const struct control_sh *control)
+{
+    struct entry e;
+    return find_noted(control, params[PARAM_ACL_REPLICATE].name, &e) && strcmp(e.said, "yes") == 0;
+}
+
 bool
 carried_resume_users(
     const struct shm_region *region, struct settings *s, char error[SETTINGS_ERROR_MAX])
@@ -391,6 +418,9 @@ carried_resume_users(
     const struct control_sh *control = region->shared;
     char live[PARAM_TEXT_MAX];
     const bool all_channels = users_all_channels(s);
+    /* That edit is the way back in after a lost password. */
+    if (!settings_number(s, PARAM_ACL_REPLICATE) && had_asked_for_replicated_users(control))
+        return users_begin(s, all_channels, error);
     snprintf(live, sizeof live, "%.*s", PARAM_TEXT_MAX - 1,
         control->config.live.text[PARAM_TEXT_REQUIREPASS]);
     resume_one(control, s, PARAM_REQUIREPASS, live);

@@ -19,6 +19,7 @@ PROTECTING = {
     "masterauth": "secret",
     "maxmemory": "104857600",
     "maxmemory-policy": "volatile-ttl",
+    "auto-maxmemory": "no",
     "database-limit": "1 1048576 noeviction",
     "database-ttl": "2 100 200",
     "save": "7200 1",
@@ -179,11 +180,23 @@ def parameters_stay():
 
 
 def raised_limit_evicts_nothing():
-    with filled("maxmemory 4mb", "maxmemory-policy allkeys-random") as server:
-        server.must("CONFIG SET maxmemory 100mb", "DEBUG POPULATE 200 key 50000")
+    for low, name in ("4mb", "maxmemory"), ("48mb", "region-size"):
+        server = Server(f"{name} {low}", "maxmemory-policy allkeys-random")
+        server.region_size = None
+        with server:
+            server.must(f"CONFIG SET {name} 200mb", "DEBUG POPULATE 1200 key 50000")
+            server.crash()
+            server.must("SET more 1")
+            assert server.command("DBSIZE") == 1201 and server.get(name) == {name: str(200 << 20)}
+
+
+def added_default_is_an_edit():
+    with filled() as server:
+        server.must("CONFIG SET protected-mode no maxmemory 50mb")
+        server.configure("protected-mode yes")
         server.crash()
-        server.must("SET more 1")
-        assert server.command("DBSIZE") == 202
+        assert server.get("protected-mode", "maxmemory") == {
+            "protected-mode": "yes", "maxmemory": str(50 << 20)}
 
 
 def failed_saves_stay(is_other_binary):
@@ -216,7 +229,7 @@ def main():
         harness.case(failed_saves_stay, is_other_binary)
     for case in (many_users_stay, clients_leave_nothing, edits_count_once,
                  rewrite_and_reload_are_no_edits, operator_gets_back_in, parameters_stay,
-                 raised_limit_evicts_nothing):
+                 raised_limit_evicts_nothing, added_default_is_an_edit):
         harness.case(case)
 
 
