@@ -13,6 +13,7 @@
 #include "runtime/connections/descriptors.h"
 #include "runtime/memory/borrow.h"
 #include "runtime/memory/evict_rule.h"
+#include "runtime/server/limit.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
@@ -92,22 +93,26 @@ resize_begin(
 
 /* ---- what cannot be -------------------------------------------------------------------------- */
 
-/* The least that the data fit into. */
+/* The least that the data fit into, with room below their limit. */
 static uint64_t
-least_bytes(const struct shm_region *r)
+least_bytes(const struct shm_region *r, const struct config_sh *wish)
 {
     uint64_t used = 0;
     for (unsigned i = 0; i <= shm_region_common(r); i++)
         used += *(volatile const uint64_t *)&r->shards[i].used_bytes;
-    return shm_region_bytes(r, (used + used / SPARE_PART) / SHM_EXTENT_BYTES + SPARE_EXTENTS);
+    uint64_t extents = (used + used / SPARE_PART) / SHM_EXTENT_BYTES + SPARE_EXTENTS;
+    while (extents < r->header->extents &&
+        limit_of_region(wish, r, extents) < r->header->off_journals + used + SHM_EXTENT_BYTES)
+        extents++;
+    return shm_region_bytes(r, extents);
 }
 
 static const char *
-refuse_size(const struct shm_region *r, uint64_t bytes)
+refuse_size(const struct shm_region *r, const struct config_sh *wish, uint64_t bytes)
 {
     static char why[256];
     uint64_t made = shm_region_bytes(r, r->header->extents), machine = limits_room(r).bytes;
-    uint64_t least = least_bytes(r);
+    uint64_t least = least_bytes(r, wish);
     if (bytes < least)
         snprintf(why, sizeof why, "the data need at least %lumb", mb(least) + 1);
     else if (bytes > machine)
@@ -207,7 +212,7 @@ resize_refusal(const struct heritage *h, const struct control_sh *control,
     int64_t workers = config_value(wish, PARAM_WORKERS);
     const char *why = NULL;
     if (bytes && bytes != config_value(live, PARAM_REGION_SIZE))
-        why = refuse_size(h->region, (uint64_t)bytes);
+        why = refuse_size(h->region, wish, (uint64_t)bytes);
     if (why) {
         *id = PARAM_REGION_SIZE;
         return why;

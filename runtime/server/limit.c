@@ -16,13 +16,19 @@ stored_in(const struct shm_region *r, uint64_t extent_bytes)
 }
 
 uint64_t
+limit_of_region(const struct config_sh *c, const struct shm_region *r, uint64_t extents)
+{
+    const uint64_t space = shm_headroom_client_spans(r, extents) * SHM_SPAN_BYTES;
+    return config_value(c, PARAM_AUTO_MAXMEMORY) && extents > 0
+        ? stored_in(r, space / 1000 * FILL_PER_MILLE)
+        : shm_region_room(r);
+}
+
+uint64_t
 limit_for(const struct config_sh *c, const struct shm_region *r, uint64_t extents)
 {
     const uint64_t maxmemory = (uint64_t)config_value(c, PARAM_MAXMEMORY);
-    const uint64_t space = shm_headroom_client_spans(r, extents) * SHM_SPAN_BYTES;
-    const uint64_t most = config_value(c, PARAM_AUTO_MAXMEMORY) && extents > 0
-        ? stored_in(r, space / 1000 * FILL_PER_MILLE)
-        : shm_region_room(r);
+    const uint64_t most = limit_of_region(c, r, extents);
     return maxmemory != 0 && maxmemory < most ? maxmemory : most;
 }
 

@@ -17,6 +17,8 @@
 /* The limit in bytes, never 0, for these parameters and a region that should have so many extents.
  * With `auto-maxmemory no` the region's own limit is its whole size, which the data never reach. */
 uint64_t limit_for(const struct config_sh *c, const struct shm_region *r, uint64_t extents);
+/* The same without regard to maxmemory. */
+uint64_t limit_of_region(const struct config_sh *c, const struct shm_region *r, uint64_t extents);
 /* The limit that is in force. Compare usage_counted with it. */
 uint64_t limit_bytes(const struct engine *e);
 /* Does the region's size set that limit, and not maxmemory? */

@@ -139,6 +139,11 @@ def size_changes(server):
         assert fill(c, 120) == "OK"
         why = refused(server, "region-size", "100mb", "the data need at least ")
         assert 120 <= int(why.split("at least ")[1].split("mb")[0]) <= 180, why
+        before = c.command("CONFIG", "GET", "region-size")
+        assert c.command("CONFIG", "SET", "region-size", why.split("at least ")[1]) == "OK"
+        info = server.info("memory")
+        assert int(info["maxmemory_effective"]) > int(info["used_memory"]), why
+        assert c.command("CONFIG", "SET", *before) == "OK"
         refused(server, "region-size", "1000000gb", "there are only ")
         for first in range(0, 120000, 3000):  # what is left lies everywhere
             gone = ["key:%d" % i for i in range(first, first + 3000) if i % 3]
