@@ -200,7 +200,7 @@ def a_server_without_its_data_leaves_the_last_backup(folder):
                 expect("MASTERDOWN", "export", server, *words, backup)
             expect("MASTERDOWN", "export", server, folder / "new.json")
             assert server.command("CONFIG", "SET", "replica-serve-stale-data", "yes") == "OK"
-            expect("export its primary", "export", server, backup)
+            expect("no data until a full sync", "export", server, backup)
     assert os.listdir(folder) == [backup.name]
 
 

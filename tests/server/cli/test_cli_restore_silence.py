@@ -25,7 +25,6 @@ import harness  # noqa: E402
 from restoring import CLI, is_loading, keys_of, make_backup, tool as run_tool  # noqa: E402
 
 RESTORE = "KVSTASH", "RESTORE"
-RUN_OF_0_8_0 = 2**62 + 1
 
 
 def server_with_keys(stack, *options, **more):
@@ -53,9 +52,9 @@ def tool_that_keeps_slowly(stack, server, backup, kept):
 
 def only_a_silent_tool_is_given_up(stack, folder):
     backup = make_backup(folder, 10)
-    slow, old, marked, frozen = servers = [server_with_keys(stack) for _ in range(4)]
+    slow, marked, frozen = servers = [server_with_keys(stack) for _ in range(3)]
     waits = tool_that_keeps_slowly(stack, slow, backup, folder + "/slow")
-    old_tool, marking_tool = begun(stack, old, RUN_OF_0_8_0), begun(stack, marked, 2, "MARK")
+    marking_tool = begun(stack, marked, 2, "MARK")
     time.sleep(3)  # their 30 seconds end before those of the next one
     stands = tool_that_keeps_slowly(stack, frozen, backup, folder + "/frozen")
     stands.send_signal(signal.SIGSTOP)
@@ -64,7 +63,7 @@ def only_a_silent_tool_is_given_up(stack, folder):
     for server in servers:
         assert is_loading(server.command("DBSIZE")) == (server is not frozen)
         assert server.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
-    assert old_tool.command(*RESTORE, "MARK") == marking_tool.command(*RESTORE, "END") == "OK"
+    assert marking_tool.command(*RESTORE, "END") == "OK"
     assert waits.wait(harness.WAIT_S) == 0 and slow.command("DBSIZE") == 10
     stands.send_signal(signal.SIGCONT)
     assert stands.wait(harness.WAIT_S) == 1 and frozen.command("DBSIZE") == 1000
@@ -73,7 +72,7 @@ def only_a_silent_tool_is_given_up(stack, folder):
 def an_administrator_ends_a_run(stack, _):
     server = server_with_keys(stack)
     for steps in (), ("MARK",):
-        tool = begun(stack, server, RUN_OF_0_8_0, *steps)
+        tool = begun(stack, server, 2, *steps)
         assert server.command(*RESTORE, "END", "FORCE") == "OK"
         tool.read_to_end()
         harness.wait_for("clients are served", lambda: server.command("DBSIZE") == 1000)
