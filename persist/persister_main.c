@@ -76,7 +76,7 @@ open_directory(struct persister *p)
 }
 
 /* False: a predecessor still has a lock. The one on the region's file also works where the directory has no locks, or no room for their file;
- * it does not meet the master's flock. Earlier releases take only the directory's. */
+ * it does not meet the master's flock. */
 static bool
 try_locks(struct persister *p)
 {

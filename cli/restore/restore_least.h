@@ -12,7 +12,7 @@
 #include "lib/format/rdb_value.h"
 
 /* In bytes. v: zeroed at first, and used again; the caller frees it. has_holes: the zeros of a sparse
- * bitmap take no memory, as in all servers after 0.8.0. */
+ * bitmap take no memory, as in kv-stash. */
 uint64_t restore_least_bytes(struct rdb_value *v, const struct item *key, bool has_holes);
 
 #endif

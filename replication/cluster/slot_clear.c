@@ -96,7 +96,7 @@ keys_for_run(const struct shm_region *r, unsigned slot)
     return CALL_KEYS + (added < ADDED_KEYS_MAX ? added : ADDED_KEYS_MAX);
 }
 
-/* The log gets a DEL for each key, which older replicas and the target of a slot move understand.
+/* The log gets a DEL for each key, which replicas of Redis and the target of a slot move understand.
  * For a large slot the command runs again, and passes all checks again. In MULTI, a script or a log
  * it is part of one transaction. */
 static void

@@ -42,7 +42,7 @@ enum persist_refuse {
 };
 
 /* Which snapshots of the region's lineage its server may have left in the directory. A start asks this where persist_seen_sh has no
- * answer, and version 0.8.0 always does. */
+ * answer. */
 struct persist_known_sh {
     _Atomic uint64_t name;   /* checksum of the dbfilename that the rest is about; 0: nothing is known */
     _Atomic uint64_t ticket; /* of the snapshot that the server found at its start, or saved last */

@@ -46,8 +46,8 @@ struct stats_sh {
     struct stats_wait_sh wait[STATS_WAITS];
     _Atomic uint64_t bucket[STATS_ROWS][STATS_BUCKETS];
 };
-/* A larger control page can take another extent, and a full region of 0.8.0 then holds 2 MB less. */
-_Static_assert(sizeof(struct stats_sh) <= 680968, "the statistics take no more than in 0.8.0");
+/* A larger control page can take another extent, and a full region of a release then holds 2 MB less. */
+_Static_assert(sizeof(struct stats_sh) <= 680968, "the statistics take no more than in the releases");
 
 /* ---- rows by number --------------------------------------------------------------------------------------------------- */
 

@@ -23,16 +23,6 @@ type_vectors_limit(const struct type_vectors *s, size_t attributes)
     return NULL;
 }
 
-/* Earlier programs multiply with it. */
-static int32_t
-sum_of(const struct type_vectors *s, const char *code)
-{
-    int32_t sum = 0;
-    for (uint32_t i = 0; s->words.code == TYPE_VECTORS_BYTES && i < s->row; i++)
-        sum += (signed char)code[i];
-    return sum;
-}
-
 shm_off
 type_vectors_new_member(
     struct type_vectors *s, const char *name, size_t len, const struct member_parts *parts)
@@ -48,7 +38,6 @@ type_vectors_new_member(
     bool is_large = plan.encoding == TYPE_STRING_BLOB;
     size_t links_at = sizeof node + (is_large ? 0 : s->row);
     size_t code_at = sizeof node + (is_large ? parts->links_len : 0);
-    node.sum = sum_of(s, parts->code);
     node.rest_at = (uint16_t)(links_at + parts->links_len);
     memcpy(value, &node, sizeof node);
     memcpy(value + links_at, parts->links, parts->links_len);

@@ -28,7 +28,7 @@
 /* T. Not aligned: read as a whole, written in parts. */
 struct type_vectors_node_sh {
     float range, norm; /* the largest component once the length is 1; the length before */
-    int32_t sum;       /* of the code's bytes: earlier programs need it */
+    int32_t ignored;   /* regions of releases up to 0.10.0 have a sum here */
     uint32_t number;
     uint16_t rest_at; /* where the links end, from here on */
     uint8_t level, unused;

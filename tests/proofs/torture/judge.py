@@ -154,12 +154,11 @@ class Judge:
             redis.discard()
             harness.servers.remove(redis)
 
-    def snapshot(self, path, expected, is_released=False):
-        """Takes the file away. expected: None if nothing is known of its moment. is_released: the
-        last release wrote it, and Redis 8.8 refuses some of its streams."""
+    def snapshot(self, path, expected):
+        """Takes the file away. expected: None if nothing is known of its moment."""
         with open(path, "rb") as file:
             is_for_valkey = file.read(6) == b"VALKEY"
-        if REDIS88 and not is_for_valkey and not is_released:
+        if REDIS88 and not is_for_valkey:
             self._give_to_redis(path, expected and expected.data)
         with self._loaded(lambda folder: os.rename(path, folder + "/dump.rdb"), "no") as reader:
             self.counts["snapshots loaded"] += 1

@@ -34,7 +34,6 @@ LEFT_OUT = {"flushall"}
 # These would reach the clients' counters or others' connections, or end the batch.
 NOT_ASIDE = re.compile(r"select|quit|\w+\|kill|script\|debug")
 LACKS = r"client\|tracking REDIRECT"
-CRASHES_THE_RELEASE = r"xreadgroup MAXSIZE"  # 0.8.0, together with all other options
 NOT_IN_A_CLUSTER = re.compile(r"flushdb|migrate|_?ft\.|function")
 READS = 0.15  # the weight of a row that reads
 RENAMES = 0.04  # the share of batches that begin with the RENAME of a large value
@@ -95,9 +94,8 @@ class Load(writes.Writes):
                 if row.group in (*groups, *writes.WITHOUT_KEYS)
                 and not (tag and NOT_IN_A_CLUSTER.match(row.name))]
         super().__init__(rows, table.samples, table.server)
-        lacks = LACKS + "|" + CRASHES_THE_RELEASE if plan.begins_released else LACKS
         self._begin("%d %d" % (plan.seed, number),
-                    lacks + "|" + NOT_IN_A_CLUSTER.pattern if tag else lacks)
+                    LACKS + "|" + NOT_IN_A_CLUSTER.pattern if tag else LACKS)
         self.plan, self.groups, self.tag = plan, groups, tag
         self.aside = [row for row in table.aside if not (tag and NOT_IN_A_CLUSTER.match(row.name))]
         self.growing = [row for row in rows if row in table.writing and row.group in groups]

@@ -91,10 +91,10 @@ class Saves:
             self.judge_file(self.server, self.expected if is_saved else None)
             self.server = None
 
-    def judge_file(self, server, expected=None, is_released=False):
+    def judge_file(self, server, expected=None):
         path = os.path.join(server.dir, "dump.rdb")
         if os.path.exists(path):
-            self.run.judge.snapshot(path, expected, is_released)
+            self.run.judge.snapshot(path, expected)
 
     def judge_bases(self, server):
         """A later rewrite may replace a base before the whole log is compared."""
@@ -302,7 +302,7 @@ def reboot(run):
     interrupt(run, "a reboot", act, server)
 
 
-def stop_and_start(run, server, start, is_released=False):
+def stop_and_start(run, server, start):
     run.saves.begins_again(server)
     server.spare_helpers()
     server.must("CONFIG", "SET", "shutdown-on-sigterm", "save")
@@ -312,7 +312,7 @@ def stop_and_start(run, server, start, is_released=False):
     server.region_size = run.judge.region_bytes
     start()
     run.saves.look()
-    run.saves.judge_file(server, is_released=is_released)
+    run.saves.judge_file(server)
 
 
 def restart(run):
@@ -342,7 +342,7 @@ def leave_the_release(run):
     """The replica goes first. Each server upgrades in place, or starts from the release's files."""
     def from_files(server):
         server.install(harness.KVSTASH)
-        stop_and_start(run, server, server.start, is_released=True)
+        stop_and_start(run, server, server.start)
 
     def in_place(server):
         server.upgrade(run.renames.moment_begins)

@@ -4,7 +4,6 @@ A seed draws a few things of each kind, not all: features that are always on tog
 other's faults. A new parameter that changes how data are stored gets a line in one of the tables.
 """
 import random
-import re
 
 MB = 1 << 20
 LOG_BUFFERS = 16 * MB  # they lie in the region
@@ -91,10 +90,6 @@ class Plan:
             for name in "change-stream", "database-ttl", "database-limit":
                 self.settings.pop(name, None)
                 self.limits.pop(name, None)
-        # Under these policies, writes to 0.8.0 wait for ever if a key has the greatest expiry time.
-        if self.begins_released:
-            for name in {"maxmemory-policy", "database-limit"} & set(self.limits):
-                self.limits[name] = re.sub(r"volatile-\w+", "allkeys-lru", self.limits[name])
 
     def _some(self, table):
         return {name: value for line in table if self.rng.random() < SHARE

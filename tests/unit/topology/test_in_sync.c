@@ -107,5 +107,5 @@ Test(in_sync, a_failover_carries_only_synced_nodes)
     cr_expect(in_sync_read(&expected, A " " B, A " " B) && in_sync_is_same(&next, &expected));
     next = in_sync_begin("");
     in_sync_carry(&next, &list, A);
-    cr_expect_eq(next.count, 0, "a primary of 0.9.0 has a list");
+    cr_expect_eq(next.count, 0, "a primary without an ID has a list");
 }
