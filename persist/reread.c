@@ -292,7 +292,7 @@ run(struct reread *r, const struct buf *waiting)
         log_notice("full sync: %u processes loaded %lu keys in %.3f seconds", r->loader.parts, (unsigned long)r->loader.keys,
             loading_progress(r->sh).passed_s);
         users_library_note_full_sync(&r->p->engine);
-        r->sh->stream.lacks_db = false;
+        atomic_store(&replica_shared(r->p->engine.control)->upstream.lacks_db, 0);
         r->p->saves.files_are_last_copy = false;
         atomic_fetch_and(&r->p->shared->other_log, ~EMPTIED_LOG);
         aof_begin_anew(r->p->aof);
@@ -328,7 +328,7 @@ is_good(struct reread *r)
     atomic_store(&sh->parts, 1);
     atomic_store(&sh->part[0].at, 0);
     atomic_store(&sh->error_taken, 0);
-    sh->stream = (struct loading_stream){.lacks_db = sh->stream.lacks_db}; /* the data may stay */
+    sh->stream = (struct loading_stream){0};
     atomic_store(&sh->phase, LOADING_CHECKS);
     if (!name_source(r))
         loading_fail(sh, "%s cannot be read", sh->path);

@@ -300,8 +300,7 @@ replica_loaded(struct shm_region *region, unsigned rings)
         memcpy(ids.id, s->id, sizeof ids.id);
         r->upstream.copy = (struct upstream_copy){
             .ids = ids, .offset = s->offset, .token = token, .whole = whole};
-        c->loading.stream.db = s->db; /* the replicator reads these there, as after a full sync */
-        c->loading.stream.lacks_db = s->lacks_db;
+        c->loading.stream.db = s->db; /* the replicator reads it there, as after a full sync */
         atomic_store(&r->upstream.data, UPSTREAM_DATA_COPIED);
         return;
     }
@@ -326,6 +325,7 @@ static const struct part_last lasts[] = {RANGE(LAST_REPLICA_IDS, ids_now, wanted
     RANGE(LAST_REPLICA_WANTED, wanted, needed),
     RANGE(LAST_REPLICA_ROLE, upstream.role_now, upstream.asked),
     RANGE(LAST_REPLICA_APPLIED, upstream.applied, upstream.copy),
+    RANGE(LAST_REPLICA_LACKS_DB, upstream.lacks_db, upstream.divergences),
     RANGE(LAST_REPLICA_HISTORY, history, downstream),
     RANGE(LAST_REPLICA_STREAM, stream, stream.span), {0}};
 

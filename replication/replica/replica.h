@@ -130,10 +130,11 @@ struct upstream_sh {
     /* 1: this server cannot continue the stream, so the next link begins with a full sync */
     _Atomic uint32_t needs_full_sync;
     /* 1: the commands of the last primary came from Redis (exec/replay.h). It stays after a
-     * promotion, because the backlog still has them. Released versions have padding here, which is
-     * 0. */
+     * promotion, because the backlog still has them. */
     _Atomic uint32_t from_redis;
-    uint64_t unused[6];           /* released versions write checksums of errors here */
+    /* 1: the files did not name applied_db, so the stream cannot resume at `applied`. A full sync
+     * or a demotion ends that. */
+    _Atomic uint64_t lacks_db;
     _Atomic uint64_t divergences; /* how often needs_full_sync was set */
     _Atomic int64_t diverged_ms;  /* when it was last set; monotonic; 0: never for this primary */
     /* the offset at which this server was promoted, plus 1; 0: it has always been a primary */

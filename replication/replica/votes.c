@@ -103,8 +103,9 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
     if (*whole) {
         /* The stream goes on without a SELECT. A snapshot names the database at its own offset, and
          * a cluster has only one. */
-        s->lacks_db = !v->end.has_db && !(s->id[0] && s->offset == v->end.offset) &&
-            !config_value(&c->config.live, PARAM_CLUSTER_ENABLED);
+        const bool knows_db = v->end.has_db || (s->id[0] && s->offset == v->end.offset) ||
+            config_value(&c->config.live, PARAM_CLUSTER_ENABLED);
+        atomic_store(&replica_shared(c)->upstream.lacks_db, !knows_db);
         memcpy(s->id, v->end.id, sizeof s->id);
         s->offset = v->end.offset;
         s->db = v->end.has_db ? v->end.db : s->db;
@@ -138,7 +139,7 @@ votes_ended(const struct control_sh *c, uint64_t next, uint64_t region)
     f.end = (struct token_end){.next = next,
         .offset = is_replica ? r->upstream.applied : replica_offset(r),
         .region = region,
-        .has_db = !is_replica || !c->loading.stream.lacks_db,
+        .has_db = !is_replica || !atomic_load(&r->upstream.lacks_db),
         .db = is_replica ? (uint32_t)r->upstream.applied_db : 0};
     memcpy(f.end.id, ids.id, sizeof f.end.id);
     return write_file(c, &f);

@@ -148,7 +148,7 @@ become_replica(struct replicator *r, const struct replica_role *role)
         take_stream(r);
         l->applied = replica_offset(r->sh);
         l->applied_db = 0; /* the next primary's stream begins with a SELECT */
-        r->engine.control->loading.stream.lacks_db = false;
+        atomic_store(&l->lacks_db, 0);
         r->demoted = replica_end(r->sh);
         if (l->applied == 0 && !atomic_load(&r->sh->wanted)) { /* its data belong to no stream */
             /* a slot move's receipt may name it (slot_saves.h) */

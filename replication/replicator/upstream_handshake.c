@@ -90,7 +90,7 @@ ask_for_stream(struct upstream *l, bool may_resume)
     struct replica_ids ids;
     replica_ids(l->r->sh, &ids);
     bool knows = may_resume && atomic_load(&l->sh->data) == UPSTREAM_DATA_APPLIED &&
-        atomic_load(&l->sh->needs_full_sync) == 0 && !l->r->engine.control->loading.stream.lacks_db;
+        atomic_load(&l->sh->needs_full_sync) == 0 && !atomic_load(&l->sh->lacks_db);
     snprintf(from, sizeof from, "%ld", knows ? (long)l->sh->applied + 1 : -1L);
     /* PSYNC FAILOVER promotes the peer */
     bool promotes = failover_state(l->r->sh) == FAILOVER_REPLICATES;

@@ -62,6 +62,7 @@ enum control_last {
     LAST_CONFIG_NOTE,     /* from here on they are rows in control_lasts.c again */
     LAST_SAVE_FAILED,
     LAST_REFUSE_WRITES,
+    LAST_REPLICA_LACKS_DB, /* a row of its part */
 };
 
 /* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */

@@ -42,7 +42,6 @@ enum loading_phase {
 struct loading_stream {
     char id[41]; /* "": it says none */
     bool has_offset; /* set by a loader; a replica that lacks its copy saves only an id */
-    bool lacks_db;   /* `db` is not known, so a replica cannot resume the stream at `offset` */
     uint64_t offset, db;
 };
 

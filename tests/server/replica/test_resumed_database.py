@@ -5,11 +5,13 @@ A member that does not know the database takes a full sync, but its data count a
 import os
 import pathlib
 import re
+import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import databases  # noqa: E402
 import harness  # noqa: E402
+import successor  # noqa: E402
 from cases_votes_return import cut_power, end  # noqa: E402
 from managed import state  # noqa: E402
 from replica_group import follow, led, make_group  # noqa: E402
@@ -61,6 +63,29 @@ def restart(settings, stop, last_command, full_syncs):
             m.end()
 
 
+def a_new_program_lacks_the_database_too():
+    group = make_group(3, "appendonly yes")
+    try:
+        primary, member, other = led(group)
+        assert in_db(primary, 2, "SET", "k", 1) == "OK" and primary.command("WAIT", 2, 0) == 2
+        end_as_0_9_0(member)
+        for m in other, primary:
+            end(m)
+        member.program = successor.install(member.dir, harness.KVSTASH)
+        member.start(primary)
+        harness.wait_for("complete data", lambda: state(member)["complete"] == "1")
+        successor.make(member.dir + "/next")
+        successor.install(member.dir, harness.KVSTASH, member.dir + "/next")
+        member.process.send_signal(signal.SIGUSR2)
+        harness.wait_for("the new program", lambda: successor.TOOK_OVER in member.log())
+        end(member)
+        assert "\nwhole " in token_file(member).read_text()
+        assert "selected" not in token_file(member).read_text()
+    finally:
+        for m in group:
+            m.end()
+
+
 def stays_complete():
     """Sentinels would else prefer a replica that runs, with older data."""
     group = make_group(3, "appendonly yes")
@@ -90,6 +115,7 @@ def main():
     harness.case(restart, (*log, "appendfsync always"), cut_power_at_rest, "SET", 0)
     harness.case(restart, ("save 3600 1",), end, "PUBLISH", 0)
     harness.case(stays_complete)
+    harness.case(a_new_program_lacks_the_database_too)
 
 
 harness.run(main)
