@@ -66,6 +66,11 @@ class Member:
         self.lines.append(line)
         self.write(self.lines)
 
+    def use_default_files(self):
+        """`save` and `appendonly` have their defaults from its next start on."""
+        self.lines = [line for line in self.lines if line.split()[0] not in ("save", "appendonly")]
+        self.write(self.lines)
+
     def move(self):
         """It has another address from its next start on."""
         self.port = harness.free_port()

@@ -82,9 +82,9 @@ def install(folder, program, server=None):
     return os.path.join(folder, "kvstash")
 
 
-def fail_upgrade(folder, process, read_log):
+def fail_upgrade(folder, process, read_log, meanwhile=lambda: None):
     """A server that install() has set up gets a successor that hangs when its workers serve. The
-    old program comes back."""
+    old program comes back, after `meanwhile` has returned."""
     def count(words):
         return read_log()[begun:].count(words)
 
@@ -93,6 +93,7 @@ def fail_upgrade(folder, process, read_log):
     install(folder, CHECK, hanging)
     process.send_signal(signal.SIGUSR2)
     harness.wait_for("the new program", lambda: count("found and recovered"))
+    meanwhile()
     process.send_signal(signal.SIGALRM)
     harness.wait_for("the old one", lambda: count("did not take over") and count(harness.READY))
 

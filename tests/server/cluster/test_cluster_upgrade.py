@@ -20,8 +20,10 @@ import successor  # noqa: E402
 
 
 class OldNode(cluster.Node):
-    def __init__(self, program):
-        super().__init__("--appendonly", "yes")
+    def __init__(self, program, has_defaults):
+        super().__init__(*() if has_defaults else ("--appendonly", "yes"))
+        if has_defaults:
+            self.saves = []
         self.program = successor.install(self.dir, program)
         self.announced = None  # the oldest releases lack that parameter
         self.bus = self.options[self.options.index("--cluster-port") + 1]
@@ -30,8 +32,8 @@ class OldNode(cluster.Node):
 class Written(cluster.Cluster):
     """Three shards of two nodes, and a client that writes to them."""
 
-    def __init__(self, program):
-        super().__init__(6, replicas=1, node=lambda: OldNode(program))
+    def __init__(self, program, has_defaults=False):
+        super().__init__(6, replicas=1, node=lambda: OldNode(program, has_defaults))
         self.keys = []
         harness.wait_for("the cluster is whole", self.is_settled)
 
@@ -88,8 +90,8 @@ class Written(cluster.Cluster):
                          lambda: all(set(n.ask("FT._LIST")) == names for n in self.nodes))
 
 
-def in_place():
-    with Written(released.previous()) as c, c.writes():
+def in_place(has_defaults=False):
+    with Written(released.previous(), has_defaults) as c, c.writes():
         primary = c.primaries()[0]
         successor.fail_upgrade(primary.dir, primary.process, primary.read_log)
         c.expect_writes()
@@ -105,6 +107,10 @@ def in_place():
         c.fail_over()
         c.expect_indexes({n.bus for n in c.nodes})
         assert not any("is older than" in n.read_log() for n in c.nodes)
+
+
+def in_place_with_defaults():
+    in_place(has_defaults=True)
 
 
 def by_restarts():
@@ -156,7 +162,7 @@ def main():
     def is_chosen(name):
         return not sys.argv[1:] or any(word in name for word in sys.argv[1:])
 
-    for case in in_place, by_restarts:
+    for case in in_place, in_place_with_defaults, by_restarts:
         if is_chosen(case.__name__):
             harness.case(case)
     for version in "0.9.0", "0.6.0", "0.3.0":  # 0.6.0 stored its search indexes in another form

@@ -18,6 +18,7 @@ from replica_group import Member, vote  # noqa: E402
 
 PREVIOUS = next(iter(released.commits()))
 STEP = "is older than {0}: upgrade to {0} first, or stop all servers".format(PREVIOUS)
+PACKAGE_UPGRADE = os.path.join(harness.TOP, "debian/upgrade")  # the package's postinst runs it
 
 
 def run(*words):
@@ -34,12 +35,22 @@ def in_place(program):
         successor.expect_refusal(server.process, server.read_log)
         assert server.read_log().count(STEP) == 1
         for words, status in ((server.program, "--rehearse", *server.arguments()[1:]), 1), \
-                ((os.path.join(harness.TOP, "debian/upgrade"), str(server.process.pid)), 2):
+                ((PACKAGE_UPGRADE, str(server.process.pid)), 2):
             done = run(*words)
             assert done.returncode == status and STEP in done.stdout, done
         assert c.command("APPEND", "k", "er") == 5
         server.take_region(harness.KVSTASH)
         assert server.command("GET", "k") == b"older"
+
+
+def the_package_upgrades_the_previous_release():
+    with successor.Upgradable(program=released.previous()) as server, server.connect() as c:
+        assert c.command("SET", "k", "old") == "OK"
+        server.replace(harness.KVSTASH)
+        done = run(PACKAGE_UPGRADE, str(server.process.pid))
+        assert done.returncode == 0, done
+        assert server.info("server")["kvstash_version"] == successor.VERSION
+        assert c.command("GET", "k") == b"old"
 
 
 def after_another_program_has_rehearsed():
@@ -131,8 +142,11 @@ def stop_all_and_start(members, watchers, writer):
 def a_new_sentinel_runs_no_failover():
     with watched(released.too_old(), votes=False) as (members, watchers, writer):
         new = watchers[0]
+        done = run(PACKAGE_UPGRADE, str(new.process.pid), "--check")
+        assert done.returncode == 2 and STEP in done.stdout, done
         stop(new)
         new.start()
+        assert run(PACKAGE_UPGRADE, str(new.process.pid), "--check").returncode == 0
         for name in "%s:%d " % members[0].at, ":%d, which " % watchers[1].port:
             harness.wait_for("the refusal", lambda n=name: n + STEP in new.log())
         for request in "CKQUORUM", "FAILOVER":
@@ -152,6 +166,7 @@ def a_group_of_0_3_0_comes_back():
 def main():
     for program in released.too_old(), released.program(released.commits()["0.3.0"]):
         harness.case(in_place, program)
+    harness.case(the_package_upgrades_the_previous_release)
     harness.case(after_another_program_has_rehearsed)
     harness.case(replication)
     harness.case(a_new_sentinel_runs_no_failover)

@@ -6,18 +6,18 @@ At each step every sentinel changes the leader, and one leader dies; no acknowle
 The etcds that 0.3.0 created reach each other at ports. As long as sentinels may not log in at each
 other, which that version needed only to join, the etcds keep their ports.
 
-    test_engine_upgrade.py     # an etcd with ports; then a group that votes
+    test_engine_upgrade.py     # an etcd with ports; then a group that votes, and one with leases
     test_engine_upgrade.py leases|votes|redis-server ...     # these groups
     EARLIER=FOLDER test_engine_upgrade.py ...     # of the version whose programs are there
 """
 import contextlib
 import json
 import os
-import shutil
 import signal
 import socket
 import sys
 import time
+import unittest.mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -32,16 +32,21 @@ REMEDY = "a user who may run SENTINEL ENGINE there"
 
 
 class Server(Member):
-    """Of a program of its own, which is the last version's until upgrade()."""
+    """Of a program of its own, which is the last version's until upgrade(). `save` and
+    `appendonly` have their defaults."""
 
     def __init__(self, folder):
         super().__init__("kvstash")
-        self.program = os.path.join(self.dir, "kvstash")
-        shutil.copy(os.path.join(folder, "kvstash"), self.program)
+        self.use_default_files()
+        self.program = successor.install(self.dir, os.path.join(folder, "kvstash"))
+        self.earlier = folder
+
+    def fail_upgrade(self):
+        successor.fail_upgrade(self.dir, self.process, self.log)
+        successor.install(self.dir, os.path.join(self.earlier, "kvstash"))
 
     def upgrade(self):
-        shutil.copy(harness.KVSTASH, self.program + ".new")
-        os.rename(self.program + ".new", self.program)
+        successor.install(self.dir, harness.KVSTASH)
         self.process.send_signal(signal.SIGUSR2)
         harness.wait_for("the new program", lambda: successor.TOOK_OVER in self.log())
 
@@ -132,12 +137,19 @@ def restart(sentinel):
     sentinel.start()
 
 
-def upgrade(members, sentinels, writer, kind):
-    """One machine after the other: its sentinel, then its server."""
+def upgrade(members, sentinels, writer, kind, earlier):
+    """One machine after the other: its sentinel, then its server. Each server's first upgrade
+    fails, and the first sentinel goes back once."""
+    restart(sentinels[0])
+    look_at_failovers(members, sentinels)
+    with unittest.mock.patch.object(lib, "OWN", os.path.join(earlier, "kvstash-sentinel")):
+        restart(sentinels[0])
+    look_at_failovers(members, sentinels)
     for s, m in zip(sentinels, members):
         restart(s)
         look_at_failovers(members, sentinels)
         if kind != "redis-server":
+            m.fail_upgrade()
             look_at_data(members, sentinels, writer)
             look_at_a_death(members, sentinels, writer, kind == "votes")
             m.upgrade()
@@ -171,7 +183,7 @@ def main():
 
 def upgrade_from(earlier):
     new = lib.OWN
-    for kind in sys.argv[1:] or ["votes"]:
+    for kind in sys.argv[1:] or ["votes", "leases"]:
         members = [Member(kind) if kind == "redis-server" else Server(earlier) for _ in range(3)]
         if kind == "votes":
             vote(members)
@@ -180,7 +192,7 @@ def upgrade_from(earlier):
             lib.OWN = new
             writer = lib.Writer(sentinels)
             writer.start()
-            upgrade(members, sentinels, writer, kind)
+            upgrade(members, sentinels, writer, kind, earlier)
             writer.done = True
             writer.join()
             print("%s: %d writes, longest pause %.1f s"

@@ -27,11 +27,13 @@ def write(group, confirmed, done):
 
 
 @contextlib.contextmanager
-def written(program):
+def written(program, has_defaults=False):
     """A running group, and the numbers that it has acknowledged."""
     confirmed, done = set(), threading.Event()
     with pods() as group:
         for pod in group:
+            if has_defaults:
+                pod.use_default_files()
             pod.program = successor.install(pod.dir, program)
             pod.start()
         wait_until_ready(*group)
@@ -60,8 +62,8 @@ def fail_over(group, confirmed):
     expect_writes(group, confirmed)
 
 
-def in_place():
-    with written(released.previous()) as (group, confirmed):
+def in_place(has_defaults=False):
+    with written(released.previous(), has_defaults) as (group, confirmed):
         for pod in group:
             successor.fail_upgrade(pod.dir, pod.process, pod.server.read_log)
             expect_writes(group, confirmed)
@@ -71,6 +73,10 @@ def in_place():
             expect_writes(group, confirmed)
             fail_over(group, confirmed)
         assert not any("is older than" in pod.server.read_log() for pod in group)
+
+
+def in_place_with_defaults():
+    in_place(has_defaults=True)
 
 
 def restart_in_turn(group, program, volumes, confirmed):
@@ -115,7 +121,8 @@ def an_older_group_is_refused_and_comes_back_after_a_stop():
 
 
 def main():
-    for case in in_place, an_older_group_is_refused_and_comes_back_after_a_stop, by_restarts:
+    for case in (in_place, in_place_with_defaults,
+                 an_older_group_is_refused_and_comes_back_after_a_stop, by_restarts):
         if not sys.argv[1:] or any(word in case.__name__ for word in sys.argv[1:]):
             harness.case(case)
 

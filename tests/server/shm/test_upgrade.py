@@ -11,9 +11,11 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import default_log  # noqa: E402
 import harness  # noqa: E402
 import released as releases  # noqa: E402
 from harness import TOP  # noqa: E402
+from restoring import tool  # noqa: E402
 
 DEATHS = os.path.join(TOP, os.environ.get("KVSTASH_CHECK", "build-check"),
                       "tests/proofs/crash/upgrade_deaths")
@@ -72,6 +74,35 @@ def files(released, fill, *options):
         with server.connect() as c:
             assert contents(c) == before
             assert fill is FILL or c.command("FCALL", "f", 0) == 7
+
+
+def with_default_settings(released, fill, end):
+    """This version begins a log that the release did not have."""
+    with Upgraded(released, saves=True) as server:
+        with server.connect() as c:
+            c.pipeline(fill)
+            before = contents(c)
+        getattr(server, end)()
+        server.program = harness.KVSTASH
+        server.start()
+        assert server.command("SET", "logged", 1) == "OK"
+        default_log.await_log(server)
+        default_log.lose_region(server)
+        server.start()
+        with server.connect() as c:
+            assert c.command("DEL", "logged") == 1 and contents(c) == before
+
+
+def exports(released, fill):
+    with Upgraded(released) as old, old.connect() as c, harness.Kvstash() as new:
+        c.pipeline(fill)
+        for form in "json", "rdb":
+            path = os.path.join(old.dir, "export." + form)
+            tool("export", old, path, "--format", form, program=released + "-cli")
+            tool("import", new, path)
+            with new.connect() as imported:
+                assert contents(imported) == contents(c)
+                assert imported.pipeline([["FLUSHALL"], ["FUNCTION", "FLUSH"]]) == ["OK", "OK"]
 
 
 def region(released, fill, version, *options):
@@ -150,6 +181,10 @@ def main():
         for options in (), ("--appendonly", "yes"):
             harness.case(region, program, fill, version, *options)
             harness.case(files, program, fill, *options)
+        for end in "stop", "kill_everything":
+            harness.case(with_default_settings, program, fill, end)
+        if os.path.exists(program + "-cli"):  # scripts/released builds it from 0.3.0 on
+            harness.case(exports, program, fill)
 
 
 harness.run(main)
