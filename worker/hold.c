@@ -2,12 +2,10 @@
 #include "worker/hold.h"
 
 #include "lib/base/clock.h"
-#include "runtime/clients/cmd_self.h"
 #include "runtime/clients/unserved.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/observe/trace.h"
 #include "replication/cluster/shard_acks.h"
-#include "replication/replica/managed.h"
 #include "replication/replica/quorum.h"
 #include "runtime/server/persist.h"
 #include "shm/tx/shm_mode.h"
@@ -32,26 +30,14 @@ is_durable(const struct conn *c)
         (!c->session.wrote && atomic_load_explicit(&p->aof_errno, memory_order_relaxed) != 0);
 }
 
-/* The replies of a pipeline leave together, so the strictest choice among them applies. */
-static bool
-has_quorum(struct conn *c)
-{
-    const struct session *s = &c->session;
-    const struct engine *e = &c->worker->engine;
-    unsigned own = s->quorum > s->quorum_before ? s->quorum : s->quorum_before;
-    if (own == QUORUM_SHARD)
-        return shard_acks_has(e, &c->goal);
-    return quorum_has(e, &c->goal, own) &&
-        (own == 0 || !s->needs_setting || quorum_has(e, &c->goal, 0));
-}
-
 static bool
 may_leave(struct conn *c)
 {
     const struct session *s = &c->session;
     if (!c->held || c->goal.ticket != s->confirmed)
         c->goal = (struct quorum_goal){.ticket = s->confirmed, .offset = UINT64_MAX};
-    return (s->durable == 0 || is_durable(c)) && (s->confirmed == 0 || has_quorum(c));
+    return (s->durable == 0 || is_durable(c)) &&
+        (s->confirmed == 0 || quorum_has(&c->worker->engine, s, &c->goal, shard_acks_count));
 }
 
 static void
@@ -103,8 +89,7 @@ bool
 hold_has_lease(const struct worker *w)
 {
     const struct engine *e = &w->engine;
-    return managed_on(e) && e->exec.quorum && awaited_quorum(e) <= 1 && votes_has_lease(e) &&
-        awaited_count(e) == 0 && !leads_anew(w, e->exec.led);
+    return e->exec.quorum && quorum_lease_is_enough(e) && !leads_anew(w, e->exec.led);
 }
 
 bool

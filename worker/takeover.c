@@ -443,7 +443,7 @@ hold_again(struct conn *c)
     if (e->exec.log_always)
         s->durable = newest;
     /* also if this server leads no more: then nothing confirms them */
-    if (persist_quorum(e) > 1 || s->quorum > 1 || atomic_load(&e->control->managed) != 0)
+    if (quorum_applies(e, s))
         session_await_quorum(s, newest);
     s->needs_setting = true; /* the client may have opted out only after some of them */
 }

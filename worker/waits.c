@@ -9,7 +9,7 @@
 #include "runtime/clients/clients.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/watch/hangup.h"
-#include "replication/replica/managed.h"
+#include "replication/replica/quorum.h"
 #include "runtime/call/command_table.h"
 #include "runtime/server/persist.h"
 #include "shm/tx/shm_mode.h"
@@ -88,8 +88,7 @@ needs_others(const struct conn *c)
     const struct command_row *row = command_find_row(s->last_command, strlen(s->last_command));
     bool led = shm_mode_role(e->region) == SHM_LEADS ||
         (c->wait_led && !(s->flags & SESSION_CLOSE_AFTER_REPLY));
-    return led && (!row || row->flags & (CMD_WRITE | CMD_READONLY)) &&
-        (persist_quorum(e) > 1 || s->quorum > 1 || managed_on(e));
+    return led && (!row || row->flags & (CMD_WRITE | CMD_READONLY)) && quorum_applies(e, s);
 }
 
 /* What it was given may be the newest change of all. */

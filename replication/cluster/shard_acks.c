@@ -6,9 +6,8 @@
 #include "lib/base/buf.h"
 #include "lib/base/xassert.h"
 #include "replication/cluster/cluster.h"
-#include "replication/replica/awaited.h"
 #include "replication/replica/managed.h"
-#include "runtime/clients/cmd_self.h"
+#include "replication/replica/quorum.h"
 #include "runtime/config/config.h"
 
 /* This node's replica after `n`, or its first one. NULL: there is no more. */
@@ -36,15 +35,13 @@ may_take_over(const struct cluster_node_sh *n, const struct managed_successors *
     return !(n->flags & CLUSTER_FAIL);
 }
 
-bool
-shard_acks_has(const struct engine *e, struct quorum_goal *goal)
+unsigned
+shard_acks_count(const struct engine *e)
 {
-    unsigned servers = 1;
-    if (awaited_count(e) > 0)
-        return quorum_has(e, goal, 0);
+    unsigned replicas = 0;
     for (const struct cluster_node_sh *n = NULL; (n = next_replica(e->map, n));)
-        servers += !(n->flags & CLUSTER_FAIL);
-    return quorum_has(e, goal, QUORUM_CONNECTED) && quorum_has(e, goal, servers);
+        replicas += !(n->flags & CLUSTER_FAIL);
+    return replicas;
 }
 
 /* ---- KVSTASH REPLICATED ---------------------------------------------------------------------- */

@@ -17,16 +17,15 @@
 #ifndef KVSTASH_CLUSTER_SHARD_ACKS_H
 #define KVSTASH_CLUSTER_SHARD_ACKS_H
 
-#include "replication/replica/quorum.h"
 #include "runtime/call/command_row.h"
 #include "runtime/server/engine.h"
 
 command_fn cmd_kvstash_replicated;
 
-/* For keys that come by MIGRATE: do all connected replicas, and all that have not failed, have the
- * writes up to the goal? A failed one does not count, because an interrupted move must be
- * completed after a failover too. With write-quorum in-sync only the listed replicas count: no
- * other one is promoted without an order, and the source's writers wait too. Takes no lock. */
-bool shard_acks_has(const struct engine *e, struct quorum_goal *goal);
+/* The replicas that must have keys which come by MIGRATE: all that have not failed. A failed one
+ * does not count, because an interrupted move must be completed after a failover too. A list
+ * (awaited.h) replaces this number: no other replica is promoted without an order, and the source's
+ * writers wait too. Takes no lock. */
+unsigned shard_acks_count(const struct engine *e);
 
 #endif

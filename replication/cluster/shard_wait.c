@@ -3,6 +3,7 @@
 
 #include "replication/cluster/cluster.h"
 #include "replication/replica/awaited.h"
+#include "replication/replica/quorum.h"
 #include "replication/replica/votes.h"
 #include "runtime/config/config.h"
 
@@ -47,7 +48,7 @@ shard_wait_describe(const struct engine *e, struct buf *text)
     else if (own && awaited_count(e) > 0 && !atomic_load(&votes_shared(e->control)->complete))
         put_wait(text, "this shard waits for its replica", failed_replica(map),
             "CLUSTER FORGET with its ID");
-    else if (own && config_number(e, PARAM_WRITE_QUORUM) > 1 &&
+    else if (own && quorum_setting(e) > 1 &&
         !atomic_load(&votes_shared(e->control)->complete))
         put_wait(text, "this shard waits for its replica", failed_replica(map),
             "CONFIG SET write-quorum 1");

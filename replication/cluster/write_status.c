@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
 #include "replication/replica/managed.h"
+#include "replication/replica/quorum.h"
 #include "runtime/config/config.h"
 
 #define SILENT_MS 1500 /* every replica acknowledges at least once a second */
@@ -63,12 +64,12 @@ find_missing_nodes(const struct engine *e, const struct in_sync_list *list, stru
 struct write_status
 write_status_of(const struct engine *e)
 {
-    const int64_t quorum = config_number(e, PARAM_WRITE_QUORUM);
-    const bool is_wanted = quorum == PARAM_QUORUM_IN_SYNC, is_known = awaited_is_received(e);
-    const struct in_sync_list list = awaited_count(e) > 0 ? awaited_read(e).list
-                                                          : (struct in_sync_list){0};
+    const struct quorum_rule rule = quorum_rule(e);
+    const bool is_wanted = quorum_wants_list(e), is_known = awaited_is_received(e);
+    const struct in_sync_list list = rule.listed > 0 ? awaited_read(e).list
+                                                     : (struct in_sync_list){0};
     const char *own = managed_shared(e->control)->awaited.node;
-    struct write_status s = {.applies = (quorum != 1 || list.count > 0) && !votes_on(e)};
+    struct write_status s = {.applies = (quorum_setting(e) != 1 || list.count > 0) && !votes_on(e)};
     if (!s.applies)
         return s;
     s.inactive = is_wanted != (list.count > 0);
@@ -78,7 +79,7 @@ write_status_of(const struct engine *e)
     s.catches_up = !s.synced && (list.count > 0 || (is_wanted && !is_known)) &&
         votes_priority(e) != 0 && s.copies < IN_SYNC_NODES;
     s.waits = !replica_role(replica_shared(e->control)).host[0] &&
-        1 + count_links(e, NULL) < awaited_quorum(e);
+        count_links(e, NULL) < rule.replicas;
     if (e->cluster)
         find_missing_nodes(e, &list, &s);
     return s;

@@ -6,7 +6,6 @@
 
 #include "replication/replica/managed.h"
 #include "runtime/config/config.h"
-#include "runtime/server/persist.h"
 
 _Static_assert(IN_SYNC_ID == REPLICA_ID, "struct follower_sh has room for a node ID");
 
@@ -32,33 +31,22 @@ awaited_read(const struct engine *e)
 unsigned
 awaited_count(const struct engine *e)
 {
-    if (!e->cluster || atomic_load(&awaited_shared(e)->now) == 0 || !managed_on(e))
+    const struct awaited_sh *a = awaited_shared(e);
+    if (!e->cluster || !managed_on(e))
         return 0;
-    return awaited_read(e).list.count;
+    for (;;) {
+        const uint64_t now = atomic_load(&a->now);
+        const unsigned count = a->copies[now % 2].list.count;
+        atomic_thread_fence(memory_order_acquire);
+        if (atomic_load(&a->now) == now)
+            return count;
+    }
 }
 
 bool
 awaited_is_received(const struct engine *e)
 {
     return atomic_load(&awaited_shared(e)->received) != 0;
-}
-
-void
-awaited_note_number_locked(struct engine *e)
-{
-    const int64_t number = config_number(e, PARAM_WRITE_QUORUM);
-    if (number != PARAM_QUORUM_IN_SYNC)
-        atomic_store(&awaited_shared(e)->number, (uint32_t)number);
-}
-
-unsigned
-awaited_quorum(const struct engine *e)
-{
-    const unsigned quorum = persist_quorum(e); /* first, because CONFIG SET may run meanwhile */
-    if (config_number(e, PARAM_WRITE_QUORUM) != PARAM_QUORUM_IN_SYNC)
-        return quorum;
-    const unsigned before = atomic_load(&awaited_shared(e)->number);
-    return before > 1 && awaited_count(e) == 0 ? before : quorum;
 }
 
 static void
@@ -143,14 +131,13 @@ describe_links(const struct replica_sh *r, struct buf *text)
 }
 
 void
-awaited_describe(struct engine *e, struct buf *text)
+awaited_describe(struct engine *e, bool is_wanted, struct buf *text)
 {
     struct awaited_sh *a = awaited_shared(e);
     const struct replica_sh *r = replica_shared(e->control);
     if (!e->cluster)
         return;
-    buf_printf(text, "node:%.*s\r\nin_sync_wanted:%d\r\n", (int)IN_SYNC_ID, a->node,
-        config_number(e, PARAM_WRITE_QUORUM) == PARAM_QUORUM_IN_SYNC);
+    buf_printf(text, "node:%.*s\r\nin_sync_wanted:%d\r\n", (int)IN_SYNC_ID, a->node, is_wanted);
     if (atomic_load(&a->now) == 0)
         return;
     config_enter(e);

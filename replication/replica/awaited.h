@@ -39,12 +39,6 @@ unsigned awaited_count(const struct engine *e);
 /* Has an agent sent the list since the server's start? An older one may be outdated. */
 bool awaited_is_received(const struct engine *e);
 
-/* CONFIG SET is about to change write-quorum. Needs CONFIG. */
-void awaited_note_number_locked(struct engine *e);
-/* As persist_quorum. But after a change to in-sync, the number from before counts while no list is
- * in force. */
-unsigned awaited_quorum(const struct engine *e);
-
 /* Replaces the list, unless the server has a newer one. */
 void awaited_take(struct engine *e, const struct awaited_copy *next);
 /* The server has left its shard. */
@@ -54,6 +48,6 @@ void awaited_forget(struct engine *e);
  * 0 also if the list is from before this primary's term. */
 uint64_t awaited_confirmed(const struct engine *e);
 /* Appends the lines of KVSTASH STATE that sentinel/node/in_sync_keeper.h decides by. */
-void awaited_describe(struct engine *e, struct buf *text);
+void awaited_describe(struct engine *e, bool is_wanted, struct buf *text);
 
 #endif

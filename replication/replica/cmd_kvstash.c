@@ -17,6 +17,7 @@
 #include "lib/topology/eligibility.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/managed.h"
+#include "replication/replica/quorum.h"
 #include "replication/replica/startup_load.h"
 #include "replication/replica/replica_info.h"
 #include "runtime/call/cmd.h"
@@ -67,8 +68,8 @@ static void
 put_durability(struct buf *text, const struct engine *e)
 {
     const struct votes_sh *v = votes_shared(e->control);
-    buf_printf(text, "persistence:%d\r\nwrite_quorum:%ld\r\n", (int)persistence_of(e),
-        (long)config_number(e, PARAM_WRITE_QUORUM));
+    buf_printf(text, "persistence:%d\r\nwrite_quorum:%u\r\n", (int)persistence_of(e),
+        quorum_setting(e));
     buf_printf(text, "restarted:%d\r\nshut_down:%d\r\nstated:%d\r\n",
         atomic_load(&v->restarted) != 0, v->shut_down, v->loaded.token != 0);
 }
@@ -125,7 +126,7 @@ reply_state(struct cmd *c)
     buf_printf(&text, "argument:%lx\r\nbackup:%lx\r\nreceipts:%s\r\n", (unsigned long)m->argument,
         (unsigned long)(has_backup ? m->backup : 0), m->receipts);
     put_durability(&text, e);
-    awaited_describe(e, &text);
+    awaited_describe(e, quorum_wants_list(e), &text);
     if (buf_failed(&text))
         cmd_error(c, "ERR out of process memory");
     else

@@ -1,9 +1,94 @@
 /* quorum.c - see quorum.h. */
 #include "replication/replica/quorum.h"
 
+#include <sys/param.h>
+
+#include "lib/topology/lease_rules.h"
 #include "replication/replica/managed.h"
 #include "runtime/clients/cmd_self.h"
+#include "runtime/config/config.h"
 #include "runtime/server/persist.h"
+
+/* ---- the setting ---- */
+
+unsigned
+quorum_setting(const struct engine *e)
+{
+    return (unsigned)config_number(e, PARAM_WRITE_QUORUM);
+}
+
+bool
+quorum_wants_list(const struct engine *e)
+{
+    return config_number(e, PARAM_WRITE_QUORUM) == PARAM_QUORUM_IN_SYNC;
+}
+
+void
+quorum_note_setting_locked(struct engine *e)
+{
+    if (!quorum_wants_list(e))
+        atomic_store(&managed_shared(e->control)->awaited.number, quorum_setting(e));
+}
+
+/* ---- the rule ---- */
+
+struct quorum_rule
+quorum_rule(const struct engine *e)
+{
+    unsigned servers = persist_quorum(e); /* first, because CONFIG SET may run meanwhile */
+    if (votes_on(e)) {
+        const bool is_member = atomic_load(&votes_shared(e->control)->unlisted) == 0;
+        const unsigned others = lease_rules_others(servers, is_member);
+        return (struct quorum_rule){
+            .needs_lease = others > 0, .replicas = others, .counted = REPLICA_VOTES_AND_HAS};
+    }
+    const unsigned listed = awaited_count(e);
+    if (listed == 0 && quorum_wants_list(e))
+        servers = MAX(servers, atomic_load(&managed_shared(e->control)->awaited.number));
+    return (struct quorum_rule){.needs_lease = managed_on(e),
+        .listed = listed,
+        .replicas = servers - 1,
+        .counted = REPLICA_HAS};
+}
+
+/* The replies of a pipeline leave together, so the strictest choice among them applies. Nobody may
+ * ask a voting group for less than its majority. */
+static struct quorum_rule
+rule_of_session(const struct engine *e, const struct session *s,
+    unsigned (*shard_replicas)(const struct engine *e))
+{
+    struct quorum_rule rule = quorum_rule(e);
+    const unsigned choice = MAX(s->quorum, s->quorum_before);
+    if (choice == 0 || (choice == QUORUM_SHARD && rule.listed > 0))
+        return rule;
+    if (choice == QUORUM_SHARD || choice == QUORUM_CONNECTED) {
+        const unsigned connected = quorum_count_connected(replica_shared(e->control));
+        const unsigned expected = choice == QUORUM_SHARD ? shard_replicas(e) : 0;
+        rule.replicas = MAX(rule.replicas, MAX(connected, expected));
+    } else if (s->needs_setting || rule.counted == REPLICA_VOTES_AND_HAS) {
+        rule.replicas = MAX(rule.replicas, choice - 1);
+    } else {
+        rule.replicas = choice - 1;
+        rule.listed = choice == 1 ? 0 : rule.listed;
+    }
+    rule.needs_lease |= rule.counted == REPLICA_VOTES_AND_HAS && rule.replicas > 0;
+    return rule;
+}
+
+bool
+quorum_needs_replicas(const struct engine *e)
+{
+    const struct quorum_rule rule = quorum_rule(e);
+    return rule.replicas > 0 || rule.listed > 1;
+}
+
+bool
+quorum_applies(const struct engine *e, const struct session *s)
+{
+    return persist_quorum(e) > 1 || s->quorum > 1 || atomic_load(&e->control->managed) != 0;
+}
+
+/* ---- acknowledgements ---- */
 
 /* A tool that only reads the stream names no port. */
 unsigned
@@ -49,38 +134,30 @@ awaited_replicas_have(const struct engine *e, struct quorum_goal *goal)
         confirmed >= needed_offset(e, goal);
 }
 
+/* The lease is read after the command, to prove that no other primary could serve while it ran. It
+ * is read before the rule, because a primary gets its list before its lease. */
 bool
-quorum_needs_replicas(const struct engine *e)
+quorum_has(const struct engine *e, const struct session *s, struct quorum_goal *goal,
+    unsigned (*shard_replicas)(const struct engine *e))
 {
-    return awaited_quorum(e) > 1 || awaited_count(e) > 1;
+    const bool has_lease = votes_has_lease(e);
+    const struct quorum_rule rule = rule_of_session(e, s, shard_replicas);
+    if ((rule.needs_lease && !has_lease) || (rule.listed > 0 && !awaited_replicas_have(e, goal)))
+        return false;
+    if (rule.replicas == 0)
+        return true;
+    const uint64_t offset = needed_offset(e, goal);
+    return offset != UINT64_MAX &&
+        replica_count(replica_shared(e->control), rule.counted, offset) >= rule.replicas;
 }
 
 bool
-quorum_has(const struct engine *e, struct quorum_goal *goal, unsigned own)
+quorum_lease_is_enough(const struct engine *e)
 {
-    const struct replica_sh *r = replica_shared(e->control);
-    unsigned all = votes_on(e) ? votes_others(e) + 1 : awaited_quorum(e);
-    const bool opts_out = own == 1;
-    if (own == QUORUM_CONNECTED) {
-        unsigned connected = 1 + quorum_count_connected(r);
-        own = connected > all ? connected : all;
-    }
-    unsigned others = (own > all || (own && !votes_on(e)) ? own : all) - 1;
-    bool managed = managed_on(e);
-    if (others == 0 && !managed)
-        return true;
-    /* checked after the command, to prove that no other primary could serve while it ran */
-    if ((votes_on(e) || managed) && !votes_has_lease(e))
+    if (!managed_on(e) || !votes_has_lease(e)) /* before the rule, as in quorum_has */
         return false;
-    /* checked after the lease, because a primary gets its list before its lease */
-    if (!opts_out && awaited_count(e) > 0 && !awaited_replicas_have(e, goal))
-        return false;
-    if (others == 0)
-        return true;
-    const uint64_t offset = needed_offset(e, goal);
-    if (offset == UINT64_MAX)
-        return false;
-    return replica_count(r, votes_on(e) ? REPLICA_VOTES_AND_HAS : REPLICA_HAS, offset) >= others;
+    const struct quorum_rule rule = quorum_rule(e);
+    return rule.replicas == 0 && rule.listed == 0;
 }
 
 void

@@ -9,6 +9,7 @@
 #include "lib/base/address.h"
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
+#include "replication/replica/quorum.h"
 #include "runtime/server/check.h"
 #include "runtime/config/config.h"
 #include "runtime/lua/function_store.h"
@@ -16,7 +17,6 @@
 #include "runtime/server/order.h"
 #include "lib/topology/ancestry.h"
 #include "lib/topology/elector.h"
-#include "lib/topology/lease_rules.h"
 #include "lib/topology/data_token.h"
 #include "shm/index/shm_search.h"
 #include "shm/shm_damage.h"
@@ -228,13 +228,6 @@ votes_is_own_group(struct engine *e, const struct group_id *peer)
     return group_id_matches(&(struct group_id){list.id, list.text, wish}, peer);
 }
 
-unsigned
-votes_others(const struct engine *e)
-{
-    return lease_rules_others(
-        persist_quorum(e), atomic_load(&votes_shared(e->control)->unlisted) == 0);
-}
-
 int64_t
 votes_priority(const struct engine *e)
 {
@@ -247,13 +240,13 @@ votes_priority(const struct engine *e)
 unsigned
 votes_quorum(const struct engine *e, unsigned members)
 {
-    return elector_quorum((unsigned)config_number(e, PARAM_WRITE_QUORUM), members);
+    return elector_quorum(quorum_setting(e), members);
 }
 
 uint64_t
 votes_group(const struct engine *e, const char *text)
 {
-    return elector_checksum((unsigned)config_number(e, PARAM_WRITE_QUORUM), text);
+    return elector_checksum(quorum_setting(e), text);
 }
 
 static void
@@ -363,7 +356,7 @@ votes_describe(struct engine *e, struct votes_answer *a)
     const struct votes_sh *v = votes_shared(e->control);
     char wish[PARAM_TEXT_MAX];
     uint64_t promised, leads;
-    *a = (struct votes_answer){.write_quorum = (unsigned)config_number(e, PARAM_WRITE_QUORUM)};
+    *a = (struct votes_answer){.write_quorum = quorum_setting(e)};
     do { /* the offset and the list must not be older than the tokens that go with them */
         promised = atomic_load(&v->promised);
         leads = atomic_load(&v->leads);

@@ -128,9 +128,6 @@ uint64_t votes_group(const struct engine *e, const char *text);
 /* Is this the member's address, as it is written in the list? */
 bool votes_is_at(const struct replica_role *member, const char *ip, uint32_t port);
 
-/* The number of other members that must have a write before this primary replies. */
-unsigned votes_others(const struct engine *e);
-
 /* ---- a member's answer to a candidate ---- */
 
 #define VOTES_ANSWER_MAX (512u + MEMBER_LIST_LINE)

@@ -12,6 +12,7 @@
 #include "lib/base/rand.h"
 #include "lib/base/xassert.h"
 #include "replication/replica/failover.h"
+#include "replication/replica/quorum.h"
 #include "replication/replica/votes.h"
 #include "replication/replicator/connect.h"
 #include "replication/replicator/token_store.h"
@@ -65,7 +66,7 @@ gather_facts(struct candidate *c)
         .run_id = r->engine.control->run_id,
         .list = &r->members.list,
         .wish = r->members.wish.text,
-        .write_quorum = (unsigned)config_number(&r->engine, PARAM_WRITE_QUORUM),
+        .write_quorum = quorum_setting(&r->engine),
         .role = !role.host[0]       ? ELECTOR_PRIMARY
             : votes_is_alone(&role) ? ELECTOR_ALONE
                                     : ELECTOR_REPLICA,

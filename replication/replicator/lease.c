@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
+#include "replication/replica/quorum.h"
 #include "replication/replicator/token_store.h"
 #include "replication/replicator/replicator.h"
 #include "runtime/config/config.h"
@@ -49,7 +50,7 @@ lease_renew(struct replicator *r)
         return;
     downstream_links(r, &links);
     uint64_t offset = managed ? confirmed_by_all(r, &links)
-                              : replica_links_confirmed(&links, votes_others(&r->engine));
+                              : replica_links_confirmed(&links, quorum_rule(&r->engine).replicas);
     const struct votes_store s = token_store_handle(r);
     if (managed && r->engine.cluster && lease_state_own_data(&s))
         downstream_wake_workers(r);

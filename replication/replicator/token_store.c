@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
+#include "replication/replica/quorum.h"
 #include "replication/replicator/candidate.h"
 #include "replication/replicator/helper.h"
 #include "replication/replicator/downstream.h"
@@ -268,7 +269,7 @@ enter_shard(struct replicator *r)
     const struct votes_store s = token_store_handle(r);
     /* a shard follows its primary's setting, whatever this node has */
     const bool had_list = atomic_load(&managed_of(r)->awaited.now) != 0;
-    if (!had_list && config_number(&r->engine, PARAM_WRITE_QUORUM) != PARAM_QUORUM_IN_SYNC)
+    if (!had_list && !quorum_wants_list(&r->engine))
         return;
     r->sh->upstream.copy.token = 0;
     r->sh->upstream.copy.whole = false;
