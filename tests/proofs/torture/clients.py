@@ -38,6 +38,7 @@ class Client(threading.Thread):
         """False: another server is the primary now."""
         if isinstance(reply, harness.Error):
             assert reply.text.startswith(NOT_NOW + ELSEWHERE), reply
+            assert not (reply.text.startswith("MISCONF ") and self.load.plan.is_default), reply
             self.most -= 1
             return not reply.text.startswith(ELSEWHERE)
         was_evicted = self.load.plan.evicts_any_key and reply <= self.most - self.least
@@ -114,12 +115,15 @@ class Clients:
             with sending:
                 self.check()
 
+    def go_on(self):
+        self.may_send.set()
+        self.let_send(0)
+
     @contextlib.contextmanager
     def paused(self):
         self.stop()
         yield
-        self.may_send.set()
-        self.let_send(0)
+        self.go_on()
 
     def confirmed(self):
         return {client.key: client.least for client in self.all}
@@ -128,6 +132,13 @@ class Clients:
         return {client.key: client.most for client in self.all}
 
     def forget(self):
-        """The counters were deleted during a pause."""
+        """The counters were deleted during a pause. Older files still have them, so the new ones
+        get other names."""
         for client in self.all:
+            client.key += b"+"
             client.least = client.most = 0
+
+    def go_back(self, counters):
+        """The server has lost later increments during a pause."""
+        for client in self.all:
+            client.least = client.most = counters[client.key]

@@ -13,6 +13,7 @@ import time
 
 import clients
 import contents
+import default_log
 import harness
 import load
 import servers
@@ -109,6 +110,11 @@ class Judge:
         assert not wrong, "%s: %s" % (what, wrong)
         self.counts[what] += 1
 
+    @staticmethod
+    def _check_commands(server):
+        skipped = server.info("persistence")["aof_load_skipped_commands"]
+        assert skipped == "0", "the log has commands that fail: " + server.read_log()[-600:]
+
     @contextlib.contextmanager
     def _loaded(self, put_files, appendonly):
         """put_files(folder) gives the new server its files."""
@@ -116,25 +122,26 @@ class Judge:
         settings = {name: value for name, value in primary.settings.items()
                     if name in self.plan.settings or name.startswith("cold-")}
         settings.pop("change-stream", None)  # it would add the expiries that it finds
-        reader = servers.Server("reader", {**settings, "appendonly": appendonly}, 1,
+        reader = servers.Server("reader", {**settings, "appendonly": appendonly, "save": ""}, 1,
                                 self.region_bytes)
         put_files(reader.dir)
         reader.start()
         yield reader
         reader.must("DEBUG", "CHECK-REGION")
-        skipped = reader.info("persistence")["aof_load_skipped_commands"]
-        assert skipped == "0", "the log has commands that fail: " + reader.read_log()[-600:]
+        self._check_commands(reader)
         reader.check_log()
         reader.discard()
         harness.servers.remove(reader)
         shutil.rmtree(reader.dir)
 
+    def _counters(self, server, keys):
+        db = min(clients.LEDGER_DB, self.shape.databases - 1)
+        return {key: int(server.must("GET", key, db=db) or 0) for key in keys}
+
     def _check_counters(self, what, server, least, most):
         if self.plan.evicts_any_key:
             return
-        db = min(clients.LEDGER_DB, self.shape.databases - 1)
-        for key in least:
-            count = int(server.must("GET", key, db=db) or 0)
+        for key, count in self._counters(server, least).items():
             assert least[key] <= count <= most[key], "%s: %s is %d, not %d to %d" % (
                 what, key, count, least[key], most[key])
 
@@ -167,24 +174,58 @@ class Judge:
             if expected and expected.data is not None:
                 self._compare("snapshot", expected.data, self.read(reader))
 
+    def _log_has_all(self, server):
+        is_replica = server is self.shape.replica
+        with contextlib.suppress(ConnectionError, EOFError), \
+                (self.shape.primary if is_replica else server).connect() as c:
+            # A replica's log counts for the writes of this connection.
+            *_, reply = c.pipeline([["PUBLISH", "nobody", ""], [
+                "WAITAOF", *((0, 1) if is_replica else (1, 0)), 1000]])
+            if isinstance(reply, harness.Error) and reply.text.startswith("MASTERDOWN"):
+                return False  # a node of a cluster that has just started
+            own, replicas = reply
+            return bool(replicas if is_replica else own)
+        return False
+
     def sync_log(self, server):
         """Clients are paused. From now on the log has each write before its client has a reply."""
-        def has_all():
-            with contextlib.suppress(ConnectionError, EOFError), \
-                    (self.shape.primary if is_replica else server).connect() as c:
-                # A replica's log counts for the writes of this connection.
-                *_, reply = c.pipeline([["PUBLISH", "nobody", ""], [
-                    "WAITAOF", *((0, 1) if is_replica else (1, 0)), 1000]])
-                if isinstance(reply, harness.Error) and reply.text.startswith("MASTERDOWN"):
-                    return False  # a node of a cluster that has just started
-                own, replicas = reply
-                return replicas if is_replica else own
-
-        is_replica = server is self.shape.replica
         server.must("CONFIG", "SET", "appendfsync", "always")
-        harness.wait_for("the log has all writes", has_all)
+        harness.wait_for("the log has all writes", lambda: self._log_has_all(server))
+
+    def confirm_default_log(self, server):
+        """Returns whether it has all writes so far. A paused log has not."""
+        counters = self.clients.confirmed()
+        if default_log.pause_of(server) != "no" or not self._log_has_all(server):
+            return False
+        server.log_disk.note_sync(counters if server is self.shape.primary else {})
+        return True
+
+    def await_default_log(self, server):
+        """Clients are paused. On a good disk only a lack of memory may keep the log paused."""
+        server.log_disk.mend()
+        harness.wait_for("the log begins again", lambda: default_log.runs(server) or (
+            default_log.pause_of(server) == "memory" and (self.plan.limits or not self.has_room)))
+
+    def reboot(self, server, start):
+        """Clients are paused, and the primary is dead and without its region. start() must bring
+        back what a server without a log would have, and what WAITAOF has confirmed."""
+        most, path = self.clients.sent(), os.path.join(server.dir, "dump.rdb")
+        least = {key: server.log_disk.promised.get(key, 0) for key in most}
+        if os.path.exists(path):
+            with self._loaded(lambda folder: shutil.copy(path, folder), "no") as reader:
+                least = {key: max(count, least[key])
+                         for key, count in self._counters(reader, most).items()}
+        start()
+        self._check_counters("after a reboot", server, least, most)
+        self._check_commands(server)
+        found = self._counters(server, most)
+        self.counts["reboots that lost writes" if found != self.clients.confirmed() else
+                    "reboots that lost none"] += 1
+        self.clients.go_back(found)
+        server.log_disk.note_promise(found)
 
     def _read_log(self, server):
+        """None if it is paused."""
         def copy(folder):
             source = os.path.join(server.dir, "appendonlydir")
             os.mkdir(folder := os.path.join(folder, "appendonlydir"))
@@ -198,8 +239,12 @@ class Judge:
 
         server.hurry()
         harness.wait_for("the log has its base", is_whole)
-        self.sync_log(server)
-        server.must("CONFIG", "SET", "appendfsync", server.settings.get("appendfsync", "everysec"))
+        if not server.has_default_log:
+            self.sync_log(server)
+            server.must("CONFIG", "SET", "appendfsync",
+                        server.settings.get("appendfsync", "everysec"))
+        elif server.log_disk.trouble or not self.confirm_default_log(server):
+            return None
         with self._loaded(copy, "yes") as reader:
             return self.read(reader)
 
@@ -209,8 +254,8 @@ class Judge:
             shape.catch_up()
             copies["replica"] = self.read(shape.replica)
         for what, server in ("log", shape.primary), ("replica's log", shape.replica):
-            if server and server.settings["appendonly"] == "yes":
-                copies[what] = self._read_log(server)
+            if server and server.has_log and (data := self._read_log(server)) is not None:
+                copies[what.replace("log", "default log") if server.has_default_log else what] = data
         return copies
 
     def agreement(self):
@@ -223,8 +268,8 @@ class Judge:
         return data
 
     def unchanged_by(self, what, act):
-        """Clients are paused. act() must leave the data as they are."""
+        """Clients are paused. act() must leave the data as they are, unless it returns False."""
         before = self._steadily(lambda: None)[0]
-        act()
-        if not self.plan.limits and "change-stream" not in self.plan.settings:
+        if act() is not False and not self.plan.limits and \
+                "change-stream" not in self.plan.settings:
             self._compare(what, before, self.read(self.shape.primary))

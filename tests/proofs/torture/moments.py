@@ -12,6 +12,7 @@ import signal
 import time
 
 import crashes
+import default_log
 import harness
 import judge
 import large
@@ -21,6 +22,7 @@ import servers
 
 SAVE_US = (0, 20000, 300000, 1000000)  # for how long a snapshot is drawn out
 DISK_RATES = (plans.MB, plans.MB, 3 * plans.MB, 20 * plans.MB)  # bytes a second of a slow disk
+UNASKED_SAVE = "saving after a full sync"
 
 
 def persister_of(server):
@@ -45,7 +47,9 @@ class Saves:
         self.server = self.expected = None  # of the BGSAVE under way
         self.persister = None  # that has begun it
         self.was_flushed = False
+        self.log_read = 0  # the length of its server's log then
         self.bases = set()  # of logs, that were judged
+        self.files = set()  # the inodes and times of snapshots that were judged, and have stayed
 
     def begin(self, exact, first=lambda: None):
         """exact: clients pause, so that the data of its moment are known."""
@@ -57,6 +61,7 @@ class Saves:
         self.finish()
         self.judge_file(primary)  # it may have one from its time as a replica
         draw_out_snapshots(run, primary)
+        self.log_read = len(primary.read_log())
         least, self.persister = run.clients.confirmed(), persister_of(primary)
         with run.clients.paused() if exact else contextlib.nullcontext():
             data, began = run.judge.at_rest(order) if exact else (None, order())
@@ -93,8 +98,17 @@ class Saves:
 
     def judge_file(self, server, expected=None):
         path = os.path.join(server.dir, "dump.rdb")
-        if os.path.exists(path):
-            self.run.judge.snapshot(path, expected)
+        if not os.path.exists(path):
+            return
+        if self.run.plan.is_default:  # a start needs the file, and the server also saves unasked
+            os.link(path, path := os.path.join(server.dir, "snapshot"))
+            file = os.stat(path)
+            if (file.st_ino, file.st_mtime_ns) in self.files:
+                return os.unlink(path)
+            self.files.add((file.st_ino, file.st_mtime_ns))
+            if self.was_flushed or UNASKED_SAVE in server.read_log()[self.log_read:]:
+                expected = None
+        self.run.judge.snapshot(path, expected)
 
     def judge_bases(self, server):
         """A later rewrite may replace a base before the whole log is compared."""
@@ -116,7 +130,7 @@ def draw_out_snapshots(run, server):
     keys = sum(map(int, re.findall(rb":keys=(\d+)", server.must("INFO", "keyspace"))))
     delay_us = run.rng.choice(SAVE_US) // (keys + 1)
     server.must("CONFIG", "SET", "rdb-key-save-delay", min(delay_us, 50000))
-    server.set_disk_rate(run.rng.choice(DISK_RATES))
+    server.set_disk_rate(run.rng.choice(DISK_RATES) * run.plan.has_slow_disk)
 
 
 def save(run):
@@ -160,7 +174,7 @@ def save_large_value(run):
 
 def rewrite(run):
     server = run.any_server()
-    if server.settings["appendonly"] == "no":
+    if not server.has_log:
         return instead(run, save)
     run.saves.judge_bases(server)
     draw_out_snapshots(run, server)
@@ -171,7 +185,31 @@ def rewrite(run):
 
 def switch_log(run):
     server = run.any_server()
-    server.configure({"appendonly": "no" if server.settings["appendonly"] == "yes" else "yes"})
+    modes = {"yes", "no", *["auto"] * run.plan.is_default} - {server.settings["appendonly"]}
+    if server.log_disk:
+        server.log_disk.mend()
+        server.log_disk.note_promise({})
+    server.configure({"appendonly": run.rng.choice(sorted(modes))})
+
+
+def break_disk(run):
+    server = run.any_server()
+    if server.has_default_log:
+        confirm_log(run)
+        server.log_disk.begin_trouble(run.rng)
+        run.note("  disk: " + server.log_disk.trouble)
+        run.clients.let_send(5)
+        run.judge.counts["pauses"] += default_log.pause_of(server) != "no"
+
+
+def mend_disks(run):
+    for server in run.shape.servers:
+        server.log_disk.mend()
+
+
+def confirm_log(run):
+    if run.shape.primary.has_default_log:
+        run.note("  confirmed: %s" % run.judge.confirm_default_log(run.shape.primary))
 
 
 def check_region(run):
@@ -293,13 +331,48 @@ def reboot(run):
         server.start()
 
     server = run.any_server()
-    if server.settings["appendonly"] == "no":
+    if not server.has_log:
         return instead(run, kill_all)
+    if server.has_default_log:
+        return cut_power(run, server)
     if server is not run.shape.replica:
         with run.clients.paused():
             run.judge.sync_log(server)
         run.clients.let_send(3)
     interrupt(run, "a reboot", act, server)
+
+
+def cut_power(run, server):
+    """A reboot with the default log, which may be paused, be without a base, or lose its end."""
+    def start():
+        server.region_size = run.judge.region_bytes
+        server.start()
+
+    def act():
+        run.renames.kill_everything(server)
+        run.clients.stop()
+        os.unlink(server.region)
+        run.note("  the log loses %d bytes" % server.log_disk.forget(run.rng))
+        if server is run.shape.primary:
+            run.judge.reboot(server, start)
+        else:  # it must become equal to the primary again
+            server.log_disk.note_promise({})
+            start()
+
+    def act_with_whole_log():
+        is_whole = run.judge.confirm_default_log(server)
+        act()
+        return is_whole
+
+    run.saves.begins_again(server)
+    if run.rng.random() < 0.3:
+        with run.clients.paused():
+            return run.judge.unchanged_by("a reboot with the default log", act_with_whole_log)
+    if run.rng.random() < 0.5:
+        run.judge.confirm_default_log(server)
+        run.clients.let_send(run.rng.choice((1, 5)))
+    act()
+    run.clients.go_on()
 
 
 def stop_and_start(run, server, start):
@@ -439,12 +512,15 @@ OF_SHAPE = {"single": {}, "pair": {cut_link: 1, full_sync: 2, swap_roles: 0.5},
 SOMETIMES = {switch_log: 1, reconfigure: 2, resize: 2, compact: 2, flush: 0.5, kill_child: 3,
              die_at_a_store: 4, kill_all: 1, kill_master: 0.7, reboot: 1.5, restart: 1,
              kill_during_a_start: 0.7, upgrade: 1, hold_up: 2, save_large_value: 1.5}
+WITH_DEFAULT_LOG = {break_disk: 2, mend_disks: 2, confirm_log: 1, reboot: 3}
 PAUSING = (compare, flush, swap_roles)  # no client sends during these
 
 
 def draw(plan, count):
     some = {moment: weight for moment, weight in SOMETIMES.items() if plan.rng.random() < 0.35}
     weights = {**ALWAYS, **OF_SHAPE[plan.shape], **some}
+    if plan.has_default_log:
+        weights.update(WITH_DEFAULT_LOG)
     if plan.has_slow_disk:  # it delays only a snapshot of some megabytes
         weights[save_large_value] = SOMETIMES[save_large_value]
     return plan.rng.choices(list(weights), list(weights.values()), k=count)

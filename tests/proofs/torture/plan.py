@@ -62,7 +62,11 @@ class Plan:
         one, chance = self.rng.choice, self.rng.random
         self.shape = one(["single"] * 5 + ["pair"] * 4 + ["cluster"])
         self.settings, self.limits = self._some(FIXED + CHANGING), self._some(LIMITS)
-        self.settings.update(shards=one([1, 2, 8, 64]), appendonly=one(["yes", "no"]))
+        self.settings.update(shards=one([1, 2, 8, 64]),
+                             appendonly=one(["yes", "yes", "no", "auto", "auto"]))
+        self.is_default = self.settings["appendonly"] == "auto"
+        if self.is_default:  # the default log needs a save point; no run reaches this one
+            self.settings["save"] = "86400 1"
         self.environment = self._some(ENVIRONMENT)
         self.workers = one([1, 2, 2, 3])
         self.region_bytes = one([24, 32, 256, 256]) * MB
@@ -101,6 +105,12 @@ class Plan:
     @property
     def has_small_region(self):
         return self.region_bytes < 100 * MB
+
+    @property
+    def has_default_log(self):
+        """While appendonly is auto."""
+        policy = self.limits.get("maxmemory-policy", "")
+        return self.is_default and self.shape != "cluster" and "allkeys" not in policy
 
     @property
     def evicts_any_key(self):

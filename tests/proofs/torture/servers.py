@@ -13,6 +13,7 @@ import cluster_nodes
 import connection
 import crashes
 import harness
+import log_disk
 import plan as plans
 import successor
 import tap
@@ -42,6 +43,16 @@ class Server(harness.Kvstash):
         self.install(program)
         self.log_read = 0  # characters that check_log has looked at
         self.tap = None  # of a server whose disk may be slow
+        self.log_disk = None  # of one that may have the default log
+
+    @property
+    def has_default_log(self):
+        """It may be paused."""
+        return self.settings["appendonly"] == "auto" and self.log_disk is not None
+
+    @property
+    def has_log(self):
+        return self.settings["appendonly"] == "yes" or self.has_default_log
 
     def install(self, program):
         """A node of a cluster runs the other two, and looks for them beside its own."""
@@ -54,7 +65,10 @@ class Server(harness.Kvstash):
 
     def launch(self):
         self.begun = len(self.read_log())
-        words = [*self.arguments(), *map(str, plans.options({**OWN, **self.settings}))]
+        settings = {**OWN, **self.settings}
+        if settings.get("appendonly") == "auto":  # the last release does not know this word
+            del settings["appendonly"]
+        words = [*self.arguments(), *map(str, plans.options(settings))]
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=subprocess.STDOUT, cwd=self.dir,
@@ -174,7 +188,9 @@ class Single:
         plan = self.plan
         server = Server(name, {**plan.settings, **plan.limits, **more}, plan.workers,
                         plan.region_bytes, self.program)
-        server.tap = tap.Tap(server.dir) if plan.has_slow_disk else None
+        server.tap = tap.Tap(server.dir) if plan.has_slow_disk or plan.has_default_log else None
+        if plan.has_default_log:
+            server.log_disk = log_disk.LogDisk(server.dir, server.tap)
         self.servers.append(server)
         server.start()
         return server
@@ -201,6 +217,8 @@ class Pair(Single):
 
     def swap(self):
         self.primary, self.replica = self.replica, self.primary
+        if self.replica.log_disk:  # a full sync may replace its data
+            self.replica.log_disk.note_promise({})
         self.primary.must("REPLICAOF", "NO", "ONE")
         self.replica.must("REPLICAOF", "127.0.0.1", self.primary.port)
         del self.primary.settings["replicaof"]
