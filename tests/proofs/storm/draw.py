@@ -15,7 +15,8 @@ MOVES = (["move"], ["move"], ["move", "cancel"], ["move", "cancel", "move"], ["r
 ENDS = {"stop": "start", "kill": "start", "power": "start", "wipe": "start", "freeze": "thaw",
         "cut": "reconnect", "lag": "reconnect"}
 LENGTHS_S = (1, 1, 3, 7, 14, 25)  # on both sides of the timeouts
-FILES = ([], [], ["appendonly yes"], ["appendonly yes"], ["appendonly yes", "appendfsync always"])
+FILES = ([], ["appendonly no"], ["appendonly yes"], ["appendonly yes"],
+         ["appendonly yes", "appendfsync always"])
 EXTRAS = ((0.3, ["requirepass storm", "masterauth storm"]), (0.5, ["repl-backlog-size 16kb"]),
           (0.2, ["write-quorum 2"]))
 

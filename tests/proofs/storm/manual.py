@@ -14,9 +14,9 @@ class Row(NamedTuple):
     lines: list
 
 
-ROWS = {"single": Row("a single server", "single", LOG),
-        "replica": Row("with a replica", "replica", LOG),
-        "sentinels": Row("under sentinels", "sentinels", LOG),
+ROWS = {"single": Row("a single server", "single", []),
+        "replica": Row("with a replica", "replica", []),
+        "sentinels": Row("under sentinels", "sentinels", []),
         "group": Row("a group", "group", LOG),
         "cluster": Row("a cluster", "cluster", LOG),
         "in-sync": Row("a cluster in sync", "cluster", LOG + ["write-quorum in-sync"])}

@@ -8,8 +8,11 @@ SAVED, REPLICATED, LAST, ALONE = 1, 2, 3, 4
 
 SHAPES = ("cluster", "sentinels")
 # With "+" the replica misses the last batch.
-PRIMARIES = ("region", "region+", "log", "log+", "snapshot", "nothing", "new-disk")
-REPLICAS = ("running", "region", "log", "snapshot", "nothing")
+PRIMARIES = ("region", "region+", "log", "log+", "default", "default+", "snapshot", "nothing",
+             "new-disk")
+REPLICAS = ("running", "region", "log", "default", "snapshot", "nothing")
+# The others have default settings.
+APPENDONLY = {"log": "yes", "snapshot": "no", "nothing": "no"}
 FIRST = ("primary", "both", "replica")
 
 
@@ -32,7 +35,7 @@ class Case(NamedTuple):
 
     def surviving(self):
         """The batches of which a copy outlives the failure, if the servers have regions."""
-        if {"running", "region", "log"} & set(self.holdings):
+        if {"running", "region", "log", "default"} & set(self.holdings):
             return {SAVED, REPLICATED, LAST} if self.primary_is_ahead else {SAVED, REPLICATED}
         return {SAVED} if "snapshot" in self.holdings else set()
 
@@ -45,9 +48,16 @@ class Case(NamedTuple):
             for word, part in zip(self, parts))
 
 
-# A node of a Redis cluster that has a new disk is a stranger to the others.
+def _is_played(case):
+    """A node of a cluster writes no default log. The two servers of a pair seldom differ in it."""
+    if "default" in case.holdings:
+        return case.shape == "sentinels" and not set(APPENDONLY) & set(case.holdings)
+    # A node of a Redis cluster that has a new disk is a stranger to the others.
+    return not case.matches("cluster/new-disk")
+
+
 CASES = [case for case in map(Case._make, itertools.product(SHAPES, PRIMARIES, REPLICAS, FIRST))
-         if not case.matches("cluster/new-disk")]
+         if _is_played(case)]
 
 
 class Outcome(NamedTuple):

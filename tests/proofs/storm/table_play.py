@@ -4,7 +4,7 @@ import time
 import slot_writers
 from node import Node
 from shapes import note, require, within
-from table import ALONE, LAST, REPLICATED, SAVED, Outcome
+from table import ALONE, APPENDONLY, LAST, REPLICATED, SAVED, Outcome
 
 TAG = slot_writers.tags(0, 5000, 1)[0]
 KEYS = 20  # of a batch; so few reach no default save point during a play
@@ -17,7 +17,8 @@ NEVER_S = 35  # a server that has not served alone by then waits for the other o
 PAIR_S = 90
 UNNOTICED_S = 5  # by then the sentinels have seen that a primary has a new disk
 FAILURES = {"running": lambda node: None, "region": Node.kill, "log": Node.power_off,
-            "snapshot": Node.power_off, "nothing": Node.power_off, "new-disk": Node.lose_disk}
+            "default": Node.power_off, "snapshot": Node.power_off, "nothing": Node.power_off,
+            "new-disk": Node.lose_disk}
 BATCHES = (SAVED, REPLICATED, LAST, ALONE)
 
 
@@ -37,7 +38,8 @@ class Play:
         self.unjudged = None  # the node whose ages do not count just now
         if case.first == "both":
             shape.timeout_ms = 1000 * AT_ONCE_S
-        shape.form_pair(*(["appendonly yes"] * (has == "log") for has in case.holdings))
+        shape.form_pair(*(["appendonly " + APPENDONLY[has]] if has in APPENDONLY else []
+                          for has in case.holdings))
         self.pair = self.primary, self.replica = shape.servers[:2]
         require("all servers are ready", shape.is_whole)
 
