@@ -557,7 +557,8 @@ finish_try(struct cmd *c, enum exec_result result)
     /* Long commands must not queue behind a write that waits for another node. */
     bool waits_for_lock = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK &&
         c->engine->exec.wait != WAIT_SLOT_MOVE;
-    const char *busy = waits_for_lock ? script_busy_answer(c) : NULL;
+    /* A replicated write waits for a script of any length: BUSY would cost a full sync. */
+    const char *busy = waits_for_lock && !c->engine->exec.applies ? script_busy_answer(c) : NULL;
     if (result == EXEC_AGAIN)
         rerun_undone(c);
     memset(c->engine->exec.more_shards, 0, sizeof c->engine->exec.more_shards);
