@@ -20,7 +20,8 @@
 #define IN_SYNC_NODES 10u /* a primary, and the nine replicas that may be promoted */
 #define IN_SYNC_TEXT (IN_SYNC_NODES * (IN_SYNC_ID + 1))
 
-#define IN_SYNC_DROP_MS 2000  /* a replica that lags so much leaves the list, */
+#define IN_SYNC_SILENT_MS 600 /* a replica leaves the list if it is silent for so long, */
+#define IN_SYNC_DROP_MS 2000  /* or if it lags so much, */
 #define IN_SYNC_ADMIT_MS 1000 /* and enters it again when it lags less than this */
 
 /* ---- the list ---- */

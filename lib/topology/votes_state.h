@@ -74,6 +74,10 @@ struct token_file {
 
 /* ---- the region ---- */
 
+/* A value of `complete`: the server has all that it has acknowledged, but the last part is only in
+ * its replicator's memory (replicator/upstream_ahead.c). */
+#define VOTES_COMPLETE_AHEAD 2
+
 struct votes_sh {
     /* ---- these outlive an upgrade, so their layout is fixed ---- */
     _Atomic uint64_t promised; /* the highest token that it has promised, or had as primary */

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "replication/replica/managed.h"
 #include "runtime/config/config.h"
@@ -102,7 +103,7 @@ acked_by(const void *replica, const char *id)
     for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++) {
         if (!is_link_of(f, id))
             continue;
-        const uint64_t acked = atomic_load(&f->acked);
+        const uint64_t acked = MAX(atomic_load(&f->acked), atomic_load(&f->received));
         return is_link_of(f, id) ? acked : 0; /* another replica may have reused the entry */
     }
     return 0;
@@ -124,9 +125,13 @@ describe_links(const struct replica_sh *r, struct buf *text)
     for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++) {
         char id[IN_SYNC_ID + 1] = "";
         memcpy(id, f->node, IN_SYNC_ID);
-        if (in_sync_is_id(id) && is_link_of(f, id))
-            buf_printf(text, "acked_%s:%" PRIu64 "\r\nleaves_%s:%u\r\n", id, acked_by(r, id), id,
-                atomic_load(&f->leaves));
+        if (!in_sync_is_id(id) || !is_link_of(f, id))
+            continue;
+        buf_printf(text, "acked_%s:%" PRIu64 "\r\nleaves_%s:%u\r\n", id, acked_by(r, id), id,
+            atomic_load(&f->leaves));
+        buf_printf(text, "silent_%s:%u\r\ndelay_%s:%u\r\nbusy_%s:%u\r\n", id,
+            atomic_load(&f->silent_ms), id, atomic_load(&f->delay_ms), id,
+            atomic_load(&f->is_busy));
     }
 }
 

@@ -49,6 +49,8 @@ struct downstream_sh {
     /* ---- in a cluster (REPLCONF kvstash-node) ---- */
     char node[REPLICA_ID + 1]; /* its node ID; "": it has not sent one */
     _Atomic uint32_t leaves;   /* 1: it is shutting down */
+    _Atomic uint64_t received; /* it has the stream up to here, and may not have run all; or 0 */
+    _Atomic uint32_t silent_ms, delay_ms, is_busy; /* see replicator/ack_times.h */
 };
 
 /* The snapshot for a full sync. The persister writes one file for all waiting replicas. */

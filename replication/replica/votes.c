@@ -128,7 +128,7 @@ votes_ended(const struct control_sh *c, uint64_t next, uint64_t region)
     const struct replica_sh *r = replica_shared(c);
     struct replica_ids ids;
     struct token_file f;
-    bool whole = atomic_load(&v->complete) && atomic_load(&v->data) && replica_has_data(r);
+    bool whole = atomic_load(&v->complete) == 1 && atomic_load(&v->data) && replica_has_data(r);
     if (!is_of_group(c) || !whole || next == 0)
         return true;
     if (!votes_read_file(c, &f))

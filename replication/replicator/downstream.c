@@ -18,8 +18,10 @@
 #include "lib/base/log/log.h"
 #include "lib/format/rdb.h"
 #include "replication/replica/managed.h"
+#include "replication/replica/quorum.h"
 #include "replication/replicator/functions_rdb.h"
 #include "replication/replicator/lag.h"
+#include "replication/replicator/ack_times.h"
 #include "replication/replicator/client_entry.h"
 #include "lib/resp/resp_parse.h"
 #include "runtime/config/config.h"
@@ -56,6 +58,7 @@ struct downstream {
     off_t file_at, file_end;
     int64_t sent_ns;            /* when it was last sent a keepalive, or a part of its snapshot */
     struct lag lag;             /* while it is online */
+    struct ack_times times;
     struct members_wish wish;   /* its quorum-members; "": not reported */
     uint64_t too_old;           /* the last snapshot that it must not share; 0: none */
     bool declines;              /* its priority is 0 */
@@ -81,6 +84,15 @@ static bool
 is_online(const struct downstream *f)
 {
     return state_of(f) == DOWNSTREAM_ONLINE || state_of(f) == DOWNSTREAM_IMPORTS;
+}
+
+static void
+publish_times(struct downstream *f)
+{
+    const struct ack_times *t = &f->times;
+    atomic_store_explicit(&f->sh->silent_ms, (uint32_t)t->silent_ms, memory_order_relaxed);
+    atomic_store_explicit(&f->sh->delay_ms, (uint32_t)t->delay_ms, memory_order_relaxed);
+    atomic_store_explicit(&f->sh->is_busy, ack_times_is_busy(t, clock_ms()), memory_order_relaxed);
 }
 
 /* ---- disconnecting --------------------------------------------------------------------------- */
@@ -324,6 +336,8 @@ send_stream(struct downstream *f)
         }
         if (n == 0)
             return;
+        if (f->sh->node[0] && f->times.probe_ms == 0 && quorum_needs_replicas(&r->engine))
+            ack_times_sent(&f->times, f->at, clock_ms());
         f->out.len += n;
         f->at += n;
         sent += n;
@@ -592,6 +606,8 @@ downstream_begin(struct replicator *r, const struct sync_handoff *p, int fd)
     sh->client = p->number;
     memset(sh->node, 0, sizeof sh->node);
     atomic_store(&sh->acked, 0);
+    atomic_store(&sh->received, 0);
+    publish_times(f);
     atomic_store(&sh->member, member_of(f));
     atomic_store(&sh->synced, 0);
     atomic_store(&sh->says, 0);
@@ -668,6 +684,23 @@ handle_node(struct downstream *f, const struct resp_request *q)
     memcpy(f->sh->node, q->argv[2].data, IN_SYNC_ID);
 }
 
+/* REPLCONF kvstash-received OFFSET, and REPLCONF kvstash-busy 1 (upstream_ahead.c). */
+static void
+handle_progress(struct downstream *f, const struct resp_request *q)
+{
+    uint64_t number;
+    if (q->argc != 3 || !is_word(&q->argv[0], "replconf"))
+        return;
+    if (read_number_option(q, 1, "kvstash-busy", &number)) {
+        ack_times_note_busy(&f->times, clock_ms());
+        publish_times(f);
+    } else if (read_number_option(q, 1, "kvstash-received", &number) && number <= f->at) {
+        ack_times_acked(&f->times, number, clock_ms());
+        atomic_store(&f->sh->received, number);
+        downstream_wake_workers(f->r);
+    }
+}
+
 /* REPLCONF kvstash-change-stream RULES. */
 static void
 handle_rules(struct downstream *f, const struct resp_request *q)
@@ -707,6 +740,7 @@ handle_replconf(struct downstream *f, const struct resp_request *q)
     handle_wish(f, q);
     handle_rules(f, q);
     handle_node(f, q);
+    handle_progress(f, q);
     if (read_number_option(q, 1, "kvstash-reaches", &reaches) && is_word(&q->argv[0], "replconf")) {
         f->reaches = (unsigned)reaches;
         f->reported_ms = clock_ms();
@@ -718,6 +752,7 @@ handle_replconf(struct downstream *f, const struct resp_request *q)
         drop(f, "it acknowledged an offset beyond the end of the replication stream");
         return;
     }
+    ack_times_acked(&f->times, offset, clock_ms());
     atomic_store(&f->sh->acked, offset);
     if (atomic_exchange(&f->sh->says, 1) == 0 && votes_needs_lease(&f->r->engine))
         process_want(f->r->heritage, heritage_first(f->r->heritage, SHM_PROC_PERSISTER),
@@ -764,7 +799,10 @@ receive(struct downstream *f)
     } else if (n > 0) {
         f->in.len += (size_t)n;
         /* Any input counts: a replica sends empty lines while it loads its snapshot. */
-        atomic_store(&f->sh->acked_ms, clock_ms());
+        const int64_t now_ms = clock_ms();
+        atomic_store(&f->sh->acked_ms, now_ms);
+        ack_times_heard(&f->times, now_ms);
+        atomic_store_explicit(&f->sh->silent_ms, 0, memory_order_relaxed);
         parse(f);
     }
 }
@@ -837,6 +875,8 @@ watch(struct downstream *f, int64_t now)
         atomic_store(&f->sh->member, member_of(f));
     if (state == DOWNSTREAM_WAITS)
         check_snapshot(f);
+    ack_times_look(&f->times, clock_ms());
+    publish_times(f);
     if (is_online(f)) {
         if (now / 1000000 - atomic_load(&f->sh->acked_ms) > timeout_ms)
             drop_and_reserve(f, "no data received within repl-timeout");

@@ -423,6 +423,8 @@ obey_sentinel(struct replicator *r, struct order_sh *o)
         order_answer(o, last.number, !end_management(r, &by));
         return true;
     }
+    if (upstream_is_ahead(r->upstream))
+        return false;
     bool news = by.token > atomic_load(&votes_of(r)->promised), stored = manage(r, &by, true);
     if (stored && news) {
         atomic_store(&m->held, by.token);

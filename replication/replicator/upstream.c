@@ -25,6 +25,7 @@
 #define REFUSED_LEAST_NS 500000000LL
 #define REFUSED_MOST_NS (60 * 1000000000LL)
 #define ACK_NS 1000000000LL
+#define LISTED_ACK_NS (IN_SYNC_SILENT_MS / 2 * 1000000LL)
 #define UNREACHABLE_MS 3000u
 #define SOON_S 0.001
 #define LINE_BYTES 4096u /* of a reply before the stream */
@@ -75,6 +76,7 @@ hang_up(struct upstream *l)
 {
     /* Otherwise each fsync would still wake this process after a promotion. */
     atomic_store(&l->r->engine.control->persist.wanted[l->r->engine.slot], 0);
+    upstream_ahead_drop(l);
     applier_yield(&l->applier);
     ev_timer_stop(l->r->loop, &l->again);
     client_entry_end(l->r, &l->applier.session);
@@ -303,6 +305,7 @@ upstream_open(struct replicator *r)
     l->sh = &r->sh->upstream;
     l->file.fd = -1;
     show_spool(l);
+    upstream_ahead_drop(l);
     l->pause_ns = UPSTREAM_RETRY_NS;
     connect_open(&l->link, r, on_event, l);
     resp_parser_init(&l->parser);
@@ -401,6 +404,13 @@ note_reachability(struct upstream *l)
     }
 }
 
+/* Sentinels drop a silent replica from the list, also if its stream is merely late. */
+static int64_t
+ack_period_ns(const struct upstream *l)
+{
+    return awaited_count(&l->r->engine) > 0 ? LISTED_ACK_NS : ACK_NS;
+}
+
 void
 upstream_watch(struct upstream *l)
 {
@@ -423,11 +433,11 @@ upstream_watch(struct upstream *l)
         return; /* it has no primary */
     } else if (state == UPSTREAM_CONNECT && now - l->tried_ns >= l->pause_ns) {
         connect_now(l);
-    } else if (state != UPSTREAM_CONNECT && settled &&
+    } else if (state != UPSTREAM_CONNECT && settled && !upstream_is_ahead(l) &&
         now / 1000000 - atomic_load(&l->sh->heard_ms) > timeout_ms) {
         upstream_fail(l, "no data received within repl-timeout");
     } else if (state == UPSTREAM_CONNECTED &&
-        (upstream_stream_check_fsync(l) || now - l->acked_ns >= ACK_NS)) {
+        (upstream_stream_check_fsync(l) || now - l->acked_ns >= ack_period_ns(l))) {
         upstream_stream_acknowledge(l);
     } else if (!settled && now - l->acked_ns >= ACK_NS) {
         l->acked_ns = now;

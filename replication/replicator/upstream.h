@@ -32,6 +32,8 @@ void upstream_close(struct upstream *l);
 /* Completes a full sync whose load has ended. False: a load is still running, so nobody knows yet
  * what the data are. The replicator must own the stream (role.c). */
 bool upstream_settle(struct upstream *l);
+/* Has this replica acknowledged writes that it has not run yet? The link must stay until it has. */
+bool upstream_is_ahead(const struct upstream *l);
 /* Closes the link. The next one goes to the primary that the current role names. */
 void upstream_reconnect(struct upstream *l);
 /* Delays reconnecting after a promise to a sentinel, which is about to assign this server's role.

@@ -56,7 +56,20 @@ struct upstream {
     struct history_list history;     /* that the primary has stated */
     bool changed_group;              /* the data may be from another group than the primary's */
     struct oom_resync oom;           /* the stream has found no memory */
+    /* ---- upstream_ahead.c ---- */
+    int64_t blocked_ns;     /* since when the next command waits; 0: it does not */
+    uint64_t told_received; /* the last REPLCONF kvstash-received */
+    int64_t told_busy_ns;   /* the last REPLCONF kvstash-busy */
 };
+
+/* ---- upstream_ahead.c ---- */
+
+/* The stream stops for now with input left. has_advanced: a command has run in this turn. */
+void upstream_ahead_read(struct upstream *l, bool has_advanced);
+/* All whole commands of link.in have run. */
+void upstream_ahead_catch_up(struct upstream *l);
+/* The input that has not run is lost. */
+void upstream_ahead_drop(struct upstream *l);
 
 /* ---- upstream.c ---- */
 

@@ -284,7 +284,7 @@ run_command(struct upstream *l, const struct resp_request *q, size_t place)
     if (got != APPLIED)
         return false;
     l->at = end;
-    if (mark != 0)
+    if (mark != 0 && !upstream_is_ahead(l)) /* else the next PING repeats it */
         take_mark(l, mark);
     if (handover != 0 && !l->copies && end > l->check.whole) /* else it comes from the backlog */
         candidate_hear_handover(l->r->candidate, handover);
@@ -338,6 +338,7 @@ upstream_stream_run(struct upstream *l)
             (got = resp_parse(&l->parser, &l->link.in, &limits, &q[n])) == RESP_PARSE_REQUEST)
             n++;
         if (n == 0 && got == RESP_PARSE_MORE) {
+            upstream_ahead_catch_up(l);
             if (l->spool.is_open)
                 upstream_read_spool(l);
             else
@@ -351,6 +352,8 @@ upstream_stream_run(struct upstream *l)
         if (n == 0 || !run_batch(l, q, n))
             break;
     }
-    if (l->link.fd >= 0)
-        upstream_resume_soon(l);
+    if (l->link.fd < 0)
+        return;
+    upstream_ahead_read(l, l->at != from);
+    upstream_resume_soon(l);
 }
