@@ -246,7 +246,6 @@ put_values(struct cmd *c, struct config_sh *next)
         char error[PARAM_ERROR_MAX], text[PARAM_TEXT_MAX];
         config_get(next, id, &v);
         if (!param_parse_text(p, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1), &v, error) ||
-            (id == PARAM_WRITE_QUORUM && !param_check_quorum(v.number, c->engine->cluster, error)) ||
             (id == PARAM_MAXCLIENTS && !fits_descriptors(c->engine, v.number, error)) ||
             (id == PARAM_DATABASE_TTL && !database_ttl_fits(v.text, c->engine->region->databases, error, sizeof error)) ||
             (id == PARAM_DATABASE_LIMIT && !database_limit_fits(v.text, c->engine->region->databases, error))) {

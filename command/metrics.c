@@ -545,7 +545,8 @@ NUMBER(may_lack_writes)
 
 NUMBER(quorum_copies)
 {
-    return write_status_of(r->engine).copies;
+    const struct write_status s = write_status_of(r->engine);
+    return s.copies > 1 || s.one_copy ? s.copies : 0;
 }
 
 NUMBER(quorum_waits)

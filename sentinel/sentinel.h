@@ -72,12 +72,13 @@ struct server_state {
     /* ---- as in struct eligibility_server ---- */
     bool restarted, shut_down, stated;
     struct durability durability;
-    /* ---- write-quorum in-sync (replication/replica/awaited.h) ---- */
-    char node[SENTINEL_ID + 1]; /* its ID in a cluster; "": it has not reported one */
+    /* ---- its copy of the in-sync list (replication/replica/awaited.h) ---- */
+    char node[SENTINEL_ID + 1]; /* its ID; "": it has not reported one */
     struct {
-        bool wanted;                    /* it has the setting */
+        bool wanted;                    /* its settings ask for a list */
         bool has_nodes, received;       /* its list is not empty; it came after the last start */
         struct in_sync_version version; /* of that list */
+        int64_t given_ms, given_revision; /* the last list that this sentinel has sent */
     } in_sync;
     /* ---- the membership that it stores (stored_group.h) ---- */
     int64_t silent_ms;   /* the time since a sentinel of its etcd contacted it */
@@ -101,6 +102,7 @@ struct member {
     char former[ENDPOINT_TEXT]; /* its previous address, which only a cluster knows; "": none */
     struct endpoint alias; /* a second address of the same process (group_merge); port 0: none */
     char receipts[RECEIPTS_TEXT]; /* as last reported; kept while it is down */
+    char last_node[SENTINEL_ID + 1]; /* state.node, likewise */
 
     /* ---- connections ---- */
     struct peer *commands, *hello; /* for commands; for hello messages */
@@ -192,6 +194,8 @@ struct failover {
     int64_t paused_ms;            /* the last CLIENT PAUSE on the primary */
     uint64_t target_offset;       /* the replica must reach this (0: not known yet) */
     char stream[SENTINEL_ID + 1]; /* in this history (master_replid) */
+    bool has_caught_up;           /* it has done so, */
+    bool has_all_writes;          /* and the primary has promised before its pause ended */
     uint64_t explained;           /* the epoch whose reason for waiting was logged */
     bool deposed;                 /* the sentinel has demoted the old primary */
     bool may_stay;                /* no replica was ready: the old primary may win */
@@ -214,7 +218,7 @@ struct record {
     bool is_foreign;           /* another group has the key; all other fields are empty */
 
     char receipts[RECEIPTS_TEXT]; /* those that the primary stores (receipts.h) */
-    struct in_sync_list in_sync;  /* empty: write-quorum in-sync is not in force */
+    struct in_sync_list in_sync;  /* empty: replication is asynchronous */
 };
 
 /* The cause of a failover. */
@@ -269,6 +273,17 @@ enum override {
     OVERRIDE_COMMAND /* an operator ran SENTINEL MONITOR */
 };
 
+/* The state of in_sync_keeper.h. It begins as all zeros. */
+struct in_sync_keeper {
+    struct in_sync_replica replicas[2 * IN_SYNC_NODES]; /* those that are listed, or may be */
+    unsigned count;
+    uint64_t token;                /* of the primary when it reported on them */
+    int64_t asked_ms, reported_ms; /* the last request to it, and its last reply */
+    int64_t written_ms;            /* when a list last went to etcd, */
+    int64_t written_revision;      /* to replace this revision */
+    struct in_sync_list logged;
+};
+
 struct group {
     struct sentinel *sentinel;
     struct group *next;
@@ -289,6 +304,7 @@ struct group {
     struct record record;
     struct last_renewal renewal;
     struct failover failover;
+    struct in_sync_keeper keeper;
     uint64_t failed_epoch;            /* the last failover that failed, */
     char stays[FAILOVER_RESULT_TEXT]; /* and why */
     struct failover_history history;  /* see failover_history.h */
@@ -404,6 +420,8 @@ struct node_hooks {
     /* Has the node at this address been silent since this server started? Then another one, whose
      * directory may be new, has the address. */
     bool (*is_strange)(const struct member *m);
+    /* The server at that node's address; NULL: the group has no such node. */
+    struct member *(*find_member)(const struct group *g, const char *id);
     /* Looks up the address of that node's sentinel in the cluster map. */
     bool (*find)(const struct sentinel *s, const char *id, struct endpoint *at);
 };

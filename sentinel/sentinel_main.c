@@ -40,6 +40,7 @@
 #include "sentinel/etcd/etcd_health.h"
 #include "sentinel/etcd/space.h"
 #include "sentinel/groups/stored_group.h"
+#include "sentinel/groups/in_sync_keeper.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/node/node_process.h"
@@ -209,6 +210,7 @@ sentinel_turn(struct sentinel *s)
     stored_group_turn(s);
     owner_turn(s);
     lease_turn(s);
+    in_sync_keeper_turn(s);
     unwatch_turn(s);
     failover_turn(s);
     leader_port_turn(s);

@@ -12,6 +12,7 @@
  *   upstream_handshake.c   take_version; the options capa kvstash-history and kvstash-ancestry
  *   cmd_handshake.c        is_recent: check the replica's capa kvstash-VERSION instead
  *   other_versions.c       the request for INFO: a heartbeat without "version" is too old then
+ *                          other_versions_has_previous
  *   region_open.c          is_of_too_old_server looks for a word of 0.10.0: check the version in
  *                          KVSTASH_HANDOVER instead
  *   carried.c              was_default

@@ -149,12 +149,12 @@ awaits_primary(const struct eligibility_group *g, const struct eligibility_serve
     return g->is_cluster && g->validity > 0 && has_doubtful_data(g, s) && has_more;
 }
 
-/* ---- write-quorum in-sync ---- */
+/* ---- write-quorum auto and in-sync ---- */
 
 static bool
 is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    return g->in_sync && (s->synced || !RULE(ONLY_SYNCED)) && !s->restored &&
+    return g->in_sync && (s->synced || (s->caught_up && RULE(CAUGHT_UP_WINS)) || !RULE(ONLY_SYNCED)) && !s->restored &&
         (s->complete || !RULE(STILL_COMPLETE));
 }
 
@@ -185,6 +185,29 @@ would_pass_over(const struct eligibility_group *g, const struct eligibility_serv
     return x->synced && is_barred && is_newer(x, s);
 }
 
+static bool
+is_auto(const struct eligibility_group *g)
+{
+    return g->durability.write_quorum == 1;
+}
+
+/* With auto, two settings show that the operator puts service before data. */
+bool
+eligibility_prefers_data(const struct eligibility_group *g)
+{
+    const bool prefers_service = g->durability.persistence == PERSISTENCE_NONE ||
+        (g->is_cluster && g->validity == 0);
+    return g->in_sync && !(is_auto(g) && prefers_service && RULE(SERVICE_FIRST));
+}
+
+/* A primary that went on alone lacks only the end of its log, as a single server does. */
+static bool
+has_only_copy(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    return is_auto(g) && s->was_primary && s->synced && g->synced == 1 && s->stated &&
+        s->durability.persistence >= PERSISTENCE_LOG && RULE(ONLY_COPY);
+}
+
 /* Must this server leave the shard to a node that is in sync, or may be? If all nodes answer and
  * none is, the other rules find the newest data, unless an order excludes those of the primary. */
 static bool
@@ -195,7 +218,8 @@ awaits_synced_node(const struct eligibility_group *g, const struct eligibility_s
     for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
         if (x->answers && (is_in_sync(g, x) || would_pass_over(g, s, x)))
             return true;
-    return (!g->all_compared && RULE(ALL_COMPARED)) || g->replaces_primary;
+    const bool awaits_silent = eligibility_prefers_data(g) && !has_only_copy(g, s);
+    return (awaits_silent && !g->all_compared && RULE(ALL_COMPARED)) || g->replaces_primary;
 }
 
 /* ---- step 1: each server ---- */

@@ -36,7 +36,7 @@ enum persistence {
 /* The settings that decide which writes outlive a failure. */
 struct durability {
     enum persistence persistence;
-    unsigned write_quorum; /* 0: not known */
+    unsigned write_quorum; /* 0: in-sync, or not known; 1 beside a list: auto */
 };
 
 struct eligibility_server {
@@ -49,6 +49,7 @@ struct eligibility_server {
     bool ordered;             /* this failover is meant to promote it */
     bool forced;              /* and an operator has accepted the loss of writes */
     bool synced;              /* etcd's list marks it so (in_sync.h) */
+    bool caught_up;           /* this failover has paused the primary until it had all writes */
     bool missed;              /* most nodes do not reach it */
     bool manual;              /* that, or cluster-replica-no-failover */
     bool has_unreached_rival; /* etcd shows newer data on a server that the caller cannot reach */
@@ -78,7 +79,8 @@ struct eligibility_group {
     unsigned count;
     bool is_cluster;
     bool all_answer;       /* all nodes of the shard do, so the primary too, at whatever address */
-    bool in_sync;          /* write-quorum in-sync is in force */
+    bool in_sync;          /* etcd has a list (in_sync.h) */
+    unsigned synced;       /* then: the number of its synced nodes */
     bool all_compared;     /* then: each node has reported its position, or was replaced */
     bool had_lease;        /* this etcd has recorded a lease */
     bool replaces_primary; /* an order excludes the last primary */
@@ -97,6 +99,9 @@ struct eligibility {
     unsigned rank; /* as in struct election_answer */
 };
 
+/* Does the group rather stay without a primary than lose writes that a silent node may have? This
+ * does not read `servers`. */
+bool eligibility_prefers_data(const struct eligibility_group *g);
 /* Writes one result for each of the group's servers, in their order. */
 void eligibility_decide(const struct eligibility_group *g, struct eligibility results[]);
 

@@ -9,6 +9,7 @@
 #define DIGITS "0123456789abcdef"
 /* A longer time between two reports is a pause of the primary's machine, and no replica's fault. */
 #define REPORT_MOST_MS 500
+#define SPARE_MARGIN_MS 5
 
 /* ---- the list ---- */
 
@@ -119,15 +120,16 @@ in_sync_confirmed(
     return least;
 }
 
-/* ---- in the primary's agent ---- */
+/* ---- in the sentinel that keeps the list ---- */
 
-/* A closed link counts as lag, and drops nobody at once: the primary may be the one that dies. */
 void
 in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms)
 {
     xassert(elapsed_ms >= 0);
     const bool has_goal = r->acked != 0 && r->acked >= r->goal;
-    r->lag_ms += elapsed_ms < REPORT_MOST_MS ? elapsed_ms : REPORT_MOST_MS;
+    const int64_t counted_ms = elapsed_ms < REPORT_MOST_MS ? elapsed_ms : REPORT_MOST_MS;
+    r->lag_ms += r->is_busy && RULE(BUSY_STAYS) ? 0 : counted_ms;
+    r->unlinked_ms = r->acked != 0 ? 0 : r->unlinked_ms == 0 ? 1 : r->unlinked_ms + counted_ms;
     r->keeps_up = has_goal && r->goal != 0 && r->lag_ms < IN_SYNC_ADMIT_MS;
     if (has_goal) {
         r->goal = end;
@@ -135,16 +137,41 @@ in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms)
     }
 }
 
+/* A closed link alone drops nobody at once: the primary may be the one that dies. */
+static bool
+is_silent(const struct in_sync_replica *r)
+{
+    if (r->acked == 0)
+        return r->is_lost || r->unlinked_ms > IN_SYNC_SILENT_MS;
+    return r->silent_ms >= IN_SYNC_SILENT_MS && !(r->is_busy && RULE(BUSY_STAYS));
+}
+
 static enum in_sync_state
 next_state(enum in_sync_state now, const struct in_sync_replica *r, const struct in_sync_primary *p)
 {
-    if ((r->leaves && RULE(LEAVES_FIRST)) || r->lag_ms >= IN_SYNC_DROP_MS)
+    if ((r->leaves && RULE(LEAVES_FIRST)) || (is_silent(r) && RULE(SILENT_LEAVES)) ||
+        r->lag_ms >= IN_SYNC_DROP_MS)
         return IN_SYNC_UNLISTED;
     if (now == IN_SYNC_UNLISTED)
         return r->promotable && r->keeps_up ? IN_SYNC_AWAITED : IN_SYNC_UNLISTED;
     const bool gets_later_writes = p->has_list || !RULE(AWAIT_FIRST);
     const bool has_earlier_writes = (p->barrier != 0 && r->acked >= p->barrier) || !RULE(BARRIER);
     return gets_later_writes && has_earlier_writes ? IN_SYNC_SYNCED : now;
+}
+
+/* Clients need not wait for a distant replica while a near one is synced. The two limits differ,
+ * so that a replica between them does not come and go. */
+static bool
+is_spare(const struct in_sync_list *now, const struct in_sync_replica *r,
+    const struct in_sync_primary *p)
+{
+    const int64_t margins = in_sync_state_of(now, r->id) == IN_SYNC_UNLISTED ? 1 : 2;
+    for (const struct in_sync_replica *x = p->replicas; x < p->replicas + p->count; x++)
+        if (in_sync_state_of(now, x->id) == IN_SYNC_SYNCED && x->keeps_up &&
+            next_state(IN_SYNC_SYNCED, x, p) == IN_SYNC_SYNCED &&
+            r->delay_ms > x->delay_ms + margins * (x->delay_ms / 2 + SPARE_MARGIN_MS))
+            return true;
+    return false;
 }
 
 struct in_sync_list
@@ -156,7 +183,7 @@ in_sync_next(const struct in_sync_list *now, const struct in_sync_primary *p)
         return next;
     for (const struct in_sync_replica *r = p->replicas; r < p->replicas + p->count; r++) {
         const enum in_sync_state state = next_state(in_sync_state_of(now, r->id), r, p);
-        if (state != IN_SYNC_UNLISTED)
+        if (state != IN_SYNC_UNLISTED && !(p->is_auto && is_spare(now, r, p) && RULE(SPARE)))
             add_node(&next, r->id, state == IN_SYNC_SYNCED);
     }
     return next;

@@ -1,8 +1,8 @@
-/* in_sync.h - write-quorum in-sync: which nodes of a shard have every acknowledged write.
+/* in_sync.h - write-quorum auto and in-sync: which nodes have every acknowledged write.
  *
- * etcd stores a list of node IDs with each shard's record. The primary replies only when all other
- * listed nodes have the write: they are "awaited". Some are also marked "synced", and the primary
- * always is.
+ * etcd stores a list of node IDs with the record of each shard or group. The primary replies only
+ * when all other listed nodes have the write: they are "awaited". Some are also marked "synced",
+ * and the primary always is.
  *
  * Invariant: a synced node has every acknowledged write for as long as it reports complete data.
  * eligibility.h promotes only such a node. Timeouts decide how long clients wait, and nothing else.
@@ -65,16 +65,22 @@ typedef uint64_t in_sync_acked_fn(const void *arg, const char *id);
 uint64_t in_sync_confirmed(
     const struct in_sync_list *list, const char *own, in_sync_acked_fn *acked, const void *arg);
 
-/* ---- in the primary's agent ---- */
+/* ---- in the sentinel that keeps the list ---- */
 
 struct in_sync_replica {
     char id[IN_SYNC_ID + 1];
     bool promotable; /* etcd lists it among the replicas that may be promoted */
-    bool leaves;     /* it is shutting down, or has replica-priority 0 */
-    uint64_t acked;  /* as from in_sync_acked_fn */
+    bool leaves;     /* it is shutting down, or does not take over by itself */
+    bool is_lost;    /* the caller has no connection to it */
+    /* ---- as the primary reports them ---- */
+    uint64_t acked;    /* as from in_sync_acked_fn */
+    bool is_busy;      /* it receives or runs a large command */
+    int64_t silent_ms; /* since its last input */
+    int64_t delay_ms;  /* the usual time from a write to its acknowledgement */
     /* ---- in_sync_observe keeps these; zero at first ---- */
     uint64_t goal; /* where the stream ended lag_ms ago */
     int64_t lag_ms;
+    int64_t unlinked_ms; /* 1 + the time since the first report without a link; 0: it has one */
     bool keeps_up; /* it has just reached its previous goal within IN_SYNC_ADMIT_MS */
 };
 
@@ -83,6 +89,7 @@ void in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms
 
 struct in_sync_primary {
     const char *id;
+    bool is_auto;     /* it has write-quorum auto */
     bool has_list;    /* it has received the current version of the list */
     uint64_t barrier; /* writes from before its list end at this offset or earlier; 0: not known */
     const struct in_sync_replica *replicas; /* borrowed; a node that is not here leaves the list */

@@ -70,6 +70,7 @@ struct token_file {
     struct token_memory memory;
     struct token_wish wish;
     struct member_list list;
+    char node[41]; /* under sentinels: its ID in the lists of in_sync.h; "": none */
 };
 
 /* ---- the region ---- */

@@ -6,6 +6,7 @@
  */
 #include "master/settings/rewrite.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -83,7 +84,7 @@ differs(int id)
 static bool
 is_plain_number(const struct param *p, const char *text)
 {
-    return (p->kind == PARAM_INT || p->kind == PARAM_MEMORY) && strlen(text) <= 9 && !(p->words[0] && strcmp(text, p->words[0]) == 0);
+    return (p->kind == PARAM_INT || p->kind == PARAM_MEMORY) && strlen(text) <= 9 && !(p->words[0] && isalpha((unsigned char)text[0]));
 }
 
 /* A word of redis.conf needs no quotes? */

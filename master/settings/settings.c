@@ -451,9 +451,6 @@ static bool
 check_cluster(const struct settings *s, char *error)
 {
     static const enum param_id others[] = {PARAM_REPLICAOF, PARAM_QUORUM_MEMBERS};
-    char why[PARAM_ERROR_MAX];
-    if (!param_check_quorum(settings_number(s, PARAM_WRITE_QUORUM), settings_number(s, PARAM_CLUSTER_ENABLED) != 0, why))
-        return fail(error, "%s: %s", s->where[PARAM_WRITE_QUORUM], why);
     if (!settings_number(s, PARAM_CLUSTER_ENABLED))
         return true;
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)

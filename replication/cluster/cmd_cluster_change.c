@@ -429,6 +429,8 @@ cmd_cluster_failover(struct cmd *c)
         cmd_error_subcommand(c);
     else if (c->argc == 3 && !force)
         cmd_error_syntax(c);
+    else if (!(own->flags & CLUSTER_REPLICA) && force && c->engine->exec.follows)
+        cluster_tasks_ask(c, NULL, "FAILOVER FORCE"); /* this primary waits for a silent node */
     else if (!(own->flags & CLUSTER_REPLICA))
         cmd_error(c, "ERR You should send CLUSTER FAILOVER to a replica");
     else if (own->master == CLUSTER_NOBODY)

@@ -47,7 +47,7 @@ shard_wait_describe(const struct engine *e, struct buf *text)
             node_of(map, &own->master), "CLUSTER FAILOVER FORCE");
     else if (own && awaited_count(e) > 0 && !atomic_load(&votes_shared(e->control)->complete))
         put_wait(text, "this shard waits for its replica", failed_replica(map),
-            "CLUSTER FORGET with its ID");
+            "CLUSTER FAILOVER FORCE");
     else if (own && quorum_setting(e) > 1 &&
         !atomic_load(&votes_shared(e->control)->complete))
         put_wait(text, "this shard waits for its replica", failed_replica(map),

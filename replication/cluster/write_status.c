@@ -9,8 +9,48 @@
 #include "replication/replica/managed.h"
 #include "replication/replica/quorum.h"
 #include "runtime/config/config.h"
+#include "runtime/pubsub/publish.h"
 
-#define SILENT_MS 1500 /* every replica acknowledges at least once a second */
+#define SILENT_MS 1500   /* every replica acknowledges at least once a second */
+#define HOST_MOST sizeof((struct cluster_node_sh *)0)->ip
+#define WATCHED_MS 10000 /* a sentinel shows itself within this time */
+
+static const struct {
+    const char *name, *alarm;
+} gaps[] = {
+    [WRITE_GAP_CACHE] = {"cache", NULL},
+    [WRITE_GAP_REDIS_SENTINEL] = {"redis-sentinel",
+        "a failover may lose writes, because these sentinels are redis-sentinel, or may not run "
+        "KVSTASH: use kvstash-sentinel or quorum-members, or accept that with write-quorum 1"},
+    [WRITE_GAP_NO_SUCCESSOR] = {"no-successor",
+        "a failover may lose writes until the primary and a replica that can take over both run "
+        "kv-stash: replace a redis-server, or accept that with write-quorum 1"},
+    [WRITE_GAP_NO_SENTINEL] = {"no-sentinel",
+        "with write-quorum in-sync, this server takes no writes until kvstash-sentinel has made it "
+        "the primary: start its sentinels and a replica, or set write-quorum auto"},
+    [WRITE_GAP_OLD_VERSION] = {"old-version",
+        "a failover may lose writes, because a replica or a sentinel runs an older version: "
+        "upgrade it"},
+    [WRITE_GAP_PRIMARY] = {"primary",
+        "a failover may lose writes, because the primary has another write-quorum or "
+        "maxmemory-policy, or a server or a sentinel runs an older version: see the primary's INFO"},
+    [WRITE_GAP_OWN_SETTING] = {"own-setting",
+        "the primary waits for its replicas, but this node would not after a failover: give it the "
+        "primary's write-quorum and maxmemory-policy"},
+};
+
+static bool
+is_primary(const struct engine *e)
+{
+    return !replica_role(replica_shared(e->control)).host[0];
+}
+
+static bool
+is_live(const struct downstream_sh *f)
+{
+    return atomic_load(&f->state) == DOWNSTREAM_ONLINE && atomic_load(&f->says) &&
+        (clock_ms() - atomic_load(&f->acked_ms) < SILENT_MS || atomic_load(&f->is_busy));
+}
 
 /* With id NULL, this counts all replicas that acknowledge. */
 static unsigned
@@ -19,19 +59,18 @@ count_links(const struct engine *e, const char *id)
     const struct replica_sh *r = replica_shared(e->control);
     unsigned count = 0;
     for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++)
-        count += atomic_load(&f->state) == DOWNSTREAM_ONLINE && atomic_load(&f->says) &&
-            clock_ms() - atomic_load(&f->acked_ms) < SILENT_MS &&
-            (!id || memcmp(f->node, id, CLUSTER_ID) == 0);
+        count += is_live(f) && (!id || memcmp(f->node, id, CLUSTER_ID) == 0);
     return count;
 }
 
+/* The host may be rewritten meanwhile, and then lack its end. */
 static void
-add_address(struct write_status *s, const struct cluster_node_sh *n)
+add_address(struct write_status *s, const char *host, unsigned port)
 {
-    const size_t at = strlen(s->waits_for);
-    if (at + sizeof n->ip + sizeof ",:65535" <= sizeof s->waits_for)
+    const size_t at = strlen(s->waits_for), length = strnlen(host, HOST_MOST);
+    if (at + length + sizeof ",:65535" <= sizeof s->waits_for)
         snprintf(s->waits_for + at, sizeof s->waits_for - at, "%s%.*s:%u", at ? "," : "",
-            (int)sizeof n->ip, n->ip, n->port ? n->port : n->tls_port);
+            (int)length, host, port);
 }
 
 /* A primary waits for silent replicas, and a shard without a primary for its failed nodes. */
@@ -46,42 +85,111 @@ find_missing_nodes(const struct engine *e, const struct in_sync_list *list, stru
         return;
     const unsigned master = *(const volatile uint16_t *)&map->node[own].master;
     const unsigned primary = master < CLUSTER_NODES_MAX ? master : own;
-    const bool is_primary = !replica_role(replica_shared(e->control)).host[0], is_short = s->waits;
-    s->waits |= !is_primary && (primary == own || (map->node[primary].flags & CLUSTER_FAIL));
+    const bool leads = is_primary(e), is_short = s->waits;
+    s->waits |= !leads && (primary == own || (map->node[primary].flags & CLUSTER_FAIL));
     for (unsigned i = 0; i < map->nodes && i < CLUSTER_NODES_MAX; i++) {
         const struct cluster_node_sh *n = &map->node[i];
         if (i == own || (i != primary && n->master != primary))
             continue;
+        s->one_copy |= s->copies == 1 && !(n->flags & CLUSTER_NOFAILOVER);
         const bool is_needed = is_short || in_sync_state_of(list, n->id) != IN_SYNC_UNLISTED;
-        if (is_primary ? is_needed && count_links(e, n->id) == 0
-                       : s->waits && (n->flags & CLUSTER_FAIL)) {
+        if (leads ? is_needed && count_links(e, n->id) == 0
+                  : s->waits && (n->flags & CLUSTER_FAIL)) {
             s->waits = true;
-            add_address(s, n);
+            add_address(s, n->ip, n->port ?: n->tls_port);
         }
     }
+}
+
+static bool
+has_link_from(const struct engine *e, const struct replica_role *server)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++)
+        if (is_live(f) && votes_is_at(server, f->ip, f->port))
+            return true;
+    return false;
+}
+
+/* Under sentinels a primary knows only the addresses of its successors, without their IDs. */
+static void
+find_missing_servers(const struct engine *e, const struct in_sync_list *list, struct write_status *s)
+{
+    const struct managed_sh *m = managed_shared(e->control);
+    const struct replica_role role = replica_role(replica_shared(e->control));
+    s->one_copy = s->copies == 1;
+    if (role.host[0]) {
+        s->waits = votes_is_alone(&role);
+        return;
+    }
+    for (unsigned i = 0; i < list->count; i++)
+        s->waits |= strcmp(list->nodes[i].id, m->awaited.node) != 0 &&
+            count_links(e, list->nodes[i].id) == 0;
+    for (unsigned i = 0; s->waits && i < m->others.n && i < VOTES_MEMBERS; i++)
+        if (!has_link_from(e, &m->others.at[i]))
+            add_address(s, m->others.at[i].host, m->others.at[i].port);
+}
+
+/* Only kvstash-sentinel asks for the server's state. */
+static enum write_gap
+gap_without_lease(const struct engine *e)
+{
+    const int64_t hello_ms = atomic_load(&publish_shared(e->control)->hello_ms);
+    if (quorum_awaits_sentinel(e) && is_primary(e))
+        return WRITE_GAP_NO_SENTINEL;
+    if (e->cluster || hello_ms == 0 || clock_ms() - hello_ms > WATCHED_MS ||
+        (is_primary(e) && quorum_count_connected(replica_shared(e->control)) == 0))
+        return WRITE_GAP_NONE;
+    return managed_unseen_ms(e) < WATCHED_MS ? WRITE_GAP_NO_SUCCESSOR : WRITE_GAP_REDIS_SENTINEL;
+}
+
+static enum write_gap
+find_gap(const struct engine *e, bool has_list)
+{
+    if (!quorum_wants_list(e))
+        return has_list                            ? WRITE_GAP_OWN_SETTING
+            : quorum_is_auto(e) && managed_on(e) ? WRITE_GAP_CACHE
+                                                   : WRITE_GAP_NONE;
+    if (has_list)
+        return WRITE_GAP_NONE;
+    if (!managed_on(e))
+        return gap_without_lease(e);
+    return is_primary(e) ? WRITE_GAP_OLD_VERSION : WRITE_GAP_PRIMARY;
+}
+
+/* With auto, one synced replica is enough: others may be too distant for the list. Sentinels of
+ * 0.10.0 send a replica no list. */
+static bool
+should_be_listed(const struct engine *e, const struct write_status *s)
+{
+    const bool expects_list = e->cluster && quorum_wants_list(e) && !awaited_is_received(e);
+    return (s->copies > 0 || expects_list) && !quorum_leaves_list(e) &&
+        s->copies < (quorum_setting(e) == 0 ? IN_SYNC_NODES : 2);
 }
 
 struct write_status
 write_status_of(const struct engine *e)
 {
+    if (votes_on(e))
+        return (struct write_status){0};
     const struct quorum_rule rule = quorum_rule(e);
-    const bool is_wanted = quorum_wants_list(e), is_known = awaited_is_received(e);
     const struct in_sync_list list = rule.listed > 0 ? awaited_read(e).list
                                                      : (struct in_sync_list){0};
     const char *own = managed_shared(e->control)->awaited.node;
-    struct write_status s = {.applies = (quorum_setting(e) != 1 || list.count > 0) && !votes_on(e)};
-    if (!s.applies)
+    struct write_status s = {.gap = find_gap(e, list.count > 0)};
+    s.applies = quorum_setting(e) != 1 || list.count > 0 || s.gap != WRITE_GAP_NONE;
+    if (!s.applies || s.gap == WRITE_GAP_CACHE)
         return s;
-    s.inactive = is_wanted != (list.count > 0);
+    s.inactive = s.gap != WRITE_GAP_NONE;
     s.copies = in_sync_count(&list, IN_SYNC_SYNCED);
-    s.synced = is_known && in_sync_state_of(&list, own) == IN_SYNC_SYNCED &&
+    s.synced = awaited_is_received(e) && in_sync_state_of(&list, own) == IN_SYNC_SYNCED &&
         atomic_load(&votes_shared(e->control)->complete);
-    s.catches_up = !s.synced && (list.count > 0 || (is_wanted && !is_known)) &&
-        votes_priority(e) != 0 && s.copies < IN_SYNC_NODES;
-    s.waits = !replica_role(replica_shared(e->control)).host[0] &&
-        count_links(e, NULL) < rule.replicas;
+    s.catches_up = !s.synced && should_be_listed(e, &s);
+    s.waits = is_primary(e) && count_links(e, NULL) < rule.replicas;
     if (e->cluster)
         find_missing_nodes(e, &list, &s);
+    else
+        find_missing_servers(e, &list, &s);
     return s;
 }
 
@@ -90,9 +198,11 @@ state_name(const struct write_status *s)
 {
     if (s->waits)
         return "waiting";
-    if (s->inactive)
-        return "inactive";
-    return s->copies == 1 ? "one-copy" : "ok";
+    if (s->gap != WRITE_GAP_NONE)
+        return s->inactive ? "inactive" : "off";
+    if (s->copies == 1)
+        return s->one_copy ? "one-copy" : "no-replica";
+    return "ok";
 }
 
 void
@@ -103,6 +213,8 @@ write_status_info(const struct engine *e, struct buf *text)
         return;
     buf_printf(text, "write_quorum_state:%s\r\nwrite_quorum_waits_for:%s\r\n", state_name(&s),
         s.waits_for);
+    if (s.gap != WRITE_GAP_NONE)
+        buf_printf(text, "write_quorum_reason:%s\r\n", gaps[s.gap].name);
     if (s.copies > 0 || s.inactive)
         buf_printf(
             text, "write_quorum_copies:%u\r\nwrite_quorum_synced:%d\r\n", s.copies, s.synced);
@@ -111,7 +223,12 @@ write_status_info(const struct engine *e, struct buf *text)
 static const char *
 remedy_for_wait(const struct engine *e, const struct write_status *s)
 {
-    if (replica_role(replica_shared(e->control)).host[0])
+    if (!is_primary(e) && !e->cluster)
+        return "this group has no primary; if that lasts, run SENTINEL CKQUORUM on a sentinel";
+    if (!is_primary(e) && s->copies > 0 && s->waits_for[0])
+        return "this shard has no primary; if that lasts, start that node, or give up the writes "
+               "that only it has: run CLUSTER FAILOVER FORCE here";
+    if (!is_primary(e))
         return "this shard has no primary; if that lasts, see the server log";
     return s->copies > 0 ? "if that lasts, start that replica, or check that etcd has a majority"
                          : "start the missing replicas, or lower write-quorum";
@@ -125,17 +242,11 @@ write_status_alarm(const struct engine *e, char text[WRITE_STATUS_TEXT])
     if (s.waits)
         snprintf(text, WRITE_STATUS_TEXT, "writes are waiting%s%s: %s",
             s.waits_for[0] ? " for " : "", s.waits_for, remedy_for_wait(e, &s));
-    else if (s.inactive && s.copies > 0)
-        snprintf(text, WRITE_STATUS_TEXT,
-            "this shard has write-quorum in-sync, but this node lacks the setting: set it here, or "
-            "the protection ends when this node is the primary");
     else if (s.inactive)
+        snprintf(text, WRITE_STATUS_TEXT, "%s", gaps[s.gap].alarm);
+    else if (s.one_copy)
         snprintf(text, WRITE_STATUS_TEXT,
-            "write-quorum in-sync is not in force, so a failover may lose writes: set it on this "
-            "shard's primary too");
-    else if (s.copies == 1)
-        snprintf(text, WRITE_STATUS_TEXT,
-            "no replica of this shard is in sync, so new writes have one copy, and no replica can "
-            "take over: start or add a replica, or repair its link");
+            "no replica is in sync, so new writes have one copy, and no replica can take over: "
+            "start or add a replica, or repair its link");
     return text[0] != '\0';
 }

@@ -11,13 +11,27 @@
 
 #define WRITE_STATUS_TEXT 512
 
+/* Why no list protects the writes, although the setting asks for one; or the other way round. */
+enum write_gap {
+    WRITE_GAP_NONE,
+    WRITE_GAP_CACHE,          /* auto leaves a cache asynchronous; this raises no alarm */
+    WRITE_GAP_REDIS_SENTINEL, /* it has no place for a list */
+    WRITE_GAP_NO_SUCCESSOR,   /* kvstash-sentinel grants no lease */
+    WRITE_GAP_NO_SENTINEL,    /* in-sync refuses writes meanwhile */
+    WRITE_GAP_OLD_VERSION,
+    WRITE_GAP_PRIMARY,     /* a replica cannot tell that from the primary's setting */
+    WRITE_GAP_OWN_SETTING, /* the list would end with this node's promotion */
+};
+
 struct write_status {
-    bool applies;    /* the server or its shard has a write-quorum, and is in no voting group */
-    bool inactive;   /* in-sync is not in force, or would end with this node's promotion */
+    bool applies; /* the server or its shard has a write-quorum, and is in no voting group */
+    enum write_gap gap;
+    bool inactive;   /* the gap needs an operator */
     bool waits;      /* the shard acknowledges no write */
     bool synced;     /* this node is in sync */
     bool catches_up; /* it is not, and should be before the next node restarts */
-    unsigned copies; /* nodes that are in sync, with the primary; 0: that option is not in force */
+    unsigned copies; /* nodes that are in sync, with the primary; 0: there is no list */
+    bool one_copy;   /* only the primary is, although it has replicas that could be */
     char waits_for[WRITE_STATUS_TEXT / 2]; /* addresses with commas between; "": not known */
 };
 

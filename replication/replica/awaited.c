@@ -33,7 +33,7 @@ unsigned
 awaited_count(const struct engine *e)
 {
     const struct awaited_sh *a = awaited_shared(e);
-    if (!e->cluster || !managed_on(e))
+    if (!managed_on(e))
         return 0;
     for (;;) {
         const uint64_t now = atomic_load(&a->now);
@@ -84,6 +84,8 @@ awaited_forget(struct engine *e)
     config_enter(e);
     atomic_store(&a->received, 0);
     atomic_store(&a->number, 0);
+    if (!e->cluster) /* kvstash.token has lost it too */
+        a->node[0] = '\0';
     if (atomic_load(&a->now) != 0)
         publish_locked(a, &(struct awaited_copy){0});
     config_leave(e);
@@ -140,8 +142,6 @@ awaited_describe(struct engine *e, bool is_wanted, struct buf *text)
 {
     struct awaited_sh *a = awaited_shared(e);
     const struct replica_sh *r = replica_shared(e->control);
-    if (!e->cluster)
-        return;
     buf_printf(text, "node:%.*s\r\nin_sync_wanted:%d\r\n", (int)IN_SYNC_ID, a->node, is_wanted);
     if (atomic_load(&a->now) == 0)
         return;

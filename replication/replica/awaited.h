@@ -1,6 +1,6 @@
-/* awaited.h - a server's copy of the list of replicas that write-quorum in-sync waits for.
+/* awaited.h - a server's copy of the list of replicas that a primary waits for (quorum.h).
  *
- * topology/in_sync.h has the rules. Agents pass the list on from etcd with KVSTASH IN-SYNC, always
+ * topology/in_sync.h has the rules. Sentinels pass the list on from etcd with KVSTASH IN-SYNC, always
  * before a lease. A primary uses its list until it gets a newer one, whatever its own setting is:
  * so switching the option off takes effect only after etcd has recorded that. A replica needs the
  * list only to report on it.
@@ -24,7 +24,7 @@ struct awaited_sh {
     /* ---- these outlive an upgrade, so their layout is fixed ---- */
     _Atomic uint64_t now; /* copies[now % 2] counts; 0: the server has never got a list */
     struct awaited_copy copies[2];
-    char node[IN_SYNC_ID + 1]; /* this node's ID in the last cluster map; "": no map yet */
+    char node[IN_SYNC_ID + 1]; /* its ID in the cluster map, or else in kvstash.token; or "" */
     /* ---- these do not ---- */
     /* Equal to `now` if an agent has sent that copy since the start. Then the next two count. */
     _Atomic uint64_t received;
@@ -47,7 +47,7 @@ void awaited_forget(struct engine *e);
 /* Up to which offset have all awaited replicas acknowledged? UINT64_MAX: there are none.
  * 0 also if the list is from before this primary's term. */
 uint64_t awaited_confirmed(const struct engine *e);
-/* Appends the lines of KVSTASH STATE that sentinel/node/in_sync_keeper.h decides by. */
+/* Appends the lines of KVSTASH STATE that sentinel/groups/in_sync_keeper.h decides by. */
 void awaited_describe(struct engine *e, bool is_wanted, struct buf *text);
 
 #endif

@@ -457,8 +457,8 @@ cmd_kvstash_in_sync(struct cmd *c)
     next.version.revision = (uint64_t)revision;
     if (!in_sync_read(&next.list, awaited, synced)) {
         cmd_error(c, "ERR Both lists must be node IDs, and the second a part of the first");
-    } else if (!e->cluster || !managed_on(e)) {
-        cmd_error(c, "STALE This server is not in a shard of a cluster");
+    } else if (!managed_on(e)) {
+        cmd_error(c, "STALE No sentinel manages this server");
     } else if (!elector_is_token(
                    atomic_load(&votes_shared(e->control)->promised), next.version.token)) {
         cmd_error(c, "ERR The token is too far ahead of the last election token");

@@ -49,6 +49,8 @@ start(struct control_sh *c)
     const bool has_file = votes_read_file(c, &f);
     if (has_file && strcmp(m->etcd, f.memory.etcd) == 0)
         remember(m, &f.memory);
+    if (has_file && !m->awaited.node[0] && !config_value(&c->config.live, PARAM_CLUSTER_ENABLED))
+        memcpy(m->awaited.node, f.node, sizeof f.node);
     m->backup = has_file ? f.argument : 0;
     m->backup_token = has_file && f.restored ? f.data : 0;
     atomic_store(&m->awaited.received, 0);

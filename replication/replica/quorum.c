@@ -7,6 +7,7 @@
 #include "replication/replica/managed.h"
 #include "runtime/clients/cmd_self.h"
 #include "runtime/config/config.h"
+#include "runtime/memory/evict_rule.h"
 #include "runtime/server/persist.h"
 
 /* ---- the setting ---- */
@@ -14,20 +15,51 @@
 unsigned
 quorum_setting(const struct engine *e)
 {
-    return (unsigned)config_number(e, PARAM_WRITE_QUORUM);
+    const int64_t setting = config_number(e, PARAM_WRITE_QUORUM);
+    return setting == PARAM_QUORUM_AUTO || (setting == PARAM_QUORUM_IN_SYNC && votes_on(e))
+        ? 1
+        : (unsigned)setting;
+}
+
+bool
+quorum_is_auto(const struct engine *e)
+{
+    return config_number(e, PARAM_WRITE_QUORUM) == PARAM_QUORUM_AUTO;
+}
+
+/* database-limit may protect one database from eviction, such as that of a queue. */
+static bool
+is_cache(const struct engine *e)
+{
+    return evict_rule_takes_any_key((unsigned)config_number(e, PARAM_MAXMEMORY_POLICY)) &&
+        config_number(e, PARAM_DATABASE_LIMIT) == 0;
 }
 
 bool
 quorum_wants_list(const struct engine *e)
 {
-    return config_number(e, PARAM_WRITE_QUORUM) == PARAM_QUORUM_IN_SYNC;
+    return quorum_is_auto(e) ? !is_cache(e) && !votes_on(e) : quorum_setting(e) == 0;
+}
+
+bool
+quorum_leaves_list(const struct engine *e)
+{
+    return votes_priority(e) == 0 ||
+        (e->cluster && quorum_is_auto(e) && config_yes(e, PARAM_CLUSTER_REPLICA_NO_FAILOVER));
+}
+
+bool
+quorum_awaits_sentinel(const struct engine *e)
+{
+    return quorum_setting(e) == 0 && !e->cluster && !managed_on(e);
 }
 
 void
 quorum_note_setting_locked(struct engine *e)
 {
-    if (!quorum_wants_list(e))
-        atomic_store(&managed_shared(e->control)->awaited.number, quorum_setting(e));
+    const int64_t number = config_number(e, PARAM_WRITE_QUORUM);
+    if (number > 0)
+        atomic_store(&managed_shared(e->control)->awaited.number, (uint32_t)number);
 }
 
 /* ---- the rule ---- */
@@ -43,7 +75,7 @@ quorum_rule(const struct engine *e)
             .needs_lease = others > 0, .replicas = others, .counted = REPLICA_VOTES_AND_HAS};
     }
     const unsigned listed = awaited_count(e);
-    if (listed == 0 && quorum_wants_list(e))
+    if (listed == 0 && quorum_wants_list(e) && (managed_on(e) || !quorum_is_auto(e)))
         servers = MAX(servers, atomic_load(&managed_shared(e->control)->awaited.number));
     return (struct quorum_rule){.needs_lease = managed_on(e),
         .listed = listed,

@@ -17,8 +17,8 @@
 #include "shm/log/shm_ring.h"
 #include "shm/tx/shm_tx.h"
 
-static void
-new_id(char id[REPLICA_ID + 1])
+void
+replica_draw_id(char id[REPLICA_ID + 1])
 {
     uint8_t bytes[REPLICA_ID / 2];
     if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
@@ -62,7 +62,7 @@ static void
 reset_ids(struct replica_sh *r)
 {
     struct replica_ids ids = {.second = UINT64_MAX};
-    new_id(ids.id);
+    replica_draw_id(ids.id);
     memset(ids.id2, '0', REPLICA_ID);
     replica_set_ids(r, &ids);
 }
@@ -165,7 +165,7 @@ replica_shift_ids(struct replica_sh *r)
     replica_ids(r, &ids);
     memcpy(ids.id2, ids.id, sizeof ids.id2);
     ids.second = replica_offset(r) + 1;
-    new_id(ids.id);
+    replica_draw_id(ids.id);
     replica_set_ids(r, &ids);
 }
 
@@ -306,7 +306,7 @@ replica_loaded(struct shm_region *region, unsigned rings)
     }
     if (!shm_ring_switch_alone(region, rings, SHM_RING_STREAM, &e))
         return; /* replicas get a full sync */
-    new_id(ids.id);
+    replica_draw_id(ids.id);
     memcpy(ids.id2, s->id, sizeof ids.id2);
     ids.second = s->offset + 1;
     shm_stream_begin(&r->stream, s->offset, atomic_load(&region->header->ticket) - 1);

@@ -46,9 +46,9 @@ struct downstream_sh {
     _Atomic uint64_t synced;  /* and the one that its disk has */
     _Atomic uint32_t says;    /* 1: it has sent an ACK, so `acked` is valid */
     _Atomic int64_t acked_ms; /* the time of its last ACK; monotonic */
-    /* ---- in a cluster (REPLCONF kvstash-node) ---- */
+    /* ---- for the list of awaited.h (REPLCONF kvstash-node) ---- */
     char node[REPLICA_ID + 1]; /* its node ID; "": it has not sent one */
-    _Atomic uint32_t leaves;   /* 1: it is shutting down */
+    _Atomic uint32_t leaves;   /* 1: it is shutting down, or does not take over by itself */
     _Atomic uint64_t received; /* it has the stream up to here, and may not have run all; or 0 */
     _Atomic uint32_t silent_ms, delay_ms, is_busy; /* see replicator/ack_times.h */
 };
@@ -208,6 +208,8 @@ replica_offset(const struct replica_sh *r)
 {
     return shm_stream_place(&r->stream).end;
 }
+/* Draws an ID of hexadecimal digits. */
+void replica_draw_id(char id[REPLICA_ID + 1]);
 void replica_ids(const struct replica_sh *r, struct replica_ids *ids);
 /* Does this server's stream continue data that end at this offset of the stream with this ID? */
 bool replica_continues(const struct replica_sh *r, const char *id, uint64_t offset);

@@ -1,5 +1,5 @@
 /* role_checks.c - refuses commands on a replica, or on a primary with too few replicas: the checks
- * `redirect`, `replicas`, `readonly`, `masterdown` and `no_copy`.
+ * `redirect`, `replicas`, `unmanaged`, `readonly`, `masterdown` and `no_copy`.
  *
  * Process: workers. Locks: none.
  */
@@ -8,6 +8,7 @@
 #include "lib/base/clock.h"
 #include "runtime/clients/cmd_self.h"
 #include "replication/replica/emptied.h"
+#include "replication/replica/quorum.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/replica_info.h"
 #include "replication/replica/votes.h"
@@ -24,6 +25,17 @@ check_replicas(const struct check_request *q)
             (uint64_t)config_number(e, PARAM_MIN_REPLICAS_TO_WRITE))
         return false;
     resp_out_error(q->out, "NOREPLICAS Not enough good replicas to write.");
+    return true;
+}
+
+bool
+check_unmanaged(const struct check_request *q)
+{
+    if (!quorum_awaits_sentinel(q->engine) || q->engine->exec.follows)
+        return false;
+    resp_out_error(q->out,
+        "NOREPLICAS With write-quorum in-sync this server takes writes only when kvstash-sentinel "
+        "has made it the primary: start its sentinels and a replica, or set write-quorum auto");
     return true;
 }
 

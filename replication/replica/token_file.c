@@ -16,7 +16,7 @@
 
 #define NAME "kvstash.token"
 #define FORMER NAME ".former"
-#define TEXT_MAX 4608
+#define TEXT_MAX 4672
 
 /* Copies the rest of the line that begins with this word, or "" if it does not fit in `size`
  * bytes. */
@@ -77,6 +77,7 @@ parse(struct token_file *f, const char *text)
     read_line(text, "known-as", f->memory.known_as, sizeof f->memory.known_as);
     read_line(text, "sentinels", f->memory.sentinels, sizeof f->memory.sentinels);
     read_line(text, "receipts", f->memory.receipts, sizeof f->memory.receipts);
+    read_line(text, "node", f->node, sizeof f->node);
     more = strstr(text, "\nwish ");
     if (more)
         sscanf(more, "\nwish %" SCNx64 " %" SCNd64, &f->wish.checksum, &f->wish.since_ms);
@@ -170,6 +171,7 @@ write_named(const struct token_file *f, const char *dir, const char *name)
     if (f->restored && f->argument)
         n += snprintf(text + n, sizeof text - (size_t)n, "argument %" PRIx64 "\n", f->argument);
     n += write_line(text + n, sizeof text - (size_t)n, "receipts", f->memory.receipts);
+    n += write_line(text + n, sizeof text - (size_t)n, "node", f->node);
     if (f->end.next && f->end.has_db)
         n += snprintf(text + n, sizeof text - (size_t)n, "selected %" PRIu32 "\n", f->end.db);
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);

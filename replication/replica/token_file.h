@@ -11,6 +11,7 @@
  *     ancestry HEX TOKEN   the takeovers that the data descend from since that token
  *                          (topology/ancestry.h)
  *     copied               files that state no position are from before a full sync
+ *     node ID              under sentinels: its ID in their list of the servers in sync
  *     led TOKEN            its last term as primary: its files have the writes that it confirmed
  *     whole NUMBER OFFSET ID REGION
  *                          if the files have all records before this log sequence number, they have

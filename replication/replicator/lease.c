@@ -52,7 +52,7 @@ lease_renew(struct replicator *r)
     uint64_t offset = managed ? confirmed_by_all(r, &links)
                               : replica_links_confirmed(&links, quorum_rule(&r->engine).replicas);
     const struct votes_store s = token_store_handle(r);
-    if (managed && r->engine.cluster && lease_state_own_data(&s))
+    if (managed && lease_state_own_data(&s))
         downstream_wake_workers(r);
     if (lease_state_renew(&r->lease.state, &s, had, offset, managed, clock_boot_ns()))
         atomic_store(&r->sh->upstream.down_ms, 0);

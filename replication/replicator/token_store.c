@@ -209,6 +209,27 @@ token_store_watch(struct replicator *r)
     write_file(r, &f);
 }
 
+/* If the file cannot be written, the ID lasts as long as the region. The file's former ID does no
+ * harm: the primary acknowledges no write until that one has left the list. */
+void
+token_store_renew_node_id(struct replicator *r)
+{
+    if (r->engine.cluster || !managed_on(&r->engine))
+        return;
+    struct token_file f = stored(r);
+    replica_draw_id(f.node);
+    memcpy(managed_of(r)->awaited.node, f.node, sizeof f.node);
+    if (r->has_token)
+        write_file(r, &f);
+}
+
+static void
+ensure_node_id(struct replicator *r)
+{
+    if (!in_sync_is_id(managed_of(r)->awaited.node))
+        token_store_renew_node_id(r);
+}
+
 /* Outside a group the data change without a token, so the stored token becomes invalid. That of a
  * restored backup stays: it counts when sentinels begin to manage the server. */
 static void
@@ -232,6 +253,7 @@ token_store_open(struct replicator *r)
         const struct token_file f = stored(r);
         publish_list(r, &f.list); /* the previous replicator may have died before this step */
         forget_data(r);
+        ensure_node_id(r);
         token_store_clear_end(r);
         return;
     }
@@ -262,14 +284,15 @@ token_store_promise(struct replicator *r, uint64_t token)
 }
 
 /* A shard without a primary still lists a node as in sync that has left it. If that node returns,
- * it has the data of another shard, or none. It may also still load a full sync from there. */
+ * it has the data of another shard, or none. It may also still load a full sync from there.
+ * Under sentinels it returns with a new ID. */
 static void
 enter_shard(struct replicator *r)
 {
     const struct votes_store s = token_store_handle(r);
     /* a shard follows its primary's setting, whatever this node has */
     const bool had_list = atomic_load(&managed_of(r)->awaited.now) != 0;
-    if (!had_list && !quorum_wants_list(&r->engine))
+    if (!r->engine.cluster || (!had_list && !quorum_wants_list(&r->engine)))
         return;
     r->sh->upstream.copy.token = 0;
     r->sh->upstream.copy.whole = false;
@@ -306,6 +329,7 @@ manage(struct replicator *r, const struct managed_order *by, bool on)
         log_notice("kvstash-sentinel now manages this server's role");
     atomic_store(&v->promised, by->token);
     publish_managed(r, &f);
+    ensure_node_id(r);
     return true;
 }
 

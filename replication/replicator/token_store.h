@@ -45,6 +45,9 @@ bool token_store_save_end(struct replicator *r, const struct fsync_offset *s);
  * always, a primary's append-only file has every write that it acknowledges from now on. Call it
  * regularly. */
 void token_store_watch(struct replicator *r);
+/* Gives a server under sentinels a new ID (awaited.h). That is safe at any time: it must then be
+ * listed again. */
+void token_store_renew_node_id(struct replicator *r);
 /* A full sync is about to replace the data, and the files will keep the old ones for a while. */
 void token_store_note_full_sync(struct replicator *r);
 

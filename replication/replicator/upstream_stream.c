@@ -15,6 +15,7 @@
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "replication/replica/managed.h"
+#include "replication/replica/quorum.h"
 #include "replication/replicator/candidate.h"
 #include "replication/replicator/token_store.h"
 #include "replication/replicator/client_entry.h"
@@ -111,16 +112,17 @@ send_rules(struct upstream *l)
             &l->link.out, (const char *const[]){"REPLCONF", "kvstash-change-stream", rules, NULL});
 }
 
-/* For write-quorum in-sync. The handshake is not enough, because a node learns its ID from its
- * first cluster map, which may come later. */
+/* For the list of awaited.h. The handshake is not enough, because a server gets its ID from its
+ * first cluster map or its first order, which may come later. */
 static void
 send_node_id(struct upstream *l)
 {
     const struct engine *e = &l->r->engine;
     const char *id = managed_shared(e->control)->awaited.node;
-    const bool leaves = order_is_open(order_of(e->control, ORDER_SHUTDOWN));
-    if (!e->cluster || leaves == l->told_leaves || !in_sync_is_id(id) ||
-        atomic_load(&l->sh->from_redis))
+    if (!id[0] || votes_on(e) || atomic_load(&l->sh->from_redis))
+        return;
+    const bool leaves = quorum_leaves_list(e);
+    if (leaves == l->told_leaves || !in_sync_is_id(id))
         return;
     l->told_leaves = leaves;
     peer_request_add(&l->link.out,
@@ -162,9 +164,19 @@ answer_getack(struct upstream *l)
 
 /* ---- the stream ------------------------------------------------------------------------------ */
 
+/* A copy of a data directory has the ID of its original. It always starts from files. */
+static bool
+may_share_node_id(const struct upstream *l)
+{
+    const struct votes_sh *v = votes_shared(l->r->engine.control);
+    return atomic_load(&v->from_files) || !atomic_load(&v->complete);
+}
+
 void
 upstream_stream_begin(struct upstream *l)
 {
+    if (may_share_node_id(l))
+        token_store_renew_node_id(l->r);
     l->at = l->told = l->sh->applied;
     /* A server that started from its append-only file knows its offset, but has no backlog. The
      * primary continues at that offset if it has copied this server's data for its election. */

@@ -7,6 +7,7 @@
  */
 #include "runtime/clients/cmd_pubsub.h"
 
+#include "lib/base/clock.h"
 #include "lib/base/glob.h"
 #include "runtime/call/cmd.h"
 #include "runtime/clients/clients.h"
@@ -232,6 +233,8 @@ publish_own(struct cmd *c, enum channels_kind kind)
 void
 cmd_publish(struct cmd *c)
 {
+    if (cmd_arg_is(c, 1, PUBLISH_HELLO))
+        atomic_store(&publish_shared(c->engine->control)->hello_ms, clock_ms());
     publish_own(c, CHANNELS_PLAIN);
 }
 

@@ -22,7 +22,7 @@ const char *const param_group_names[PARAM_GROUPS] = {"server", "limits", "storag
 #define BOOL .kind = PARAM_BOOL, .unit = ""
 #define BOOL_OR_AUTO BOOL, .words = {"auto"}
 #define INT(lo, hi, what) .kind = PARAM_INT, .min = lo, .max = hi, .unit = what
-#define INT_OR_WORD(lo, hi, what, word) INT(lo, hi, what), .words = {word}
+#define INT_OR_WORDS(lo, hi, what, first, second) INT(lo, hi, what), .words = {first, second}
 #define INT_WITHIN(lo, hi, least, most, what) .kind = PARAM_INT, .min = lo, .max = hi, .low = least, .high = most, .unit = what
 #define MEMORY_WITHIN(lo, hi, least) .kind = PARAM_MEMORY, .min = lo, .max = hi, .low = least, .high = hi, .unit = "bytes"
 #define OCTAL(lo, hi) .kind = PARAM_OCTAL, .min = lo, .max = hi, .unit = ""
@@ -218,12 +218,14 @@ read_bool(const struct param *p, const struct param_arg *a, struct param_value *
 static bool
 read_int(const struct param *p, const struct param_arg *a, struct param_value *v, char *error)
 {
-    v->number = 0;
-    if (word_of(p, a) == 0)
+    v->number = -word_of(p, a);
+    if (v->number <= 0)
         return true;
-    if (!decimal_read(a->data, a->len, &v->number))
-        return fail(error, "argument couldn't be parsed into an integer%s%s", p->words[0] ? ", and is not " : "", p->words[0] ?: "");
-    return in_range(p, v->number, error);
+    if (decimal_read(a->data, a->len, &v->number))
+        return in_range(p, v->number, error);
+    if (p->words[0])
+        return fail(error, "argument couldn't be parsed into an integer, and is not %s or %s", p->words[0], p->words[1]);
+    return fail(error, "argument couldn't be parsed into an integer");
 }
 
 static bool
@@ -339,8 +341,8 @@ param_format(const struct param *p, const struct param_value *v, char text[PARAM
         return;
     case PARAM_INT:
     case PARAM_MEMORY:
-        if (p->words[0] && v->number == 0)
-            snprintf(text, PARAM_TEXT_MAX, "%s", p->words[0]);
+        if (p->words[0] && v->number <= 0)
+            snprintf(text, PARAM_TEXT_MAX, "%s", p->words[-v->number]);
         else
             snprintf(text, PARAM_TEXT_MAX, (p->flags & PARAM_UNSIGNED) ? "%lu" : "%ld", (long)v->number);
         return;
@@ -378,7 +380,7 @@ param_allowed(const struct param *p, char text[PARAM_TEXT_MAX])
         return;
     case PARAM_INT:
         if (p->words[0])
-            snprintf(text, PARAM_TEXT_MAX, "%s, or a number from %ld to %ld", p->words[0], (long)p->min, (long)p->max);
+            snprintf(text, PARAM_TEXT_MAX, "%s, %s, or a number from %ld to %ld", p->words[0], p->words[1], (long)p->min, (long)p->max);
         else if (p->max >= INT32_MAX)
             snprintf(text, PARAM_TEXT_MAX, "a number of at least %ld", (long)p->min);
         else

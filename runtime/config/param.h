@@ -37,6 +37,7 @@ enum param_text {
 #define PARAM_BOOL_AUTO 2
 #define PARAM_OUTPUT_CLASSES 3 /* normal, replica, pubsub */
 #define PARAM_QUORUM_IN_SYNC 0 /* the number of write-quorum in-sync */
+#define PARAM_QUORUM_AUTO (-1) /* and of auto */
 
 enum param_group {
     PARAM_GROUP_SERVER,
@@ -54,7 +55,7 @@ extern const char *const param_group_names[PARAM_GROUPS];
 
 enum param_kind {
     PARAM_BOOL,         /* yes or no; if words[0] is "auto", that too: PARAM_BOOL_AUTO */
-    PARAM_INT,          /* or words[0], if the row has one: kept as 0, which is below `min` */
+    PARAM_INT,          /* or words[i], of at most two: kept as -i, which is below `min` */
     PARAM_OCTAL,
     PARAM_MEMORY,       /* bytes, with a unit: 1k = 1000, 1kb = 1024, m, mb, g, gb */
     PARAM_PERCENT,      /* bytes, or n%: kept as -n */

@@ -471,14 +471,3 @@ param_check_database_ttl(int argc, const struct param_arg *argv, struct param_va
     database_ttl_write(&all, v->text);
     return NULL;
 }
-
-bool
-param_check_quorum(int64_t quorum, bool is_cluster, char error[PARAM_ERROR_MAX])
-{
-    if (is_cluster || quorum != PARAM_QUORUM_IN_SYNC)
-        return true;
-    snprintf(error, PARAM_ERROR_MAX,
-        "write-quorum in-sync needs cluster-enabled yes. Outside a cluster, a group keeps every "
-        "acknowledged write: set group and quorum-members on three servers");
-    return false;
-}

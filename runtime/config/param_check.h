@@ -31,7 +31,4 @@ bool param_read_memory(const char *text, size_t len, uint64_t *bytes);
 /* Triples DB DEFAULT MAX (database_ttl.h). */
 param_check_fn param_check_database_ttl;
 
-/* Can a server that is a cluster's node, or is none, have this write-quorum? False, with the reason. */
-bool param_check_quorum(int64_t quorum, bool is_cluster, char error[PARAM_ERROR_MAX]);
-
 #endif

@@ -499,10 +499,11 @@ PARAM_NUMBER(MIN_REPLICAS_TO_WRITE, "min-replicas-to-write", "min-slaves-to-writ
 PARAM_NUMBER(MIN_REPLICAS_MAX_LAG, "min-replicas-max-lag", "min-slaves-max-lag",
     INT(0, INT32_MAX, "seconds"), "10", 0, REPLICATION,
     "A replica that lags more than this does not count for min-replicas-to-write.")
-PARAM_NUMBER(WRITE_QUORUM, "write-quorum", NULL, INT_OR_WORD(1, 65, "servers", "in-sync"), "1", 0,
-    REPLICATION,
-    "A client gets its reply when this many servers have the write, this one included. With "
-    "in-sync, a cluster's primary waits for all replicas that keep up, and only they are promoted.")
+PARAM_NUMBER(WRITE_QUORUM, "write-quorum", NULL, INT_OR_WORDS(1, 65, "servers", "in-sync", "auto"),
+    "1", 0, REPLICATION,
+    "A client gets its reply when this many servers have the write, this one included. With auto, "
+    "a primary in a cluster or under kvstash-sentinel waits for the replicas that keep up, and "
+    "only they are promoted; a cache does not. in-sync does that without exceptions.")
 PARAM_TEXT(QUORUM_MEMBERS, "quorum-members", NULL,
     CHECKED(param_check_members, "up to 9 host:port pairs"), "", MULTI, REPLICATION,
     "The data servers of this group, this one included. They elect the primary, so that no "

@@ -8,6 +8,7 @@
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/check.h"
 #include "shm/tx/shm_mode.h"
+#include "runtime/pubsub/publish.h"
 
 typedef bool command_test_fn(
     struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv);
@@ -83,7 +84,7 @@ write_hold_pauses(const struct check_request *q)
 static bool
 is_sentinel_hello(const struct check_request *q)
 {
-    static const char channel[] = "__sentinel__:hello";
+    static const char channel[] = PUBLISH_HELLO;
     return q->argc > 1 && q->argv[1].len == strlen(channel) &&
         memcmp(q->argv[1].data, channel, strlen(channel)) == 0;
 }

@@ -24,6 +24,9 @@
 
 /* Messages between the cluster's nodes, one for each node that gets it. By kind: CHANNELS_PLAIN,
  * CHANNELS_SHARD. */
+/* Sentinels of all kinds publish here every two seconds, on each server that they watch. */
+#define PUBLISH_HELLO "__sentinel__:hello"
+
 struct publish_sh {
     _Atomic uint64_t received[2];  /* C: of the workers */
     _Atomic uint64_t dropped;      /* C: a node was too slow or away, or the replicator was */
@@ -33,6 +36,7 @@ struct publish_sh {
     /* Bytes that the slowest node which still reads has yet to get. Workers add what they post, and the
      * replicator corrects the sum. */
     _Atomic uint64_t backlog;
+    _Atomic int64_t hello_ms; /* workers: the last message on PUBLISH_HELLO; monotonic; 0: none */
 };
 
 #define PUBLISH_OVERHEAD_BYTES 128u /* of a queued message, beside its channel and text */

@@ -39,6 +39,8 @@ CHECK(log,
 CHECK(replicas,
     (q->flags & CMD_WRITE) && config_number(q->engine, PARAM_MIN_REPLICAS_TO_WRITE) != 0 &&
         !q->engine->exec.follows)
+CHECK(unmanaged,
+    (q->flags & CMD_WRITE) && config_number(q->engine, PARAM_WRITE_QUORUM) == PARAM_QUORUM_IN_SYNC)
 CHECK(readonly,
     (q->flags & CMD_WRITE) && q->engine->exec.follows && !(q->engine->map && role_holds(q)))
 CHECK(listening, !(q->row->flags & CMD_WHILE_LISTENING) && session_listens(q->session))

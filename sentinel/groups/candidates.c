@@ -9,7 +9,9 @@
 #include "lib/base/xassert.h"
 #include "lib/topology/rule.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/server_state.h"
 #include "sentinel/lines.h"
+#include "sentinel/names.h"
 #include "sentinel/need.h"
 
 #define SECOND_MS 1000 /* INFO rounds its times to this */
@@ -86,6 +88,8 @@ describe_server(const struct member *m)
         .ordered = m == g->failover.wanted || m == g->failover.chosen,
         .forced = m == g->failover.wanted && g->failover.may_lose,
         .synced = in_sync_state_of(&g->record.in_sync, o->node) == IN_SYNC_SYNCED,
+        .caught_up = m == g->failover.chosen && g->failover.has_all_writes &&
+            o->offset >= g->failover.target_offset,
         .restored = o->restored,
         .reported = o->at_ms != 0,
         .answers = candidates_answers(m),
@@ -108,17 +112,59 @@ describe_server(const struct member *m)
     return s;
 }
 
+/* An election asks for no promise from a server that never had a token. */
+bool
+candidates_has_reported_position(const struct member *m)
+{
+    const struct failover *c = &m->group->failover;
+    const struct server_state *o = &m->state;
+    return candidates_answers(m) && !server_state_is_loading(o) &&
+        (c->state != FAILOVER_PROMISING || o->held == c->epoch ||
+            (!o->token && server_state_is_blank(o)));
+}
+
+static bool
+has_node_reported(const struct group *g, const char *id)
+{
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (strcmp(m->state.node, id) == 0 && candidates_has_reported_position(m))
+            return true;
+    return false;
+}
+
+/* Sentinels know the primary and its successors by their addresses, so a new disk there replaces a
+ * server. Servers with new addresses must be as many, and include each listed ID. */
+static bool
+all_servers_are_compared(const struct group *g)
+{
+    const struct in_sync_list *list = &g->record.in_sync;
+    unsigned in_place = 0, anywhere = 0, ids = 0;
+    for (const struct member *m = NULL; (m = member_next(g, m));) {
+        if (!candidates_has_reported_position(m))
+            continue;
+        in_place += m == g->primary || member_is_in(g->record.members, m);
+        anywhere++;
+    }
+    for (unsigned i = 0; i < list->count; i++)
+        ids += has_node_reported(g, list->nodes[i].id);
+    const unsigned all = 1 + names_count(g->record.members);
+    return in_place >= all || (anywhere >= all && ids == list->count);
+}
+
 static struct eligibility_group
 describe_group(const struct group *g)
 {
     struct eligibility_group facts = {.had_lease = g->record.leases && g->renewal.revision != 0,
         .durability = g->renewal.durability,
         .in_sync = g->record.in_sync.count > 0,
+        .synced = in_sync_count(&g->record.in_sync, IN_SYNC_SYNCED),
         .replaces_primary = g->failover.forced,
         .timeout_ms = g->down_after_ms,
         .primary_down_ms = primary_down_ms(g)};
     if (g->sentinel->hooks)
         g->sentinel->hooks->describe_shard(g, &facts);
+    else
+        facts.all_compared = facts.in_sync && all_servers_are_compared(g);
     return facts;
 }
 
@@ -168,7 +214,16 @@ candidates_newest(const struct group *g)
     return best;
 }
 
-/* ---- write-quorum in-sync ---- */
+/* ---- the in-sync list ---- */
+
+bool
+candidates_prefers_data(const struct group *g)
+{
+    if (g->record.in_sync.count == 0)
+        return false;
+    const struct eligibility_group facts = describe_group(g);
+    return eligibility_prefers_data(&facts);
+}
 
 bool
 candidates_is_out_of_sync(const struct member *m)
@@ -195,10 +250,13 @@ candidates_still_in_sync(const struct group *g)
 static const struct member *
 silent_replica(const struct group *g)
 {
-    const struct member *m = g->replicas;
-    while (m && (candidates_answers(m) || !(candidates_is_listed(m) || g->record.in_sync.count)))
-        m = m->next;
-    return m;
+    const struct member *unlisted = NULL;
+    for (const struct member *m = g->replicas; m; m = m->next) {
+        if (!candidates_answers(m) && candidates_is_listed(m))
+            return m;
+        unlisted = candidates_answers(m) ? unlisted : m;
+    }
+    return g->record.in_sync.count > 0 ? unlisted : NULL;
 }
 
 /* An election promotes an empty server only if all servers that it knows answer. In a cluster, an
@@ -218,7 +276,7 @@ name_awaited_replica(const struct member *primary, char *text, size_t size)
 {
     const struct group *g = primary->group;
     const bool is_cluster = g->sentinel->hooks != NULL;
-    const char *command = g->record.in_sync.count > 0 ? "CLUSTER FORGET with its ID on"
+    const char *command = g->record.in_sync.count > 0 ? "CLUSTER FAILOVER FORCE on"
                                                       : "CONFIG SET write-quorum 1 on";
     const char *force = primary->state.durability.write_quorum > 1
         ? " FORCE on a sentinel, and CONFIG SET write-quorum 1 on the primary"
@@ -252,10 +310,15 @@ name_synced_node(const struct member *m, char *text, size_t size)
     const char *reason = candidates_is_listed(m)
         ? "cluster-replica-no-failover is set, or most nodes do not reach it"
         : "its address has changed";
-    snprintf(text, size, "The server %s has %s, but %s. To promote it, run %s there", m->name,
+    char command[GROUP_NAME_MAX + 64];
+    if (is_barred || m->group->sentinel->hooks)
+        snprintf(command, sizeof command, "%s there",
+            is_barred ? "CONFIG SET replica-priority 100" : "CLUSTER FAILOVER FORCE");
+    else
+        snprintf(command, sizeof command, "SENTINEL FAILOVER %s FORCE", m->group->name);
+    snprintf(text, size, "The server %s has %s, but %s. To promote it, run %s", m->name,
         m->state.complete ? "every acknowledged write" : "the newest data",
-        is_barred ? "its replica-priority is 0" : reason,
-        is_barred ? "CONFIG SET replica-priority 100" : "CLUSTER FAILOVER FORCE");
+        is_barred ? "its replica-priority is 0" : reason, command);
 }
 
 bool
@@ -289,7 +352,7 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
             barred = m;
         all |= judged.obstacles & (OBSTACLE_STALE | OBSTACLE_MANUAL);
     }
-    if (!synced && g->record.in_sync.count == 0)
+    if (!synced && !(g->record.in_sync.count > 0 && primary && silent_replica(g)))
         synced = barred; /* it answers, and no replica can take its place */
     if (synced)
         name_synced_node(synced, text, size);

@@ -19,7 +19,11 @@ struct member *candidates_newest(const struct group *g);
  * that server and the operator's command, as sentences without the last full stop. */
 bool candidates_explain_wait(const struct group *g, char *text, size_t size);
 
-/* Is write-quorum in-sync in force, and may this server lack acknowledged writes? */
+/* See eligibility_prefers_data. */
+bool candidates_prefers_data(const struct group *g);
+/* Has the server reported its data's token and offset? */
+bool candidates_has_reported_position(const struct member *m);
+/* Does the group have an in-sync list, and may this server lack acknowledged writes? */
 bool candidates_is_out_of_sync(const struct member *m);
 /* The in-sync list with which the server that this sentinel promotes begins. */
 struct in_sync_list candidates_still_in_sync(const struct group *g);

@@ -414,6 +414,7 @@ take_group(struct sentinel *s, const struct store_answer *a, const struct store_
         return;
     }
     identity_adopt(g, group);
+    s->hurries |= g->record.in_sync.count > 0; /* clients may wait for the next list */
     record_clear(&g->record);
     g->record = (struct record){.revision = item->revision,
         .epoch = (uint64_t)json_integer_value(json_object_get(value, "epoch")),

@@ -7,11 +7,13 @@
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "sentinel/groups/candidates.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
 #include "sentinel/groups/lease_time.h"
 #include "sentinel/groups/stored_group.h"
+#include "sentinel/groups/successors.h"
 #include "sentinel/groups/server_state.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/peer.h"
@@ -282,6 +284,22 @@ fence_emptied_primary(struct group *g, struct member *const all[ELECTION_MEMBERS
     server_state_set_role(m, "HOLD", NULL, server_state_on_reply_logged);
 }
 
+/* A token above that of its term keeps it out of the election (is_fenced). */
+void
+elect_fence_at_once(struct group *g)
+{
+    struct member *m = g->primary;
+    if (!m->commands || !m->state.is_primary || !is_primary_without_files(m) ||
+        g->failover.state > FAILOVER_PROMISING || !successors_primary_is_blank(m) ||
+        !is_left_out(m) || !candidates_prefers_data(g) || !consensus_is_fresh(g->sentinel) ||
+        clock_ms() - m->state.role_sent_ms <= REPEAT_MS || !RULE(FENCE_FIRST))
+        return;
+    log_warning("the primary of %s has lost its data: it stops serving until a server that is in "
+                "sync has taken over",
+        g->name);
+    server_state_fence(m, g->record.epoch + !g->record.changing);
+}
+
 /* A restarted primary counts as down, but it answers, and may have the newest data. */
 static bool
 is_silent(const struct member *m)
@@ -290,11 +308,12 @@ is_silent(const struct member *m)
         (!candidates_answers(m) || clock_ms() - m->state.at_ms > m->group->down_after_ms);
 }
 
-/* Its list would be empty, which ends write-quorum in-sync. */
+/* Its list would be empty. A cluster's node gets its ID with its first map; under sentinels only a
+ * server of 0.10.0 has none. */
 static bool
 awaits_node_id(const struct member *m)
 {
-    return m->group->record.in_sync.count > 0 && !m->state.node[0];
+    return m->group->record.in_sync.count > 0 && !m->state.node[0] && m->group->sentinel->node;
 }
 
 struct member *

@@ -2,6 +2,7 @@
 #include "sentinel/groups/failover.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -37,7 +38,7 @@
 #define CATCH_MS 1000    /* a replica has this long to catch up, */
 #define SYNC_MS 2000     /* or this long if its missing writes would be lost */
 #define MANUAL_MS 2000   /* a manual failover waits this long for promises */
-#define PAUSE_MS "3000"  /* the duration of each CLIENT PAUSE on the primary */
+#define PAUSE_MS 3000    /* the duration of each CLIENT PAUSE on the primary */
 #define REPEAT_MS 300    /* before repeating an unanswered command */
 #define SIMULATED 99
 
@@ -112,8 +113,10 @@ reach_primary(struct group *g)
 static void
 pause_writers(struct group *g, peer_answer *answer)
 {
+    char duration[16];
+    snprintf(duration, sizeof duration, "%d", PAUSE_MS);
     if (g->failover.forced && g->primary->commands)
-        peer_ask(g->primary->commands, answer, g, group_command(g, "CLIENT"), "PAUSE", PAUSE_MS,
+        peer_ask(g->primary->commands, answer, g, group_command(g, "CLIENT"), "PAUSE", duration,
             "WRITE", NULL);
 }
 
@@ -300,6 +303,8 @@ static void
 collect_promises(struct group *g)
 {
     struct failover *c = &g->failover;
+    c->has_all_writes |= c->has_caught_up && g->primary->state.held == c->epoch &&
+        clock_ms() - c->paused_ms < PAUSE_MS;
     struct member *m = elect_choose(g);
     if (!m && c->forced && clock_ms() - c->since_ms > MANUAL_MS) {
         failover_result_may_reelect(g);
@@ -311,6 +316,7 @@ collect_promises(struct group *g)
         return;
     }
     if (m != c->chosen) {
+        c->has_all_writes = false;
         if (c->chosen)
             c->chosen->promoted = false;
         c->chosen = m;
@@ -366,7 +372,8 @@ catch_up(struct group *g)
 {
     const struct failover *c = &g->failover;
     stop_writers(g);
-    if (has_caught_up(g)) {
+    g->failover.has_caught_up = has_caught_up(g);
+    if (c->has_caught_up) {
         promote(g);
         return;
     }
@@ -600,6 +607,7 @@ failover_group_turn(struct group *g)
     bool again = clock_ms() - c->asked_ms > ASK_AGAIN_MS;
     const struct member *actual = c->state == FAILOVER_IDLE ? failover_start_find_primary(g) : NULL;
     failover_start_update_odown(g);
+    elect_fence_at_once(g);
     switch (c->state) {
     case FAILOVER_IDLE:
         if (actual)

@@ -106,15 +106,21 @@ static void
 check_replicas(const struct group *g, char text[FAILOVER_CHECK_TEXT])
 {
     char away[FAILOVER_CHECK_TEXT] = "";
+    const struct member *behind = NULL;
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         if (m == group_current_primary(g))
             continue;
-        if (answers(m) && m->priority != 0)
+        if (answers(m) && m->priority != 0 && !candidates_is_out_of_sync(m))
             return;
         if (!answers(m))
             add_remedy(away, m);
+        else if (m->priority != 0)
+            behind = m;
     }
-    if (away[0])
+    if (behind)
+        add(text, "No replica is in sync: wait until %s has caught up, or repair its link",
+            behind->name);
+    else if (away[0])
         add(text, "No reachable server could replace the primary: %s", away);
     else
         add(text,

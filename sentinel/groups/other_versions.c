@@ -8,6 +8,7 @@
 #include "lib/base/version.h"
 #include "sentinel/etcd/etcd_discovery.h"
 #include "sentinel/groups/consensus.h"
+#include "sentinel/groups/groups.h"
 #include "sentinel/lines.h"
 #include "sentinel/peer.h"
 
@@ -73,4 +74,28 @@ other_versions_turn(struct sentinel *s)
             s, &o->at, &(struct peer_callbacks){.lost = lose_request, .arg = o});
         peer_ask(o->asked, take_info, o, "INFO", "server", NULL);
     }
+}
+
+static bool
+runs_previous(const struct member *m)
+{
+    size_t len;
+    const char *version = lines_value(m->info, "kvstash_version", &len);
+    return version && strverscmp(version, KVSTASH_VERSION) < 0;
+}
+
+/* A silent sentinel delays the first list, but ends none: its heartbeat may be of any age. An agent
+ * has the version of its server. */
+bool
+other_versions_has_previous(const struct group *g)
+{
+    const struct sentinel *s = g->sentinel;
+    for (const struct member *m = g->replicas; m; m = m->next)
+        if (runs_previous(m) && (!m->down || member_is_in(g->record.members, m)))
+            return true;
+    for (const struct other_sentinel *o = s->others; o && !s->hooks; o = o->next)
+        if (o->run_id[0] && !o->version[0] && other_watches(o, g->name) &&
+            (g->record.in_sync.count > 0 ? consensus_is_alive(s, o) : !o->down))
+            return true;
+    return false;
 }

@@ -12,5 +12,7 @@
 #include "sentinel/sentinel.h"
 
 void other_versions_turn(struct sentinel *s);
+/* Does a server or a sentinel of the group run the previous release, or an older one? */
+bool other_versions_has_previous(const struct group *g);
 
 #endif

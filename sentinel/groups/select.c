@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
+#include "lib/topology/rule.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/server_stats.h"
@@ -11,12 +12,28 @@
 #define PINGS_MISSED 5
 #define INFOS_MISSED 3
 
+/* A planned failover pauses the primary until its replica has all writes. */
+static bool
+can_catch_up(const struct member *m)
+{
+    const struct group *g = m->group;
+    return g->record.in_sync.count > 0 && !g->primary->down && m->link_up && m->state.complete &&
+        RULE(CAUGHT_UP_WINS);
+}
+
+static bool
+is_manual_only(const struct member *m)
+{
+    const unsigned passing = can_catch_up(m) ? OBSTACLE_OUT_OF_SYNC : 0;
+    return candidates_judge(m).obstacles & ~(OBSTACLE_EXCLUDED | OBSTACLE_OLDER | passing);
+}
+
 /* A server that votes fetches its missing writes before it becomes the primary
  * (replica/votes.h). */
 static bool
 is_recent(const struct member *m)
 {
-    return m->votes || candidates_judge(m).is_recent;
+    return m->votes || can_catch_up(m) || candidates_judge(m).is_recent;
 }
 
 bool
@@ -39,8 +56,8 @@ compare(const struct member *a, const struct member *b)
         return a->reported == ROLE_PRIMARY ? -1 : 1;
     if (a->group->record.leases && a->is_kvstash != b->is_kvstash) /* only kv-stash is elected */
         return a->is_kvstash ? -1 : 1;
-    if (candidates_is_manual_only(a) != candidates_is_manual_only(b)) /* its data may be too old */
-        return candidates_is_manual_only(b) ? -1 : 1;
+    if (is_manual_only(a) != is_manual_only(b)) /* its data may be too old */
+        return is_manual_only(b) ? -1 : 1;
     if (server_stats_lacks_login(a) != server_stats_lacks_login(b))
         return server_stats_lacks_login(b) ? -1 : 1;
     if (a->priority != b->priority)

@@ -99,6 +99,7 @@ server_state_parse(struct member *m, const struct resp_value *v)
     m->leases_ms = (int64_t)lines_number(v->text, "leases_ms");
     take_durability(o, v->text);
     take_in_sync(o, v->text);
+    memcpy(m->last_node, o->node, sizeof m->last_node);
     receipts_take(m, v->text, lease_has_begun(m->group));
     if (o->token > m->group->sentinel->epoch && o->token < TOKEN_MOST)
         m->group->sentinel->epoch = o->token; /* the next token must be higher */
@@ -178,6 +179,16 @@ server_state_set_role(
     } else {
         peer_ask(m->commands, answer, m, "KVSTASH", "ROLE", token, role, name, NULL);
     }
+}
+
+void
+server_state_fence(struct member *m, uint64_t token)
+{
+    char text[DIGITS];
+    snprintf(text, sizeof text, "%" PRIu64, token);
+    m->state.role_sent_ms = clock_ms();
+    peer_ask(m->commands, server_state_on_reply, m, "KVSTASH", "ROLE", text, "HOLD",
+        group_name_for_servers(m->group), NULL);
 }
 
 void

@@ -42,7 +42,9 @@ void server_state_on_reply_logged(void *arg, const struct resp_value *v);
  * NULL. */
 void server_state_set_role(
     struct member *m, const char *role, const struct endpoint *primary, peer_answer *answer);
-/* Sends the record's list for write-quorum in-sync, unless neither side uses that option. */
+/* Makes the server promise this token, without counting that as a vote for this sentinel. */
+void server_state_fence(struct member *m, uint64_t token);
+/* Sends the record's in-sync list, unless neither side has or wants one. */
 void server_state_set_in_sync(struct member *m, const struct record *r);
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "sentinel/groups/candidates.h"
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
@@ -212,6 +213,14 @@ has_successor(const struct group *g)
     return false;
 }
 
+/* Then a silent replica keeps an emptied primary from serving, as in a cluster. */
+static bool
+awaits_silent_replicas(const struct group *g)
+{
+    return g->record.in_sync.count > 0 && lease_has_begun(g) && candidates_prefers_data(g) &&
+        RULE(STAYS_BLANK);
+}
+
 /* Uses the server's latest report; it may have died since. */
 static bool
 seems_blank(const struct member *m)
@@ -220,7 +229,8 @@ seems_blank(const struct member *m)
     const struct server_state *o = &m->state;
     return RULE(BLANK) && m == group_current_primary(g) && m->is_kvstash && o->at_ms &&
         server_state_is_blank(o) &&
-        (g->sentinel->node ? lease_has_begun(g) : o->is_forgotten || has_successor(g));
+        (g->sentinel->node ? lease_has_begun(g)
+                           : o->is_forgotten || has_successor(g) || awaits_silent_replicas(g));
 }
 
 bool
@@ -266,6 +276,7 @@ switch_to_voting(struct group *g)
         g->record.changing || !consensus_is_coordinator(g))
         return;
     next.leases = false;
+    next.in_sync.count = 0;
     next.members = next.others = NULL;
     g->renewal.tried_ms = clock_ms();
     consensus_write_record(g, &next);

@@ -26,6 +26,8 @@
 #include "lib/topology/rule.h"
 
 #define PENDING_MAX 100u /* unanswered commands */
+#define URGENT_RECONNECT_MS 50
+#define LOOK_UP_MS 1000
 #define FAST_INFO_MS 1000
 #define PROMOTION_INFO_MS 20 /* while others wait for the answer */
 #define FOUND_MS 5000
@@ -156,10 +158,15 @@ reconnect(struct member *m)
 {
     int64_t now = clock_ms();
     const struct sentinel *s = m->group->sentinel;
-    if (member_is_connected(m) || m->at.port == 0 || now - m->tried_ms < s->periods.ping)
+    /* A primary that returns with a new disk takes writes until a sentinel has seen it. */
+    const bool is_urgent = m == m->group->primary && !m->commands && !m->down && !s->node &&
+        m->group->record.in_sync.count > 0;
+    if (member_is_connected(m) || m->at.port == 0 ||
+        now - m->tried_ms < (is_urgent ? URGENT_RECONNECT_MS : s->periods.ping))
         return;
+    const bool looks_up = !is_urgent || now / LOOK_UP_MS != m->tried_ms / LOOK_UP_MS;
     m->tried_ms = now;
-    if (s->settings.resolve && !m->commands)
+    if (s->settings.resolve && !m->commands && looks_up)
         endpoint_renew(&m->at);
     if (!m->commands) {
         m->commands = connect_to(

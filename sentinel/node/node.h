@@ -17,7 +17,6 @@
 #ifndef KVSTASH_SENTINEL_NODE_H
 #define KVSTASH_SENTINEL_NODE_H
 
-#include "sentinel/node/in_sync_keeper.h"
 #include "sentinel/node/slots/release.h"
 #include "sentinel/node/stored_map.h"
 #include "sentinel/sentinel.h"
@@ -111,7 +110,6 @@ struct node {
     int64_t no_join_ms;   /* the last check that did not ask this node to join etcd */
 
     char replaces[SENTINEL_ID + 1]; /* replacement.c: as in struct report */
-    struct in_sync_keeper in_sync;
 
     struct listed_nodes *listed; /* listed_nodes.c */
     struct import *imports;      /* imports.c */

@@ -16,7 +16,6 @@
 #include "sentinel/need.h"
 #include "sentinel/node/health/down.h"
 #include "sentinel/node/health/report.h"
-#include "sentinel/node/in_sync_keeper.h"
 #include "sentinel/node/node_primaries.h"
 #include "lib/topology/address_reuse.h"
 #include "lib/topology/rule.h"
@@ -118,18 +117,6 @@ all_nodes_answer(const struct group *g)
     return true;
 }
 
-/* Has the server reported its data's token and offset? An election asks for no promise from a
- * server that never had a token. */
-static bool
-has_reported_position(const struct member *m)
-{
-    const struct failover *c = &m->group->failover;
-    const struct server_state *o = &m->state;
-    return candidates_answers(m) && !server_state_is_loading(o) &&
-        (c->state != FAILOVER_PROMISING || o->held == c->epoch ||
-            (!o->token && server_state_is_blank(o)));
-}
-
 /* Does a node with a new data directory have its name? An address would prove nothing. */
 static bool
 is_replaced(const struct group *g, const struct stored_node *n)
@@ -141,6 +128,25 @@ is_replaced(const struct group *g, const struct stored_node *n)
     return false;
 }
 
+static struct member *
+find_member(const struct group *g, const char *id)
+{
+    const struct stored_node *n = stored_map_find(&g->sentinel->node->map, id);
+    struct member *m = n && strcmp(n->group, g->name) == 0 ? g->primary : NULL;
+    while (m && !node_is_at(g->sentinel, n, &m->at))
+        m = member_next(g, m);
+    return m;
+}
+
+/* With auto, nobody waits for a replica that has left the successors long ago (successors.h). */
+static bool
+is_given_up(const struct group *g, const struct stored_node *n)
+{
+    const struct member *m = find_member(g, n->id);
+    return g->renewal.durability.write_quorum == 1 && m && !candidates_is_listed(m) &&
+        in_sync_state_of(&g->record.in_sync, n->id) == IN_SYNC_UNLISTED;
+}
+
 static bool
 all_nodes_are_compared(const struct group *g)
 {
@@ -149,9 +155,9 @@ all_nodes_are_compared(const struct group *g)
         if (strcmp(n->group, g->name) != 0)
             continue;
         const struct member *m = g->primary;
-        while (m && !(strcmp(m->state.node, n->id) == 0 && has_reported_position(m)))
+        while (m && !(strcmp(m->state.node, n->id) == 0 && candidates_has_reported_position(m)))
             m = member_next(g, m);
-        if (!m && !is_replaced(g, n))
+        if (!m && !is_replaced(g, n) && !is_given_up(g, n))
             return false;
     }
     return true;
@@ -295,6 +301,7 @@ node_shard_set_hooks(struct node_hooks *hooks)
     hooks->describe_shard = describe_shard;
     hooks->describe_replica = describe_replica;
     hooks->is_strange = is_strange;
+    hooks->find_member = find_member;
     hooks->find = find_agent;
 }
 
@@ -414,7 +421,6 @@ node_shard_turn(struct sentinel *s)
     need_replace(&g->auth_user, s->node->user);
     need_replace(&g->auth_pass, s->node->password);
     keep_members(s, g);
-    in_sync_keeper_turn(g);
     take_over(s, g);
     log_wait(g);
 }

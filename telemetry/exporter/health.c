@@ -120,7 +120,7 @@ why_group_waits(const struct engine *e)
     if (!atomic_load(&v->complete) || atomic_load(&v->from_files))
         return "this replica has not caught up with its primary";
     if (write_status_of(e).catches_up)
-        return "this replica is not in sync yet, so it cannot take over (write-quorum in-sync)";
+        return "this replica is not in sync yet, so it cannot take over (write-quorum)";
     return NULL;
 }
 

@@ -51,7 +51,7 @@ check_settings(const struct settings *s)
         param_format(&params[id], &v, shown);
         xassert(strnlen(shown, sizeof(shown)) < sizeof(shown));
         xassert(params[id].kind != PARAM_INT || params[id].flags & PARAM_UNSIGNED ||
-                (params[id].words[0] && v.number == 0) ||
+                (params[id].words[0] && (v.number == 0 || v.number == -1)) ||
                 (v.number >= params[id].min && v.number <= params[id].max));
     }
 }

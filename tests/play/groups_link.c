@@ -75,7 +75,7 @@ renew_lease(int i)
     const struct votes_store disk = server_disk(x);
     struct replica_links links;
     uint64_t confirmed = 0;
-    if (shard_nodes)
+    if (!servers_vote)
         lease_state_own_data(&disk);
     links.n = 0;
     for (int k = 0; k < SERVERS; k++)

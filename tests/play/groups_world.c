@@ -12,6 +12,7 @@
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/in_sync_keeper.h"
 #include "sentinel/groups/lease.h"
 #include "sentinel/groups/stored_group.h"
 #include "sentinel/groups/owner.h"
@@ -49,6 +50,7 @@ turn(struct sentinel *s)
     stored_group_turn(s);
     owner_turn(s);
     lease_turn(s);
+    in_sync_keeper_turn(s);
     unwatch_turn(s);
     failover_turn(s);
     if (shard_nodes)

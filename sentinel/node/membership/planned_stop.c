@@ -15,6 +15,7 @@
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/failover.h"
+#include "sentinel/groups/in_sync_keeper.h"
 #include "sentinel/groups/server_state.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"

@@ -225,17 +225,10 @@ tasks_failover(struct sentinel *s)
                 "shows master_link_status:up. If the master is lost, use CLUSTER FAILOVER FORCE");
         return;
     }
-    if (m && m != g->primary && candidates_is_out_of_sync(m) && !force) {
-        if (clock_ms() - t->since_ms > LINK_MS)
-            tasks_fail(s,
-                "NOGOODSLAVE This replica may lack acknowledged writes: try again when INFO shows "
-                "write_quorum_synced:1. To give those writes up, use CLUSTER FAILOVER FORCE");
-        return;
-    }
     const char *wrong = m ? failover_request(g, m, force)
                           : "ERR You should send CLUSTER FAILOVER to a replica";
-    if (node_is_primary(s))
-        tasks_succeed(s); /* it was promoted meanwhile: only a replica accepts the command */
+    if (node_is_primary(s) && !(m && m->down))
+        tasks_succeed(s); /* it was promoted meanwhile: a primary that serves refuses the command */
     else if (wrong && force && m && clock_ms() - t->since_ms < FORCE_MS)
         return;
     else if (wrong)
