@@ -6,7 +6,7 @@
  *     groups_net.c: the sentinels' requests to servers, and the replies (sentinel/peer.h)
  *     groups_server.c: data servers, their disks, and their replies to sentinels
  *     groups_link.c: their replication links
- *     groups_writes.c: their individual writes and their lists, for write-quorum in-sync
+ *     groups_writes.c: their individual writes and their in-sync lists
  *     groups_votes.c: their elections, if they vote
  *     groups_etcd_cluster.c: etcd clusters, which answer while they have a majority
  *     groups_dns.c: a DNS server, which may learn new addresses late
@@ -99,7 +99,11 @@ struct server {
     unsigned priority;              /* replica-priority; 0: the default */
     struct token_position snapshot; /* token 0: it has none */
     bool states_no_position;        /* its files are as 0.9.0 wrote them */
-    /* ---- write-quorum in-sync ---- */
+    /* ---- write-quorum auto and in-sync ---- */
+    unsigned ids;          /* under sentinels: how often it has drawn a new node ID */
+    int64_t heard;         /* when it last acknowledged */
+    bool is_busy;          /* it has reported a large command */
+    unsigned delay_ms;     /* of its acknowledgements, beside that of `lag` */
     unsigned write;        /* the last write that it has (groups_writes.c); 0: none */
     unsigned saved_write;  /* the last one in its snapshot */
     unsigned lag;          /* it stays this many writes behind its primary */
@@ -168,6 +172,7 @@ int server_run_command(int i, int argc, char *const argv[], char *text);
 
 extern struct writes {
     bool are_played;        /* set after world_begin; otherwise only offsets are tracked */
+    bool is_auto;           /* write_quorum 1 stands for auto */
     bool are_lost;          /* a primary has replied while it lacked an acknowledged write */
     unsigned count, owed;   /* all writes so far; the last acknowledged one that still has a copy */
     int64_t replied, pause; /* when `owed` last grew; the longest wait for that, in ns */

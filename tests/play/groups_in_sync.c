@@ -2,155 +2,30 @@
  * which a copy is left (see groups.h). Server 0 is the first primary. Part of test_groups.
  */
 #include <criterion/criterion.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "sentinel/etcd/etcd_cluster.h"
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/failover.h"
 #include "tests/play/etcd.h"
-#include "tests/play/groups.h"
+#include "tests/play/groups_losses.h"
 
-#define SEEDS 8
-#define BEGIN_MS 20000
-#define BACK_MS 60000
-#define WAIT_MS 20000
-#define IN_SYNC 0 /* a value of write_quorum */
-#define LAG 30    /* writes, of 10 ms each */
-
-#define EXPECT(condition, what) cr_assert(condition, "seed %lu: " what, (unsigned long)seed)
-#define RUN_UNTIL(condition, most_ms)                                                              \
-    for (int ms = 0; ms < (most_ms) && !(condition); ms++)                                         \
-    play_run_ms(1)
-
-static uint64_t seed, last_seed;
-
-static enum in_sync_state
-state_of(int i, int agent)
-{
-    const struct group *g = sentinels[agent].groups;
-    return g ? in_sync_state_of(&g->record.in_sync, writes_node_id(i)) : IN_SYNC_UNLISTED;
-}
-
-/* Would /ready succeed on each node? */
-static bool
-all_are_synced(void)
-{
-    for (int i = 0; i < shard_nodes; i++)
-        if (state_of(i, i) != IN_SYNC_SYNCED || !servers[i].v.complete ||
-            !(servers[i].linked || server_answers(i)))
-            return false;
-    return true;
-}
-
-static void
-expect_writes(void)
-{
-    const int64_t since = play_now + 20 * MS;
-    RUN_UNTIL(writes.replied > since, BACK_MS);
-    EXPECT(!writes.are_lost, "acknowledged writes are lost");
-    EXPECT(writes.replied > since, "the shard takes no writes");
-    EXPECT(world_split_brain == 0, "two servers answered");
-}
-
-static void
-expect_recovery(void)
-{
-    expect_writes();
-    RUN_UNTIL(all_are_synced(), BACK_MS);
-    EXPECT(all_are_synced(), "a replica stays out of sync");
-    expect_writes();
-}
-
-static void
-expect_wait(int agent, const char *command)
-{
-    char text[FAILOVER_RESULT_TEXT];
-    RUN_UNTIL(world_primary() >= 0, WAIT_MS);
-    EXPECT(world_primary() < 0, "a node leads that may lack acknowledged writes");
-    play_actor = agent;
-    EXPECT(candidates_explain_wait(sentinels[agent].groups, text, sizeof text) &&
-            strstr(text, command),
-        "the operator is not told what to do");
-}
+#define LAG 30 /* writes, of 10 ms each */
 
 static bool
 next_seed(int nodes, enum persistence persistence)
 {
-    const char *only = getenv("PLAY_SEED"), *many = getenv("PLAY_SEEDS");
-    if (seed++ == 0) {
-        seed = only ? strtoull(only, NULL, 10) : 1;
-        last_seed = seed + (many ? strtoull(many, NULL, 10) : only ? 1 : SEEDS);
-    }
-    if (seed >= last_seed)
-        return false;
-    play_traces = getenv("PLAY_TELLS") != NULL;
-    shard_nodes = nodes;
-    servers_late = nodes == 2 ? 1u << 2 : 0;
-    servers_durability = (struct durability){persistence, IN_SYNC};
-    world_begin(seed);
-    writes.are_played = true;
-    play_run_ms(BEGIN_MS + play_between(0, 1000));
-    EXPECT(server_answers(0) && all_are_synced(), "the new shard is not in sync");
-    writes.pause = world_split_brain = 0;
-    return true;
-}
-
-static void
-stop(int i)
-{
-    server_end(i);
-    if (sentinel_runs[i])
-        sentinel_end(i);
-}
-
-static void
-start(int i, enum kept kept)
-{
-    server_start(i, kept);
-    if (!sentinel_runs[i])
-        sentinel_start(i, false);
-}
-
-static void
-shut_down(int i)
-{
-    servers[i].ends = true;
-    for (int ms = 0; ms < 8000 && !agent_allows_stop(i); ms += 100)
-        play_run_ms(100);
-    stop(i);
-}
-
-static void
-drop_replica(int i)
-{
-    play_cut(SERVER(i), SERVER(0), true);
-    play_run_ms(4000);
-    EXPECT(state_of(i, 0) == IN_SYNC_UNLISTED, "a silent replica stays listed");
-}
-
-/* A server that becomes primary meanwhile must have all acknowledged writes. */
-static void
-lose_primary_for_a_while(int i)
-{
-    stop(i);
-    play_heal();
-    for (struct server *x = servers; x < servers + SERVERS; x++)
-        x->stalled = x->refuses_lists = false;
-    play_run_ms(WAIT_MS);
-    start(i, KEPT_REGION);
-    expect_recovery();
+    return losses_next_seed(nodes, true, (struct durability){persistence, IN_SYNC});
 }
 
 /* ---- the in-sync list ---- */
 
-Test(in_sync, a_dead_replica_pauses_writes_for_less_than_three_seconds)
+Test(in_sync, a_dead_replica_pauses_writes_for_less_than_a_second)
 {
     while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
         stop(1);
         play_run_ms(WAIT_MS);
         expect_writes();
-        EXPECT(writes.pause < 3000 * MS, "the pause is too long");
+        EXPECT(writes.pause < 1000 * MS, "the pause is too long");
         servers[1].networks += seed & 1;
         start(1, seed & 2 ? KEPT_FILES : KEPT_REGION);
         expect_recovery();
@@ -188,7 +63,7 @@ Test(in_sync, a_returning_replica_must_be_awaited_and_catch_up)
         play_heal();
         RUN_UNTIL(state_of(1, 0) == IN_SYNC_AWAITED, BACK_MS);
         servers[1].stalled = !servers[0].refuses_lists;
-        play_run_ms(1200);
+        play_run_ms(servers[1].stalled ? 450 : 1200); /* before its silence drops it */
         lose_primary_for_a_while(0);
     }
 }
@@ -327,7 +202,7 @@ Test(in_sync, after_a_power_cut_each_node_waits_for_the_other)
         const int first = (int)(seed % 2);
         stop(0), stop(1);
         start(first, KEPT_FILES);
-        expect_wait(first, first == 0 ? "CLUSTER FORGET" : "CLUSTER FAILOVER FORCE");
+        expect_wait(first, first == 0 ? "Waiting for the replica" : "Waiting for the primary");
         servers[1 - first].networks += (seed & 2) != 0;
         start(1 - first, seed & 4 ? KEPT_FILES : KEPT_REGION);
         expect_recovery();
@@ -411,72 +286,10 @@ Test(in_sync, an_abandoned_promotion_does_not_outrank_newer_data)
 /* ---- random faults ---- */
 
 static void
-restart_somehow(int i)
-{
-    static const enum kept kept[] = {KEPT_REGION, KEPT_FILES, KEPT_ALL_FILES};
-    start(i, kept[play_random() % 3]);
-}
-
-static void
-draw_fault(void)
-{
-    const int i = (int)play_between(0, shard_nodes), other = (i + 1) % shard_nodes;
-    if (servers[i].dead) {
-        restart_somehow(i);
-        return;
-    }
-    play_actor = i;
-    switch (play_random() % 9) {
-    case 0:
-        stop(i);
-        return;
-    case 1:
-        server_end(i);
-        return;
-    case 2:
-        shut_down(i);
-        return;
-    case 3:
-        play_cut(SERVER(i), SERVER(other), true);
-        return;
-    case 4:
-        play_isolate(i, true), play_isolate(SERVER(i), true);
-        play_cut(i, SERVER(i), false);
-        return;
-    case 5:
-        servers[i].lag = (unsigned)play_between(0, 250);
-        return;
-    case 6:
-        if (sentinels[i].groups)
-            failover_request(sentinels[i].groups, NULL, false);
-        return;
-    case 7:
-        server_save(i);
-        return;
-    default:
-        play_heal();
-        return;
-    }
-}
-
-static void
 play_drawn_faults(int nodes, enum persistence persistence)
 {
-    static const int64_t pauses_ms[] = {30, 500, 3000, 8000};
-    while (next_seed(nodes, persistence)) {
-        for (int n = 0; n < 30; n++) {
-            draw_fault();
-            play_run_ms(play_between(0, pauses_ms[play_random() % 4]));
-            EXPECT(!writes.are_lost, "acknowledged writes are lost");
-        }
-        play_heal();
-        for (int i = 0; i < nodes; i++) {
-            servers[i].lag = 0;
-            if (servers[i].dead)
-                restart_somehow(i);
-        }
-        expect_recovery();
-    }
+    while (next_seed(nodes, persistence))
+        draw_faults();
 }
 
 Test(in_sync, drawn_faults_with_one_replica_and_snapshots)

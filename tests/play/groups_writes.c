@@ -1,5 +1,5 @@
 /* groups_writes.c - tracks each simulated write and its acknowledgement, to detect lost writes
- * under write-quorum in-sync (see groups.h).
+ * under write-quorum auto and in-sync (see groups.h).
  *
  * Each write points to the one before it, so the histories of all primaries form a tree. A server
  * has one write and all its ancestors. This file stands in for replication/replica/awaited.c.
@@ -41,8 +41,11 @@ const char *
 writes_node_id(int i)
 {
     static char ids[SERVERS][IN_SYNC_ID + 1];
-    if (!ids[i][0])
-        snprintf(ids[i], sizeof ids[i], "%040d", i);
+    static unsigned numbers[SERVERS];
+    const unsigned number = (unsigned)i + SERVERS * servers[i].ids;
+    if (!ids[i][0] || numbers[i] != number)
+        snprintf(ids[i], sizeof ids[i], "%040u", number);
+    numbers[i] = number;
     return ids[i];
 }
 
@@ -62,15 +65,15 @@ writes_add(int i)
 static uint64_t
 acked_by(const void *primary, const char *id)
 {
-    const struct server *x = &servers[atoi(id)];
-    return x->linked && x->role >= 0 && &servers[x->role] == primary ? x->acked_offset : 0;
+    const struct server *x = &servers[atoi(id) % SERVERS];
+    return x->ids == (unsigned)atoi(id) / SERVERS && x->linked && x->role >= 0 && &servers[x->role] == primary ? x->acked_offset : 0;
 }
 
 void
 writes_confirm(int i)
 {
     const struct server *x = &servers[i];
-    if (!writes.are_played || !server_answers(i) || x->v.data != x->v.leads)
+    if (!writes.are_played || !server_answers(i) || x->v.data != x->v.leads || !x->disk.managed)
         return;
     const uint64_t offset = in_sync_confirmed(&x->list.nodes, writes_node_id(i), acked_by, x);
     if (offset == 0)
@@ -94,6 +97,9 @@ writes_copy(int i, bool is_new)
     const bool may_lag = !is_new && x->v.complete && x->v.data == primary->v.leads;
     for (unsigned n = 0; may_lag && n < x->lag && last > x->write; n++)
         last = tree[last].parent;
+    if (is_new && !shard_nodes && (x->v.from_files || !x->v.complete))
+        x->ids++;
+    x->heard = play_now;
     x->write = last;
     x->acked_offset = x->offset = last == primary->write ? primary->offset : tree[last].offset;
 }
@@ -105,6 +111,7 @@ writes_restart(int i, enum kept kept)
     unsigned left = 0;
     x->list.received = false;
     x->acked_offset = 0;
+    x->ids += kept == KEPT_NOTHING && !shard_nodes;
     if (kept == KEPT_REGION || !writes.are_played)
         return;
     x->list = (struct server_list){0};
@@ -148,12 +155,16 @@ writes_describe(int i, char *text, size_t size)
     int n = snprintf(text, size,
         "node:%s\r\nin_sync_wanted:%d\r\nin_sync_token:%" PRIu64 "\r\nin_sync_revision:%" PRIu64
         "\r\nin_sync_nodes:%u\r\nin_sync_received:%d\r\nin_sync_barrier:%" PRIu64 "\r\n",
-        writes_node_id(i), servers_durability.write_quorum == 0, x->list.version.token,
+        writes_node_id(i), servers_durability.write_quorum == 0 || writes.is_auto, x->list.version.token,
         x->list.version.revision, x->list.nodes.count, x->list.received, x->list.barrier);
     for (int k = 0; k < SERVERS; k++) {
         const char *id = writes_node_id(k);
-        if (acked_by(x, id) != 0)
-            n += snprintf(text + n, size - (size_t)n, "acked_%s:%" PRIu64 "\r\nleaves_%s:%d\r\n",
-                id, acked_by(x, id), id, servers[k].ends);
+        const struct server *r = &servers[k];
+        if (acked_by(x, id) == 0)
+            continue;
+        n += snprintf(text + n, size - (size_t)n, "acked_%s:%" PRIu64 "\r\nleaves_%s:%d\r\n", id,
+            acked_by(x, id), id, r->ends);
+        n += snprintf(text + n, size - (size_t)n, "silent_%s:%d\r\ndelay_%s:%u\r\nbusy_%s:%d\r\n",
+            id, (int)((play_now - r->heard) / MS), id, r->delay_ms + 10 * r->lag, id, r->is_busy);
     }
 }

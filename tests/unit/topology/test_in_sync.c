@@ -84,18 +84,48 @@ Test(in_sync, a_replica_is_awaited_before_it_is_synced)
     cr_expect_eq(report(500, 500, 200), IN_SYNC_UNLISTED);
 }
 
-Test(in_sync, only_two_seconds_of_lag_drop_a_replica)
+Test(in_sync, two_seconds_of_lag_drop_a_replica_that_answers)
 {
     cr_assert(in_sync_read(&list, A " " B, A " " B));
     report(90, 100, 200);
     cr_expect_eq(report(90, 100, 60000), IN_SYNC_SYNCED, "the primary's machine has paused");
     report(100, 200, 200);
     for (int ms = 200; ms < IN_SYNC_DROP_MS; ms += 200)
-        cr_expect_eq(report(0, 200, 200), IN_SYNC_SYNCED);
-    cr_expect_eq(report(0, 200, 200), IN_SYNC_UNLISTED);
+        cr_expect_eq(report(100, 200, 200), IN_SYNC_SYNCED);
+    cr_expect_eq(report(100, 200, 200), IN_SYNC_UNLISTED);
     cr_expect_eq(report(200, 900, 200), IN_SYNC_UNLISTED, "it has only reached an old goal");
     replica.promotable = false;
     cr_expect_eq(report(900, 950, 200), IN_SYNC_UNLISTED);
+}
+
+Test(in_sync, a_closed_link_drops_a_replica_after_a_while_or_if_it_is_gone)
+{
+    cr_assert(in_sync_read(&list, A " " B, A " " B));
+    report(90, 100, 200);
+    cr_expect_eq(report(0, 100, 500), IN_SYNC_SYNCED, "the link may just have closed");
+    cr_expect_eq(report(0, 100, IN_SYNC_SILENT_MS - 200), IN_SYNC_SYNCED);
+    cr_expect_eq(report(0, 100, 200), IN_SYNC_UNLISTED);
+    cr_assert(in_sync_read(&list, A " " B, A " " B));
+    replica.is_lost = true;
+    cr_expect_eq(report(100, 100, 100), IN_SYNC_SYNCED, "the primary still reaches it");
+    cr_expect_eq(report(0, 100, 100), IN_SYNC_UNLISTED);
+}
+
+Test(in_sync, a_replica_between_the_limits_for_a_spare_stays_where_it_is)
+{
+    struct in_sync_replica both[] = {
+        {.id = B, .promotable = true, .acked = 1, .keeps_up = true, .delay_ms = 0},
+        {.id = C, .promotable = true, .acked = 1, .keeps_up = true, .delay_ms = 8}};
+    const struct in_sync_primary p = {.id = A, .is_auto = true, .replicas = both, .count = 2};
+    cr_assert(in_sync_read(&list, A " " B, A " " B));
+    cr_expect_eq(in_sync_next(&list, &p).count, 2);
+    cr_assert(in_sync_read(&list, A " " B " " C, A " " B " " C));
+    cr_expect_eq(in_sync_next(&list, &p).count, 3);
+    both[1].delay_ms = 11;
+    cr_expect_eq(in_sync_next(&list, &p).count, 2);
+    both[0].leaves = true;
+    list = in_sync_next(&list, &p);
+    cr_expect_eq(in_sync_state_of(&list, C), IN_SYNC_SYNCED, "it is the last replica");
 }
 
 Test(in_sync, a_failover_carries_only_synced_nodes)

@@ -1,0 +1,252 @@
+/* groups_auto.c - tests write-quorum auto, in a cluster and under sentinels (see groups_losses.h).
+ * Part of test_groups.
+ */
+#include "sentinel/groups/candidates.h"
+#include "sentinel/groups/failover.h"
+#include "sentinel/groups/groups.h"
+#include "tests/play/groups_losses.h"
+
+#define DISTANT 8 /* writes, of 10 ms each */
+#define GONE_MS 660000
+
+/* Defines a play for a cluster, and the same for sentinels. */
+#define BOTH(name)                                                                                 \
+    static void name(void);                                                                        \
+    Test(auto_cluster, name)                                                                       \
+    {                                                                                              \
+        is_cluster = true;                                                                         \
+        name();                                                                                    \
+    }                                                                                              \
+    Test(auto_sentinels, name)                                                                     \
+    {                                                                                              \
+        name();                                                                                    \
+    }                                                                                              \
+    static void name(void)
+
+static bool is_cluster;
+
+static bool
+next_seed(int nodes, enum persistence persistence)
+{
+    return losses_next_seed(nodes, is_cluster, (struct durability){persistence, 1});
+}
+
+/* The operator has accepted the loss of what only the others have. */
+static void
+force(int sentinel)
+{
+    struct group *g = sentinels[sentinel].groups;
+    writes.owed = 0;
+    play_actor = sentinel;
+    EXPECT(!failover_request(g, candidates_newest(g), true), "FORCE is refused");
+    expect_writes();
+}
+
+/* ---- the list ---- */
+
+BOTH(a_primary_that_is_cut_off_loses_no_write)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
+        play_isolate(0, true), play_isolate(SERVER(0), true);
+        play_cut(0, SERVER(0), false);
+        play_run_ms(2000);
+        stop(0);
+        expect_writes();
+    }
+}
+
+BOTH(a_silent_replica_pauses_writes_for_less_than_a_second)
+{
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        servers[1].stalled = true;
+        if (seed % 2)
+            sentinel_end(1);
+        play_run_ms(WAIT_MS);
+        expect_writes();
+        EXPECT(writes.pause < 1000 * MS, "the pause is too long");
+    }
+}
+
+BOTH(a_replica_that_closes_its_connections_leaves_the_list_at_once)
+{
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        server_end(1);
+        servers[1].linked = false;
+        play_run_ms(WAIT_MS);
+        expect_writes();
+        EXPECT(writes.pause < 400 * MS, "the pause is too long");
+    }
+}
+
+BOTH(a_replica_stays_listed_through_a_large_value)
+{
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        servers[1].stalled = servers[1].is_busy = true;
+        RUN_UNTIL(state_of(1, 0) != IN_SYNC_SYNCED, 4000);
+        EXPECT(state_of(1, 0) == IN_SYNC_SYNCED, "a healthy replica was dropped");
+    }
+}
+
+BOTH(a_distant_replica_is_listed_only_without_the_near_one)
+{
+    while (next_seed(3, PERSISTENCE_LOG)) {
+        servers[2].lag = DISTANT;
+        servers[2].priority = 10;
+        play_run_ms(WAIT_MS);
+        EXPECT(state_of(2, 0) == IN_SYNC_UNLISTED, "clients wait for the distant replica");
+        EXPECT(state_of(1, 0) == IN_SYNC_SYNCED, "the near replica is not in sync");
+        server_end((int)(seed % 2));
+        play_run_ms(WAIT_MS);
+        expect_writes();
+        EXPECT(state_of(2, 2) == IN_SYNC_SYNCED, "new writes have one copy");
+    }
+}
+
+BOTH(a_planned_failover_promotes_a_distant_replica)
+{
+    while (next_seed(3, PERSISTENCE_LOG)) {
+        struct group *g = sentinels[2].groups;
+        struct member *wanted = g->replicas;
+        servers[2].lag = DISTANT;
+        servers[2].priority = 10;
+        play_run_ms(WAIT_MS);
+        while (wanted->at.port != server_port(2))
+            wanted = wanted->next;
+        play_actor = 2;
+        EXPECT(!failover_request(g, is_cluster ? wanted : NULL, false), "the failover is refused");
+        servers[2].lag = 0; /* here a replica lags by writes, even if no more of them come */
+        servers[2].delay_ms = 10 * DISTANT;
+        play_run_ms(WAIT_MS);
+        expect_writes();
+        EXPECT(world_primary() == 2, "another server leads");
+    }
+}
+
+/* ---- who waits ---- */
+
+BOTH(a_dropped_replica_leads_only_by_force)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
+        drop_replica(1);
+        stop(0);
+        play_heal();
+        expect_wait(1, "FORCE");
+        if (seed % 2)
+            force(1);
+        start(0, seed & 2 ? KEPT_FILES : KEPT_REGION);
+        expect_recovery();
+    }
+}
+
+BOTH(a_restarted_primary_waits_for_its_synced_replica)
+{
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        stop(0), stop(1);
+        start(0, KEPT_FILES);
+        expect_wait(0, "FORCE");
+        if (seed % 2)
+            force(0);
+        start(1, KEPT_REGION);
+        expect_recovery();
+    }
+}
+
+BOTH(without_data_files_a_dropped_replica_takes_over)
+{
+    while (next_seed(2, PERSISTENCE_NONE)) {
+        drop_replica(1);
+        stop(0);
+        play_heal();
+        writes.owed = 0;
+        expect_writes();
+    }
+}
+
+BOTH(the_only_copy_goes_on_with_its_log)
+{
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        stop(1);
+        play_run_ms(WAIT_MS);
+        stop(0);
+        start(0, KEPT_FILES);
+        expect_writes();
+    }
+}
+
+BOTH(a_snapshot_waits_for_a_dropped_replica_until_that_is_given_up)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS) && seed <= 2) {
+        server_save(0);
+        stop(1);
+        play_run_ms(seed % 2 ? WAIT_MS : GONE_MS);
+        stop(0);
+        start(0, KEPT_FILES);
+        if (seed % 2) {
+            expect_wait(0, "Waiting for the replica");
+            start(1, KEPT_REGION);
+        }
+        expect_writes();
+    }
+}
+
+/* ---- under sentinels, a server may return with a new disk or a new address ---- */
+
+Test(auto_sentinels, an_emptied_primary_waits_for_its_silent_replica)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
+        stop(0), stop(1);
+        play_run_ms(play_between(0, 6000));
+        start(0, KEPT_NOTHING);
+        play_run_ms(3000);
+        EXPECT(!server_answers(0), "the emptied primary takes writes");
+        expect_wait(2, "FORCE");
+        start(1, KEPT_REGION);
+        expect_recovery();
+    }
+}
+
+Test(auto_sentinels, an_emptied_primary_stops_within_a_moment)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
+        server_end(0);
+        play_run_ms(play_between(0, 2000));
+        server_start(0, KEPT_NOTHING);
+        RUN_UNTIL(!server_answers(0), 300);
+        EXPECT(!server_answers(0), "the emptied primary takes writes");
+        expect_recovery();
+    }
+}
+
+Test(auto_sentinels, servers_that_have_all_lost_their_disks_begin_again)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
+        server_end(0), server_end(1);
+        server_start(0, KEPT_NOTHING), server_start(1, KEPT_NOTHING);
+        expect_recovery();
+    }
+}
+
+Test(auto_sentinels, servers_return_from_a_power_cut_with_new_addresses)
+{
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        server_end(0), server_end(1);
+        server_move(0), server_move(1);
+        server_start(0, KEPT_FILES), server_start(1, KEPT_FILES);
+        expect_recovery();
+    }
+}
+
+/* ---- random faults ---- */
+
+/* With a log, auto accepts that the only copy loses its last writes. */
+BOTH(drawn_faults_with_one_replica)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS))
+        draw_faults();
+}
+
+BOTH(drawn_faults_with_two_replicas)
+{
+    while (next_seed(3, PERSISTENCE_SNAPSHOTS))
+        draw_faults();
+}
