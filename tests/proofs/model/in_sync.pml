@@ -1,4 +1,4 @@
-/* in_sync.pml - a shard with write-quorum in-sync (lib/topology/in_sync.h).
+/* in_sync.pml - a shard or group with write-quorum in-sync or auto (lib/topology/in_sync.h).
  *
  * Demanded: a node that is promoted as synced has every acknowledged write, also those that a
  * deposed primary acknowledges later. Any other winner lacks such a write only if all nodes do.
@@ -9,6 +9,11 @@
  *
  * Data are a set of bits. Each token has one for itself, and above it one for each write. So the
  * larger number has the higher token, or else the higher offset. Sets of nodes are bits too.
+ *
+ * With AUTO, a planned failover may promote a replica that is not listed, and a primary that was the
+ * only synced node goes on without the others. With AHEAD, a replica acknowledges what it has not
+ * run yet. Sentinels differ from agents in that all of them write lists. etcd takes one write for
+ * each revision, so only that one is modelled.
  *
  * Not modelled: leases (orders.pml), new node IDs, FORCE, the loss of etcd's data, and progress.
  */
@@ -27,6 +32,10 @@
 #define only_synced_compared 13
 #define older_data_win 14
 #define token_at_promotion 15
+#define pause_outlasted 16
+#define only_copy_not_alone 17
+#define promise_while_ahead 18
+#define lost_input_stays_complete 19
 
 #ifndef MUTATION
 #define MUTATION 0
@@ -36,6 +45,12 @@
 #endif
 #ifndef WRITES
 #define WRITES 1
+#endif
+#ifndef AUTO
+#define AUTO 0
+#endif
+#ifndef AHEAD
+#define AHEAD 0
 #endif
 /* The caller also defines TOKENS, and CUTS of power. */
 
@@ -50,6 +65,7 @@
 typedef server {
     short data = 1;
     short acked[N];
+    short ahead; /* its data when it has run all input; 0: it has */
     byte promised = 1, leads, list;
     bool complete = true, holds, leased
 };
@@ -65,6 +81,9 @@ byte late_to = NOBODY, late_list, late_token; /* on the way to a server, with a 
 
 byte answered, in_sync, winner = NOBODY; /* the election */
 short newest;
+bool paused;               /* a planned failover has paused the primary's writes, */
+byte caught_up = NOBODY;   /* and this replica has had them all */
+bool has_all;              /* the primary has promised before the pause ended */
 
 short owed; /* acknowledged writes */
 byte written, cuts;
@@ -82,6 +101,7 @@ inline next_revision() {
 
 inline set_failover(on) {
     failover = on; answered = 0; in_sync = 0; newest = 0; winner = NOBODY;
+    paused = false; caught_up = NOBODY; has_all = false;
     next_revision()
 }
 
@@ -111,7 +131,7 @@ proctype node(byte me)
 {
 end:
     do
-    :: d_step { s[me].leased && written < WRITES ->
+    :: d_step { s[me].leased && written < WRITES && !(paused && me == primary) ->
         written++; s[me].data = s[me].data | (TOKEN_BIT(s[me].leads) << written) }
     :: d_step { s[me].leased -> /* replies leave */
         sum = s[me].data;
@@ -139,7 +159,7 @@ end:
     /* it restarts with its region, or without; then its files may lack any number of entries */
     :: d_step { s[me].leads -> step_down(me) }
     :: d_step { cuts < CUTS ->
-        cuts++; s[me].complete = false; s[me].holds = s[me].holds && IS(hold_outlives_reboot);
+        cuts++; s[me].ahead = 0; s[me].complete = false; s[me].holds = s[me].holds && IS(hold_outlives_reboot);
         step_down(me) }
     :: d_step { !s[me].complete && !s[me].leads && s[me].data &&
             (!IN(answered, me) || (IS(hold_outlives_reboot) && IN(in_sync, me))) ->
@@ -147,8 +167,26 @@ end:
         do :: 2 * sum <= s[me].data -> sum = 2 * sum :: else -> break od;
         s[me].data = s[me].data - sum }
 
+    /* it runs the input that it has acknowledged, or its replicator dies */
+    :: d_step { s[me].ahead && !IN(answered, me) -> s[me].data = s[me].ahead; s[me].ahead = 0 }
+    :: d_step { s[me].ahead -> s[me].ahead = 0; s[me].complete = IS(lost_input_stays_complete) }
+
+    /* a planned failover */
+    :: d_step { AUTO && ELECTS && !answered && me == primary && s[me].leased && !paused &&
+            caught_up == NOBODY -> paused = true }
+    :: d_step { paused && me == primary -> paused = false }
+    :: d_step { paused && !answered && me != primary && caught_up == NOBODY && s[primary].leased &&
+            s[me].data == s[primary].data -> caught_up = me }
+    :: d_step { STANDS(me) && me == caught_up && has_all && s[me].complete ->
+        assert(COVERS(s[me].data, owed)); promote(me) }
+
     /* an election */
-    :: d_step { ELECTS && !IN(answered, me) ->
+    :: d_step { AUTO && STANDS(me) && !in_sync && me == primary && s[me].data == newest &&
+            (synced == 1 << me || IS(only_copy_not_alone)) ->
+        for (k : 0 .. N - 1) { assert(k == me || !IN(synced, k) || COVERS(s[me].data, owed & s[k].data)) }
+        owed = owed & s[me].data; promote(me) }
+    :: d_step { ELECTS && !IN(answered, me) && (!s[me].ahead || IS(promise_while_ahead)) ->
+        has_all = has_all || (me == primary && caught_up != NOBODY && (paused || IS(pause_outlasted)));
         step_down(me); s[me].promised = token; s[me].holds = true;
         answered = answered | (1 << me);
         newest = (s[me].data > newest -> s[me].data : newest);
@@ -173,7 +211,11 @@ end:
         :: s[to].promised <= s[from].leads -> s[to].promised = s[from].leads; s[to].holds = false
         :: else
         fi;
-        s[to].data = s[from].data; s[to].complete = true; s[from].acked[to] = s[from].data }
+        s[to].data = s[from].data; s[to].ahead = 0; s[to].complete = true;
+        s[from].acked[to] = s[from].data }
+    :: d_step { AHEAD && s[from].leased && !s[to].leads && s[to].promised == s[from].leads &&
+            s[to].complete && s[from].acked[to] && s[to].data != s[from].data ->
+        s[to].ahead = s[from].data; s[from].acked[to] = s[from].data }
     od
 }
 

@@ -1,17 +1,15 @@
 #!/usr/bin/python3
-"""quick_in_sync_setting.py - only a cluster's node takes write-quorum in-sync, and CONFIG REWRITE
-keeps it in both forms of the file. Any primary shows that a number has stopped its writes."""
+"""quick_in_sync_setting.py - write-quorum in-sync needs a cluster or sentinels, and CONFIG REWRITE
+keeps each word in both forms of the file. Any primary shows that a number has stopped its
+writes."""
 import os
 import pathlib
-import subprocess
 import sys
 import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from cluster import Node  # noqa: E402
-
-POINTER = "a group keeps every acknowledged write"
 
 
 class NodeWithFile(Node):
@@ -24,13 +22,15 @@ class NodeWithFile(Node):
         return [program, str(self.file), *rest]
 
 
-def it_is_refused_outside_a_cluster(server):
-    done = subprocess.run([harness.KVSTASH, "--write-quorum", "in-sync", "-t"], text=True,
-                          capture_output=True, check=False)
-    assert done.returncode != 0 and POINTER in done.stderr + done.stdout, done
-    for value, reason in ("in-sync", POINTER), ("insync", "is not in-sync"), (0, "between 1"):
+def a_single_server_waits_for_sentinels(server):
+    with harness.settings({"write-quorum": "in-sync"}, server):
+        assert "start its sentinels" in server.command("SET", "k", 1).text
+        assert server.command("GET", "k") is None
+    with harness.settings({"write-quorum": "auto"}, server):
+        assert server.command("SET", "k", 1) == "OK"
+    for value, reason in ("insync", "is not in-sync or auto"), (0, "between 1"), (-1, "between 1"):
         assert reason in server.command("CONFIG", "SET", "write-quorum", value).text
-    assert "not in a shard" in server.command("KVSTASH", "IN-SYNC", 1, 1, "", "", "shard").text
+    assert "No sentinel" in server.command("KVSTASH", "IN-SYNC", 1, 1, "", "", "shard").text
 
 
 def a_number_shows_that_writes_wait(server):
@@ -44,16 +44,17 @@ def a_rewritten_file_keeps_it(text):
         file = pathlib.Path(folder, "kvstash.conf")
         file.write_text(text)
         with NodeWithFile(file) as node:
-            assert node.command("CONFIG", "SET", "write-quorum", "IN-SYNC") == "OK"
-            assert node.command("CONFIG", "REWRITE") == "OK"
-            node.stop()
-            node.start()
-            assert node.command("CONFIG", "GET", "write-quorum")[1] == b"in-sync"
+            for word in b"in-sync", b"auto":
+                assert node.command("CONFIG", "SET", "write-quorum", word.upper()) == "OK"
+                assert node.command("CONFIG", "REWRITE") == "OK"
+                node.stop()
+                node.start()
+                assert node.command("CONFIG", "GET", "write-quorum")[1] == word
 
 
 def main():
     with harness.Kvstash(workers=1) as server:
-        harness.case(it_is_refused_outside_a_cluster, server)
+        harness.case(a_single_server_waits_for_sentinels, server)
         harness.case(a_number_shows_that_writes_wait, server)
     for text in "write-quorum 1\n", "replication = { write-quorum = 1; };\n":
         harness.case(a_rewritten_file_keeps_it, text)

@@ -1,0 +1,189 @@
+#!/usr/bin/python3
+"""test_auto_quorum.py - write-quorum auto under sentinels: a healthy replica stays in sync, a lost
+one pauses writes briefly, and a server says why it does without a list."""
+import contextlib
+import os
+import shutil
+import signal
+import sys
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from managed import state  # noqa: E402
+from replica_group import Member, follows, freeze  # noqa: E402
+from sentinels import NAME, Sentinel  # noqa: E402
+
+AUTO = "write-quorum auto", "save 3600 1", "busy-reply-threshold 300"
+READS_FOR_EVER = "redis.call('get', KEYS[1]) while true do end"
+SHORT_S = 2  # below the limit for lag, with room for a busy machine
+
+
+def facts(member):
+    with contextlib.suppress(OSError, EOFError):
+        return member.info()
+    return {}
+
+
+def ask(member, *words):
+    with contextlib.suppress(EOFError, ConnectionError):  # a new role closes its clients
+        return member.command(*words)
+    return None
+
+
+def shows(member, **wanted):
+    wanted = {"write_quorum_" + name: str(value) for name, value in wanted.items()}
+    harness.wait_for("INFO shows %s" % wanted, lambda: wanted.items() <= facts(member).items(), 60)
+
+
+def in_sync(*members):
+    for member in members:
+        shows(member, state="ok", copies=len(members), synced=1)
+
+
+def seconds_for(member, *words):
+    began = time.monotonic()
+    assert member.command(*words) == "OK"
+    return time.monotonic() - began
+
+
+@contextlib.contextmanager
+def pair(*lines, replica_kind="kvstash", own=True):
+    with contextlib.ExitStack() as stack:
+        primary = Member("kvstash", *AUTO, *lines)
+        replica = Member(replica_kind, *(AUTO + lines) * (replica_kind == "kvstash"))
+        for member in primary, replica:
+            stack.callback(member.end)
+        primary.start()
+        replica.start(primary)
+        harness.wait_for("its link", lambda: follows(replica, primary))
+        sentinel = Sentinel(primary, own=own, more=[f"sentinel down-after-milliseconds {NAME} 5000"])
+        stack.callback(sentinel.end)
+        harness.wait_for("the sentinel", sentinel.answers)
+        assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
+        yield sentinel, primary, replica
+
+
+@contextlib.contextmanager
+def script_holds(replica, key):
+    with replica.connect() as c:
+        c.send("EVAL_RO", READS_FOR_EVER, 1, key)
+        harness.wait_for("the script is busy", lambda: "BUSY" in repr(replica.command("GET", key)))
+        yield
+        assert replica.command("SCRIPT", "KILL") == "OK"
+
+
+def a_script_on_the_replica_delays_no_write(primary, replica):
+    syncs = primary.info()["sync_full"]
+    with script_holds(replica, "held"):
+        for n in range(30):
+            assert seconds_for(primary, "SET", "held", n) < SHORT_S
+            assert primary.info()["write_quorum_copies"] == "2"
+            time.sleep(0.1)
+        with primary.connect() as c:
+            assert c.command("SET", "held", "last") == "OK" and c.command("WAIT", 1, 200) == 0
+    harness.wait_for("the write has run", lambda: replica.command("GET", "held") == b"last")
+    assert primary.info()["sync_full"] == syncs
+
+
+def a_large_value_and_a_save_keep_the_replica_listed(sentinel, primary, replica):
+    since = len(sentinel.log())
+    assert primary.command("SET", "large", b"x" * (40 << 20)) == "OK"
+    for member in primary, replica:
+        assert member.command("SAVE") == "OK"
+    assert primary.command("DEL", "large") == 1
+    assert "no longer in sync" not in sentinel.log()[since:]
+
+
+def a_lost_replica_pauses_writes_briefly(primary, replica):
+    freeze(replica, signal.SIGSTOP)
+    assert 0.2 < seconds_for(primary, "SET", "k", 1) < SHORT_S
+    shows(primary, state="one-copy")
+    freeze(replica, signal.SIGCONT)
+    in_sync(primary, replica)
+    replica.kill()
+    assert seconds_for(primary, "SET", "k", 2) < SHORT_S
+    replica.start(primary)
+    in_sync(primary, replica)
+
+
+def a_copied_directory_gets_its_own_id(primary, replica):
+    copy = Member("kvstash", *AUTO, "replica-priority 0")
+    with contextlib.ExitStack() as stack:
+        stack.callback(copy.end)
+        shutil.copy(replica.dir + "/kvstash.token", copy.dir)
+        copy.start(primary)
+        harness.wait_for("another ID", lambda: state(copy)["node"] != state(replica)["node"])
+        assert len(state(copy)["node"]) == 40
+    in_sync(primary, replica)
+
+
+def a_failover_runs_what_the_script_held_up(primary, replica):
+    with script_holds(replica, "held"):
+        assert primary.command("SET", "held", "acknowledged") == "OK"
+        assert primary.info()["write_quorum_copies"] == "2"
+        primary.kill()
+        time.sleep(8)  # the failover has begun
+    harness.wait_for("a write", lambda: ask(replica, "SET", "k", 3) == "OK", 60)
+    assert replica.command("GET", "held") == b"acknowledged"
+
+
+def a_replica_that_loses_its_input_is_not_in_sync(sentinel, primary, replica):
+    with replica.connect() as c:
+        c.send("EVAL_RO", READS_FOR_EVER, 1, "held")
+        harness.wait_for("the script", lambda: "BUSY" in repr(replica.command("GET", "held")))
+        assert primary.command("SET", "held", "only here") == "OK"
+        primary.kill()
+        replica.kill()
+    replica.start()
+    question = "SENTINEL", "CKQUORUM", NAME
+    harness.wait_for("the wait", lambda: "FORCE" in repr(sentinel.command(*question)), 60)
+    primary.start()
+    harness.wait_for("its copy", lambda: ask(replica, "GET", "held") == b"only here", 60)
+
+
+def with_in_sync_an_emptied_primary_takes_no_write():
+    with pair("write-quorum in-sync") as (sentinel, primary, replica):
+        in_sync(primary, replica)
+        assert primary.command("SET", "k", "kept") == "OK"
+        sentinel.process.send_signal(signal.SIGSTOP)
+        primary.kill()
+        primary.forget()
+        os.unlink(primary.dir + "/kvstash.token")
+        primary.start()
+        for words in ("SET", "k", "lost"), ("EVAL", "return redis.call('set', 'k', 'lost')", 0):
+            assert "NOREPLICAS" in primary.command(*words).text
+        shows(primary, state="inactive", reason="no-sentinel")
+        sentinel.process.send_signal(signal.SIGCONT)
+        harness.wait_for("a write", lambda: ask(replica, "SET", "x", 1) == "OK", 60)
+        assert replica.command("GET", "k") == b"kept"
+
+
+def a_server_says_why_it_has_no_list():
+    with pair(own=False) as (_, primary, _):
+        shows(primary, state="inactive", reason="redis-sentinel")
+    with pair(replica_kind="redis-server") as (_, primary, _):
+        shows(primary, state="inactive", reason="no-successor")
+    with pair("maxmemory-policy allkeys-lru") as (_, primary, replica):
+        shows(primary, state="off", reason="cache")
+        assert primary.command("CONFIG", "SET", "maxmemory-policy", "noeviction") == "OK"
+        shows(primary, state="ok", copies=2)
+        shows(replica, state="inactive", reason="own-setting")
+
+
+def main():
+    with pair() as (sentinel, primary, replica):
+        in_sync(primary, replica)
+        harness.case(a_script_on_the_replica_delays_no_write, primary, replica)
+        harness.case(a_large_value_and_a_save_keep_the_replica_listed, sentinel, primary, replica)
+        harness.case(a_lost_replica_pauses_writes_briefly, primary, replica)
+        harness.case(a_copied_directory_gets_its_own_id, primary, replica)
+        harness.case(a_failover_runs_what_the_script_held_up, primary, replica)
+        primary.start()
+        in_sync(primary, replica)
+        harness.case(a_replica_that_loses_its_input_is_not_in_sync, sentinel, replica, primary)
+    harness.case(with_in_sync_an_emptied_primary_takes_no_write)
+    harness.case(a_server_says_why_it_has_no_list)
+
+
+harness.run(main)
