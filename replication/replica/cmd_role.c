@@ -17,6 +17,7 @@
 #include "replication/replica/replica_info.h"
 #include "runtime/call/cmd.h"
 #include "runtime/server/order.h"
+#include "runtime/config/config.h"
 #include "runtime/config/param_check.h"
 
 #define PORT_MAX 65535
@@ -99,6 +100,27 @@ read_role(struct cmd *c, struct replica_role *role)
     return true;
 }
 
+/* The other members would not follow that server. They would elect another primary, and clients
+ * would write to two. A primary without a lease may have a successor under any address, and obeys.
+ * True: an error was replied. */
+static bool
+would_split_group(struct cmd *c, const struct replica_role *role)
+{
+    struct member_list list;
+    const bool votes = config_number(c->engine, PARAM_QUORUM_MEMBERS) != 0; /* votes_on lags */
+    if (!role->host[0] || !votes || !votes_has_lease(c->engine))
+        return false;
+    votes_list(c->engine, &list);
+    if (votes_names(list.text, role))
+        return false;
+    cmd_error(c,
+        "ERR This server is a group's primary, and %s:%u is not in quorum-members, so the group "
+        "would elect another primary. To dissolve the group first, send SENTINEL REMOVE to each "
+        "sentinel, then CONFIG SET quorum-members '' to each member, the primary last",
+        role->host, role->port);
+    return true;
+}
+
 /* A group may take long to elect this server. The order stays pending until then, but the client
  * gets the reason for the delay now. While the server copies missing data, the client waits up to
  * COPY_MS. True: an error was replied. */
@@ -134,7 +156,7 @@ cmd_replicaof(struct cmd *c)
     if (!c->session->awaits) {
         if (managed_refuses(c))
             return;
-        if (!read_role(c, &role))
+        if (!read_role(c, &role) || would_split_group(c, &role))
             return;
         if (!failover_yields(c->engine, &role)) {
             cmd_error(c, "ERR REPLICAOF not allowed while failing over.");

@@ -39,6 +39,16 @@
 #include "lib/topology/placement.h"
 #include "sentinel/sentinel.h"
 
+/* The shutdown of a cluster's node. */
+struct etcd_shutdown {
+    int64_t since_ms; /* when it began */
+    /* So long after that, and at most 15 s, the node waits for another one to take its member.
+     * Members that shut down together share this time. */
+    int64_t wait_ms;
+    bool served_slots;    /* at since_ms */
+    bool cluster_goes_on; /* most shards with slots keep a running node, or none has slots */
+};
+
 void etcd_members_turn(struct sentinel *s);
 /* Does the local member vote, or is this sentinel not about to get a member? A sentinel that has
  * just started also waits for the other members that etcd can get. */
@@ -47,13 +57,11 @@ bool etcd_members_are_settled(const struct sentinel *s);
  * other member remains, another node joins first. In a cluster it waits up to 15 s for a node that
  * can take its place. Call it until it returns true. */
 bool etcd_members_leave(struct sentinel *s);
-/* The node has been shutting down since since_ms, and may never return. Gives its member up if etcd
- * would otherwise lose its majority, or if the node served no slots and another one can take the
- * member. It waits for that node until wait_ms after since_ms, and at most 15 s; members that shut
- * down together share wait_ms. Nothing moves if all nodes shut down. Call it until it returns
- * true. */
-bool etcd_members_hand_over(
-    struct sentinel *s, int64_t since_ms, int64_t wait_ms, bool served_slots);
+/* The node is shutting down, and may never return. Gives its member up if etcd would otherwise lose
+ * its majority, or if the node served no slots and another one can take the member. etcd keeps its
+ * size unless the cluster goes on, and nothing moves if all nodes shut down. Call it until it
+ * returns true. */
+bool etcd_members_hand_over(struct sentinel *s, const struct etcd_shutdown *stop);
 /* A group's sentinel has been shutting down since since_ms. False while etcd needs its member to
  * admit another one, and while that member moves to a sentinel that has none, or leaves because its
  * server was removed from the group. Call it until it returns true. */

@@ -160,9 +160,12 @@ count_ending(const struct sentinel *s)
 }
 
 /* Would etcd be better off without the local member? Counts on the sentinels that are not shutting
- * down, and have written to etcd since seen_ms. */
+ * down, and have written to etcd since seen_ms.
+ *
+ * etcd shrinks only for a cluster that goes on. If all nodes stop in turn, the last one would
+ * otherwise be left with the only member, and the others could never start without it. */
 static bool
-should_hand_over(const struct sentinel *s, int64_t seen_ms, bool served_slots)
+should_hand_over(const struct sentinel *s, int64_t seen_ms, const struct etcd_shutdown *stop)
 {
     const struct etcd_cluster *e = etcd_of(s);
     size_t members = json_array_size(etcd_members_recorded(e)), staying = 0, spare = 0;
@@ -173,8 +176,10 @@ should_hand_over(const struct sentinel *s, int64_t seen_ms, bool served_slots)
         staying += is_member && !o->is_unfit && o->seen_ms >= seen_ms;
         spare += etcd_members_could_join(s, o, "") && o->seen_ms >= seen_ms;
     }
-    return 2 * (size_t)count_ending(s) >= members ? staying + spare > 0
-                                                  : spare > 0 && !served_slots;
+    const size_t ending = count_ending(s);
+    if (2 * ending < members)
+        return spare > 0 && !stop->served_slots;
+    return stop->cluster_goes_on ? staying + spare > 0 : spare >= ending;
 }
 
 static bool
@@ -198,22 +203,22 @@ decline_member(struct sentinel *s, int64_t for_ms)
 }
 
 bool
-etcd_members_hand_over(struct sentinel *s, int64_t since_ms, int64_t wait_ms, bool served_slots)
+etcd_members_hand_over(struct sentinel *s, const struct etcd_shutdown *stop)
 {
     struct etcd_cluster *e = etcd_of(s);
-    int64_t known_ms = since_ms + TOGETHER_MS;
+    int64_t known_ms = stop->since_ms + TOGETHER_MS;
     decline_member(s, ENDING_MS);
     if (etcd_members_has_left(s) || !others_stay(s))
         return true;
-    if (e->handover_ms || should_hand_over(s, known_ms, served_slots)) {
+    if (e->handover_ms || should_hand_over(s, known_ms, stop)) {
         e->handover_ms = clock_ms();
-        int64_t share_ms = wait_ms / count_ending(s); /* members leave one at a time */
-        e->stays_until_ms = since_ms + (share_ms < SUCCESSOR_MS ? share_ms : SUCCESSOR_MS);
+        int64_t share_ms = stop->wait_ms / count_ending(s); /* members leave one at a time */
+        e->stays_until_ms = stop->since_ms + (share_ms < SUCCESSOR_MS ? share_ms : SUCCESSOR_MS);
         e->leaves = true;
         return false;
     }
     consensus_sync_now(s); /* so that seen_ms is close to the time of each write */
-    return !should_hand_over(s, 0, served_slots) && (served_slots || clock_ms() > known_ms);
+    return !should_hand_over(s, 0, stop) && (stop->served_slots || clock_ms() > known_ms);
 }
 
 static bool

@@ -184,7 +184,7 @@ take_replica(struct reading *r)
     int64_t port = 0;
     if (!g || !number(r, r->argv[3], 0, 65535, &port))
         return false;
-    if (!member_add(g, r->argv[2], port, &wrong) && !wrong)
+    if (!member_add(g, r->argv[2], port, &wrong) && !wrong && port != 0)
         log_warning("%s lists the replica %s:%" PRId64
                     " of %s twice, perhaps by name and by address: ignoring the duplicate",
             r->s->settings.file, r->argv[2], port, g->name);

@@ -604,6 +604,8 @@ failover_group_turn(struct group *g)
 {
     accept_election(g);
     struct failover *c = &g->failover;
+    if (c->state == FAILOVER_IDLE && reconf_forget_leaver(g))
+        config_save_file(g->sentinel);
     bool again = clock_ms() - c->asked_ms > ASK_AGAIN_MS;
     const struct member *actual = c->state == FAILOVER_IDLE ? failover_start_find_primary(g) : NULL;
     failover_start_update_odown(g);

@@ -53,17 +53,6 @@ add_remedy(char text[FAILOVER_CHECK_TEXT], const struct member *m)
     }
 }
 
-/* Is it a non-voting replica in a group whose servers vote? The sentinel never asks a redis-server
- * for its state. A kv-stash server on which it lacks the permission +kvstash reports no state
- * either, but may vote. */
-static bool
-has_no_vote(const struct member *m)
-{
-    size_t len;
-    bool is_redis = m->info && !lines_value(m->info, "kvstash_version", &len);
-    return is_redis || (m->stated && !m->votes);
-}
-
 /* Servers that vote need a majority without the old primary. This uses the group size that they
  * report, because the sentinel lists a server that has moved twice. */
 static void
@@ -75,11 +64,14 @@ check_voters(const struct group *g, char text[FAILOVER_CHECK_TEXT])
         unsigned said = m->down ? 0 : (unsigned)lines_number(m->info, "quorum_members");
         if (said > all)
             all = said;
-        if (m == group_current_primary(g) || has_no_vote(m))
+        if (m == group_current_primary(g) || member_has_no_vote(m))
             continue;
-        here += answers(m);
         if (!answers(m))
             add_remedy(away, m);
+        else if (member_awaits_data(m))
+            add(away, "%swait until %s has a primary's data", away[0] ? " or " : "", m->name);
+        else
+            here++;
     }
     unsigned needed = all / 2 + 1;
     if (here >= needed)

@@ -11,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/xassert.h"
 #include "lib/topology/rule.h"
+#include "sentinel/lines.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
@@ -110,7 +111,7 @@ member_add(struct group *g, const char *host, int64_t port, const char **wrong)
     struct endpoint at;
     bool names = g->sentinel->settings.resolve;
     *wrong = wrong_text(&at, endpoint_set(&at, host, port, names), names);
-    if (*wrong)
+    if (*wrong || port == 0)
         return NULL;
     struct member *known = member_find(g, &at);
     if (known) {
@@ -143,6 +144,19 @@ member_is_in(char *const *list, const struct member *m)
     char name[ENDPOINT_TEXT];
     member_address(m, name);
     return names_have(list, name) || (m->former[0] && names_have(list, m->former));
+}
+
+bool
+member_has_no_vote(const struct member *m)
+{
+    size_t len;
+    return m->info && !lines_value(m->info, "quorum_members", &len);
+}
+
+bool
+member_awaits_data(const struct member *m)
+{
+    return m->votes && m->state.at_ms && m->state.data == 0;
 }
 
 struct member *

@@ -52,7 +52,8 @@ void record_clear(struct record *r);
 
 /* ---- members ---- */
 
-/* NULL: the host or the port is wrong, as *wrong says; or the group has it, and *wrong is NULL. */
+/* NULL: the host or the port is wrong, as *wrong says. Or *wrong is NULL: the group has it, or the
+ * port is 0, with which a primary lists a tool that reads a snapshot or the stream. */
 struct member *member_add(struct group *g, const char *host, int64_t port, const char **wrong);
 struct member *member_find(const struct group *g, const struct endpoint *at);
 /* Writes its address in the form that lists in etcd use. */
@@ -61,6 +62,10 @@ void member_address(const struct member *m, char name[ENDPOINT_TEXT]);
 bool member_is_in(char *const *list, const struct member *m);
 /* Are these one process? It may have got another address. */
 bool member_is_same(const struct member *a, const struct member *b);
+/* Does its last INFO show that it has no quorum-members? False before the first INFO. */
+bool member_has_no_vote(const struct member *m);
+/* Is it a voting server that has no data of a primary yet? Its group or its disk is new. */
+bool member_awaits_data(const struct member *m);
 /* Iterates over the primary, then all replicas. Pass NULL first; it returns NULL at the end. */
 static inline struct member *
 member_next(const struct group *g, const struct member *m)

@@ -12,6 +12,7 @@
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/server_state.h"
+#include "sentinel/lines.h"
 #include "sentinel/need.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/etcd/store.h"
@@ -51,6 +52,56 @@ reconf_replicates(const struct member *m, const struct endpoint *primary)
         endpoint_is_host(primary, m->upstream_host, m->group->sentinel->settings.resolve);
 }
 
+/* ---- replicas that are no members ------------------------------------------------------------ */
+
+/* Does it only replicate a group whose servers vote? No sentinel promotes it while a member could
+ * take over, so it changes its role only by an operator's will. */
+static bool
+is_non_member(const struct member *m)
+{
+    return m->group->primary->votes && member_has_no_vote(m);
+}
+
+/* Does a member have the replication ID of this server, as its current or its previous one? */
+static bool
+has_group_stream(const struct member *m)
+{
+    char id[SENTINEL_ID + 1];
+    lines_copy(m->info, "master_replid", id, sizeof id);
+    for (const struct member *x = NULL; (x = member_next(m->group, x));)
+        if (x->votes && x->info && strstr(x->info, id))
+            return true;
+    return false;
+}
+
+/* Has an operator promoted it, or made it a replica of such a server? A full sync would then
+ * replace writes that the group never had. */
+static bool
+has_left(const struct member *m)
+{
+    return is_non_member(m) &&
+        (m->reported == ROLE_PRIMARY || (m->link_up && !has_group_stream(m)));
+}
+
+/* The last server of a group is promoted in the same way, and the sentinels must switch to it. So
+ * this waits until the group's primary has shown a lease. */
+bool
+reconf_forget_leaver(struct group *g)
+{
+    const struct server_state *primary = &g->primary->state;
+    for (struct member *m = g->replicas; m; m = m->next) {
+        if (primary->lease_ms <= 0 || primary->at_ms <= m->info_ms || !has_left(m))
+            continue;
+        log_warning("%s is not in quorum-members, and %s: it no longer belongs to %s. To take it "
+                    "back, send it REPLICAOF %s %d, which replaces its data",
+            m->name, m->reported == ROLE_PRIMARY ? "has become a primary" : "has another primary",
+            g->name, g->primary->at.host, g->primary->at.port);
+        member_remove(m);
+        return true;
+    }
+    return false;
+}
+
 /* ---- after a failover ------------------------------------------------------------------------ */
 
 /* Counts the replicas that sync, or are about to. */
@@ -76,7 +127,7 @@ reconfigure_all(struct group *g)
 {
     event_member(LOG_LEVEL_WARNING, "+failover-end-for-timeout", g->primary);
     for (struct member *m = g->replicas; m; m = m->next)
-        if (m != g->failover.chosen && m->move == RECONF_NONE && m->commands)
+        if (m != g->failover.chosen && m->move == RECONF_NONE && m->commands && !is_non_member(m))
             reconfigure(m, "+slave-reconf-sent-be");
 }
 
@@ -93,7 +144,7 @@ reconf_replicas(struct group *g)
     int64_t now = clock_ms(), syncing = count_syncing(g);
     bool left = false;
     for (struct member *m = g->replicas; m; m = m->next) {
-        if (m == g->failover.chosen || m->move == RECONF_DONE)
+        if (m == g->failover.chosen || m->move == RECONF_DONE || has_left(m))
             continue;
         if (m->move == RECONF_SENT && now - m->moved_ms > g->sentinel->periods.reconf_timeout) {
             event_member(LOG_LEVEL_NOTICE, "-slave-reconf-sent-timeout", m);
@@ -104,6 +155,10 @@ reconf_replicas(struct group *g)
         if (m->move != RECONF_NONE || !member_is_verified(m) || m->down ||
             (syncing >= g->parallel_syncs && !is_awaited(m)))
             continue;
+        if (is_non_member(m) && m->info_ms <= g->failover.since_ms) {
+            watch_request_info(m); /* it may have left since its last INFO */
+            continue;
+        }
         m->move = RECONF_SENT;
         m->moved_ms = now;
         syncing++;
@@ -170,7 +225,7 @@ find_misconfig(const struct member *m)
     const struct group *g = m->group;
     const struct member *primary = g->primary;
     const struct node_hooks *hooks = g->sentinel->hooks;
-    if (m->role != ROLE_REPLICA || (hooks && hooks->is_strange(m)) ||
+    if (m->role != ROLE_REPLICA || (hooks && hooks->is_strange(m)) || has_left(m) ||
         g->failover.state != FAILOVER_IDLE || g->record.changing ||
         !consensus_is_fresh(g->sentinel) || !should_correct(m) || primary->down ||
         primary->reported != ROLE_PRIMARY || !primary->info_ms || !owner_allows(g) ||

@@ -13,6 +13,9 @@
  * The group's coordinator (consensus_is_coordinator) corrects servers at once. If it is alive but
  * does not reach the server, the other sentinels do so some seconds later.
  *
+ * Where the servers vote, a replica that is no member may be a second site's copy. If an operator
+ * promotes it, it has left the group: the sentinel forgets it, and never corrects it.
+ *
  * Process: sentinel. Fails: if etcd does not answer, the server stays as it is.
  */
 #ifndef KVSTASH_SENTINEL_GROUPS_RECONF_H
@@ -32,5 +35,8 @@ void reconf_track_progress(struct member *m);
 /* Corrects a replica if its new INFO shows that it is misconfigured. If it acts as a primary while
  * the real one is silent, this only disconnects its clients, once, if this sentinel named it. */
 void reconf_check(struct member *m);
+/* Removes one replica that has left the group. Call it between failovers, and not while handling
+ * a server's reply. True: the caller must save the configuration file. */
+bool reconf_forget_leaver(struct group *g);
 
 #endif

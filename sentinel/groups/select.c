@@ -29,11 +29,15 @@ is_manual_only(const struct member *m)
 }
 
 /* A server that votes fetches its missing writes before it becomes the primary
- * (replica/votes.h). */
+ * (replica/votes.h). One without any data gets no order, because a new group elects its first
+ * primary by itself. The order would outlast that election and depose the server that has brought
+ * the keys, or count as the operator's choice between two such servers. */
 static bool
 is_recent(const struct member *m)
 {
-    return m->votes || can_catch_up(m) || candidates_judge(m).is_recent;
+    if (m->votes)
+        return !member_is_unheard(m) && !member_awaits_data(m);
+    return can_catch_up(m) || candidates_judge(m).is_recent;
 }
 
 bool
@@ -51,6 +55,8 @@ select_is_eligible(const struct member *m)
 static int
 compare(const struct member *a, const struct member *b)
 {
+    if (a->group->primary->votes && a->votes != b->votes) /* members follow only each other */
+        return a->votes ? -1 : 1;
     /* a sentinel that died may have promoted it already */
     if (a->reported != b->reported)
         return a->reported == ROLE_PRIMARY ? -1 : 1;

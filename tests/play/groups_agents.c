@@ -204,7 +204,7 @@ tasks_close_fds(struct sentinel *s)
 }
 
 bool
-etcd_members_hand_over(struct sentinel *s, int64_t since_ms, int64_t wait_ms, bool served_slots)
+etcd_members_hand_over(struct sentinel *s, const struct etcd_shutdown *stop)
 {
     return true;
 }

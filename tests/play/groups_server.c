@@ -323,8 +323,9 @@ put_info(int i, char *text)
         x->role == PRIMARY ? "master" : "slave");
     n += snprintf(text + n, (size_t)(TEXT - n), "aof_enabled:%d\r\n", has_log());
     if (servers_vote)
-        n += snprintf(text + n, (size_t)(TEXT - n), "quorum_group_id:%d\r\nquorum_list:%s\r\n",
-            1 + x->foreign, x->foreign ? "q0:7000 q1:7001 q2:7002" : "p0:7000 p1:7001 p2:7002");
+        n += snprintf(text + n, (size_t)(TEXT - n),
+            "quorum_members:3\r\nquorum_group_id:%d\r\nquorum_list:%s\r\n", 1 + x->foreign,
+            x->foreign ? "q0:7000 q1:7001 q2:7002" : "p0:7000 p1:7001 p2:7002");
     for (int f = 0; f < SERVERS && x->role == PRIMARY; f++)
         if (servers[f].role == i && servers[f].linked && !servers[f].dead)
             n += snprintf(text + n, (size_t)(TEXT - n),

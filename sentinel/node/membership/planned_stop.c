@@ -16,6 +16,7 @@
 #include "sentinel/groups/candidates.h"
 #include "sentinel/groups/failover.h"
 #include "sentinel/groups/in_sync_keeper.h"
+#include "sentinel/groups/groups.h"
 #include "sentinel/groups/server_state.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
@@ -179,6 +180,46 @@ etcd_tolerates_stop(struct sentinel *s, bool shuts_down)
         (shuts_down || transfer_raft_leadership(s));
 }
 
+static bool
+keeps_running_node(const struct sentinel *s, const char *group)
+{
+    const struct stored_map *r = &s->node->map;
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct other_sentinel *agent = other_find(s, r->nodes[i].id);
+        if (agent && strcmp(r->nodes[i].group, group) == 0 && consensus_is_alive(s, agent) &&
+            !agent->is_unfit)
+            return true;
+    }
+    return false;
+}
+
+/* Redis Cluster too needs a majority of the shards that have slots. */
+static bool
+cluster_goes_on(const struct sentinel *s)
+{
+    const struct stored_map *r = &s->node->map;
+    unsigned shards = 0, running = 0;
+    for (const struct stored_node *n = r->nodes; n < r->nodes + r->count; n++) {
+        if (node_primary(s, n->group) != n || stored_map_count_slots(r, n->group) == 0)
+            continue;
+        shards++;
+        running += keeps_running_node(s, n->group);
+    }
+    return shards == 0 || 2 * running > shards;
+}
+
+/* Returns true while the server has to wait. timeout_s: its shutdown-timeout. */
+static bool
+hands_member_over(struct sentinel *s, int64_t timeout_s)
+{
+    const struct planned_stop *x = s->node->planned_stop;
+    const struct etcd_shutdown stop = {.since_ms = x->begun_ms,
+        .wait_ms = placement_hand_over_ms(timeout_s) - REMOVAL_MS,
+        .served_slots = x->served_slots,
+        .cluster_goes_on = cluster_goes_on(s)};
+    return !etcd_members_hand_over(s, &stop);
+}
+
 /* ---- a primary shuts down -------------------------------------------------------------------- */
 
 /* Is another node of the shard up, or was it a moment ago? It may just be starting. */
@@ -260,10 +301,8 @@ tasks_planned_stop(struct sentinel *s)
     }
     x->asked_ms = now;
     bool is_deserted = shuts_down && strcmp(t->words[1], "DESERTED") == 0;
-    int64_t patience_ms = placement_hand_over_ms(
-        shuts_down && t->words[2] ? strtol(t->words[2], NULL, 10) : 0);
     bool gives_member = shuts_down && s->node->state == NODE_MEMBER &&
-        !etcd_members_hand_over(s, x->begun_ms, patience_ms - REMOVAL_MS, x->served_slots);
+        hands_member_over(s, t->words[2] ? strtol(t->words[2], NULL, 10) : 0);
     bool is_awaited = shuts_down && s->groups && now - x->begun_ms < UNLIST_MS &&
         in_sync_keeper_is_awaited(s->groups);
     bool may;

@@ -80,6 +80,33 @@ Test(select, a_fault_makes_nobody_lead_who_declines, .init = begin)
     cr_expect_eq(select_best(&g), &newest);
 }
 
+static void
+begin_voting(void)
+{
+    begin();
+    leader.votes = newest.votes = other.votes = true;
+    newest.state = other.state = (struct server_state){.at_ms = clock_ms(), .data = 1};
+}
+
+Test(select, a_member_without_data_gets_no_order, .init = begin_voting)
+{
+    cr_expect_eq(select_best(&g), &newest);
+    newest.state.data = 0;
+    cr_expect_eq(select_best(&g), &other);
+    other.is_kvstash = true;
+    other.state = (struct server_state){0};
+    cr_expect_null(select_best(&g), "it has not reported its data yet");
+}
+
+Test(select, a_member_comes_before_a_promoted_copy, .init = begin_voting)
+{
+    newest.votes = false;
+    newest.reported = ROLE_PRIMARY;
+    cr_expect_eq(select_best(&g), &other);
+    other.down = true;
+    cr_expect_eq(select_best(&g), &newest, "the last server of a group goes on in this way");
+}
+
 /* The record's token is not known during a change, and new to a leader that has just ended. */
 Test(select, the_last_leader_is_known_at_another_address)
 {
