@@ -92,6 +92,20 @@ struct server_state {
     bool is_forgotten;     /* a server that may have newer data has the receipt for `backup` */
 };
 
+static inline bool
+server_state_is_loading(const struct server_state *o)
+{
+    return o->data == SERVER_STATE_LOADING;
+}
+
+/* By its latest report: has the server never been a primary with a token, and has no data from
+ * one? */
+static inline bool
+server_state_is_blank(const struct server_state *o)
+{
+    return !o->leads && !o->led && !o->data;
+}
+
 /* A data server. */
 struct member {
     struct group *group;

@@ -9,7 +9,6 @@
 #include "lib/base/xassert.h"
 #include "lib/topology/rule.h"
 #include "sentinel/groups/groups.h"
-#include "sentinel/groups/server_state.h"
 #include "sentinel/lines.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"

@@ -13,20 +13,6 @@
 #include "sentinel/peer.h"
 #include "sentinel/sentinel.h"
 
-static inline bool
-server_state_is_loading(const struct server_state *o)
-{
-    return o->data == SERVER_STATE_LOADING;
-}
-
-/* By its latest report: has the server never been a primary with a token, and has no data from
- * one? */
-static inline bool
-server_state_is_blank(const struct server_state *o)
-{
-    return !o->leads && !o->led && !o->data;
-}
-
 /* Requests the server's state if the last one is older than `period` milliseconds. */
 void server_state_poll(struct member *m, int64_t period);
 /* Parses the reply to a KVSTASH command. False: it is an error, or the server is in another group
