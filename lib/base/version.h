@@ -25,7 +25,9 @@
  *   conn_table.h           CONN_HAS_START, which always comes with CONN_WAITS
  *
  * 0.10.0 also reads JSON writes in logs and streams by the rules of 0.4.0 (json_legacy.h), and so
- * does this version. types/json/json_log.c can go one release after logs state their rules. */
+ * does this version. A mark on a whole log or link cannot end that: the backlog in a region of 0.4.0
+ * is stored data, and a replica copies its commands into a log of any age. types/json/json_log.c
+ * can go one release after each command states its rules. */
 #ifndef KVSTASH_BASE_VERSION_H
 #define KVSTASH_BASE_VERSION_H
 

@@ -349,6 +349,13 @@ etcd_discovery_add(struct sentinel *s, const char *id, const char *ip, int port)
     (void)port; /* simulated sentinels need no discovery */
 }
 
+struct peer *
+etcd_discovery_connect(
+    struct sentinel *s, const struct endpoint *at, const struct peer_callbacks *callbacks)
+{
+    abort(); /* no play asks a sentinel for its version */
+}
+
 void
 etcd_members_set_record(struct sentinel *s, const json_t *value, int64_t revision)
 {

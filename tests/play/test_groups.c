@@ -422,7 +422,8 @@ static void
 make_agents(void)
 {
     static const struct node_hooks hooks = {take_nothing, begin_nothing, report_nothing,
-        read_nothing, confirm_down, admit, never, describe_shard, describe_replica, never, NULL};
+        read_nothing, confirm_down, admit, never, describe_shard, describe_replica, never, NULL,
+        NULL};
     static int node; /* sentinel/groups only asks whether there is one */
     for (int i = 0; i < FIRST_SENTINELS; i++) {
         sentinels[i].hooks = &hooks;
