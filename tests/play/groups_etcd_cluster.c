@@ -353,6 +353,9 @@ struct peer *
 etcd_discovery_connect(
     struct sentinel *s, const struct endpoint *at, const struct peer_callbacks *callbacks)
 {
+    (void)s;
+    (void)at;
+    (void)callbacks;
     abort(); /* no play asks a sentinel for its version */
 }
 
