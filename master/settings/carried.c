@@ -200,7 +200,8 @@ take_default_workers(struct settings *s, const char *number)
 static bool
 was_default(int id, const char *said)
 {
-    return id == PARAM_APPENDONLY && strcmp(said, "no") == 0;
+    return (id == PARAM_APPENDONLY && strcmp(said, "no") == 0) ||
+        (id == PARAM_WRITE_QUORUM && strcmp(said, "1") == 0);
 }
 
 static bool

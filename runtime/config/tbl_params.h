@@ -500,7 +500,7 @@ PARAM_NUMBER(MIN_REPLICAS_MAX_LAG, "min-replicas-max-lag", "min-slaves-max-lag",
     INT(0, INT32_MAX, "seconds"), "10", 0, REPLICATION,
     "A replica that lags more than this does not count for min-replicas-to-write.")
 PARAM_NUMBER(WRITE_QUORUM, "write-quorum", NULL, INT_OR_WORDS(1, 65, "servers", "in-sync", "auto"),
-    "1", 0, REPLICATION,
+    "auto", 0, REPLICATION,
     "A client gets its reply when this many servers have the write, this one included. With auto, "
     "a primary in a cluster or under kvstash-sentinel waits for the replicas that keep up, and "
     "only they are promoted; a cache does not. in-sync does that without exceptions.")
