@@ -28,7 +28,6 @@
 #include "runtime/exec/events.h"
 #include "runtime/observe/slot_usage.h"
 #include "replication/replica/replica.h"
-#include "replication/replica/quorum.h"
 #include "replication/replica/votes.h"
 #include "runtime/call/cmd.h"
 #include "runtime/config/change_rule.h"
@@ -252,8 +251,6 @@ put_values(struct cmd *c, struct config_sh *next)
             const char *name = cmd_arg_is(c, i, p->name) ? p->name : p->alias;
             return set_failed(c, name, strlen(name), error);
         }
-        if (id == PARAM_WRITE_QUORUM)
-            quorum_note_setting_locked(c->engine);
         config_put(next, id, &v);
         if ((p->flags & PARAM_VITAL) && config_is_idle(next, id, text))
             return set_failed(c, p->name, strlen(p->name), "not supported by this version");

@@ -15,16 +15,11 @@
 /* ---- may a silent server have more? ---- */
 
 /* If etcd's last renewal lacks the primary's settings, the server's own stand in. */
-static struct durability
-primary_durability(const struct eligibility_group *g, const struct eligibility_server *s)
-{
-    return g->durability.persistence != PERSISTENCE_UNKNOWN ? g->durability : s->durability;
-}
-
 static bool
 is_cache(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    return primary_durability(g, s).persistence <= PERSISTENCE_NONE && RULE(CACHE);
+    const enum persistence persistence = g->durability.persistence ?: s->durability.persistence;
+    return persistence <= PERSISTENCE_NONE && RULE(CACHE);
 }
 
 /* Did the link break long before the primary failed? Both limits are those of Redis. */
@@ -35,14 +30,6 @@ lost_link_early(const struct eligibility_group *g, const struct eligibility_serv
         return s->link_down_ms - g->primary_down_ms > SENTINEL_VALIDITY * g->timeout_ms;
     const int64_t silent_ms = g->primary_down_ms > 0 ? g->primary_down_ms + g->timeout_ms : 0;
     return g->validity > 0 && s->link_down_ms - silent_ms > g->validity * g->timeout_ms + PING_MS;
-}
-
-/* May a power cut have taken writes that it had confirmed for this write-quorum? */
-static bool
-forgot_confirmed_writes(const struct eligibility_server *s, unsigned write_quorum)
-{
-    return write_quorum > 1 && s->restarted && !s->complete && RULE(CONFIRMED_WRITES) &&
-        (s->durability.persistence != PERSISTENCE_SYNCED_LOG || s->token == 0);
 }
 
 /* Do the server and etcd know enough to detect missing writes? Not while the group is new. */
@@ -68,33 +55,15 @@ is_stale_in_cluster(const struct eligibility_group *g, const struct eligibility_
     if (s->complete)
         return (s->shut_down || !s->was_linked) && RULE(OLD_REGION);
     const bool has_log = s->durability.persistence >= PERSISTENCE_LOG && s->token != 0;
-    return !s->was_linked || (!has_log && RULE(OLD_SNAPSHOT)) ||
-        forgot_confirmed_writes(s, primary_durability(g, s).write_quorum);
+    return !s->was_linked || (!has_log && RULE(OLD_SNAPSHOT));
 }
 
 /* redis-sentinel promotes a restarted replica of any age, and its users rely on that. */
 static bool
 is_stale_under_sentinels(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    if (!has_history(g, s) || is_cache(g, s))
-        return false;
-    return s->restarted ? forgot_confirmed_writes(s, primary_durability(g, s).write_quorum)
-                        : lost_link_early(g, s) && RULE(OLD_LINK);
-}
-
-/* With too few servers for its write-quorum, a promotion would serve no client, and would only
- * outdate the silent replica's data. */
-static bool
-awaits_replica(const struct eligibility_group *g, const struct eligibility_server *primary)
-{
-    unsigned answering = 0, silent = 0;
-    for (const struct eligibility_server *s = g->servers; s < g->servers + g->count; s++) {
-        answering += s->answers;
-        silent += !s->answers && s->listed;
-    }
-    const unsigned quorum = primary->durability.write_quorum;
-    return has_history(g, primary) && !is_cache(g, primary) && silent > 0 && answering < quorum &&
-        forgot_confirmed_writes(primary, quorum);
+    return has_history(g, s) && !is_cache(g, s) && !s->restarted && lost_link_early(g, s) &&
+        RULE(OLD_LINK);
 }
 
 /* ---- may a server that answers have more? ---- */
@@ -149,7 +118,7 @@ awaits_primary(const struct eligibility_group *g, const struct eligibility_serve
     return g->is_cluster && g->validity > 0 && has_doubtful_data(g, s) && has_more;
 }
 
-/* ---- write-quorum auto and in-sync ---- */
+/* ---- with a list of the nodes in sync ---- */
 
 static bool
 is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s)
@@ -185,27 +154,22 @@ would_pass_over(const struct eligibility_group *g, const struct eligibility_serv
     return x->synced && is_barred && is_newer(x, s);
 }
 
-static bool
-is_auto(const struct eligibility_group *g)
-{
-    return g->durability.write_quorum == 1;
-}
-
-/* With auto, two settings show that the operator puts service before data. */
+/* Except with in-sync, two settings show that the operator puts service before data. */
 bool
 eligibility_prefers_data(const struct eligibility_group *g)
 {
     const bool prefers_service = g->durability.persistence == PERSISTENCE_NONE ||
         (g->is_cluster && g->validity == 0);
-    return g->in_sync && !(is_auto(g) && prefers_service && RULE(SERVICE_FIRST));
+    return g->in_sync && !(g->durability.write_quorum != 0 && prefers_service && RULE(SERVICE_FIRST));
 }
 
-/* A primary that went on alone lacks only the end of its log, as a single server does. */
+/* A primary that went on alone lacks only the end of its log, as a single server does. With a
+ * write-quorum above 1 it has not: an unlisted replica may have that end. */
 static bool
 has_only_copy(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    return is_auto(g) && s->was_primary && s->synced && g->synced == 1 && s->stated &&
-        s->durability.persistence >= PERSISTENCE_LOG && RULE(ONLY_COPY);
+    return g->durability.write_quorum == 1 && s->was_primary && s->synced && g->synced == 1 &&
+        s->stated && s->durability.persistence >= PERSISTENCE_LOG && RULE(ONLY_COPY);
 }
 
 /* Must this server leave the shard to a node that is in sync, or may be? If all nodes answer and
@@ -251,7 +215,6 @@ judge_server(const struct eligibility_group *g, const struct eligibility_server 
         r.obstacles |= (g->in_sync && s->was_primary ? s->missed : s->manual) ? OBSTACLE_MANUAL : 0;
         r.obstacles |= is_stale ? OBSTACLE_STALE : 0;
         r.obstacles |= s->has_unreached_rival && RULE(VERDICT) ? OBSTACLE_UNREACHED_RIVAL : 0;
-        r.obstacles |= s->was_primary && awaits_replica(g, s) ? OBSTACLE_WRITE_QUORUM : 0;
     }
     r.is_current = (s->complete || s->first_replica) &&
         (s->was_primary || (!s->from_files && !s->restarted && r.is_recent));

@@ -20,8 +20,7 @@ enum obstacle {
     OBSTACLE_STALE = 1 << 2,           /* the primary may have old writes that this replica lacks */
     OBSTACLE_UNREACHED_RIVAL = 1 << 3, /* another agent must run the failover */
     OBSTACLE_OLDER = 1 << 4,           /* another candidate has newer data */
-    OBSTACLE_WRITE_QUORUM = 1 << 5,    /* a silent replica may have writes that this primary lost */
-    OBSTACLE_OUT_OF_SYNC = 1 << 6,     /* it may lack acknowledged writes (in_sync.h) */
+    OBSTACLE_OUT_OF_SYNC = 1 << 5,     /* it may lack acknowledged writes (in_sync.h) */
 };
 
 /* A server's data files. KVSTASH STATE and etcd carry these numbers, so they never change. */

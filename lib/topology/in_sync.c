@@ -183,7 +183,7 @@ in_sync_next(const struct in_sync_list *now, const struct in_sync_primary *p)
         return next;
     for (const struct in_sync_replica *r = p->replicas; r < p->replicas + p->count; r++) {
         const enum in_sync_state state = next_state(in_sync_state_of(now, r->id), r, p);
-        if (state != IN_SYNC_UNLISTED && !(p->is_auto && is_spare(now, r, p) && RULE(SPARE)))
+        if (state != IN_SYNC_UNLISTED && (p->is_strict || !is_spare(now, r, p) || !RULE(SPARE)))
             add_node(&next, r->id, state == IN_SYNC_SYNCED);
     }
     return next;

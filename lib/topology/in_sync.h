@@ -1,4 +1,4 @@
-/* in_sync.h - write-quorum auto and in-sync: which nodes have every acknowledged write.
+/* in_sync.h - write-quorum, unless it is 1: which nodes have every acknowledged write.
  *
  * etcd stores a list of node IDs with the record of each shard or group. The primary replies only
  * when all other listed nodes have the write: they are "awaited". Some are also marked "synced",
@@ -89,7 +89,7 @@ void in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms
 
 struct in_sync_primary {
     const char *id;
-    bool is_auto;     /* it has write-quorum auto */
+    bool is_strict;   /* it has write-quorum in-sync, which lists distant replicas too */
     bool has_list;    /* it has received the current version of the list */
     uint64_t barrier; /* writes from before its list end at this offset or earlier; 0: not known */
     const struct in_sync_replica *replicas; /* borrowed; a node that is not here leaves the list */

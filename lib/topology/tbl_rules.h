@@ -61,7 +61,6 @@ RULE_ROW(MASTER_FILES, SENTINELS, "a restarted replica yields to a master that m
 RULE_ROW(OLD_REGION, SENTINELS, "a replica that was down while its primary served waits for it")
 RULE_ROW(OLD_SNAPSHOT, SENTINELS, "a replica that rebooted without a log waits for its primary")
 RULE_ROW(OLD_LINK, SENTINELS, "sentinels promote no replica that lost its link long ago")
-RULE_ROW(CONFIRMED_WRITES, SENTINELS, "with write-quorum, a rebooted server waits for the other")
 RULE_ROW(CACHE, SENTINELS, "a replica does not wait for the files of a primary that has none")
 RULE_ROW(NEWEST, SENTINELS, "among the servers that answer, the newest data win")
 RULE_ROW(REELECTED, SENTINELS, "a primary that was elected again no longer counts as down")

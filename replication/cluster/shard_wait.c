@@ -3,7 +3,6 @@
 
 #include "replication/cluster/cluster.h"
 #include "replication/replica/awaited.h"
-#include "replication/replica/quorum.h"
 #include "replication/replica/votes.h"
 #include "runtime/config/config.h"
 
@@ -25,12 +24,13 @@ failed_replica(const struct cluster_map_sh *map)
 }
 
 static void
-put_wait(struct buf *text, const char *lead, const struct cluster_node_sh *n, const char *command)
+put_wait(struct buf *text, const char *lead, const struct cluster_node_sh *n)
 {
     if (n && (n->flags & CLUSTER_FAIL))
         buf_printf(text,
-            "%s %.*s:%u. Start that node, or give up the writes that only it has: run %s here\n",
-            lead, (int)sizeof n->ip, n->ip, n->port ? n->port : n->tls_port, command);
+            "%s %.*s:%u. Start that node, or give up the writes that only it has: "
+            "run CLUSTER FAILOVER FORCE here\n",
+            lead, (int)sizeof n->ip, n->ip, n->port ? n->port : n->tls_port);
 }
 
 void
@@ -44,12 +44,7 @@ shard_wait_describe(const struct engine *e, struct buf *text)
     const struct cluster_node_sh *own = now != 0 ? node_of(map, &map->myself) : NULL;
     if (own && (own->flags & CLUSTER_REPLICA))
         put_wait(text, "unless a replica takes over, this shard waits for its primary",
-            node_of(map, &own->master), "CLUSTER FAILOVER FORCE");
+            node_of(map, &own->master));
     else if (own && awaited_count(e) > 0 && !atomic_load(&votes_shared(e->control)->complete))
-        put_wait(text, "this shard waits for its replica", failed_replica(map),
-            "CLUSTER FAILOVER FORCE");
-    else if (own && quorum_setting(e) > 1 &&
-        !atomic_load(&votes_shared(e->control)->complete))
-        put_wait(text, "this shard waits for its replica", failed_replica(map),
-            "CONFIG SET write-quorum 1");
+        put_wait(text, "this shard waits for its replica", failed_replica(map));
 }

@@ -137,7 +137,8 @@ gap_without_lease(const struct engine *e)
     const int64_t hello_ms = atomic_load(&publish_shared(e->control)->hello_ms);
     if (quorum_awaits_sentinel(e) && is_primary(e))
         return WRITE_GAP_NO_SENTINEL;
-    if (e->cluster || hello_ms == 0 || clock_ms() - hello_ms > WATCHED_MS ||
+    if (e->cluster || quorum_setting(e) > 1 || hello_ms == 0 ||
+        clock_ms() - hello_ms > WATCHED_MS ||
         (is_primary(e) && quorum_count_connected(replica_shared(e->control)) == 0))
         return WRITE_GAP_NONE;
     return managed_unseen_ms(e) < WATCHED_MS ? WRITE_GAP_NO_SUCCESSOR : WRITE_GAP_REDIS_SENTINEL;
@@ -157,8 +158,8 @@ find_gap(const struct engine *e, bool has_list)
     return is_primary(e) ? WRITE_GAP_OLD_VERSION : WRITE_GAP_PRIMARY;
 }
 
-/* With auto, one synced replica is enough: others may be too distant for the list. Sentinels of
- * 0.10.0 send a replica no list. */
+/* Except with in-sync, one synced replica is enough: others may be too distant for the list.
+ * Sentinels of 0.10.0 send a replica no list. */
 static bool
 should_be_listed(const struct engine *e, const struct write_status *s)
 {
@@ -230,8 +231,9 @@ remedy_for_wait(const struct engine *e, const struct write_status *s)
                "that only it has: run CLUSTER FAILOVER FORCE here";
     if (!is_primary(e))
         return "this shard has no primary; if that lasts, see the server log";
-    return s->copies > 0 ? "if that lasts, start that replica, or check that etcd has a majority"
-                         : "start the missing replicas, or lower write-quorum";
+    return quorum_setting(e) > 1
+        ? "start the missing replicas, or lower write-quorum"
+        : "if that lasts, start that replica, or check that etcd has a majority";
 }
 
 bool

@@ -83,7 +83,6 @@ awaited_forget(struct engine *e)
     struct awaited_sh *a = awaited_shared(e);
     config_enter(e);
     atomic_store(&a->received, 0);
-    atomic_store(&a->number, 0);
     if (!e->cluster) /* kvstash.token has lost it too */
         a->node[0] = '\0';
     if (atomic_load(&a->now) != 0)

@@ -30,7 +30,6 @@ struct awaited_sh {
     _Atomic uint64_t received;
     uint64_t ticket;  /* replies up to this log sequence number may have used an older list */
     uint64_t barrier; /* an offset after that transaction; 0: not known yet */
-    _Atomic uint32_t number; /* the last numeric write-quorum that CONFIG SET has replaced */
 };
 
 struct awaited_copy awaited_read(const struct engine *e);

@@ -38,14 +38,14 @@ is_cache(const struct engine *e)
 bool
 quorum_wants_list(const struct engine *e)
 {
-    return quorum_is_auto(e) ? !is_cache(e) && !votes_on(e) : quorum_setting(e) == 0;
+    return !votes_on(e) && (quorum_is_auto(e) ? !is_cache(e) : quorum_setting(e) != 1);
 }
 
 bool
 quorum_leaves_list(const struct engine *e)
 {
     return votes_priority(e) == 0 ||
-        (e->cluster && quorum_is_auto(e) && config_yes(e, PARAM_CLUSTER_REPLICA_NO_FAILOVER));
+        (e->cluster && quorum_setting(e) != 0 && config_yes(e, PARAM_CLUSTER_REPLICA_NO_FAILOVER));
 }
 
 bool
@@ -54,31 +54,20 @@ quorum_awaits_sentinel(const struct engine *e)
     return quorum_setting(e) == 0 && !e->cluster && !managed_on(e);
 }
 
-void
-quorum_note_setting_locked(struct engine *e)
-{
-    const int64_t number = config_number(e, PARAM_WRITE_QUORUM);
-    if (number > 0)
-        atomic_store(&managed_shared(e->control)->awaited.number, (uint32_t)number);
-}
-
 /* ---- the rule ---- */
 
 struct quorum_rule
 quorum_rule(const struct engine *e)
 {
-    unsigned servers = persist_quorum(e); /* first, because CONFIG SET may run meanwhile */
+    const unsigned servers = persist_quorum(e);
     if (votes_on(e)) {
         const bool is_member = atomic_load(&votes_shared(e->control)->unlisted) == 0;
         const unsigned others = lease_rules_others(servers, is_member);
         return (struct quorum_rule){
             .needs_lease = others > 0, .replicas = others, .counted = REPLICA_VOTES_AND_HAS};
     }
-    const unsigned listed = awaited_count(e);
-    if (listed == 0 && quorum_wants_list(e) && (managed_on(e) || !quorum_is_auto(e)))
-        servers = MAX(servers, atomic_load(&managed_shared(e->control)->awaited.number));
     return (struct quorum_rule){.needs_lease = managed_on(e),
-        .listed = listed,
+        .listed = awaited_count(e),
         .replicas = servers - 1,
         .counted = REPLICA_HAS};
 }

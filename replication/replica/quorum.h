@@ -37,17 +37,14 @@ struct quorum_rule quorum_rule(const struct engine *e);
  * members of all versions compare this number, and use no list, so they report 1 for both words. */
 unsigned quorum_setting(const struct engine *e);
 bool quorum_is_auto(const struct engine *e);
-/* Does this server ask its sentinels for a list? With auto a cache does not. */
+/* Does this server ask its sentinels for a list? With 1 it does not, nor a cache with auto. */
 bool quorum_wants_list(const struct engine *e);
-/* Should no client wait for this replica? It is shutting down, or may not be promoted. With auto
- * that includes one that only an operator promotes. */
+/* Should no client wait for this replica? It is shutting down, or may not be promoted. Except
+ * with in-sync, that includes one that only an operator promotes. */
 bool quorum_leaves_list(const struct engine *e);
 /* Does the server have in-sync, and no sentinel yet? It may be a primary that has lost its disk,
  * so it takes no writes. A cluster's node has no slots in that case. */
 bool quorum_awaits_sentinel(const struct engine *e);
-/* CONFIG SET is about to change write-quorum. The number from before counts until a list is in
- * force. Needs CONFIG. */
-void quorum_note_setting_locked(struct engine *e);
 
 /* The position that replies wait for. It is valid only while this server stays the primary. */
 struct quorum_goal {

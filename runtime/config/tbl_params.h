@@ -501,9 +501,9 @@ PARAM_NUMBER(MIN_REPLICAS_MAX_LAG, "min-replicas-max-lag", "min-slaves-max-lag",
     "A replica that lags more than this does not count for min-replicas-to-write.")
 PARAM_NUMBER(WRITE_QUORUM, "write-quorum", NULL, INT_OR_WORDS(1, 65, "servers", "in-sync", "auto"),
     "auto", 0, REPLICATION,
-    "A client gets its reply when this many servers have the write, this one included. With auto, "
-    "a primary in a cluster or under kvstash-sentinel waits for the replicas that keep up, and "
-    "only they are promoted; a cache does not. in-sync does that without exceptions.")
+    "With auto, a primary in a cluster or under kvstash-sentinel replies when the replicas that keep "
+    "up have the write, and only they are promoted; a cache does not wait. in-sync has no exceptions. "
+    "1 never waits. A higher number also waits for so many servers, this one included.")
 PARAM_TEXT(QUORUM_MEMBERS, "quorum-members", NULL,
     CHECKED(param_check_members, "up to 9 host:port pairs"), "", MULTI, REPLICATION,
     "The data servers of this group, this one included. They elect the primary, so that no "

@@ -275,15 +275,14 @@ name_awaited_replica(const struct member *primary, char *text, size_t size)
 {
     const struct group *g = primary->group;
     const bool is_cluster = g->sentinel->hooks != NULL;
-    const char *command = g->record.in_sync.count > 0 ? "CLUSTER FAILOVER FORCE on"
-                                                      : "CONFIG SET write-quorum 1 on";
     const char *force = primary->state.durability.write_quorum > 1
         ? " FORCE on a sentinel, and CONFIG SET write-quorum 1 on the primary"
         : " FORCE on a sentinel";
     snprintf(text, size,
         "Waiting for the replica %s, which may have writes that the primary lost in its restart. "
         "Start that replica, or give those writes up: run %s %s%s",
-        (silent_replica(g) ?: g->primary)->name, is_cluster ? command : "SENTINEL FAILOVER",
+        (silent_replica(g) ?: g->primary)->name,
+        is_cluster ? "CLUSTER FAILOVER FORCE on" : "SENTINEL FAILOVER",
         is_cluster ? primary->name : g->name, is_cluster ? "" : force);
 }
 
@@ -338,8 +337,7 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
             judged.obstacles |= OBSTACLE_STALE;
         if (judged.obstacles == 0)
             return false;
-        if (candidates_was_primary(m) &&
-            (judged.obstacles & (OBSTACLE_WRITE_QUORUM | OBSTACLE_STALE)))
+        if (candidates_was_primary(m) && (judged.obstacles & OBSTACLE_STALE))
             primary = m;
         const bool is_awaited = judged.is_in_sync ||
             (judged.obstacles == OBSTACLE_MANUAL && describe_server(m).synced);

@@ -162,9 +162,10 @@ report_period_ms(const struct member *primary)
 
 /* Version 0.10.0 keeps a list only in a cluster, and lacks the exceptions of auto. */
 static bool
-may_have_list(const struct member *primary, bool is_auto)
+may_have_list(const struct member *primary)
 {
     const struct group *g = primary->group;
+    const bool is_auto = primary->state.durability.write_quorum == 1;
     return primary->state.in_sync.wanted && in_sync_is_id(primary->state.node) &&
         ((g->sentinel->hooks && !is_auto) || !other_versions_has_previous(g));
 }
@@ -183,12 +184,12 @@ next_record(const struct member *primary, const char *state)
         next.in_sync.count = 0;
     }
     const struct in_sync_primary facts = {.id = primary->state.node,
-        .is_auto = primary->state.durability.write_quorum == 1,
+        .is_strict = primary->state.durability.write_quorum == 0,
         .has_list = has_list(primary),
         .barrier = lines_number(state, "in_sync_barrier"),
         .replicas = g->keeper.replicas,
         .count = g->keeper.count};
-    if (may_have_list(primary, facts.is_auto))
+    if (may_have_list(primary))
         next.in_sync = in_sync_next(&next.in_sync, &facts);
     else
         next.in_sync.count = 0;

@@ -138,12 +138,12 @@ find_member(const struct group *g, const char *id)
     return m;
 }
 
-/* With auto, nobody waits for a replica that has left the successors long ago (successors.h). */
+/* Only in-sync waits for a replica that has left the successors long ago (successors.h). */
 static bool
 is_given_up(const struct group *g, const struct stored_node *n)
 {
     const struct member *m = find_member(g, n->id);
-    return g->renewal.durability.write_quorum == 1 && m && !candidates_is_listed(m) &&
+    return g->renewal.durability.write_quorum != 0 && m && !candidates_is_listed(m) &&
         in_sync_state_of(&g->record.in_sync, n->id) == IN_SYNC_UNLISTED;
 }
 

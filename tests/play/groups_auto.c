@@ -173,6 +173,31 @@ BOTH(the_only_copy_goes_on_with_its_log)
     }
 }
 
+/* The dropped replica may have confirmed writes that the primary's log lacks. */
+BOTH(with_a_number_the_only_listed_node_waits_although_it_has_a_log)
+{
+    while (losses_next_seed(2, is_cluster, (struct durability){PERSISTENCE_LOG, 2})) {
+        stop(1);
+        play_run_ms(WAIT_MS);
+        stop(0);
+        start(0, KEPT_FILES);
+        expect_wait(0, "Waiting for the replica");
+        start(1, KEPT_REGION);
+        expect_recovery();
+    }
+}
+
+BOTH(with_a_number_a_rebooted_replica_waits_although_it_has_a_log)
+{
+    while (losses_next_seed(2, is_cluster, (struct durability){PERSISTENCE_LOG, 2})) {
+        stop(0), stop(1);
+        start(1, KEPT_FILES);
+        expect_wait(1, "Waiting for the primary");
+        start(0, KEPT_REGION);
+        expect_recovery();
+    }
+}
+
 BOTH(a_snapshot_waits_for_a_dropped_replica_until_that_is_given_up)
 {
     while (next_seed(2, PERSISTENCE_SNAPSHOTS) && seed <= 2) {

@@ -24,7 +24,7 @@
 static uint64_t seed, last_seed;
 
 static bool
-next_seed(int nodes, enum persistence persistence, unsigned write_quorum)
+next_seed(int nodes, enum persistence persistence)
 {
     const char *only = getenv("PLAY_SEED"), *many = getenv("PLAY_SEEDS");
     if (seed++ == 0) {
@@ -41,7 +41,7 @@ next_seed(int nodes, enum persistence persistence, unsigned write_quorum)
             sentinel_end(i);
     shard_nodes = nodes;
     servers_late = nodes == 2 ? 1u << 2 : 0;
-    servers_durability = (struct durability){persistence, write_quorum};
+    servers_durability = (struct durability){persistence, 1};
     world_begin(seed);
     play_run_ms(BEGIN_MS + play_between(0, 1000));
     EXPECT(server_answers(0), "the new group has no primary");
@@ -124,7 +124,7 @@ expect_wait_for_primary(void)
 
 Test(copies, a_killed_replica_waits_if_its_primary_went_on)
 {
-    while (next_seed(2, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
         stop(1);
         play_run_ms(play_between(5000, 20000));
         stop(0);
@@ -135,7 +135,7 @@ Test(copies, a_killed_replica_waits_if_its_primary_went_on)
 
 Test(copies, a_replica_that_shut_down_waits_although_it_has_its_region)
 {
-    while (next_seed(2, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
         servers[1].ends = true;
         stop(1);
         play_run_ms(100);
@@ -147,7 +147,7 @@ Test(copies, a_replica_that_shut_down_waits_although_it_has_its_region)
 
 Test(copies, a_replica_with_its_region_leads_if_both_were_killed_together)
 {
-    while (next_seed(2, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
         stop(0), stop(1);
         start(1, KEPT_REGION);
         expect_primary(1, BACK_MS);
@@ -156,7 +156,7 @@ Test(copies, a_replica_with_its_region_leads_if_both_were_killed_together)
 
 Test(copies, a_rebooted_replica_without_a_log_waits)
 {
-    while (next_seed(2, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
         servers[1].states_no_position = seed & 4;
         if (seed & 2)
             save(1);
@@ -168,7 +168,7 @@ Test(copies, a_rebooted_replica_without_a_log_waits)
 
 Test(copies, half_a_cache_comes_back)
 {
-    while (next_seed(2, PERSISTENCE_NONE, 1)) {
+    while (next_seed(2, PERSISTENCE_NONE)) {
         play_run_ms(DOWN_AFTER_MS);
         stop(0), stop(1);
         start(1, KEPT_FILES);
@@ -178,7 +178,7 @@ Test(copies, half_a_cache_comes_back)
 
 Test(copies, sentinels_wait_if_the_replica_lost_its_link_long_ago)
 {
-    while (next_seed(NO_CLUSTER, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(NO_CLUSTER, PERSISTENCE_SNAPSHOTS)) {
         break_link(1, STALE_MS);
         stop(0);
         play_run_ms(seed & 2 ? DOWN_AFTER_MS / 2 : 0); /* then a failover begins, and stays open */
@@ -189,7 +189,7 @@ Test(copies, sentinels_wait_if_the_replica_lost_its_link_long_ago)
 
 Test(copies, sentinels_promote_an_empty_replica_only_by_force)
 {
-    while (next_seed(NO_CLUSTER, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(NO_CLUSTER, PERSISTENCE_SNAPSHOTS)) {
         stop(0), stop(1), stop(2);
         start(1, KEPT_FILES);
         expect_wait_for_primary();
@@ -198,7 +198,7 @@ Test(copies, sentinels_promote_an_empty_replica_only_by_force)
 
 Test(copies, sentinels_promote_an_empty_primary_only_by_force)
 {
-    while (next_seed(NO_CLUSTER, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(NO_CLUSTER, PERSISTENCE_SNAPSHOTS)) {
         struct group *g = sentinels[1].groups;
         const int awaited = server_at(g->replicas->at.port);
         stop(0), stop(1), stop(2);
@@ -214,7 +214,7 @@ Test(copies, sentinels_promote_an_empty_primary_only_by_force)
 
 Test(copies, sentinels_promote_the_newest_snapshot_of_rebooted_replicas)
 {
-    while (next_seed(NO_CLUSTER, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(NO_CLUSTER, PERSISTENCE_SNAPSHOTS)) {
         const int newest = 1 + (int)(seed % 2);
         save(3 - newest), save(newest);
         stop(0), stop(1), stop(2);
@@ -223,40 +223,12 @@ Test(copies, sentinels_promote_the_newest_snapshot_of_rebooted_replicas)
     }
 }
 
-/* ---- write-quorum ---- */
-
-Test(copies, with_write_quorum_a_rebooted_replica_waits_although_it_has_a_log)
-{
-    for (int nodes = NO_CLUSTER; nodes <= 2; nodes += 2) {
-        while (next_seed(nodes, PERSISTENCE_LOG, 2)) {
-            stop(0), stop(1), server_end(2);
-            start(1, KEPT_FILES);
-            expect_wait_for_primary();
-        }
-    }
-}
-
-Test(copies, with_write_quorum_a_rebooted_primary_waits_for_its_replica)
-{
-    while (next_seed(2, PERSISTENCE_SNAPSHOTS, 2)) {
-        save(0);
-        stop(0), stop(1);
-        start(0, KEPT_FILES);
-        expect_wait(0, 1, "CONFIG SET write-quorum 1");
-        if (seed % 2)
-            start(1, KEPT_ALL_FILES);
-        else
-            servers_durability.write_quorum = 1;
-        expect_primary((int)(seed % 2), BACK_MS);
-    }
-}
-
 /* ---- both answer ---- */
 
 Test(copies, a_primarys_log_beats_a_lagging_replica_without_a_wait_for_a_third_server)
 {
     for (int nodes = NO_CLUSTER; nodes <= 3; nodes += 3) {
-        while (next_seed(nodes, PERSISTENCE_LOG, 1)) {
+        while (next_seed(nodes, PERSISTENCE_LOG)) {
             servers[1].stalled = servers[2].stalled = true;
             servers[1].priority = 10;
             if (seed % 2)
@@ -272,7 +244,7 @@ Test(copies, a_primarys_log_beats_a_lagging_replica_without_a_wait_for_a_third_s
 Test(copies, priority_beats_newer_data_only_under_sentinels)
 {
     for (int nodes = NO_CLUSTER; nodes <= 3; nodes += 3) {
-        while (next_seed(nodes, PERSISTENCE_SNAPSHOTS, 1)) {
+        while (next_seed(nodes, PERSISTENCE_SNAPSHOTS)) {
             const int preferred = 1 + (int)(seed % 2);
             const bool lags = seed & 2;
             servers[preferred].priority = 10;
@@ -287,7 +259,7 @@ Test(copies, priority_beats_newer_data_only_under_sentinels)
 Test(copies, a_stale_replica_leads_if_the_primary_returns_with_less)
 {
     for (int nodes = NO_CLUSTER; nodes <= 2; nodes += 2) {
-        while (next_seed(nodes, PERSISTENCE_SNAPSHOTS, 1)) {
+        while (next_seed(nodes, PERSISTENCE_SNAPSHOTS)) {
             if (seed % 2)
                 save(0);
             break_link(1, STALE_MS);
@@ -302,7 +274,7 @@ Test(copies, a_stale_replica_leads_if_the_primary_returns_with_less)
 /* The replica returns first, perhaps both at new addresses. */
 Test(copies, after_a_power_cut_the_newer_snapshot_leads)
 {
-    while (next_seed(2, PERSISTENCE_SNAPSHOTS, 1)) {
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
         const int newest = (int)(seed % 2);
         if (seed & 2)
             save(1 - newest);
@@ -320,7 +292,7 @@ Test(copies, after_a_power_cut_the_newer_snapshot_leads)
 Test(copies, a_log_without_a_position_is_not_taken_for_a_short_one)
 {
     for (int nodes = NO_CLUSTER; nodes <= 2; nodes += 2) {
-        while (next_seed(nodes, PERSISTENCE_LOG, 1)) {
+        while (next_seed(nodes, PERSISTENCE_LOG)) {
             servers[0].states_no_position = servers[1].stalled = true;
             play_run_ms(2000);
             stop(0), stop(1), server_end(2);

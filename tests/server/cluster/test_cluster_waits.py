@@ -73,7 +73,7 @@ def with_write_quorum_a_primary_with_a_snapshot_waits(primary, replica):
     os.unlink(primary.region)
     primary.options += ("--write-quorum", "2")
     primary.start()
-    expect_wait(primary, replica, "CONFIG SET write-quorum 1", b"4")
+    expect_wait(primary, replica, FORCE, b"4")
 
 
 def priority_zero_is_named_without_a_replica(primary):

@@ -151,13 +151,10 @@ Test(eligibility, which_replica_replaces_a_silent_primary)
     } rows[] = {
         {true, true, {PERSISTENCE_SNAPSHOTS, 1}, "yy---"},
         {true, true, {PERSISTENCE_LOG, 1}, "yy--y"},
-        {true, true, {PERSISTENCE_LOG, 2}, "yy---"},
-        {true, true, {PERSISTENCE_SYNCED_LOG, 2}, "yy--y"},
         {true, false, {PERSISTENCE_LOG, 1}, "y----"},
-        {true, true, {PERSISTENCE_NONE, 2}, "yyy-y"},
+        {true, true, {PERSISTENCE_NONE, 1}, "yyy-y"},
         {true, false, {PERSISTENCE_NONE, 1}, "yyy--"},
         {false, false, {PERSISTENCE_SNAPSHOTS, 1}, "yyyyy"},
-        {false, false, {PERSISTENCE_LOG, 2}, "yyyy-"},
     };
     for (unsigned i = 0; i < sizeof rows / sizeof *rows; i++) {
         for (enum history h = RAN; h < HISTORIES; h++) {
@@ -255,15 +252,6 @@ Test(eligibility, without_an_offset_a_primarys_log_counts_as_new_and_its_snapsho
     cr_expect_eq(decide(), 1u << PRIMARY);
     s[PRIMARY].durability.persistence = PERSISTENCE_SNAPSHOTS;
     cr_expect_eq(decide(), 1u << REPLICA);
-}
-
-Test(eligibility, a_rebooted_primary_waits_only_while_it_could_confirm_no_write)
-{
-    begin(true, PERSISTENCE_LOG, 2);
-    answer(PRIMARY, POWER_CUT, 200);
-    cr_expect(!decide() && r[PRIMARY].obstacles == OBSTACLE_WRITE_QUORUM);
-    answer(OTHER, POWER_CUT, 100);
-    cr_expect_eq(decide(), 1u << PRIMARY);
 }
 
 /* Returns the token that counts as stated. */

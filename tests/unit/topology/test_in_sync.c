@@ -116,7 +116,7 @@ Test(in_sync, a_replica_between_the_limits_for_a_spare_stays_where_it_is)
     struct in_sync_replica both[] = {
         {.id = B, .promotable = true, .acked = 1, .keeps_up = true, .delay_ms = 0},
         {.id = C, .promotable = true, .acked = 1, .keeps_up = true, .delay_ms = 8}};
-    const struct in_sync_primary p = {.id = A, .is_auto = true, .replicas = both, .count = 2};
+    const struct in_sync_primary p = {.id = A, .replicas = both, .count = 2};
     cr_assert(in_sync_read(&list, A " " B, A " " B));
     cr_expect_eq(in_sync_next(&list, &p).count, 2);
     cr_assert(in_sync_read(&list, A " " B " " C, A " " B " " C));
