@@ -26,7 +26,7 @@ group:
 cluster:
   masters: 3
   replicas: 1 # of each primary
-  # Replies wait for the replicas, so a failover loses no acknowledged write (write-quorum in-sync).
+  # By default a failover loses no acknowledged write, except in a cache. This ends all exceptions.
   inSync: false
   # Lets an upgrade remove the last pods. Move their slots away first.
   allowShrink: false

@@ -123,20 +123,9 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "write-quorum in-sync does not protect the shard of {{ $labels.instance }}"
+          summary: "A failover of {{ $labels.instance }} or its primary may lose writes"
           description: >-
-            Some of its nodes lack the setting, or are older than 0.10.0. See docs/failures.md.
-      - alert: KvstashShardNotInSync
-        expr: >-
-          (redis_cluster_enabled == 1 unless on (job, instance) kvstash_write_quorum_copies > 0)
-          and on (job, namespace, service) kvstash_write_quorum_copies > 0
-        for: 15m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Other shards have write-quorum in-sync, but that of {{ $labels.instance }} does not"
-          description: >-
-            Its failover may lose writes. Give its nodes the setting. This rule takes the nodes
-            of one job, or of one Kubernetes Service, for one cluster. See docs/failures.md.
+            write_quorum_reason in INFO replication says why, and the status page what to do. See docs/failures.md.
       - alert: KvstashLogCommandsSkipped
         expr: kvstash_aof_load_skipped_commands > 0
         labels: {severity: ticket}
