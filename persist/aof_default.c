@@ -24,6 +24,7 @@
 #include "runtime/server/order.h"
 #include "runtime/server/received.h"
 #include "runtime/server/restoring.h"
+#include "runtime/server/stats.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_damage.h"
 
@@ -33,6 +34,8 @@
 #define DOUBLINGS_MAX 6u           /* of the first pause, which lasts a second */
 #define BASE_TIMES 4 /* a pause also lasts so many times as long as the last base took */
 #define DISK_MARGIN_BYTES (16u << 20)
+#define SMALL_BASE_BYTES (1u << 20) /* such a base costs next to nothing */
+#define LONG_REPLAY_TIMES 10        /* as long as a base takes, counted in whole seconds */
 
 static struct control_sh *
 control_of(const struct aof *a)
@@ -190,6 +193,53 @@ base_delays_writes(const struct aof *a)
 {
     return a->base_runs && a->base_yields && shm_cut_has_leavings(a->p->engine.region) &&
         room_snapshot_delays_writes(&a->p->engine);
+}
+
+/* ---- a new base after a save ----------------------------------------------------------------- */
+
+static uint64_t
+write_commands_ns(const struct aof *a)
+{
+    uint64_t ns = 0;
+    for (unsigned id = 0; id < stats_count(); id++)
+        ns += stats_row(id)->flags & CMD_WRITE ? stats_sum(&a->p->engine, id).ns : 0;
+    return ns;
+}
+
+void
+aof_default_end_base(struct aof *a)
+{
+    a->by_default.is_outdated = false;
+    a->by_default.base_write_ns = write_commands_ns(a);
+}
+
+/* A few short commands may be hours of work, which a start would repeat. */
+static bool
+has_long_replay(const struct aof *a)
+{
+    const uint64_t now_ns = write_commands_ns(a), then_ns = a->by_default.base_write_ns;
+    const uint64_t base_s = (uint64_t)MAX(atomic_load(&a->p->shared->rewrite_took_s), 1);
+    const uint64_t work_ns = now_ns >= then_ns ? now_ns - then_ns : now_ns; /* CONFIG RESETSTAT */
+    return work_ns > LONG_REPLAY_TIMES * base_s * SECOND_NS;
+}
+
+/* Without a log, a save removes deleted values from the disk. So a new base follows it, unless that
+ * would double the cost of saves for little gain. */
+bool
+aof_default_is_outdated(struct aof *a)
+{
+    struct aof_default *d = &a->by_default;
+    const struct persist_sh *s = a->p->shared;
+    const uint64_t changes = atomic_load(&s->save.changes), bytes = s->save.file.bytes;
+    if (!aof_is_default(a) || restoring_is_marked(control_of(a)) ||
+        (atomic_load(&s->refuse_writes) & PERSIST_REFUSE_ENDING))
+        return false;
+    if (changes != d->judged_changes && !d->is_outdated)
+        d->is_outdated = changes > a->base_changes && bytes > 0 &&
+            (bytes <= SMALL_BASE_BYTES || atomic_load(&s->aof_current_size) >= 2 * bytes ||
+                has_long_replay(a));
+    d->judged_changes = changes;
+    return d->is_outdated;
 }
 
 /* ---- the disk -------------------------------------------------------------------------------- */

@@ -13,13 +13,16 @@
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
 #include "lib/format/aof_manifest.h"
+#include "persist/aof_dir.h"
 #include "persist/file_aside.h"
 #include "persist/last_save.h"
 
 static bool
 is_part_of_log(const char *name, const char *prefix)
 {
-    const size_t n = strlen(prefix);
+    const size_t n = strlen(prefix), temp = strlen(AOF_DIR_TEMP);
+    if (strncmp(name, AOF_DIR_TEMP, temp) == 0 && strncmp(name + temp, prefix, n) == 0)
+        return strcmp(name + temp + n, ".manifest") == 0; /* a crash has left it */
     return strncmp(name, prefix, n) == 0 &&
         fnmatch(".+([0-9]).@(base.rdb|base.aof|incr.aof|flushed|replaced)", name + n,
             FNM_EXTMATCH) == 0;

@@ -25,7 +25,6 @@
 #include "lib/format/aof_replaced.h"
 
 #define MANIFEST_MAX (16u << 20)
-#define TEMP_PREFIX "temp-" /* as Redis names a manifest that is being written */
 
 static int
 fail(struct aof_dir *d, const char *what, const char *name)
@@ -157,8 +156,8 @@ aof_dir_read_mode(struct aof_dir *d)
 static int
 write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
 {
-    char temp[AOF_NAME_MAX + sizeof TEMP_PREFIX];
-    snprintf(temp, sizeof temp, TEMP_PREFIX "%s", name);
+    char temp[AOF_NAME_MAX + sizeof AOF_DIR_TEMP];
+    snprintf(temp, sizeof temp, AOF_DIR_TEMP "%s", name);
     int fd = file_mode_create(d->fd, temp, O_WRONLY | O_TRUNC | O_NOFOLLOW, d->mode);
     if (fd < 0)
         return fail(d, "create the file", temp);

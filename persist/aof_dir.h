@@ -18,6 +18,8 @@
 #include "persist/aof_keep.h"
 #include "runtime/server/persist.h"
 
+#define AOF_DIR_TEMP "temp-" /* before the name of a manifest that is being written, as in Redis */
+
 #define AOF_DIR_WHY_MAX 1024
 
 struct aof_dir {

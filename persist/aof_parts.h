@@ -54,6 +54,9 @@ struct aof_default {
     int64_t began_ns, not_before_ns; /* when its first base stood; when it may begin again */
     uint64_t awaited_ticket;         /* all records below this one were in the rings at awaited_ns */
     int64_t awaited_ns;
+    uint64_t judged_changes;         /* of the last save that aof_default_is_outdated has looked at, */
+    bool is_outdated;                /* and its answer */
+    uint64_t base_write_ns;          /* the time of all write commands when the last base ended */
     _Atomic uint64_t room_bytes;     /* that the disk must have free; the writer thread looks. 0: any */
 };
 
@@ -186,6 +189,10 @@ bool aof_default_may_begin(struct aof *a);
 void aof_default_has_begun(struct aof *a);
 /* Does a save or a full sync wait for a snapshot? */
 bool aof_default_has_rival(const struct aof *a);
+/* Is a new base worth its cost, now that a snapshot has part of the log's writes? */
+bool aof_default_is_outdated(struct aof *a);
+/* A new base stands. */
+void aof_default_end_base(struct aof *a);
 /* Before a job that calls aof_default_lacks_room on the thread: the disk is to have room for so many snapshots. */
 void aof_default_plan_room(struct aof *a, unsigned snapshots);
 bool aof_default_lacks_room(const struct aof *a, int dir);

@@ -197,6 +197,7 @@ then_rebased(struct aof *a, int error)
             aof_recovered(a);
     }
     log_notice("the append-only file was rewritten: %lu bytes", (unsigned long)atomic_load(&shared(a)->aof_base_size));
+    aof_default_end_base(a);
     ended(a, true);
 }
 
@@ -355,12 +356,16 @@ has_failed_lately(const struct aof *a)
 
 /* Has the file grown enough? */
 static bool
-has_grown(const struct aof *a)
+has_grown(struct aof *a)
 {
     const struct engine *e = &a->p->engine;
     uint64_t now = atomic_load(&shared(a)->aof_current_size), base = atomic_load(&shared(a)->aof_base_size);
     uint64_t percent = (uint64_t)config_number(e, PARAM_AUTO_AOF_REWRITE_PERCENTAGE);
-    if (percent == 0 || now <= (uint64_t)config_number(e, PARAM_AUTO_AOF_REWRITE_MIN_SIZE) || has_failed_lately(a))
+    if (percent == 0 || has_failed_lately(a))
+        return false;
+    if (aof_default_is_outdated(a))
+        return true;
+    if (now <= (uint64_t)config_number(e, PARAM_AUTO_AOF_REWRITE_MIN_SIZE))
         return false;
     return now >= base && (now - base) / (base / 100 + 1) >= percent && (!restoring_is_marked(e->control) || makes_room(a, now));
 }

@@ -258,11 +258,14 @@ static void
 look_at_part(struct survey_file *f, const char *name)
 {
     struct load_file file;
+    struct stat st;
     char path[LOADING_PATH_MAX];
     if (!load_file_beside(f->path, name, path)) {
         cannot(f, "%s: its path is too long", name);
     } else if (load_file_open(&file, path, f->why, sizeof f->why)) {
         f->bytes += file.n;
+        if (stat(path, &st) == 0)
+            f->written_ns = later(f->written_ns, ns_of(st.st_mtim));
         look_at_aof(f, &file);
         load_file_close(&file);
     }

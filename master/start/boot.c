@@ -120,10 +120,19 @@ continues_snapshot(const struct boot_facts *f)
         return false;
     if (!s->rdb.there && f->default_log)
         return true; /* whoever wrote it: these are the only data */
+    if (!s->rdb.there && !f->saves)
+        return false; /* no save would ever replace it, so its old data would return at each start */
     /* Without a note the log is of 0.10.0, or was switched off. */
     const bool fits = s->log_kind != LAST_SAVE_NO_LOG ? s->log_fits_snapshot
                                                       : f->default_log && !f->ended && s->rdb.saved && is_of(&s->rdb, s->log.lineage);
     return fits && s->log.ours && !s->log.continued && !(is_of(&s->rdb, s->log.lineage) && s->rdb.ticket >= s->log.ticket);
+}
+
+/* Has somebody copied the snapshot here after the log had ended? A copy of the whole directory looks the same. */
+static bool
+was_put_after_log(const struct survey *s)
+{
+    return s->rdb.there && !s->rdb.saved && s->rdb.put_ns > s->log.written_ns;
 }
 
 /* The default log may have paused long before the snapshot, or have lost its end. */
@@ -202,6 +211,9 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
     const struct survey *s = f->files;
     if (continues_snapshot(f)) {
         load(c, LOADING_AOF, &s->log, "it has writes that no snapshot has");
+        if (was_put_after_log(s))
+            warn(c, "%s may have been put here, but the append-only file continues it, so it is kept as %s; to go back to it, stop the "
+                "server and start once with --restore-from that file", s->rdb.path, s->rdb.kept);
         return;
     }
     if (s->rdb.why[0])
@@ -216,7 +228,8 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
     if (c->what == BOOT_REFUSE || f->appendonly || !log->there || log->why[0] || f->log_is_unfit || outdates_default_log(s))
         return;
     warn(c, "the append-only file %s exists but is not loaded, because %s", log->path,
-        f->allows_log ? "appendonly is not yes, and it does not continue this snapshot" : "appendonly is no");
+        f->allows_log && !s->rdb.there && !f->saves ? "save is empty, and there is no snapshot"
+            : f->allows_log ? "appendonly is not yes, and it does not continue this snapshot" : "appendonly is no");
 }
 
 /* As Redis does: the log if there is to be one, else the snapshot. */
@@ -498,7 +511,7 @@ is_replaceable(const struct boot_choice *c, const struct boot_facts *f)
     if (c->what == BOOT_ATTACH)
         return !may_be_wanted(f);
     if (!f->appendonly)
-        return true; /* the loaded log continues it */
+        return !was_put_after_log(f->files); /* the loaded log continues it, but somebody may want to go back to it */
     if (rdb->unlogged && !is_of(rdb, log->lineage))
         return false; /* the loaded log is another server's, and never had these writes */
     return f->files->tells_saved ? rdb->saved : is_of(rdb, log->lineage) && rdb->ticket <= log->ticket;

@@ -113,6 +113,7 @@ struct boot_facts {
     bool appendonly;    /* it is yes */
     bool allows_log;    /* it is auto, so a log may be loaded, */
     bool default_log;   /* and one is to be written */
+    bool saves;         /* there are save points */
     bool log_is_unfit;  /* read to its end, the log is damaged, or no newer than the snapshot */
     bool needs_own_log; /* a member or node that has lost its log must not vote with an older snapshot */
     const struct survey *files;

@@ -285,6 +285,7 @@ gather_facts(const struct start_data *d)
         .appendonly = config_requires_log(&d->settings->values),
         .allows_log = config_allows_default_log(&d->settings->values),
         .default_log = config_has_default_log(&d->settings->values),
+        .saves = settings_number(d->settings, PARAM_SAVE) > 0,
         .needs_own_log = is_member(d) || settings_number(d->settings, PARAM_CLUSTER_ENABLED),
         .files = &d->files};
 }

@@ -198,12 +198,23 @@ note_argument(struct start_load *s)
         log_warning("%s/" RESTORED_NAME " cannot be written: %s; remove --restore-from before the next start", s->dir, strerror(errno));
 }
 
+/* Only the operator may give up the writes that the snapshot lacks. */
+static const char *
+explain_failure(const struct start_load *s)
+{
+    const struct loading_sh *l = words_of(s);
+    if (s->runs && atomic_load(&l->source) == LOADING_AOF && !s->backup.checksum && !config_requires_log(config_of(s)))
+        log_warning("the append-only file cannot be loaded with these settings. Start with the former ones; or start once with "
+            "--appendonly no, which loads the snapshot, without the later writes");
+    return l->error;
+}
+
 const char *
 start_load_watch(struct start_load *s)
 {
     struct loading_sh *l = words_of(s);
     if (atomic_load(&l->phase) == LOADING_FAILED && !loads_copy(s))
-        return l->error;
+        return explain_failure(s);
     const char *failed = s->runs && all_finished(l) ? end(s) : NULL;
     if (s->runs)
         tell_progress(s);

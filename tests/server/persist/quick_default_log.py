@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """With default settings a server survives the loss of its region, and the habits around dump.rdb
 work as they do without a log."""
+import contextlib
 import glob
 import os
+import pathlib
 import shutil
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -36,8 +39,11 @@ def crash_keeps_all_writes():
             lose_region(server)
             assert restarted(server) == str(turn)
         assert not glob.glob(server.dir + "/*.kept-*")
+        lose_region(server)
+        pathlib.Path(server.dir, "appendonlydir/temp-appendonly.aof.manifest").touch()
+        assert restarted(server) == "3"
         server.stop()
-        assert logs_in(server) == []
+        assert logs_in(server) == [], glob.glob(server.dir + "/*/*")
         assert restarted(server) == "3"
         put(server, "after a stop")
         await_log(server)
@@ -66,6 +72,65 @@ def snapshot_that_is_put_back_wins():
             server.stop()
             os.unlink(dump)
             assert restarted(server) is None
+
+
+def copy_of_the_last_snapshot_is_kept():
+    with default_server() as server:
+        dump = server.dir + "/dump.rdb"
+        put(server, "backup")
+        server.command("SAVE")
+        shutil.copy(dump, server.dir + "/backup")
+        put(server, "mistake")
+        await_log(server)
+        lose_region(server)
+        os.replace(server.dir + "/backup", dump)
+        assert restarted(server) == "mistake"
+        kept, = glob.glob(dump + ".kept-*")
+        assert os.path.basename(kept) in server.read_log()
+        server.stop()
+        server.options = ["--restore-from", kept]
+        assert restarted(server) == "backup"
+
+
+def save_removes_deleted_values_from_the_log():
+    def files_have(server, text):
+        return subprocess.run(["grep", "-rqs", text, server.dir], check=False).returncode == 0
+
+    for deletion in ("FLUSHALL",), ("DEL", "state"):
+        with default_server() as server:
+            put(server, "a-card-number")
+            await_log(server)
+            assert files_have(server, "a-card-number")
+            server.command(*deletion)
+            assert server.command("SAVE") == "OK"
+            harness.wait_for("a new base", lambda: not files_have(server, "a-card-number"), 30)
+
+
+def lone_log_does_not_return_for_ever():
+    with default_server() as server:
+        put(server, "old")
+        await_log(server)
+        lose_region(server)
+        server.options = ["--save", ""]
+        assert restarted(server) is None and "save is empty" in server.read_log()
+        server.stop()
+        server.options = []
+        assert restarted(server) == "old"
+
+
+def log_that_cannot_run_names_the_way_out():
+    with default_server("--auto-aof-rewrite-percentage", "0") as server:
+        put(server, "saved")
+        assert server.command("SAVE") == "OK"
+        assert server.command("MOVE", "state", 9) == 1
+        await_log(server)
+        lose_region(server)
+        server.options = ["--databases", "1"]
+        with contextlib.suppress(AssertionError):  # it may answer LOADING first
+            server.start()
+        assert server.wait_end() != 0 and "--appendonly no" in server.read_log()
+        server.options += ["--appendonly", "no"]
+        assert restarted(server) == "saved"
 
 
 def nosave_goes_back():
@@ -136,6 +201,7 @@ def start_without_saves_changes_no_file():
     for crash in lose_region, harness.Kvstash.kill_everything:
         for words in ["SHUTDOWN"], ["SHUTDOWN", "NOSAVE"]:
             with default_server() as server:
+                assert crash != lose_region or server.command("SAVE") == "OK"
                 put(server, "logged")
                 await_log(server)
                 crash(server)
@@ -183,7 +249,8 @@ def log_of_a_forgotten_option_is_loaded_and_stays():
                 await_log(server)
                 end(server)
                 server.options = later
-                assert restarted(server) == "logged"
+                has_region = end == harness.Kvstash.kill_everything
+                assert restarted(server) == ("logged" if has_region or not later else None)
                 with server.connect() as c:
                     c.send("SHUTDOWN", "NOSAVE")
                     assert server.wait_end() == 0
@@ -206,7 +273,7 @@ def spoiled_log_does_not_beat_the_snapshot():
     The damage may hide later writes, so the log is kept."""
     for damage in "flipped", "missing", "torn":
         is_torn = damage == "torn"
-        with default_server() as server:
+        with default_server("--auto-aof-rewrite-percentage", "0") as server:
             assert server.command("BGREWRITEAOF").startswith("Background")
             harness.wait_for("a base", lambda: server.info("persistence")["aof_rewrites"] == "1")
             put(server, "first")
@@ -239,7 +306,9 @@ def main():
                  shutdown_without_save_points_goes_back, start_without_saves_changes_no_file,
                  crash_switches_no_files_off, snapshot_of_a_shutdown_begins_a_node,
                  log_of_a_forgotten_option_is_loaded_and_stays, appendonly_no_loads_no_log,
-                 spoiled_log_does_not_beat_the_snapshot):
+                 spoiled_log_does_not_beat_the_snapshot, copy_of_the_last_snapshot_is_kept,
+                 save_removes_deleted_values_from_the_log, lone_log_does_not_return_for_ever,
+                 log_that_cannot_run_names_the_way_out):
         harness.case(case)
 
 

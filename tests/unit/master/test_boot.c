@@ -485,7 +485,7 @@ static struct boot_facts
 default_facts(enum boot_whose whose, enum file log, enum file rdb, enum last_save_log kind)
 {
     struct boot_facts f = region_facts(whose, false, log, rdb, false);
-    f.allows_log = f.default_log = f.region.log_begun = true;
+    f.allows_log = f.default_log = f.saves = f.region.log_begun = true;
     survey.log_kind = kind;
     survey.log_fits_snapshot = kind != LAST_SAVE_NO_LOG;
     return f;
@@ -501,6 +501,7 @@ Test(boot, default_log_is_loaded_only_if_it_continues_the_snapshot)
         const bool is_replaced = i / (FILES * FILES * 3) & 1, is_unfit = i / (FILES * FILES * 6);
         struct boot_facts f = default_facts(BOOT_OTHERS, log, rdb, kind);
         survey.log_fits_snapshot &= !is_replaced || rdb == ABSENT;
+        survey.log.written_ns = survey.rdb.put_ns;
         f.log_is_unfit = is_unfit;
         boot_decide(&choice, &f);
         const bool is_kin = survey.rdb.ours && survey.rdb.lineage[0] == survey.log.lineage[0];
@@ -513,6 +514,10 @@ Test(boot, default_log_is_loaded_only_if_it_continues_the_snapshot)
             survey.log.ours && !is_unfit && (counts || !is_ahead);
         cr_assert_eq(choice.keep_log, log != ABSENT && !may_go, "case %u", i);
         cr_assert_not(choice.keep_snapshot, "case %u", i);
+        survey.rdb.saved = false;
+        survey.rdb.put_ns = survey.log.written_ns + 1;
+        boot_decide(&choice, &f);
+        cr_assert(choice.keep_snapshot || rdb == ABSENT || strcmp(shown(), "L") != 0, "case %u", i);
         loads += counts;
     }
     cr_assert_gt(loads, 0);
