@@ -127,7 +127,7 @@ class Cluster:
 
     def sweep(self):
         """Keys that were left in slots of other nodes go."""
-        for node in self.nodes:
+        for node in (node for node in self.nodes if not node.master):
             fills, left = node.server.command("KVSTASH", "CLEAR")
             while left:
                 left = node.server.command("KVSTASH", "CLEAR", "0-%d" % (SLOTS - 1), fills)

@@ -117,19 +117,20 @@ def patterns_with_a_tag_walk_one_slot(cluster):
 
 def sort_takes_patterns_of_its_slot(cluster):
     sort = "SORT {a}ids BY {a}price* GET # GET {a}price*".split()
-    with two_primaries(cluster) as (one, _), one.server.connect() as c:
+    with two_primaries(cluster) as (one, _):
+        error(one.server.command(*sort), "ERR BY option of SORT denied in Cluster mode.")
+    with started(2, "--redis-version", "7.4.0") as newer, two_primaries(newer) as (one, _), \
+            one.server.connect() as c:
         c.command("RPUSH", "{a}ids", 1, 2)
         c.command("MSET", "{a}price1", 30, "{a}price2", 10)
-        error(c.command(*sort), "ERR BY option of SORT denied in Cluster mode.")
-        with harness.settings({"redis-version": "7.4.0"}, one.server):
-            assert c.command(*sort) == [b"2", b"10", b"1", b"30"]
-            for option in "BY", "GET":
-                for pattern in "price*", "{b}price*", "*{a}", "{a*}", "{}{a}*":
-                    assert "different slots" in c.command("SORT", "{a}ids", option, pattern).text
-            open_slot(cluster, SLOT)
-            assert migrate(cluster, c, "{a}price1") == "OK"
-            error(c.command(*sort), TRYAGAIN)
-            assert c.command("SORT", "{a}ids", "GET", "#") == [b"1", b"2"]
+        assert c.command(*sort) == [b"2", b"10", b"1", b"30"]
+        for option in "BY", "GET":
+            for pattern in "price*", "{b}price*", "*{a}", "{a*}", "{}{a}*":
+                assert "different slots" in c.command("SORT", "{a}ids", option, pattern).text
+        open_slot(newer, SLOT)
+        assert migrate(newer, c, "{a}price1") == "OK"
+        error(c.command(*sort), TRYAGAIN)
+        assert c.command("SORT", "{a}ids", "GET", "#") == [b"1", b"2"]
 
 
 CASES = (consumers_follow_their_stream, at_a_replica, patterns_with_a_tag_walk_one_slot,

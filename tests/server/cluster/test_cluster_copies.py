@@ -18,7 +18,9 @@ LAG_S = 1
 
 
 def new_node():
-    return cluster.Node("--cluster-node-timeout", 60000, "--shutdown-timeout", 0)
+    """With a list, a replica that stands still would leave it: see test_in_sync_moves.py."""
+    return cluster.Node("--cluster-node-timeout", 60000, "--shutdown-timeout", 0,
+                        "--write-quorum", 1)
 
 
 @contextlib.contextmanager
