@@ -82,10 +82,12 @@ stays_in_slot(struct cmd *c, const char *option, const struct resp_arg *pattern)
     else if (kind != SORT_PATTERN_ELEMENT &&
         keyslot_of_pattern(pattern->data, pattern->len) != shm_table_keyslot(position))
         cmd_error(c,
-            "ERR %s option of SORT denied in Cluster mode when keys formed by the pattern may be in "
+            "ERR %s option of SORT denied in Cluster mode when keys formed by the pattern may be "
+            "in "
             "different slots.",
             option);
-    else if (kind == SORT_PATTERN_KEY && !replay_is(c) && exec_cluster_is_split(c->engine, position))
+    else if (kind == SORT_PATTERN_KEY && !replay_is(c) &&
+        exec_cluster_is_split(c->engine, position))
         cmd_error(c, "TRYAGAIN Multiple keys request during rehashing of slot");
     else
         return true;
@@ -129,7 +131,9 @@ read_option(struct cmd *c, struct sorting *s, int i, bool read_only)
         s->by_pattern = sort_pattern_of(&c->argv[i + 1]);
         if (s->by_pattern.kind != SORT_PATTERN_KEY)
             s->as_it_is = true; /* for good, as in Redis */
-        return s->by_pattern.kind != SORT_PATTERN_KEY || may_lead_away(c, "BY", &c->argv[i + 1]) ? 1 : -1;
+        return s->by_pattern.kind != SORT_PATTERN_KEY || may_lead_away(c, "BY", &c->argv[i + 1])
+            ? 1
+            : -1;
     }
     if (cmd_arg_is(c, i, "get") && left >= 1) {
         if (!may_lead_away(c, "GET", &c->argv[i + 1]))

@@ -75,9 +75,9 @@ struct server_state {
     /* ---- its copy of the in-sync list (replication/replica/awaited.h) ---- */
     char node[SENTINEL_ID + 1]; /* its ID; "": it has not reported one */
     struct {
-        bool wanted;                    /* its settings ask for a list */
-        bool has_nodes, received;       /* its list is not empty; it came after the last start */
-        struct in_sync_version version; /* of that list */
+        bool wanted;                      /* its settings ask for a list */
+        bool has_nodes, received;         /* its list is not empty; it came after the last start */
+        struct in_sync_version version;   /* of that list */
         int64_t given_ms, given_revision; /* the last list that this sentinel has sent */
     } in_sync;
     /* ---- the membership that it stores (stored_group.h) ---- */
@@ -115,7 +115,7 @@ struct member {
     char name[ENDPOINT_TEXT];
     char former[ENDPOINT_TEXT]; /* its previous address, which only a cluster knows; "": none */
     struct endpoint alias; /* a second address of the same process (group_merge); port 0: none */
-    char receipts[RECEIPTS_TEXT]; /* as last reported; kept while it is down */
+    char receipts[RECEIPTS_TEXT];    /* as last reported; kept while it is down */
     char last_node[SENTINEL_ID + 1]; /* state.node, likewise */
 
     /* ---- connections ---- */
@@ -208,8 +208,6 @@ struct failover {
     int64_t paused_ms;            /* the last CLIENT PAUSE on the primary */
     uint64_t target_offset;       /* the replica must reach this (0: not known yet) */
     char stream[SENTINEL_ID + 1]; /* in this history (master_replid) */
-    bool has_caught_up;           /* it has done so, */
-    bool has_all_writes;          /* and the primary has promised before its pause ended */
     uint64_t explained;           /* the epoch whose reason for waiting was logged */
     bool deposed;                 /* the sentinel has demoted the old primary */
     bool may_stay;                /* no replica was ready: the old primary may win */

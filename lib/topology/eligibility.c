@@ -120,10 +120,23 @@ awaits_primary(const struct eligibility_group *g, const struct eligibility_serve
 
 /* ---- with a list of the nodes in sync ---- */
 
+/* A synced node that has promised has all writes that will ever be acknowledged. A planned failover
+ * pauses the writers, so that an unlisted replica can get as far. Only the offsets prove that: any
+ * client may end the pause. */
+static bool
+has_caught_up(const struct eligibility_group *g, const struct eligibility_server *s)
+{
+    for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
+        if (x->synced && x->complete && x->holds && !x->takes_writes && !x->restarted &&
+            x->token == s->token && x->offset <= s->offset)
+            return s->ordered && RULE(CAUGHT_UP_WINS);
+    return false;
+}
+
 static bool
 is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    return g->in_sync && (s->synced || (s->caught_up && RULE(CAUGHT_UP_WINS)) || !RULE(ONLY_SYNCED)) && !s->restored &&
+    return g->in_sync && (s->synced || has_caught_up(g, s) || !RULE(ONLY_SYNCED)) && !s->restored &&
         (s->complete || !RULE(STILL_COMPLETE));
 }
 
@@ -160,7 +173,8 @@ eligibility_prefers_data(const struct eligibility_group *g)
 {
     const bool prefers_service = g->durability.persistence == PERSISTENCE_NONE ||
         (g->is_cluster && g->validity == 0);
-    return g->in_sync && !(g->durability.write_quorum != 0 && prefers_service && RULE(SERVICE_FIRST));
+    return g->in_sync &&
+        !(g->durability.write_quorum != 0 && prefers_service && RULE(SERVICE_FIRST));
 }
 
 /* A primary that went on alone lacks only the end of its log, as a single server does. With a

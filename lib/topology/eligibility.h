@@ -48,7 +48,6 @@ struct eligibility_server {
     bool ordered;             /* this failover is meant to promote it */
     bool forced;              /* and an operator has accepted the loss of writes */
     bool synced;              /* etcd's list marks it so (in_sync.h) */
-    bool caught_up;           /* this failover has paused the primary until it had all writes */
     bool missed;              /* most nodes do not reach it */
     bool manual;              /* that, or cluster-replica-no-failover */
     bool has_unreached_rival; /* etcd shows newer data on a server that the caller cannot reach */

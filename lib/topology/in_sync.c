@@ -128,12 +128,16 @@ in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms)
     xassert(elapsed_ms >= 0);
     const bool has_goal = r->acked != 0 && r->acked >= r->goal;
     const int64_t counted_ms = elapsed_ms < REPORT_MOST_MS ? elapsed_ms : REPORT_MOST_MS;
-    r->lag_ms += r->is_busy && RULE(BUSY_STAYS) ? 0 : counted_ms;
+    if (r->is_busy && r->excused == 0 && RULE(BUSY_STAYS))
+        r->excused =
+            r->acked; /* only one command, or a queue of them would stop clients for ever */
+    r->lag_ms += r->is_busy && r->excused != 0 && r->acked == r->excused ? 0 : counted_ms;
     r->unlinked_ms = r->acked != 0 ? 0 : r->unlinked_ms == 0 ? 1 : r->unlinked_ms + counted_ms;
-    r->keeps_up = has_goal && r->goal != 0 && r->lag_ms < IN_SYNC_ADMIT_MS;
+    r->keeps_up = has_goal && r->goal != 0 && r->lag_ms < IN_SYNC_ADMIT_MS && r->excused == 0;
     if (has_goal) {
         r->goal = end;
         r->lag_ms = 0;
+        r->excused = 0;
     }
 }
 

@@ -80,8 +80,9 @@ struct in_sync_replica {
     /* ---- in_sync_observe keeps these; zero at first ---- */
     uint64_t goal; /* where the stream ended lag_ms ago */
     int64_t lag_ms;
+    uint64_t excused; /* `acked` during the first large command on the way to the goal; 0: none */
     int64_t unlinked_ms; /* 1 + the time since the first report without a link; 0: it has one */
-    bool keeps_up; /* it has just reached its previous goal within IN_SYNC_ADMIT_MS */
+    bool keeps_up;       /* it has just reached its previous goal within IN_SYNC_ADMIT_MS */
 };
 
 /* The primary has reported r->acked and its stream's end, elapsed_ms after its previous report. */

@@ -83,7 +83,7 @@ struct votes_sh {
     /* ---- these outlive an upgrade, so their layout is fixed ---- */
     _Atomic uint64_t promised; /* the highest token that it has promised, or had as primary */
     _Atomic uint64_t data;     /* token of the newest primary that wrote the data */
-    _Atomic uint64_t complete; /* 1: they have all that this server has acknowledged */
+    _Atomic uint64_t complete; /* 1: they have all that it has acknowledged; or the value above */
     _Atomic uint64_t leads;    /* its token as primary; 0: it is not the primary */
     _Atomic uint64_t led;      /* the token of its last term as primary */
     _Atomic int64_t acked_ns;  /* when it last acknowledged something to a primary */

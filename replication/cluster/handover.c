@@ -311,7 +311,7 @@ cmd_kvstash_fill(struct cmd *c)
         }
         c->session->flags |= SESSION_FILLS;
         c->session->flags &= ~SESSION_ROLLS_BACK; /* it repeats what has committed elsewhere */
-        c->engine->exec.fills = c->session->id; /* this worker is in the middle of a turn */
+        c->engine->exec.fills = c->session->id;   /* this worker is in the middle of a turn */
         cluster_change_await(c);
     }
     if (cluster_change(c, NULL))

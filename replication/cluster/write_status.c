@@ -11,7 +11,7 @@
 #include "runtime/config/config.h"
 #include "runtime/pubsub/publish.h"
 
-#define SILENT_MS 1500   /* every replica acknowledges at least once a second */
+#define SILENT_MS 1500 /* every replica acknowledges at least once a second */
 #define HOST_MOST sizeof((struct cluster_node_sh *)0)->ip
 #define WATCHED_MS 10000 /* a sentinel shows itself within this time */
 
@@ -23,7 +23,7 @@ static const struct {
         "a failover may lose writes, because these sentinels are redis-sentinel, or may not run "
         "KVSTASH: use kvstash-sentinel or quorum-members, or accept that with write-quorum 1"},
     [WRITE_GAP_NO_SUCCESSOR] = {"no-successor",
-        "a failover may lose writes until the primary and a replica that can take over both run "
+        "a failover may lose writes until a replica that can take over runs "
         "kv-stash: replace a redis-server, or accept that with write-quorum 1"},
     [WRITE_GAP_NO_SENTINEL] = {"no-sentinel",
         "with write-quorum in-sync, this server takes no writes until kvstash-sentinel has made it "
@@ -33,7 +33,8 @@ static const struct {
         "upgrade it"},
     [WRITE_GAP_PRIMARY] = {"primary",
         "a failover may lose writes, because the primary has another write-quorum or "
-        "maxmemory-policy, or a server or a sentinel runs an older version: see the primary's INFO"},
+        "maxmemory-policy, or a server or a sentinel runs an older version: see the primary's "
+        "INFO"},
     [WRITE_GAP_OWN_SETTING] = {"own-setting",
         "the primary waits for its replicas, but this node would not after a failover: give it the "
         "primary's write-quorum and maxmemory-policy"},
@@ -113,7 +114,8 @@ has_link_from(const struct engine *e, const struct replica_role *server)
 
 /* Under sentinels a primary knows only the addresses of its successors, without their IDs. */
 static void
-find_missing_servers(const struct engine *e, const struct in_sync_list *list, struct write_status *s)
+find_missing_servers(
+    const struct engine *e, const struct in_sync_list *list, struct write_status *s)
 {
     const struct managed_sh *m = managed_shared(e->control);
     const struct replica_role role = replica_role(replica_shared(e->control));
@@ -130,16 +132,19 @@ find_missing_servers(const struct engine *e, const struct in_sync_list *list, st
             add_address(s, m->others.at[i].host, m->others.at[i].port);
 }
 
-/* Only kvstash-sentinel asks for the server's state. */
+/* Only kvstash-sentinel asks for the server's state. A replica cannot judge: it may be one of a
+ * chain, or a copy outside its group. */
 static enum write_gap
 gap_without_lease(const struct engine *e)
 {
     const int64_t hello_ms = atomic_load(&publish_shared(e->control)->hello_ms);
-    if (quorum_awaits_sentinel(e) && is_primary(e))
+    if (!is_primary(e))
+        return WRITE_GAP_NONE;
+    if (quorum_awaits_sentinel(e))
         return WRITE_GAP_NO_SENTINEL;
     if (e->cluster || quorum_setting(e) > 1 || hello_ms == 0 ||
         clock_ms() - hello_ms > WATCHED_MS ||
-        (is_primary(e) && quorum_count_connected(replica_shared(e->control)) == 0))
+        quorum_count_connected(replica_shared(e->control)) == 0)
         return WRITE_GAP_NONE;
     return managed_unseen_ms(e) < WATCHED_MS ? WRITE_GAP_NO_SUCCESSOR : WRITE_GAP_REDIS_SENTINEL;
 }
@@ -148,9 +153,9 @@ static enum write_gap
 find_gap(const struct engine *e, bool has_list)
 {
     if (!quorum_wants_list(e))
-        return has_list                            ? WRITE_GAP_OWN_SETTING
+        return has_list                          ? WRITE_GAP_OWN_SETTING
             : quorum_is_auto(e) && managed_on(e) ? WRITE_GAP_CACHE
-                                                   : WRITE_GAP_NONE;
+                                                 : WRITE_GAP_NONE;
     if (has_list)
         return WRITE_GAP_NONE;
     if (!managed_on(e))

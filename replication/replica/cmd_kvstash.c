@@ -58,7 +58,12 @@ static enum persistence
 persistence_of(const struct engine *e)
 {
     enum { FSYNC_ALWAYS = 1 }; /* its index among the values of appendfsync */
-    if (!config_requires_log(&e->control->config.live)) /* the default log may have paused */
+    const bool has_loaded_log = atomic_load(&votes_shared(e->control)->restarted) &&
+        atomic_load(&e->control->loading.source) == LOADING_AOF;
+    /* The default log may pause, so it counts only once a start has loaded it. */
+    if (!config_requires_log(&e->control->config.live) && has_loaded_log)
+        return PERSISTENCE_LOG;
+    if (!config_requires_log(&e->control->config.live))
         return config_number(e, PARAM_SAVE) > 0 ? PERSISTENCE_SNAPSHOTS : PERSISTENCE_NONE;
     return config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS ? PERSISTENCE_SYNCED_LOG
                                                                : PERSISTENCE_LOG;
@@ -68,8 +73,8 @@ static void
 put_durability(struct buf *text, const struct engine *e)
 {
     const struct votes_sh *v = votes_shared(e->control);
-    buf_printf(text, "persistence:%d\r\nwrite_quorum:%u\r\n", (int)persistence_of(e),
-        quorum_setting(e));
+    buf_printf(
+        text, "persistence:%d\r\nwrite_quorum:%u\r\n", (int)persistence_of(e), quorum_setting(e));
     buf_printf(text, "restarted:%d\r\nshut_down:%d\r\nstated:%d\r\n",
         atomic_load(&v->restarted) != 0, v->shut_down, v->loaded.token != 0);
 }

@@ -29,6 +29,8 @@ ack_times_heard(struct ack_times *t, int64_t now_ms)
 void
 ack_times_acked(struct ack_times *t, uint64_t offset, int64_t now_ms)
 {
+    if (offset > t->busy_offset)
+        t->busy_until_ms = 0;
     if (t->probe_ms == 0 || offset <= t->probe_offset)
         return;
     const int64_t sample_ms = now_ms - t->probe_ms, step_ms = 1 + t->delay_ms / 4;
@@ -38,8 +40,9 @@ ack_times_acked(struct ack_times *t, uint64_t offset, int64_t now_ms)
 }
 
 void
-ack_times_note_busy(struct ack_times *t, int64_t now_ms)
+ack_times_note_busy(struct ack_times *t, uint64_t offset, int64_t now_ms)
 {
+    t->busy_offset = offset;
     t->busy_until_ms = now_ms + BUSY_MS;
 }
 

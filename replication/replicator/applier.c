@@ -206,6 +206,7 @@ apply_command(struct applier *a, struct cmd *c, const struct resp_request *q, ui
     struct engine *e = &a->r->engine;
     struct upstream_sh *l = &a->r->sh->upstream;
     struct commit_note note = {.words = &l->applied, .value = {end}, .may = has_no_error, .arg = a};
+    a->waits_for_lock = false;
     if (awaits_cooler(a) || awaits_readers(a))
         return APPLIED_LATER;
     a->error[0] = '\0';
@@ -214,6 +215,7 @@ apply_command(struct applier *a, struct cmd *c, const struct resp_request *q, ui
     e->exec.patience_us = PATIENCE_US; /* a wait that timed out has set it to 0 */
     enum exec_result result = exec_replay(c);
     e->exec.note = NULL;
+    a->waits_for_lock = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK;
     if (result == EXEC_AGAIN)
         return APPLIED_LATER;
     if (result == EXEC_CLOSE || buf_failed(&a->replies))

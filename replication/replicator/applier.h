@@ -47,6 +47,7 @@ struct applier {
     unsigned skipped_names;
     bool has_full_sync;     /* this process has loaded one, so no older version left data out */
     int64_t cooler_wait_ms; /* since when the next command waits for compression; 0: it does not */
+    bool waits_for_lock;    /* the last try of the next command has failed for that */
     bool marked;            /* all workers have seen the mark of a restore (restoring.h) */
     uint64_t mark_epoch;    /* they have seen it once this epoch has passed; 0: not waiting */
 };

@@ -56,8 +56,8 @@ struct downstream {
     uint64_t at;   /* the next byte of the stream to send */
     int file;      /* -1: none */
     off_t file_at, file_end;
-    int64_t sent_ns;            /* when it was last sent a keepalive, or a part of its snapshot */
-    struct lag lag;             /* while it is online */
+    int64_t sent_ns; /* when it was last sent a keepalive, or a part of its snapshot */
+    struct lag lag;  /* while it is online */
     struct ack_times times;
     struct members_wish wish;   /* its quorum-members; "": not reported */
     uint64_t too_old;           /* the last snapshot that it must not share; 0: none */
@@ -684,7 +684,7 @@ handle_node(struct downstream *f, const struct resp_request *q)
     memcpy(f->sh->node, q->argv[2].data, IN_SYNC_ID);
 }
 
-/* REPLCONF kvstash-received OFFSET, and REPLCONF kvstash-busy 1 (upstream_ahead.c). */
+/* REPLCONF kvstash-received OFFSET, and REPLCONF kvstash-busy OFFSET (upstream_ahead.c). */
 static void
 handle_progress(struct downstream *f, const struct resp_request *q)
 {
@@ -692,7 +692,7 @@ handle_progress(struct downstream *f, const struct resp_request *q)
     if (q->argc != 3 || !is_word(&q->argv[0], "replconf"))
         return;
     if (read_number_option(q, 1, "kvstash-busy", &number)) {
-        ack_times_note_busy(&f->times, clock_ms());
+        ack_times_note_busy(&f->times, number, clock_ms());
         publish_times(f);
     } else if (read_number_option(q, 1, "kvstash-received", &number) && number <= f->at) {
         ack_times_acked(&f->times, number, clock_ms());

@@ -24,7 +24,7 @@
 #define TURN_CALLS 16 /* before other links have their turn */
 #define LIMIT_MOST_MS 86400000
 #define STALLED_NS 500000000 /* publishers wait so long for a node that has stopped reading */
-#define KEEPALIVE_S 5 /* TCP keepalive interval */
+#define KEEPALIVE_S 5        /* TCP keepalive interval */
 
 enum state {
     NONE,

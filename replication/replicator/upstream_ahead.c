@@ -4,7 +4,7 @@
  * falls silent. Two things hold up a healthy replica:
  *
  *   - A large command takes long to arrive and to run. The replica reports its progress, with
- *     REPLCONF kvstash-busy 1.
+ *     REPLCONF kvstash-busy OFFSET, at which that command begins.
  *   - A client's long script or command has the keys of the next write. The replica then reads on,
  *     and reports how much it has, with REPLCONF kvstash-received OFFSET. That counts for the list,
  *     but not for WAIT. The replica is "ahead" until it has run all that, and promises no token
@@ -62,13 +62,12 @@ upstream_is_ahead(const struct upstream *l)
     return atomic_load(completeness_of(l)) == VOTES_COMPLETE_AHEAD;
 }
 
-/* A request keeps its ticket only while it waits for another one (long_queue.h). A wait for memory
- * or for CLIENT PAUSE is meant to slow the primary's writers. */
+/* A wait for memory or for CLIENT PAUSE is meant to slow the primary's writers. */
 static bool
 may_read_ahead(const struct upstream *l)
 {
     const struct engine *e = &l->r->engine;
-    return l->applier.session.ticket && !l->spool.is_open && awaited_count(e) > 0 &&
+    return l->applier.waits_for_lock && !l->spool.is_open && awaited_count(e) > 0 &&
         buf_pending(&l->link.in) < AHEAD_BYTES && !order_is_open(order_of(e->control, ORDER_HOLD));
 }
 
@@ -104,7 +103,7 @@ upstream_ahead_catch_up(struct upstream *l)
         clock_ns() - l->told_busy_ns < BUSY_REPEAT_NS)
         return;
     l->told_busy_ns = clock_ns();
-    report(l, "kvstash-busy", 1);
+    report(l, "kvstash-busy", l->sh->applied);
 }
 
 void

@@ -501,8 +501,10 @@ PARAM_NUMBER(MIN_REPLICAS_MAX_LAG, "min-replicas-max-lag", "min-slaves-max-lag",
     "A replica that lags more than this does not count for min-replicas-to-write.")
 PARAM_NUMBER(WRITE_QUORUM, "write-quorum", NULL, INT_OR_WORDS(1, 65, "servers", "in-sync", "auto"),
     "auto", 0, REPLICATION,
-    "With auto, a primary in a cluster or under kvstash-sentinel replies when the replicas that keep "
-    "up have the write, and only they are promoted; a cache does not wait. in-sync has no exceptions. "
+    "With auto, a primary in a cluster or under kvstash-sentinel replies when the replicas that "
+    "keep "
+    "up have the write, and only they are promoted; a cache does not wait. in-sync has no "
+    "exceptions. "
     "1 never waits. A higher number also waits for so many servers, this one included.")
 PARAM_TEXT(QUORUM_MEMBERS, "quorum-members", NULL,
     CHECKED(param_check_members, "up to 9 host:port pairs"), "", MULTI, REPLICATION,
@@ -822,7 +824,8 @@ PARAM_NUMBER(CLUSTER_SLOT_STATS_ENABLED, "cluster-slot-stats-enabled", NULL, BOO
     "little longer then.")
 PARAM_NUMBER(CLUSTER_LINK_SENDBUF_LIMIT, "cluster-link-sendbuf-limit", NULL, MEMORY(0, INT64_MAX),
     "0", UNSIGNED, CLUSTER,
-    "Memory limit for published messages queued for other nodes; publishers wait at half of it. 0 means 32mb.")
+    "Memory limit for published messages queued for other nodes; publishers wait at half of it. 0 "
+    "means 32mb.")
 
 #undef PARAM_NUMBER
 #undef PARAM_TEXT

@@ -25,7 +25,8 @@ struct exec_cluster {
     /* Does the position's slot move key by key, so that each of two nodes has some keys? Needs no lock. */
     bool (*is_split)(const struct engine *e, uint64_t position);
     /* Writes the error that sends the client to the node that has a key which has just left. */
-    void (*redirect)(struct engine *e, const struct session *s, uint64_t position, char *error, size_t room);
+    void (*redirect)(
+        struct engine *e, const struct session *s, uint64_t position, char *error, size_t room);
     /* How many keys of other nodes are here, and how many in one shard? */
     uint64_t (*count_elsewhere)(const struct engine *e);
     uint64_t (*count_elsewhere_in)(const struct engine *e, unsigned shard);

@@ -205,7 +205,8 @@ exec_refuses_writes(struct engine *e, char *text, size_t room)
         return false;
     buf_init(&b);
     return ((x->follows && check_readonly(&q)) || (x->saves_fail && check_saves(&q)) ||
-               (x->log_errno && check_log(&q)) || (too_few && check_replicas(&q)) || check_unmanaged(&q)) &&
+               (x->log_errno && check_log(&q)) || (too_few && check_replicas(&q)) ||
+               check_unmanaged(&q)) &&
         take_text(&b, text, room);
 }
 

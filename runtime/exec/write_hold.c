@@ -8,7 +8,6 @@
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/check.h"
 #include "shm/tx/shm_mode.h"
-#include "runtime/pubsub/publish.h"
 
 typedef bool command_test_fn(
     struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv);

@@ -22,11 +22,11 @@
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 
-/* Messages between the cluster's nodes, one for each node that gets it. By kind: CHANNELS_PLAIN,
- * CHANNELS_SHARD. */
 /* Sentinels of all kinds publish here every two seconds, on each server that they watch. */
 #define PUBLISH_HELLO "__sentinel__:hello"
 
+/* Messages between the cluster's nodes, one for each node that gets it. By kind: CHANNELS_PLAIN,
+ * CHANNELS_SHARD. */
 struct publish_sh {
     _Atomic uint64_t received[2];  /* C: of the workers */
     _Atomic uint64_t dropped;      /* C: a node was too slow or away, or the replicator was */

@@ -13,8 +13,9 @@
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 
-#define SECOND_MS 1000 /* INFO rounds its times to this */
-#define STATE_MS 2500  /* a reachable server reports its state within this time */
+#define SECOND_MS 1000    /* INFO rounds its times to this */
+#define FIRST_TRY_MS 5000 /* the first election has begun so long after the primary was down */
+#define STATE_MS 2500     /* a reachable server reports its state within this time */
 
 bool
 candidates_answers(const struct member *m)
@@ -87,8 +88,6 @@ describe_server(const struct member *m)
         .ordered = m == g->failover.wanted || m == g->failover.chosen,
         .forced = m == g->failover.wanted && g->failover.may_lose,
         .synced = in_sync_state_of(&g->record.in_sync, o->node) == IN_SYNC_SYNCED,
-        .caught_up = m == g->failover.chosen && g->failover.has_all_writes &&
-            o->offset >= g->failover.target_offset,
         .restored = o->restored,
         .reported = o->at_ms != 0,
         .answers = candidates_answers(m),
@@ -111,15 +110,37 @@ describe_server(const struct member *m)
     return s;
 }
 
-/* An election asks for no promise from a server that never had a token. */
+bool
+candidates_is_primary_without_files(const struct member *m)
+{
+    return m == m->group->primary && !m->group->sentinel->node && !m->state.from_files;
+}
+
+/* Has any sentinel fenced it on its new disk? On its old disk it has the token of its term as
+ * primary, or the one that it has promised to this sentinel. */
+static bool
+is_fenced(const struct member *m)
+{
+    const struct server_state *o = &m->state;
+    return candidates_is_primary_without_files(m) && o->token > m->group->epoch &&
+        o->token != o->held;
+}
+
+bool
+candidates_is_emptied(const struct member *m)
+{
+    const struct server_state *o = &m->state;
+    return o->at_ms && (!o->token || is_fenced(m)) && server_state_is_blank(o);
+}
+
+/* An election asks for no promise from an emptied server. */
 bool
 candidates_has_reported_position(const struct member *m)
 {
     const struct failover *c = &m->group->failover;
     const struct server_state *o = &m->state;
     return candidates_answers(m) && !server_state_is_loading(o) &&
-        (c->state != FAILOVER_PROMISING || o->held == c->epoch ||
-            (!o->token && server_state_is_blank(o)));
+        (c->state != FAILOVER_PROMISING || o->held == c->epoch || candidates_is_emptied(m));
 }
 
 static bool
@@ -327,7 +348,8 @@ candidates_explain_wait(const struct group *g, char *text, size_t size)
     if (!g->record.leases || !g->primary->down || g->failover.state > FAILOVER_PROMISING)
         return false;
     if (g->record.in_sync.count > 0 && g->failover.state == FAILOVER_PROMISING &&
-        clock_ms() - g->failover.since_ms < SECOND_MS)
+        clock_ms() - g->failover.since_ms < SECOND_MS &&
+        clock_ms() - g->primary->down_ms < FIRST_TRY_MS)
         return false; /* the nodes' answers are on their way */
     for (const struct member *m = NULL; (m = member_next(g, m));) {
         if (!candidates_answers(m))

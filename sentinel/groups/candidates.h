@@ -21,6 +21,12 @@ bool candidates_explain_wait(const struct group *g, char *text, size_t size);
 
 /* See eligibility_prefers_data. */
 bool candidates_prefers_data(const struct group *g);
+/* Is it the recorded primary of a group under sentinels, and has it loaded no files? */
+bool candidates_is_primary_without_files(const struct member *m);
+/* Has it reported that it has none of the group's data, and has never known a primary? A server
+ * that restarted from its files may not know their origin either, but it still has its last
+ * token. */
+bool candidates_is_emptied(const struct member *m);
 /* Has the server reported its data's token and offset? */
 bool candidates_has_reported_position(const struct member *m);
 /* Does the group have an in-sync list, and may this server lack acknowledged writes? */

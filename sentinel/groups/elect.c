@@ -73,38 +73,14 @@ answer_of(const struct member *m, const struct eligibility *judged, bool first)
         .bound_until_ms = stopped ? 0 : now + (lasts > left ? lasts : left)};
 }
 
-static bool
-is_primary_without_files(const struct member *m)
-{
-    return m == m->group->primary && !m->group->sentinel->node && !m->state.from_files;
-}
-
-/* Has any sentinel fenced it on its new disk? On its old disk it has the token of its term as
- * primary, or the one that it has promised to this sentinel. */
-static bool
-is_fenced(const struct member *m)
-{
-    const struct server_state *o = &m->state;
-    return is_primary_without_files(m) && o->token > m->group->epoch && o->token != o->held;
-}
-
-/* Has it reported that it has none of the group's data, and has never known a primary? A server
- * that restarted from its files may not know their origin either, but it still has its last
- * token. */
-static bool
-is_emptied(const struct member *m)
-{
-    const struct server_state *o = &m->state;
-    return o->at_ms && (!o->token || is_fenced(m)) && server_state_is_blank(o);
-}
-
 /* Could another server have the group's data? For a server that has not answered this sentinel, the
  * record in etcd decides. */
 static bool
 has_rival_with_data(const struct group *g, const struct member *than)
 {
     for (const struct member *m = NULL; (m = member_next(g, m));)
-        if (m != than && !is_emptied(m) && (m->state.at_ms || member_is_in(g->record.members, m)))
+        if (m != than && !candidates_is_emptied(m) &&
+            (m->state.at_ms || member_is_in(g->record.members, m)))
             return true;
     return false;
 }
@@ -137,7 +113,7 @@ static bool
 is_left_out(const struct member *m)
 {
     const struct group *g = m->group;
-    return lease_has_begun(g) && is_emptied(m) && RULE(LEFT_OUT) && !is_forced(m) &&
+    return lease_has_begun(g) && candidates_is_emptied(m) && RULE(LEFT_OUT) && !is_forced(m) &&
         has_rival_with_data(g, m) &&
         (g->sentinel->node || !(has_loading(g) || m->state.is_forgotten));
 }
@@ -269,8 +245,8 @@ fence_emptied_primary(struct group *g, struct member *const all[ELECTION_MEMBERS
 {
     struct member *m = g->primary;
     bool has_successor = false;
-    if (!is_primary_without_files(m) || !m->commands || !m->state.is_primary || !is_left_out(m) ||
-        clock_ms() - m->state.role_sent_ms <= REPEAT_MS)
+    if (!candidates_is_primary_without_files(m) || !m->commands || !m->state.is_primary ||
+        !is_left_out(m) || clock_ms() - m->state.role_sent_ms <= REPEAT_MS)
         return;
     for (unsigned i = 0; i < n; i++)
         has_successor |= all[i]->commands && all[i]->state.held == g->failover.epoch &&
@@ -284,12 +260,12 @@ fence_emptied_primary(struct group *g, struct member *const all[ELECTION_MEMBERS
     server_state_set_role(m, "HOLD", NULL, server_state_on_reply_logged);
 }
 
-/* A token above that of its term keeps it out of the election (is_fenced). */
+/* A token above that of its term keeps it out of the election (candidates_is_emptied). */
 void
 elect_fence_at_once(struct group *g)
 {
     struct member *m = g->primary;
-    if (!m->commands || !m->state.is_primary || !is_primary_without_files(m) ||
+    if (!m->commands || !m->state.is_primary || !candidates_is_primary_without_files(m) ||
         g->failover.state > FAILOVER_PROMISING || !successors_primary_is_blank(m) ||
         !is_left_out(m) || !candidates_prefers_data(g) || !consensus_is_fresh(g->sentinel) ||
         clock_ms() - m->state.role_sent_ms <= REPEAT_MS || !RULE(FENCE_FIRST))

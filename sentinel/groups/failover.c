@@ -2,7 +2,6 @@
 #include "sentinel/groups/failover.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -38,7 +37,7 @@
 #define CATCH_MS 1000    /* a replica has this long to catch up, */
 #define SYNC_MS 2000     /* or this long if its missing writes would be lost */
 #define MANUAL_MS 2000   /* a manual failover waits this long for promises */
-#define PAUSE_MS 3000    /* the duration of each CLIENT PAUSE on the primary */
+#define PAUSE_MS "3000"  /* the duration of each CLIENT PAUSE on the primary */
 #define REPEAT_MS 300    /* before repeating an unanswered command */
 #define SIMULATED 99
 
@@ -113,10 +112,8 @@ reach_primary(struct group *g)
 static void
 pause_writers(struct group *g, peer_answer *answer)
 {
-    char duration[16];
-    snprintf(duration, sizeof duration, "%d", PAUSE_MS);
     if (g->failover.forced && g->primary->commands)
-        peer_ask(g->primary->commands, answer, g, group_command(g, "CLIENT"), "PAUSE", duration,
+        peer_ask(g->primary->commands, answer, g, group_command(g, "CLIENT"), "PAUSE", PAUSE_MS,
             "WRITE", NULL);
 }
 
@@ -303,8 +300,6 @@ static void
 collect_promises(struct group *g)
 {
     struct failover *c = &g->failover;
-    c->has_all_writes |= c->has_caught_up && g->primary->state.held == c->epoch &&
-        clock_ms() - c->paused_ms < PAUSE_MS;
     struct member *m = elect_choose(g);
     if (!m && c->forced && clock_ms() - c->since_ms > MANUAL_MS) {
         failover_result_may_reelect(g);
@@ -316,7 +311,6 @@ collect_promises(struct group *g)
         return;
     }
     if (m != c->chosen) {
-        c->has_all_writes = false;
         if (c->chosen)
             c->chosen->promoted = false;
         c->chosen = m;
@@ -372,8 +366,7 @@ catch_up(struct group *g)
 {
     const struct failover *c = &g->failover;
     stop_writers(g);
-    g->failover.has_caught_up = has_caught_up(g);
-    if (c->has_caught_up) {
+    if (has_caught_up(g)) {
         promote(g);
         return;
     }

@@ -75,12 +75,14 @@ has_group_stream(const struct member *m)
 }
 
 /* Has an operator promoted it, or made it a replica of such a server? A full sync would then
- * replace writes that the group never had. */
+ * replace writes that the group never had. An older INFO of the primary may lack its newest
+ * replication ID. */
 static bool
 has_left(const struct member *m)
 {
-    return is_non_member(m) &&
-        (m->reported == ROLE_PRIMARY || (m->link_up && !has_group_stream(m)));
+    const bool has_other_stream = m->link_up && m->group->primary->info_ms > m->info_ms &&
+        !has_group_stream(m);
+    return is_non_member(m) && (m->reported == ROLE_PRIMARY || has_other_stream);
 }
 
 /* The last server of a group is promoted in the same way, and the sentinels must switch to it. So

@@ -138,7 +138,7 @@ find_member(const struct group *g, const char *id)
     return m;
 }
 
-/* Only in-sync waits for a replica that has left the successors long ago (successors.h). */
+/* Only in-sync waits for a replica that is no successor, as after a long absence (successors.h). */
 static bool
 is_given_up(const struct group *g, const struct stored_node *n)
 {

@@ -41,6 +41,8 @@
 extern bool old_addresses_are_silent; /* else a connection to one is refused */
 void network_begin(void);
 bool play_reaches(int from, int to);
+/* The sentinels notice at once that the server has died; otherwise their next request shows it. */
+void play_reset_connections(int server);
 void play_cut(int a, int b, bool cut); /* both directions */
 void play_isolate(int node, bool cut); /* from all others */
 enum link_fault {

@@ -71,6 +71,7 @@ BOTH(a_replica_that_closes_its_connections_leaves_the_list_at_once)
 {
     while (next_seed(2, PERSISTENCE_LOG)) {
         server_end(1);
+        play_reset_connections(1);
         servers[1].linked = false;
         play_run_ms(WAIT_MS);
         expect_writes();
@@ -102,18 +103,36 @@ BOTH(a_distant_replica_is_listed_only_without_the_near_one)
     }
 }
 
+static void
+fail_over_to_distant_replica(void)
+{
+    struct group *g = sentinels[2].groups;
+    struct member *wanted = g->replicas;
+    servers[2].lag = DISTANT;
+    servers[2].priority = 10;
+    play_run_ms(WAIT_MS);
+    while (wanted->at.port != server_port(2))
+        wanted = wanted->next;
+    play_actor = 2;
+    EXPECT(!failover_request(g, is_cluster ? wanted : NULL, false), "the failover is refused");
+}
+
+BOTH(a_planned_failover_loses_no_write_if_a_client_ends_its_pause)
+{
+    while (next_seed(3, PERSISTENCE_LOG)) {
+        fail_over_to_distant_replica();
+        for (int ms = 0; ms < 5000; ms++) {
+            servers[0].paused = 0;
+            play_run_ms(1);
+        }
+        expect_writes();
+    }
+}
+
 BOTH(a_planned_failover_promotes_a_distant_replica)
 {
     while (next_seed(3, PERSISTENCE_LOG)) {
-        struct group *g = sentinels[2].groups;
-        struct member *wanted = g->replicas;
-        servers[2].lag = DISTANT;
-        servers[2].priority = 10;
-        play_run_ms(WAIT_MS);
-        while (wanted->at.port != server_port(2))
-            wanted = wanted->next;
-        play_actor = 2;
-        EXPECT(!failover_request(g, is_cluster ? wanted : NULL, false), "the failover is refused");
+        fail_over_to_distant_replica();
         servers[2].lag = 0; /* here a replica lags by writes, even if no more of them come */
         servers[2].delay_ms = 10 * DISTANT;
         play_run_ms(WAIT_MS);
@@ -236,7 +255,7 @@ Test(auto_sentinels, an_emptied_primary_stops_within_a_moment)
         server_end(0);
         play_run_ms(play_between(0, 2000));
         server_start(0, KEPT_NOTHING);
-        RUN_UNTIL(!server_answers(0), 300);
+        RUN_UNTIL(!server_answers(0), 400); /* turns of 100 ms to connect, ask and order */
         EXPECT(!server_answers(0), "the emptied primary takes writes");
         expect_recovery();
     }

@@ -111,7 +111,8 @@ servers_tick(void)
     }
     for (int i = 0; i < SERVERS; i++) {
         struct server *x = &servers[i];
-        if (server_answers(i) && (!(x->redis || shard_nodes || writes.are_played) || play_now >= x->paused)) {
+        if (server_answers(i) &&
+            (!(x->redis || shard_nodes || writes.are_played) || play_now >= x->paused)) {
             x->offset += WRITES;
             writes_add(i);
         }

@@ -205,6 +205,18 @@ refuse(void *arg)
     drop(m);
 }
 
+void
+play_reset_connections(int server)
+{
+    for (unsigned i = 0; i < PEERS_MAX; i++) {
+        struct peer *p = peers[i];
+        if (!p || p->to != SERVER(server))
+            continue;
+        play_actor = p->from;
+        p->callbacks.lost(p->callbacks.arg, "Connection reset");
+    }
+}
+
 static void
 arrive(void *arg)
 {

@@ -66,7 +66,10 @@ static uint64_t
 acked_by(const void *primary, const char *id)
 {
     const struct server *x = &servers[atoi(id) % SERVERS];
-    return x->ids == (unsigned)atoi(id) / SERVERS && x->linked && x->role >= 0 && &servers[x->role] == primary ? x->acked_offset : 0;
+    return x->ids == (unsigned)atoi(id) / SERVERS && x->linked && x->role >= 0 &&
+            &servers[x->role] == primary
+        ? x->acked_offset
+        : 0;
 }
 
 void
@@ -155,8 +158,9 @@ writes_describe(int i, char *text, size_t size)
     int n = snprintf(text, size,
         "node:%s\r\nin_sync_wanted:%d\r\nin_sync_token:%" PRIu64 "\r\nin_sync_revision:%" PRIu64
         "\r\nin_sync_nodes:%u\r\nin_sync_received:%d\r\nin_sync_barrier:%" PRIu64 "\r\n",
-        writes_node_id(i), servers_durability.write_quorum != 1 || writes.is_auto, x->list.version.token,
-        x->list.version.revision, x->list.nodes.count, x->list.received, x->list.barrier);
+        writes_node_id(i), servers_durability.write_quorum != 1 || writes.is_auto,
+        x->list.version.token, x->list.version.revision, x->list.nodes.count, x->list.received,
+        x->list.barrier);
     for (int k = 0; k < SERVERS; k++) {
         const char *id = writes_node_id(k);
         const struct server *r = &servers[k];

@@ -418,12 +418,19 @@ confirm_down(const struct group *g)
     return true;
 }
 
+static struct member *
+find_nobody(const struct group *g, const char *id)
+{
+    (void)g, (void)id;
+    return NULL;
+}
+
 static void
 make_agents(void)
 {
     static const struct node_hooks hooks = {take_nothing, begin_nothing, report_nothing,
-        read_nothing, confirm_down, admit, never, describe_shard, describe_replica, never, NULL,
-        NULL};
+        read_nothing, confirm_down, admit, never, describe_shard, describe_replica, never,
+        .find_member = find_nobody};
     static int node; /* sentinel/groups only asks whether there is one */
     for (int i = 0; i < FIRST_SENTINELS; i++) {
         sentinels[i].hooks = &hooks;

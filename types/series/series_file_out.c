@@ -305,9 +305,7 @@ series_length(const struct type_at *v)
 const struct type_ops type_series_ops = {
     .name = "TSDB-TYPE",
     .sequences = 1,
-    .module = {.id = "TSDB-TYPE",
-        .writes = SERIES_FILE_IGNORE,
-        .version = series_version},
+    .module = {.id = "TSDB-TYPE", .writes = SERIES_FILE_IGNORE, .version = series_version},
     .encoding = {[SERIES_ENCODING] = {"raw", TYPE_BODY_ROOT}},
     .length = series_length,
     .give = series_give,

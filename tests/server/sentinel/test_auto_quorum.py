@@ -14,7 +14,7 @@ from managed import state  # noqa: E402
 from replica_group import Member, follows, freeze  # noqa: E402
 from sentinels import NAME, Sentinel  # noqa: E402
 
-AUTO = "write-quorum auto", "save 3600 1", "busy-reply-threshold 300"
+AUTO = "save 3600 1", "busy-reply-threshold 300"
 READS_FOR_EVER = "redis.call('get', KEYS[1]) while true do end"
 SHORT_S = 2  # below the limit for lag, with room for a busy machine
 
@@ -57,25 +57,32 @@ def pair(*lines, replica_kind="kvstash", own=True):
         primary.start()
         replica.start(primary)
         harness.wait_for("its link", lambda: follows(replica, primary))
-        sentinel = Sentinel(primary, own=own, more=[f"sentinel down-after-milliseconds {NAME} 5000"])
+        sentinel = Sentinel(primary, own=own,
+                            more=[f"sentinel down-after-milliseconds {NAME} 5000"])
         stack.callback(sentinel.end)
         harness.wait_for("the sentinel", sentinel.answers)
         assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
         yield sentinel, primary, replica
 
 
+def begin_script(replica, c, key, command="EVAL_RO"):
+    since = len(replica.server.read_log())
+    c.send(command, READS_FOR_EVER, 1, key)
+    harness.wait_for("the script is busy",
+                     lambda: "a script has been running" in replica.server.read_log()[since:], 30)
+
+
 @contextlib.contextmanager
-def script_holds(replica, key):
+def script_holds(replica, key, command="EVAL_RO"):
     with replica.connect() as c:
-        c.send("EVAL_RO", READS_FOR_EVER, 1, key)
-        harness.wait_for("the script is busy", lambda: "BUSY" in repr(replica.command("GET", key)))
+        begin_script(replica, c, key, command)
         yield
         assert replica.command("SCRIPT", "KILL") == "OK"
 
 
-def a_script_on_the_replica_delays_no_write(primary, replica):
-    syncs = primary.info()["sync_full"]
-    with script_holds(replica, "held"):
+def a_script_on_the_replica_delays_no_write(primary, replica, command):
+    syncs = primary.info("stats")["sync_full"]
+    with script_holds(replica, "held", command):
         for n in range(30):
             assert seconds_for(primary, "SET", "held", n) < SHORT_S
             assert primary.info()["write_quorum_copies"] == "2"
@@ -83,7 +90,7 @@ def a_script_on_the_replica_delays_no_write(primary, replica):
         with primary.connect() as c:
             assert c.command("SET", "held", "last") == "OK" and c.command("WAIT", 1, 200) == 0
     harness.wait_for("the write has run", lambda: replica.command("GET", "held") == b"last")
-    assert primary.info()["sync_full"] == syncs
+    assert primary.info("stats")["sync_full"] == syncs
 
 
 def a_large_value_and_a_save_keep_the_replica_listed(sentinel, primary, replica):
@@ -119,21 +126,26 @@ def a_copied_directory_gets_its_own_id(primary, replica):
 
 
 def a_failover_runs_what_the_script_held_up(primary, replica):
-    with script_holds(replica, "held"):
+    with replica.connect() as c:
+        begin_script(replica, c, "held")
         assert primary.command("SET", "held", "acknowledged") == "OK"
         assert primary.info()["write_quorum_copies"] == "2"
         primary.kill()
         time.sleep(8)  # the failover has begun
+        ask(replica, "SCRIPT", "KILL")  # unless the sentinel has done that
     harness.wait_for("a write", lambda: ask(replica, "SET", "k", 3) == "OK", 60)
     assert replica.command("GET", "held") == b"acknowledged"
 
 
 def a_replica_that_loses_its_input_is_not_in_sync(sentinel, primary, replica):
     with replica.connect() as c:
-        c.send("EVAL_RO", READS_FOR_EVER, 1, "held")
-        harness.wait_for("the script", lambda: "BUSY" in repr(replica.command("GET", "held")))
+        begin_script(replica, c, "held")
         assert primary.command("SET", "held", "only here") == "OK"
         primary.kill()
+        pids = replica.everybody()
+        freeze(replica, signal.SIGSTOP)  # or the write runs as soon as the script's process is dead
+        for pid in pids[1:]:
+            os.kill(pid, signal.SIGKILL)
         replica.kill()
     replica.start()
     question = "SENTINEL", "CKQUORUM", NAME
@@ -159,6 +171,18 @@ def with_in_sync_an_emptied_primary_takes_no_write():
         assert replica.command("GET", "k") == b"kept"
 
 
+def the_only_copy_goes_on_with_the_default_log():
+    with pair() as (_, primary, replica):
+        in_sync(primary, replica)
+        replica.kill()
+        assert primary.command("SET", "k", "alone") == "OK"
+        harness.wait_for("its log", lambda: primary.command("WAITAOF", 1, 0, 1000) == [1, 0])
+        primary.kill()
+        primary.forget()
+        primary.start()
+        harness.wait_for("it serves", lambda: ask(primary, "GET", "k") == b"alone", 60)
+
+
 def a_server_says_why_it_has_no_list():
     with pair(own=False) as (_, primary, _):
         shows(primary, state="inactive", reason="redis-sentinel")
@@ -174,7 +198,8 @@ def a_server_says_why_it_has_no_list():
 def main():
     with pair() as (sentinel, primary, replica):
         in_sync(primary, replica)
-        harness.case(a_script_on_the_replica_delays_no_write, primary, replica)
+        for command in "EVAL_RO", "EVAL":  # in a process of its own; in a worker
+            harness.case(a_script_on_the_replica_delays_no_write, primary, replica, command)
         harness.case(a_large_value_and_a_save_keep_the_replica_listed, sentinel, primary, replica)
         harness.case(a_lost_replica_pauses_writes_briefly, primary, replica)
         harness.case(a_copied_directory_gets_its_own_id, primary, replica)
@@ -183,6 +208,7 @@ def main():
         in_sync(primary, replica)
         harness.case(a_replica_that_loses_its_input_is_not_in_sync, sentinel, replica, primary)
     harness.case(with_in_sync_an_emptied_primary_takes_no_write)
+    harness.case(the_only_copy_goes_on_with_the_default_log)
     harness.case(a_server_says_why_it_has_no_list)
 
 

@@ -43,6 +43,15 @@ Test(ack_times, a_pause_of_the_primary_is_no_silence_of_the_replica)
 
 Test(ack_times, a_replica_that_dies_with_a_large_command_is_not_busy_for_ever)
 {
-    ack_times_note_busy(&times, 1000);
+    ack_times_note_busy(&times, 50, 1000);
     cr_expect(ack_times_is_busy(&times, 2000) && !ack_times_is_busy(&times, 3000));
+}
+
+Test(ack_times, a_replica_is_busy_only_until_it_has_acknowledged_the_large_command)
+{
+    ack_times_note_busy(&times, 50, 1000);
+    ack_times_acked(&times, 50, 1010);
+    cr_expect(ack_times_is_busy(&times, 1010));
+    ack_times_acked(&times, 400050, 1020);
+    cr_expect(!ack_times_is_busy(&times, 1020));
 }
