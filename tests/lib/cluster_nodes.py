@@ -147,7 +147,7 @@ def forget(node, other):
 
 
 def in_sync(*shard):
-    """Waits until write-quorum in-sync counts all these nodes. Returns them, the primary first."""
+    """Waits until all these nodes are in sync. Returns them, the primary first."""
     facts = {"write_quorum_copies": str(len(shard)), "write_quorum_synced": "1",
              "write_quorum_state": "ok"}
 

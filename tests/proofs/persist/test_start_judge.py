@@ -277,7 +277,7 @@ class Story:
         if snapshot is None and files.promised is None:  # any log is better than nothing
             allowed |= self.ever
         is_promised = files.has_default_log and not files.is_replaced(snapshot)
-        if self.mode == "yes" and not is_promised and list(self.data.glob("appendonlydir/*.manifest")):
+        if self.mode == "yes" and not is_promised and any(self.data.glob("appendonlydir/*.man*")):
             allowed.add(self.keys_of_redis("yes"))
         return allowed
 
@@ -349,7 +349,7 @@ class Story:
         from_region = "starting from the region" in told
         self.steps.append("start with %s: %s" % (self.mode, verdict))
         assert served in allowed and (from_region or verdict != "region"), \
-            "wanted: %s; it serves %s, clients were told %s, dump.rdb has %s, and allowed are %s" % (
+            "wanted: %s; it serves %s, clients were told %s, dump.rdb has %s, allowed are %s" % (
                 verdict, *map(self.name, (served, self.newest, saved)),
                 sorted(map(self.name, allowed))[:5])
         verdicts["%s with %s" % (verdict, self.mode)] += 1

@@ -255,7 +255,8 @@ class Judge:
             copies["replica"] = self.read(shape.replica)
         for what, server in ("log", shape.primary), ("replica's log", shape.replica):
             if server and server.has_log and (data := self._read_log(server)) is not None:
-                copies[what.replace("log", "default log") if server.has_default_log else what] = data
+                name = what.replace("log", "default log") if server.has_default_log else what
+                copies[name] = data
         return copies
 
     def agreement(self):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A cluster's etcd stays small and clears its alarm. A joining node does not deny a search index."""
+"""A cluster's etcd stays small and clears its alarm. A joining node denies no search index."""
 import base64
 import contextlib
 import os

@@ -61,7 +61,7 @@ def shard(timeout_ms):
         cluster_nodes.three_vote(nodes)
         assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         cluster_nodes.follow(replica, primary)
-        cluster_nodes.wait_for_heirs(replica)
+        cluster_nodes.in_sync(primary, replica)
         harness.wait_for("a lease", lambda: state(primary, "lease_ms") > timeout_ms / 3)
         harness.wait_for("a write", lambda: primary.command("SET", "n", 0) == "OK")
         yield primary, replica

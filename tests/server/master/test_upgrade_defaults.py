@@ -113,7 +113,8 @@ def back_and_forth(way_back, end):
         way_back(server)
         with writing(server, 2), server.connect() as c:
             for batch in range(BATCHES):
-                assert set(c.pipeline([("SET", n, "%01000d" % batch) for n in range(500)])) == {"OK"}
+                replies = c.pipeline([("SET", n, "%01000d" % batch) for n in range(500)])
+                assert set(replies) == {"OK"}
         if end:
             restart(server, end)
         else:

@@ -201,7 +201,7 @@ def large_values_in_a_small_container():
 
 
 def another_program_fills_the_disk():
-    """The log is the only file with data. It stays until a save that somebody needs takes its room."""
+    """The log is the only file with data. It stays until a needed save takes its room."""
     for free_mb, saves in (0, False), (0, True), (4, True):
         with small_disk.mounted(128) as disk, \
                 harness.Kvstash("--dir", disk, saves=True, region_size=128 * MB) as server:

@@ -175,7 +175,7 @@ def failed_log_ends_the_wait(primary):
 def restore_reaches_the_replica(primary):
     assert primary.command("SAVE") == "OK"
     tool = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
-    with harness.Kvstash(workers=1) as empty, synced(empty) as replica:
+    with harness.Kvstash(workers=1) as empty, synced(empty, "--appendonly", "no") as replica:
         replica.await_disk()
         assert not os.path.exists(replica.dir + "/dump.rdb"), "an empty copy needs no file"
         subprocess.run([tool, "-p", str(empty.port), "restore", "--no-keep",

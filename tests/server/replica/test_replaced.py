@@ -130,7 +130,7 @@ def older_primary(*options):
 
 
 def primary_loses_unsaved_writes():
-    with linked() as (primary, replica):
+    with linked("--appendonly", "no") as (primary, replica):
         assert primary.command("SAVE") == primary.command("SET", "new", 1) == "OK"
         settle(replica, primary)
         primary.lose_memory()
@@ -291,7 +291,8 @@ def new_role_cancels_the_sync(is_promoted):
 
 @contextlib.contextmanager
 def emptied(*options):
-    with linked(own=options) as (primary, replica):
+    """Without the default log: that is kept too, but only if its first base was quick enough."""
+    with linked(own=("--appendonly", "no", *options)) as (primary, replica):
         replica.stop()
         for n in range(24):
             assert primary.command("SET", n, b"x" * MB) == "OK"

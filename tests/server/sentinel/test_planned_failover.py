@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""test_planned_failover.py - in a group with leases, SENTINEL FAILOVER promotes no replica that
+"""test_planned_failover.py - even with write-quorum 1, SENTINEL FAILOVER promotes no replica that
 lacks a write: not for its priority, nor because the other replica has that write."""
 import contextlib
 import os
@@ -20,7 +20,7 @@ DEFAULTS = (
 
 
 def start_group(stack):
-    primary, preferred, other = members = [Member("kvstash") for _ in range(3)]
+    primary, preferred, other = members = [Member("kvstash", "write-quorum 1") for _ in range(3)]
     for member in members:
         stack.callback(member.end)
     primary.start()
