@@ -3,6 +3,7 @@
 A round is a text such as "0 power a0, 0.3 cut a1 b0, 7 start a0": seconds, a verb, and servers. a0
 is the primary of shard a when the round begins, and a1 its replica. Slots move from shard a to b.
 """
+import math
 import random
 import re
 from typing import NamedTuple
@@ -17,8 +18,9 @@ ENDS = {"stop": "start", "kill": "start", "power": "start", "wipe": "start", "fr
 LENGTHS_S = (1, 1, 3, 7, 14, 25)  # on both sides of the timeouts
 FILES = ([], ["appendonly no"], ["appendonly yes"], ["appendonly yes"],
          ["appendonly yes", "appendfsync always"])
-EXTRAS = ((0.3, ["requirepass storm", "masterauth storm"]), (0.5, ["repl-backlog-size 16kb"]),
-          (0.2, ["write-quorum 2"]))
+EXTRAS = ((0.3, ["requirepass storm", "masterauth storm"]), (0.5, ["repl-backlog-size 16kb"]))
+QUORUMS = {"cluster": ("2", "1", "in-sync"), "group": ("2", "2"),  # each for a tenth of the seeds
+           "sentinels": ("2", "1", "in-sync")}
 
 
 class Event(NamedTuple):
@@ -56,6 +58,18 @@ def is_planned(shape, events):
     verbs = {event.verb for event in events}
     stop_loses = shape == "sentinels" or (shape == "cluster" and "lag" in verbs)
     return not verbs & set(FAILURES) and not ("stop" in verbs and stop_loses)
+
+
+def outages(events):
+    """{server: [(from, to)]}: when it was down, frozen, cut off or lagging."""
+    found = {}
+    for n, event in enumerate(events):
+        if event.verb in ENDS:
+            end = next((e.at_s for e in events[n:] if e.verb == ENDS[event.verb]
+                        and e.servers[0] == event.servers[0]), math.inf)
+            for server in event.servers:
+                found.setdefault(server, []).append((event.at_s, end))
+    return found
 
 
 def _verbs(r, shape):
@@ -104,5 +118,6 @@ def storm(shape, seed, rounds):
     """More rounds of a seed begin with the same ones."""
     r = random.Random("%s %d" % (shape, seed))
     lines = r.choice(FILES) + sum((more for chance, more in EXTRAS if r.random() < chance), [])
+    lines += ["write-quorum " + word for word in QUORUMS[shape][int(10 * r.random()):][:1]]
     return {"shape": shape, "lines": lines, "is_slow": r.random() < 0.35,
             "rounds": [_round(r, shape) for _ in range(rounds)]}

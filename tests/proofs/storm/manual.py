@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/failures.md"
 LOG = ["appendonly yes"]
+ASYNCHRONOUS = ["write-quorum 1"]
 
 
 class Row(NamedTuple):
@@ -19,7 +20,8 @@ ROWS = {"single": Row("a single server", "single", []),
         "sentinels": Row("under sentinels", "sentinels", []),
         "group": Row("a group", "group", LOG),
         "cluster": Row("a cluster", "cluster", LOG),
-        "in-sync": Row("a cluster in sync", "cluster", LOG + ["write-quorum in-sync"])}
+        "sentinels-async": Row("under sentinels, asynchronous", "sentinels", ASYNCHRONOUS),
+        "cluster-async": Row("a cluster, asynchronous", "cluster", LOG + ASYNCHRONOUS)}
 COLUMNS = ("process", "machine", "disk", "network", "replica", "power")
 
 # Writes may be lost if they were sent from so many seconds after the failure, up to so many.
@@ -28,13 +30,14 @@ LOSSES = {"none": (math.inf, 0), "lag": (-1, 2), "unsaved": (-3, 3), "lease": (-
           "split": (-1, math.inf), "all": (-math.inf, math.inf)}
 # The longest pause in seconds, with the 0.2 s between a client's writes.
 # With "repair" and "manual" it counts from the operator's action.
-PAUSES = {"0 s": 1.2, "3 s": 3.2, "failover": 15, "repair": 60, "manual": 10}
+PAUSES = {"0 s": 1.2, "1 s": 1.2, "failover": 15, "repair": 60, "manual": 10}
 
 
 def read():
     """{row: {column: [loss, pause]}}, without the cells that have a dash."""
+    section = PAGE.read_text().split("\n## The table\n")[1].split("\n## ")[0]
     lines = [[cell.strip() for cell in line.strip("|").split("|")]
-             for line in PAGE.read_text().splitlines() if line.startswith("|")]
+             for line in section.splitlines() if line.startswith("|")]
     texts = {line[0]: line[1:] for line in lines}
     return {name: {column: text.split("; ")
                    for column, text in zip(COLUMNS, texts[row.title], strict=True) if text != "-"}

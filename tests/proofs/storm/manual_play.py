@@ -9,6 +9,7 @@ import time
 
 import manual
 import storm_judge
+from node import Node
 from shapes import Replicated, note, require
 from storm_play import agreed_items, shard_of
 from writer import Writer
@@ -20,7 +21,7 @@ OPERATOR_S = 4  # until an operator acts
 
 def fail(shape, column, primary, replicas):
     if column in ("machine", "disk") and replicas:  # else they would have all writes by luck
-        primary.cut(*replicas)
+        primary.cut(*shape.nodes)  # also from etcd, where it would drop them from its list
         time.sleep(LAG_S)
     if column == "process":
         worker = re.search(r"^worker.*pid=(\d+)", primary.text("INFO", "processes"), re.M)
@@ -34,7 +35,7 @@ def fail(shape, column, primary, replicas):
     elif column == "network":
         primary.execute("iptables", "-A", "INPUT", "-i", "eth0", "-j", "DROP")
     elif column == "replica":
-        replicas[0].power_off()
+        min(replicas, key=Node.leads_etcd).power_off()  # an election in etcd takes longer
     else:
         for node in shape.nodes:  # so that none sees another one fail
             node.freeze()
@@ -75,12 +76,12 @@ def disturb(shape, writer, column, pause):
     require("writes after the failure of " + column, serves)
     times = [since, *(write.sent for write in writer.history.writes if write.sent > since)]
     repair(shape)
-    require("all servers are ready", shape.is_whole)
+    shape.wait_until_ready()
     return failed, max(b - a for a, b in zip(times, times[1:]))
 
 
 def play_cell(shape, writer, column, pause):
-    """Returns the arguments of manual.fault."""
+    """Returns the last two arguments of manual.fault, and the damage to any item."""
     items, = require("the replicas are equal", lambda: agreed_items(shape, writer))
     writer.begin(items, [])
     stop = threading.Event()
@@ -96,22 +97,26 @@ def play_cell(shape, writer, column, pause):
     history = writer.history
     old = history.old - set(items) - {write.item for write in history.writes} - history.doubtful
     undone = storm_judge.undone(history, items)
-    return [-math.inf] * len(old) + [write.sent - failed for write in undone], pause_s
+    lost = [-math.inf] * len(old) + [write.sent - failed for write in undone]
+    return lost, pause_s, storm_judge.damage(history, items)
 
 
 def play(shape, job):
     shape.form(job["lines"])
-    require("all servers are ready", shape.is_whole)
-    writer, result = Writer(shape, 0, 1, 0), {"faults": {}, "seen": []}
+    shape.wait_until_ready()
+    writer, result = Writer(shape, 0, 0), {"faults": {}, "seen": []}
     writer.fill(50)
     # A replica goes first, while it runs no member of etcd. A new disk must join etcd again.
     for column in sorted(job["cells"], key=lambda name: (name != "replica", name == "disk")):
         cell = job["cells"][column]
-        lost, pause_s = play_cell(shape, writer, column, cell[1])
+        lost, pause_s, damage = play_cell(shape, writer, column, cell[1])
         result["seen"].append("%s: %d lost, %.1f s" % (column, len(lost), pause_s))
         note(result["seen"][-1])
         if fault := manual.fault(cell, lost, pause_s):
             result["faults"][column.upper()] = fault
+        if damage:
+            result["faults"]["WRONG"] = damage
+            break
     if crashed := shape.crashes():
         result["faults"]["CRASH"] = "; ".join(crashed)
     return result

@@ -4,12 +4,12 @@ import glob
 import os
 import pathlib
 import re
-import shlex
 import signal
 import socket
 import struct
 
 import harness
+import promises
 from host import Host
 
 PORT, SENTINEL_PORT, HTTP_PORT = 6379, 26379, 9121
@@ -37,8 +37,7 @@ class Node(Host):
 
     def setting(self, name):
         """The first argument of the server's last line with this name, or None."""
-        lines = reversed(self.lines.get("server", []))
-        return next((shlex.split(line)[1] for line in lines if line.startswith(name + " ")), None)
+        return (promises.words(self.lines.get("server", []), name) or [None])[0]
 
     # ---- processes ----
 
@@ -141,6 +140,11 @@ class Node(Host):
 
     def is_ready(self):
         return self.ask("PING") == "PONG" if self.is_redis else " 200 " in self.readiness()[:16]
+
+    def leads_etcd(self):
+        logs = glob.glob(self.disk.path + "/*/*/etcd.log")
+        text = "".join(pathlib.Path(path).read_text(errors="replace") for path in logs)
+        return re.findall(r"became (\w+) at term", text)[-1:] == ["leader"]
 
     def kept_files(self):
         """{path: bytes} of the data that the server has set aside for its operator."""

@@ -10,6 +10,7 @@ import subprocess
 import time
 
 import crashes
+import promises
 from node import HTTP_PORT, PORT, SENTINEL_PORT, Node
 
 TIMEOUT_MS = 5000  # below 4000 a planned failover may lose writes (docs/details/gaps.md)
@@ -40,13 +41,17 @@ def require(what, condition):
 
 
 class Shape:
-    """versions: the program and the further settings that the nodes get in turn."""
+    """versions: the program and the further settings that the nodes get in turn, and whether that
+    program is older than this build."""
 
+    name = None
     slots = (0,)  # one of each shard
+    databases = (0, 1, 9)
 
     def __init__(self, network, versions):
         self.network, self.versions = network, versions
         self.nodes, self.servers = [], []
+        self.promises = []  # of each server
         self.rate = None  # of the links of new nodes
         self.timeout_ms = TIMEOUT_MS  # after which new nodes consider a silent server down
 
@@ -59,9 +64,10 @@ class Shape:
         return self.nodes[-1]
 
     def add_server(self, *lines):
-        settings, node = self._version()["settings"], self.add_node()
+        version, node = self._version(), self.add_node()
         own = ONLY_REDIS if node.is_redis else ONLY_KVSTASH
-        node.lines["server"] = [*COMMON, *own, *lines, *settings]
+        node.lines["server"] = [*COMMON, *own, *lines, *version["settings"]]
+        self.promises.append(promises.of(self.name, node.lines["server"], version.get("is_older")))
         self.servers.append(node)
         return node
 
@@ -86,8 +92,18 @@ class Shape:
         return (all(n.is_ready() for n in self.servers)
                 and set(sum(self.shards(), [])) == set(self.servers))
 
-    def is_in_sync(self):
-        return all(node.setting("write-quorum") == "in-sync" for node in self.servers)
+    def promise(self):
+        return min(self.promises)
+
+    def is_protected(self):
+        """Where a list is promised: has each primary with replicas one of them in sync?"""
+        return not self.promise().has_list or all(
+            shard and int(shard[0].replication().get("write_quorum_copies", 0)) >= len(shard[:2])
+            for shard in self.shards())
+
+    def wait_until_ready(self):
+        require("all servers are ready", self.is_whole)
+        require("the replicas are in sync", self.is_protected)
 
     def wait_for_etcd(self, nodes):
         def voters(node):
@@ -121,7 +137,9 @@ class Shape:
 
 
 class Cluster(Shape):
+    name = "cluster"
     slots = (3000, 8000, 14000)
+    databases = (0,)
 
     def add_server(self, *lines):
         timeout = "cluster-node-timeout %d" % self.timeout_ms
@@ -173,6 +191,8 @@ class Cluster(Shape):
 
 class Sentinels(Shape):
     """Servers that do not vote."""
+
+    name = "sentinels"
 
     def form(self, lines):
         """Three machines with a server and a sentinel each."""
@@ -227,6 +247,8 @@ class Sentinels(Shape):
 class Group(Sentinels):
     """Three servers that vote, and start their own sentinels."""
 
+    name = "group"
+
     def form(self, lines):
         members = " ".join("%s.%d:%d" % (self.network.subnet, n, PORT) for n in (10, 11, 12))
         self.sentinels = [self.add_server("group " + GROUP, "quorum-members " + members, *lines)
@@ -237,6 +259,8 @@ class Group(Sentinels):
 
 class Single(Shape):
     """One server. Nobody but an operator changes `primary`."""
+
+    name = "single"
 
     def form(self, lines):
         self.primary = self.add_server(*lines)
@@ -251,6 +275,8 @@ class Single(Shape):
 
 class Replicated(Single):
     """A primary and its replica, without sentinels."""
+
+    name = "replica"
 
     def form(self, lines):
         super().form(lines)
@@ -267,5 +293,4 @@ class Replicated(Single):
         assert node.ask("CONFIG", "REWRITE") == "OK"
 
 
-SHAPES = {"cluster": Cluster, "sentinels": Sentinels, "group": Group, "single": Single,
-          "replica": Replicated}
+SHAPES = {shape.name: shape for shape in (Cluster, Sentinels, Group, Single, Replicated)}

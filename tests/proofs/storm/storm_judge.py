@@ -1,14 +1,17 @@
 """storm_judge.py - judges what a round has left of one slot. Pure. Faults are {kind: explanation}.
 
-An item is a key, or an element of the slot's list. A writer adds each item once, and deletes only
-keys that were there before the round.
+A writer adds each item (items.py) once, and deletes only those that were there before the round.
 """
 import time
 from typing import NamedTuple
 
+from items import WRONG, partner
+from promises import ASYNCHRONOUS, Promise
+
 STALE_S = 5  # a server that was down for less may still count as linked
 SILENT_S = 4  # a primary is down 5 s after its last PING, which may be a second old
 SYNCED_S = 30  # a replica that does not vote confirms a write before its disk has it
+UNNOTICED_S = 5  # by then the sentinels have seen that a primary has a new disk
 
 
 class Write(NamedTuple):
@@ -20,6 +23,7 @@ class Write(NamedTuple):
     primary: str
     copies: int  # servers that had it, according to WAIT, the quorum or the in-sync list
     down: tuple  # servers that did not run
+    listed: int = 0  # servers in sync just after it; 0: the primary has reported no list
 
 
 class History(NamedTuple):
@@ -35,8 +39,10 @@ class Facts(NamedTuple):
     syncs_always: bool
     losses: dict  # {server: [(time, "power" or "disk")]}
     kept: bytes  # the contents of all kept files
-    in_sync: bool = False  # all servers have write-quorum in-sync
-    promotes_after_power_cut: bool = False  # sentinels without write-quorum do not wait then
+    promise: Promise = ASYNCHRONOUS
+    has_log: bool = False  # the servers write append-only files
+    outages: dict = {}  # {server: [(from, to)]}: it was down, frozen, cut off or lagging
+    promotes_after_power_cut: bool = False  # sentinels do, unless a number or a list forbids it
 
 
 def may_forget(facts, server, write):
@@ -49,14 +55,14 @@ def may_forget(facts, server, write):
 
 
 def is_promised(facts, shards, write):
-    """Planned events lose nothing. Otherwise a voting majority, or else the whole shard, must have
-    had the write, and one of these copies must be left. With in-sync the primary's copy counts
-    even if it was the only one."""
+    """Planned events lose nothing. Otherwise one of the write's copies must be left. If a shard
+    waits for its servers in sync, any copy counts, even the primary's only one. If not, a voting
+    majority or the whole shard must have had the write."""
     def keeps(shard):
         forgetful = [server for server in shard if may_forget(facts, server, write)]
         has_own = write.primary in shard and write.primary not in forgetful
-        if facts.in_sync and (has_own or not forgetful):
-            return True
+        if facts.promise.waits:
+            return has_own or len(forgetful) < write.copies
         return (facts.votes or write.copies >= len(shard)) and len(forgetful) < write.copies
 
     return facts.is_planned or all(map(keeps, shards))
@@ -101,6 +107,52 @@ def later_primary_forgot(history, facts, write, gone):
     return any(map(forgot, later, later[1:]))
 
 
+def was_out(facts, server, after, before):
+    return any(start < before and after < end for start, end in facts.outages.get(server, ()))
+
+
+def only_copy_returned(history, facts, write):
+    """Did a primary lose its power when it may have been the only server in sync, and then lead
+    again with its log? Each replica that it had last listed must have failed before it."""
+    def returned(last, first):
+        others = {server for shard in history.shards if last.primary in shard
+                  for server in shard} - {last.primary}
+        cuts = [when for when, what in facts.losses[last.primary]
+                if what == "power" and last.sent < when < first.sent]
+        return (cuts and first.primary == last.primary and may_forget(facts, last.primary, write)
+                and not lost_between(facts, last.primary, "disk", last.sent, first.sent)
+                and sum(was_out(facts, s, 0, cuts[-1]) for s in others) >= last.listed - 1)
+
+    later = [w for w in history.writes if w.sent >= write.sent]
+    return (facts.has_log and not facts.promise.only_copy_waits
+            and any(map(returned, later, later[1:])))
+
+
+def went_to_emptied_primary(facts, write):
+    """Did a server with a new disk take it without a list, before a sentinel could stop that
+    server? Each machine has a sentinel, but that of the new disk knows nothing."""
+    def was_just_out(server):
+        return was_out(facts, server, write.sent - UNNOTICED_S, write.sent)
+
+    others = set(facts.losses) - {write.primary}
+    return (facts.promise.has_list and not facts.promise.emptied_waits and write.listed == 0
+            and lost_between(facts, write.primary, "disk", 0, write.sent)
+            and (was_just_out(write.primary) or all(map(was_just_out, others))))
+
+
+def damage(history, items):
+    """What is not as a writer has written it. A slot's keys may move one by one, and then have
+    different fates."""
+    wrong = [item.removeprefix(WRONG) for item in items if item.startswith(WRONG)]
+    if wrong:
+        return "%d items have a wrong value, expiry or database: %s" % (len(wrong), wrong[0])
+    have = set(items)
+    halves = sorted(item for item in have - history.old if partner(item) not in {None, *have})
+    if halves and len(history.shards) < 2:
+        return "%d transactions have left only one item, such as %s" % (len(halves), halves[0])
+    return None
+
+
 def undone(history, items):
     have = set(items)
     return [write for write in history.writes if (write.item in have) == write.deletes]
@@ -122,15 +174,24 @@ def faults(history, items, facts):
 
     def is_set_aside(write):
         """Without votes, a server that has forgotten writes may lead while those that have them
-        are away, as in Redis. They then keep their data in a file."""
-        return (not facts.votes and not facts.in_sync and facts.kept and is_kept(write)
-                and (not primary_had(write) or later_primary_forgot(history, facts, write, gone)
-                     or has_forgetful_successor(history, facts, write)))
+        are away, as in Redis. They then keep their data in a file. A shard that waits for its
+        servers in sync has only the exceptions of write-quorum auto."""
+        if facts.votes or not is_kept(write):
+            return False
+        if went_to_emptied_primary(facts, write):
+            return True
+        if facts.promise.waits:
+            return facts.kept and only_copy_returned(history, facts, write)
+        return facts.kept and (not primary_had(write)
+                               or later_primary_forgot(history, facts, write, gone)
+                               or has_forgetful_successor(history, facts, write))
 
     def successor(write):
         return next((w.primary for w in history.writes
                      if w.sent > write.sent and w.primary != write.primary), None)
 
+    if wrong := damage(history, items):
+        return {"WRONG": wrong}
     found, have, gone = {}, set(items), undone(history, items)
     if changed := (have ^ history.old) - {w.item for w in history.writes} - history.doubtful:
         found["OLD"] = "%d of %d saved items are gone, and %d deleted ones are back" % (

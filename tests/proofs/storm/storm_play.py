@@ -4,6 +4,7 @@ import threading
 import time
 
 import draw
+import promises
 import storm_judge
 from node import PORT, Node
 from shapes import note, require, within
@@ -39,6 +40,7 @@ class Round:
         self.faults, self.undone = {}, 0
         self.pool = concurrent.futures.ThreadPoolExecutor(64)
         self.commands = []  # futures
+        self.happened = []  # events, with the names of hosts and the time of day
         note("round", self.nodes, text)
 
     def prepare(self):
@@ -71,6 +73,7 @@ class Round:
         if exits := node.exits():  # a kill would hide them
             self.faults["CRASH"] = exits[0]
         note("event:", verb, node, *others)
+        event = draw.Event(time.time(), verb, tuple(n.name for n in (node, *others)))
         if verb in ON_ONE_NODE:
             ON_ONE_NODE[verb](node)
         elif verb == "cut":
@@ -81,6 +84,7 @@ class Round:
             node.upgrade(self.job["upgrade"])
         else:
             self.commands.append(self.pool.submit(self.command, verb, node))
+        self.happened.append(event if verb in draw.ENDS else event._replace(at_s=time.time()))
 
     def run_events(self):
         """Each machine has a thread, so that a slow shutdown delays no other machine's events."""
@@ -124,22 +128,25 @@ class Round:
         for writer in self.writers:
             if not within(HEAL_S, lambda: writer.has_written_since(soon)):
                 return "slot %d takes no write: %s" % (writer.slot, writer.error)
+        if self.writers and not within(HEAL_S, self.shape.is_protected):
+            return "a primary has no replica in sync"
         return None if within(HEAL_S, self.shape.is_whole) else "a server has dropped out again"
 
     def judge(self, writer):
         agreed = within(HEAL_S, lambda: agreed_items(self.shape, writer))
         if not agreed:
             return {"DIFFER": "a replica differs from its primary"}
-        servers = self.shape.servers
+        servers, promise = self.shape.servers, self.shape.promise()
         facts = storm_judge.Facts(
             votes=self.job["shape"] == "group",
             is_planned=draw.is_planned(self.job["shape"], self.events),
             syncs_always=all(n.setting("appendonly") == "yes"
                              and n.setting("appendfsync") == "always" for n in servers),
             losses={n.name: n.losses for n in servers},
-            kept=b"".join(self.shape.kept_files().values()), in_sync=self.shape.is_in_sync(),
-            promotes_after_power_cut=self.job["shape"] == "sentinels" and all(
-                n.setting("write-quorum") in (None, "1") for n in servers))
+            kept=b"".join(self.shape.kept_files().values()), promise=promise,
+            has_log=all(promises.has_log(self.shape.name, n.lines["server"]) for n in servers),
+            outages=draw.outages(self.happened),
+            promotes_after_power_cut=self.job["shape"] == "sentinels" and promise.copies == 1)
         self.undone += len(storm_judge.undone(writer.history, agreed[0]))
         return storm_judge.faults(writer.history, agreed[0], facts)
 
@@ -163,11 +170,8 @@ class Round:
 def open_writers(shape, job):
     """The writers of odd slots send WAIT."""
     slots = [*MOVING_SLOTS, *(slot + 1 for slot in shape.slots if slot not in MOVING_SLOTS)]
-    settings = [node.setting("write-quorum") or "1" for node in shape.servers]
-    quorum = min(int(word) if word.isdigit() else 1 for word in settings)
-    quorum = max(quorum, 2) if job["shape"] == "group" else quorum
     replicas = len(shape.servers) // len(shape.slots) - 1
-    writers = [Writer(shape, slot, quorum, replicas * (slot % 2)) for slot in slots]
+    writers = [Writer(shape, slot, replicas * (slot % 2)) for slot in slots]
     for writer in writers:
         writer.fill(SLOW_VALUE_BYTES if job["is_slow"] else 50)
     return writers
@@ -177,7 +181,7 @@ def play(shape, job):
     """Stops after the first round with a fault."""
     shape.rate = SLOW_RATE if job["is_slow"] else None
     shape.form(job["lines"])
-    require("all servers are ready", shape.is_whole)
+    shape.wait_until_ready()
     writers, result = open_writers(shape, job), {"writes": 0, "undone": 0}
     for number, text in enumerate(job["rounds"], 1):
         r = Round(shape, job, writers, text)

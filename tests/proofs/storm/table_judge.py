@@ -1,4 +1,5 @@
 """table_judge.py - compares the outcomes of one case. Pure. Faults are {kind: explanation}."""
+from promises import ASYNCHRONOUS
 from table import ALONE
 
 SLOWER_S = 10  # more than a busy machine and an election in etcd add
@@ -63,32 +64,38 @@ def common(first, *others):
     return {kind: text for kind, text in first.items() if all(kind in other for other in others)}
 
 
-def in_sync_faults(case, ours):
-    """With write-quorum in-sync nobody ever serves less than the newest copy has. A server that
-    is alone must serve if it is in sync and has its region."""
-    found, due = faults(case, ours), len(case.surviving() & set(ours.confirmed))
+def must_serve(case, promise):
+    """A server that is alone must serve if it is in sync and has its region. With auto so must a
+    primary that has gone on without its replica, and has its log."""
+    return (case.matches("*/region*/*/primary")
+            or (case.matches("*/*/running,region/replica") and not case.primary_is_ahead)
+            or (case.matches("*/log+,default+/*/primary") and not promise.only_copy_waits))
+
+
+def list_faults(case, ours, promise):
+    """If a shard waits for its servers in sync, nobody ever serves less than the newest copy."""
+    found, due = {}, len(case.surviving() & set(ours.confirmed))
     if ours.oldest is not None and ours.oldest < due:
         found["OLDER"] = "it serves %d of %d batches that have a copy" % (ours.oldest, due)
-    has_all = case.matches("*/region*/*/primary") or (
-        case.matches("*/*/running,region/replica") and not case.primary_is_ahead)
-    if has_all and ours.alone is None:
+    if ours.alone is None and promise.copies == 1 and must_serve(case, promise):
         found["WAITS"] = "it waits, although it has every acknowledged write"
     return found
 
 
-def judge(case, outcomes, has_reason, in_sync=False, replays=()):
-    """Takes {lineup: Outcome}, and returns {lineup: faults}. in_sync: this build has it set.
+def judge(case, outcomes, has_reason, promise=ASYNCHRONOUS, replays=()):
+    """Takes {lineup: Outcome}, and returns {lineup: faults}. promise: that of this build.
     replays: further outcomes of the release. They excuse only mixed nodes."""
     redis, release = outcomes.get("redis"), outcomes.get("release")
 
     def of(lineup, ours):
         if lineup == "redis":
             return {}
-        if lineup == "build" and in_sync:
-            return in_sync_faults(case, ours)
         if lineup == "build":
+            # The release has no list by default, so it serves where the manual makes a list wait.
+            may_wait = promise.waits and ours.alone is None and (has_reason or promise.copies > 1)
             return (older(ours, release, "the release") | faults(case, ours, redis)
-                    | delays(ours, redis, release, has_reason))
+                    | ({} if may_wait else delays(ours, redis, release, has_reason))
+                    | (list_faults(case, ours, promise) if promise.waits else {}))
         if lineup == "release" or not release:
             return faults(case, ours, redis)
         return common(*(mixed_faults(case, ours, play, redis) for play in (release, *replays)))

@@ -4,6 +4,7 @@ import time
 import slot_writers
 from node import Node
 from shapes import note, require, within
+from storm_judge import UNNOTICED_S
 from table import ALONE, APPENDONLY, LAST, REPLICATED, SAVED, Outcome
 
 TAG = slot_writers.tags(0, 5000, 1)[0]
@@ -15,7 +16,6 @@ STEADY_S = 3  # a primary counts as serving once it has done so for this time
 LATE_S = 10  # at least; a return at the end of a timeout of 5 s would leave the outcome to chance
 NEVER_S = 35  # a server that has not served alone by then waits for the other one
 PAIR_S = 90
-UNNOTICED_S = 5  # by then the sentinels have seen that a primary has a new disk
 FAILURES = {"running": lambda node: None, "region": Node.kill, "log": Node.power_off,
             "default": Node.power_off, "snapshot": Node.power_off, "nothing": Node.power_off,
             "new-disk": Node.lose_disk}
@@ -35,13 +35,13 @@ class Play:
         self.shape, self.case = shape, case
         self.confirmed, self.served, self.ages = [], [], []
         self.failed = None  # when
-        self.unjudged = None  # the node whose ages do not count just now
+        self.noticed = 0  # until then the primary's ages do not count
         if case.first == "both":
             shape.timeout_ms = 1000 * AT_ONCE_S
         shape.form_pair(*(["appendonly " + APPENDONLY[has]] if has in APPENDONLY else []
                           for has in case.holdings))
         self.pair = self.primary, self.replica = shape.servers[:2]
-        require("all servers are ready", shape.is_whole)
+        shape.wait_until_ready()
 
     def replicate(self, batch):
         require("both have batch %d" % batch,
@@ -60,6 +60,7 @@ class Play:
                 require("%s saves" % node, lambda: node.ask("SAVE") == "OK")
         self.replicate(REPLICATED)
         time.sleep(SYNC_S)
+        require("the replica is in sync", self.shape.is_protected)
         assert self.shape.shards()[0] == self.pair, "a failover came before the failure"
 
     def leave_replica_behind(self):
@@ -93,8 +94,9 @@ class Play:
             if reply == "OK" and all(isinstance(count, int) for count in counts):
                 self.served = [batch for batch, count in zip(BATCHES, counts) if count == KEYS]
                 age = min(set(BATCHES) - set(self.served) | {ALONE}) - 1
-                if node is not self.unjudged:
-                    self.ages.append(age)
+                if node is self.primary and time.monotonic() < self.noticed:
+                    continue
+                self.ages.append(age)
                 return node, age
         return None
 
@@ -113,12 +115,23 @@ class Play:
 
         return last[1] if within(seconds, is_steady) else None, round(since - began, 1)
 
+    def overlook_empty_start(self):
+        """A primary with a new disk has just started. It may serve empty data for about a second
+        (docs/high-availability.md), and chance decides whether the client asks just then. If it
+        promises nothing, and returns alone or late, Redis is its measure."""
+        promise = self.shape.promise()
+        is_excused = not promise.emptied_waits if promise.waits else self.case.first == "both"
+        if self.case.primary == "new-disk" and is_excused:
+            self.noticed = time.monotonic() + UNNOTICED_S
+
     def return_alone(self):
         if self.case.first == "both":
             return None, 0
         node = self.primary if self.case.first == "primary" else self.replica
         note(node, "returns")
         node.start()
+        if node is self.primary:
+            self.overlook_empty_start()
         age, seconds = self.watch([node], NEVER_S)
         if age is not None:
             self.write(node, ALONE)
@@ -136,12 +149,8 @@ class Play:
         if self.case.first == "both":  # a late server would make it another case
             require("both answer", lambda: all(node.replication() for node in self.pair))
             assert time.monotonic() - self.failed < AT_ONCE_S, "a server was late: lower --jobs"
-        if self.case.matches("sentinels/new-disk/*/both"):
-            # Each version serves empty data for about a second (docs/high-availability.md), and
-            # chance decides whether the client asks just then.
-            self.unjudged = self.primary
-            self.watch(self.pair, UNNOTICED_S, lambda: False)
-            self.unjudged = None
+        if self.case.first != "primary":
+            self.overlook_empty_start()
         return self.watch(self.pair, PAIR_S, is_pair)[0]
 
 
