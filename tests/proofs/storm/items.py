@@ -6,7 +6,8 @@ these decide its database, its value and its expiry. So a reader can check it wi
 import random
 import re
 
-FAR_MS = 4_000_000_000_000  # an expiry in the year 2096
+FAR_MS = 4_000_000_000_000  # in the year 2096
+DRIFT_MS = 60_000  # MIGRATE sends the time that is left, so its own duration adds to the expiry
 SOON_MS = 400
 SCRIPT = "return redis.call('RPUSH', KEYS[1], ARGV[1])"
 WRONG = "wrong: "  # begins the description of an item that is not as it was written
@@ -55,6 +56,11 @@ def database(item, databases):
     return random.Random(number(item)).choice(databases)
 
 
+def expiry_ms(item):
+    """As PEXPIRETIME reports it."""
+    return FAR_MS + 2 * DRIFT_MS * number(item) if kind(item) == "timed" else -1
+
+
 def partner(item):
     """The other item of its transaction, or None."""
     tag, its_kind, _ = _parse(item)
@@ -71,7 +77,7 @@ def additions(step, databases, value_bytes):
     def add(item):
         if kind(item) in PARTS:
             return PARTS[kind(item)][0](_key(item), item)
-        expiry = ("PXAT", FAR_MS + number(item)) if kind(item) == "timed" else ()
+        expiry = ("PXAT", expiry_ms(item)) if kind(item) == "timed" else ()
         return ("SET", item, item.encode() + random.randbytes(value_bytes), *expiry)
 
     commands = [c for item in step for c in _in_database(item, databases, add(item))]
@@ -102,7 +108,7 @@ def _parts(its_kind, reply):
         yield from ((item, True) for item in words)
 
 
-def find(tag, its_database, databases, ask):
+def find(tag, its_database, databases, ask, has_migrated=False):
     """The items of one database, or None if the server refuses. ask(commands) returns the replies
     from that database, or None. The order of a list or a stream stays."""
     replies = ask([*(("KEYS", tag + key + "*") for key in KEYS),
@@ -113,8 +119,8 @@ def find(tag, its_database, databases, ask):
                               (("GETRANGE", key, 0, len(key) - 1), ("PEXPIRETIME", key))])
     if values is None:
         return None
-    found = [(key, value == key.encode()
-              and expiry == (FAR_MS + number(key) if kind(key) == "timed" else -1))
+    drift_ms = DRIFT_MS * has_migrated
+    found = [(key, value == key.encode() and abs(expiry - expiry_ms(key)) <= drift_ms)
              for key, value, expiry in zip(keys, values[::2], values[1::2])]
     for (part, (_, read)), reply in zip(PARTS.items(), replies[len(KEYS):]):
         in_order = list(_parts(part, reply))

@@ -308,13 +308,14 @@ def a_reader_finds_each_damaged_item():
 
     half = {"LRANGE {t}all-first": [b"{t}first000001"]}
     right = {"KEYS {t}timed*": [b"{t}timed000007"], "GETRANGE {t}timed000007": b"{t}timed000007",
-             "PEXPIRETIME {t}timed000007": items.FAR_MS + 7,
+             "PEXPIRETIME {t}timed000007": items.expiry_ms("timed7"),
              "HGETALL {t}all-field": [b"{t}field000003", b"3"],
              "XRANGE {t}all-entry": [[b"1-0", [b"{t}entry000004", b"4"]]],
              "SMEMBERS {t}all-second": [b"{t}second000002"], **half}
     assert kinds_with(right) == kinds_with(half, shards=2) == []
     assert kinds_with(right, shift=1) == kinds_with(half) == ["WRONG"]
     for read, reply in (("GETRANGE {t}timed000007", b""), ("PEXPIRETIME {t}timed000007", -1),
+                        ("PEXPIRETIME {t}timed000007", items.expiry_ms("timed7") + 1),
                         ("HGETALL {t}all-field", [b"{t}field000003", b"4"]),
                         ("LRANGE {t}all-first", [])):
         assert kinds_with(right | {read: reply}) == ["WRONG"], read

@@ -50,6 +50,7 @@ class Round:
             shards = [shard_of(self.shape, writer.slot)]
             if self.verbs & {"move", "reshard"} and writer.slot in MOVING_SLOTS:
                 shards.append(self.shards[1])
+                writer.has_migrated |= "reshard" in self.verbs
             writer.begin(items, [[node.name for node in shard] for shard in shards])
         for node in self.shape.servers:
             require("%s saves" % node, lambda: node.ask("SAVE") == "OK")

@@ -24,6 +24,7 @@ class Writer:
         self.numbers, self.known = itertools.count(), itertools.cycle(shape.servers)
         self.node = self.connection = self.error = self.history = None
         self.doubtful = set()  # of all rounds
+        self.has_migrated = False  # MIGRATE may have moved the slot's keys
 
     def _item(self, kind):
         return items.name(self.tag, kind, next(self.numbers))
@@ -74,7 +75,8 @@ class Writer:
 
         found = []
         for database in self.shape.databases:
-            if (more := items.find(self.tag, database, self.shape.databases, ask)) is None:
+            more = items.find(self.tag, database, self.shape.databases, ask, self.has_migrated)
+            if more is None:
                 return None
             found += more
         return found
