@@ -158,7 +158,7 @@ def undone(history, items):
     return [write for write in history.writes if (write.item in have) == write.deletes]
 
 
-def _describe(writes):
+def describe(writes):
     first, last = (time.strftime("%T", time.localtime(writes[n].sent)) for n in (0, -1))
     return "%d writes from %s to %s, the first one %s at %s" % (
         len(writes), first, last, writes[0].item, writes[0].primary)
@@ -199,10 +199,10 @@ def faults(history, items, facts):
     if len(have) < len(items):
         found["TWICE"] = "%d writes took effect twice" % (len(items) - len(have))
     if lost := [w for w in gone if is_promised(facts, history.shards, w) and not is_set_aside(w)]:
-        found["LOST"] = _describe(lost)
+        found["LOST"] = describe(lost)
     if destroyed := [w for w in gone if primary_had(w) and not is_kept(w)]:
-        found["DESTROYED"] = _describe(destroyed)
+        found["DESTROYED"] = describe(destroyed)
     stale = [w for w in gone if primary_had(w) and successor(w) in w.down]
     if stale and stale[-1].sent - stale[0].sent > STALE_S:
-        found["STALE"] = "%s; then %s led" % (_describe(stale), successor(stale[0]))
+        found["STALE"] = "%s; then %s led" % (describe(stale), successor(stale[0]))
     return found

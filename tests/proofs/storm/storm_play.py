@@ -129,6 +129,7 @@ class Round:
         for writer in self.writers:
             if not within(HEAL_S, lambda: writer.has_written_since(soon)):
                 return "slot %d takes no write: %s" % (writer.slot, writer.error)
+        # Without writers, the caller judges by itself, and may have changed write-quorum.
         if self.writers and not within(HEAL_S, self.shape.is_protected):
             return "a primary has no replica in sync"
         return None if within(HEAL_S, self.shape.is_whole) else "a server has dropped out again"
@@ -148,7 +149,10 @@ class Round:
             has_log=all(promises.has_log(self.shape.name, n.lines["server"]) for n in servers),
             outages=draw.outages(self.happened),
             promotes_after_power_cut=self.job["shape"] == "sentinels" and promise.copies == 1)
-        self.undone += len(storm_judge.undone(writer.history, agreed[0]))
+        if undone := storm_judge.undone(writer.history, agreed[0]):
+            note("slot", writer.slot, "has undone", storm_judge.describe(undone), "with copies",
+                 [write.copies for write in undone])
+        self.undone += len(undone)
         return storm_judge.faults(writer.history, agreed[0], facts)
 
     def run(self):
