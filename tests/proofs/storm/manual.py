@@ -20,8 +20,8 @@ ROWS = {"single": Row("a single server", "single", []),
         "sentinels": Row("under sentinels", "sentinels", []),
         "group": Row("a group", "group", LOG),
         "cluster": Row("a cluster", "cluster", LOG),
-        "sentinels-async": Row("under sentinels, asynchronous", "sentinels", ASYNCHRONOUS),
-        "cluster-async": Row("a cluster, asynchronous", "cluster", LOG + ASYNCHRONOUS)}
+        "sentinels-async": Row("sentinels, quorum 1", "sentinels", ASYNCHRONOUS),
+        "cluster-async": Row("a cluster, quorum 1", "cluster", LOG + ASYNCHRONOUS)}
 COLUMNS = ("process", "machine", "disk", "network", "replica", "power")
 
 # Writes may be lost if they were sent from so many seconds after the failure, up to so many.
