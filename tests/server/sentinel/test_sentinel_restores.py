@@ -107,10 +107,10 @@ def wipe(member):
 
 
 @contextlib.contextmanager
-def restored_group(backup):
+def restored_group(backup, *lines):
     """Both servers have the argument."""
     with contextlib.ExitStack() as stack:
-        a, b = (Member("kvstash", "appendonly yes") for _ in range(2))
+        a, b = (Member("kvstash", "appendonly yes", *lines) for _ in range(2))
         stack.callback(a.end)
         stack.callback(b.end)
         a.start(None, "--restore-from", backup)
@@ -418,8 +418,16 @@ def a_restarted_sentinel_does_not_elect_the_wiped_primary(folder):
         expect_value(b"first", a, b)
 
 
-def the_advice_lets_the_wiped_primary_go_on(folder):
+def force_lets_the_wiped_primary_go_on(folder):
     with restored_group(make_backup(folder + "/b", "first")) as (a, b, sentinel):
+        primary, _ = stop_wiped_primary_and_lose_replica(sentinel, a, b)
+        harness.wait_for("the advice", lambda: "FAILOVER m FORCE" in sentinel.log())
+        assert sentinel.command("SENTINEL", "FAILOVER", sentinels.NAME, "FORCE") == "OK"
+        harness.wait_for("a write", lambda: slow_loads.takes_writes(primary), 60)
+
+
+def the_advice_lets_the_wiped_primary_go_on(folder):
+    with restored_group(make_backup(folder + "/b", "first"), "write-quorum 1") as (a, b, sentinel):
         primary, _ = stop_wiped_primary_and_lose_replica(sentinel, a, b)
         advice = re.search(r"run on it: (KVSTASH ROLE \d+ free)", sentinel.log())
         assert b"managed:0" in primary.command(*advice[1].split())
@@ -506,6 +514,7 @@ def main():
         a_primary_after_a_power_cut_gives_its_replica_no_older_data,
         a_primary_that_has_lost_only_its_data_hands_over_at_once,
         a_restarted_sentinel_does_not_elect_the_wiped_primary,
+        force_lets_the_wiped_primary_go_on,
         the_advice_lets_the_wiped_primary_go_on,
         a_wiped_primary_keeps_what_it_has_confirmed,
         a_node_on_a_new_disk_does_not_replace_its_shard,
