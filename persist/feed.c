@@ -118,6 +118,7 @@ begin(struct feed *f)
         &f->merge, r, SHM_RING_STREAM, first, aof_needs_rings(f->p->aof) ? 0 : UINT64_MAX);
     shm_stream_show(&f->stream, first - 1);
     tickets_forget(&f->sh->tickets);
+    atomic_store(&f->sh->quiet_to, 0);
     f->db = AOF_RENDER_NO_DB;
     f->on = f->unreleased = true;
     /* without a quorum, which waits for what begins here, the first PING has time, as in Redis */
@@ -226,8 +227,12 @@ ticket(const struct feed *f)
 static void
 add(struct feed *f, const char *command)
 {
-    if (shm_stream_append(&f->stream, command, strlen(command)))
-        show(f);
+    if (atomic_load(&f->sh->quiet_to) != f->stream.at)
+        atomic_store(&f->sh->quiet_from, f->stream.at);
+    if (!shm_stream_append(&f->stream, command, strlen(command)))
+        return;
+    atomic_store(&f->sh->quiet_to, f->stream.at);
+    show(f);
 }
 
 static bool

@@ -56,6 +56,7 @@ struct server_state {
     int64_t at_ms, asked_ms; /* when it arrived; when it was requested, 0: answered */
     int64_t role_sent_ms;    /* the last role command */
     uint64_t token, leads, led, data, offset;
+    uint64_t written; /* no write lies between this offset and that one */
     int64_t priority, lease_ms, lasts_ms, clock_ns;
     bool complete, managed, is_primary;
     bool from_files;       /* it started from files, and has not caught up with a primary since */

@@ -120,24 +120,12 @@ awaits_primary(const struct eligibility_group *g, const struct eligibility_serve
 
 /* ---- with a list of the nodes in sync ---- */
 
-/* A synced node that has promised has all writes that will ever be acknowledged. A planned failover
- * pauses the writers, so that an unlisted replica can get as far. Only the offsets prove that: any
- * client may end the pause. */
-static bool
-has_caught_up(const struct eligibility_group *g, const struct eligibility_server *s)
-{
-    for (const struct eligibility_server *x = g->servers; x < g->servers + g->count; x++)
-        if (x->synced && x->complete && x->holds && !x->takes_writes && !x->restarted &&
-            x->token == s->token && x->offset <= s->offset)
-            return s->ordered && RULE(CAUGHT_UP_WINS);
-    return false;
-}
-
 static bool
 is_in_sync(const struct eligibility_group *g, const struct eligibility_server *s)
 {
-    return g->in_sync && (s->synced || has_caught_up(g, s) || !RULE(ONLY_SYNCED)) && !s->restored &&
-        (s->complete || !RULE(STILL_COMPLETE));
+    return g->in_sync &&
+        (s->synced || (s->caught_up && RULE(CAUGHT_UP_WINS)) || !RULE(ONLY_SYNCED)) &&
+        !s->restored && (s->complete || !RULE(STILL_COMPLETE));
 }
 
 static bool

@@ -48,6 +48,7 @@ struct eligibility_server {
     bool ordered;             /* this failover is meant to promote it */
     bool forced;              /* and an operator has accepted the loss of writes */
     bool synced;              /* etcd's list marks it so (in_sync.h) */
+    bool caught_up;           /* it has all writes of a primary that takes no more */
     bool missed;              /* most nodes do not reach it */
     bool manual;              /* that, or cluster-replica-no-failover */
     bool has_unreached_rival; /* etcd shows newer data on a server that the caller cannot reach */

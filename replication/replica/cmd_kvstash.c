@@ -46,6 +46,8 @@ put_role(struct buf *text, const struct engine *e, const struct votes_answer *a)
     buf_printf(text, "role:%s\r\n", leads ? "leader" : alone ? "alone" : "follower");
     buf_printf(text, "data:%lu\r\noffset:%lu\r\ncomplete:%d\r\n", (unsigned long)a->data,
         (unsigned long)(leads ? replica_offset(r) : a->offset), a->complete);
+    if (alone && a->offset == atomic_load(&r->quiet_to)) /* the end of a former primary's writes */
+        buf_printf(text, "written:%lu\r\n", (unsigned long)atomic_load(&r->quiet_from));
     if (leads || alone)
         buf_append_str(text, "leader:\r\n");
     else

@@ -188,6 +188,8 @@ struct replica_sh {
     _Atomic uint64_t crash_asked;  /* asks the replicator to crash (DEBUG CRASH-POINT) */
     /* Bits of enum replica_awaits. Each worker writes only its own entry. */
     _Atomic uint32_t awaited[SHM_SLOTS_MAX];
+    /* Between these offsets the stream has only PINGs and GETACKs. The persister writes them. */
+    _Atomic uint64_t quiet_from, quiet_to;
     struct tickets_sh tickets; /* only the persister writes this */
     struct failover_sh failover;
     struct replica_copy_sh copy;

@@ -75,6 +75,21 @@ primary_down_ms(const struct group *g)
     return least != INT64_MAX && least > away ? least : away;
 }
 
+/* A planned failover pauses the writers, so that an unlisted replica can get all writes. Only the
+ * offsets after the primary's promise prove that it has them: any client may end the pause. */
+static bool
+has_all_writes(const struct member *m)
+{
+    const struct group *g = m->group;
+    const struct server_state *p = &g->primary->state;
+    char stream[sizeof g->failover.stream];
+    if (m != g->failover.chosen || !g->failover.target_offset || p->held != g->failover.epoch ||
+        p->leads || !p->complete || p->restarted)
+        return false;
+    lines_copy(m->info, "master_replid", stream, sizeof stream);
+    return strcmp(stream, g->failover.stream) == 0 && m->state.offset >= p->written;
+}
+
 static struct eligibility_server
 describe_server(const struct member *m)
 {
@@ -88,6 +103,7 @@ describe_server(const struct member *m)
         .ordered = m == g->failover.wanted || m == g->failover.chosen,
         .forced = m == g->failover.wanted && g->failover.may_lose,
         .synced = in_sync_state_of(&g->record.in_sync, o->node) == IN_SYNC_SYNCED,
+        .caught_up = has_all_writes(m),
         .restored = o->restored,
         .reported = o->at_ms != 0,
         .answers = candidates_answers(m),

@@ -77,6 +77,7 @@ server_state_parse(struct member *m, const struct resp_value *v)
                                                : lines_number(v->text, "data");
     /* 0.10.0 reports the offset of a log in a field of its own */
     o->offset = lines_number(v->text, "offset") ?: lines_number(v->text, "log_offset");
+    o->written = lines_number(v->text, "written") ?: o->offset;
     o->complete = lines_number(v->text, "complete") != 0;
     o->from_files = lines_number(v->text, "from_files") != 0;
     o->restored = lines_number(v->text, "restored") != 0;

@@ -220,8 +220,8 @@ def new_addresses(machines):
 
 
 def a_master_stays_away(machines):
-    """Its replica has only its files, so it waits for an order. Then it leads from an address that
-    the master has never seen."""
+    """Its replica waits for an order if it has left the list as it shut down. Then it leads from an
+    address that the master has never seen."""
     nodes = [(m, port) for m in machines.values() for port in PORTS]
     others = nodes[1:]  # clients ask the first
 
@@ -238,8 +238,10 @@ def a_master_stays_away(machines):
     shut_down(machines)
     start_at(machines, ["10.0.0.31", "10.0.0.32", "10.0.0.33"], with_names=True, without=master)
     log = "cat /var/log/kvstash/%d.log" % replica[1]
-    harness.wait_for("it waits", lambda: "CLUSTER FAILOVER FORCE" in replica[0].run(log))
-    harness.wait_for("it takes the order", lambda: say(replica, "cluster failover force") == "OK")
+    harness.wait_for("it leads, or takes the order that its log asks for", lambda: (
+        say(replica, "role").startswith("master")
+        or "CLUSTER FAILOVER FORCE" in replica[0].run(log)
+        and say(replica, "cluster failover force") == "OK"))
     harness.wait_for("the cluster's data", lambda: has(machines, "named"))
 
 

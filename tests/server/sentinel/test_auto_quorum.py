@@ -9,6 +9,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_nodes  # noqa: E402
 import harness  # noqa: E402
 from managed import state  # noqa: E402
 from replica_group import Member, follows, freeze  # noqa: E402
@@ -171,6 +173,22 @@ def with_in_sync_an_emptied_primary_takes_no_write():
         assert replica.command("GET", "k") == b"kept"
 
 
+def a_planned_failover_promotes_a_standby():
+    """It is not listed, and lacks the PINGs that are on their way when it promises."""
+    standby = "--cluster-replica-no-failover", "yes"
+    with cluster_nodes.started(2, lambda: cluster.Node(*standby)) as (old, new):
+        assert old.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+        harness.wait_for("a write", lambda: old.command("SET", "k", 0) == "OK")
+        cluster_nodes.follow(new, old)
+        for turn in range(1, 5):
+            cluster_nodes.wait_for_heirs(new)
+            harness.wait_for("a write", lambda: old.command("SET", "k", turn) == "OK")
+            harness.wait_for("its order", lambda: new.ask("CLUSTER", "FAILOVER") == "OK")
+            harness.wait_for("the failover", lambda: cluster_nodes.has_copy(old, new), 30)
+            harness.wait_for("the write", lambda: new.command("GET", "k") == b"%d" % turn)
+            old, new = new, old
+
+
 def the_only_copy_goes_on_with_the_default_log():
     with pair() as (_, primary, replica):
         in_sync(primary, replica)
@@ -208,6 +226,7 @@ def main():
         in_sync(primary, replica)
         harness.case(a_replica_that_loses_its_input_is_not_in_sync, sentinel, replica, primary)
     harness.case(with_in_sync_an_emptied_primary_takes_no_write)
+    harness.case(a_planned_failover_promotes_a_standby)
     harness.case(the_only_copy_goes_on_with_the_default_log)
     harness.case(a_server_says_why_it_has_no_list)
 
