@@ -55,9 +55,9 @@ remedy_describe(const struct shm_region *r, char text[REMEDY_TEXT])
                            "all keys. If not, it loads the last snapshot, and keeps the readable "
                            "keys in a file next to it",
         [REMEDY_RESTORE] = "Saves fail, and the append-only file is incomplete. Restart the "
-                           "server: unless it can read all keys, it loads the rest of that file or "
-                           "starts empty. It keeps the readable keys in a file, which "
-                           "--restore-from loads",
+                           "server: unless it can read all keys, it loads the rest of that file, "
+                           "an older snapshot or nothing. It keeps the readable keys in a file, "
+                           "which --restore-from loads",
     };
     char reason[SHM_DAMAGE_TEXT];
     if (!shm_damage_is_known(r))

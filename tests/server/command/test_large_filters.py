@@ -104,7 +104,8 @@ def add_until_refused(c, command, key):
 
 
 def check_limits():
-    with harness.Kvstash(workers=1, region_size=64 * MIB) as server, server.connect() as c:
+    with harness.Kvstash("--auto-maxmemory", "no", workers=1, region_size=64 * MIB) as server, \
+            server.connect() as c:
         assert c.command("BF.RESERVE", "bloom", RATE, 300000000) == "OK"
         assert c.command("BF.INFO", "bloom", "SIZE") == [1132420232]  # as in RedisBloom
         add_until_refused(c, "BF", "bloom")

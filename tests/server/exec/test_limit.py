@@ -97,7 +97,8 @@ def a_cache_evicts_at_it():
 
 def buffers_count_only_for_maxmemory():
     """A client that does not read has more replies waiting than the region could hold."""
-    with harness.Kvstash(region_size=REGION) as server, server.connect() as idle:
+    # A second worker could still have an allowance from when the server was empty.
+    with harness.Kvstash(region_size=REGION, workers=1) as server, server.connect() as idle:
         assert server.command("SET", "large", bytes(MB)) == "OK"
         idle.send("MGET", *["large"] * 100)
         harness.wait_for("its replies", lambda: number(server, "mem_clients_normal") > REGION)
@@ -125,9 +126,9 @@ def changes_find_room():
         with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
             count = fill_to_limit(server, store) - 400
             for first in range(0, count, 200):
+                replies = c.pipeline([change(first + n) for n in range(200)])
                 if number(server, "used_memory") > 1.09 * number(server, "maxmemory_effective"):
                     break
-                replies = c.pipeline([change(first + n) for n in range(200)])
                 assert not any(isinstance(r, harness.Error) for r in replies), change(first)
             assert c.command("EVAL", "return 1 -- " + "x" * 3000, 0) == 1
             keys = c.command("DBSIZE")

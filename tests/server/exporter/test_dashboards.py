@@ -192,6 +192,8 @@ def main():
             server.command("DEBUG", "SLEEP", "0.01")
         assert server.metrics()[0]["redis_latency_spike_duration_seconds",
                                    (("event_name", "command"),)] >= 0.01
+        for one in server, follower:  # without it, ours is the automatic limit
+            assert one.command("CONFIG", "SET", "maxmemory", "200mb") == "OK"
         same_as_redis_exporter(server)
         same_as_redis_exporter(follower)
 

@@ -9,7 +9,8 @@ import tempfile
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
-OTHER = {"dir", "port", "shutdown-timeout"}  # its default leaves time for a handover
+# The default of shutdown-timeout leaves time for a handover, and that of appendonly writes a log.
+OTHER = {"dir", "port", "shutdown-timeout"}
 # The port and the address stand in the file, which some name first and others include.
 FILE = ["f.conf"]
 INCLUDED = ["--include", "f.conf"]
@@ -107,6 +108,7 @@ def main():
             name: (ours.get(name), value)
             for name, value in redis.items()
             if ours.get(name) != value and name.decode() not in OTHER
+            and (name != b"appendonly" or "--appendonly" in line)
         }
         assert not different, (line, different)
 

@@ -35,7 +35,7 @@ appendonly yes
 dbfilename the.rdb
 daemonize %(daemonize)s
 """
-OWN = ("kvstash.id", "kvstash.lock", "persister.lock", ".base.rdb")
+OWN = ("kvstash.saved", "kvstash.id", "kvstash.lock", "persister.lock", ".base.rdb")
 
 
 def tree(place):

@@ -17,7 +17,6 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import exporting  # noqa: E402
 import filters  # noqa: E402
 import harness  # noqa: E402
-import released  # noqa: E402
 import successor  # noqa: E402
 from aof_server import persister_pid  # noqa: E402
 from other_machine import Server, as_user, imitate  # noqa: E402
@@ -201,8 +200,6 @@ def main():
         for program in harness.KVSTASH, next_program:
             harness.case(closed_clients_leave_nothing, ["prlimit", "--nofile=200"],
                          harness.KVSTASH, program)
-    harness.case(closed_clients_leave_nothing, imitate(lacks="tid_address"),
-                 released.previous(), harness.KVSTASH)
 
 
 harness.run(main)

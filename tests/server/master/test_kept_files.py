@@ -42,24 +42,25 @@ def with_snapshot(*options):
     return server
 
 
-def after_a_power_cut():
-    """A server whose snapshot has KEYS keys, and that has lost its region."""
-    server = with_snapshot()
+def beside_an_empty_log():
+    """A server with appendonly yes, into whose directory somebody has copied KEYS keys."""
+    server = harness.Kvstash("--appendonly", "yes", saves=True)
     server.start()
-    server.kill_everything()
-    os.unlink(server.region)
+    server.stop()
+    with with_snapshot() as other:
+        shutil.copy(os.path.join(other.dir, "dump.rdb"), server.dir)
     return server
 
 
 def advice_is_followed():
-    """With appendonly yes and a snapshot alone it begins empty, and says how to have the data:
-    stop, then --restore-from that file."""
-    server = after_a_power_cut()
+    """With appendonly yes it loads the log, and the snapshot only with --restore-from."""
+    server = beside_an_empty_log()
     with_log = server.options = ["--appendonly", "yes"]
     with server:
         assert server.command("DBSIZE") == 0
         server.stop()
-        server.options = with_log + ["--restore-from", os.path.join(server.dir, "dump.rdb")]
+        (name,) = kept(server, "dump.rdb")
+        server.options = with_log + ["--restore-from", os.path.join(server.dir, name)]
         server.start()
         assert server.command("DBSIZE") == KEYS
         server.options = with_log
@@ -71,8 +72,7 @@ def advice_is_followed():
 def passed_over_snapshot_is_kept():
     """The same, after something was changed and saved: dump.rdb is another one then, and the
     log names the old one."""
-    server = after_a_power_cut()
-    server.options = ["--appendonly", "yes"]
+    server = beside_an_empty_log()
     with server:
         server.command("SET", "other", 1)
         assert server.command("SAVE") == "OK"

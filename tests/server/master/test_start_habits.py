@@ -177,19 +177,19 @@ def a_log_is_deleted_during_its_load():
 
 
 def appendonly_beside_a_lone_snapshot(writes):
-    """The operator sees an empty server, kills it so that it cannot save, and takes that back."""
+    """The operator kills the server so that it cannot save, and takes the option back."""
     with new_server() as server:
         write(server, "saved", 10)
         assert server.command("SAVE") == "OK"
         server.kill_everything()
         os.unlink(server.region)
         server.options = ["--appendonly", "yes"]
-        expect_keys_at_start(server, 0)
+        expect_keys_at_start(server, 10)
         for n in range(writes):
             write(server, "new%d" % n, 1)
         server.kill_everything()
         server.options = []
-        expect_keys_at_start(server, writes or 10)
+        expect_keys_at_start(server, 10 + writes)
 
 
 def kills_while_the_log_is_switched_off_and_on():

@@ -208,7 +208,7 @@ def old_log():
 
 
 def snapshot_beside_appendonly():
-    """With appendonly yes and a snapshot alone, Redis 7.0 begins empty."""
+    """With appendonly yes and a snapshot alone, Redis 7.0 begins empty. kv-stash loads it."""
     with Files(log=False, changes=False, seed=30) as files, harness.Redis() as redis:
         redis.stop()
         shutil.copy(files.path("dump.rdb"), redis.dir)
@@ -216,8 +216,8 @@ def snapshot_beside_appendonly():
         redis.start()
         assert redis.command("DBSIZE") == 0
         with files.server("--appendonly", "yes") as server:
-            assert server.command("DBSIZE") == 0
-            server.expect_logged("is NOT loaded")
+            assert state(server) == files.state
+            server.expect_logged("there is only this snapshot")
 
 
 # ---- damage ------------------------------------------------------------------------------------------------------------------

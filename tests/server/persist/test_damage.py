@@ -153,7 +153,7 @@ def no_snapshot_has_a_leaf_with_a_wrong_end():
              b"set": ([("SADD", "set", *texts)], 8, 1),
              b"stream": ([("XADD", "stream", "*", "f", text) for text in texts], 8, 128),
              b"json": ([("JSON.SET", "json", "$", json.dumps(texts))], 8, 128)}
-    with harness.Kvstash("--shards", 1, saves=True) as server:
+    with harness.Kvstash("--shards", 1, "--appendonly", "no", saves=True) as server:
         with server.connect() as c:
             c.pipeline([("SELECT", 1), *(write for case in cases.values() for write in case[0])])
         assert server.command("SAVE") == "OK"
@@ -228,7 +228,7 @@ def the_remedy_promises_no_snapshot_if_the_log_is_lost(kills):
         shutil.rmtree(os.path.join(server.dir, "appendonlydir"))
         wait_for_info(server, region_damaged="1", aof_last_write_status="err")
         text = server.info()["region_damage"]
-        assert "snapshot" not in text and "starts empty" in text, text
+        assert "an older snapshot or nothing" in text, text
         assert text.endswith("--restore-from loads"), text
         if kills:
             server.kill_everything()
@@ -237,7 +237,8 @@ def the_remedy_promises_no_snapshot_if_the_log_is_lost(kills):
             assert server.wait_end() == 1 and kept_files(server)
         assert server.read_log().count("rewriting the append-only file") < 10
         server.start()
-        assert server.command("DBSIZE") == 0
+        wait_for_info(server, loading="0")
+        assert "region_data_loss" in server.info()
         server.stop()
         kept = re.findall("readable keys .* are kept as (.*);", server.read_log())[-1]
         server.options = [*server.options, "--restore-from", kept]
@@ -267,7 +268,7 @@ def expect_notice_of_loss(server, kept):
 
 
 def a_restart_cures_it_with_snapshots(kills):
-    with exporting.Exporting(saves=True) as server:
+    with exporting.Exporting("--appendonly", "no", saves=True) as server:
         digest = fill(server)
         assert server.command("SAVE") == "OK"
         snapshot = pathlib.Path(server.dir, "dump.rdb")

@@ -45,8 +45,9 @@ def wait_for_info(server, **wanted):
 
 @contextlib.contextmanager
 def server_with_bug(place, *options, saves=True):
-    """Its files are from before the bug."""
-    with harness.Kvstash("--shards", 4, *options, workers=1, saves=saves, check=False) as server:
+    """Its files are from before the bug. The default log's base would find that at the start."""
+    options = "--shards", 4, "--appendonly", "no", *options
+    with harness.Kvstash(*options, workers=1, saves=saves, check=False) as server:
         server.command("SET", "deleted", 1)
         server.stop()
         os.environ["KVTEST_FALSE_ALARM"] = place

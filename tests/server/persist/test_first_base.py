@@ -45,7 +45,7 @@ def restart(server, status=0):
 
 
 def last_save_behind_the_base():
-    with Tapped(saves=True) as server:
+    with Tapped("--appendonly", "no", saves=True) as server:
         fill(server)
         server.tap.set_sync(SLOW_SYNC_US, alike=True)
         switch_on(server)
