@@ -146,7 +146,8 @@ def a_failed_save_hides_no_other_file():
 
 
 def a_wrong_expiry_time_costs_no_other_key():
-    with harness.Kvstash("--shards", 1, workers=1, saves=True, check=False) as server:
+    with harness.Kvstash("--shards", 1, "--appendonly", "no", workers=1, saves=True,
+                         check=False) as server:
         server.command("SET", "key", "v", "EX", 9000)
         server.command("SET", "unsaved", 1)
         with region_bits.Region(server.region) as region:

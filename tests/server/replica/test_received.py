@@ -70,7 +70,9 @@ def is_ready_once_saved(primary, *options):
 
 
 def resumes_from_that_snapshot(primary):
-    with Replica("--replicaof", "127.0.0.1", primary.port, saves=True) as replica:
+    """The log of a replica without sentinels states no position."""
+    with Replica("--replicaof", "127.0.0.1", primary.port, "--appendonly", "no",
+                 saves=True) as replica:
         harness.wait_for("the link", lambda: pair.has_link(replica))
         replica.await_disk()
         copies = pair.full_copies(primary)
