@@ -149,6 +149,8 @@ on_done(void *arg, const struct snapshot_result *r)
         note_success(s, r, now_ms);
     else if (outcome != CANCELLED && (background || s->is_extra)) /* a client of SAVE gets an error instead */
         atomic_store(&s->shared->last_failed, 1);
+    if (outcome == MADE_ROOM && background) /* it must still succeed, or make the server refuse writes */
+        atomic_store(&s->shared->scheduled, 1);
     if (outcome == FAILED && background && !r->lacked_room) /* MISCONF would also refuse the deletions that make room */
         atomic_fetch_or(&s->engine->control->persist.refuse_writes, PERSIST_REFUSE_RDB);
     if (is_final) {

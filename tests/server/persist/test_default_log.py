@@ -222,6 +222,17 @@ def another_program_fills_the_disk():
             assert server.command("DBSIZE") == 8
 
 
+def bgsave_fails_although_the_log_is_gone():
+    """It first takes the room of a log that is too small, and must then fail as without one."""
+    with small_disk.mounted(8) as disk, harness.Kvstash("--dir", disk, saves=True) as server:
+        for i in range(4):
+            server.command("SET", i, os.urandom(MB))
+        small_disk.fill(disk, 0)
+        server.command("BGSAVE", "SCHEDULE")
+        harness.wait_for("the refusal", lambda: "MISCONF" in repr(server.command("SET", 0, 1)), 60)
+        small_disk.resize(disk, 64)
+
+
 def tmpfs_in_a_small_container():
     with small_disk.mounted(1000) as disk, \
             contained.Contained(128 * MB, "--dir", disk, saves=True) as server:
@@ -250,7 +261,7 @@ def main():
                  page_and_metrics_tell, killed_under_writers):
         harness.case(case)
     for case in (another_program_fills_the_disk, tmpfs_in_a_small_container,
-                 large_values_in_a_small_container):
+                 large_values_in_a_small_container, bgsave_fails_although_the_log_is_gone):
         try:
             harness.case(case)
         except harness.Skip as reason:

@@ -182,7 +182,8 @@ def kill_undoes_writes(server):
 
 def a_full_region_loses_no_client():
     """The offload worker starts when the data have taken all memory."""
-    with harness.Kvstash(workers=1, region_size=256 << 20) as server, server.connect() as client:
+    with harness.Kvstash("--auto-maxmemory", "no", workers=1, region_size=256 << 20) as server, \
+            server.connect() as client:
         fill(server)
         key = 0
         for size in 1000000, 7000:
