@@ -128,6 +128,7 @@ def full_sync_beside_a_function(*_):
         "--busy-reply-threshold", 10, "--worker-timeout", 60000
     ) as replica, replica.connect() as c, primary.connect() as admin:
         assert c.command("FUNCTION", "LOAD", library) == b"old"
+        assert c.command("SET", "k", 1) == "OK"  # a replica without data runs no function
         assert c.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
         c.send("FCALL_RO", "spin", 0)
         replica.expect_logged("a script has been running")

@@ -133,7 +133,7 @@ def hurry_the_kept_file(server):
 
 
 def a_full_sync_fails_the_save_and_no_write():
-    slow = "--rdb-key-save-delay", 200000
+    slow = "--rdb-key-save-delay", 200000, "--appendonly", "no"  # a log would bring a later save
     with harness.Kvstash(workers=1) as primary, harness.Kvstash(*slow, saves=True) as server:
         with server.connect() as c:
             c.pipeline([("SET", "key%d" % i, i) for i in range(1000)])

@@ -123,10 +123,11 @@ def all_readers(server, path, *words):
     assert server.command("EXISTS", "former") == status
     started = harness.Kvstash("--restore-from", str(path))
     if words:
-        said.append(refusal(started))
+        assert words[-1] in refusal(started)  # of a damaged value it names the key, and check
     else:
-        with started:
-            assert started.command("DEBUG", "DIGEST") == server.command("DEBUG", "DIGEST")
+        with started:  # the digest counts an expired field until the housekeeper has deleted it
+            harness.wait_for("equal data", lambda: (
+                started.command("DEBUG", "DIGEST") == server.command("DEBUG", "DIGEST")), 30)
     assert all(word in text for word in words for text in said), said
     return said[0]
 

@@ -283,7 +283,7 @@ def leader_of_two():
         other.start(leader)
         harness.wait_for("it leads", lambda: replica_group.leads(leader))
         replica_group.wait_for_lease(leader)
-        yield leader
+        yield leader, other.port
     finally:
         for member in members:
             member.end()
@@ -302,13 +302,13 @@ def is_closed(c):
 def closed_on_its_way_by_a_new_role():
     """A leader that begins to follow closes its clients in the order of their ids, except the one
     that has told it to follow."""
-    with leader_of_two() as server:
+    with leader_of_two() as (server, other_port):
         assert server.command("RPUSH", "list", *range(ELEMENTS)) == ELEMENTS
         with server.connect() as c, server.connect() as admin:
             number = c.command("CLIENT", "ID")
             with on_its_way(server, c, number, LONG), server.connect() as last:
                 assert last.command("CLIENT", "ID") > number
-                assert admin.command("REPLICAOF", "127.0.0.1", harness.silent_port()) == "OK"
+                assert admin.command("REPLICAOF", "127.0.0.1", other_port) == "OK"
                 last.read_to_end()
             assert is_closed(c)
             assert admin.command("CLIENT", "ID") > number
