@@ -131,7 +131,8 @@ settle_outcome(const struct saves *s, const struct snapshot_result *r)
         return SAVED;
     if (r->aborted)
         return s->has_yielded ? FAILED : CANCELLED;
-    return s->disk_full && make_room(s, MIN(s->shared->file.bytes, shm_region_used(s->engine->region))) ? MADE_ROOM : FAILED;
+    const uint64_t last_bytes = s->shared->file.bytes ?: atomic_load(&s->engine->control->persist.aof_base_size);
+    return s->disk_full && make_room(s, MIN(last_bytes, shm_region_used(s->engine->region))) ? MADE_ROOM : FAILED;
 }
 
 static void
@@ -149,7 +150,8 @@ on_done(void *arg, const struct snapshot_result *r)
         note_success(s, r, now_ms);
     else if (outcome != CANCELLED && (background || s->is_extra)) /* a client of SAVE gets an error instead */
         atomic_store(&s->shared->last_failed, 1);
-    if (outcome == MADE_ROOM && background) /* it must still succeed, or make the server refuse writes */
+    /* It must still succeed, or make the server refuse writes. Without save points no later state may replace the file unasked. */
+    if (outcome == MADE_ROOM && background && config_number(s->engine, PARAM_SAVE) > 0)
         atomic_store(&s->shared->scheduled, 1);
     if (outcome == FAILED && background && !r->lacked_room) /* MISCONF would also refuse the deletions that make room */
         atomic_fetch_or(&s->engine->control->persist.refuse_writes, PERSIST_REFUSE_RDB);

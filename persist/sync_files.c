@@ -94,7 +94,9 @@ measured(struct file_job *job)
     publish_usage(f, f->usage);
     /* The failed work has stored how many bytes it needs, or 1 if it does not know. */
     const uint64_t wanted = atomic_exchange(&f->p->shared->replaced.wants_room, 0);
-    if (wanted > 0 && default_log_may_delete(f->p->engine.control))
+    const uint64_t log_bytes = atomic_load(&f->p->shared->aof_current_size);
+    if (wanted > 0 && default_log_may_delete(f->p->engine.control) &&
+        f->usage.free_bytes + log_bytes >= wanted)
         atomic_store(&f->p->shared->default_log.takes_room, 1);
     else if (wanted > 0)
         kept_replaced_make_room(
@@ -117,7 +119,8 @@ sync_files_look(struct sync_files *f)
         f->job = (struct file_job){.work = write_history, .done = wrote_history};
         f->is_busy = true;
         file_thread_add(f->thread, &f->job);
-    } else if (atomic_load(&f->p->shared->replaced.files) > 0 &&
+    } else if ((atomic_load(&f->p->shared->replaced.files) > 0 ||
+                   atomic_load(&f->p->shared->replaced.wants_room) > 0) &&
         clock_ms() - f->counted_ms >= COUNT_MS) {
         f->counted_ms = clock_ms();
         f->is_outdated = false;

@@ -24,6 +24,8 @@
  *   cluster/handover.c     the word NOWAIT of KVSTASH FILL, which take_slots.c sends
  *   conn_table.h           CONN_HAS_START, which always comes with CONN_WAITS
  *
+ * sentinel/etcd/legacy_ports.c stays, because an etcd of 0.3.0 stores those ports.
+ *
  * 0.10.0 also reads JSON writes in logs and streams by the rules of 0.4.0 (json_legacy.h), and so
  * does this version. A mark on a whole log or link cannot end that: the backlog in a region of 0.4.0
  * is stored data, and a replica copies its commands into a log of any age. types/json/json_log.c

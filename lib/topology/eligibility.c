@@ -155,23 +155,25 @@ would_pass_over(const struct eligibility_group *g, const struct eligibility_serv
     return x->synced && is_barred && is_newer(x, s);
 }
 
-/* Except with in-sync, two settings show that the operator puts service before data. */
+/* Two settings show that the operator puts service before data. in-sync overrides both, and a
+ * number the second. */
 bool
 eligibility_prefers_data(const struct eligibility_group *g)
 {
-    const bool prefers_service = g->durability.persistence == PERSISTENCE_NONE ||
-        (g->is_cluster && g->validity == 0);
-    return g->in_sync &&
-        !(g->durability.write_quorum != 0 && prefers_service && RULE(SERVICE_FIRST));
+    const unsigned quorum = g->durability.write_quorum;
+    const bool prefers_service = (quorum != 0 && g->durability.persistence == PERSISTENCE_NONE) ||
+        (quorum == 1 && g->is_cluster && g->validity == 0);
+    return g->in_sync && !(prefers_service && RULE(SERVICE_FIRST));
 }
 
-/* A primary that went on alone lacks only the end of its log, as a single server does. With a
- * write-quorum above 1 it has not: an unlisted replica may have that end. */
+/* A primary that went on alone lacks only the end of its log, as a single server does, if that log
+ * still ran at its last renewal. With a write-quorum above 1 an unlisted replica may have that end. */
 static bool
 has_only_copy(const struct eligibility_group *g, const struct eligibility_server *s)
 {
     return g->durability.write_quorum == 1 && s->was_primary && s->synced && g->synced == 1 &&
-        s->stated && s->durability.persistence >= PERSISTENCE_LOG && RULE(ONLY_COPY);
+        s->stated && s->durability.persistence >= PERSISTENCE_LOG &&
+        g->durability.persistence >= PERSISTENCE_LOG && RULE(ONLY_COPY);
 }
 
 /* Must this server leave the shard to a node that is in sync, or may be? If all nodes answer and

@@ -56,14 +56,20 @@ put_role(struct buf *text, const struct engine *e, const struct votes_answer *a)
         text, "link:%s\r\n", atomic_load(&r->upstream.state) == UPSTREAM_CONNECTED ? "up" : "down");
 }
 
+/* It may pause, so it counts only while it runs, and after a restart only if that has loaded it. */
+static bool
+has_default_log(const struct control_sh *c)
+{
+    return atomic_load(&votes_shared(c)->restarted)
+        ? atomic_load(&c->loading.source) == LOADING_AOF
+        : atomic_load(&c->persist.aof_state) == PERSIST_AOF_ON;
+}
+
 static enum persistence
 persistence_of(const struct engine *e)
 {
     enum { FSYNC_ALWAYS = 1 }; /* its index among the values of appendfsync */
-    const bool has_loaded_log = atomic_load(&votes_shared(e->control)->restarted) &&
-        atomic_load(&e->control->loading.source) == LOADING_AOF;
-    /* The default log may pause, so it counts only once a start has loaded it. */
-    if (!config_requires_log(&e->control->config.live) && has_loaded_log)
+    if (!config_requires_log(&e->control->config.live) && has_default_log(e->control))
         return PERSISTENCE_LOG;
     if (!config_requires_log(&e->control->config.live))
         return config_number(e, PARAM_SAVE) > 0 ? PERSISTENCE_SNAPSHOTS : PERSISTENCE_NONE;

@@ -26,7 +26,8 @@ static const struct {
     [DEFAULT_LOG_NOT_PAUSED] = {"no", ""},
     [DEFAULT_LOG_SLOW] = {"slow", "clients write faster than the disk takes their changes"},
     [DEFAULT_LOG_NO_MEMORY] = {"memory", "a write needed the memory that the log takes"},
-    [DEFAULT_LOG_NO_ROOM] = {"space", "the disk has too little space for it beside the snapshots"},
+    [DEFAULT_LOG_NO_ROOM] = {"space",
+        "the disk has too little space for it beside the snapshots, or is a large tmpfs"},
     [DEFAULT_LOG_FAILED] = {"error", "its files cannot be written"},
 };
 

@@ -312,15 +312,15 @@ name_awaited_replica(const struct member *primary, char *text, size_t size)
 {
     const struct group *g = primary->group;
     const bool is_cluster = g->sentinel->hooks != NULL;
-    const char *force = primary->state.durability.write_quorum > 1
-        ? " FORCE on a sentinel, and CONFIG SET write-quorum 1 on the primary"
-        : " FORCE on a sentinel";
+    const char *lower = primary->state.durability.write_quorum > 1
+        ? ", and CONFIG SET write-quorum auto on the primary"
+        : "";
     snprintf(text, size,
         "Waiting for the replica %s, which may have writes that the primary lost in its restart. "
-        "Start that replica, or give those writes up: run %s %s%s",
+        "Start that replica, or give those writes up: run %s %s%s%s",
         (silent_replica(g) ?: g->primary)->name,
         is_cluster ? "CLUSTER FAILOVER FORCE on" : "SENTINEL FAILOVER",
-        is_cluster ? primary->name : g->name, is_cluster ? "" : force);
+        is_cluster ? primary->name : g->name, is_cluster ? "" : " FORCE on a sentinel", lower);
 }
 
 static void

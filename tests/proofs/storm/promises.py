@@ -53,6 +53,7 @@ def of(shape, lines, is_older=False):
     if is_older or setting == "1" or (is_cache and setting == "auto"):
         return Promise(copies=copies)
     puts_service_first = (words(lines, "save") == [""] and not has_log(shape, lines)) or (
-        shape == "cluster" and words(lines, "cluster-replica-validity-factor") == ["0"])
+        shape == "cluster" and copies == 1
+        and words(lines, "cluster-replica-validity-factor") == ["0"])
     return Promise(True, not puts_service_first, copies, only_copy_waits=copies > 1,
                    emptied_waits=copies > 1 or shape == "cluster")

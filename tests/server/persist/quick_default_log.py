@@ -227,7 +227,8 @@ def crash_switches_no_files_off():
             put(server, "after")
             await_log(server)
             # A start keeps a log whose switch-off the kill has interrupted.
-            assert logs_in(server) == ["appendonlydir"] or appendonly == "no"
+            assert logs_in(server)[0] == "appendonlydir"
+            assert len(logs_in(server)) <= (2 if appendonly == "no" else 1)
             lose_region(server)
             assert restarted(server) == "after"
 

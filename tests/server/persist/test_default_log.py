@@ -3,6 +3,7 @@
 so, and begins again. A start after a crash has a state that the server had, and none that is older
 than the last snapshot."""
 import errno
+import glob
 import os
 import signal
 import sys
@@ -224,13 +225,32 @@ def another_program_fills_the_disk():
 
 def bgsave_fails_although_the_log_is_gone():
     """It first takes the room of a log that is too small, and must then fail as without one."""
-    with small_disk.mounted(8) as disk, harness.Kvstash("--dir", disk, saves=True) as server:
-        for i in range(4):
-            server.command("SET", i, os.urandom(MB))
+    with small_disk.mounted(128) as disk, \
+            harness.Kvstash("--dir", disk, saves=True, region_size=128 * MB) as server:
+        server.command("SET", 0, os.urandom(MB))
+        for i in range(1, 8):
+            assert server.command("COPY", 0, i) == 1
+        await_log(server)
         small_disk.fill(disk, 0)
-        server.command("BGSAVE", "SCHEDULE")
-        harness.wait_for("the refusal", lambda: "MISCONF" in repr(server.command("SET", 0, 1)), 60)
-        small_disk.resize(disk, 64)
+        server.command("BGSAVE")
+        harness.wait_for("the refusal", lambda: "MISCONF" in repr(server.command("DEL", "k")), 60)
+        assert not glob.glob(disk + "/appendonlydir/*")
+        small_disk.resize(disk, 256)
+
+
+def full_sync_takes_the_room_of_the_log():
+    with small_disk.mounted(128) as disk, harness.Kvstash(workers=1) as primary, \
+            harness.Kvstash("--dir", disk, saves=True, region_size=128 * MB) as replica:
+        for i in range(24):
+            replica.command("SET", "old", os.urandom(MB))
+        assert replica.command("DEL", "old") == 1
+        for i in range(4):
+            primary.command("SET", i, os.urandom(MB))
+        await_log(replica)
+        small_disk.fill(disk, 0)
+        assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+        harness.wait_for("the link", lambda: replica.info()["master_link_status"] == "up", 60)
+        assert replica.command("DBSIZE") == 4
 
 
 def tmpfs_in_a_small_container():
@@ -261,7 +281,8 @@ def main():
                  page_and_metrics_tell, killed_under_writers):
         harness.case(case)
     for case in (another_program_fills_the_disk, tmpfs_in_a_small_container,
-                 large_values_in_a_small_container, bgsave_fails_although_the_log_is_gone):
+                 large_values_in_a_small_container, bgsave_fails_although_the_log_is_gone,
+                 full_sync_takes_the_room_of_the_log):
         try:
             harness.case(case)
         except harness.Skip as reason:

@@ -195,6 +195,7 @@ def the_only_copy_goes_on_with_the_default_log():
         replica.kill()
         assert primary.command("SET", "k", "alone") == "OK"
         harness.wait_for("its log", lambda: primary.command("WAITAOF", 1, 0, 1000) == [1, 0])
+        assert state(primary)["persistence"] == "3"
         primary.kill()
         primary.forget()
         primary.start()

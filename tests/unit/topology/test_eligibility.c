@@ -276,3 +276,30 @@ Test(eligibility, only_the_own_shards_positions_count)
     f.list.version.token = f.list.id = 2; /* it votes now */
     cr_expect_eq(load(&f, "own", 4), 0);
 }
+
+static void
+begin_with_list(bool is_cluster, enum persistence persistence, unsigned write_quorum)
+{
+    begin(is_cluster, persistence, write_quorum);
+    answer(PRIMARY, POWER_CUT, 200);
+    g.in_sync = s[PRIMARY].synced = true;
+}
+
+Test(eligibility, the_only_copy_waits_if_its_log_had_paused)
+{
+    begin_with_list(false, PERSISTENCE_LOG, 1);
+    g.synced = 1;
+    cr_expect_eq(decide(), 1u << PRIMARY);
+    g.durability.persistence = PERSISTENCE_SNAPSHOTS; /* as its last renewal says */
+    cr_expect_eq(decide(), 0);
+}
+
+Test(eligibility, validity_factor_0_ends_no_wait_of_a_number_or_of_in_sync)
+{
+    for (unsigned write_quorum = 0; write_quorum <= 2; write_quorum++) {
+        begin_with_list(true, PERSISTENCE_LOG, write_quorum);
+        g.synced = 2;
+        g.validity = 0;
+        cr_expect_eq(decide() != 0, write_quorum == 1, "%u", write_quorum);
+    }
+}
