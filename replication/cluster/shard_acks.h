@@ -24,8 +24,8 @@ command_fn cmd_kvstash_replicated;
 
 /* The replicas that must have keys which come by MIGRATE: all that have not failed. A failed one
  * does not count, because an interrupted move must be completed after a failover too. A list
- * (awaited.h) replaces this number: no other replica is promoted without an order, and the source's
- * writers wait too. Takes no lock. */
+ * (awaited.h) that names a replica replaces this number: no other one is promoted without an order,
+ * and the source's writers wait too. Takes no lock. */
 unsigned shard_acks_count(const struct engine *e);
 
 #endif

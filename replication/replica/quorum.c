@@ -80,7 +80,7 @@ rule_of_session(const struct engine *e, const struct session *s,
 {
     struct quorum_rule rule = quorum_rule(e);
     const unsigned choice = MAX(s->quorum, s->quorum_before);
-    if (choice == 0 || (choice == QUORUM_SHARD && rule.listed > 0))
+    if (choice == 0 || (choice == QUORUM_SHARD && rule.listed > 1))
         return rule;
     if (choice == QUORUM_SHARD || choice == QUORUM_CONNECTED) {
         const unsigned connected = quorum_count_connected(replica_shared(e->control));

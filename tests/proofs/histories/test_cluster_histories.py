@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -B
-"""With write-quorum in-sync, a cluster's primaries answer as one server could have, through
+"""With default settings, a cluster's primaries answer as one server could have, through
 partitions, failovers and slot moves of both kinds. Without the option the judge finds a violation.
 
     tests/proofs/histories/test_cluster_histories.py [ROUNDS]
@@ -36,7 +36,7 @@ TAGS = [slot_writers.tags(slot, slot, 1)[0] for slot in storm_play.MOVING_SLOTS]
 PARTITION = "0 cut a0, 15 reconnect a0"
 ROUNDS = [PARTITION,
           "0 cut a0 a1, 5 kill a0, 16 start a0",
-          "0 lag a1, 1 power a0, 1.5 reconnect a1, 12 start a0",
+          "0 lag a1, 0.2 power a0, 1.5 reconnect a1, 12 start a0",  # while a1 is still listed
           "0 failover a1, 4 freeze a1, 14 thaw a1",
           "0 move b0, 3 cut b0, 16 reconnect b0",
           "0 lag a1, 0.3 reshard b0, 1.5 kill a0, 2 reconnect a1, 12 start a0",
@@ -118,13 +118,13 @@ def judge_cluster(shape, model):
         judge_round(shape, model, number, texts[number % len(texts)])
     for node in shape.servers:
         assert node.ask("CONFIG", "SET", "write-quorum", 1) == "OK"
-    shapes.require("the option is off",
+    shapes.require("replication is asynchronous",
                    lambda: not any("write_quorum_state" in n.replication() for n in shape.servers))
     try:
         judge_round(shape, model, -1, PARTITION)
     except linearizable.Violation:
         return
-    raise AssertionError("the judge finds no violation without the option")
+    raise AssertionError("the judge finds no violation with write-quorum 1")
 
 
 def in_sandbox():
@@ -132,7 +132,7 @@ def in_sandbox():
     with network as (clients,):
         clients.take_thread()
         shape = shapes.Cluster(
-            network, [{"program": harness.KVSTASH, "settings": ["write-quorum in-sync"]}])
+            network, [{"program": harness.KVSTASH, "settings": []}])
         with harness.Kvstash("--offload-workers", 0, workers=1) as model:
             try:
                 judge_cluster(shape, model)

@@ -271,6 +271,15 @@ def only_the_last_server_in_sync_may_return_with_its_log():
         assert is_lost(**change), change
 
 
+def a_reshard_may_lose_keys_only_if_its_whole_target_fails():
+    power, away = [(101, "power")], {"r": [(99, 120)]}
+    assert storm_kinds("", [], power, power, reshard_target=("p", "r")) == []
+    assert storm_kinds("", [], power, outages=away, reshard_target=("p", "r")) == []
+    assert storm_kinds("", [], power, reshard_target=("p", "r")) == ["OLD"]
+    assert storm_kinds("", [], outages=away, reshard_target=("r",)) == ["OLD"]
+    assert storm_kinds("", [], power, power) == ["OLD"]
+
+
 def only_the_first_writes_of_an_emptied_primary_may_be_lost():
     def is_lost(sent=101, listed=0, p=((90, "disk"),), **changes):
         facts = {"kept": b"lost", "promise": AUTO, "outages": {"p": [(90, 100)]}}
@@ -343,6 +352,7 @@ def main():
                  the_storm_judge_finds_a_stale_successor,
                  the_storm_judge_holds_a_list_to_its_promise,
                  only_the_last_server_in_sync_may_return_with_its_log,
+                 a_reshard_may_lose_keys_only_if_its_whole_target_fails,
                  only_the_first_writes_of_an_emptied_primary_may_be_lost,
                  the_table_judge_holds_a_list_to_its_promise, a_reader_finds_each_damaged_item,
                  each_cell_of_the_manual_can_fail):

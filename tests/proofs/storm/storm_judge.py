@@ -43,6 +43,7 @@ class Facts(NamedTuple):
     has_log: bool = False  # the servers write append-only files
     outages: dict = {}  # {server: [(from, to)]}: it was down, frozen, cut off or lagging
     promotes_after_power_cut: bool = False  # sentinels do, unless a number or a list forbids it
+    reshard_target: tuple = ()  # the servers of the shard to which the slot moved key by key
 
 
 def may_forget(facts, server, write):
@@ -164,6 +165,14 @@ def describe(writes):
         len(writes), first, last, writes[0].item, writes[0].primary)
 
 
+def reshard_may_lose(facts):
+    """The known gap of docs/limits.md: keys that have moved one by one are unsaved at their target.
+    One of its servers has forgotten them, and the others have too, or were away."""
+    target = facts.reshard_target
+    return (not facts.syncs_always and any(facts.losses[server] for server in target)
+            and all(facts.losses[server] or facts.outages.get(server) for server in target))
+
+
 def faults(history, items, facts):
     """items: those of the slot's primary after the round."""
     def is_kept(write):
@@ -205,4 +214,6 @@ def faults(history, items, facts):
     stale = [w for w in gone if primary_had(w) and successor(w) in w.down]
     if stale and stale[-1].sent - stale[0].sent > STALE_S:
         found["STALE"] = "%s; then %s led" % (describe(stale), successor(stale[0]))
+    if found and reshard_may_lose(facts):
+        return {kind: text for kind, text in found.items() if kind == "TWICE"}
     return found

@@ -148,6 +148,8 @@ class Round:
             kept=b"".join(self.shape.kept_files().values()), promise=promise,
             has_log=all(promises.has_log(self.shape.name, n.lines["server"]) for n in servers),
             outages=draw.outages(self.happened),
+            reshard_target=tuple(writer.history.shards[-1]) * (
+                "reshard" in self.verbs and writer.slot in MOVING_SLOTS),
             promotes_after_power_cut=self.job["shape"] == "sentinels" and promise.copies == 1)
         if undone := storm_judge.undone(writer.history, agreed[0]):
             note("slot", writer.slot, "has undone", storm_judge.describe(undone), "with copies",

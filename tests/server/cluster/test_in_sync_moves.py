@@ -243,8 +243,8 @@ def a_hung_target_is_replaced(forward):
     move.check_removals()
 
 
-def an_unlisted_replica_holds_no_move(forward):
-    """Writers of the source wait for MIGRATE, so it waits for no replica that has left the list.
+def the_last_replica_holds_a_move(forward):
+    """Old keys must not get a single unsaved copy only because a replica has left the list.
     This move goes back to the shard with the replica."""
     forward.check_removals()
     forward.send([("DEL", *forward.keys)])
@@ -254,11 +254,11 @@ def an_unlisted_replica_holds_no_move(forward):
     try:
         harness.wait_for("it has left the list", lambda: move.target.info("replication").get(
             "write_quorum_state") == "one-copy")
-        assert move.migrate(20000, "KEYS", move.keys[0]) == "OK", "with an open link"
-        move.target.command("CLIENT", "KILL", "TYPE", "replica")
-        assert move.migrate(20000, "KEYS", move.keys[1]) == "OK", "without a link"
+        assert "IOERR" in repr(move.migrate(1000, "KEYS", move.keys[0]))
+        assert move.source.command("CLUSTER", "COUNTKEYSINSLOT", move.slot) == len(move.keys)
     finally:
         os.kill(replicator, signal.SIGCONT)
+    in_sync(move.target, move.replica)
     move.check_removals()
 
 
@@ -333,7 +333,7 @@ def main():
                      writes_wait_for_a_key_in_transit, writes_fail_while_the_target_is_silent,
                      a_copy_does_not_arrive_after_the_timeout, only_keys_in_transit_move,
                      a_later_doubt_is_not_ended, a_hung_target_is_replaced,
-                     an_unlisted_replica_holds_no_move, a_deposed_source_sends_no_more,
+                     the_last_replica_holds_a_move, a_deposed_source_sends_no_more,
                      a_sound_move_leaves_the_other_keys_alone, without_the_option_the_keys_stay):
             if case.__name__ in sys.argv or not sys.argv[1:]:
                 three_vote([target, *shard])
