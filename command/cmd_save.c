@@ -147,6 +147,13 @@ await_point(struct cmd *c, bool schedule)
         give_up_point(c, last.number, schedule, busy);
 }
 
+/* A base of the default log gives way to a save, which then has its point in time before the reply. */
+static bool
+base_yields(const struct cmd *c)
+{
+    return atomic_load(&c->engine->control->persist.rewrite_runs) == PERSIST_REWRITE_YIELDS;
+}
+
 static bool
 snapshot_walks(const struct cmd *c)
 {
@@ -175,7 +182,7 @@ cmd_bgsave(struct cmd *c)
         else
             cmd_error(c, "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a "
                 "BGSAVE whenever possible.");
-    } else if (schedule && snapshot_walks(c) && order_ask(c->engine, ORDER_BGSAVE, 0)) {
+    } else if (schedule && snapshot_walks(c) && !base_yields(c) && order_ask(c->engine, ORDER_BGSAVE, 0)) {
         resp_out_simple(c->out, "Background saving scheduled");
     } else if (!(c->session->awaits = order_ask(c->engine, ORDER_BGSAVE, BGSAVE_OF_CLIENT))) {
         cmd_error(c, "ERR Background save already in progress");

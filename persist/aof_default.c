@@ -35,6 +35,7 @@
 #define BASE_TIMES 4 /* a pause also lasts so many times as long as the last base took */
 #define DISK_MARGIN_BYTES (16u << 20)
 #define SMALL_BASE_BYTES (1u << 20) /* such a base costs next to nothing */
+#define BACKUP_NS (10 * SECOND_NS)  /* a job that has sent SAVE may copy the directory meanwhile */
 #define LONG_REPLAY_TIMES 10        /* as long as a base takes, counted in whole seconds */
 
 static struct control_sh *
@@ -168,7 +169,8 @@ aof_default_has_rival(const struct aof *a)
     return saves_are_ordered(&a->p->saves) || saves_copy_waits(&a->p->saves);
 }
 
-/* BGSAVE and full syncs go first only once: many in a row would never let a base end. */
+/* Saves and full syncs go first only once: many in a row would never let a base end. A first base
+ * and a shutdown are the exceptions for SAVE. */
 static void
 make_way_for_snapshot(struct aof *a)
 {
@@ -177,7 +179,8 @@ make_way_for_snapshot(struct aof *a)
             stop_file(a, DEFAULT_LOG_NOT_PAUSED, "");
         return;
     }
-    const bool must = order_is_open(order_of(control_of(a), ORDER_SAVE));
+    const bool must = order_is_open(order_of(control_of(a), ORDER_SAVE)) &&
+        (!a->published || (atomic_load(&a->p->shared->refuse_writes) & PERSIST_REFUSE_ENDING));
     if (!a->base_yields || a->base_ready || a->base_dropped ||
         !(must || (!a->made_way && aof_default_has_rival(a))))
         return;
@@ -209,7 +212,7 @@ write_commands_ns(const struct aof *a)
 void
 aof_default_end_base(struct aof *a)
 {
-    a->by_default.is_outdated = false;
+    a->by_default.outdated_ns = 0;
     a->by_default.base_write_ns = write_commands_ns(a);
 }
 
@@ -234,24 +237,25 @@ aof_default_is_outdated(struct aof *a)
     if (!aof_is_default(a) || restoring_is_marked(control_of(a)) ||
         (atomic_load(&s->refuse_writes) & PERSIST_REFUSE_ENDING))
         return false;
-    if (changes != d->judged_changes && !d->is_outdated)
-        d->is_outdated = changes > a->base_changes && bytes > 0 &&
-            (bytes <= SMALL_BASE_BYTES || atomic_load(&s->aof_current_size) >= 2 * bytes ||
-                has_long_replay(a));
+    if (changes != d->judged_changes && d->outdated_ns == 0 && changes > a->base_changes &&
+        bytes > 0 &&
+        (bytes <= SMALL_BASE_BYTES || atomic_load(&s->aof_current_size) >= 2 * bytes ||
+            has_long_replay(a)))
+        d->outdated_ns = clock_ns() + BACKUP_NS;
     d->judged_changes = changes;
-    return d->is_outdated;
+    return d->outdated_ns != 0 && clock_ns() >= d->outdated_ns;
 }
 
 /* ---- the disk -------------------------------------------------------------------------------- */
 
-/* The data may have doubled since the last file was written: by then the log is rewritten. */
+/* The data may have doubled since the last file was written, or have grown as much as the log. */
 static uint64_t
 next_snapshot_bytes(const struct aof *a)
 {
     const struct persist_sh *s = a->p->shared;
     const uint64_t used = shm_region_used(a->p->engine.region);
     const uint64_t last = MAX(s->save.file.bytes, atomic_load(&s->aof_base_size));
-    return last > 0 ? MIN(used, 2 * last) : used;
+    return last > 0 ? MIN(used, MAX(2 * last, atomic_load(&s->aof_current_size))) : used;
 }
 
 void

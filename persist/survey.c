@@ -428,6 +428,14 @@ lacks_manifest(struct survey_file *f, const char *path)
     return cannot(f, "%s is missing; kvstash-cli check --fix %.*s recreates it", path, (int)(strrchr(path, '/') - path), path);
 }
 
+/* The default log stands beside each snapshot. A copy of a running server's may lack a file, and then has a `why`. */
+static bool
+is_default_log_newer(const struct survey *s)
+{
+    return s->log.there && s->log.ours && !s->log.why[0] && s->log_fits_snapshot &&
+        !(s->rdb.ours && memcmp(s->rdb.lineage, s->log.lineage, sizeof s->log.lineage) == 0 && s->rdb.ticket >= s->log.ticket);
+}
+
 /* Names the file that the directory stands for. Where several may be meant, the newest may be any of them. */
 static bool
 find_inside(struct survey_file *f, const char *dir, const struct survey_names *names)
@@ -443,6 +451,10 @@ find_inside(struct survey_file *f, const char *dir, const struct survey_names *n
     if (has_log_files(dir, names->appendfilename))
         return lacks_manifest(f, f->path);
     survey_take(&inside, &its);
+    if (inside.log_kind == LAST_SAVE_DEFAULT_LOG && inside.rdb.there) {
+        memcpy(f->path, is_default_log_newer(&inside) ? inside.log.path : inside.rdb.path, sizeof f->path);
+        return true;
+    }
     if (inside.log_loose)
         return lacks_manifest(f, inside.log.path);
     const struct survey_file *all[] = {&inside.log, &inside.log_old, &inside.rdb}, *one = NULL;

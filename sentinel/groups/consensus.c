@@ -396,6 +396,15 @@ refuse_record(struct group *g)
     g->record.is_foreign = true;
 }
 
+/* A sentinel of 0.10.0 would obey a list under the names of a cluster's, but could never change it. */
+static const char *
+list_field(const struct sentinel *s, enum in_sync_state least)
+{
+    if (s->node)
+        return least == IN_SYNC_SYNCED ? "synced" : "awaited";
+    return least == IN_SYNC_SYNCED ? "synced_servers" : "awaited_servers";
+}
+
 static void
 take_group(struct sentinel *s, const struct store_answer *a, const struct store_item *item)
 {
@@ -423,8 +432,9 @@ take_group(struct sentinel *s, const struct store_answer *a, const struct store_
         .seen_ms = clock_ms()};
     names_read(&g->record.members, json_object_get(value, "members"));
     names_read(&g->record.others, json_object_get(value, "others"));
-    in_sync_read(&g->record.in_sync, json_string_value(json_object_get(value, "awaited")) ?: "",
-        json_string_value(json_object_get(value, "synced")) ?: "");
+    in_sync_read(&g->record.in_sync,
+        json_string_value(json_object_get(value, list_field(s, IN_SYNC_AWAITED))) ?: "",
+        json_string_value(json_object_get(value, list_field(s, IN_SYNC_SYNCED))) ?: "");
     endpoint_set(
         &g->record.primary, host, json_integer_value(json_object_get(value, "port")), true);
     snprintf(g->record.by, sizeof g->record.by, "%s", by);
@@ -719,9 +729,9 @@ consensus_write_record(struct group *g, const struct record *next)
             "by", s->id, "changing", next->changing, "leases", next->leases || s->node, "members",
             names_json(next->members), "others", names_json(next->others), "group",
             identity_for_record(g, group), "receipts",
-            receipts_are_unrecorded(g) ? g->primary->receipts : next->receipts, "awaited",
-            list_text(next, IN_SYNC_AWAITED, awaited), "synced",
-            list_text(next, IN_SYNC_SYNCED, synced))));
+            receipts_are_unrecorded(g) ? g->primary->receipts : next->receipts,
+            list_field(s, IN_SYNC_AWAITED), list_text(next, IN_SYNC_AWAITED, awaited),
+            list_field(s, IN_SYNC_SYNCED), list_text(next, IN_SYNC_SYNCED, synced))));
     put_heartbeat(s, t); /* others must see with the record whether the primary is down */
     store_read(t, key, 0);
     snprintf(key, sizeof key, RENEWAL_KEY "%s", g->name); /* no renewal can come after this */

@@ -130,9 +130,9 @@ def tool(name, *words):
 def it_is_switched_off_and_on(primary, replica, other):
     with writing([primary]):
         other.set_quorum(1)
-        other.expect("inactive", "inactive 1", "this node lacks the setting")
+        other.expect("inactive", "inactive 1", "this node would not after a failover")
         primary.set_quorum(1)
-        replica.expect("inactive", "inactive 1", "is not in force")
+        replica.expect("inactive", "inactive 1", "a failover may lose writes")
         harness.wait_for("no list", lambda: primary.status("state") is None)
         with suspended(replicator(replica), process_of(primary, "kvstash-sentinel")):
             assert primary.command("SET", "k", "not awaited") == "OK"

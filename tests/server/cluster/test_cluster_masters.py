@@ -116,7 +116,10 @@ def old_data(other, master, replica):
     assert master.command("CLIENT", "KILL", "TYPE", "replica") == 1
     down, old_s = "master_link_down_since_seconds", TIMEOUT_MS / 1000 + PING_S + 1
     harness.wait_for("old data", lambda: int(replica.info("replication").get(down, 0)) > old_s)
+    freeze(replica, signal.SIGSTOP)  # a start keeps the users, so the right returns before the kill
+    assert master.command("ACL", "SETUSER", "default", "+psync") == "OK"
     master.kill_everything()
+    freeze(replica, signal.SIGCONT)
     leads_by_order_alone(other, replica)
 
 

@@ -288,6 +288,10 @@ def main():
         harness.case(rewritten_file, first, second)
         harness.case(record_written_anew, second)
         harness.case(new_agent_knows_its_role, second, first)
+        for node in first, second:  # the next cases hand over to a replica that lacks writes
+            node.options += ["--write-quorum", "1"]
+            assert node.command("CONFIG", "SET", "write-quorum", 1) == "OK"
+        harness.wait_for("no list", lambda: "write_quorum_state" not in second.info("replication"))
         harness.case(ends_in_its_handover, second, first)
         harness.case(planned_failover_loses_nothing, second, first)
         harness.case(order_waits_for_the_link, first, second)

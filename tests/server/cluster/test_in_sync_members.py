@@ -147,7 +147,7 @@ def a_moved_primary_forgets_the_founder(primary, replica, _):
     os.unlink(primary.region)
     primary.port = harness.free_port()
     primary.start()
-    primary.expect_logged("CLUSTER FORGET", primary.begun)
+    primary.expect_logged("CLUSTER FAILOVER FORCE", primary.begun)
     assert (reply := forget(primary, name)) == "OK", reply
     expect_key(primary)
 

@@ -8,6 +8,8 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -39,6 +41,7 @@ def crash_keeps_all_writes():
             lose_region(server)
             assert restarted(server) == str(turn)
         assert not glob.glob(server.dir + "/*.kept-*")
+        await_log(server)
         lose_region(server)
         pathlib.Path(server.dir, "appendonlydir/temp-appendonly.aof.manifest").touch()
         assert restarted(server) == "3"
@@ -96,14 +99,37 @@ def save_removes_deleted_values_from_the_log():
     def files_have(server, text):
         return subprocess.run(["grep", "-rqs", text, server.dir], check=False).returncode == 0
 
-    for deletion in ("FLUSHALL",), ("DEL", "state"):
-        with default_server() as server:
+    def files_of(server):
+        return sorted(glob.glob(server.dir + "/appendonlydir/*"))
+
+    with default_server() as flushed, default_server() as deleted:
+        for server, deletion in (flushed, ["FLUSHALL"]), (deleted, ["DEL", "state"]):
             put(server, "a-card-number")
             await_log(server)
-            assert files_have(server, "a-card-number")
             server.command(*deletion)
             assert server.command("SAVE") == "OK"
-            harness.wait_for("a new base", lambda: not files_have(server, "a-card-number"), 30)
+            await_log(server)
+            before = files_of(server)
+            time.sleep(0.5)
+            assert files_of(server) == before, "a backup job copies the directory now"
+            assert files_have(server, "a-card-number")
+        for server in flushed, deleted:
+            harness.wait_for("a new base", lambda: not files_have(server, "a-card-number"), 60)
+
+
+def copy_of_the_directory_restores_its_newest_data():
+    with default_server() as server, tempfile.TemporaryDirectory() as backups:
+        put(server, "saved")
+        assert server.command("SAVE") == "OK"
+        for state in "saved", "logged":
+            assert state == "saved" or put(server, state) is None
+            await_log(server)
+            copy = shutil.copytree(server.dir, backups + "/" + state)
+            with default_server("--restore-from", copy) as other:
+                assert other.command("GET", "state") == state.encode()
+        os.unlink(glob.glob(copy + "/appendonlydir/*.incr.aof")[0])
+        with default_server("--restore-from", copy) as other:
+            assert other.command("GET", "state") == b"saved"
 
 
 def lone_log_does_not_return_for_ever():
@@ -310,7 +336,8 @@ def main():
                  log_of_a_forgotten_option_is_loaded_and_stays, appendonly_no_loads_no_log,
                  spoiled_log_does_not_beat_the_snapshot, copy_of_the_last_snapshot_is_kept,
                  save_removes_deleted_values_from_the_log, lone_log_does_not_return_for_ever,
-                 log_that_cannot_run_names_the_way_out):
+                 log_that_cannot_run_names_the_way_out,
+                 copy_of_the_directory_restores_its_newest_data):
         harness.case(case)
 
 

@@ -131,8 +131,9 @@ def saves_go_before_a_base():
         server.command("DEBUG", "POPULATE", 20000)
         server.stop()
         server.options = ["--rdb-key-save-delay", "1000"]
-        for words, reply in (["SAVE"], "OK"), (["BGSAVE"], "Background saving started"), \
-                            (["SHUTDOWN", "NOSAVE"], None):
+        for words, reply in ((["SAVE"], "OK"), (["BGSAVE"], "Background saving started"),
+                             (["BGSAVE", "SCHEDULE"], "Background saving started"),
+                             (["SHUTDOWN", "NOSAVE"], None)):
             server.start()
             harness.wait_for("the first base", lambda: server.info(
                 "persistence")["aof_rewrite_in_progress"] == "1")
@@ -148,6 +149,19 @@ def saves_go_before_a_base():
                     assert "file is paused" not in server.read_log()
                     server.stop()
                 assert server.wait_end() == 0 and logs_in(server) == []
+
+
+def saves_in_a_row_let_a_base_end():
+    with tapped_server("--auto-aof-rewrite-min-size", "1mb") as server:
+        server.command("DEBUG", "POPULATE", 200)
+        await_log(server)
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 1000)
+        before = int(server.info()["aof_rewrites"])
+        for _ in range(12):
+            server.command("SET", "large", os.urandom(2 * MB))
+            assert server.command("SAVE") == "OK"
+            time.sleep(0.05)
+        assert int(server.info()["aof_rewrites"]) > before
 
 
 def crash_in_the_first_base():
@@ -238,6 +252,19 @@ def bgsave_fails_although_the_log_is_gone():
         small_disk.resize(disk, 256)
 
 
+def an_import_leaves_room_for_its_snapshot():
+    with small_disk.mounted(100) as disk, \
+            harness.Kvstash("--dir", disk, saves=True, region_size=256 * MB) as server:
+        server.command("SET", "first", os.urandom(MB))
+        assert server.command("SAVE") == "OK"
+        for i in range(55):
+            assert server.command("SET", i, os.urandom(MB)) == "OK"
+        harness.wait_for("the pause", lambda: pause_of(server) == "space", 60)
+        harness.wait_for("a snapshot instead of the log",
+                         lambda: os.path.getsize(disk + "/dump.rdb") > 30 * MB, 60)
+        small_disk.resize(disk, 256)
+
+
 def full_sync_takes_the_room_of_the_log():
     with small_disk.mounted(128) as disk, harness.Kvstash(workers=1) as primary, \
             harness.Kvstash("--dir", disk, saves=True, region_size=128 * MB) as replica:
@@ -278,11 +305,11 @@ def killed_under_writers():
 def main():
     for case in (failing_disk, paused_log_is_no_newer_than_it_is, failed_rewrite_ends,
                  hanging_disk, stopped_persister, saves_go_before_a_base, crash_in_the_first_base,
-                 page_and_metrics_tell, killed_under_writers):
+                 page_and_metrics_tell, killed_under_writers, saves_in_a_row_let_a_base_end):
         harness.case(case)
     for case in (another_program_fills_the_disk, tmpfs_in_a_small_container,
                  large_values_in_a_small_container, bgsave_fails_although_the_log_is_gone,
-                 full_sync_takes_the_room_of_the_log):
+                 full_sync_takes_the_room_of_the_log, an_import_leaves_room_for_its_snapshot):
         try:
             harness.case(case)
         except harness.Skip as reason:
