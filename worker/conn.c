@@ -315,7 +315,7 @@ static void
 sent(struct conn *c, struct buf *out, size_t n)
 {
     consume(c, out, n);
-    c->offload_stuck = false;
+    c->does_not_read = false;
     c->active = worker_now(c->worker);
     count(&slot_of(c)->writes, 1);
     count(&slot_of(c)->bytes_out, n);

@@ -60,7 +60,7 @@ struct conn {
     int64_t counted_ns;         /* the tick in which it last counted as active (balance.tick_ns), */
     uint64_t busy_ns;           /* and the time of its commands since then */
     bool offload_never;         /* its next command runs here, however long it takes */
-    bool offload_stuck;         /* a command has waited in vain for its replies to leave, and none has left since */
+    bool does_not_read;         /* a command has waited in vain for its replies to leave, and none has left since */
     struct conn *next_monitor;  /* monitors.c's */
     bool monitors;              /* it is in the worker's list of monitors */
     ev_tstamp held_at;          /* since when they do */

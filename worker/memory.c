@@ -29,6 +29,8 @@
 #define HEAP_SPARE (128 << 20)        /* bytes: once fewer are spare, the C library maps pieces */
 #define MAPPED_BYTES (4 << 20)        /* of this size; by itself it keeps up to 32 MB in its heap */
 #define REAL_TIMES 2                  /* a large buffer also has a piece or a copy in shared memory */
+#define UNREAD_PART 8u                /* of the spare bytes: with more unread replies a client waits */
+#define READER_WAIT_S 2.0
 #define TIGHT_TIMES 4                 /* the cushion: with less to spare, each regular look measures */
 
 /* maxmemory-clients in bytes; 0: none. A percentage is kept as a negative number. */
@@ -52,6 +54,17 @@ bool
 memory_is_too_much(const struct worker *w, uint64_t bytes, uint32_t session_flags)
 {
     return bytes > memory_client_limit(w, session_flags);
+}
+
+bool
+memory_awaits_reader(struct conn *c)
+{
+    const struct control_sh *control = c->worker->engine.control;
+    const uint64_t room = MIN((uint64_t)MAX(reserve_spare(control), 0), control->private_limit);
+    if (conn_unsent(c) <= room / UNREAD_PART)
+        return false;
+    c->does_not_read |= worker_now(c->worker) - c->active > READER_WAIT_S;
+    return !c->does_not_read;
 }
 
 static int

@@ -27,6 +27,9 @@ void memory_forget(struct conn *c);
 void memory_turn(struct worker *w);
 /* How many bytes the buffers of one client may take: as many as those of all. */
 uint64_t memory_client_limit(const struct worker *w, uint32_t session_flags);
+/* Should the client's next commands wait until it has read some replies? That keeps a large pipeline within the memory limit. A client
+ * that reads nothing for two seconds may be blocked in sending, so it waits no longer. */
+bool memory_awaits_reader(struct conn *c);
 /* May one client's buffers be so large? Judged when they grow, between the looks. */
 bool memory_is_too_much(const struct worker *w, uint64_t bytes, uint32_t session_flags);
 

@@ -79,7 +79,7 @@ keep(struct conn *c)
 static bool
 is_stuck(const struct conn *c)
 {
-    return c->offload_stuck ||
+    return c->does_not_read ||
         (clock_ms() - c->offload_since > STUCK_MS &&
             worker_now(c->worker) - c->active > STUCK_MS / 1e3);
 }
@@ -102,8 +102,8 @@ give(struct conn *c)
     struct worker *w = c->worker;
     bool starts;
     if (!moves_can_offload(c)) {
-        c->offload_stuck = is_stuck(c);
-        if (!moves_may(c) || c->offload_stuck)
+        c->does_not_read = is_stuck(c);
+        if (!moves_may(c) || c->does_not_read)
             keep(c);
         return; /* its replies have yet to leave */
     }

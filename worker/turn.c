@@ -328,6 +328,8 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
     /* Only new replies count as made: a client that sends all before it reads has many old ones. */
     size_t made = 0, left = buf_pending(&c->out);
     const uint64_t before_ns = e->exec.command_ns;
+    if (__builtin_expect(left > LEFT_ENOUGH, 0) && first < end && memory_awaits_reader(c))
+        return park(c, request, first, end, WAIT_OUTPUT);
     c->worker->running = c;
     shm_region_progress(e->region); /* a turn may have thousands of commands that report none */
     progress_begin(c);
@@ -394,7 +396,7 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
             if (!conn_flush(c))
                 return RAN_CLOSED;
             left = buf_pending(&c->out);
-            if (made > MADE_ENOUGH && left > LEFT_ENOUGH && i + 1 < end)
+            if (left > LEFT_ENOUGH && i + 1 < end && (made > MADE_ENOUGH || memory_awaits_reader(c)))
                 return park(c, request, i + 1, end, WAIT_OUTPUT); /* it does not read: others first */
             progress_begin(c);
         }

@@ -7,8 +7,10 @@ import os
 import ssl
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import contained  # noqa: E402
 import harness  # noqa: E402
 import pipelines  # noqa: E402
 import tls_parts  # noqa: E402
@@ -73,11 +75,27 @@ def replies_wait_for_a_replica():
         assert not server.info("waits")["wait_quorum"].startswith("count=0,")
 
 
+def replies_exceed_the_container():
+    """The server must wait for a client that reads, also after a pause. One that is blocked in
+    sending reads nothing, and still gets replies that fit."""
+    value = b"v" * 10000
+    with contained.Contained(128 << 20) as server:
+        for key, count, pause_s in (("k", 20000, 0), ("k", 20000, 0.5), ("k" * 8000, 1500, 0)):
+            assert server.command("SET", key, value) == "OK"
+            with server.connect() as c:
+                c.send_raw(harness.encode("GET", key) * count)
+                time.sleep(pause_s)
+                assert all(c.read() == value for _ in range(count))
+
+
 def main():
     for case in (in_the_clear, over_tls_1_3, over_tls_1_2, replies_wait_for_the_disk,
-                 replies_wait_for_a_replica):
+                 replies_wait_for_a_replica, replies_exceed_the_container):
         if case.__name__ in sys.argv or not sys.argv[1:]:
-            harness.case(case)
+            try:
+                harness.case(case)
+            except harness.Skip as reason:
+                print("skipped: %s" % reason)
 
 
 harness.run(main)
