@@ -206,7 +206,7 @@ tasks_failover(struct sentinel *s)
     if (own)
         node_endpoint(s, own, &at);
     if (g && own)
-        m = member_find(g, &at);
+        m = endpoint_is_same(&g->primary->at, &at) ? g->primary : member_find(g, &at);
     if (m && t->now.claims && !was_refused(g)) {
         if (g->failover.state != FAILOVER_CLAIMING)
             tasks_succeed(s);

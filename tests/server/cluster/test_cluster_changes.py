@@ -181,7 +181,7 @@ def wait_for_copies(c):
 
 
 def power_cut(c):
-    """One master does not return: its replica leads with what its files have."""
+    """One master does not return: after an order, its replica leads with what its files have."""
     wait_for_etcd(c)
     replicas = [n for n in c.nodes if not n.leads()]
     wait_for_heirs(*replicas)
@@ -196,6 +196,8 @@ def power_cut(c):
         os.unlink(n.region)
         if n is not gone:
             n.start()
+    heir.expect_logged("CLUSTER FAILOVER FORCE", heir.begun)
+    harness.wait_for("the order", lambda: heir.command("CLUSTER", "FAILOVER", "FORCE") == "OK")
     harness.wait_for("the replica leads", lambda: c.agrees() and heir.leads())
     assert heir.command("DBSIZE") == sizes[heir.at] > 0
     gone.start()

@@ -177,17 +177,15 @@ def a_number_shows_that_it_stops_the_shard(primary, replica, _):
     replica.start()
 
 
-def a_number_counts_until_the_list_is_in_force(primary, replica, _):
-    primary.set_quorum(3)
-    harness.wait_for("no list", lambda: primary.status("copies") is None)
-    with suspended(replicator(replica)), primary.connect() as c:
-        with suspended(process_of(primary, "kvstash-sentinel")):
-            primary.set_quorum("in-sync")
+def a_number_keeps_the_list(primary, replica, _):
+    """So no write is unprotected while the setting changes."""
+    primary.set_quorum(2)
+    with suspended(process_of(primary, "kvstash-sentinel")), primary.connect() as c:
+        with suspended(replicator(replica)):
             c.send("SET", "k", "awaited")
             assert not select.select([c.sock], [], [], 0.5)[0], "the reply has not waited"
-        assert c.read() == "OK"
-    for value in 1, "in-sync":  # else the number counts again whenever no list is in force
-        primary.set_quorum(value)
+        assert c.read() == "OK" and primary.status("copies") == "3"
+    primary.set_quorum("in-sync")
 
 
 def a_dead_replica_pauses_writes_briefly(primary, replica, _):
@@ -301,10 +299,29 @@ def a_shard_waits_until_a_silent_node_is_forgotten(primary, replica, other):
         os.unlink(node.region)
         node.start()
     primary.expect("waiting", "waiting 1", "writes are waiting for " + other.at)
-    primary.expect_logged("CLUSTER FORGET", primary.begun)
+    primary.expect_logged("CLUSTER FAILOVER FORCE", primary.begun)
     assert forget(primary, name) == "OK"
     harness.wait_for("the newest data", lambda: primary.ask("GET", "k") == b"saved")
     other.lost = True
+
+
+def force_ends_the_wait_of_a_primary(has_files):
+    with started(5, installed_node) as (*others, primary, replica):
+        three_vote(others)
+        assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+        follow(replica, primary)
+        in_sync([primary, replica])
+        write(primary, "saved")
+        assert not has_files or primary.command("SAVE") == "OK"
+        for node in primary, replica:
+            node.kill_everything()
+        os.unlink(primary.region)
+        primary.start()
+        primary.expect_logged("CLUSTER FAILOVER FORCE on " + primary.at, primary.begun)
+        assert primary.ask("CLUSTER", "FAILOVER", "FORCE") == "OK"
+        harness.wait_for("a write", lambda: primary.command("SET", "new", 1) == "OK", 60)
+        assert primary.command("GET", "k") == (b"saved" if has_files else None)
+        replica.start()
 
 
 def a_new_node_of_the_same_name_ends_the_wait():
@@ -373,6 +390,8 @@ def main():
                  a_replica_that_returns_late_finds_the_new_node):
         if is_chosen(case):
             harness.case(case)
+    for has_files in (True, False) * is_chosen(force_ends_the_wait_of_a_primary):
+        harness.case(force_ends_the_wait_of_a_primary, has_files)
     with started(3, installed_node) as shard:
         assert shard[0].command("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         for replica in shard[1:]:
@@ -380,7 +399,7 @@ def main():
         for case in (it_is_switched_off_and_on, a_reply_waits_until_etcd_has_dropped_the_replica,
                      a_pipeline_that_opts_out_in_part_waits,
                      a_late_list_is_ignored, a_number_shows_that_it_stops_the_shard,
-                     a_number_counts_until_the_list_is_in_force,
+                     a_number_keeps_the_list,
                      a_dead_replica_pauses_writes_briefly, a_rolling_restart_hardly_pauses_writes,
                      a_planned_failover_keeps_all_copies, the_list_outlives_an_upgrade,
                      a_replica_with_another_address_takes_over,

@@ -222,7 +222,7 @@ def fill_up(folder):
 
 
 def a_leader_keeps_what_only_it_had():
-    """And the two newest older files, even if their clock was ahead. Other names are left alone."""
+    """Older files may be last copies too, so they all stay."""
     older = [REPLACED % year for year in (2001, 2002, 2998, 2999)]
     others = ["dump.rdb.kept-20000101-000000", REPLACED % 2000 + ".mine"]
     with members(3) as (a, b, c):
@@ -231,9 +231,7 @@ def a_leader_keeps_what_only_it_had():
             put(a.dir, name, 1)
         rejoin(a, leader)
         (kept,) = set(snapshots(a.dir)) - set(older + others)
-        assert snapshots(a.dir) == sorted([kept, *older[2:], *others])
-        for name in older[:2]:
-            a.expect_logged(name + " is deleted")
+        assert snapshots(a.dir) == sorted([kept, *older, *others])
         expect_kept(a, a.dir, kept)
 
 

@@ -94,7 +94,7 @@ def by_restarts():
     with written(released.previous()) as (group, confirmed):
         for volumes in True, False:
             for program in harness.KVSTASH, released.previous():
-                harness.case(restart_in_turn, group, program, volumes, confirmed)
+                restart_in_turn(group, program, volumes, confirmed)
 
 
 def an_older_group_is_refused_and_comes_back_after_a_stop():
