@@ -29,7 +29,7 @@
 #define HEAP_SPARE (128 << 20)        /* bytes: once fewer are spare, the C library maps pieces */
 #define MAPPED_BYTES (4 << 20)        /* of this size; by itself it keeps up to 32 MB in its heap */
 #define REAL_TIMES 2                  /* a large buffer also has a piece or a copy in shared memory */
-#define UNREAD_PART 8u                /* of the spare bytes: with more unread replies a client waits */
+#define UNREAD_PART 2u                /* of the spare bytes: with more unread replies a client waits */
 #define READER_WAIT_S 2.0
 #define TIGHT_TIMES 4                 /* the cushion: with less to spare, each regular look measures */
 

@@ -23,8 +23,8 @@ static const struct {
         "a failover may lose writes, because these sentinels are redis-sentinel, or may not run "
         "KVSTASH: use kvstash-sentinel or quorum-members, or accept that with write-quorum 1"},
     [WRITE_GAP_NO_SUCCESSOR] = {"no-successor",
-        "a failover may lose writes until a replica that can take over runs "
-        "kv-stash: replace a redis-server, or accept that with write-quorum 1"},
+        "a failover may lose writes until a replica runs kv-stash with a replica-priority above 0: "
+        "add one, or accept that with write-quorum 1"},
     [WRITE_GAP_NO_SENTINEL] = {"no-sentinel",
         "with write-quorum in-sync, this server takes no writes until kvstash-sentinel has made it "
         "the primary: start its sentinels and a replica, or set write-quorum auto"},

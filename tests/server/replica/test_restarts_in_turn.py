@@ -236,7 +236,7 @@ def a_leader_keeps_what_only_it_had():
 
 
 def older_snapshots_make_room():
-    """The first goes so that the save fits, the second so that the next one will."""
+    """The smallest go first, and only until the save fits."""
     older = [REPLACED % year for year in (2001, 2002, 2003)]
     with small_disk() as disk, members(3) as (a, b, c):
         if not disk:
@@ -247,10 +247,10 @@ def older_snapshots_make_room():
             put(disk, name, size)
         fill_up(disk)
         rejoin(a, leader)
-        a.expect_logged(older[0] + " is deleted: the disk has no room for a newer snapshot")
-        a.expect_logged(older[1] + " is deleted: the disk has no room for the next snapshot")
+        for name in older[2], older[0]:
+            a.expect_logged(name + " is deleted: the disk has no room for a newer snapshot")
         left, kept = snapshots(disk)
-        assert left == older[2]
+        assert left == older[1]
         expect_kept(a, disk, kept)
 
 

@@ -80,7 +80,7 @@ def replies_exceed_the_container():
     sending reads nothing, and still gets replies that fit."""
     value = b"v" * 10000
     with contained.Contained(128 << 20) as server:
-        for key, count, pause_s in (("k", 20000, 0), ("k", 20000, 0.5), ("k" * 8000, 1500, 0)):
+        for key, count, pause_s in (("k", 20000, 0), ("k", 20000, 0.5), ("k" * 8000, 3000, 0)):
             assert server.command("SET", key, value) == "OK"
             with server.connect() as c:
                 c.send_raw(harness.encode("GET", key) * count)
