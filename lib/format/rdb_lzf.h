@@ -3,6 +3,8 @@
  * liblzf hashes into a table of 64 K entries, which for a value of 64 bytes means a cache miss at nearly each byte. Here the
  * table has 256 entries on the stack. Measured on one core with liblzf's table at hand, 64 bytes: letters in order 34 ns against 38,
  * random letters that do not get shorter 39 ns against 69 (and several times that where the table is not at hand).
+ * A whole SAVE of 500,000 JSON texts of 66 bytes, which do not get shorter, takes the persister 0.18 s instead of 0.24 to 0.28 s
+ * (an AMD EPYC with two cores, the optimized build, medians of seven).
  *
  *   literals  000lllll, and l + 1 bytes
  *   match     lllooooo oooooooo: l + 2 bytes from o + 1 bytes back; lll = 7: a byte follows the first, to be added to l
