@@ -56,12 +56,22 @@ memory_is_too_much(const struct worker *w, uint64_t bytes, uint32_t session_flag
     return bytes > memory_client_limit(w, session_flags);
 }
 
+static uint64_t
+sum_of_all(const struct worker *w)
+{
+    const struct shm_region *r = w->engine.region;
+    uint64_t sum = 0;
+    for (unsigned s = 0; s < r->nslots; s++)
+        sum += atomic_load_explicit(&r->header->private_bytes[s], memory_order_relaxed);
+    return sum;
+}
+
 bool
 memory_awaits_reader(struct conn *c)
 {
     const struct control_sh *control = c->worker->engine.control;
     const uint64_t room = MIN((uint64_t)MAX(reserve_spare(control), 0), control->private_limit);
-    if (conn_unsent(c) <= room / UNREAD_PART)
+    if (conn_unsent(c) + sum_of_all(c->worker) - c->session.out_bytes <= room / UNREAD_PART)
         return false;
     c->does_not_read |= worker_now(c->worker) - c->active > READER_WAIT_S;
     return !c->does_not_read;
@@ -108,16 +118,6 @@ is_first(const struct worker *w)
         if (atomic_load(&w->engine.region->slots[s].state) == SHM_PROC_UP)
             return false;
     return true;
-}
-
-static uint64_t
-sum_of_all(const struct worker *w)
-{
-    const struct shm_region *r = w->engine.region;
-    uint64_t sum = 0;
-    for (unsigned s = 0; s < r->nslots; s++)
-        sum += atomic_load_explicit(&r->header->private_bytes[s], memory_order_relaxed);
-    return sum;
 }
 
 static void

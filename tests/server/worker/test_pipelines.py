@@ -8,6 +8,7 @@ import ssl
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import contained  # noqa: E402
@@ -88,9 +89,28 @@ def replies_exceed_the_container():
                 assert all(c.read() == value for _ in range(count))
 
 
+def several_readers_share_the_container():
+    """Together they ask for more than the container has, and each reads 25 MB a second."""
+    value, count = b"v" * 10000, 5000
+
+    def read_steadily(server):
+        with server.connect() as c:
+            c.send_raw(harness.encode("GET", "k" * 40) * count)
+            for i in range(count):
+                assert c.read() == value
+                if i % 25 == 0:
+                    time.sleep(0.01)
+
+    with contained.Contained(128 << 20) as server:
+        assert server.command("SET", "k" * 40, value) == "OK"
+        with ThreadPoolExecutor(6) as pool:
+            list(pool.map(read_steadily, [server] * 6))
+
+
 def main():
     for case in (in_the_clear, over_tls_1_3, over_tls_1_2, replies_wait_for_the_disk,
-                 replies_wait_for_a_replica, replies_exceed_the_container):
+                 replies_wait_for_a_replica, replies_exceed_the_container,
+                 several_readers_share_the_container):
         if case.__name__ in sys.argv or not sys.argv[1:]:
             try:
                 harness.case(case)
