@@ -36,6 +36,7 @@
 #define DISK_MARGIN_BYTES (16u << 20)
 #define SMALL_BASE_BYTES (1u << 20) /* such a base costs next to nothing */
 #define BACKUP_NS (10 * SECOND_NS)  /* a job that has sent SAVE may copy the directory meanwhile */
+#define BACKUPS_NS (60 * SECOND_NS) /* further saves put the base off for so long at most */
 #define LONG_REPLAY_TIMES 10        /* as long as a base takes, counted in whole seconds */
 
 static struct control_sh *
@@ -234,6 +235,7 @@ aof_default_is_outdated(struct aof *a)
     struct aof_default *d = &a->by_default;
     const struct persist_sh *s = a->p->shared;
     const uint64_t changes = atomic_load(&s->save.changes), bytes = s->save.file.bytes;
+    const uint64_t saves = atomic_load(&s->save.saves);
     if (!aof_is_default(a) || restoring_is_marked(control_of(a)) ||
         (atomic_load(&s->refuse_writes) & PERSIST_REFUSE_ENDING))
         return false;
@@ -241,9 +243,13 @@ aof_default_is_outdated(struct aof *a)
         bytes > 0 &&
         (bytes <= SMALL_BASE_BYTES || atomic_load(&s->aof_current_size) >= 2 * bytes ||
             has_long_replay(a)))
-        d->outdated_ns = clock_ns() + BACKUP_NS;
+        d->outdated_ns = d->saved_ns = clock_ns();
+    if (saves != d->saves)
+        d->saved_ns = clock_ns();
     d->judged_changes = changes;
-    return d->outdated_ns != 0 && clock_ns() >= d->outdated_ns;
+    d->saves = saves;
+    return d->outdated_ns != 0 &&
+        clock_ns() >= MIN(d->saved_ns + BACKUP_NS, d->outdated_ns + BACKUPS_NS);
 }
 
 /* ---- the disk -------------------------------------------------------------------------------- */

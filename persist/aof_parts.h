@@ -55,7 +55,9 @@ struct aof_default {
     uint64_t awaited_ticket;         /* all records below this one were in the rings at awaited_ns */
     int64_t awaited_ns;
     uint64_t judged_changes;         /* of the last save that aof_default_is_outdated has looked at, */
-    int64_t outdated_ns;             /* and when that makes a new base due; 0: it does not */
+    int64_t outdated_ns;             /* and since when that calls for a new base; 0: it does not */
+    uint64_t saves;                  /* how many had begun at that function's last call, */
+    int64_t saved_ns;                /* and when it last saw a new one */
     uint64_t base_write_ns;          /* the time of all write commands when the last base ended */
     _Atomic uint64_t room_bytes;     /* that the disk must have free; the writer thread looks. 0: any */
 };

@@ -11,6 +11,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
+#include "lib/base/file_mode.h"
 #include "lib/base/log/log.h"
 
 #define NAME "kvstash.saved"
@@ -32,7 +33,7 @@ static void
 write_line(int dir, unsigned which, const uint64_t number[3], bool syncs)
 {
     char line[LINE_BYTES + 1];
-    int fd = openat(dir, NAME, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    int fd = openat(dir, NAME, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, FILE_MODE);
     if (fd < 0) {
         log_failure("write");
         return;

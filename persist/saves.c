@@ -104,6 +104,25 @@ worth_of_save(const struct saves *s)
     return order_is_open(reload) && (order_last(reload).what & LOADING_RELOAD_TAIL) ? KEPT_SUPERSEDED : KEPT_LAST_COPY;
 }
 
+static uint64_t
+expected_bytes(const struct saves *s)
+{
+    const uint64_t last_bytes = s->shared->file.bytes ?: atomic_load(&s->engine->control->persist.aof_base_size);
+    return MIN(last_bytes, shm_region_used(s->engine->region));
+}
+
+/* A second attempt of BGSAVE would have later data. So the log goes beforehand, if the snapshot fits only without it. */
+static bool
+needs_room_of_log(const struct saves *s)
+{
+    struct statvfs disk;
+    if (!default_log_may_delete(s->engine->control) || !order_is_open(order(s, ORDER_BGSAVE)) || fstatvfs(s->dir, &disk) != 0 ||
+        disk.f_blocks == 0)
+        return false;
+    const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize, bytes = expected_bytes(s);
+    return free_bytes < bytes && free_bytes + atomic_load(&s->engine->control->persist.aof_current_size) >= bytes;
+}
+
 /* Neither the default log nor kept files may stop a save of so many bytes, so this gives one of them up. The log goes first. */
 static bool
 make_room(const struct saves *s, uint64_t bytes)
@@ -131,8 +150,7 @@ settle_outcome(const struct saves *s, const struct snapshot_result *r)
         return SAVED;
     if (r->aborted)
         return s->has_yielded ? FAILED : CANCELLED;
-    const uint64_t last_bytes = s->shared->file.bytes ?: atomic_load(&s->engine->control->persist.aof_base_size);
-    return s->disk_full && make_room(s, MIN(last_bytes, shm_region_used(s->engine->region))) ? MADE_ROOM : FAILED;
+    return s->disk_full && make_room(s, expected_bytes(s)) ? MADE_ROOM : FAILED;
 }
 
 static void
@@ -368,7 +386,7 @@ has_nothing_to_save(const struct saves *s)
 void
 saves_look(struct saves *s)
 {
-    const struct persist_sh *p = &s->engine->control->persist;
+    struct persist_sh *p = &s->engine->control->persist;
     bool waits = atomic_load(&p->rewrite_runs) || order_is_open(order(s, ORDER_REWRITE)) || restoring_bars_saves(s->engine->control);
     take_end(s);
     take_cancel(s);
@@ -380,7 +398,9 @@ saves_look(struct saves *s)
     if (snapshot_runs(s->snapshot) || first_base_runs(p) || atomic_load(&p->default_log.takes_room) ||
         loading_is_partial(&s->engine->control->loading))
         return;
-    if (saves_are_ordered(s)) {
+    if (needs_room_of_log(s)) {
+        atomic_store(&p->default_log.takes_room, 1);
+    } else if (saves_are_ordered(s)) {
         begin(s);
     } else if (!waits && atomic_load(&s->shared->scheduled) && !has_nothing_to_save(s) && may_try(s)) {
         atomic_store(&s->shared->scheduled, 0);

@@ -252,6 +252,22 @@ def bgsave_fails_although_the_log_is_gone():
         small_disk.resize(disk, 256)
 
 
+def bgsave_that_needs_the_room_of_the_log_keeps_its_data():
+    with small_disk.mounted(128) as disk, \
+            harness.Kvstash("--dir", disk, saves=True, region_size=128 * MB) as server:
+        for i in range(12):
+            assert server.command("SET", i, os.urandom(MB)) == "OK"
+        assert server.command("SAVE") == "OK"
+        await_log(server)
+        small_disk.fill(disk, 6)
+        with server.connect() as c:
+            assert c.pipeline([("BGSAVE",), ("FLUSHDB",)])[1] == "OK"
+        harness.wait_for("its end", lambda: server.info()["rdb_bgsave_in_progress"] == "0")
+        assert server.info()["rdb_last_bgsave_status"] == "ok"
+        assert os.path.getsize(disk + "/dump.rdb") > 12 * MB
+        small_disk.resize(disk, 256)
+
+
 def an_import_leaves_room_for_its_snapshot():
     with small_disk.mounted(100) as disk, \
             harness.Kvstash("--dir", disk, saves=True, region_size=256 * MB) as server:
@@ -309,7 +325,8 @@ def main():
         harness.case(case)
     for case in (another_program_fills_the_disk, tmpfs_in_a_small_container,
                  large_values_in_a_small_container, bgsave_fails_although_the_log_is_gone,
-                 full_sync_takes_the_room_of_the_log, an_import_leaves_room_for_its_snapshot):
+                 full_sync_takes_the_room_of_the_log, an_import_leaves_room_for_its_snapshot,
+                 bgsave_that_needs_the_room_of_the_log_keeps_its_data):
         try:
             harness.case(case)
         except harness.Skip as reason:
