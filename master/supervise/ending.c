@@ -5,9 +5,12 @@
  */
 #include "master/supervise/ending.h"
 
+#include <sys/param.h>
+
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/topology/placement.h"
+#include "replication/replica/awaited.h"
 #include "replication/replica/emptied.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/bgsave.h"
@@ -18,6 +21,7 @@
 #include "shm/shm_proc.h"
 
 #define STUCK_NS 60000000000LL    /* a disk may take so long for what it has in its memory */
+#define ADMISSION_MS 3000         /* sentinels list a replica within this time after its link is up */
 #define UNSERVED_NS 10000000000LL /* without a persister */
 
 /* Nothing came of it: whoever waits is told, and writers go on. */
@@ -63,6 +67,8 @@ may_leave(struct ending *e, const struct control_sh *c, unsigned flags)
     bool followed = replica_count(replica_shared(c), REPLICA_IS_ONLINE, 0) > 0;
     const bool has_asked = e->away.order != 0;
     const int64_t patience_ms = placement_hand_over_ms(patience_s(c, flags));
+    if (!has_asked && awaited_admits_first_replica(c) && clock_ns() - e->began_ns < MIN(patience_ms, ADMISSION_MS) * 1000000)
+        return false; /* or no replica could take over */
     if (loading_is_partial(&c->loading) ||
         away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_ms))
         return true;

@@ -16,10 +16,9 @@ awaited_shared(const struct engine *e)
     return &managed_shared(e->control)->awaited;
 }
 
-struct awaited_copy
-awaited_read(const struct engine *e)
+static struct awaited_copy
+read_copy(const struct awaited_sh *a)
 {
-    const struct awaited_sh *a = awaited_shared(e);
     for (;;) {
         const uint64_t now = atomic_load(&a->now);
         const struct awaited_copy copy = a->copies[now % 2];
@@ -27,6 +26,12 @@ awaited_read(const struct engine *e)
         if (atomic_load(&a->now) == now)
             return copy;
     }
+}
+
+struct awaited_copy
+awaited_read(const struct engine *e)
+{
+    return read_copy(awaited_shared(e));
 }
 
 unsigned
@@ -118,6 +123,19 @@ awaited_confirmed(const struct engine *e)
         return 0;
     return in_sync_confirmed(
         &copy.list, awaited_shared(e)->node, acked_by, replica_shared(e->control));
+}
+
+bool
+awaited_admits_first_replica(const struct control_sh *c)
+{
+    const struct replica_sh *r = replica_shared(c);
+    const struct awaited_copy copy = read_copy(&managed_shared(c)->awaited);
+    if (in_sync_count(&copy.list, IN_SYNC_SYNCED) != 1 || replica_role(r).host[0])
+        return false;
+    for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++)
+        if (atomic_load(&f->state) == DOWNSTREAM_ONLINE && f->node[0] && !atomic_load(&f->leaves))
+            return true;
+    return false;
 }
 
 static void

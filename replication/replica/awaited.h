@@ -46,6 +46,8 @@ void awaited_forget(struct engine *e);
 /* Up to which offset have all awaited replicas acknowledged? UINT64_MAX: there are none.
  * 0 also if the list is from before this primary's term. */
 uint64_t awaited_confirmed(const struct engine *e);
+/* Does a primary's list have no synced replica, although one is linked that may take over? */
+bool awaited_admits_first_replica(const struct control_sh *c);
 /* Appends the lines of KVSTASH STATE that sentinel/groups/in_sync_keeper.h decides by. */
 void awaited_describe(struct engine *e, bool is_wanted, struct buf *text);
 

@@ -202,6 +202,19 @@ def the_only_copy_goes_on_with_the_default_log():
         harness.wait_for("it serves", lambda: ask(primary, "GET", "k") == b"alone", 60)
 
 
+def a_stopping_primary_waits_for_its_returned_replica():
+    """A rolling restart goes on as soon as the replica's link is up."""
+    with pair() as (_, primary, replica):
+        in_sync(primary, replica)
+        replica.kill()
+        assert primary.command("SET", "k", "alone") == "OK"
+        replica.start(primary)
+        harness.wait_for("its link", lambda: "state=online" in facts(primary).get("slave0", ""))
+        primary.process.terminate()
+        harness.wait_for("the failover", lambda: ask(replica, "SET", "x", 1) == "OK", 60)
+        assert replica.command("GET", "k") == b"alone"
+
+
 def a_server_says_why_it_has_no_list():
     with pair(own=False) as (_, primary, _):
         shows(primary, state="inactive", reason="redis-sentinel")
@@ -229,6 +242,7 @@ def main():
     harness.case(with_in_sync_an_emptied_primary_takes_no_write)
     harness.case(a_planned_failover_promotes_a_standby)
     harness.case(the_only_copy_goes_on_with_the_default_log)
+    harness.case(a_stopping_primary_waits_for_its_returned_replica)
     harness.case(a_server_says_why_it_has_no_list)
 
 
