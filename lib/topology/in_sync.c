@@ -178,6 +178,16 @@ is_spare(const struct in_sync_list *now, const struct in_sync_replica *r,
     return false;
 }
 
+/* A whole cluster shuts down in turn, and any node may stay away afterwards. A replica can replace
+ * its primary only if it is still listed, which costs nothing until a client has to wait for it. */
+static bool
+stays_after_shutdown(const struct in_sync_list *now, const struct in_sync_replica *r,
+    const struct in_sync_primary *p)
+{
+    return p->is_idle && r->shuts_down && r->unlinked_ms < IN_SYNC_STOPPED_MS &&
+        in_sync_state_of(now, r->id) == IN_SYNC_SYNCED;
+}
+
 struct in_sync_list
 in_sync_next(const struct in_sync_list *now, const struct in_sync_primary *p)
 {
@@ -190,6 +200,9 @@ in_sync_next(const struct in_sync_list *now, const struct in_sync_primary *p)
         if (state != IN_SYNC_UNLISTED && (p->is_strict || !is_spare(now, r, p) || !RULE(SPARE)))
             add_node(&next, r->id, state == IN_SYNC_SYNCED);
     }
+    for (unsigned i = 0; i < p->count && next.count == 1; i++)
+        if (stays_after_shutdown(now, &p->replicas[i], p))
+            add_node(&next, p->replicas[i].id, true);
     return next;
 }
 

@@ -20,9 +20,11 @@
 #define IN_SYNC_NODES 10u /* a primary, and the nine replicas that may be promoted */
 #define IN_SYNC_TEXT (IN_SYNC_NODES * (IN_SYNC_ID + 1))
 
-#define IN_SYNC_SILENT_MS 600 /* a replica leaves the list if it is silent for so long, */
-#define IN_SYNC_DROP_MS 2000  /* or if it lags so much, */
-#define IN_SYNC_ADMIT_MS 1000 /* and enters it again when it lags less than this */
+#define IN_SYNC_SILENT_MS 600     /* a replica leaves the list if it is silent for so long, */
+#define IN_SYNC_DROP_MS 2000      /* or if it lags so much, */
+#define IN_SYNC_ADMIT_MS 1000     /* and enters it again when it lags less than this */
+#define IN_SYNC_IDLE_MS 3000      /* a primary is idle after so long without a request for data */
+#define IN_SYNC_STOPPED_MS 600000 /* it then keeps a last replica that has shut down for so long */
 
 /* ---- the list ---- */
 
@@ -59,6 +61,9 @@ struct in_sync_version {
 /* A server ignores a list unless it is newer than the one that it has. */
 bool in_sync_is_newer(struct in_sync_version a, struct in_sync_version b);
 
+/* What a replica announces with REPLCONF kvstash-node. */
+enum in_sync_leave { IN_SYNC_STAYS, IN_SYNC_DECLINES, IN_SYNC_SHUTS_DOWN };
+
 /* The offset that this node has acknowledged; 0: it has no link. */
 typedef uint64_t in_sync_acked_fn(const void *arg, const char *id);
 /* Up to which offset may the node `own` reply? UINT64_MAX: it awaits nobody. */
@@ -71,6 +76,7 @@ struct in_sync_replica {
     char id[IN_SYNC_ID + 1];
     bool promotable; /* etcd lists it among the replicas that may be promoted */
     bool leaves;     /* it is shutting down, or does not take over by itself */
+    bool shuts_down; /* it is shutting down, or was when it last had a link */
     bool is_lost;    /* the caller has no connection to it */
     /* ---- as the primary reports them ---- */
     uint64_t acked;    /* as from in_sync_acked_fn */
@@ -91,6 +97,7 @@ void in_sync_observe(struct in_sync_replica *r, uint64_t end, int64_t elapsed_ms
 struct in_sync_primary {
     const char *id;
     bool is_strict;   /* it has write-quorum in-sync, which lists distant replicas too */
+    bool is_idle;     /* see IN_SYNC_IDLE_MS; no reply waits */
     bool has_list;    /* it has received the current version of the list */
     uint64_t barrier; /* writes from before its list end at this offset or earlier; 0: not known */
     const struct in_sync_replica *replicas; /* borrowed; a node that is not here leaves the list */

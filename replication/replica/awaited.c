@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "lib/base/clock.h"
 #include "replication/replica/managed.h"
 #include "runtime/config/config.h"
 
@@ -125,6 +126,31 @@ awaited_confirmed(const struct engine *e)
         &copy.list, awaited_shared(e)->node, acked_by, replica_shared(e->control));
 }
 
+void
+awaited_note_use(const struct engine *e)
+{
+    struct awaited_sh *a = awaited_shared(e);
+    if (!atomic_load_explicit(&a->is_used, memory_order_relaxed)) /* all workers share the line */
+        atomic_store(&a->is_used, 1);
+}
+
+static bool
+has_new_use(const struct engine *e)
+{
+    const struct awaited_sh *a = awaited_shared(e);
+    for (unsigned i = 0; i < e->region->nslots; i++)
+        if (atomic_load(&replica_shared(e->control)->awaited[i]) & REPLICA_REPLIES_WAIT)
+            return true;
+    return atomic_load(&a->is_used) || atomic_load(&a->changes) != control_changes(e->control);
+}
+
+bool
+awaited_is_idle(const struct engine *e)
+{
+    return e->cluster && !has_new_use(e) &&
+        clock_ms() - atomic_load(&awaited_shared(e)->used_ms) >= IN_SYNC_IDLE_MS;
+}
+
 bool
 awaited_admits_first_replica(const struct control_sh *c)
 {
@@ -168,10 +194,16 @@ awaited_describe(struct engine *e, bool is_wanted, struct buf *text)
     if (is_received && a->barrier == 0 && replica_is_written(r, a->ticket + 1))
         a->barrier = replica_offset(r);
     const uint64_t barrier = is_received ? a->barrier : 0;
+    if (has_new_use(e)) {
+        atomic_store(&a->used_ms, clock_ms());
+        atomic_store(&a->changes, control_changes(e->control));
+        atomic_store(&a->is_used, 0);
+    }
     config_leave(e);
     buf_printf(text, "in_sync_token:%" PRIu64 "\r\nin_sync_revision:%" PRIu64 "\r\n",
         copy.version.token, copy.version.revision);
     buf_printf(text, "in_sync_nodes:%u\r\nin_sync_received:%d\r\nin_sync_barrier:%" PRIu64 "\r\n",
         copy.list.count, is_received, barrier);
+    buf_printf(text, "in_sync_idle:%d\r\n", awaited_is_idle(e));
     describe_links(r, text);
 }

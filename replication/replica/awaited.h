@@ -30,6 +30,10 @@ struct awaited_sh {
     _Atomic uint64_t received;
     uint64_t ticket;  /* replies up to this log sequence number may have used an older list */
     uint64_t barrier; /* an offset after that transaction; 0: not known yet */
+    /* For awaited_is_idle. awaited_describe clears the flag, and keeps the other two. */
+    _Atomic uint32_t is_used;
+    _Atomic uint64_t changes;
+    _Atomic int64_t used_ms;
 };
 
 struct awaited_copy awaited_read(const struct engine *e);
@@ -46,6 +50,10 @@ void awaited_forget(struct engine *e);
 /* Up to which offset have all awaited replicas acknowledged? UINT64_MAX: there are none.
  * 0 also if the list is from before this primary's term. */
 uint64_t awaited_confirmed(const struct engine *e);
+/* A reply depends on the list. */
+void awaited_note_use(const struct engine *e);
+/* Is this a cluster's node without changes and such replies for IN_SYNC_IDLE_MS? */
+bool awaited_is_idle(const struct engine *e);
 /* Does a primary's list have no synced replica, although one is linked that may take over? */
 bool awaited_admits_first_replica(const struct control_sh *c);
 /* Appends the lines of KVSTASH STATE that sentinel/groups/in_sync_keeper.h decides by. */

@@ -161,6 +161,7 @@ bool
 quorum_has(const struct engine *e, const struct session *s, struct quorum_goal *goal,
     unsigned (*shard_replicas)(const struct engine *e))
 {
+    awaited_note_use(e);
     const bool has_lease = votes_has_lease(e);
     const struct quorum_rule rule = rule_of_session(e, s, shard_replicas);
     if ((rule.needs_lease && !has_lease) || (rule.listed > 0 && !awaited_replicas_have(e, goal)))

@@ -48,7 +48,7 @@ struct downstream_sh {
     _Atomic int64_t acked_ms; /* the time of its last ACK; monotonic */
     /* ---- for the list of awaited.h (REPLCONF kvstash-node) ---- */
     char node[REPLICA_ID + 1]; /* its node ID; "": it has not sent one */
-    _Atomic uint32_t leaves;   /* 1: it is shutting down, or does not take over by itself */
+    _Atomic uint32_t leaves;   /* enum in_sync_leave */
     _Atomic uint64_t received; /* it has the stream up to here, and may not have run all; or 0 */
     _Atomic uint32_t silent_ms, delay_ms, is_busy; /* see replicator/ack_times.h */
 };

@@ -667,7 +667,7 @@ handle_wish(struct downstream *f, const struct resp_request *q)
     memcpy(f->wish.text, text->data, text->len);
 }
 
-/* REPLCONF kvstash-node ID leaves 0|1. A node that has moved may still have its former link, which
+/* REPLCONF kvstash-node ID leaves 0|1|2. A node that has moved may still have its former link, which
  * no longer counts for it. */
 static void
 handle_node(struct downstream *f, const struct resp_request *q)
@@ -680,7 +680,7 @@ handle_node(struct downstream *f, const struct resp_request *q)
     for (struct downstream *other = f->r->replicas; other; other = other->next)
         if (other != f && !other->gone && memcmp(other->sh->node, q->argv[2].data, IN_SYNC_ID) == 0)
             other->sh->node[0] = '\0';
-    atomic_store(&f->sh->leaves, leaves != 0);
+    atomic_store(&f->sh->leaves, (uint32_t)MIN(leaves, IN_SYNC_SHUTS_DOWN));
     memcpy(f->sh->node, q->argv[2].data, IN_SYNC_ID);
 }
 

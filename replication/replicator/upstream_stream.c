@@ -121,12 +121,15 @@ send_node_id(struct upstream *l)
     const char *id = managed_shared(e->control)->awaited.node;
     if (!id[0] || votes_on(e) || atomic_load(&l->sh->from_redis))
         return;
-    const bool leaves = quorum_leaves_list(e);
+    const int leaves = order_is_open(order_of(e->control, ORDER_SHUTDOWN)) ? IN_SYNC_SHUTS_DOWN
+        : quorum_leaves_list(e)                                            ? IN_SYNC_DECLINES
+                                                                           : IN_SYNC_STAYS;
     if (leaves == l->told_leaves || !in_sync_is_id(id))
         return;
     l->told_leaves = leaves;
-    peer_request_add(&l->link.out,
-        (const char *const[]){"REPLCONF", "kvstash-node", id, "leaves", leaves ? "1" : "0", NULL});
+    const char digit[] = {(char)('0' + leaves), '\0'};
+    peer_request_add(
+        &l->link.out, (const char *const[]){"REPLCONF", "kvstash-node", id, "leaves", digit, NULL});
 }
 
 /* Includes FACK, as from Redis 7.2 on, for WAITAOF at the primary. */

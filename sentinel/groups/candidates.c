@@ -346,6 +346,11 @@ name_synced_node(const struct member *m, char *text, size_t size)
         ? "cluster-replica-no-failover is set, or most nodes do not reach it"
         : "its address has changed";
     char command[GROUP_NAME_MAX + 64];
+    if (m->state.ends) {
+        snprintf(text, size,
+            "The server %s has the newest data, but is shutting down. Start it again", m->name);
+        return;
+    }
     if (is_barred || m->group->sentinel->hooks)
         snprintf(command, sizeof command, "%s there",
             is_barred ? "CONFIG SET replica-priority 100" : "CLUSTER FAILOVER FORCE");

@@ -88,8 +88,11 @@ observe_replica(
     r.is_busy = link_number(state, "busy", id) != 0;
     r.silent_ms = (int64_t)(uint32_t)link_number(state, "silent", id);
     r.delay_ms = (int64_t)(uint32_t)link_number(state, "delay", id);
-    r.leaves = link_number(state, "leaves", id) != 0 ||
-        (m && candidates_answers(m) && m->state.priority == 0);
+    const uint64_t leaves = link_number(state, "leaves", id);
+    const bool answers = m && candidates_answers(m);
+    r.leaves = leaves != IN_SYNC_STAYS || (answers && m->state.priority == 0);
+    if (r.acked != 0)
+        r.shuts_down = leaves == IN_SYNC_SHUTS_DOWN || (answers && m->state.ends);
     in_sync_observe(&r, primary->state.offset, next->reported_ms - g->keeper.reported_ms);
     if (r.promotable || in_sync_state_of(&g->record.in_sync, id) != IN_SYNC_UNLISTED)
         next->replicas[next->count++] = r;
@@ -185,6 +188,7 @@ next_record(const struct member *primary, const char *state)
     }
     const struct in_sync_primary facts = {.id = primary->state.node,
         .is_strict = primary->state.durability.write_quorum == 0,
+        .is_idle = lines_number(state, "in_sync_idle") != 0,
         .has_list = has_list(primary),
         .barrier = lines_number(state, "in_sync_barrier"),
         .replicas = g->keeper.replicas,

@@ -2,8 +2,10 @@
 """test_stops_in_turn.py - all nodes of a cluster get SIGTERM, one after the other. The cluster
 starts again without the last of them, with all keys. A shard that keeps serving keeps its etcd."""
 import os
+import re
 import shutil
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
@@ -41,6 +43,10 @@ def fill(nodes, shards):
         harness.wait_for("the replica's keys", lambda r=replica, n=count: r.ask("DBSIZE") == n)
 
 
+def await_idle(primary):
+    harness.wait_for("it is idle", lambda: b"in_sync_idle:1" in primary.ask("KVSTASH", "STATE"))
+
+
 def it_starts_without_the_last_node(order):
     with cluster.Cluster(6, 1, new_node) as whole:
         whole.wait_for_leases()
@@ -49,21 +55,37 @@ def it_starts_without_the_last_node(order):
         fill(whole.nodes, shards)
         cluster_nodes.three_vote(whole.nodes)
         *others, last = order(shards)
+        await_idle(last)
         for node in *others, last:
             node.stop()
         for node in others:
             node.start()
-        replica = dict(shards)[last]  # it waits, because its primary has outlived it
-
-        def takes_over():
-            replica.ask("CLUSTER", "FAILOVER", "FORCE")
-            return replica.info("replication")["role"] == "master"
-
-        harness.wait_for("the replica takes over", takes_over)
+        harness.wait_for("the replica takes over", dict(shards)[last].leads)
         client = cluster.Client(others)
         for key in KEYS:
             harness.wait_for("a key", lambda k=key: client.ask("GET", k) == k.encode())
         client.close()
+
+
+def a_request_unlists_the_stopped_replica():
+    def listed():
+        return re.search(rb"in_sync_nodes:(\d+)", primary.ask("KVSTASH", "STATE"))[1]
+
+    with cluster_nodes.started(2, new_node) as (primary, replica):
+        assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+        cluster_nodes.follow(replica, primary)
+        for requests in ([("SET", "k", 1)], [("GET", "k")],
+                         [("CLIENT", "WRITE-QUORUM", 1), ("SET", "k", 2)]):
+            cluster_nodes.in_sync(primary, replica)
+            await_idle(primary)
+            replica.stop()
+            time.sleep(1)
+            assert listed() == b"2"
+            assert primary.info("replication")["write_quorum_state"] == "one-copy"
+            with primary.connect(timeout=5) as c:
+                assert set(c.pipeline(requests)) <= {"OK", b"1"}
+            harness.wait_for("the shorter list", lambda: listed() == b"1", 5)
+            replica.start()
 
 
 def a_primary_outlives_both_replicas():
@@ -83,6 +105,7 @@ def main():
         raise harness.Skip("etcd is not installed")
     for order in replicas_first, shard_by_shard:
         harness.case(it_starts_without_the_last_node, order)
+    harness.case(a_request_unlists_the_stopped_replica)
     harness.case(a_primary_outlives_both_replicas)
 
 

@@ -154,3 +154,20 @@ Test(in_sync, a_failover_carries_only_synced_nodes)
     in_sync_carry(&next, &list, A);
     cr_expect_eq(next.count, 0, "a primary without an ID has a list");
 }
+
+Test(in_sync, an_idle_primary_keeps_its_last_replica_after_a_shutdown)
+{
+    for (unsigned cause = 0; cause < 3; cause++) {
+        cr_assert(in_sync_read(&list, A " " B, A " " B));
+        replica = (struct in_sync_replica){.id = B, .leaves = true, .shuts_down = true};
+        primary.is_idle = true;
+        cr_expect_eq(report(100, 100, 50), IN_SYNC_SYNCED);
+        for (int64_t ms = 0; ms < IN_SYNC_STOPPED_MS; ms += 500)
+            cr_assert_eq(report(0, 100, 500), IN_SYNC_SYNCED);
+        primary.is_idle = cause != 0;
+        replica.shuts_down = cause != 1;
+        cr_expect_eq(report(0, 100, cause == 2 ? 500 : 0), IN_SYNC_UNLISTED, "%u", cause);
+        primary.is_idle = replica.shuts_down = true;
+        cr_expect_eq(report(100, 100, 50), IN_SYNC_UNLISTED, "it has returned to the list");
+    }
+}
