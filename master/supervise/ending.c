@@ -67,8 +67,9 @@ may_leave(struct ending *e, const struct control_sh *c, unsigned flags)
     bool followed = replica_count(replica_shared(c), REPLICA_IS_ONLINE, 0) > 0;
     const bool has_asked = e->away.order != 0;
     const int64_t patience_ms = placement_hand_over_ms(patience_s(c, flags));
-    if (!has_asked && awaited_admits_first_replica(c) && clock_ns() - e->began_ns < MIN(patience_ms, ADMISSION_MS) * 1000000)
-        return false; /* or no replica could take over */
+    if (!config_value(&c->config.live, PARAM_CLUSTER_ENABLED) && awaited_admits_first_replica(c) &&
+        clock_ns() - e->began_ns < MIN(patience_ms, ADMISSION_MS) * 1000000)
+        return false; /* or no replica could take over; a cluster's agent waits for that in away_may */
     if (loading_is_partial(&c->loading) ||
         away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_ms))
         return true;

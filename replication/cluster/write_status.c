@@ -181,7 +181,8 @@ write_status_of(const struct engine *e)
     const struct quorum_rule rule = quorum_rule(e);
     const char *own = managed_shared(e->control)->awaited.node;
     struct in_sync_list list = rule.listed > 0 ? awaited_read(e).list : (struct in_sync_list){0};
-    if (list.count == 2 && is_primary(e) && count_links(e, NULL) == 0 && awaited_is_idle(e))
+    if (list.count == 2 && is_primary(e) && awaited_is_idle(e) &&
+        count_links(e, list.nodes[0].id) + count_links(e, list.nodes[1].id) == 0)
         list = in_sync_begin(own); /* the next request ends the stay of a stopped replica */
     struct write_status s = {.gap = find_gap(e, list.count > 0)};
     s.applies = quorum_setting(e) != 1 || list.count > 0 || s.gap != WRITE_GAP_NONE;
