@@ -62,14 +62,15 @@ is_non_member(const struct member *m)
     return m->group->primary->votes && member_has_no_vote(m);
 }
 
-/* Does a member have the replication ID of this server, as its current or its previous one? */
+/* Does this server replicate a member, or does one have its replication ID, now or as the previous
+ * one? A server that was away during two failovers has an ID that they have all forgotten. */
 static bool
 has_group_stream(const struct member *m)
 {
     char id[SENTINEL_ID + 1];
     lines_copy(m->info, "master_replid", id, sizeof id);
     for (const struct member *x = NULL; (x = member_next(m->group, x));)
-        if (x->votes && x->info && strstr(x->info, id))
+        if (x->votes && (reconf_replicates(m, &x->at) || (x->info && strstr(x->info, id))))
             return true;
     return false;
 }

@@ -7,6 +7,7 @@ writes. A tool that asks for a snapshot or the stream is no replica at all.
 import contextlib
 import os
 import shutil
+import signal
 import sys
 import time
 
@@ -70,6 +71,18 @@ def a_copy_follows_the_primary(group, sentinel):
         harness.wait_for("the correction", lambda: follows(copy, primary))
 
 
+def a_silent_copy_outlasts_two_failovers(group, sentinel):
+    with copy_of(group, sentinel) as copy:
+        time.sleep(2)  # the sentinel reads that its link is up
+        copy.freeze(signal.SIGSTOP)
+        for _ in range(2):
+            primary = fail_over(group, sentinel)
+        time.sleep(2)
+        assert copy.port in listed(sentinel)
+        copy.freeze(signal.SIGCONT)
+        harness.wait_for("it follows", lambda: follows(copy, primary))
+
+
 def a_promoted_copy_stays(group, sentinel, kind):
     with copy_of(group, sentinel, kind) as copy, copy_of(group, sentinel, kind) as second:
         promote(copy)
@@ -125,6 +138,7 @@ def main():
         assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
         poll_every(sentinel, 500)
         harness.case(a_copy_follows_the_primary, group, sentinel)
+        harness.case(a_silent_copy_outlasts_two_failovers, group, sentinel)
         for kind in "kvstash", "redis-server":
             harness.case(a_promoted_copy_stays, group, sentinel, kind)
         harness.case(a_failover_follows_the_promotion, group, sentinel)
