@@ -110,7 +110,8 @@ def buffers_count_only_for_maxmemory():
 
 
 def changes_find_room():
-    """Each of these enlarges the data, by more than the headroom alone would allow."""
+    """Each of these enlarges the data, by more than the headroom alone would allow. The region is
+    full at 8.8 to 9.0 % above the limit, depending on how the workers' spans are filled."""
     def ids(n):
         return "ARSET", "ids", n * 200, *range(10**12, 10**12 + 200)
 
@@ -127,7 +128,7 @@ def changes_find_room():
             count = fill_to_limit(server, store) - 400
             for first in range(0, count, 200):
                 replies = c.pipeline([change(first + n) for n in range(200)])
-                if number(server, "used_memory") > 1.09 * number(server, "maxmemory_effective"):
+                if number(server, "used_memory") > 1.08 * number(server, "maxmemory_effective"):
                     break
                 assert not any(isinstance(r, harness.Error) for r in replies), change(first)
             assert c.command("EVAL", "return 1 -- " + "x" * 3000, 0) == 1
