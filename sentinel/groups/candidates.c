@@ -237,17 +237,30 @@ has_more_data(const struct server_state *a, const struct server_state *b)
     return a->data != b->data ? a->data > b->data : a->offset > b->offset;
 }
 
-struct member *
-candidates_newest(const struct group *g)
+/* Among this member and the later ones. The primary is the first. */
+static struct member *
+newest_from(const struct group *g, struct member *first)
 {
     struct member *best = NULL;
-    char wait[FAILOVER_RESULT_TEXT];
-    const bool waits = candidates_explain_wait(g, wait, sizeof wait);
-    for (struct member *m = waits ? g->primary : g->replicas; m; m = member_next(g, m))
+    for (struct member *m = first; m; m = member_next(g, m))
         if (candidates_answers(m) && !(candidates_judge(m).obstacles & OBSTACLE_EXCLUDED) &&
             (!best || has_more_data(&m->state, &best->state)))
             best = m;
     return best;
+}
+
+struct member *
+candidates_newest(const struct group *g)
+{
+    char wait[FAILOVER_RESULT_TEXT];
+    return newest_from(g, candidates_explain_wait(g, wait, sizeof wait) ? g->primary : g->replicas);
+}
+
+const struct member *
+candidates_newer_replica(const struct member *primary)
+{
+    const struct member *m = newest_from(primary->group, primary->group->replicas);
+    return m && has_more_data(&m->state, &primary->state) ? m : NULL;
 }
 
 /* ---- the in-sync list ---- */
@@ -320,7 +333,8 @@ name_awaited_replica(const struct member *primary, char *text, size_t size)
         "Start that replica, or give those writes up: run %s %s%s%s",
         (silent_replica(g) ?: g->primary)->name,
         is_cluster ? "CLUSTER FAILOVER FORCE on" : "SENTINEL FAILOVER",
-        is_cluster ? primary->name : g->name, is_cluster ? "" : " FORCE on a sentinel", lower);
+        is_cluster ? (candidates_newer_replica(primary) ?: primary)->name : g->name,
+        is_cluster ? "" : " FORCE on a sentinel", lower);
 }
 
 static void

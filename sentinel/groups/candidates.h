@@ -15,6 +15,8 @@ bool candidates_is_manual_only(const struct member *m);
 /* The server that a forced failover should promote. That is a replica, unless the primary itself
  * waits. NULL: no server that answers is eligible. */
 struct member *candidates_newest(const struct group *g);
+/* The eligible replica with the newest data, if it answers and has more than this server; or NULL. */
+const struct member *candidates_newer_replica(const struct member *primary);
 /* Does the group have no primary until a server returns, or an operator acts? Then `text` gets
  * that server and the operator's command, as sentences without the last full stop. */
 bool candidates_explain_wait(const struct group *g, char *text, size_t size);

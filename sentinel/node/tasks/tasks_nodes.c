@@ -225,6 +225,15 @@ tasks_failover(struct sentinel *s)
                 "shows master_link_status:up. If the master is lost, use CLUSTER FAILOVER FORCE");
         return;
     }
+    const struct member *newer = m && m == g->primary && m->down ? candidates_newer_replica(m)
+                                                                 : NULL;
+    if (newer) {
+        tasks_fail(s,
+            "ERR The replica %s has newer data, which this would replace: run CLUSTER FAILOVER "
+            "FORCE there, or stop it first",
+            newer->name);
+        return;
+    }
     const char *wrong = m ? failover_request(g, m, force)
                           : "ERR You should send CLUSTER FAILOVER to a replica";
     if (node_is_primary(s) && !(m && m->down))

@@ -324,6 +324,30 @@ def force_ends_the_wait_of_a_primary(has_files):
         replica.start()
 
 
+def force_goes_to_an_unlisted_replica_with_newer_data(has_files):
+    with started(6, Node) as (*others, primary, replica, standby):
+        three_vote(others)
+        assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+        assert standby.command("CONFIG", "SET", "cluster-replica-no-failover", "yes") == "OK"
+        follow(replica, primary)
+        follow(standby, primary)
+        in_sync([primary, replica])
+        write(primary, "saved")
+        assert not has_files or primary.command("SAVE") == "OK"
+        with primary.connect() as c:
+            assert c.pipeline([("SET", "k", "newer"), ("WAIT", 2, 30000)]) == ["OK", 2]
+        for node in primary, replica:
+            node.kill_everything()
+        os.unlink(primary.region)
+        primary.start()
+        primary.expect_logged("CLUSTER FAILOVER FORCE on " + standby.at, primary.begun)
+        assert standby.at + " has newer data" in primary.ask("CLUSTER", "FAILOVER", "FORCE").text
+        assert standby.ask("CLUSTER", "FAILOVER", "FORCE") == "OK"
+        harness.wait_for("a write", lambda: standby.command("SET", "new", 1) == "OK", 60)
+        assert standby.command("GET", "k") == b"newer"
+        replica.start()
+
+
 def a_new_node_of_the_same_name_ends_the_wait():
     with cluster_listed.ListedCluster(3, replicas=2) as listed:
         nodes = [listed.start(i, *OPTION, "--cluster-node-timeout", 5000) for i in range(3)]
@@ -390,8 +414,9 @@ def main():
                  a_replica_that_returns_late_finds_the_new_node):
         if is_chosen(case):
             harness.case(case)
-    for has_files in (True, False) * is_chosen(force_ends_the_wait_of_a_primary):
-        harness.case(force_ends_the_wait_of_a_primary, has_files)
+    for case in force_ends_the_wait_of_a_primary, force_goes_to_an_unlisted_replica_with_newer_data:
+        for has_files in (True, False) * is_chosen(case):
+            harness.case(case, has_files)
     with started(3, installed_node) as shard:
         assert shard[0].command("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
         for replica in shard[1:]:
