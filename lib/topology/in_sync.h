@@ -24,7 +24,7 @@
 #define IN_SYNC_DROP_MS 2000      /* or if it lags so much, */
 #define IN_SYNC_ADMIT_MS 1000     /* and enters it again when it lags less than this */
 #define IN_SYNC_IDLE_MS 3000      /* a primary is idle after so long without a request for data */
-#define IN_SYNC_STOPPED_MS 600000 /* it then keeps a last replica that has shut down for so long */
+#define IN_SYNC_STOPPED_MS 120000 /* it then keeps a last replica that has shut down for so long */
 
 /* ---- the list ---- */
 
