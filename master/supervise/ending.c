@@ -67,9 +67,8 @@ may_leave(struct ending *e, const struct control_sh *c, unsigned flags)
     bool followed = replica_count(replica_shared(c), REPLICA_IS_ONLINE, 0) > 0;
     const bool has_asked = e->away.order != 0;
     const int64_t patience_ms = placement_hand_over_ms(patience_s(c, flags));
-    if (!config_value(&c->config.live, PARAM_CLUSTER_ENABLED) && awaited_admits_first_replica(c) &&
-        clock_ns() - e->began_ns < MIN(patience_ms, ADMISSION_MS) * 1000000)
-        return false; /* or no replica could take over; a cluster's agent waits for that in away_may */
+    if (e->has_successor && awaited_has_one_copy(c) && clock_ns() - e->began_ns < MIN(patience_ms, ADMISSION_MS) * 1000000)
+        return false; /* or it could not take over */
     if (loading_is_partial(&c->loading) ||
         away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_ms))
         return true;
@@ -176,6 +175,8 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
         return refuse(e, c, "shutdown cancelled on request");
     if (e->step == ENDING_NOT) {
         e->saves = save_is_due(h->region, flags);
+        /* Only once, because a replica links again at a sentinel's first order. A cluster's agent waits in away_may. */
+        e->has_successor = !config_value(&c->config.live, PARAM_CLUSTER_ENABLED) && awaited_has_candidate(c);
         e->step = ENDING_LEAVES;
         e->began_ns = clock_ns();
     }

@@ -34,6 +34,7 @@ struct ending {
     uint64_t moved;   /* what was seen of its progress, and when that changed last */
     int64_t moved_ns;
     bool stuck;       /* nothing moved for so long that the server ends without a save; the region has the data */
+    bool has_successor; /* when it began, a replica was linked that sentinels may promote */
 };
 
 /* Has somebody been in the way of the last save for so long? Everything in a batch that began before e->epoch. */

@@ -152,14 +152,19 @@ awaited_is_idle(const struct engine *e)
 }
 
 bool
-awaited_admits_first_replica(const struct control_sh *c)
+awaited_has_one_copy(const struct control_sh *c)
+{
+    const struct awaited_copy copy = read_copy(&managed_shared(c)->awaited);
+    return in_sync_count(&copy.list, IN_SYNC_SYNCED) == 1 &&
+        !replica_role(replica_shared(c)).host[0];
+}
+
+bool
+awaited_has_candidate(const struct control_sh *c)
 {
     const struct replica_sh *r = replica_shared(c);
-    const struct awaited_copy copy = read_copy(&managed_shared(c)->awaited);
-    if (in_sync_count(&copy.list, IN_SYNC_SYNCED) != 1 || replica_role(r).host[0])
-        return false;
     for (const struct downstream_sh *f = r->downstream; f < r->downstream + DOWNSTREAM_MAX; f++)
-        if (atomic_load(&f->state) == DOWNSTREAM_ONLINE && f->node[0] && !atomic_load(&f->leaves))
+        if (atomic_load(&f->state) == DOWNSTREAM_ONLINE && f->port && !atomic_load(&f->leaves))
             return true;
     return false;
 }

@@ -54,8 +54,10 @@ uint64_t awaited_confirmed(const struct engine *e);
 void awaited_note_use(const struct engine *e);
 /* Is this a cluster's node without changes and such replies for IN_SYNC_IDLE_MS? */
 bool awaited_is_idle(const struct engine *e);
-/* Does a primary's list have no synced replica, although one is linked that may take over? */
-bool awaited_admits_first_replica(const struct control_sh *c);
+/* Is this a primary whose list has no synced replica? */
+bool awaited_has_one_copy(const struct control_sh *c);
+/* Is a replica linked that has not declined to be listed? */
+bool awaited_has_candidate(const struct control_sh *c);
 /* Appends the lines of KVSTASH STATE that sentinel/groups/in_sync_keeper.h decides by. */
 void awaited_describe(struct engine *e, bool is_wanted, struct buf *text);
 

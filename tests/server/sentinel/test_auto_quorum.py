@@ -202,12 +202,15 @@ def the_only_copy_goes_on_with_the_default_log():
         harness.wait_for("it serves", lambda: ask(primary, "GET", "k") == b"alone", 60)
 
 
-def a_stopping_primary_waits_for_its_returned_replica():
+def a_stopping_primary_waits_for_its_returned_replica(has_new_disk):
     """A rolling restart goes on as soon as the replica's link is up."""
     with pair() as (_, primary, replica):
         in_sync(primary, replica)
         replica.kill()
         assert primary.command("SET", "k", "alone") == "OK"
+        if has_new_disk:
+            replica.forget()
+            os.unlink(replica.dir + "/kvstash.token")
         replica.start(primary)
         harness.wait_for("its link", lambda: "state=online" in facts(primary).get("slave0", ""))
         primary.process.terminate()
@@ -242,7 +245,8 @@ def main():
     harness.case(with_in_sync_an_emptied_primary_takes_no_write)
     harness.case(a_planned_failover_promotes_a_standby)
     harness.case(the_only_copy_goes_on_with_the_default_log)
-    harness.case(a_stopping_primary_waits_for_its_returned_replica)
+    for has_new_disk in False, True:
+        harness.case(a_stopping_primary_waits_for_its_returned_replica, has_new_disk)
     harness.case(a_server_says_why_it_has_no_list)
 
 
