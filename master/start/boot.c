@@ -547,8 +547,9 @@ boot_decide_kept(struct boot_choice *c, const struct boot_facts *f)
     const bool own = c->what == BOOT_ATTACH && (f->appendonly || (f->default_log && is_default)) && (r->log_follows || is_own_log(r, &f->files->log));
     const bool continues = is_loaded(c, &f->files->log) && !f->until.stops && (f->appendonly || f->named || is_default);
     const bool is_unfinished = is_default && f->files->log_fits_snapshot && is_loaded(c, &f->files->rdb); /* its first base was cut off */
-    c->contains_log = !own && contains_log(c, f) && (is_default || !f->default_log);
-    c->keep_log = (f->files->log_loose && !is_unfinished) || (f->files->log.there && !c->contains_log);
+    c->contains_log = !own && contains_log(c, f);
+    const bool may_replace = c->contains_log && (is_default || !f->default_log);
+    c->keep_log = (f->files->log_loose && !is_unfinished) || (f->files->log.there && !may_replace);
     c->keep_log = c->keep_log && !own && !continues;
 }
 

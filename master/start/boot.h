@@ -148,7 +148,7 @@ struct boot_choice {
     bool keep_region;         /* first write the region's data beside the files */
     bool keep_snapshot;       /* first give the directory's snapshot its name `kept` */
     bool keep_log;            /* the directory's log must move aside before another one is begun */
-    bool contains_log;        /* it is switched off and need not move, because the data have all its writes */
+    bool contains_log;        /* it is switched off, and the data have all its writes */
     char text[BOOT_TEXT_MAX]; /* for the log: what was chosen and why; REFUSE: the message */
     char warning[BOOT_TEXT_MAX]; /* "": none */
     char way_back[512]; /* a sentence for who cannot use the file: the region's data are there, and how to have them */

@@ -174,12 +174,12 @@ def appendonly_is_new_after_a_shutdown():
             server.start()
 
 
-def appendonly_was_forgotten_once():
+def appendonly_was_off_once():
     """The newer snapshot lacks the log's keys, so it must not replace them."""
     with harness.Kvstash(*ON) as server:
         assert server.command("SET", "a", "logged") == "OK"
         server.stop()
-        server.options = ["--save", "3600 1"]
+        server.options = ["--save", "3600 1", "--appendonly", "no"]
         server.start()
         assert server.command("SET", "b", 1) == "OK" and server.command("DBSIZE") == 1
         server.stop()
@@ -193,7 +193,7 @@ def appendonly_was_forgotten_once():
 
 def forgotten_log_of_another_server():
     """The server has run without appendonly beside that log. Its snapshot outlasts the next save."""
-    with harness.Kvstash(saves=True) as server:
+    with harness.Kvstash("--appendonly", "no", saves=True) as server:
         put_log(server, encode("SET", "a", "theirs"))
         assert server.command("SET", "a", "ours") == "OK"
         server.stop()
@@ -207,7 +207,7 @@ def forgotten_log_of_another_server():
         assert server.command("GET", "a") == b"ours"
 
 
-def empty_beside_snapshot():
+def log_begun_beside_snapshot():
     """A log that was begun beside an old snapshot is not older than it."""
     with harness.Kvstash(*ON, saves=True) as server:
         for i in range(20):
@@ -216,11 +216,11 @@ def empty_beside_snapshot():
         shutil.rmtree(log_dir(server))
         server.saves = ["--save", ""]
         server.start()
-        server.expect_logged("is NOT loaded", server.begun)
+        server.expect_logged("there is only this snapshot", server.begun)
         assert server.command("SET", "a", "1") == "OK"
         server.stop()
         server.start()
-        assert server.command("GET", "a") == b"1" and server.command("DBSIZE") == 1
+        assert server.command("GET", "a") == b"1" and server.command("DBSIZE") == 21
 
 
 # ---- files as they may lie there ------------------------------------------------------------------------------------------------
@@ -438,7 +438,7 @@ def saved_before_its_first_base():
 def main():
     parts = (flushed_log, log_that_lacks_nothing, killed_before_its_first_base, saved_before_its_first_base, log_went_on,
              log_was_rewritten, killed_before_its_log, stale_log, appendonly_is_new_after_a_shutdown,
-             appendonly_was_forgotten_once, forgotten_log_of_another_server, empty_beside_snapshot, linked_directory, half_upgraded,
+             appendonly_was_off_once, forgotten_log_of_another_server, log_begun_beside_snapshot, linked_directory, half_upgraded,
              torn_and_read_only, torn_copy, fewer_databases, long_names, many_meetings)
     only = sys.argv[1:] or [part.__name__ for part in parts]
     for part in parts:
