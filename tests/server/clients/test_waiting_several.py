@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """test_waiting_several.py [ROUNDS] - clients that wait for several keys, of which one transaction
-changes several; and changes that must not run a waiting client's command."""
+changes several; and changes that must not run a waiting client's command. The clients get what
+Redis gives them."""
 import contextlib
 import os
 import random

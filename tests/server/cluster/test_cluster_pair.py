@@ -1,6 +1,10 @@
 #!/usr/bin/python3
 """test_cluster_pair.py - a master and its replica, and what clients see of them. Case by case, with
-the same two nodes."""
+the same two nodes.
+
+A primary that has handed over answers no reads from its own data, and the new one does not send
+clients back to it. A client does not get an element that a transaction took from a list, if the
+next primary lacks that transaction."""
 import base64
 import os
 import re

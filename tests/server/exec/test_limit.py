@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 """Without maxmemory, or with one that the region cannot hold, a limit below the region's size
-applies, and the server behaves as at maxmemory. Arguments select cases."""
+applies, and the server behaves as at maxmemory. What 0.10.0 held stays. Arguments select cases."""
 import itertools
 import os
 import random

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The region obeys each limit of a control group, and leaves the processes what they need."""
+"""The region obeys each limit of a control group, and leaves the processes what they need.
+A full container is not killed, and refuses a reply or a feature that does not fit."""
 import contextlib
 import itertools
 import os

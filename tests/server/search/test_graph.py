@@ -7,6 +7,7 @@
 A query uses the graph only where that is cheaper than a scan, so the index needs some thousand
 vectors. They lie in a space of few dimensions, as real ones do. The judge is the scan that
 HYBRID_POLICY ADHOC_BF asks for, and the test checks that one by its own arithmetic.
+`placeholders` shows that equal vectors do not lower the recall.
 """
 import json
 import math

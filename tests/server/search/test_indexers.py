@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Several indexers (search-indexers): each index has one, and none harms another's work.
+A drop during a merge frees nothing that is being read.
 
     tests/server/search/test_indexers.py [DROPS]
 """

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Indexes in trouble: a full region, a document that kills, floods, and an endless query."""
+"""Keys leave an index in a full region, a document that kills processes is set aside, floods of
+synonyms or expired fields stay cheap, and no query holds up a shutdown."""
 import itertools
 import os
 import random
