@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "runtime/acl/acl_audit.h"
+#include "runtime/acl/acl_builtin.h"
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_log.h"
@@ -24,7 +25,7 @@ lets_in(struct engine *e, const struct acl_user *u, const struct resp_arg *name,
     static const struct acl_user nobody = {.flags = ACL_USER_OFF};
     const struct acl_user *who = u ? u : &nobody;
     bool fits = acl_user_has_password(who, password->data, password->len);
-    fits = fits ||
+    fits = fits || acl_builtin_admits_shared(e, who, password->data, password->len) ||
         acl_list_is_own_login(e, (struct user_text){name->data, name->len},
             (struct user_text){password->data, password->len});
     return (fits | ((who->flags & ACL_USER_NOPASS) != 0)) && !(who->flags & ACL_USER_OFF);
@@ -61,7 +62,8 @@ bool
 cmd_auth_login_certified(struct engine *e, struct session *s, const char *name, size_t len)
 {
     const struct acl_rule who = {name, len};
-    struct acl_user *u = memchr(name, 0, len) ? NULL : acl_users_take(e, name, len);
+    const bool is_valid = !memchr(name, 0, len) && !acl_builtin_find(name, len);
+    struct acl_user *u = is_valid ? acl_users_take(e, name, len) : NULL;
     if (!u || (u->flags & ACL_USER_OFF)) {
         acl_users_drop(e, u);
         acl_audit(e, s, "login refused", &who, NULL);

@@ -67,6 +67,7 @@
 #include "persist/aof_delete.h"
 #include "persist/history_file.h"
 #include "persist/last_save.h"
+#include "runtime/acl/acl_builtin.h"
 #include "runtime/observe/trace_ring.h"
 #include "replication/replica/managed.h"
 #include "replication/replica/replica.h"
@@ -660,6 +661,8 @@ start(struct serve *s)
     notices_status_page(&settings);
     if (!filed_users_read(&settings, error))
         refuse(error);
+    if (!acl_builtin_create(ACL_BUILTIN_SENTINEL) || !acl_builtin_create(ACL_BUILTIN_SHARED))
+        refuse("cannot make the sentinel's login: there is no memory, or getrandom fails");
     try_machine();
     int log_pipe = open_channels();
     open_region(&lock_fd);

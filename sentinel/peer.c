@@ -8,9 +8,13 @@
 #include <sys/socket.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/crc.h"
+#include "lib/base/log/log.h"
 #include "sentinel/need.h"
 
 #define LOGIN_MS 100 /* the minimum interval between attempts */
+#define DENIALS 64u
+#define DENIAL_MS 600000 /* from one log line to the next about the same denial */
 
 struct waiting {
     peer_answer *answer;
@@ -20,6 +24,7 @@ struct waiting {
 struct peer {
     struct wire wire; /* must be first: callbacks cast it to the peer */
     struct resp_reader *reader;
+    char name[ENDPOINT_TEXT];
     struct waiting *waiting; /* those from first to end still wait */
     unsigned first, end, room;
     struct peer_callbacks callbacks;
@@ -36,11 +41,44 @@ peer_keep_login(struct peer *p, peer_login *log_in, void *arg)
     p->login_arg = arg;
 }
 
-static void
-log_in_again(struct peer *p, const struct resp_value *reply)
+static bool
+is_denial(const struct resp_value *reply)
 {
-    if (!p->log_in || reply->type != RESP_ERROR || strncmp(reply->text, "NOAUTH", 6) != 0 ||
-        clock_ms() - p->login_ms < LOGIN_MS)
+    return reply->type == RESP_ERROR &&
+        (strncmp(reply->text, "NOAUTH", 6) == 0 || strncmp(reply->text, "NOPERM", 6) == 0);
+}
+
+/* The memory outlives connections, because callers reconnect and repeat their commands. */
+static void
+log_denial(const struct peer *p, const char *error)
+{
+    static struct denial {
+        uint64_t crc;
+        int64_t until_ms;
+    } logged[DENIALS];
+    const uint64_t crc = crc64(crc64(0, p->name, strlen(p->name)), error, strlen(error));
+    const int64_t now = clock_ms();
+    struct denial *unused = NULL;
+    for (struct denial *d = logged; d < logged + DENIALS; d++) {
+        if (d->until_ms <= now)
+            unused = d;
+        else if (d->crc == crc)
+            return;
+    }
+    if (!unused)
+        return;
+    *unused = (struct denial){crc, now + DENIAL_MS};
+    log_warning(
+        "%s refuses this sentinel: %.200s; check that both have the same passwords, and the "
+        "rights of the sentinel's user there (ACL LOG)",
+        p->name, error);
+}
+
+static void
+take_denial(struct peer *p, const char *error)
+{
+    log_denial(p, error);
+    if (!p->log_in || clock_ms() - p->login_ms < LOGIN_MS)
         return;
     p->login_ms = clock_ms();
     p->log_in(p->login_arg, p);
@@ -54,7 +92,8 @@ dispatch_reply(struct peer *p, const struct resp_value *reply)
         w = p->waiting[p->first++];
     if (p->first == p->end)
         p->first = p->end = 0;
-    log_in_again(p, reply);
+    if (is_denial(reply))
+        take_denial(p, reply->text);
     if (w.answer)
         w.answer(w.arg, reply);
 }
@@ -93,6 +132,7 @@ peer_open(struct ev_loop *loop, const struct endpoint *to, const char *source, S
 {
     struct peer *p = need(sizeof *p);
     p->callbacks = *callbacks;
+    endpoint_text(to, true, p->name);
     p->reader = needed(resp_reader_create());
     p->wire.read = read_answers;
     p->wire.lost = peer_on_lost;

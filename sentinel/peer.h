@@ -1,5 +1,5 @@
 /* peer.h - an asynchronous RESP client: it sends commands to one server, and passes each reply to a
- * callback.
+ * callback. It logs NOAUTH and NOPERM, also where the caller discards the reply.
  *
  * Process: sentinel. Fails: calls `lost`, and none of the pending callbacks.
  */
@@ -30,8 +30,8 @@ void peer_ask(struct peer *p, peer_answer *answer, void *arg, ...) __attribute__
 /* The same for n words of any bytes. */
 void peer_ask_words(struct peer *p, peer_answer *answer, void *arg, unsigned n,
     const char *const words[], const size_t len[]);
-/* Has the function log in again when the other side answers NOAUTH: one of the two passwords may
- * have been corrected since. The command that was refused is not repeated. */
+/* Has the function log in again when the other side answers NOAUTH or NOPERM: one of the two
+ * passwords may have been corrected since. The command that was refused is not repeated. */
 typedef void peer_login(void *arg, struct peer *p);
 void peer_keep_login(struct peer *p, peer_login *log_in, void *arg);
 /* How many answers are still to come. */

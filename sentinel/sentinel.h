@@ -134,6 +134,8 @@ struct member {
     char lost[REFUSAL_TEXT];    /* why the last connection failed; "": it has not */
     bool logged_in;             /* AUTH succeeded when the connection opened, */
     bool locked_out;            /* but fails now: the password has changed */
+    bool has_shared_login;      /* the connection is the shared user's (login.h) */
+    char denial[REFUSAL_TEXT];  /* the NOPERM that was its last answer to INFO; "": none */
     int64_t down_ms;            /* when it was last found down; 0: never */
     bool down;
     bool script_killed; /* the sentinel has sent SCRIPT KILL */
@@ -385,6 +387,9 @@ struct settings {
     int64_t log_level, supervised, syslog_facility;
     char *syslog_ident;
     char *announce_ip, *sentinel_user, *sentinel_pass, *requirepass;
+    char *private_user, *private_password, *shared_password; /* see login.h; NULL: none */
+    char *listed; /* the own server's quorum-members, as "HOST PORT HOST PORT " */
+    bool audits;  /* acl-audit */
     int64_t announce_port;
     bool resolve, announce_names, deny_scripts;
     char *page;        /* where the page and metrics are served, as place_split takes it */
@@ -404,6 +409,7 @@ struct settings {
 struct scripts;
 struct clients;
 struct users;
+struct server_users;
 struct consensus;
 struct etcd_cluster;
 struct etcd_health;
@@ -451,6 +457,7 @@ struct sentinel {
     struct scripts *scripts;
     struct clients *clients;
     struct users *users;
+    struct server_users *server_users; /* NULL: none were read */
     struct consensus *consensus;
     struct etcd_cluster *etcd;
     struct etcd_health *members;

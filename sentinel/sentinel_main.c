@@ -41,6 +41,7 @@
 #include "sentinel/etcd/space.h"
 #include "sentinel/groups/stored_group.h"
 #include "sentinel/groups/in_sync_keeper.h"
+#include "sentinel/login.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/node/node_process.h"
@@ -396,6 +397,7 @@ main(int argc, char **argv)
     struct sentinel *s = &state;
     set_defaults(s);
     s->settings.is_member = member;
+    login_open(s);
     users_open(s);
     if (node)
         node_open(s);

@@ -5,7 +5,7 @@
  * member serves (restore_watch.h), decides (backup_rule.h), and restores as an operator's command
  * does (restore.h). It begins again after a failover. Several members may run it at once.
  *
- * Its own member gives it all rights (runtime/acl/acl_tool.h). Elsewhere it has those of masteruser,
+ * Its own member gives it all rights (runtime/acl/acl_builtin.h). Elsewhere it has those of masteruser,
  * since a primary cannot tell it from a client with that login. If these do not suffice for a
  * restore that is due, it has the group elect its own member.
  *

@@ -20,6 +20,7 @@
 #include "master/handover.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
+#include "runtime/acl/acl_builtin.h"
 #include "runtime/server/order.h"
 #include "runtime/server/restoring.h"
 
@@ -83,12 +84,12 @@ static void
 set_own_login(const struct member_restore *m)
 {
     const struct settings *s = m->settings;
+    const struct acl_login *login = acl_builtin_login(ACL_BUILTIN_RESTORE);
     const bool tls = settings_number(s, PARAM_TLS_REPLICATION);
     char ip[PARAM_TEXT_MAX], text[2 * PARAM_TEXT_MAX];
     own_address_of(settings_text(s, PARAM_BIND), ip, sizeof ip);
     snprintf(text, sizeof text, "%s %ld %s %s", ip,
-        (long)settings_number(s, tls ? PARAM_TLS_PORT : PARAM_PORT), m->login.name,
-        m->login.password);
+        (long)settings_number(s, tls ? PARAM_TLS_PORT : PARAM_PORT), login->name, login->password);
     set_secret(RESTORE_OWN_LOGIN_VARIABLE, text);
 }
 
@@ -313,7 +314,7 @@ member_restore_begin(struct member_restore *m)
     struct restoring_sh *r = restoring_shared(control_of(m));
     m->output = -1;
     m->is_open = b->order.argument != 0;
-    if (m->is_open && !acl_tool_create(&m->login))
+    if (m->is_open && !acl_builtin_create(ACL_BUILTIN_RESTORE))
         log_warning("--restore-from: cannot make a login for kvstash-cli, so it uses masterauth");
     m->load->undecided = m->is_open && !b->order.spent;
     atomic_store(&r->awaited, b->is_awaited ? RESTORING_OWN : 0);

@@ -15,7 +15,6 @@
 #include "master/start/member_backup.h"
 #include "master/start/start_load.h"
 #include "master/supervise/children.h"
-#include "runtime/acl/acl_tool.h"
 
 struct member_restore {
     /* ---- the caller's ---- */
@@ -30,7 +29,6 @@ struct member_restore {
     bool is_open;     /* the tool is to run */
     int output;       /* the pipe from the tool while it runs, else -1 */
     int64_t again_ms; /* when it may start */
-    struct acl_tool_login login;
     char line[LOG_TEXT_MAX];
     size_t len;
 };

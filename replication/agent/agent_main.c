@@ -12,6 +12,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -20,9 +21,11 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/base/sibling.h"
+#include "lib/resp/sentinel_login.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
+#include "runtime/acl/acl_builtin.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
@@ -61,6 +64,16 @@ name_program(struct agent *a)
     a->program.label = a->engine.cluster ? "cluster" : "sentinel";
     a->program.argv[2] = a->file;
     a->program.argv[3] = NULL;
+}
+
+/* The login is not in the sentinel's file, because backups of the data directory copy that. */
+static bool
+export_login(void)
+{
+    const struct acl_login *login = acl_builtin_login(ACL_BUILTIN_SENTINEL);
+    char text[sizeof *login];
+    snprintf(text, sizeof text, "%s %s", login->name, login->password);
+    return setenv(SENTINEL_OWN_LOGIN_VARIABLE, text, 1) == 0;
 }
 
 static bool
@@ -183,7 +196,7 @@ agent_main(const struct heritage *h, unsigned slot)
     subprocess_init(&a.program);
     a.program.wake = h->wake[slot];
     a.program.master = h->master;
-    if (!engine_open(&a.engine, h->region, slot)) {
+    if (!export_login() || !engine_open(&a.engine, h->region, slot)) {
         log_warning("the agent process is out of memory; retrying");
         _exit(1);
     }

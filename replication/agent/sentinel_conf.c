@@ -15,6 +15,7 @@
 #include "lib/base/log/log.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
+#include "runtime/acl/acl_builtin.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
 
@@ -171,6 +172,14 @@ put_text_setting(struct conf_writer *f, const char *name, enum param_id id)
     buf_append_str(f->to, "\n");
 }
 
+static void
+put_shared_password(struct conf_writer *f)
+{
+    char password[ACL_HASH_DIGITS + 1];
+    acl_builtin_shared_password(f->e, password);
+    buf_printf(f->to, "fact shared-password \"%s\"\n", password);
+}
+
 /* CONFIG SET of these does not restart the sentinel, because that would also stop its etcd
  * member. */
 static void
@@ -254,14 +263,19 @@ put_members(struct conf_writer *f, const char *group)
         buf_append_str(f->to, "\n");
         has_names |= !address_is_ip(member[i].host);
     }
+    buf_append_str(f->to, "fact listed \"");
+    for (unsigned i = 0; i < n; i++)
+        buf_printf(f->to, "%s %u ", member[i].host, member[i].port);
+    buf_append_str(f->to, "\"\n");
     buf_printf(f->to, "sentinel resolve-hostnames yes\nsentinel announce-hostnames %s\n",
         has_names ? "yes" : "no");
     buf_printf(f->to, "sentinel down-after-milliseconds %s %ld\nsentinel parallel-syncs %s %u\n",
         group, (long)config_number(f->e, PARAM_SENTINEL_DOWN_AFTER), group, VOTES_MEMBERS);
 }
 
-/* The sentinel logs in as a replica does. Its clients need the server's password, or that of
- * masteruser if the server has ACL users instead. */
+/* Where the shared user is missing, the sentinel logs in as a replica does. Its administrators need
+ * the server's password, or that of masteruser if the server has ACL users instead.
+ * acl_builtin_shared_password makes the same choice. */
 static void
 put_passwords(struct conf_writer *f, const char *group)
 {
@@ -368,6 +382,7 @@ sentinel_conf_make(struct engine *e, struct buf *text, size_t *fixed)
     *fixed = buf_pending(text);
     put_tls(&f);
     buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);
+    put_shared_password(&f);
     if (e->cluster)
         put_node_settings(&f);
     else

@@ -6,7 +6,7 @@
 #include "lib/acl/acl_names.h"
 #include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_start.h"
-#include "runtime/acl/acl_tool.h"
+#include "runtime/acl/acl_builtin.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"
@@ -96,10 +96,10 @@ struct acl_user *
 acl_users_take(struct engine *e, const char *name, size_t len)
 {
     uint64_t changes = acl_store_changes(e);
-    struct acl_user *tool = acl_tool_find(name, len);
-    if (tool) {
-        tool->seen = changes; /* no change concerns this user */
-        return acl_users_refer(tool);
+    struct acl_user *builtin = acl_builtin_find(name, len);
+    if (builtin) {
+        builtin->seen = changes; /* no change concerns this user */
+        return acl_users_refer(builtin);
     }
     if (changes == 0)
         return acl_users_refer(acl_start_find(name, len));

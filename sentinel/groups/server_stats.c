@@ -63,15 +63,20 @@ server_stats_fault(const struct member *m, char text[FAULT_TEXT])
     char said[REFUSAL_TEXT];
     bool barred = m->locked_out || strncmp(m->refusal, "NOAUTH", strlen("NOAUTH")) == 0;
     lines_copy(m->info, "quorum_fault", said, sizeof said);
-    if (!m->commands || (!barred && !m->refusal[0] && !server_stats_lacks_login(m)))
+    const char *error = m->refusal[0] ? m->refusal : m->denial;
+    if (!m->commands || (!barred && !error[0] && !server_stats_lacks_login(m)))
         return false;
-    if (barred)
+    if (barred && m->group->sentinel->settings.is_member)
+        snprintf(text, FAULT_TEXT,
+            "rejects this sentinel's password: give all members the same requirepass and "
+            "masterauth");
+    else if (barred)
         snprintf(text, FAULT_TEXT,
             "rejects this sentinel's password: change it on the server, or run SENTINEL SET %s "
             "auth-pass PASSWORD",
             m->group->name);
     else
-        snprintf(text, FAULT_TEXT, "answers %s", m->refusal[0] ? m->refusal : said);
+        snprintf(text, FAULT_TEXT, "answers %s", error[0] ? error : said);
     return true;
 }
 

@@ -19,6 +19,7 @@
 #include "sentinel/groups/successors.h"
 #include "sentinel/groups/identity.h"
 #include "sentinel/lines.h"
+#include "sentinel/login.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
 #include "sentinel/front/config_save.h"
@@ -81,6 +82,15 @@ take_next_login(void *arg, const struct resp_value *v)
 }
 
 static void
+take_shared_login(void *arg, const struct resp_value *v)
+{
+    struct member *m = arg;
+    m->has_shared_login = v->type == RESP_SIMPLE;
+    if (m->has_shared_login) /* the configured user may have lacked these rights */
+        m->refuses_kvstash = m->lacks_pause = false;
+}
+
+static void
 log_in(struct member *m, struct peer *p, peer_answer *answer)
 {
     const struct group *g = m->group;
@@ -88,6 +98,15 @@ log_in(struct member *m, struct peer *p, peer_answer *answer)
         peer_ask(p, answer, m, group_command(g, "AUTH"), g->auth_user, g->auth_pass, NULL);
     else if (g->auth_pass)
         peer_ask(p, answer, m, group_command(g, "AUTH"), g->auth_pass, NULL);
+}
+
+/* The server may have been upgraded, or have got the same password, since the last attempt. */
+static void
+retry_shared_login(void *arg, struct peer *p)
+{
+    struct member *m = arg;
+    if (!m->has_shared_login)
+        login_send_shared(m->group->sentinel, p, &m->at, take_shared_login, m);
 }
 
 static struct peer *
@@ -99,6 +118,7 @@ connect_to(struct member *m, const struct peer_callbacks *callbacks, const char 
     struct peer *p = peer_open(
         s->loop, &m->at, s->settings.source ? s->settings.source : "", tls_client(s), callbacks);
     log_in(m, p, m->commands ? NULL : take_login); /* only the command connection counts */
+    login_send_shared(s, p, &m->at, m->commands ? NULL : take_shared_login, m);
     snprintf(name, sizeof name, "sentinel-%.8s-%s", s->id, kind);
     peer_ask(p, NULL, NULL, group_command(g, "CLIENT"), "SETNAME", name, NULL);
     return p;
@@ -172,8 +192,9 @@ reconnect(struct member *m)
         m->commands = connect_to(
             m, &(struct peer_callbacks){.lost = lose_commands, .arg = m}, "cmd");
         m->commands_ms = now;
-        m->refuses_kvstash = m->logged_in = m->locked_out = false;
-        m->refusal[0] = '\0';
+        peer_keep_login(m->commands, retry_shared_login, m);
+        m->refuses_kvstash = m->logged_in = m->locked_out = m->has_shared_login = false;
+        m->refusal[0] = m->denial[0] = '\0';
         m->state = (struct server_state){0};
         m->asked_ms = 0;
         m->unverified = identity_is_known(m->group);
@@ -445,6 +466,7 @@ take_info(void *arg, const struct resp_value *v)
     struct member *m = arg;
     enum role role = ROLE_PRIMARY;
     m->asked_ms = 0;
+    snprintf(m->denial, sizeof m->denial, "%s", begins(v, "NOPERM") ? v->text : "");
     if ((v->type != RESP_BULK && v->type != RESP_VERBATIM) || !verify_group(m, v->text))
         return;
     need_replace(&m->info, v->text);
@@ -474,7 +496,9 @@ watch_request_info(struct member *m)
     m->asked_ms = clock_ms();
     if (m->lacks_pause) /* an operator may have granted it since */
         probe_permission(m);
-    if (m->logged_in)
+    if (m->has_shared_login)
+        login_send_shared(m->group->sentinel, m->commands, &m->at, take_next_login, m);
+    else if (m->logged_in && !m->denial[0])
         log_in(m, m->commands, take_next_login);
     peer_ask(m->commands, take_info, m, group_command(m->group, "INFO"), NULL);
 }
@@ -488,6 +512,7 @@ info_period(const struct member *m)
         return PROMOTION_INFO_MS;
     bool close = g->odown || g->primary->down || g->failover.state != FAILOVER_IDLE ||
         m->link_down_ms || m->reported != m->role || (m->role == ROLE_REPLICA && !m->link_up) ||
+        m->locked_out ||                     /* passwords differ briefly during a change */
         g->primary->refusal[0] ||            /* has_successor needs a recent INFO */
         !g->replicas ||                      /* replicas may appear at any moment, */
         clock_ms() - g->found_ms < FOUND_MS; /* and soon after each other */

@@ -48,6 +48,10 @@ node_settings_set(struct sentinel *s, const char *name, const char *value)
     bool yes = strcmp(value, "yes") == 0, answers = yes || strcmp(value, "no") == 0;
     if (strcmp(name, "removed") == 0 && answers)
         s->settings.is_removed = yes;
+    else if (strcmp(name, "shared-password") == 0)
+        need_replace(&s->settings.shared_password, value);
+    else if (strcmp(name, "listed") == 0)
+        need_replace(&s->settings.listed, value);
     else if (n && strcmp(name, "host") == 0 && strlen(value) < sizeof n->self.host)
         snprintf(n->self.host, sizeof n->self.host, "%s", value);
     else if (n && strcmp(name, "no-failover") == 0 && answers)

@@ -10,6 +10,7 @@
 #include "lib/base/log/log.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/lines.h"
+#include "sentinel/login.h"
 #include "sentinel/need.h"
 #include "sentinel/node/slots/migration_abort.h"
 #include "sentinel/node/slots/imports.h"
@@ -141,21 +142,48 @@ log_in(const struct node *n, struct peer *p, peer_answer *answer)
         peer_ask(p, answer, NULL, "AUTH", n->password, NULL);
 }
 
-/* Does not log a failure, because the first AUTH has done so. */
+/* These two do not log a failure, because the first AUTH has done so. */
 static void
-log_in_quietly(void *arg, struct peer *p)
+log_in_to_agent_again(void *arg, struct peer *p)
 {
-    log_in(arg, p, NULL);
+    const struct sentinel *s = arg;
+    log_in(s->node, p, NULL);
+}
+
+static void
+log_in_to_server_again(void *arg, struct peer *p)
+{
+    log_in_to_agent_again(arg, p);
+    login_send_shared(arg, p, NULL, NULL, NULL);
+}
+
+static struct peer *
+open_peer(
+    struct sentinel *s, const struct endpoint *to, bool tls, const struct peer_callbacks *callbacks)
+{
+    return peer_open(s->loop, to, s->settings.source ?: "", tls ? tls_any(s) : NULL, callbacks);
 }
 
 struct peer *
 node_connect(
     struct sentinel *s, const struct endpoint *to, bool tls, const struct peer_callbacks *callbacks)
 {
-    const char *source = s->settings.source ? s->settings.source : "";
-    struct peer *p = peer_open(s->loop, to, source, tls ? tls_any(s) : NULL, callbacks);
+    struct peer *p = open_peer(s, to, tls, callbacks);
+    if (endpoint_is_same(to, &s->node->server) && login_send_private(s, p, logged_in))
+        return p;
     log_in(s->node, p, logged_in);
-    peer_keep_login(p, log_in_quietly, s->node);
+    login_send_shared(s, p, to, NULL, NULL);
+    peer_keep_login(p, log_in_to_server_again, s);
+    return p;
+}
+
+struct peer *
+node_connect_agent(
+    struct sentinel *s, const struct endpoint *to, const struct peer_callbacks *callbacks)
+{
+    struct peer *p = open_peer(s, to, s->settings.tls_port != 0, callbacks);
+    log_in(s->node, p, logged_in);
+    peer_keep_login(p, log_in_to_agent_again, s);
     return p;
 }
 

@@ -33,10 +33,12 @@ struct peer *own_server_peer(const struct sentinel *s);
  * connection now. */
 bool own_server_send_slots(struct sentinel *s, peer_answer *answer, void *arg, const char *what,
     const struct slot_set *slots, const char *word);
-/* Opens a connection to any server or agent of the cluster, and sends AUTH if there is a
- * password. */
+/* Opens a connection to any server of the cluster, and logs in (sentinel/login.h). */
 struct peer *node_connect(struct sentinel *s, const struct endpoint *to, bool tls,
     const struct peer_callbacks *callbacks);
+/* The same for the bus port of another node's agent. */
+struct peer *node_connect_agent(
+    struct sentinel *s, const struct endpoint *to, const struct peer_callbacks *callbacks);
 /* Notes that a map edit is about to raise the fencing counter. The server may then get maps without
  * a separate transaction for that. */
 void own_server_note_fence(struct sentinel *s);

@@ -53,8 +53,7 @@ link_to(struct sentinel *s, const struct stored_node *to)
     l->used_ms = clock_ms();
     endpoint_set(&at, to->ip, to->bus, false);
     if (!l->peer)
-        l->peer = node_connect(s, &at, s->settings.tls_port != 0,
-            &(struct peer_callbacks){.lost = link_lost, .arg = l});
+        l->peer = node_connect_agent(s, &at, &(struct peer_callbacks){.lost = link_lost, .arg = l});
     return l;
 }
 

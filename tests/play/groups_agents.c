@@ -148,6 +148,11 @@ node_connect(
     return peer_open(s->loop, to, "", NULL, callbacks);
 }
 
+void
+peer_keep_login(struct peer *p, peer_login *log_in, void *arg)
+{
+}
+
 uint64_t
 own_server_update_map(struct sentinel *s)
 {

@@ -161,8 +161,8 @@ ask_candidate(struct candidate *c)
     if (waits)
         hang_up(c);
     if (!c->peer)
-        c->peer = node_connect(s, &c->at, s->settings.tls_port != 0,
-            &(struct peer_callbacks){.lost = lose_candidate, .arg = c});
+        c->peer = node_connect_agent(
+            s, &c->at, &(struct peer_callbacks){.lost = lose_candidate, .arg = c});
     c->asked_ms = clock_ms();
     if (bootstrap_needs_answers(s))
         peer_ask(c->peer, take_who, c, "SENTINEL", "NODE", "WHO", NULL);

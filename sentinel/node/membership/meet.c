@@ -172,8 +172,7 @@ send_meet(struct sentinel *s)
     char port[16], count[16];
     m->asked_ms = clock_ms();
     node_address_learn(s, m->at.ip);
-    m->peer = node_connect(s, &m->at, s->settings.tls_port != 0,
-        &(struct peer_callbacks){.lost = meet_lost, .arg = s});
+    m->peer = node_connect_agent(s, &m->at, &(struct peer_callbacks){.lost = meet_lost, .arg = s});
     snprintf(port, sizeof port, "%d", s->node->self.bus);
     snprintf(count, sizeof count, "%u", count_for(s, ""));
     peer_ask(m->peer, take_answer, s, "SENTINEL", "NODE", "MEET", s->id, s->node->self.ip, port,

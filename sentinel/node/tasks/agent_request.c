@@ -52,8 +52,7 @@ connect_to(struct sentinel *s, const struct stored_node *to)
     struct endpoint at;
     endpoint_set(&at, to->ip, to->bus, false);
     snprintf(a->id, sizeof a->id, "%s", to->id);
-    a->peer = node_connect(s, &at, s->settings.tls_port != 0,
-        &(struct peer_callbacks){.lost = request_lost, .arg = s});
+    a->peer = node_connect_agent(s, &at, &(struct peer_callbacks){.lost = request_lost, .arg = s});
 }
 
 void

@@ -36,14 +36,13 @@ def goes_on(node, file):
     node.expect_logged("'colour blue'")
 
 
-def logs_in_later(node):
-    """Its agent has connected while masterauth was wrong."""
+def needs_no_masterauth(node):
+    """Its agent connects again while masterauth is wrong."""
     with node.connect() as c:
         assert c.command("CONFIG", "SET", "masterauth", "wrong", "requirepass", "right") == "OK"
         assert c.command("CLIENT", "KILL", "TYPE", "normal") > 0
-        node.expect_logged("CLUSTER commands from the local server: NOAUTH")
-        assert c.command("CONFIG", "SET", "masterauth", "right") == "OK"
         harness.wait_for("its agent obeys", lambda: c.command("CLUSTER", "SAVECONFIG") == "OK")
+        assert "CLUSTER commands from the local server: NOAUTH" not in node.read_log()
 
 
 def main():
@@ -58,7 +57,7 @@ def main():
         # valkey-cli asks before it moves slots, and stops without an answer
         databases = node.command("CONFIG", "GET", "cluster-databases")
         assert databases == [b"cluster-databases", b"1"], databases
-        logs_in_later(node)
+        needs_no_masterauth(node)
         node.stop()
     finally:
         node.discard()
