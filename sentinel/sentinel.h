@@ -153,7 +153,6 @@ struct member {
     int64_t upstream_ms;  /* since when */
     bool has_followed;    /* it has replicated a primary of the group since it was last away */
     int64_t corrected_ms; /* the last event about its misconfiguration */
-    bool was_named;       /* this sentinel sent clients to it as primary; they may be there */
     bool link_up;
     int64_t link_down_ms; /* a duration */
     int priority;

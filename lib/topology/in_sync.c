@@ -179,13 +179,14 @@ is_spare(const struct in_sync_list *now, const struct in_sync_replica *r,
 }
 
 /* A whole cluster shuts down in turn, and any node may stay away afterwards. A replica can replace
- * its primary only if it is still listed, which costs nothing until a client has to wait for it. */
+ * its primary only if it is still listed. The price is that the shard waits for that replica if the
+ * primary loses its region meanwhile, or etcd its majority. */
 static bool
 stays_after_shutdown(const struct in_sync_list *now, const struct in_sync_replica *r,
     const struct in_sync_primary *p)
 {
     return p->is_idle && r->shuts_down && r->unlinked_ms < IN_SYNC_STOPPED_MS &&
-        in_sync_state_of(now, r->id) == IN_SYNC_SYNCED;
+        in_sync_state_of(now, r->id) == IN_SYNC_SYNCED && RULE(STOPPED_STAYS);
 }
 
 struct in_sync_list

@@ -7,7 +7,6 @@
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "sentinel/groups/candidates.h"
-#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
@@ -261,19 +260,49 @@ fence_emptied_primary(struct group *g, struct member *const all[ELECTION_MEMBERS
 }
 
 /* A token above that of its term keeps it out of the election (candidates_is_emptied). */
-void
-elect_fence_at_once(struct group *g)
+static void
+fence_primary_on_new_disk(struct member *m)
 {
-    struct member *m = g->primary;
-    if (!m->commands || !m->state.is_primary || !candidates_is_primary_without_files(m) ||
-        g->failover.state > FAILOVER_PROMISING || !successors_primary_is_blank(m) ||
-        !is_left_out(m) || !candidates_prefers_data(g) || !consensus_is_fresh(g->sentinel) ||
-        clock_ms() - m->state.role_sent_ms <= REPEAT_MS || !RULE(FENCE_FIRST))
+    const struct group *g = m->group;
+    if (g->failover.state > FAILOVER_PROMISING || !successors_primary_is_blank(m) ||
+        !is_left_out(m) || !candidates_prefers_data(g) || !RULE(FENCE_FIRST))
         return;
     log_warning("the primary of %s has lost its data: it stops serving until a server that is in "
                 "sync has taken over",
         g->name);
     server_state_fence(m, g->record.epoch + !g->record.changing);
+}
+
+/* The new sentinel on a former primary's machine sends clients there until it has read etcd. A
+ * correction (reconf.h) needs etcd and a live primary, so it may come much later. A server that an
+ * operator has freed keeps its token, and is left alone. */
+static void
+fence_replica_on_new_disk(struct member *m)
+{
+    const struct group *g = m->group;
+    if (!lease_has_begun(g) || !candidates_is_emptied(m) || !member_is_verified(m) ||
+        g->contest_ms || !RULE(FENCE_FORMER))
+        return;
+    log_warning("%s has none of the data of %s, but acts as a primary: it stops serving until it "
+                "can replicate the real one. To use it by itself, run on it: KVSTASH ROLE %" PRIu64
+                " free, then REPLICAOF NO ONE",
+        m->name, g->name, g->record.epoch);
+    server_state_fence(m, g->record.epoch);
+}
+
+/* A fence takes nothing from a server that an election has chosen, so an old record is enough. */
+void
+elect_fence_at_once(struct group *g)
+{
+    for (struct member *m = NULL; !g->sentinel->node && (m = member_next(g, m));) {
+        if (!m->commands || !m->state.is_primary || m->state.from_files ||
+            clock_ms() - m->state.role_sent_ms <= REPEAT_MS)
+            continue;
+        if (m == g->primary)
+            fence_primary_on_new_disk(m);
+        else
+            fence_replica_on_new_disk(m);
+    }
 }
 
 /* A restarted primary counts as down, but it answers, and may have the newest data. */

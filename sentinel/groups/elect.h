@@ -14,8 +14,9 @@ struct member *elect_choose(struct group *g);
 /* Have the primary and all other connected servers refused the promise, as with full disks? Then
  * the replicas keep their links, the primary keeps its lease, and nobody can be elected. */
 bool elect_is_refused(const struct group *g);
-/* Each turn. A primary on a new disk takes writes as a single server does. This stops it as soon as
- * it has reported that, if the group would not go on with it anyway. */
+/* Each turn. A present or former primary on a new disk takes writes as a single server does. This
+ * stops it as soon as it has reported that, also while etcd is down, if the group would not go on
+ * with it anyway. */
 void elect_fence_at_once(struct group *g);
 
 #endif

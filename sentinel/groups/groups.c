@@ -416,7 +416,6 @@ group_switch(struct group *g, const struct endpoint *primary)
     else
         next = make_member(g, primary, ROLE_PRIMARY);
     append_replica(g, old);
-    old->was_named = old->run_id[0] != '\0';
     next->role = ROLE_PRIMARY;
     g->primary = next;
     for (struct member *m = g->replicas; m; m = m->next)

@@ -21,7 +21,6 @@
 
 #define EVENT_INTERVAL_MS 5000
 #define ANSWER_MS 1000 /* a slower reply from etcd is stale */
-#define SILENT_MS 500  /* a primary that has not answered PING for this long may be down */
 #define LATE_MS 5000   /* after this long, any sentinel corrects a server */
 
 /* Is the primary this same server, at another address? */
@@ -263,28 +262,6 @@ correct_server(struct member *m, enum misconfig how)
         event_member(LOG_LEVEL_NOTICE, "+fix-slave-config", m);
 }
 
-/* A former primary on a new disk serves empty data, and its new sentinel names it until that has
- * read etcd. Nobody corrects it while the real primary is silent, so the clients of those seconds
- * would write to it until a failover has ended. Only that sentinel disconnects them, once: other
- * clients know this server's address, as an operator who restores a backup there does. */
-static void
-disconnect_misled_clients(struct member *m)
-{
-    const struct group *g = m->group;
-    const struct member *primary = g->primary;
-    bool is_silent = primary->down || !member_is_connected(primary) ||
-        (primary->waits_ms && clock_ms() - primary->waits_ms > SILENT_MS);
-    if (!is_silent || !g->record.leases || g->sentinel->node || m->reported != ROLE_PRIMARY ||
-        !m->state.at_ms || m->state.managed || m->state.token || !m->was_named ||
-        !member_is_verified(m) || is_itself(m, &primary->at))
-        return;
-    log_warning("%s acts as a primary, but the primary of %s is %s: disconnecting its clients, so "
-                "that they look the primary up again",
-        m->name, g->name, primary->name);
-    m->was_named = false;
-    watch_disconnect_clients(m);
-}
-
 /* A pending check of the record in etcd. The group or the server may be gone when the reply
  * arrives. */
 struct record_check {
@@ -318,7 +295,6 @@ reconf_check(struct member *m)
     struct store *store = etcd_store(g->sentinel);
     char key[sizeof GROUP_KEY + GROUP_NAME_MAX];
     m->has_followed |= g->record.revision && reconf_replicates(m, &g->record.primary);
-    disconnect_misled_clients(m);
     if (g->checks_record || !store || find_misconfig(m) == MISCONFIG_NONE)
         return;
     struct record_check *d = need(sizeof *d);

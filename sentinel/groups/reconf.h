@@ -32,8 +32,7 @@ bool reconf_replicates(const struct member *m, const struct endpoint *primary);
 bool reconf_replicas(struct group *g);
 /* Updates a replica's progress in that step from its new INFO. */
 void reconf_track_progress(struct member *m);
-/* Corrects a replica if its new INFO shows that it is misconfigured. If it acts as a primary while
- * the real one is silent, this only disconnects its clients, once, if this sentinel named it. */
+/* Corrects a replica if its new INFO shows that it is misconfigured. */
 void reconf_check(struct member *m);
 /* Removes one replica that has left the group. Call it between failovers, and not while handling
  * a server's reply. True: the caller must save the configuration file. */

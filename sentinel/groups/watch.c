@@ -327,7 +327,7 @@ take_run_id(struct member *m, const char *id, size_t n)
     if (m->run_id[0] && memcmp(m->run_id, id, n) != 0) {
         event_member(LOG_LEVEL_NOTICE, "+reboot", m);
         m->alias = (struct endpoint){0};
-        m->has_followed = m->was_named = false;
+        m->has_followed = false;
         if (m->role == ROLE_PRIMARY && m->group->reboot_after_ms)
             m->reboot_ms = clock_ms();
     }
@@ -549,14 +549,6 @@ send_periodic(struct member *m)
 /* ---- commands -------------------------------------------------------------------------------- */
 
 void
-watch_disconnect_clients(struct member *m)
-{
-    const char *client = group_command(m->group, "CLIENT");
-    peer_ask(m->commands, NULL, NULL, client, "KILL", "TYPE", "normal", NULL);
-    peer_ask(m->commands, NULL, NULL, client, "KILL", "TYPE", "pubsub", NULL);
-}
-
-void
 watch_send_replicaof(struct member *m, const struct endpoint *primary)
 {
     const struct group *g = m->group;
@@ -572,7 +564,8 @@ watch_send_replicaof(struct member *m, const struct endpoint *primary)
     peer_ask(m->commands, NULL, NULL, group_command(g, "SLAVEOF"), host, port, NULL);
     if (!g->sentinel->settings.is_member) /* such servers find their primary at each start */
         peer_ask(m->commands, NULL, NULL, group_command(g, "CONFIG"), "REWRITE", NULL);
-    watch_disconnect_clients(m);
+    peer_ask(m->commands, NULL, NULL, group_command(g, "CLIENT"), "KILL", "TYPE", "normal", NULL);
+    peer_ask(m->commands, NULL, NULL, group_command(g, "CLIENT"), "KILL", "TYPE", "pubsub", NULL);
     peer_ask(m->commands, NULL, NULL, group_command(g, "EXEC"), NULL);
 }
 

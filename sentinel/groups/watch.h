@@ -17,9 +17,6 @@
 void watch_turn(struct sentinel *s);
 /* Asks for INFO now, unless an answer is still to come. */
 void watch_request_info(struct member *m);
-/* Makes the server disconnect its clients, so that they look the primary up again. m->commands must
- * be open. */
-void watch_disconnect_clients(struct member *m);
 /* Sends REPLICAOF as redis-sentinel does: the server also rewrites its configuration, and
  * disconnects its clients so that they look the primary up again. primary NULL: REPLICAOF NO
  * ONE. */

@@ -175,6 +175,7 @@ int server_run_command(int i, int argc, char *const argv[], char *text);
 extern struct writes {
     bool are_played;        /* set after world_begin; otherwise only offsets are tracked */
     bool is_auto;           /* write_quorum 1 stands for auto */
+    bool is_idle;           /* no client sends a request */
     bool are_lost;          /* a primary has replied while it lacked an acknowledged write */
     unsigned count, owed;   /* all writes so far; the last acknowledged one that still has a copy */
     int64_t replied, pause; /* when `owed` last grew; the longest wait for that, in ns */

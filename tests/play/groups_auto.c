@@ -233,6 +233,44 @@ BOTH(a_snapshot_waits_for_a_dropped_replica_until_that_is_given_up)
     }
 }
 
+/* ---- a cluster that shuts down ---- */
+
+static void
+stop_clients_and_then_replica(void)
+{
+    writes.is_idle = true;
+    play_run_ms(IN_SYNC_IDLE_MS);
+    shut_down(1);
+    play_run_ms(play_between(0, 10000));
+}
+
+Test(auto_cluster, a_replica_that_shut_down_before_its_idle_primary_takes_over)
+{
+    is_cluster = true;
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        stop_clients_and_then_replica();
+        stop(0);
+        start(1, KEPT_ALL_FILES);
+        writes.is_idle = false;
+        expect_writes();
+    }
+}
+
+Test(auto_cluster, it_does_not_if_the_primary_has_taken_writes_since)
+{
+    is_cluster = true;
+    while (next_seed(2, PERSISTENCE_LOG)) {
+        stop_clients_and_then_replica();
+        writes.is_idle = false;
+        expect_writes();
+        stop(0);
+        start(1, KEPT_ALL_FILES);
+        expect_wait(1, "FORCE");
+        start(0, KEPT_REGION);
+        expect_recovery();
+    }
+}
+
 /* ---- under sentinels, a server may return with a new disk or a new address ---- */
 
 Test(auto_sentinels, an_emptied_primary_waits_for_its_silent_replica)
@@ -257,6 +295,57 @@ Test(auto_sentinels, an_emptied_primary_stops_within_a_moment)
         server_start(0, KEPT_NOTHING);
         RUN_UNTIL(!server_answers(0), 400); /* turns of 100 ms to connect, ask and order */
         EXPECT(!server_answers(0), "the emptied primary takes writes");
+        expect_recovery();
+    }
+}
+
+/* Server 0 has the configuration of a primary, also after a failover. */
+static void
+expect_fence_after_loss_of_disk(void)
+{
+    server_start(0, KEPT_NOTHING);
+    RUN_UNTIL(!server_answers(0), 2500); /* sentinels try a server that is down once a second */
+    EXPECT(!server_answers(0), "the emptied server takes writes");
+    world_split_brain = 0;
+    for (int ms = 0; ms < WAIT_MS; ms++) {
+        play_run_ms(1);
+        EXPECT(!server_answers(0), "the emptied server takes writes again");
+    }
+}
+
+static void
+move_primary_to_server_1(void)
+{
+    play_actor = 1;
+    EXPECT(!failover_request(sentinels[1].groups, NULL, false), "the failover is refused");
+    RUN_UNTIL(world_primary() == 1, WAIT_MS);
+    expect_recovery();
+    play_run_ms(WAIT_MS);
+}
+
+Test(auto_sentinels, an_emptied_server_stops_while_etcd_has_no_majority)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
+        if (seed % 2)
+            move_primary_to_server_1();
+        stop(0);
+        play_isolate(2, true);
+        play_run_ms(play_between(0, 10000));
+        expect_fence_after_loss_of_disk();
+        play_heal();
+        sentinel_start(0, false);
+        expect_recovery();
+    }
+}
+
+Test(auto_sentinels, an_emptied_former_primary_stops_while_the_primary_is_down)
+{
+    while (next_seed(2, PERSISTENCE_SNAPSHOTS)) {
+        move_primary_to_server_1();
+        server_end(0), server_end(1);
+        play_run_ms(play_between(0, 10000));
+        expect_fence_after_loss_of_disk();
+        server_start(1, seed % 2 ? KEPT_REGION : KEPT_NOTHING);
         expect_recovery();
     }
 }

@@ -111,7 +111,7 @@ servers_tick(void)
     }
     for (int i = 0; i < SERVERS; i++) {
         struct server *x = &servers[i];
-        if (server_answers(i) &&
+        if (server_answers(i) && !writes.is_idle &&
             (!(x->redis || shard_nodes || writes.are_played) || play_now >= x->paused)) {
             x->offset += WRITES;
             writes_add(i);

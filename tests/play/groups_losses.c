@@ -145,6 +145,7 @@ static void
 draw_fault(void)
 {
     const int i = (int)play_between(0, nodes), other = (i + 1) % nodes;
+    writes.is_idle = play_random() % 4 == 0;
     if (servers[i].dead) {
         restart_somehow(i);
         return;
@@ -193,6 +194,7 @@ draw_faults(void)
         EXPECT(!writes.are_lost, "acknowledged writes are lost");
     }
     play_heal();
+    writes.is_idle = false;
     for (int i = 0; i < nodes; i++) {
         servers[i].lag = 0;
         if (servers[i].dead)

@@ -161,13 +161,14 @@ writes_describe(int i, char *text, size_t size)
         writes_node_id(i), servers_durability.write_quorum != 1 || writes.is_auto,
         x->list.version.token, x->list.version.revision, x->list.nodes.count, x->list.received,
         x->list.barrier);
+    n += snprintf(text + n, size - (size_t)n, "in_sync_idle:%d\r\n", writes.is_idle && shard_nodes);
     for (int k = 0; k < SERVERS; k++) {
         const char *id = writes_node_id(k);
         const struct server *r = &servers[k];
         if (acked_by(x, id) == 0)
             continue;
         n += snprintf(text + n, size - (size_t)n, "acked_%s:%" PRIu64 "\r\nleaves_%s:%d\r\n", id,
-            acked_by(x, id), id, r->ends);
+            acked_by(x, id), id, r->ends ? IN_SYNC_SHUTS_DOWN : IN_SYNC_STAYS);
         n += snprintf(text + n, size - (size_t)n, "silent_%s:%d\r\ndelay_%s:%u\r\nbusy_%s:%d\r\n",
             id, (int)((play_now - r->heard) / MS), id, r->delay_ms + 10 * r->lag, id, r->is_busy);
     }

@@ -6,6 +6,7 @@ hide a wait for it. The former primary itself may return too, on a new disk.
 """
 import contextlib
 import os
+import pathlib
 import re
 import signal
 import sys
@@ -15,19 +16,21 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from managed import state  # noqa: E402
 from replica_group import Member, follows  # noqa: E402
-from sentinels import DOWN_MS, NAME, Sentinel  # noqa: E402
+from sentinels import DOWN_MS, NAME, Etcd, Sentinel  # noqa: E402
 
 
 @contextlib.contextmanager
-def group():
+def group(*lines, etcd=None):
     with contextlib.ExitStack() as stack:
-        first, second = Member("kvstash"), Member("kvstash")
+        first, second = Member("kvstash", *lines), Member("kvstash", *lines)
         replica = Member("kvstash", "replica-priority 0")
         for member, upstream in (first, None), (second, first), (replica, first):
             stack.callback(member.end)
             member.start(upstream)
         assert first.command("SET", "k", 1) == "OK"
-        sentinel = Sentinel(first, own=True, more=[f"sentinel failover-timeout {NAME} 1000000"])
+        more = [f"sentinel failover-timeout {NAME} 1000000"]
+        more += [f"engine http://127.0.0.1:{etcd.port}"] if etcd else []
+        sentinel = Sentinel(first, own=True, more=more)
         stack.callback(sentinel.end)
         for member in second, replica:
             harness.wait_for("its token", lambda m=member: state(m)["data"] != "0")
@@ -68,38 +71,62 @@ def it_has_missed_the_failover():
         harness.wait_for("the correction", lambda: follows(replica, second))
 
 
-def it_returns_on_a_new_disk_while_the_primary_is_down(signal_):
-    def is_closed():
-        try:
-            assert client.command("SET", "lost", 1) == "OK"
-            return False
-        except (OSError, EOFError):
-            return True
+def takes_writes(member):
+    with contextlib.suppress(OSError, EOFError):  # it closes its clients when it stops serving
+        return member.command("SET", "lost", 1) == "OK"
+    return False
 
-    with group() as (sentinel, first, second, replica):
+
+def is_synced(member):
+    return member.info("replication").get("write_quorum_synced") == "1"
+
+
+def lose_disk(member):
+    member.forget()
+    for name in "kvstash.token", "dump.rdb":
+        pathlib.Path(member.dir, name).unlink(missing_ok=True)
+
+
+def expect_fence(sentinel, member):
+    member.start()
+    harness.wait_for("it stops serving", lambda: state(member)["role"] == "alone", 10)
+    assert not takes_writes(member)
+    assert "acts as a primary" in sentinel.log() or "has lost its data" in sentinel.log()
+
+
+def it_returns_on_a_new_disk_while_the_primary_is_down(signal_, quorum):
+    """An operator can still take the server out of the group, as the log says."""
+    with group(f"write-quorum {quorum}") as (sentinel, first, second, replica):
         fail_over(sentinel, second, first, replica)
         first.kill()
-        first.forget()
-        os.unlink(first.dir + "/kvstash.token")
+        lose_disk(first)
         second.freeze(signal_)
         harness.wait_for("its loss", lambda: sentinel.log().count("+sdown master"))
-        begun = len(sentinel.log())
-        first.start()
-        with first.connect() as client:  # an operator, whom no sentinel has sent there
-            assert client.command("GET", "k") is None
-            harness.wait_for("its return", lambda: "+reboot" in sentinel.log()[begun:])
-            time.sleep(3)
-            assert not is_closed()
-            with contextlib.ExitStack() as stack:
-                # With its vote a failover would begin, which closes the connections too.
-                patient = [f"sentinel down-after-milliseconds {NAME} 1000000"]
-                new = Sentinel(first, own=True, more=patient)
-                stack.callback(new.end)
-                harness.wait_for("the new sentinel disconnects its clients", is_closed)
-                with first.connect() as client:
-                    time.sleep(3)
-                    assert not is_closed()
-                assert new.log().count("disconnecting its clients") == 1
+        expect_fence(sentinel, first)
+        advice = re.search(r"run on it: (KVSTASH ROLE \d+ free)", sentinel.log())
+        assert b"managed:0" in first.command(*advice[1].split())
+        assert first.command("REPLICAOF", "NO", "ONE") == "OK"
+        time.sleep(3)  # the sentinel sees it several times
+        assert takes_writes(first)
+
+
+def it_returns_on_a_new_disk_while_etcd_is_down(is_former):
+    with contextlib.ExitStack() as stack:
+        etcd = Etcd()
+        stack.callback(etcd.end)
+        sentinel, first, second, replica = stack.enter_context(group("save 3600 1", etcd=etcd))
+        if is_former:
+            fail_over(sentinel, second, first, replica)
+        harness.wait_for("two copies", lambda: all(map(is_synced, (first, second))))
+        etcd.process.send_signal(signal.SIGSTOP)
+        harness.wait_for("the sentinel misses etcd", lambda: not reads_etcd(sentinel))
+        first.kill()
+        lose_disk(first)
+        expect_fence(sentinel, first)
+        assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
+        etcd.process.send_signal(signal.SIGCONT)
+        harness.wait_for("the correction", lambda: follows(first, second))
+        harness.wait_for("its data", lambda: first.command("GET", "k") == b"1")
 
 
 def lose_all_servers(sentinel, first, second, replica):
@@ -115,8 +142,7 @@ def lose_all_servers(sentinel, first, second, replica):
 def it_returns_on_a_new_disk_during_a_failover():
     with group() as (sentinel, first, second, replica), contextlib.ExitStack() as stack:
         lose_all_servers(sentinel, first, second, replica)
-        first.forget()
-        os.unlink(first.dir + "/kvstash.token")
+        lose_disk(first)
         first.start()
         # The sentinel with the lowest ID clears the claims that nobody seems to work on.
         new = Sentinel(first, own=True, more=["sentinel myid " + "0" * 40])
@@ -182,7 +208,10 @@ def main():
     harness.case(it_restarts, True)
     harness.case(it_has_missed_the_failover)
     for signal_ in signal.SIGKILL, signal.SIGSTOP:
-        harness.case(it_returns_on_a_new_disk_while_the_primary_is_down, signal_)
+        for quorum in "auto", 1:
+            harness.case(it_returns_on_a_new_disk_while_the_primary_is_down, signal_, quorum)
+    for is_former in False, True:
+        harness.case(it_returns_on_a_new_disk_while_etcd_is_down, is_former)
     harness.case(it_returns_on_a_new_disk_during_a_failover)
     for how in "command", "edited file", "new file":
         harness.case(an_operator_names_a_new_server_during_a_failover, how)
