@@ -24,13 +24,13 @@ failed_replica(const struct cluster_map_sh *map)
 }
 
 static void
-put_wait(struct buf *text, const char *lead, const struct cluster_node_sh *n)
+put_wait(struct buf *text, const char *lead, const struct cluster_node_sh *n, const char *where)
 {
     if (n && (n->flags & CLUSTER_FAIL))
         buf_printf(text,
             "%s %.*s:%u. Start that node, or give up the writes that only it has: "
-            "run CLUSTER FAILOVER FORCE here\n",
-            lead, (int)sizeof n->ip, n->ip, n->port ? n->port : n->tls_port);
+            "run CLUSTER FAILOVER FORCE %s\n",
+            lead, (int)sizeof n->ip, n->ip, n->port ? n->port : n->tls_port, where);
 }
 
 void
@@ -44,7 +44,8 @@ shard_wait_describe(const struct engine *e, struct buf *text)
     const struct cluster_node_sh *own = now != 0 ? node_of(map, &map->myself) : NULL;
     if (own && (own->flags & CLUSTER_REPLICA))
         put_wait(text, "unless a replica takes over, this shard waits for its primary",
-            node_of(map, &own->master));
+            node_of(map, &own->master), "here");
     else if (own && awaited_count(e) > 0 && !atomic_load(&votes_shared(e->control)->complete))
-        put_wait(text, "this shard waits for its replica", failed_replica(map));
+        put_wait(text, "this shard waits for its replica", failed_replica(map),
+            SHARD_WAIT_FORCE_AT_PRIMARY);
 }

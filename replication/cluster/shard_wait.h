@@ -11,6 +11,9 @@
 #include "lib/base/buf.h"
 #include "runtime/server/engine.h"
 
+/* Where to run CLUSTER FAILOVER FORCE. Only the agent can compare a primary with its replicas. */
+#define SHARD_WAIT_FORCE_AT_PRIMARY "here, or on the replica that its error names as newer"
+
 /* Appends one line with the awaited node and the command that goes on without it, or nothing. */
 void shard_wait_describe(const struct engine *e, struct buf *text);
 

@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
+#include "replication/cluster/shard_wait.h"
 #include "replication/replica/managed.h"
 #include "replication/replica/quorum.h"
 #include "runtime/config/config.h"
@@ -14,6 +15,9 @@
 #define SILENT_MS 1500 /* every replica acknowledges at least once a second */
 #define HOST_MOST sizeof((struct cluster_node_sh *)0)->ip
 #define WATCHED_MS 10000 /* a sentinel shows itself within this time */
+#define GIVE_UP                                                                                    \
+    "this shard has no primary; if that lasts, start that node, or give up the writes that only "  \
+    "it has: run CLUSTER FAILOVER FORCE "
 
 static const struct {
     const char *name, *alarm;
@@ -87,6 +91,7 @@ find_missing_nodes(const struct engine *e, const struct in_sync_list *list, stru
     const unsigned master = *(const volatile uint16_t *)&map->node[own].master;
     const unsigned primary = master < CLUSTER_NODES_MAX ? master : own;
     const bool leads = is_primary(e), is_short = s->waits;
+    s->was_primary = !leads && primary == own;
     s->waits |= !leads && (primary == own || (map->node[primary].flags & CLUSTER_FAIL));
     for (unsigned i = 0; i < map->nodes && i < CLUSTER_NODES_MAX; i++) {
         const struct cluster_node_sh *n = &map->node[i];
@@ -234,8 +239,7 @@ remedy_for_wait(const struct engine *e, const struct write_status *s)
     if (!is_primary(e) && !e->cluster)
         return "this group has no primary; if that lasts, run SENTINEL CKQUORUM on a sentinel";
     if (!is_primary(e) && s->copies > 0 && s->waits_for[0])
-        return "this shard has no primary; if that lasts, start that node, or give up the writes "
-               "that only it has: run CLUSTER FAILOVER FORCE here";
+        return s->was_primary ? GIVE_UP SHARD_WAIT_FORCE_AT_PRIMARY : GIVE_UP "here";
     if (!is_primary(e))
         return "this shard has no primary; if that lasts, see the server log";
     return quorum_setting(e) > 1
@@ -256,6 +260,6 @@ write_status_alarm(const struct engine *e, char text[WRITE_STATUS_TEXT])
     else if (s.one_copy)
         snprintf(text, WRITE_STATUS_TEXT,
             "no replica is in sync, so new writes have one copy, and no replica can take over: "
-            "start or add a replica, or repair its link");
+            "start or add a replica, or repair its link; to run without one, set write-quorum 1");
     return text[0] != '\0';
 }

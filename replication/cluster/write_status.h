@@ -26,12 +26,13 @@ enum write_gap {
 struct write_status {
     bool applies; /* the server or its shard has a write-quorum, and is in no voting group */
     enum write_gap gap;
-    bool inactive;   /* the gap needs an operator */
-    bool waits;      /* the shard acknowledges no write */
-    bool synced;     /* this node is in sync */
-    bool catches_up; /* it is not, and should be before the next node restarts */
-    unsigned copies; /* nodes that are in sync, with the primary; 0: there is no list */
-    bool one_copy;   /* only the primary is, although it has replicas that could be */
+    bool inactive;    /* the gap needs an operator */
+    bool waits;       /* the shard acknowledges no write */
+    bool synced;      /* this node is in sync */
+    bool catches_up;  /* it is not, and should be before the next node restarts */
+    unsigned copies;  /* nodes that are in sync, with the primary; 0: there is no list */
+    bool one_copy;    /* only the primary is, although it has replicas that could be */
+    bool was_primary; /* the cluster map names it the primary, but it does not serve */
     char waits_for[WRITE_STATUS_TEXT / 2]; /* addresses with commas between; "": not known */
 };
 
