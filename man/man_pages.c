@@ -115,7 +115,6 @@ put_parameters(void)
 static void
 put_foreign(void)
 {
-    static const char *const become[] = {[DIRECTIVE_IGNORED] = "Accepted", [DIRECTIVE_IDLE] = "Without effect", [DIRECTIVE_UNSUPPORTED] = "Refused"};
     puts(".Bl -tag -width Ds");
     for (const struct directive *d = directives; d->name; d++) {
         if (!d->since)
@@ -125,7 +124,7 @@ put_foreign(void)
             printf("Another name for\n.Ic %s .\n", d->text);
             continue;
         }
-        printf("%s: ", become[d->kind]);
+        printf("%s: ", directive_outcome(d));
         put_text(d->text);
         puts(".");
     }

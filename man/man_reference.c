@@ -156,15 +156,12 @@ put_parameter(const struct param *p)
 static void
 put_foreign(const struct directive *d)
 {
-    static const char *const outcome[] = {[DIRECTIVE_IGNORED] = "Accepted",
-        [DIRECTIVE_IDLE] = "No effect",
-        [DIRECTIVE_UNSUPPORTED] = "Refused"};
     printf("| `%s` | %s | ", d->name, d->since);
     if (d->kind == DIRECTIVE_SAME) {
         printf("Another name for `%s`. |\n", d->text);
         return;
     }
-    printf("%s: ", outcome[d->kind]);
+    printf("%s: ", directive_outcome(d));
     put_text(d->text);
     puts(". |");
 }

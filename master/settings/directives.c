@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/base/xassert.h"
+
 #define FOREIGN(name, since, kind, usual, text) {name, DIRECTIVE_##kind, text, usual, since},
 
 const struct directive directives[] = {
@@ -143,4 +145,13 @@ directive_word(const char *name, const char *word)
         if (strcmp(words[i].name, name) == 0 && strcasecmp(words[i].foreign, word) == 0)
             return words[i].own;
     return word;
+}
+
+const char *
+directive_outcome(const struct directive *d)
+{
+    if (d->kind == DIRECTIVE_IGNORED || d->kind == DIRECTIVE_BUILT_IN)
+        return "Accepted";
+    xassert(d->kind == DIRECTIVE_IDLE || d->kind == DIRECTIVE_UNSUPPORTED);
+    return d->kind == DIRECTIVE_IDLE ? "No effect" : "Refused";
 }

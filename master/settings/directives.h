@@ -37,6 +37,9 @@ extern const struct directive directives[]; /* the last has no name */
 /* By its name, in any case; NULL: there is none. */
 const struct directive *directive_find(const char *name, size_t len);
 
+/* For the manual: the word that stands before `text`, such as "Refused". Static. */
+const char *directive_outcome(const struct directive *d);
+
 /* The row of the module whose file has this path of len bytes; NULL: it is not known. */
 const struct directive *directive_of_module(const char *path, size_t len);
 /* The parameter that an argument of a built-in module sets; NULL: there is none. */
