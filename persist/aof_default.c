@@ -243,7 +243,7 @@ aof_default_is_outdated(struct aof *a)
         bytes > 0 &&
         (bytes <= SMALL_BASE_BYTES || atomic_load(&s->aof_current_size) >= 2 * bytes ||
             has_long_replay(a)))
-        d->outdated_ns = d->saved_ns = clock_ns();
+        d->outdated_ns = clock_ns();
     if (saves != d->saves || changes != d->judged_changes) /* one has begun, or ended */
         d->saved_ns = clock_ns();
     d->judged_changes = changes;

@@ -116,11 +116,10 @@ static bool
 needs_room_of_log(const struct saves *s)
 {
     struct statvfs disk;
-    if (!default_log_may_delete(s->engine->control) || !order_is_open(order(s, ORDER_BGSAVE)) || fstatvfs(s->dir, &disk) != 0 ||
-        disk.f_blocks == 0)
+    if (!order_is_open(order(s, ORDER_BGSAVE)) || fstatvfs(s->dir, &disk) != 0 || disk.f_blocks == 0)
         return false;
     const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize, bytes = expected_bytes(s);
-    return free_bytes < bytes && free_bytes + atomic_load(&s->engine->control->persist.aof_current_size) >= bytes;
+    return free_bytes < bytes && default_log_frees_enough(s->engine->control, free_bytes, bytes);
 }
 
 /* Neither the default log nor kept files may stop a save of so many bytes, so this gives one of them up. The log goes first. */
@@ -131,7 +130,7 @@ make_room(const struct saves *s, uint64_t bytes)
     struct statvfs disk;
     if (default_log_may_delete(s->engine->control) && fstatvfs(s->dir, &disk) == 0) {
         const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-        const bool suffices = free_bytes + atomic_load(&p->aof_current_size) >= bytes;
+        const bool suffices = default_log_frees_enough(s->engine->control, free_bytes, bytes);
         /* Another program may be taking all room, and would take the log's too. This save can fail without harm. */
         if (s->is_extra && (free_bytes < FULL_DISK_BYTES || !suffices))
             return false;

@@ -432,8 +432,7 @@ lacks_manifest(struct survey_file *f, const char *path)
 static bool
 is_default_log_newer(const struct survey *s)
 {
-    return s->log.there && s->log.ours && !s->log.why[0] && s->log_fits_snapshot &&
-        !(s->rdb.ours && memcmp(s->rdb.lineage, s->log.lineage, sizeof s->log.lineage) == 0 && s->rdb.ticket >= s->log.ticket);
+    return s->log.there && s->log.ours && !s->log.why[0] && s->log_fits_snapshot && !survey_snapshot_has_log(s);
 }
 
 /* Names the file that the directory stands for. Where several may be meant, the newest may be any of them. */

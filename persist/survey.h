@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "lib/base/kept.h"
 #include "persist/last_save.h"
@@ -55,6 +56,20 @@ struct survey {
     bool log_fits_snapshot;     /* by that note, the snapshot is the one that the log's server loaded or saved last; or there is none */
     bool tells_saved;           /* the directory knows which snapshot was written last */
 };
+
+/* Has a server with this lineage written the file? */
+static inline bool
+survey_is_of(const struct survey_file *f, const uint8_t lineage[16])
+{
+    return f->there && f->ours && memcmp(f->lineage, lineage, sizeof f->lineage) == 0;
+}
+
+/* Does the snapshot contain every write of the log? */
+static inline bool
+survey_snapshot_has_log(const struct survey *s)
+{
+    return survey_is_of(&s->rdb, s->log.lineage) && s->rdb.ticket >= s->log.ticket;
+}
 
 struct survey_names {
     const char *dir, *dbfilename, *appenddirname, *appendfilename;

@@ -94,9 +94,7 @@ measured(struct file_job *job)
     publish_usage(f, f->usage);
     /* The failed work has stored how many bytes it needs, or 1 if it does not know. */
     const uint64_t wanted = atomic_exchange(&f->p->shared->replaced.wants_room, 0);
-    const uint64_t log_bytes = atomic_load(&f->p->shared->aof_current_size);
-    if (wanted > 0 && default_log_may_delete(f->p->engine.control) &&
-        f->usage.free_bytes + log_bytes >= wanted)
+    if (wanted > 0 && default_log_frees_enough(f->p->engine.control, f->usage.free_bytes, wanted))
         atomic_store(&f->p->shared->default_log.takes_room, 1);
     else if (wanted > 0)
         kept_replaced_make_room(

@@ -97,18 +97,12 @@ load(struct boot_choice *c, enum loading_source source, const struct survey_file
 
 /* ---- from files ------------------------------------------------------------------------------------------------------------------ */
 
-static bool
-is_of(const struct survey_file *f, const uint8_t lineage[16])
-{
-    return f->there && f->ours && memcmp(f->lineage, lineage, 16) == 0;
-}
-
 /* Was the snapshot saved after the log had been switched off? One that was saved beside the log may be newer too, after a power failure: the log
  * has then lost what appendfsync lets it lose, and is loaded all the same. */
 static bool
 is_stale(const struct survey *s)
 {
-    return s->log.there && s->log.ours && s->rdb.unlogged && is_of(&s->rdb, s->log.lineage) && s->rdb.ticket > s->log.ticket;
+    return s->log.there && s->log.ours && s->rdb.unlogged && survey_is_of(&s->rdb, s->log.lineage) && s->rdb.ticket > s->log.ticket;
 }
 
 /* Is the log a later state of the snapshot's data? */
@@ -124,8 +118,8 @@ continues_snapshot(const struct boot_facts *f)
         return false; /* no save would ever replace it, so its old data would return at each start */
     /* Without a note the log is of 0.10.0, or was switched off. */
     const bool fits = s->log_kind != LAST_SAVE_NO_LOG ? s->log_fits_snapshot
-                                                      : f->default_log && !f->ended && s->rdb.saved && is_of(&s->rdb, s->log.lineage);
-    return fits && s->log.ours && !s->log.continued && !(is_of(&s->rdb, s->log.lineage) && s->rdb.ticket >= s->log.ticket);
+                                                      : f->default_log && !f->ended && s->rdb.saved && survey_is_of(&s->rdb, s->log.lineage);
+    return fits && s->log.ours && !s->log.continued && !survey_snapshot_has_log(s);
 }
 
 /* Has somebody copied the snapshot here after the log had ended? A copy of the whole directory looks the same. */
@@ -140,7 +134,7 @@ static bool
 outdates_default_log(const struct survey *s)
 {
     return s->log_kind == LAST_SAVE_DEFAULT_LOG && s->log_fits_snapshot && s->log.there && s->log.ours && !s->log.continued && !s->rdb.why[0] &&
-        is_of(&s->rdb, s->log.lineage) && s->rdb.ticket >= s->log.ticket;
+        survey_is_of(&s->rdb, s->log.lineage) && s->rdb.ticket >= s->log.ticket;
 }
 
 /* Is appendonly new at this start? The last server then shut down without a log, so its snapshot
@@ -292,14 +286,14 @@ is_later(const struct boot_region *r, const struct survey_file *f)
 static bool
 is_newer(const struct boot_region *r, const struct survey_file *f)
 {
-    return is_of(f, r->lineage) && f->ticket > r->ticket;
+    return survey_is_of(f, r->lineage) && f->ticket > r->ticket;
 }
 
 /* Has the snapshot a ticket that the server's last save may have? */
 static bool
 has_own_ticket(const struct boot_region *r, const struct survey_file *rdb)
 {
-    return r->whose == BOOT_OWN && is_of(rdb, r->lineage) && rdb->has_ticket && !is_newer(r, rdb) &&
+    return r->whose == BOOT_OWN && survey_is_of(rdb, r->lineage) && rdb->has_ticket && !is_newer(r, rdb) &&
         (rdb->ticket == r->known_ticket || rdb->ticket >= r->known_floor);
 }
 
@@ -307,7 +301,7 @@ has_own_ticket(const struct boot_region *r, const struct survey_file *rdb)
 static bool
 may_be_export(const struct boot_region *r, const struct survey_file *rdb)
 {
-    return rdb->looks_whole && (rdb->exported || (is_of(rdb, r->lineage) && !rdb->has_ticket));
+    return rdb->looks_whole && (rdb->exported || (survey_is_of(rdb, r->lineage) && !rdb->has_ticket));
 }
 
 /* Has somebody replaced the content of the snapshot since the region's last write? */
@@ -328,7 +322,7 @@ judge_by_traces(const struct boot_facts *f)
         return REPLACED; /* the server's last save would have overwritten so old a file: the whole directory was restored */
     if (rdb->changed_ns <= r->alive_ns)
         return UNCHANGED;
-    const bool is_earlier_save = r->knows_name && is_of(rdb, r->lineage) && rdb->has_ticket;
+    const bool is_earlier_save = r->knows_name && survey_is_of(rdb, r->lineage) && rdb->has_ticket;
     return may_be_export(r, rdb) || (same_length && !is_earlier_save && !rdb->saved) ? UNCLEAR : REPLACED;
 }
 
@@ -337,7 +331,7 @@ judge_snapshot(const struct boot_facts *f)
 {
     const struct boot_region *r = &f->region;
     const struct survey_file *rdb = &f->files->rdb;
-    if (!rdb->there || (r->adopted && is_of(rdb, r->lineage) && !is_newer(r, rdb)))
+    if (!rdb->there || (r->adopted && survey_is_of(rdb, r->lineage) && !is_newer(r, rdb)))
         return UNCHANGED;
     if (f->appendonly && f->files->log.there) /* Redis ignores the snapshot then, but another machine may have served without the log */
         return r->whose == BOOT_OLDER && is_newer(r, rdb) ? REPLACED : UNCHANGED;
@@ -350,7 +344,7 @@ judge_snapshot(const struct boot_facts *f)
     seen_look(&seen, &file, 0);
     if (seen_is_superseded(&seen, rdb->fingerprint) || (seen.saving && has_own_ticket(r, rdb)))
         return UNCHANGED;
-    if (seen.own == 0 && r->keys > 0 && is_of(rdb, r->lineage) && !is_newer(r, rdb) && is_left_by_server(f))
+    if (seen.own == 0 && r->keys > 0 && survey_is_of(rdb, r->lineage) && !is_newer(r, rdb) && is_left_by_server(f))
         return UNCHANGED; /* an older version's last save, which was away when this one started */
     if (!rdb->looks_whole && saw_other && !is_later(r, rdb))
         return UNCHANGED; /* the server's death has cut an export off */
@@ -376,7 +370,7 @@ may_be_wanted(const struct boot_facts *f)
 static bool
 is_own_log(const struct boot_region *r, const struct survey_file *log)
 {
-    return is_of(log, r->lineage) && !log->continued && log->ticket >= r->log_ticket;
+    return survey_is_of(log, r->lineage) && !log->continued && log->ticket >= r->log_ticket;
 }
 
 static bool
@@ -386,14 +380,14 @@ log_came(const struct boot_facts *f)
     const struct survey_file *log = f->files->log.there ? &f->files->log : &f->files->log_old;
     if (is_newer(r, log))
         return true;
-    if (!log->there || (r->adopted && is_of(log, r->lineage)))
+    if (!log->there || (r->adopted && survey_is_of(log, r->lineage)))
         return false;
     /* Whatever its time says: clocks differ. But a log that another machine went on with may look like the region's own. */
     if (r->log_begun && !log->why[0] && (r->whose == BOOT_OWN || !is_own_log(r, log)))
         return !is_own_log(r, log);
     if (r->whose == BOOT_OWN && r->log_ends_before != 0 && is_own_log(r, log) && log->ticket + 1 >= r->log_ends_before)
         return false;
-    return log->fingerprint != r->seen.log && !(r->moved && is_of(log, r->lineage)) && is_later(r, log);
+    return log->fingerprint != r->seen.log && !(r->moved && survey_is_of(log, r->lineage)) && is_later(r, log);
 }
 
 /* Has a server with another region written the log, and crashed? */
@@ -512,9 +506,9 @@ is_replaceable(const struct boot_choice *c, const struct boot_facts *f)
         return !may_be_wanted(f);
     if (!f->appendonly)
         return !was_put_after_log(f->files); /* the loaded log continues it, but somebody may want to go back to it */
-    if (rdb->unlogged && !is_of(rdb, log->lineage))
+    if (rdb->unlogged && !survey_is_of(rdb, log->lineage))
         return false; /* the loaded log is another server's, and never had these writes */
-    return f->files->tells_saved ? rdb->saved : is_of(rdb, log->lineage) && rdb->ticket <= log->ticket;
+    return f->files->tells_saved ? rdb->saved : survey_is_of(rdb, log->lineage) && rdb->ticket <= log->ticket;
 }
 
 /* Is it certain that the data have every write of a log that is switched off? A higher ticket does not prove it: an earlier start may have
@@ -532,7 +526,7 @@ contains_log(const struct boot_choice *c, const struct boot_facts *f)
         return false;
     if (c->what == BOOT_ATTACH)
         return r->whose == BOOT_OWN && r->log_begun && is_own_log(r, log) && !is_newer(r, log);
-    return is_loaded(c, rdb) && is_of(log, rdb->lineage) && rdb->log_ticket != 0 && rdb->log_ticket == log->ticket && log->put_ns <= rdb->put_ns;
+    return is_loaded(c, rdb) && survey_is_of(log, rdb->lineage) && rdb->log_ticket != 0 && rdb->log_ticket == log->ticket && log->put_ns <= rdb->put_ns;
 }
 
 /* Everything that this start does not go on with stays somewhere. */

@@ -61,6 +61,14 @@ default_log_may_delete(const struct control_sh *c)
         !config_requires_log(&c->config.live);
 }
 
+/* Would its deletion make room for so many bytes, on a disk that has free_bytes now? */
+static inline bool
+default_log_frees_enough(const struct control_sh *c, uint64_t free_bytes, uint64_t bytes)
+{
+    return default_log_may_delete(c) &&
+        free_bytes + atomic_load(&c->persist.aof_current_size) >= bytes;
+}
+
 /* The present pause; none if the settings want no default log. */
 enum default_log_pause default_log_paused(const struct control_sh *c);
 /* One word for INFO, and a clause for people, such as "the disk is too slow". Both are static. */
