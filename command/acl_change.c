@@ -285,6 +285,19 @@ default_has_only(struct engine *e, const struct resp_arg *password)
 }
 
 bool
+acl_change_append_required(struct engine *e, struct buf *to)
+{
+    char password[PARAM_TEXT_MAX], hash[ACL_HASH_DIGITS];
+    config_read_text(e, PARAM_REQUIREPASS, password);
+    const struct resp_arg required = {.data = password, .len = strlen(password)};
+    acl_hash(password, required.len, hash);
+    if (required.len > 0 && !acl_list_is_on(e) && default_has_only(e, &required))
+        buf_append(to, hash, sizeof hash);
+    explicit_bzero(password, sizeof password);
+    return !buf_failed(to);
+}
+
+bool
 acl_change_requirepass(struct cmd *c)
 {
     const struct change_wait *wait = part_session_look(c->session, PART_acl_change);

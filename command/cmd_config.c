@@ -391,7 +391,7 @@ cmd_config_resetstat(struct cmd *c)
 /* ---- REWRITE ------------------------------------------------------------------------------------------------------------- */
 
 /* A worker may open no file: the master writes, and the command comes again until it is done. The users go with it if they are no
- * more those of the start. */
+ * more those of the start. With an aclfile, the hash of requirepass goes instead (master/settings/rewrite_password.h). */
 static void
 rewrite(struct cmd *c, enum errand_kind kind)
 {
@@ -403,7 +403,8 @@ rewrite(struct cmd *c, enum errand_kind kind)
     }
     buf_init(&users);
     const bool may_differ = acl_store_changes(c->engine) > 0 || acl_list_is_on(c->engine); /* the start may have read kvstash.users */
-    if (!c->session->awaits && may_differ && !config_yes(c->engine, PARAM_ACLFILE) && !cmd_acl_lines(c, &users))
+    if (!c->session->awaits && may_differ &&
+        !(config_yes(c->engine, PARAM_ACLFILE) ? acl_change_append_required(c->engine, &users) : cmd_acl_lines(c, &users)))
         cmd_error(c, "ERR out of process memory for the users");
     else if (errand_run(c, kind, &users, &error)) {
         if (error)

@@ -17,6 +17,7 @@
 #include "master/settings/carried.h"
 #include "master/settings/carried_users.h"
 #include "master/settings/rewrite.h"
+#include "master/settings/rewrite_password.h"
 #include "master/settings/users.h"
 #include "runtime/server/errand.h"
 #include "runtime/server/order.h"
@@ -109,6 +110,9 @@ do_one(struct control_sh *control, unsigned slot, enum errand_kind kind, const s
     users_path(asked, path);
     if (!errand_take_text(slot, &text))
         error = errno;
+    else if (kind <= ERRAND_REWRITE_ALL && settings_text(asked, PARAM_ACLFILE)[0])
+        error = rewrite_config(control, o, asked, &(struct buf){0}, kind == ERRAND_REWRITE_ALL)
+            ?: rewrite_password(asked, &text);
     else if (kind != ERRAND_LOAD_USERS && !is_newest(&text))
         error = 0;
     else if (kind == ERRAND_REWRITE || kind == ERRAND_REWRITE_ALL)

@@ -1,0 +1,115 @@
+#!/usr/bin/python3
+"""quick_changed_password.py - a password that CONFIG SET and CONFIG REWRITE have changed stays
+changed after a restart, wherever the old one was stored. Nothing else in an aclfile changes."""
+import contextlib
+import hashlib
+import os
+import pathlib
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from replica_group import Member  # noqa: E402
+
+ALL = "~* &* +@all"
+OTHERS = "# for the shop\r\nuser defaults on >OLD ~a +get\r\n"
+
+
+def hash_of(password):
+    return "#" + hashlib.sha256(password.encode()).hexdigest()
+
+
+@contextlib.contextmanager
+def started(users, *lines, options=()):
+    """users: the text of its aclfile, or None. Yields the server and that file."""
+    server = Member("kvstash", *lines, *["aclfile users.acl"] * (users is not None))
+    file = pathlib.Path(server.dir, "users.acl")
+    file.write_bytes((users or "").encode())
+    server.password = "OLD"
+    try:
+        server.start(None, *options)
+        yield server, file
+    finally:
+        server.end()
+
+
+def change(server, password, *more):
+    """The manual's steps."""
+    for words in (("ACL", "SETUSER", "default", ">" + password), *more,
+                  ("CONFIG", "SET", "requirepass", password)):
+        assert server.command(*words) == "OK"
+    server.password = password
+    return server.command("CONFIG", "REWRITE")
+
+
+def valid_after_restart(server, *passwords):
+    server.process.terminate()
+    assert server.process.wait(harness.STOP_S) == 0
+    begun = len(server.log())
+    server.spawn()
+    harness.wait_for("its start", lambda: harness.READY in server.log()[begun:])
+    with server.connect() as c:
+        return [p for p in passwords if c.command("AUTH", p) == "OK"]
+
+
+def it_stays_wherever_the_old_one_was():
+    for users, *lines in (
+        (None, "requirepass OLD"),
+        (None, f"user default on >OLD {ALL}"),
+        (OTHERS, "requirepass OLD"),
+        (f"user default on nopass {ALL}", "requirepass OLD"),
+        (f"user default on >OLD {ALL}\n", "requirepass OLD"),
+        (f" user\tdefault reset on {hash_of('OLD')} >MID >gone <gone {ALL} (~b +get)",),
+    ):
+        with started(users, *lines) as (server, _):
+            assert change(server, "MID") == "OK" and change(server, "NEW") == "OK"
+            assert valid_after_restart(server, "OLD", "MID", "NEW") == ["NEW"], users
+
+
+def it_stays_after_an_acl_save_with_both():
+    with started(f"user default on >OLD {ALL}\n") as (server, _):
+        assert change(server, "NEW", ("ACL", "SAVE")) == "OK"
+        assert valid_after_restart(server, "OLD", "NEW") == ["NEW"]
+
+
+def the_rest_of_the_file_stays():
+    with started(f"user default on >OLD {ALL}\r\n" + OTHERS) as (server, file):
+        unloaded = OTHERS + "user later on >x"
+        file.write_bytes(f"user default on >OLD {ALL} -keys\r\n{unloaded}".encode())
+        assert change(server, "NEW", ("ACL", "SETUSER", "temporary", "on")) == "OK"
+        expected = f"user default on {ALL} -keys {hash_of('NEW')}\r\n{unloaded}"
+        assert file.read_bytes().decode() == expected
+
+
+def other_passwords_in_the_file_stay():
+    text = f"user default on >OLD {ALL}\n"
+    with started(text, "requirepass OLD") as (server, file):
+        assert server.command("ACL", "SETUSER", "default", ">temporary") == "OK"
+        assert server.command("CONFIG", "REWRITE") == "OK" and file.read_text() == text
+        file.write_text(text.replace("OLD", "EDITED"))
+        assert change(server, "NEW") == "OK" and file.read_text() == text.replace("OLD", "EDITED")
+    text = f"user default on >FILED {ALL}\n"
+    with started(text, options=("--requirepass", "OLD")) as (server, file):
+        assert change(server, "NEW") == "OK" and file.read_text() == text
+
+
+def a_file_that_cannot_be_written_is_an_error():
+    with started(f"user default on >OLD {ALL}\n") as (server, file):
+        obstacle = pathlib.Path(f"{file}.new-{server.process.pid}")  # it stops root too
+        obstacle.mkdir()
+        assert change(server, "NEW").text.startswith("ERR Rewriting config file")
+        server.expect_logged(f"cannot store the new password in {file}")
+        obstacle.rmdir()
+        assert server.command("CONFIG", "REWRITE") == "OK"
+        assert valid_after_restart(server, "OLD", "NEW") == ["NEW"]
+
+
+def main():
+    harness.case(it_stays_wherever_the_old_one_was)
+    harness.case(it_stays_after_an_acl_save_with_both)
+    harness.case(the_rest_of_the_file_stays)
+    harness.case(other_passwords_in_the_file_stay)
+    harness.case(a_file_that_cannot_be_written_is_an_error)
+
+
+harness.run(main)
