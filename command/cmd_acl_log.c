@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "runtime/acl/acl_audit.h"
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_log.h"
 #include "lib/base/clock.h"
@@ -58,6 +59,7 @@ cmd_acl_log(struct cmd *c)
     }
     if (c->argc == 3 && cmd_arg_is(c, 2, "reset")) {
         acl_log_reset(c->engine);
+        acl_audit(c->engine, c->session, "log reset", NULL, NULL);
         resp_out_ok(c->out);
         return;
     }

@@ -6,6 +6,7 @@
 
 #include "command/cmd_module.h"
 #include "lib/base/decimal.h"
+#include "runtime/acl/acl_audit.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/cmd_client.h"
 #include "runtime/clients/subscriptions.h"
@@ -92,6 +93,7 @@ cmd_monitor(struct cmd *c)
         cmd_error(c, "ERR there is no memory for MONITOR: the region's file system is full");
         return;
     }
+    acl_audit(c->engine, c->session, "monitor", NULL, NULL);
     clients_update(c->engine, c->session);
     resp_out_ok(c->out);
 }

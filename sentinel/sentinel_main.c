@@ -32,6 +32,7 @@
 #include "lib/base/version.h"
 #include "sentinel/groups/consensus.h"
 #include "sentinel/groups/failover.h"
+#include "sentinel/front/audit.h"
 #include "sentinel/front/client.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
@@ -56,6 +57,7 @@
 #include "sentinel/groups/scripts.h"
 #include "sentinel/tls.h"
 #include "sentinel/groups/unwatch.h"
+#include "sentinel/front/server_users.h"
 #include "sentinel/front/users.h"
 #include "sentinel/groups/watch.h"
 
@@ -204,6 +206,8 @@ sentinel_turn(struct sentinel *s)
     if (s->settings.max_clients != max_clients || s->settings.io_threads != io_threads)
         raise_file_limit(s);
     atomic_store(&log_level, s->settings.log_level);
+    server_users_turn(s);
+    audit_turn();
     watch_turn(s);
     consensus_turn(s);
     other_versions_turn(s);
@@ -356,6 +360,7 @@ serve(struct sentinel *s)
     if (pidfile && !daemon_pid_file_write(pidfile))
         log_warning("cannot write the pidfile %s: %s", pidfile, strerror(errno));
     name_process(&s->settings);
+    server_users_turn(s); /* before the first client logs in */
     scripts_open(s);
     announce(s);
     consensus_open(s);

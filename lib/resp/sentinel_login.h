@@ -9,5 +9,7 @@
 #define SENTINEL_OWN_LOGIN_VARIABLE "KVSTASH_SENTINEL_LOGIN"
 /* The user that all servers of a group or cluster have for each other's sentinels. */
 #define SENTINEL_SHARED_USER "(sentinel)"
+/* In the data directory: an ACL file with the names and passwords of the server's users. */
+#define SENTINEL_USERS_FILE "kvstash-sentinel.users"
 
 #endif

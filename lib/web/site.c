@@ -6,6 +6,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "lib/base/address.h"
+#include "lib/base/log/audit_line.h"
 #include "lib/base/loopback.h"
 #include "lib/web/mhd.h"
 #include "lib/web/patience.h"
@@ -55,6 +57,23 @@ site_judge(struct site *s, struct MHD_Connection *c, const char *const command[2
     return access;
 }
 
+/* A browser first asks without a login, to learn that it needs one. That is no refusal. */
+static void
+audit_refusal(struct MHD_Connection *c, const struct page *p, enum access access)
+{
+    const union MHD_ConnectionInfo *info = mhd.get_connection_info(
+        c, MHD_CONNECTION_INFO_CONNECTION_FD);
+    char local[ADDRESS_TEXT], peer[ADDRESS_TEXT] = "";
+    char *password = NULL, *name = mhd.basic_auth_get_username_password(c, &password);
+    if (info)
+        address_ends(info->connect_fd, local, peer);
+    if (name || access != ACCESS_UNKNOWN)
+        audit_line_log(access == ACCESS_UNKNOWN ? "login refused" : "refused page",
+            name && name[0] ? name : "default", peer, p->path);
+    mhd.free(name);
+    mhd.free(password);
+}
+
 /* 200: he may read it. */
 static unsigned
 judge(struct site *s, struct MHD_Connection *c, const struct page *p)
@@ -72,6 +91,8 @@ judge(struct site *s, struct MHD_Connection *c, const struct page *p)
             "the server has no password, so it accepts only local requests (protected-mode)\n"},
     };
     enum access access = p->command[0] ? site_judge(s, c, p->command) : ACCESS_GIVEN;
+    if (access != ACCESS_GIVEN && s->audits(s->owner))
+        audit_refusal(c, p, access);
     buf_append_str(&s->text, answers[access].why);
     return answers[access].status;
 }

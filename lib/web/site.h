@@ -58,6 +58,7 @@ struct site {
     const struct page *pages;
     const char *places; /* for who asks for something else: "/, /metrics and /health" */
     enum access (*judge)(void *owner, const struct reader *r, const char *const command[2]);
+    bool (*audits)(void *owner); /* is acl-audit on? */
     struct buf text;
     struct MHD_Daemon *http;
 };

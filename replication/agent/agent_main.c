@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "replication/agent/sentinel_conf.h"
+#include "replication/agent/sentinel_users.h"
 #include "replication/agent/subprocess.h"
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
@@ -169,6 +170,8 @@ static void
 turn(struct agent *a, const struct heritage *h)
 {
     struct shm_slot_sh *slot = &h->region->slots[a->engine.slot];
+    if (votes_runs_sentinel(a->engine.control))
+        sentinel_users_turn(&a->engine);
     update_conf(a);
     reload_certificates(a);
     handle_away_order(a);

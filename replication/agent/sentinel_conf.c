@@ -382,6 +382,7 @@ sentinel_conf_make(struct engine *e, struct buf *text, size_t *fixed)
     *fixed = buf_pending(text);
     put_tls(&f);
     buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);
+    buf_printf(text, "fact audits %s\n", config_yes(e, PARAM_ACL_AUDIT) ? "yes" : "no");
     put_shared_password(&f);
     if (e->cluster)
         put_node_settings(&f);
@@ -393,9 +394,16 @@ sentinel_conf_make(struct engine *e, struct buf *text, size_t *fixed)
 bool
 sentinel_conf_write(struct engine *e, const struct buf *text, char *path, size_t size)
 {
+    return sentinel_conf_write_file(e, e->cluster ? NODE_FILE : MEMBER_FILE, text, path, size);
+}
+
+bool
+sentinel_conf_write_file(
+    struct engine *e, const char *name, const struct buf *text, char *path, size_t size)
+{
     char dir[PARAM_TEXT_MAX], aside[PATH_MAX];
     config_read_text(e, PARAM_DIR, dir);
-    snprintf(path, size, "%s/%s", dir, e->cluster ? NODE_FILE : MEMBER_FILE);
+    snprintf(path, size, "%s/%s", dir, name);
     snprintf(aside, sizeof aside, "%s.new", path);
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)

@@ -21,5 +21,8 @@ bool sentinel_conf_awaits_sync(const struct engine *e);
 bool sentinel_conf_is_removed(struct engine *e);
 /* Writes the file, and stores its name in `path`. False: see errno. */
 bool sentinel_conf_write(struct engine *e, const struct buf *text, char *path, size_t size);
+/* The same for another file of the data directory that only its owner may read. */
+bool sentinel_conf_write_file(
+    struct engine *e, const char *name, const struct buf *text, char *path, size_t size);
 
 #endif

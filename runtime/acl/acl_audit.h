@@ -1,13 +1,7 @@
 /* acl_audit.h - acl-audit: lines in the log about logins, refusals, and changes of users.
  *
- *     users: login who=alice from=10.0.0.7:51000
- *     users: refused key who=alice from=10.0.0.7:51000 what=orders:17
- *     users: changed who=default from=127.0.0.1:40000 what=bob,on,>(hidden),~orders:*,+@read
- *     users: changed from=file what=default,resetpass,>(hidden)
- *
- * What comes from clients is escaped, so that nobody can write a line of his own, and cut;
- * passwords are never told. Lines are written at the end of the worker's turn, because a refusal may happen
- * under locks.
+ * lib/base/log/audit_line.h has their form. Lines are written at the end of the worker's turn,
+ * because a refusal may happen under locks.
  *
  * Process: workers, housekeeper. Locks: none. Crash: what a turn has noted is lost with its worker.
  */

@@ -10,6 +10,7 @@
 #include <syslog.h>
 #include <unistd.h>
 
+#include "lib/base/address.h"
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/base/panic/panic_log.h"
@@ -51,6 +52,22 @@ forwarder_fail(const char *why)
 
 /* ---- clients --------------------------------------------------------------------------------- */
 
+/* The primary sees only this machine's address, so an auditor needs the pair. */
+static void
+report_tunnel(const struct tunnel *t)
+{
+    static unsigned lost;
+    struct sockaddr_storage a = {0};
+    socklen_t len = sizeof a;
+    char port[ADDRESS_TEXT], client[ADDRESS_TEXT] = "?", own[ADDRESS_TEXT], text[FORWARDER_WHY];
+    address_ends(t->client.fd, port, client);
+    getsockname(t->primary.fd, (struct sockaddr *)&a, &len);
+    address_text(&a, own);
+    snprintf(text, sizeof text, "%c%s %s %u", FORWARDER_TUNNEL, client, own, lost);
+    const ssize_t sent = send(self.channel.fd, text, strlen(text) + 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+    lost = sent > 0 ? 0 : lost + 1;
+}
+
 /* Gives a detached tunnel to a thread; connects it first if it waits and there is a primary. */
 static void
 serve_tunnel(struct tunnel *t)
@@ -63,6 +80,8 @@ serve_tunnel(struct tunnel *t)
         }
         wire_socket_prepare(fd);
         tunnel_connect(t, fd);
+        if (self.settings.audits)
+            report_tunnel(t);
     }
     tunnel_pool_add(&self.pool, t);
 }

@@ -22,6 +22,9 @@
 #include "sentinel/sentinel.h"
 
 #define FORWARDER_WHY 512
+/* Begins the text "+CLIENT OWN LOST": the two addresses of a new tunnel, and how many such texts
+ * the channel had no room for before it. */
+#define FORWARDER_TUNNEL '+'
 
 /* The sentinel sends one packet with all of these whenever one changes. */
 struct forwarder_settings {
@@ -31,12 +34,13 @@ struct forwarder_settings {
     struct rlimit files;        /* RLIMIT_NOFILE, which has room for max_clients */
     unsigned threads, max_clients;
     bool is_protected; /* only clients of this machine may connect */
+    bool audits;       /* report each new tunnel */
     bool stops;        /* pass on the replies that are under way, and exit */
 };
 
 /* Runs in a fork of the sentinel. Over the packet socket `channel` it gets later settings, and
- * sends texts with their final 0: an empty one when it listens, or the reason why it exits. master:
- * the process id of the sentinel's server; 0: the forwarder ends with its sentinel. */
+ * sends texts with their final 0: an empty one when it listens, FORWARDER_TUNNEL, or the reason why
+ * it exits. master: the process id of the sentinel's server; 0: the forwarder ends with its sentinel. */
 _Noreturn void forwarder_main(
     struct sentinel *s, const struct forwarder_settings *first, int channel, pid_t master);
 

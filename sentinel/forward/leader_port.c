@@ -10,8 +10,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/base/log/log.h"
+#include "lib/base/log/audit_line.h"
+#include "lib/base/xassert.h"
 #include "sentinel/forward/forwarder.h"
+#include "sentinel/front/audit.h"
 #include "sentinel/front/client.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/need.h"
@@ -21,7 +23,7 @@
 
 struct leader_port {
     int channel;
-    ev_io failure;
+    ev_io readable;
     struct forwarder_settings sent;
 };
 
@@ -43,13 +45,14 @@ update_settings(const struct sentinel *s, struct forwarder_settings *to)
         .primary = m && takes_writes(m) ? m->at : (struct endpoint){.port = 0},
         .threads = (unsigned)s->settings.io_threads,
         .max_clients = (unsigned)s->settings.max_clients,
+        .audits = s->settings.audits,
         .is_protected = s->groups ? !s->settings.open && !s->groups->auth_pass : to->is_protected};
     snprintf(now.bind, sizeof now.bind, "%s", s->settings.bind ?: CLIENTS_BIND_DEFAULT);
     snprintf(now.source, sizeof now.source, "%s", s->settings.source ?: "");
     if (now.primary.port == to->primary.port && strcmp(now.primary.ip, to->primary.ip) == 0 &&
         now.threads == to->threads && now.max_clients == to->max_clients &&
         now.is_protected == to->is_protected && strcmp(now.bind, to->bind) == 0 &&
-        strcmp(now.source, to->source) == 0)
+        strcmp(now.source, to->source) == 0 && now.audits == to->audits)
         return false;
     getrlimit(RLIMIT_NOFILE, &now.files);
     *to = now;
@@ -68,12 +71,26 @@ read_from_forwarder(const struct leader_port *p, char *why, size_t size)
 }
 
 static void
-leader_port_on_failure(struct ev_loop *loop, ev_io *io, int events)
+take_tunnel(const struct sentinel *s, char *text)
 {
+    const char *client = strsep(&text, " "), *own = strsep(&text, " ");
+    xassert(text);
+    audit_line_log_suppressed(strtoul(text, NULL, 10));
+    audit_forwarded(s, client, own);
+}
+
+static void
+leader_port_on_text(struct ev_loop *loop, ev_io *io, int events)
+{
+    const struct sentinel *s = io->data;
     char why[FORWARDER_WHY];
     (void)loop;
     (void)events;
-    read_from_forwarder(io->data, why, sizeof why);
+    read_from_forwarder(s->leader_port, why, sizeof why);
+    if (why[0] == FORWARDER_TUNNEL) {
+        take_tunnel(s, why + 1);
+        return;
+    }
     log_warning("this sentinel exits: %s", why);
     exit(1);
 }
@@ -110,9 +127,9 @@ leader_port_open(struct sentinel *s, char *why, size_t size)
     p->channel = ends[0];
     update_settings(s, &p->sent);
     fork_forwarder(s, ends[1]);
-    ev_io_init(&p->failure, leader_port_on_failure, p->channel, EV_READ);
-    p->failure.data = p;
-    ev_io_start(s->loop, &p->failure);
+    ev_io_init(&p->readable, leader_port_on_text, p->channel, EV_READ);
+    p->readable.data = s;
+    ev_io_start(s->loop, &p->readable);
     return read_from_forwarder(p, why, size);
 }
 
@@ -139,10 +156,10 @@ leader_port_close(struct sentinel *s)
     struct leader_port *p = s->leader_port;
     if (!p)
         return;
-    ev_io_stop(s->loop, &p->failure);
+    ev_io_stop(s->loop, &p->readable);
     p->sent.stops = true;
     if (send_to_forwarder(p, &p->sent))
-        poll(&(struct pollfd){.fd = p->channel, .events = POLLIN}, 1, EXIT_MS);
+        poll(&(struct pollfd){.fd = p->channel, .events = POLLRDHUP}, 1, EXIT_MS);
     close(p->channel);
     free(p);
     s->leader_port = NULL;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/glob.h"
+#include "sentinel/front/audit.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/names.h"
@@ -85,6 +86,7 @@ subscribe(struct client *c, const struct request *q, char ***list, bool patterns
     const int refused = user_refused_channel(c->user, c->last, q, patterns);
     if (refused) {
         users_log_denial(c->sentinel, c->user->name, "channel", q->argv[refused], c);
+        audit_client(c, "refused channel", NULL, q->argv[refused]);
         resp_out_error(&c->out,
             "NOPERM this user has no permissions to access one of the channels used as arguments");
         return;

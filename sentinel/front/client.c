@@ -17,6 +17,7 @@
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/tls.h"
+#include "sentinel/front/audit.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/front/users.h"
 
@@ -110,6 +111,7 @@ check_access(struct client *c, const struct command *row, const struct request *
     }
     if (c->known && !(row->flags & COMMAND_NO_AUTH) && !has_right(c->user, row, q)) {
         users_log_denial(c->sentinel, c->user->name, "command", name, c);
+        audit_client(c, "refused command", NULL, name);
         resp_out_errorf(
             &c->out, "NOPERM this user has no permissions to run the '%s' command", name);
         return false;

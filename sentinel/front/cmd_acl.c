@@ -9,6 +9,7 @@
 #include "lib/acl/acl_text.h"
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
+#include "sentinel/front/audit.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/front/config_save.h"
@@ -72,6 +73,9 @@ cmd_acl_deluser(struct client *c, const struct request *q)
             return;
         }
     }
+    for (int i = 2; i < q->argc; i++) /* first, because the client may remove its own user */
+        if (user_find(c->sentinel, q->argv[i]))
+            audit_client(c, "removed", NULL, q->argv[i]);
     for (int i = 2; i < q->argc; i++)
         gone += users_remove(c->sentinel, q->argv[i]);
     resp_out_int(&c->out, gone);
@@ -203,14 +207,17 @@ has_file(struct client *c)
 void
 cmd_acl_load(struct client *c, const struct request *q)
 {
-    char why[1024];
+    char why[1024], who[128];
     (void)q;
     if (!has_file(c))
         return;
-    if (users_load(c->sentinel, c->sentinel->settings.aclfile, why, sizeof why))
+    snprintf(who, sizeof who, "%s", c->user->name); /* the load frees that user */
+    if (users_load(c->sentinel, c->sentinel->settings.aclfile, why, sizeof why)) {
         resp_out_errorf(&c->out, "ERR %s", why);
-    else
-        resp_out_ok(&c->out);
+        return;
+    }
+    audit_client(c, "loaded", who, c->sentinel->settings.aclfile);
+    resp_out_ok(&c->out);
 }
 
 void
@@ -260,6 +267,7 @@ cmd_acl_log(struct client *c, const struct request *q)
     int64_t most = 10;
     if (q->argc == 3 && strcasecmp(q->argv[2], "reset") == 0) {
         users_reset_log(c->sentinel);
+        audit_client(c, "log reset", NULL, "");
         resp_out_ok(&c->out);
         return;
     }
@@ -288,6 +296,7 @@ cmd_acl_setuser(struct client *c, const struct request *q)
         resp_out_errorf(&c->out, "ERR Error in ACL SETUSER modifier '%.256s': %s", wrong, why);
         return;
     }
+    audit_change(c, q);
     resp_out_ok(&c->out);
     save_users(c->sentinel);
 }

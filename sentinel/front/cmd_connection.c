@@ -9,12 +9,14 @@
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "lib/base/log/log.h"
+#include "sentinel/front/audit.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/front/config_save.h"
+#include "sentinel/front/server_users.h"
 #include "sentinel/front/users.h"
 #include "sentinel/version.h"
 
@@ -76,12 +78,16 @@ static bool
 log_in(struct client *c, const char *name, const char *password)
 {
     const struct acl_user *u = user_find(c->sentinel, name);
+    if (!u || !user_accepts_password(u, password))
+        u = server_users_find(c->sentinel, name);
     if (u && user_accepts_password(u, password)) {
         c->user = u;
         c->known = true;
+        audit_client(c, "login", NULL, "");
         return true;
     }
     users_log_denial(c->sentinel, name, "auth", "AUTH", c);
+    audit_client(c, "login refused", name, "");
     resp_out_error(&c->out, "WRONGPASS invalid username-password pair or user is disabled.");
     return false;
 }
@@ -323,7 +329,7 @@ read_filter(struct client *c, const struct request *q, struct filter *f)
             }
         } else if (value && strcasecmp(name, "user") == 0) {
             f->user = value;
-            if (!user_find(c->sentinel, value)) {
+            if (!user_find(c->sentinel, value) && !server_users_find(c->sentinel, value)) {
                 resp_out_errorf(&c->out, "ERR No such user '%.128s'", value);
                 return false;
             }

@@ -223,6 +223,7 @@ YES_NO(daemonize, daemonize)
 YES_NO(syslog, syslog)
 YES_NO(tls_links, tls_links)
 YES_NO(page_tls, page_tls)
+YES_NO(audits, audits)
 
 #define TEXT(what, field)                                                                          \
     static bool take_##what(struct reading *r)                                                     \
@@ -479,6 +480,7 @@ static const struct directive of_all[] = {
     {"requirepass", 1, 1, FIRST, take_requirepass, "PASSWORD"},
     {"user", 1, WORDS_MAX, REST, take_user, "NAME RULE ..."},
     {"aclfile", 1, 1, FIRST, take_aclfile, "PATH"},
+    {"acl-audit", 1, 1, FIRST, take_audits, "yes|no"},
     {"rename-command", 2, 2, REST, take_renamed, "COMMAND NEW-NAME"},
     {"tls-replication", 1, 1, FIRST, take_tls_links, "yes|no"},
     {"tls-cert-file", 1, 1, FIRST, take_tls, "PATH"},

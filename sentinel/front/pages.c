@@ -112,6 +112,13 @@ judge(void *owner, const struct reader *r, const char *const command[2])
                                                                        : ACCESS_DENIED;
 }
 
+static bool
+pages_audits(void *owner)
+{
+    const struct sentinel *s = owner;
+    return s->settings.audits;
+}
+
 /* ---- the loop -------------------------------------------------------------------------------- */
 
 static void
@@ -168,6 +175,7 @@ pages_open(struct sentinel *s, char *why, size_t size)
     struct pages *p = s->pages = need(sizeof *p);
     p->site = (struct site){
         .owner = s, .pages = pages, .places = "/, /metrics, /health and /ready", .judge = judge};
+    p->site.audits = pages_audits;
     p->listener = listen_at(s->settings.page, why, size);
     if (p->listener < 0)
         return false;

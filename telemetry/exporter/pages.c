@@ -128,6 +128,13 @@ judge(void *exporter, const struct reader *r, const char *const command[2])
     return access_of(&x->engine, r, command);
 }
 
+static bool
+pages_audits(void *exporter)
+{
+    const struct exporter *x = exporter;
+    return config_yes(&x->engine, PARAM_ACL_AUDIT);
+}
+
 bool
 pages_open(struct exporter *x, int listener, https_context *context, void *arg)
 {
@@ -135,5 +142,6 @@ pages_open(struct exporter *x, int listener, https_context *context, void *arg)
     x->site.pages = pages;
     x->site.places = "/, /metrics, /health and /ready";
     x->site.judge = judge;
+    x->site.audits = pages_audits;
     return site_open(&x->site, listener, context, arg);
 }
