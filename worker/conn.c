@@ -412,13 +412,13 @@ conn_flush(struct conn *c)
     return true;
 }
 
-void
+unsigned
 conn_flush_all(struct worker *w, struct conn **all, unsigned n)
 {
     struct transfer t[TRANSFERS_MAX];
     struct conn *with[TRANSFERS_MAX];
     struct buf *out[TRANSFERS_MAX];
-    unsigned sends = 0;
+    unsigned sends = 0, left = 0;
     bool leased = hold_has_lease(w);
     xassert(n <= TRANSFERS_MAX);
     for (unsigned i = 0; i < n; i++) {
@@ -440,7 +440,9 @@ conn_flush_all(struct worker *w, struct conn **all, unsigned n)
         else
             progress_moves(with[i], false);
     for (unsigned i = 0; i < n; i++)
-        conn_flush(all[i]); /* what is left, and what comes behind it */
+        if (conn_flush(all[i])) /* what is left, and what comes behind it */
+            all[left++] = all[i];
+    return left;
 }
 
 /* ---- in ------------------------------------------------------------------------------------------------------- */

@@ -91,8 +91,8 @@ bool conn_open_input(struct conn *c);
 int conn_leave(struct conn *c);
 /* Writes what the socket takes, and waits for what comes next. False: the connection was closed. */
 bool conn_flush(struct conn *c);
-/* The same for at most TRANSFERS_MAX connections together. Some may be closed. */
-void conn_flush_all(struct worker *w, struct conn **all, unsigned n);
+/* The same for at most TRANSFERS_MAX connections together. Returns how many are still open: the list's first ones. */
+unsigned conn_flush_all(struct worker *w, struct conn **all, unsigned n);
 /* Reads each of at most TRANSFERS_MAX connections once. Returns how many are still open in this worker: the list's first ones. */
 unsigned conn_read_all(struct worker *w, struct conn **all, unsigned n);
 /* Is the rest of its input, an unfinished request, larger than a client may have it? */

@@ -147,11 +147,24 @@ is_lost(const struct conn *c)
             worker_now(c->worker) - c->held_at > (ev_tstamp)config_number(e, PARAM_REPL_TIMEOUT));
 }
 
+/* The replies leave at once, not at the end of the turn: there they would wait for the turn's commands, and be held again with the
+ * replies to their own clients' next writes. */
+static void
+send_released(struct worker *w, struct conn **all, unsigned n)
+{
+    n = conn_flush_all(w, all, n);
+    for (unsigned i = 0; i < n; i++)
+        if (!all[i]->parked && !all[i]->closing && buf_pending(&all[i]->in) > 0)
+            turn_ready(all[i]);
+}
+
 void
 hold_release(struct worker *w)
 {
     if (!w->held.first)
         return;
+    struct conn *released[TRANSFERS_MAX];
+    unsigned n = 0;
     const int64_t now_ns = clock_ns();
     quorum_await(&w->engine, true);
     for (struct conn *c = w->held.first, *next; c; c = next) {
@@ -169,9 +182,13 @@ hold_release(struct worker *w)
         }
         hold_forget(c);
         let_go(c);
-        if (conn_flush(c) && !c->parked && !c->closing && buf_pending(&c->in) > 0)
-            turn_ready(c);
+        released[n++] = c;
+        if (n == TRANSFERS_MAX) {
+            send_released(w, released, n);
+            n = 0;
+        }
     }
+    send_released(w, released, n);
 }
 
 /* Asks to be woken whenever more is durable. Nobody has woken this worker for what the disk or the
