@@ -23,6 +23,7 @@
 #define RESERVE_SPANS 32u /* beside one for each shard, which a snapshot begins with */
 #define WAKE_SPANS 16u    /* one claim in so many wakes the housekeeper */
 #define WAKE_NS 1000000   /* but no more often: each SET of 1 MiB claims 32 spans */
+#define PEAK_NS 500000000 /* a peak counts for less time than the pool keeps its surplus */
 #define RESERVE_PART 8u   /* no more than this part of a small region */
 #define RESERVE_PART_MOST 4u
 
@@ -50,6 +51,15 @@ free_in_group(const struct shm_region *r, uint64_t group)
 {
     int32_t sum = atomic_load_explicit(&group_sums(r)[group], memory_order_relaxed);
     return sum > 0 ? (uint64_t)sum : 0;
+}
+
+static uint64_t
+free_in_extents(const struct shm_region *r, uint64_t extents)
+{
+    uint64_t sum = 0, each = group_extents(r);
+    for (uint64_t group = 0; group * each < extents; group++)
+        sum += free_in_group(r, group);
+    return sum;
 }
 
 static void
@@ -141,14 +151,23 @@ shm_span_want_more(struct shm_region *r)
     shm_span_wake_housekeeper(r);
 }
 
-/* The housekeeper sleeps for long where nothing happens, and keeps little ahead there: now and then a claim has it look. */
+/* The housekeeper sleeps for long where nothing happens, and keeps little ahead there: now and then a claim has it look.
+ * Large values and their log records take and return spans all the time, so only a new peak of the spans in use is growth. */
 static void
 tell_growth(struct shm_region *r, uint64_t span)
 {
-    static _Thread_local int64_t told_ns;
-    if (span % WAKE_SPANS != 0 || clock_ns() - told_ns < WAKE_NS)
+    static _Thread_local int64_t told_ns, peak;
+    if (span % WAKE_SPANS != 0)
         return;
-    told_ns = clock_ns();
+    const int64_t now_ns = clock_ns();
+    if (now_ns - told_ns < WAKE_NS)
+        return;
+    const uint64_t extents = atomic_load(&r->header->committed_extents);
+    const int64_t used = (int64_t)(extents * SHM_SPANS_PER_EXTENT - shm_hollow_spans(r->header) - free_in_extents(r, extents));
+    if (used <= peak && now_ns - told_ns < PEAK_NS)
+        return;
+    peak = used;
+    told_ns = now_ns;
     shm_span_wake_housekeeper(r);
 }
 
@@ -250,15 +269,6 @@ shm_span_recount(struct shm_region *r)
 {
     for (uint64_t group = 0; group < GROUPS; group++)
         recount_group(r, group);
-}
-
-static uint64_t
-free_in_extents(const struct shm_region *r, uint64_t extents)
-{
-    uint64_t sum = 0, each = group_extents(r);
-    for (uint64_t group = 0; group * each < extents; group++)
-        sum += free_in_group(r, group);
-    return sum;
 }
 
 uint64_t
