@@ -11,6 +11,7 @@
 
 #define POOL_MIN (32u << 20)
 #define POOL_CHURN (2 * POOL_MIN) /* the reserve, and the spans that come and go */
+#define POOL_LOADING (8u << 20)
 #define POOL_MAX (256u << 20)
 #define POOL_REST (1u << 19) /* so that one extent is enough for an empty server */
 #define POOL_REST_PART 256u
@@ -47,11 +48,17 @@ least(const struct pool *p, uint64_t used, int64_t now_ns)
     return part < SPANS(POOL_REST) ? SPANS(POOL_REST) : part < SPANS(POOL_MIN) ? part : SPANS(POOL_MIN);
 }
 
-/* The reserve follows what was used, upwards at once, downwards each second. Files that are loaded need none: loaders wait for memory, and
+/* The reserve follows what was used, upwards at once, downwards each second. A load needs little: loaders wait for memory, and
  * what is committed beyond the data would only be given back. */
 static void
 adapt(struct pool *p, uint64_t used, int64_t now_ns)
 {
+    if (atomic_load(&p->region->header->state) == SHM_REGION_LOADING) {
+        p->grown_ns = 0;
+        p->used_before = used;
+        p->reserve = MAX(least(p, used, now_ns), SPANS(POOL_LOADING));
+        return;
+    }
     if (used > p->used_before + GROWN_SPANS && p->second_ns != 0)
         p->grown_ns = now_ns;
     uint64_t min = least(p, used, now_ns);
@@ -59,7 +66,7 @@ adapt(struct pool *p, uint64_t used, int64_t now_ns)
         p->reserve = min;
     if (now_ns - p->second_ns < SECOND_NS)
         return;
-    uint64_t quarter = used > p->used_before && shm_gate_is_open(p->region) ? (used - p->used_before) / 4 : 0;
+    uint64_t quarter = used > p->used_before ? (used - p->used_before) / 4 : 0;
     uint64_t wanted = quarter < min ? min : quarter > SPANS(POOL_MAX) ? SPANS(POOL_MAX) : quarter;
     p->reserve = wanted > p->reserve || min < SPANS(POOL_MIN) ? wanted : p->reserve - (p->reserve - wanted + 1) / 2;
     p->used_before = used;

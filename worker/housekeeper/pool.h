@@ -6,7 +6,7 @@
  * POOL_REST_PART of what is held; whoever begins to write wakes the housekeeper (shm_span_claim) long before that is used up. Whole
  * extents that have been beyond the reserve for a while go back to the file system, from the end (shm_return.h): at rest less than one
  * is beyond it. Where the last one is in use, free spans before it lose their memory (shm_hollow.h). While spans come and go (churn.h),
- * up to POOL_CHURN stay committed.
+ * up to POOL_CHURN stay committed. A load of files does not count as growth: it has POOL_LOADING, or the reserve of data at rest.
  *
  * The reserve is no more than what is left below 1.04 times the limit of the data, but at least one extent while the data grow.
  *

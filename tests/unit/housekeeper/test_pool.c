@@ -74,6 +74,30 @@ Test(pool, gives_back_what_is_left_when_writers_rest)
     shm_region_close(&h.region, false);
 }
 
+Test(pool, a_load_commits_little_that_it_gives_back)
+{
+    struct here h;
+    uint64_t rover = 0, word;
+    open_here(&h);
+    atomic_store(&h.region.header->state, SHM_REGION_LOADING);
+    for (unsigned i = 0; i < 100 * MIB / SHM_SPAN_BYTES; i++) {
+        if (i % 512 == 0) /* the loader is faster than the housekeeper */
+            turns(&h, 5);
+        while (shm_span_claim(&h.region, 0, 0, &rover, &word) == UINT64_MAX)
+            turns(&h, 1);
+    }
+    turns(&h, 1);
+    atomic_store(&h.region.header->state, SHM_REGION_READY);
+    turns(&h, 1);
+    cr_assert_geq(free_bytes(&h), RESERVE / 4);
+    cr_assert_lt(free_bytes(&h), RESERVE / 4 + SLACK);
+    for (unsigned i = 0; i < MIB / SHM_SPAN_BYTES; i++) /* the first writes get the usual reserve */
+        cr_assert_neq(shm_span_claim(&h.region, 0, 0, &rover, &word), UINT64_MAX);
+    turns(&h, 1);
+    cr_assert_geq(free_bytes(&h), RESERVE);
+    shm_region_close(&h.region, false);
+}
+
 Test(pool, stands_still_once_it_fits)
 {
     struct here h;
