@@ -311,11 +311,23 @@ run(struct reread *r, const struct buf *waiting)
     answer(r, LOADING_RELOADED);
 }
 
+/* The check protects what the server has. An empty replica lets the load find damage, as a start does, and is empty again then.
+ * A member of a voting group always checks: its place in the stream counts in elections, even without a key. */
+static bool
+has_nothing_to_lose(const struct reread *r)
+{
+    const struct engine *e = &r->p->engine;
+    return wants(r, LOADING_RELOAD_COPY) && !r->keeps && !r->repairs && !votes_on(e) && !votes_has_any_data(e) &&
+        !replica_has_data(replica_shared(e->control));
+}
+
 static bool
 passes_check(struct reread *r)
 {
     if (wants(r, LOADING_RELOAD_COPY))
         load_team_gather(&r->loader, r->p->heritage);
+    if (has_nothing_to_lose(r))
+        return true;
     enum load_result result = go_through(r, true);
     return (result == LOAD_ANEW ? go_through(r, true) : result) == LOAD_DONE;
 }

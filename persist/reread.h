@@ -12,6 +12,7 @@
  * A leader's full copy is loaded in the same way. If it is ordered without LOADING_RELOAD_NOSAVE, the data that it replaces may have
  * writes that no other server has: they are saved, and the snapshot gets a second name (base/kept_replaced.h). If the disk is full
  * they are given up with a warning; after any other failure they stay, except with LOADING_RELOAD_ANYWAY.
+ * A replica that has nothing to lose does not check the copy before the load.
  * An order to take another role during that save cancels the full sync.
  *
  * Process: persister; loaders help with a full copy (load_team.h). Locks: see shm_gate.h. Crash: with the data whole the successor begins anew, and gives

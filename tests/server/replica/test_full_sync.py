@@ -13,11 +13,13 @@ import threading
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import counts  # noqa: E402
 import harness  # noqa: E402
 import replica_pair as pair  # noqa: E402
 
 MB = 1 << 20
 KEYS = 20000
+COPY = "kvstash-leader.rdb"  # LOADING_COPY_NAME
 LIMIT = {"client-output-buffer-limit": "replica 4mb 0 0"}
 
 
@@ -133,6 +135,27 @@ def bad_snapshots_leave_the_old_data(primary, replica):
         assert replica.command("DEBUG", "DIGEST") == digest
 
 
+def bad_snapshots_leave_an_empty_replica_empty(primary, _):
+    with harness.Kvstash() as replica:
+        bad_snapshots_leave_the_old_data(primary, replica)
+        pair.follow(replica, primary)
+        assert replica.command("DEBUG", "DIGEST") == primary.command("DEBUG", "DIGEST")
+
+
+def only_data_are_worth_a_check():
+    """The check reads the snapshot once more. The file is too small for several loaders."""
+    library = "#!lua name=own\nredis.register_function('f', function() end)"
+    with harness.Kvstash() as primary:
+        assert primary.command("DEBUG", "POPULATE", 100) == "OK"
+        for request, reads in ((("PING",), 1), (("SET", "own", 1), 2),
+                               (("FUNCTION", "LOAD", library), 2)):
+            with harness.Kvstash() as replica:
+                replica.command(*request)
+                with counts.files_read(replica.dir) as names:
+                    pair.follow(replica, primary)
+                assert names.count(COPY) == reads, (request, names)
+
+
 def read_stream(link, size, pause_s=0.0):
     while size > 0:
         piece = link.sock.recv(min(size, 1 << 16))
@@ -227,6 +250,7 @@ def late_housekeeper_costs_no_stream():
 
 def main():
     harness.case(late_housekeeper_costs_no_stream)
+    harness.case(only_data_are_worth_a_check)
     with harness.Kvstash("--rdbcompression", "no") as primary, \
             harness.Kvstash("--shards", 512) as replica:
         with primary.connect() as c:
@@ -240,6 +264,7 @@ def main():
         primary.start()
         for case in (stores_more_than_the_primary_may_keep, primary_keeps_what_exceeds_the_buffer,
                      link_breaks_during_the_load, processes_die, bad_snapshots_leave_the_old_data,
+                     bad_snapshots_leave_an_empty_replica_empty,
                      writes_during_the_transfer_do_not_count, stalled_transfers_keep_no_stream,
                      backpressure, backpressure_holds_publishers):
             harness.case(case, primary, replica)
