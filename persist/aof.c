@@ -22,6 +22,7 @@
 #include "persist/feed.h"
 #include "persist/last_save.h"
 #include "replication/replica/emptied.h"
+#include "runtime/memory/reserve.h"
 #include "shm/shm_crash.h"
 
 /* With appendfsync no, the lines of a log report no sync until it is closed. A start writes only so much of it again. */
@@ -832,6 +833,7 @@ aof_turn(struct aof *a)
     aof_rewrite_turn(a);
     aof_way_back_turn(a);
     aof_aside_turn(a);
+    log_merge_trim(&a->merge, reserve_is_tight(a->p->engine.control));
     if (a->phase == AOF_OFF && (!a->closing || a->p->draining)) /* at the server's end aof_finish tries again what could not begin */
         return false;
     aof_release_groups(a);

@@ -6,19 +6,22 @@
  * good without it. A record whose ticket was drawn but which is not there yet is looked for again a few times, because its writer is
  * mostly between two instructions; after that the caller is told, who has other things to do.
  *
- * A few groups are kept with their memory, so that a busy log allocates nothing. Writing them and letting the rings go on is aof_write.c's
+ * Groups are kept with their memory, so that a busy log allocates nothing: a sync ends a second's groups at once, the next second needs as
+ * many, and new memory would cost a fault for each page. Writing them and letting the rings go on is aof_write.c's
  * job, their text aof_render.c's.
  */
 #include "persist/log_merge.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
 #include "persist/aof_render.h"
 
-#define SPARES_BYTES (2u << 20) /* of all groups that are kept */
+#define SPARES_BYTES (2u << 20) /* of the groups that are kept however long nobody takes them */
 #define SPARE_BYTES (512u << 10) /* a larger buffer is freed, so the snapshot and the other reader can use its memory */
+#define SPARE_NS 3000000000LL    /* a steady load fills each group again within this time */
 #define WAIT_LOOKS 200u        /* a record that is under way is there in less than a microsecond, unless its writer was stopped */
 
 void
@@ -30,16 +33,37 @@ log_merge_open(struct log_merge *m, struct shm_region *r, enum shm_ring_use use,
     m->behind = keep < expected;
 }
 
+static void
+free_spare(struct log_merge *m, struct log_group **at)
+{
+    struct log_group *g = *at;
+    *at = g->next;
+    m->spare_bytes -= g->bytes.cap;
+    buf_destroy(&g->bytes);
+    free(g);
+}
+
+void
+log_merge_trim(struct log_merge *m, bool is_memory_short)
+{
+    if (m->spare_bytes <= SPARES_BYTES)
+        return;
+    const size_t had = m->spare_bytes;
+    const int64_t before_ns = clock_ns() - SPARE_NS;
+    for (struct log_group **at = &m->spare; *at && m->spare_bytes > SPARES_BYTES;)
+        if (is_memory_short || (*at)->since_ns < before_ns)
+            free_spare(m, at);
+        else
+            at = &(*at)->next;
+    if (m->spare_bytes < had && !is_memory_short) /* then the persister's timer does it */
+        malloc_trim(0); /* the groups that stay may lie at the heap's end */
+}
+
 void
 log_merge_close(struct log_merge *m)
 {
-    while (m->spare) {
-        struct log_group *g = m->spare;
-        m->spare = g->next;
-        buf_destroy(&g->bytes);
-        free(g);
-    }
-    m->spare_bytes = 0;
+    while (m->spare)
+        free_spare(m, &m->spare);
     buf_destroy(&m->room);
 }
 
@@ -76,7 +100,7 @@ log_merge_group(struct log_merge *m)
 void
 log_merge_done(struct log_merge *m, struct log_group *g)
 {
-    if (m->spare_bytes + g->bytes.cap > SPARES_BYTES || g->bytes.cap > SPARE_BYTES) {
+    if (g->bytes.cap > SPARE_BYTES) {
         buf_destroy(&g->bytes);
         free(g);
         return;

@@ -47,8 +47,11 @@ void log_merge_close(struct log_merge *m);
 
 /* An empty group. NULL: no private memory. */
 struct log_group *log_merge_group(struct log_merge *m);
-/* The group's memory is wanted no more. */
+/* The group is wanted no more; log_merge_group uses its memory again. */
 void log_merge_done(struct log_merge *m, struct log_group *g);
+/* For an owner that has many groups at a time: frees those that it has not needed for some seconds; if memory is short, all spare
+ * ones. A few stay in either case. */
+void log_merge_trim(struct log_merge *m, bool is_memory_short);
 /* Appends records until the group has about `limit` bytes, a new second begins, or none is there.
  * WAIT: a record is under way, ask again in a moment;
  * EMPTY: there is none, or none before `until`; RECORD: there are more. Want of private memory is g->bytes' failure; the group

@@ -281,6 +281,8 @@ shm_ring_payload(const struct shm_ring_reader *q, const struct shm_record_sh *re
     size_t first = (q->cursor[q->at] + 1) % SHM_RING_UNITS, straight = (SHM_RING_UNITS - first) * SHM_RING_UNIT;
     if (!record->spill && record->length <= straight)
         return ring->unit[first];
+    if (record->spill && record->length <= SHM_SPAN_BYTES - SHM_SPILL_HEADER)
+        return shm_spill_at(q->region, record->spill, 0);
     buf_clear(room, SIZE_MAX);
     if (!buf_reserve(room, record->length))
         return NULL;
