@@ -14,6 +14,7 @@
 #include "runtime/connections/descriptors.h"
 #include "runtime/connections/handed.h"
 #include "runtime/long/exec_timer.h"
+#include "runtime/pubsub/channels.h"
 #include "runtime/server/doze.h"
 #include "shm/shm_proc.h"
 #include "worker/beside.h"
@@ -25,6 +26,7 @@
 #define FAR_MORE 16         /* and so many, are far more */
 #define BY_LOAD 0           /* the first word of worker-balance */
 #define TICK_MIN_NS 50000000 /* the timer catches up after a delay; less time says little */
+#define SUBSCRIBERS_MAX 64u /* gather on one worker; its wake-up then costs little beside their sends */
 #define SPARE_RECORDS 4u /* for clients that other workers send at the same moment */
 
 _Static_assert(SHM_SLOTS_MAX <= SPREAD_WORKERS_MAX, "a view has room for all workers");
@@ -181,6 +183,36 @@ unsigned
 balance_receiver(const struct worker *w)
 {
     return best_candidate(w, AVOID_ABSENT);
+}
+
+bool
+balance_is_spread(const struct worker *w)
+{
+    return atomic_load_explicit(&w->engine.control->spread_width, memory_order_relaxed) > 1 && balance_packs(w);
+}
+
+/* A full worker gives active clients away. If it has none, its subscribers are the load (see publish_load). */
+static bool
+has_room_for_subscriber(const struct worker *w, unsigned slot)
+{
+    const struct control_slot_sh *s = &w->engine.control->slot[slot];
+    return slot < serving(w) && is_ready(w, slot) && balance_has_record(w, slot) &&
+        atomic_load(&s->listening) < SUBSCRIBERS_MAX && (!is_full(w, slot) || atomic_load(&s->active_clients) > 1);
+}
+
+unsigned
+balance_subscriber_receiver(const struct worker *w, const struct channels_audience *a)
+{
+    unsigned own = w->engine.slot, best = own;
+    for (unsigned i = 0; i < a->n; i++) {
+        const unsigned slot = a->worker[i].slot;
+        if (slot == own)
+            return own;
+        if (best == own && has_room_for_subscriber(w, slot))
+            best = slot;
+    }
+    /* The first worker wakes for a message anyway when the load has ended, because it has the publishers then. */
+    return best == own && a->n > 0 && has_room_for_subscriber(w, 0) ? 0 : best;
 }
 
 unsigned

@@ -8,8 +8,10 @@
  * connections. New clients avoid a worker that is full or stuck. TLS handshakes are spread evenly,
  * because clients before TLS 1.3 cannot move later. The others are placed when their handshake ends.
  *
- * A request that has been read never waits for placement: later requests of other clients would
- * overtake it. So a client that subscribes or tracks keys stays with the worker that it has then.
+ * While one worker is enough, a request that has been read never waits for placement: later requests
+ * of other clients would overtake it. A client that subscribes or tracks keys cannot move afterwards,
+ * and a message wakes every worker that has one of its subscribers. So while a load has spread the
+ * clients, and their requests have no order anyway, a new subscriber joins those of its channel.
  *
  * A blocked client moves between two commands. Workers beyond the number that `workers` says get
  * no clients.
@@ -24,6 +26,7 @@
 
 #include "worker/spread.h"
 
+struct channels_audience;
 struct worker;
 
 struct balance {
@@ -57,6 +60,11 @@ bool balance_hand_over(const struct worker *w, int fd, bool tls);
 bool balance_is_to_rest(const struct worker *w);
 /* The slot of who is to get one that is served here: who has the fewest. This one's: they are even. */
 unsigned balance_receiver(const struct worker *w);
+/* Does the load need more than one worker? */
+bool balance_is_spread(const struct worker *w);
+/* The slot for a client that is about to subscribe to a channel with this audience. This worker's
+ * own: the client stays. */
+unsigned balance_subscriber_receiver(const struct worker *w, const struct channels_audience *a);
 /* The slot that a test's seed draws for a client with input (test_record_moves). This worker's own:
  * the client stays. */
 unsigned balance_drawn_receiver(const struct worker *w);

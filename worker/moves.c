@@ -1,13 +1,18 @@
 /* moves.c - see moves.h. */
 #include "worker/moves.h"
 
+#include <string.h>
+#include <strings.h>
+
 #include "lib/base/test_record.h"
+#include "command/cmd_auth.h"
 #include "runtime/clients/moving.h"
 #include "runtime/clients/watch.h"
 #include "runtime/connections/handed.h"
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/exec/multi.h"
 #include "runtime/memory/reserve.h"
+#include "runtime/pubsub/channels.h"
 #include "worker/balance.h"
 #include "worker/beside.h"
 #include "worker/conn.h"
@@ -26,6 +31,8 @@
 /* Queued commands move only if they take at most this part of the spare memory. A move holds them
  * five times, and EXEC then needs room for their data and their log records. */
 #define QUEUED_PART 16u
+/* Holds the count of a request's words and the name of a command that subscribes. */
+#define SUBSCRIBE_HEAD_BYTES 24u
 
 /* Flags of sessions that another worker could not make anew, or that are about to end. */
 #define STAYS                                                                                      \
@@ -185,6 +192,55 @@ moves_before_read(struct conn *c)
         return false;
     int to = spread_deal(&b->spread, !stays && moves_can(c));
     return to >= 0 && balance_has_record(w, (unsigned)to) && moves_give(c, (unsigned)to);
+}
+
+/* The kind of channel that the first request subscribes to; CHANNELS_KINDS: it is another request.
+ * Every read of a busy server passes here, so this compares bytes instead of parsing them. */
+static enum channels_kind
+subscribed_kind(const struct buf *in)
+{
+    static const char *const names[CHANNELS_KINDS] = {[CHANNELS_PLAIN] = "$9\r\nsubscribe",
+        [CHANNELS_SHARD] = "$10\r\nssubscribe",
+        [CHANNELS_PATTERNS] = "$10\r\npsubscribe"};
+    if (buf_pending(in) < SUBSCRIBE_HEAD_BYTES || *buf_head(in) != '*')
+        return CHANNELS_KINDS;
+    const char *name = memchr(buf_head(in), '$', sizeof "*9999\r\n");
+    if (!name || (name[1] != '9' && name[1] != '1'))
+        return CHANNELS_KINDS;
+    enum channels_kind kind = 0;
+    while (kind < CHANNELS_KINDS && strncasecmp(name, names[kind], strlen(names[kind])) != 0)
+        kind++;
+    return kind;
+}
+
+/* The slot for the subscriber of the first channel that the first request names. */
+static unsigned
+subscriber_receiver(struct conn *c, enum channels_kind kind)
+{
+    const struct resp_limits limits = {.bulk_max = CONN_PIECE_BYTES};
+    struct channels_audience audience = {0};
+    struct resp_parser parser;
+    struct resp_request request;
+    resp_parser_init(&parser);
+    if (resp_parse(&parser, &c->in, &limits, &request) == RESP_PARSE_REQUEST && request.argc > 1)
+        channels_add_listeners(
+            &c->worker->engine, kind, request.argv[1].data, request.argv[1].len, &audience);
+    resp_parser_destroy(&parser);
+    return balance_subscriber_receiver(c->worker, &audience);
+}
+
+bool
+moves_before_subscribe(struct conn *c)
+{
+    struct worker *w = c->worker;
+    if (!balance_is_spread(w))
+        return false;
+    const enum channels_kind kind = subscribed_kind(&c->in);
+    if (kind == CHANNELS_KINDS || c->parser.pos > 0 || c->parked || w->offloads || w->draining ||
+        beside_runs(w) || !moves_can(c) || cmd_auth_is_missing(&w->engine, &c->session))
+        return false;
+    const unsigned to = subscriber_receiver(c, kind);
+    return to != w->engine.slot && moves_give(c, to);
 }
 
 bool

@@ -24,6 +24,9 @@ void moves_look(struct worker *w);
 /* The connection has input, so it counts as active. True: it has moved for the load's sake, and is
  * freed. */
 bool moves_before_read(struct conn *c);
+/* Input was just read, and none of it has run. True: it begins with the client's first subscription,
+ * and the connection has moved to the other subscribers of that channel, and is freed. */
+bool moves_before_subscribe(struct conn *c);
 /* Its TLS handshake has just ended, and no request has run. True: it has moved to the worker that
  * a new client without TLS would get, and is freed. */
 bool moves_after_handshake(struct conn *c);

@@ -34,6 +34,7 @@
 #include "worker/inbox.h"
 #include "worker/memory.h"
 #include "worker/monitors.h"
+#include "worker/moves.h"
 #include "worker/offload.h"
 #include "worker/progress.h"
 #include "worker/waits.h"
@@ -686,6 +687,8 @@ read_some(struct worker *w)
     unsigned n = conn_read_all(w, all, take_readable(w, all));
     uint64_t now = trace_clock(&w->engine);
     for (unsigned i = 0; i < n; i++) {
+        if (moves_before_subscribe(all[i]))
+            continue;
         w->read_conns++;
         w->read_bytes += buf_pending(&all[i]->in);
         trace_read(&all[i]->session, now);
