@@ -14,12 +14,14 @@ import harness  # noqa: E402
 import released  # noqa: E402
 import sentinels  # noqa: E402
 import successor  # noqa: E402
-from cluster import Node  # noqa: E402
+from cluster import Node, import_slots, slot_of  # noqa: E402
 from own_sentinels import NAME, PASSWORD, leader_of, pods, single  # noqa: E402
 from own_sentinels import wait_until_ready, write  # noqa: E402
 from replica_group import Member, facts_of  # noqa: E402
 
 REPLICATES = "+psync +replconf +ping"  # all that Redis's manual gives a replica
+ATOMIC_MOVES = "+@all ~*"
+MOVES_BY_KEY = REPLICATES + " +kvstash +restore-asking +select ~*"
 COPIER = "masteruser copier", "masterauth two"
 SHARED = "(sentinel)"
 REFUSES = "refuses this sentinel"
@@ -86,6 +88,28 @@ def a_cluster_needs_only_the_rights_of_a_replica():
         for node in primary, replica, other:
             assert REFUSES not in node.read_log()
         only_the_own_sentinel_has_the_private_login(other, primary)
+
+
+def slots_move_with_the_rights_of_the_manual():
+    library = "#!lua name=own\nredis.register_function('f', function() return 1 end)"
+    with cluster_nodes.started(2, LockedNode) as (source, target):
+        assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
+        harness.wait_for("a write", lambda: source.ask("SET", "a", "atomic") == "OK")
+        assert source.ask("SET", "b", "by key") == "OK"
+        assert source.ask("FUNCTION", "LOAD", library) == b"own"
+        for node in source, target:
+            assert node.ask("ACL", "SETUSER", "copier", *ATOMIC_MOVES.split()) == "OK"
+        import_slots(target, slot_of("a"), slot_of("a"))
+        harness.wait_for("the key", lambda: target.ask("GET", "a") == b"atomic")
+        assert target.ask("FCALL", "f", 0) == 1
+        for node in source, target:
+            assert node.ask("ACL", "SETUSER", "copier", "-@all", *MOVES_BY_KEY.split()) == "OK"
+        slot = "CLUSTER", "SETSLOT", slot_of("b")
+        assert target.ask(*slot, "IMPORTING", source.id()) == "OK"
+        assert source.ask(*slot, "MIGRATING", target.id()) == "OK"
+        harness.wait_for("the order", lambda: target.ask(*slot, "NODE", target.id()) == "OK")
+        harness.wait_for("the agent moves the key", lambda: target.ask("GET", "b") == b"by key")
+        assert REFUSES not in source.read_log() + target.read_log()
 
 
 def only_the_own_sentinel_has_the_private_login(node, other):
@@ -212,6 +236,7 @@ def main():
         a_separate_sentinel_reports_a_missing_right,
         a_group_needs_only_the_rights_of_a_replica,
         a_cluster_needs_only_the_rights_of_a_replica,
+        slots_move_with_the_rights_of_the_manual,
         rights_can_go_after_a_rolling_upgrade,
     ):
         if not sys.argv[1:] or any(word in case.__name__ for word in sys.argv[1:]):
