@@ -3,6 +3,8 @@
 #include "runtime/observe/hot_keys.h"
 
 #include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "runtime/call/cmd.h"
 #include "runtime/call/command_table.h"
@@ -40,6 +42,7 @@ note(const struct engine *e, const struct session *s, int argc, const struct res
     k->requests = requests;
     k->db = s->db;
     k->len = (uint32_t)key->len;
+    k->hash = key->len > sizeof k->name ? (uint32_t)XXH3_64bits(key->data, key->len) : 0;
     memcpy(k->name, key->data, key->len < sizeof k->name ? key->len : sizeof k->name);
     /* pairs with hot_keys_noted */
     atomic_store_explicit(&own->noted, at + 1, memory_order_release);

@@ -29,6 +29,7 @@ struct hot_key_sh {
     uint32_t requests; /* that it stands for */
     uint32_t len;      /* of the whole key, of which name has the beginning */
     uint32_t db;
+    uint32_t hash; /* of a key that is longer than name; else 0 */
     char name[HOT_KEYS_NAME_MAX];
 };
 

@@ -161,20 +161,73 @@ sequence_memory(const struct shm_region *r, const struct shm_seq_sh *sh, size_t 
     return root ? shm_seq_memory(r, root, shm_seq_levels(sh), samples ? samples : UINT64_MAX) : 0;
 }
 
-size_t
-type_root_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples)
+/* The root block and the blobs. */
+static size_t
+root_own_memory(const struct shm_region *r, const struct shm_entry_sh *e)
 {
-    struct type_root_sh *root = type_root(r, e);
-    size_t sum = shm_block_size(r, shm_off_of(r, root));
-    if (type_has_members(e))
-        sum += members_memory(r, &root->members, samples);
-    for (unsigned i = 0; i < type_root_sequence_count(e); i++)
-        sum += sequence_memory(r, type_root_sequences(root) + i, samples);
+    size_t sum = shm_block_size(r, shm_off_of(r, type_root(r, e)));
     for (unsigned i = 0; i < type_row(e)->blobs; i++) {
         struct shm_blob_sh b = type_root_blob(e, i);
         sum += shm_blob_memory(r, &b);
     }
     return sum;
+}
+
+size_t
+type_root_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples)
+{
+    struct type_root_sh *root = type_root(r, e);
+    size_t sum = root_own_memory(r, e);
+    if (type_has_members(e))
+        sum += members_memory(r, &root->members, samples);
+    for (unsigned i = 0; i < type_root_sequence_count(e); i++)
+        sum += sequence_memory(r, type_root_sequences(root) + i, samples);
+    return sum;
+}
+
+/* False: there are no more. */
+static bool
+measure_members(struct shm_region *r, struct shm_tree_sh *sh, struct type_root_measure *m)
+{
+    struct shm_tree t = shm_tree_of_fields(r, 0, sh);
+    struct memory_sum sum = {.region = r};
+    const bool more = shm_table_scan(&t, &m->at, add_member, &sum);
+    m->bytes += sum.bytes + sum.members * INDEX_BYTES;
+    return more;
+}
+
+/* A node counts with its first leaf. The end is fixed, or a list that grows fast would have none. */
+static bool
+measure_leaf(struct shm_region *r, struct shm_seq_sh *sh, struct type_root_measure *m)
+{
+    const struct shm_seq s = {.region = r, .sh = sh};
+    struct shm_path path;
+    m->end = m->end ? m->end : sh->count;
+    if (m->at >= m->end || m->at >= sh->count)
+        return false;
+    const unsigned within = shm_seq_at(&s, m->at, &path);
+    xassert(within < path.leaf->count);
+    m->at += path.leaf->count - within;
+    m->bytes += shm_seq_memory(r, shm_off_of(r, path.leaf), 0, 1);
+    for (unsigned level = shm_seq_levels(sh); level > 0 && path.at[level - 1] == 0; level--)
+        m->bytes += shm_block_size(r, shm_off_of(r, path.node[level - 1]));
+    return true;
+}
+
+bool
+type_root_measure_step(
+    const struct shm_region *r, const struct shm_entry_sh *e, struct type_root_measure *m)
+{
+    struct shm_region *region = (struct shm_region *)(uintptr_t)r; /* as in members_memory */
+    struct type_root_sh *root = type_root(r, e);
+    if (m->part > type_root_sequence_count(e)) {
+        m->bytes += root_own_memory(r, e);
+        return false;
+    }
+    if (m->part == 0 ? !type_has_members(e) || !measure_members(region, &root->members, m)
+                     : !measure_leaf(region, type_root_sequences(root) + m->part - 1, m))
+        *m = (struct type_root_measure){.bytes = m->bytes, .part = m->part + 1};
+    return true;
 }
 
 /* ---- check ----------------------------------------------------------------------------------- */

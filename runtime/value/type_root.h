@@ -17,6 +17,20 @@ bool type_root_free(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh
 bool type_root_free_order(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e);
 /* Bytes outside the entry's block, estimated from about `samples` members or leaves (0: all). */
 size_t type_root_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples);
+
+/* Where a measurement in steps has got to; all zero at its beginning. */
+struct type_root_measure {
+    uint64_t bytes; /* so far, outside the entry's block */
+    unsigned part;  /* 0: members; from 1 on: a sequence */
+    uint64_t at;    /* position of the next member, or index of the next element */
+    uint64_t end;   /* elements of that sequence when its turn began; 0: not read yet */
+};
+/* Adds one bucket group of members, or one leaf. False: `bytes` is complete, and equals
+ * type_root_memory with 0 samples unless the value has changed meanwhile. The caller may drop the
+ * lock between two steps, and then pass whichever such value the key has. */
+bool type_root_measure_step(
+    const struct shm_region *r, const struct shm_entry_sh *e, struct type_root_measure *m);
+
 /* The region's check: reports block, members and sequences. NULL or what is wrong.
  * with_rules: also check_sequences of the type. */
 const char *type_root_check(const struct shm_region *r, const struct shm_entry_sh *e,

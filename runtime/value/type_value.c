@@ -83,14 +83,20 @@ outside(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples
 }
 
 size_t
-type_value_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples)
+type_value_entry_memory(const struct shm_region *r, const struct shm_entry_sh *e)
 {
     size_t own = shm_block_size(r, shm_off_of(r, e));
     if (e->flags & SHM_ENTRY_KEYBLOB) {
         struct shm_blob_sh key = shm_entry_key_blob(e);
         own += shm_blob_memory(r, &key);
     }
-    return own + outside(r, e, samples);
+    return own;
+}
+
+size_t
+type_value_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples)
+{
+    return type_value_entry_memory(r, e) + outside(r, e, samples);
 }
 
 /* ---- copies ------------------------------------------------------------------------------------------------- */

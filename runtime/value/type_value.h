@@ -22,6 +22,8 @@ const char *type_value_name(const struct shm_entry_sh *e);
 const char *type_value_encoding_name(const struct shm_entry_sh *e);
 /* Bytes of region memory of key and value with the entry's block; collections by about `samples` elements, 0 = all. */
 size_t type_value_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples);
+/* Of that, the bytes of the entry's block and of a long key. */
+size_t type_value_entry_memory(const struct shm_region *r, const struct shm_entry_sh *e);
 /* Gives another key, also of another shard (whose lock is held too), a copy of the whole value in the same encoding.
  * t->at is opened for that key, without a value; t->gathered is freed here. */
 bool type_value_copy(struct type_take *t, const struct shm_entry_sh *from, unsigned from_shard);

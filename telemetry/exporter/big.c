@@ -3,6 +3,7 @@
 #include "telemetry/exporter/big.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/web/shown.h"
@@ -11,8 +12,8 @@
 #include "runtime/value/type_string.h"
 #include "runtime/value/type_value.h"
 
-#define HOLD 64u  /* entries looked at under one lock */
-#define SAMPLES 5 /* elements of a collection that stand for the others, as for MEMORY USAGE */
+#define HOLD 64u      /* entries looked at under one lock */
+#define HOLD_NS 20000 /* for the elements of a collection; one bucket group or leaf may add to it */
 #define PATIENCE_US 1000 /* for a lock */
 #define IDLE_MS 1000u
 #define SECOND_NS 1000000000ll
@@ -21,48 +22,95 @@ struct look {
     struct big *big;
     const struct shm_region *region;
     unsigned seen;
+    const struct big_key *sought;
+    const struct shm_entry_sh *entry; /* of the key that is sought */
 };
 
 static void
-insert(struct big_list *l, uint64_t bytes, struct big_key **place)
+insert(struct big_list *l, const struct big_key *k)
 {
     unsigned i = l->n;
-    while (i > 0 && l->key[i - 1].bytes < bytes)
+    while (i > 0 && l->key[i - 1].bytes < k->bytes)
         i--;
-    *place = i < BIG_TOLD ? &l->key[i] : NULL;
-    if (!*place)
+    if (i == BIG_TOLD)
         return;
     l->n += l->n < BIG_TOLD;
     memmove(&l->key[i + 1], &l->key[i], (l->n - 1 - i) * sizeof l->key[0]);
+    l->key[i] = *k;
+}
+
+static void
+count_key(struct big *b, const struct big_key *k)
+{
+    _Static_assert(PREFIX_MAX <= BIG_NAME_MAX, "a name has the key's prefix");
+    b->db_bytes[k->db] += k->bytes;
+    prefixes_add(&b->kinds, k->name, MIN(k->len, PREFIX_MAX), k->bytes);
+    insert(&b->found, k);
+}
+
+/* All but its bytes. */
+static struct big_key
+key_of(const struct look *l, uint64_t position, const struct shm_entry_sh *entry)
+{
+    struct string_view name;
+    type_string_view_key(&name, l->region, entry);
+    struct big_key k = {
+        .position = position, .db = l->big->db, .len = name.len, .type = type_value_name(entry)};
+    type_string_copy(&name, 0, k.name, MIN(name.len, sizeof k.name));
+    return k;
 }
 
 static void
 look_at(void *arg, uint64_t position, struct shm_place *p)
 {
     struct look *l = arg;
-    struct big_key *k;
-    struct string_view name;
-    char begins[PREFIX_MAX];
-    (void)position;
+    struct big_key k = key_of(l, position, p->entry);
     l->seen++;
-    uint64_t bytes = type_value_memory(l->region, p->entry, SAMPLES);
-    type_string_view_key(&name, l->region, p->entry);
-    size_t n = name.len < sizeof begins ? name.len : sizeof begins;
-    type_string_copy(&name, 0, begins, n);
-    l->big->db_bytes[l->big->db] += bytes;
-    prefixes_add(&l->big->kinds, begins, n, bytes);
-    insert(&l->big->found, bytes, &k);
-    if (!k)
+    if (type_body(p->entry) == TYPE_BODY_ROOT) {
+        buf_append(&l->big->waiting, &k, sizeof k);
         return;
-    *k = (struct big_key){
-        .bytes = bytes, .db = l->big->db, .len = name.len, .type = type_value_name(p->entry)};
-    type_string_copy(&name, 0, k->name, name.len < sizeof k->name ? name.len : sizeof k->name);
+    }
+    k.bytes = type_value_memory(l->region, p->entry, 0);
+    count_key(l->big, &k);
+}
+
+static void
+match_key(void *arg, uint64_t position, struct shm_place *p)
+{
+    struct look *l = arg;
+    const struct big_key k = key_of(l, position, p->entry);
+    if (k.len == l->sought->len && k.type == l->sought->type &&
+        memcmp(k.name, l->sought->name, MIN(k.len, sizeof k.name)) == 0)
+        l->entry = p->entry;
+}
+
+/* Goes on with a collection, which may have changed or gone since the last step. False: it is
+ * done. */
+static bool
+measure_collection(struct look *l, const struct shm_tree *t, struct big_key *k)
+{
+    struct type_root_measure *m = &l->big->measure;
+    const int64_t until_ns = clock_ns() + HOLD_NS;
+    l->sought = k;
+    shm_table_scan_at(t, k->position, match_key, l);
+    if (!l->entry)
+        return false;
+    if (type_body(l->entry) == TYPE_BODY_ROOT) {
+        while (type_root_measure_step(l->region, l->entry, m))
+            if (clock_ns() > until_ns)
+                return true;
+        k->bytes = type_value_entry_memory(l->region, l->entry) + m->bytes;
+    } else {
+        k->bytes = type_value_memory(l->region, l->entry, 0);
+    }
+    count_key(l->big, k);
+    return false;
 }
 
 static void
 next_database(struct big *b, const struct shm_region *r)
 {
-    b->position = 0;
+    b->is_at_end = false;
     b->db++;
     if (b->db < r->databases)
         return;
@@ -70,6 +118,8 @@ next_database(struct big *b, const struct shm_region *r)
     b->last = b->found;
     b->complete = true;
     b->ended_ns = clock_ns();
+    b->last_begun_ns = b->begun_ns;
+    b->begun_ns = 0;
     b->found.n = 0;
     b->last_kinds = b->kinds;
     memset(&b->kinds, 0, sizeof b->kinds);
@@ -77,21 +127,42 @@ next_database(struct big *b, const struct shm_region *r)
     memset(b->db_bytes, 0, r->databases * sizeof *b->db_bytes);
 }
 
-/* Entries of one shard, under its lock. False: it is not to be had now. */
+static void
+scan_keys(struct look *l, const struct shm_tree *t)
+{
+    struct big *b = l->big;
+    while (l->seen < HOLD && shm_table_scan(t, &b->position, look_at, l))
+        ;
+    b->is_at_end = b->position == 0;
+    if (buf_failed(&b->waiting)) /* without memory this walk lacks these collections */
+        buf_clear(&b->waiting, 0);
+}
+
+/* Entries of one shard, or elements of one collection, under the lock. False: it is not to be had
+ * now. */
 static bool
 walk(struct big *b, struct engine *e)
 {
     struct look l = {.big = b, .region = e->region};
-    uint16_t shard = (uint16_t)shm_region_shard(e->region, b->position);
-    struct shm_tree t = shm_tree_of_db(e->region, shard, b->db);
+    struct big_key k = {.position = b->position};
+    const bool measures = buf_pending(&b->waiting) > 0;
+    if (measures)
+        memcpy(&k, buf_head(&b->waiting), sizeof k);
+    uint16_t shard = (uint16_t)shm_region_shard(e->region, k.position);
+    b->begun_ns = b->begun_ns ? b->begun_ns : clock_ns();
     e->tx.patience_us = PATIENCE_US;
     shm_tx_enter_read(&e->tx, &shard, 1);
-    bool entered = e->tx.want == SHM_WANT_NOTHING;
-    while (entered && l.seen < HOLD && shm_table_scan(&t, &b->position, look_at, &l))
-        ;
+    const bool entered = e->tx.want == SHM_WANT_NOTHING;
+    const struct shm_tree t = shm_tree_of_db(e->region, shard, b->db);
+    if (entered && !measures) {
+        scan_keys(&l, &t);
+    } else if (entered && !measure_collection(&l, &t, &k)) {
+        buf_consume(&b->waiting, sizeof k);
+        b->measure = (struct type_root_measure){0};
+    }
     shm_tx_leave_read(&e->tx);
     e->tx.patience_us = SHM_LOCK_PATIENT;
-    if (entered && b->position == 0)
+    if (b->is_at_end && buf_pending(&b->waiting) == 0)
         next_database(b, e->region);
     return entered;
 }
@@ -101,8 +172,8 @@ static bool
 is_wanted(const struct big *b, int64_t now)
 {
     bool asked = b->asked_ns && now - b->asked_ns < BIG_LOOKED_S * SECOND_NS;
-    bool begins = b->db == 0 && b->position == 0 && b->ended_ns;
-    return asked && !(begins && now - b->ended_ns < BIG_REST_S * SECOND_NS);
+    bool rests = b->complete && !b->begun_ns && now - b->ended_ns < BIG_REST_S * SECOND_NS;
+    return asked && !rests;
 }
 
 unsigned
@@ -129,6 +200,7 @@ big_tell(struct big *b)
                 shown(k->name, k->len < sizeof k->name ? k->len : sizeof k->name, k->len), "type",
                 k->type, "bytes", (json_int_t)k->bytes));
     }
-    return json_pack("{s:b, s:o, s:o}", "complete", b->complete, "keys", keys, "prefixes",
-        prefixes_tell(b->complete ? &b->last_kinds : &b->kinds));
+    return json_pack("{s:b, s:I, s:o, s:o}", "complete", b->complete, "age_s",
+        (json_int_t)(b->complete ? (b->asked_ns - b->last_begun_ns) / SECOND_NS + 1 : 0), "keys",
+        keys, "prefixes", prefixes_tell(b->complete ? &b->last_kinds : &b->kinds));
 }

@@ -2,8 +2,10 @@
  * keys.
  *
  * The walk goes on only while somebody looks, in steps of a few microseconds under one shard's
- * lock, of at most BIG_STEP_US in all; so it takes some two percent of one core. What is told is
- * the last complete walk, and before there is one, what this one has found so far.
+ * lock, of at most BIG_STEP_US in all; so it takes some two percent of one core. It reads every
+ * element of a collection, in such steps too, because no sample finds one large element among many.
+ * What is told is the last complete walk with its age, and before there is one, what this one has
+ * found so far.
  *
  * Process: exporter. Locks: one shard's at a time, as SCAN. Crash: private memory.
  */
@@ -14,16 +16,18 @@
 
 #include "telemetry/exporter/prefixes.h"
 #include "runtime/server/engine.h"
+#include "runtime/value/type_root.h"
 
 #define BIG_TOLD 10u
 #define BIG_NAME_MAX 112u
 #define BIG_STEP_US 1000
 #define BIG_EVERY_MS 50u
 #define BIG_LOOKED_S 30 /* it goes on for so long after somebody has looked */
-#define BIG_REST_S 30   /* between two walks */
+#define BIG_REST_S 2    /* between two walks */
 
 struct big_key {
     uint64_t bytes;
+    uint64_t position;
     unsigned db;
     const char *type; /* as TYPE says */
     size_t len;       /* of the key, of which name has the beginning */
@@ -36,11 +40,15 @@ struct big_list {
 };
 
 struct big {
-    int64_t asked_ns; /* 0: never */
-    int64_t ended_ns; /* the last whole walk; 0: there was none */
-    unsigned db;      /* where it is */
+    int64_t asked_ns;                /* 0: never */
+    int64_t ended_ns;                /* the last whole walk; 0: there was none */
+    int64_t begun_ns, last_begun_ns; /* this walk, 0: not yet; the last whole one */
+    unsigned db;                     /* where it is */
     uint64_t position;
-    bool complete; /* `last` is a whole walk */
+    bool is_at_end;     /* of this database */
+    struct buf waiting; /* struct big_key: collections that it has passed, to be measured */
+    struct type_root_measure measure; /* of the first of them */
+    bool complete;                    /* `last` is a whole walk */
     struct big_list found, last;
     struct prefixes kinds, last_kinds;                                      /* of keys, likewise */
     uint64_t db_bytes[SHM_DATABASES_MAX], last_db_bytes[SHM_DATABASES_MAX]; /* likewise */
@@ -48,7 +56,7 @@ struct big {
 
 /* One step, if somebody looks. Returns ms until the next. */
 unsigned big_step(struct big *b, struct engine *e);
-/* {"complete", "keys": [{"db", "key", "type", "bytes"}], "prefixes": as prefixes_tell}. NULL: no memory. */
+/* {"complete", "age_s": since the walk began, "keys": [{"db", "key", "type", "bytes"}], "prefixes": as prefixes_tell}. NULL: no memory. */
 json_t *big_tell(struct big *b);
 
 #endif

@@ -25,7 +25,8 @@ kept_of(const struct hot_key_sh *k)
 static bool
 is_same(const struct hot_key_sh *a, const struct hot_key_sh *b)
 {
-    return a->len == b->len && a->db == b->db && memcmp(a->name, b->name, kept_of(a)) == 0;
+    return a->len == b->len && a->db == b->db && a->hash == b->hash &&
+        memcmp(a->name, b->name, kept_of(a)) == 0;
 }
 
 static void
