@@ -13,7 +13,6 @@
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 
-#define LATELY_MS 600000 /* refusals that are older are no news */
 #define LITTLE (5u << 20) /* below this, ratios say nothing */
 #define FRAGMENTED_PART 4u /* of the data: more is worth telling */
 #define RESERVE_MOST (256u << 20) /* bytes that may be free for keys to come, */
@@ -135,7 +134,8 @@ refused_text(const struct cmd *c, char text[REFUSAL_LIMITS * REFUSED_MAX])
     for (unsigned i = 0; i < REFUSAL_LIMITS; i++) {
         struct refusals is;
         char why[REFUSAL_TEXT_MAX];
-        if (!refusal_lasts(c->engine, (enum refusal_limit)i, LATELY_MS, &is))
+        refusals_look(c->engine->region, (enum refusal_limit)i, &is);
+        if (is.count == 0 || !refusal_is_met(c->engine, (enum refusal_limit)i))
             continue;
         refusal_text(c->engine, (enum refusal_limit)i, why);
         n += snprintf(text + n, REFUSED_MAX, "Write commands are refused (%lu so far, the last one %ld s ago): %s.\n",

@@ -132,8 +132,8 @@ check_memory(const struct check_request *q)
     return true;
 }
 
-static bool
-needs_saves(const struct engine *e)
+bool
+exec_needs_saves(const struct engine *e)
 {
     return config_yes(e, PARAM_STOP_WRITES_ON_BGSAVE_ERROR) && config_number(e, PARAM_SAVE) > 0;
 }
@@ -141,7 +141,7 @@ needs_saves(const struct engine *e)
 bool
 check_saves(const struct check_request *q)
 {
-    if (!needs_saves(q->engine))
+    if (!exec_needs_saves(q->engine))
         return false;
     refusals_count(q->engine->region, REFUSAL_SNAPSHOT);
     resp_out_error(q->out, saves_text);

@@ -11,6 +11,8 @@
 
 struct engine;
 
+/* Does a failed snapshot make this server refuse writes? */
+bool exec_needs_saves(const struct engine *e);
 /* Are writing commands refused, because snapshots or the log fail, this server follows another one,
  * or too few follow it? *text gets the error with its '-', which the caller replies. */
 bool exec_refuses_writes(struct engine *e, char *text, size_t room);

@@ -1,8 +1,8 @@
 /* refusal_text.c - see refusal_text.h.
  *
- * The counts tell that commands were refused; what the server is like now tells whether more would
- * be. A large value may find no room where a small one does, so memory counts as short for a moment
- * after each refusal, too.
+ * The state of the server decides, by the conditions of the checks. Only one thing cannot be read
+ * from it: whether the clients' next values fit into what is left. So while no key may go, memory
+ * that is more than half full also counts as full for a moment after a write did not fit.
  */
 #include "runtime/exec/refusal_text.h"
 
@@ -11,57 +11,72 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "runtime/exec/exec_limits.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
 #include "runtime/server/limit.h"
-#include "runtime/server/usage.h"
-#include "shm/alloc/shm_hollow.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/shm_cut.h"
+#include "shm/tx/shm_gate.h"
 
-#define MOMENT_MS 3000
-#define NEARLY 0.95 /* of a limit: what a command wanted did not fit */
+#define MOMENT_MS 2000
 #define MB (1ull << 20)
 
 static bool
-region_is_full(const struct shm_header_sh *h)
+was_just_refused(const struct engine *e, enum refusal_limit limit)
 {
-    uint64_t free_bytes = (atomic_load(&h->free_spans) + shm_hollow_room(h)) * SHM_SPAN_BYTES;
-    uint64_t taken = atomic_load(&h->committed_extents) * SHM_EXTENT_BYTES - free_bytes;
-    uint64_t limit = atomic_load(&h->committed_limit) * SHM_EXTENT_BYTES;
-    return (double)taken > NEARLY * (double)limit;
+    struct refusals is;
+    refusals_look(e->region, limit, &is);
+    const int64_t age_ms = clock_wall_ms() - is.last_ms;
+    return age_ms >= 0 && age_ms < MOMENT_MS; /* the clock may have been set back */
+}
+
+/* Near its end, the region makes writes wait for a snapshot's memory, and does not refuse them. */
+static bool
+region_is_full(struct engine *e, enum refusal_limit limit)
+{
+    const struct shm_region *r = e->region;
+    if (limit != refusals_of_region(r) || exec_keeps_all(e) || evict_may(e))
+        return false;
+    if (was_just_refused(e, limit))
+        return shm_span_available(r) < shm_headroom_region_spans(r) / 2;
+    return !shm_cut_has_leavings(r) &&
+        !shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_CLIENT));
 }
 
 static bool
-is_met(const struct engine *e, enum refusal_limit limit, bool just_now)
+any_database_is_full(struct engine *e)
+{
+    bool is_full = false;
+    for (unsigned db = 0; db < e->region->databases && !is_full; db++)
+        is_full = evict_is_stuck(e, db);
+    return is_full;
+}
+
+bool
+refusal_is_met(struct engine *e, enum refusal_limit limit)
 {
     const struct persist_sh *p = &e->control->persist;
+    const bool has_data = shm_gate_is_open(e->region);
     switch (limit) {
     case REFUSAL_MAXMEMORY:
-        return (just_now && !limit_is_from_region(e)) ||
-            (double)usage_counted(e) > NEARLY * (double)limit_bytes(e);
+        return has_data && evict_lacks_room(e, was_just_refused(e, limit) ? limit_bytes(e) / 2 : 0);
     case REFUSAL_REGION:
     case REFUSAL_FILE_SYSTEM:
-        return just_now || region_is_full(e->region->header);
+        return has_data && region_is_full(e, limit);
     case REFUSAL_SNAPSHOT:
-        return atomic_load(&p->save.last_failed) && config_number(e, PARAM_SAVE) > 0 &&
-            config_yes(e, PARAM_STOP_WRITES_ON_BGSAVE_ERROR);
+        return (atomic_load(&p->refuse_writes) & PERSIST_REFUSE_RDB) && exec_needs_saves(e);
     case REFUSAL_LOG:
         return atomic_load(&p->aof_errno) != 0;
     case REFUSAL_DATABASE:
+        return has_data && any_database_is_full(e);
     case REFUSAL_PROCESS:
     case REFUSAL_LIMITS:
         break;
     }
-    return just_now;
-}
-
-bool
-refusal_lasts(
-    const struct engine *e, enum refusal_limit limit, int64_t within_ms, struct refusals *is)
-{
-    int64_t now = clock_wall_ms();
-    refusals_look(e->region, limit, is);
-    return is->last_ms != 0 && now - is->last_ms < within_ms &&
-        is_met(e, limit, now - is->last_ms < MOMENT_MS);
+    return was_just_refused(e, limit);
 }
 
 static void
@@ -114,8 +129,8 @@ refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL
         return;
     case REFUSAL_SNAPSHOT:
         snprintf(text, REFUSAL_TEXT_MAX,
-            "the last snapshot failed; free disk space and send BGSAVE, or set "
-            "stop-writes-on-bgsave-error to no");
+            "the last snapshot failed; correct the cause that the server log names and send "
+            "BGSAVE, or set stop-writes-on-bgsave-error to no");
         return;
     case REFUSAL_LOG:
         snprintf(text, REFUSAL_TEXT_MAX,

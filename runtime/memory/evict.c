@@ -357,6 +357,24 @@ evict_make_room(struct engine *e, uint64_t bytes, struct session *s)
     return result;
 }
 
+static bool
+has_evictable_key(const struct engine *e)
+{
+    bool any = false;
+    for (unsigned i = 0; i < e->evict->ngroups && !any; i++)
+        any = evict_sample_any(e, &e->evict->groups[i]);
+    return any;
+}
+
+bool
+evict_lacks_room(struct engine *e, uint64_t bytes)
+{
+    if (exec_keeps_all(e) || !evict_state_open(e))
+        return false;
+    const struct evict_usage u = measure_limit(e, e->evict->groups);
+    return u.used + bytes > u.limit && !has_evictable_key(e);
+}
+
 void
 evict_for_buffers(struct engine *e, uint64_t bytes)
 {
@@ -440,12 +458,7 @@ may_evict(struct engine *e)
 bool
 evict_may(struct engine *e)
 {
-    bool any = false;
-    if (!may_evict(e) || room_stream_is_too_long(e))
-        return false;
-    for (unsigned i = 0; i < e->evict->ngroups && !any; i++)
-        any = evict_sample_any(e, &e->evict->groups[i]);
-    return any;
+    return may_evict(e) && !room_stream_is_too_long(e) && has_evictable_key(e);
 }
 
 uint64_t

@@ -46,8 +46,11 @@ void evict_turn(struct engine *e);
 /* Room below maxmemory for the session's request, which brings so many bytes. Sets s->room.waits
  * exactly if the result is EVICT_LATER. No lock is held. */
 enum evict_result evict_make_room(struct engine *e, uint64_t bytes, struct session *s);
-/* The same within the limit of a database, if it has one. It never clears s->room.waits, because
- * the request may wait for maxmemory too. */
+/* Would evict_make_room refuse a request that takes so many bytes, because no key may go? Changes
+ * nothing: locks may be held. */
+bool evict_lacks_room(struct engine *e, uint64_t bytes);
+/* evict_make_room within the limit of a database, if it has one. It never clears s->room.waits,
+ * because the request may wait for maxmemory too. */
 enum evict_result evict_make_room_in(
     struct engine *e, unsigned db, uint64_t bytes, struct session *s);
 /* Is the database above its limit, with no key that may go? Changes nothing: locks may be held. */

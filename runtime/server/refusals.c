@@ -37,11 +37,15 @@ refusals_word(enum refusal_limit limit)
 }
 
 enum refusal_limit
-refusals_of(const struct shm_tx *tx)
+refusals_of_region(const struct shm_region *r)
 {
-    const struct shm_header_sh *h = tx->region->header;
-    if (tx->want == SHM_WANT_HEAP)
-        return REFUSAL_PROCESS;
+    const struct shm_header_sh *h = r->header;
     return atomic_load(&h->committed_limit) < atomic_load(&h->allowed_extents) ? REFUSAL_FILE_SYSTEM
                                                                                : REFUSAL_REGION;
+}
+
+enum refusal_limit
+refusals_of(const struct shm_tx *tx)
+{
+    return tx->want == SHM_WANT_HEAP ? REFUSAL_PROCESS : refusals_of_region(tx->region);
 }

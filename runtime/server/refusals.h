@@ -38,6 +38,8 @@ void refusals_count(struct shm_region *r, enum refusal_limit limit);
 void refusals_look(const struct shm_region *r, enum refusal_limit limit, struct refusals *to);
 /* A word for it in fields, labels and JSON: "maxmemory", "region", "file_system", ... */
 const char *refusals_word(enum refusal_limit limit);
+/* The limit that a full region has met: its own size, or that of its file system. */
+enum refusal_limit refusals_of_region(const struct shm_region *r);
 /* What a transaction lacked that found no memory: tx->want is SHM_WANT_LIMIT or SHM_WANT_HEAP. */
 enum refusal_limit refusals_of(const struct shm_tx *tx);
 

@@ -5,7 +5,8 @@
 #include "lib/base/tls/tls_expiry.h"
 #include "replication/cluster/write_status.h"
 #include "runtime/memory/evict.h"
-#include "telemetry/exporter/refused.h"
+#include "runtime/server/refusals.h"
+#include "telemetry/exporter/health.h"
 #include "command/metrics.h"
 #include "replication/replica/remedy.h"
 #include "runtime/server/data_loss.h"
@@ -16,6 +17,7 @@
 
 #define NEARLY 0.9 /* of a limit */
 #define LATE_S 5
+#define REFUSED_MEMORY (1u << REFUSAL_MAXMEMORY | 1u << REFUSAL_REGION | 1u << REFUSAL_FILE_SYSTEM)
 
 /* A metric, or its share of a limit, that is as large as `from`, or a status that is 0. */
 static const struct alarm {
@@ -24,15 +26,10 @@ static const struct alarm {
     const char *text;           /* %.0f: the number; of a share, its percents */
     unsigned warns_of;          /* what need not be said once commands are refused for it */
 } alarms[] = {
-    {"kvstash_restoring", NULL, 1,
-        "a restore has not finished, so clients get LOADING: if it was interrupted, run "
-        "kvstash-cli restore again",
-        0},
     {"redis_aof_last_write_status", NULL, 0,
-        "the append-only file cannot be written, so write commands are refused: see the server log",
-        REFUSED_DISK},
+        "the append-only file cannot be written: see the server log", 1u << REFUSAL_LOG},
     {"redis_rdb_last_bgsave_status", NULL, 0, "the last snapshot failed: see the server log",
-        REFUSED_DISK},
+        1u << REFUSAL_SNAPSHOT},
     {"kvstash_log_unsynced_seconds", NULL, LATE_S,
         "writes have been waiting %.0f s to be synced to disk", 0},
     {"kvstash_aof_load_skipped_commands", NULL, 1,
@@ -51,7 +48,9 @@ static const struct alarm {
         "%.0f %% of the region is in use: when it is full, write commands are refused",
         REFUSED_MEMORY},
     {"redis_connected_clients", "redis_max_clients", NEARLY,
-        "%.0f %% of maxclients are connected: at the limit, new connections are refused", 0},
+        "%.0f %% of maxclients are connected: at the limit, new connections are refused; "
+        "raise it, or close idle clients",
+        0},
 };
 
 /* A cache is full when it is well. */
@@ -76,17 +75,13 @@ rings(const struct metrics *r, const struct alarm *a, double *number)
 static void
 tell_ordinary_places(json_t *all, const struct metrics *r)
 {
-    const struct engine *e = r->engine;
-    const double reserved = (double)config_number(e, PARAM_MAXCLIENTS_RESERVED);
-    const double places = metrics_number(r, "redis_max_clients") - reserved;
-    const double taken = metrics_number(r, "redis_connected_clients") -
-        metrics_number(r, "kvstash_connected_priority_clients");
-    const bool has_way = config_yes(e, PARAM_PRIORITY_SUBNETS) || config_yes(e, PARAM_UNIXSOCKET);
-    if (reserved > 0 && has_way && taken >= NEARLY * places)
+    const double share = health_ordinary_share(r);
+    if (share >= NEARLY)
         json_array_append_new(all,
             json_sprintf("%.0f %% of the places that maxclients-reserved leaves are taken: at the "
-                         "limit, connections without priority are refused",
-                places > 0 ? 100 * taken / places : 100));
+                         "limit, connections without priority are refused; raise "
+                         "maxclients, or close idle clients",
+                100 * share));
 }
 
 /* A cache too: the processes have less than their reserve meanwhile. */
@@ -102,6 +97,14 @@ tell_oversize(json_t *all, const struct engine *e)
                 (unsigned long)((has - wanted) * SHM_EXTENT_BYTES >> 20)));
 }
 
+/* A screen reader repeats an alarm whose text changes, so an age changes only once a minute. */
+static json_t *
+alarm_with_age(const char *before, double seconds, const char *after)
+{
+    return seconds < 60 ? json_sprintf("%sless than a minute%s", before, after)
+                        : json_sprintf("%s%ld min%s", before, (long)seconds / 60, after);
+}
+
 /* Its data are old while the server that it follows is not to be had. */
 static void
 tell_link(json_t *all, const struct engine *e)
@@ -113,8 +116,8 @@ tell_link(json_t *all, const struct engine *e)
     if (role.host[0] && down_ms != 0 && down_s >= LATE_S &&
         atomic_load(&r->upstream.state) != UPSTREAM_SYNC)
         json_array_append_new(all,
-            json_sprintf(
-                "the link to the primary has been down for %.0f s: see the server log", down_s));
+            alarm_with_age(
+                "the link to the primary has been down for ", down_s, ": see the server log"));
 }
 
 /* The link may be up again by now, so this alarm outlasts the full copy. */
@@ -124,9 +127,9 @@ tell_divergence(json_t *all, const struct engine *e)
     int64_t then_ms = atomic_load(&replica_shared(e->control)->upstream.diverged_ms);
     if (then_ms != 0 && clock_ms() - then_ms <= UPSTREAM_DIVERGED_MS)
         json_array_append_new(all,
-            json_sprintf("%.0f s ago this replica could not run a command from its primary and "
-                         "needed a full sync: see the server log",
-                (double)(clock_ms() - then_ms) / 1e3));
+            alarm_with_age("", (double)(clock_ms() - then_ms) / 1e3,
+                " ago this replica could not run a command from its primary and needed a full "
+                "sync: see the server log"));
 }
 
 static void
@@ -142,23 +145,21 @@ tell_expiry(json_t *all, const struct engine *e)
 }
 
 json_t *
-alarms_tell(struct engine *e, bool *refuses)
+alarms_tell(struct engine *e, const struct verdict *v)
 {
     struct metrics r = {.engine = e};
     json_t *all = json_array();
     metrics_look(&r);
     char damage[REMEDY_TEXT];
-    const bool damaged = remedy_describe(e->region, damage);
-    if (damaged)
+    if (remedy_describe(e->region, damage))
         json_array_append_new(all, json_string(damage));
     const char *loss = data_loss_notice();
     if (loss)
         json_array_append_new(all, json_string(loss));
-    unsigned refused = refused_tell(all, e);
-    *refuses = damaged || refused != 0 || metrics_number(&r, "kvstash_restoring") > 0;
+    json_array_extend(all, v->advice);
     for (size_t i = 0; i < sizeof alarms / sizeof alarms[0]; i++) {
         double number = 0;
-        if (!(alarms[i].warns_of & refused) && rings(&r, &alarms[i], &number))
+        if (!(alarms[i].warns_of & v->limits) && rings(&r, &alarms[i], &number))
             json_array_append_new(all, json_sprintf(alarms[i].text, number));
     }
     const enum default_log_pause pause = default_log_paused(e->control);

@@ -9,9 +9,10 @@
 #include <jansson.h>
 
 #include "runtime/server/engine.h"
+#include "telemetry/exporter/verdict.h"
 
-/* A list of sentences, the worst first; mostly empty. *refuses: commands that write are refused now.
- * NULL: no memory. */
-json_t *alarms_tell(struct engine *e, bool *refuses);
+/* A list of sentences, the worst first; mostly empty. It begins with the verdict's advice. The
+ * caller owns it; NULL: no memory. */
+json_t *alarms_tell(struct engine *e, const struct verdict *v);
 
 #endif

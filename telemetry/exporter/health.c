@@ -4,26 +4,26 @@
  */
 #include "telemetry/exporter/health.h"
 
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "command/metrics.h"
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/shard_wait.h"
 #include "replication/cluster/write_status.h"
 #include "replication/replica/remedy.h"
 #include "replication/replica/votes.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/server/control.h"
 #include "runtime/server/received.h"
 #include "runtime/server/restoring.h"
 #include "search/store/search_ready.h"
+#include "telemetry/exporter/probe.h"
 
 #define STILL_S 30 /* a worker without a sign of life for so long hangs */
-
-static bool
-finish(struct buf *why, bool well)
-{
-    if (well)
-        buf_append_str(why, "ok\n");
-    return well;
-}
+#define SILENT_S 3 /* its clients have noticed by then; a dozing worker still turns each 400 ms */
+#define CAUSE_BYTES 96u
 
 /* What each worker's long commands have told of their progress, and when that changed last. */
 static struct {
@@ -55,14 +55,54 @@ silence_s(const struct engine *e, unsigned worker)
 }
 
 bool
+health_is_silent(const struct engine *e, unsigned worker)
+{
+    return silence_s(e, worker) >= SILENT_S;
+}
+
+/* The other places of control->workers are for offload workers, and for a later CONFIG SET. */
+static unsigned
+count_workers(const struct engine *e)
+{
+    return MIN((unsigned)config_number(e, PARAM_WORKERS), e->control->workers);
+}
+
+bool
 health_is_live(const struct engine *e, struct buf *why)
 {
-    unsigned workers = e->control->workers, still = 0;
-    for (unsigned w = 0; w < workers; w++)
-        still += silence_s(e, w) >= STILL_S;
-    if (still == workers)
-        buf_printf(why, "none of %u workers has responded for %d seconds\n", workers, STILL_S);
-    return finish(why, still < workers);
+    for (unsigned w = 0; w < e->control->workers; w++) {
+        if (silence_s(e, w) < STILL_S) {
+            buf_append_str(why, "ok\n");
+            return true;
+        }
+    }
+    buf_printf(why, "none of %u workers has responded for %d seconds\n", count_workers(e), STILL_S);
+    return false;
+}
+
+static void
+judge_workers(const struct engine *e, struct verdict *v)
+{
+    const unsigned workers = count_workers(e);
+    unsigned up = 0, silent = 0;
+    char cause[CAUSE_BYTES];
+    for (unsigned w = 0; w < workers; w++) {
+        const bool is_up = atomic_load(&e->region->slots[w].state) == SHM_PROC_UP;
+        up += is_up;
+        silent += is_up && health_is_silent(e, w);
+    }
+    if (up > 0 && silent == 0)
+        return;
+    if (up == 0)
+        snprintf(cause, sizeof cause, "none of %u workers is running", workers);
+    else
+        snprintf(cause, sizeof cause, "%u of %u workers have not responded for %d seconds", silent,
+            workers, SILENT_S);
+    verdict_add(v,
+        (struct reason){.effect = silent == up ? EFFECT_OUTAGE : EFFECT_SOME_WAIT,
+            .takes_out = silent == up,
+            .cause = cause,
+            .advice = up ? "look for a slow command, a stopped process or a lack of CPU" : NULL});
 }
 
 /* This process takes no part in the change of maps, so it may read the previous one. */
@@ -111,8 +151,7 @@ why_group_waits(const struct engine *e)
         return "--restore-from has not finished";
     const struct replica_role role = replica_role(r);
     if (!role.host[0])
-        return votes_has_lease(e) ? NULL
-                                  : "this primary has no lease, so it is not serving clients";
+        return votes_has_lease(e) ? NULL : probe_without_lease.cause;
     if (votes_is_alone(&role))
         return "this server is not a primary and has no primary to replicate from";
     if (!is_linked)
@@ -132,38 +171,109 @@ saves_copy(const struct control_sh *c)
         !restoring_is_marked(c);
 }
 
-bool
-health_is_ready(const struct engine *e, struct buf *why)
+/* Adds the lines of `causes`, and empties it. */
+static void
+add_lines(struct verdict *v, enum effect effect, struct buf *causes)
+{
+    buf_append(causes, "", 1);
+    if (!buf_failed(causes))
+        verdict_add(
+            v, (struct reason){.effect = effect, .takes_out = true, .cause = buf_head(causes)});
+    buf_clear(causes, 0);
+}
+
+static void
+judge_data(const struct engine *e, struct verdict *v, struct buf *lines)
 {
     const struct control_sh *c = e->control;
-    bool loads = loading_is_partial(&c->loading);
-    bool ends = atomic_load(&c->persist.refuse_writes) & PERSIST_REFUSE_ENDING;
+    char damage[REMEDY_TEXT];
+    if (remedy_describe(e->region, damage))
+        buf_append_str(lines, damage);
+    add_lines(v, EFFECT_SOME_REFUSED, lines);
+    if (loading_is_partial(&c->loading)) {
+        buf_printf(lines, "loading data: %.1f %% so far", loading_progress(&c->loading).percent);
+        add_lines(v, EFFECT_OUTAGE, lines);
+    } else if (search_ready_waits(e, lines)) {
+        add_lines(v, EFFECT_UNREADY, lines);
+    }
+    if (atomic_load(&c->persist.refuse_writes) & PERSIST_REFUSE_ENDING)
+        buf_append_str(lines, "the server is shutting down");
+    add_lines(v, EFFECT_WRITES_WAIT, lines);
+}
+
+static void
+judge_group(const struct engine *e, struct verdict *v, struct buf *lines)
+{
+    char fault[VOTES_WHY];
     const char *waits = why_group_waits(e);
     if (!waits && waits_for_sentinel(e))
         waits = "this server's sentinel has not joined the etcd cluster yet";
-    if (!waits && saves_copy(c))
+    if (!waits && saves_copy(e->control))
         waits = "this replica is still saving its full sync to the disk";
-    unsigned up = 0;
-    for (unsigned w = 0; w < c->workers; w++)
-        up += atomic_load(&e->region->slots[w].state) == SHM_PROC_UP;
-    char damage[REMEDY_TEXT];
-    const bool damaged = remedy_describe(e->region, damage);
-    if (damaged)
-        buf_printf(why, "%s\n", damage);
-    if (loads)
-        buf_printf(why, "loading data: %.1f %% so far\n", loading_progress(&c->loading).percent);
-    const bool builds = !loads && search_ready_waits(e, why);
-    if (ends)
-        buf_append_str(why, "the server is shutting down\n");
-    if (up == 0)
-        buf_printf(why, "none of %u workers is running\n", c->workers);
-    if (waits) {
-        buf_printf(why, "%s\n", waits);
-        shard_wait_describe(e, why);
-    }
-    char fault[VOTES_WHY];
+    if (!waits)
+        return;
+    verdict_add(v,
+        waits == probe_without_lease.cause
+            ? probe_without_lease
+            : (struct reason){.effect = EFFECT_UNREADY, .takes_out = true, .cause = waits});
+    shard_wait_describe(e, lines);
     votes_read_why(e, fault);
-    if (waits && fault[0])
-        buf_printf(why, "%s\n", fault);
-    return finish(why, !damaged && !loads && !builds && !ends && up > 0 && !waits);
+    buf_append_str(lines, fault);
+    add_lines(v, EFFECT_UNREADY, lines);
+}
+
+/* These waits last until somebody acts. The page draws all others in its chart of waits. */
+static void
+judge_waits(const struct engine *e, struct verdict *v)
+{
+    if (write_hold_is_paused(e))
+        verdict_add(v,
+            (struct reason){
+                .effect = atomic_load(&e->control->pause_all) ? EFFECT_OUTAGE : EFFECT_WRITES_WAIT,
+                .cause = "CLIENT PAUSE, or a planned change of the primary, holds requests"});
+    if (write_status_of(e).waits) /* its alarm has the advice */
+        verdict_add(v,
+            (struct reason){.effect = EFFECT_WRITES_WAIT,
+                .cause = "a server that write-quorum needs does not answer"});
+}
+
+static void
+judge_connections(struct engine *e, struct verdict *v)
+{
+    struct metrics r = {.engine = e};
+    metrics_look(&r);
+    if (metrics_number(&r, "redis_connected_clients") >= metrics_number(&r, "redis_max_clients") ||
+        health_ordinary_share(&r) >= 1)
+        verdict_add(v,
+            (struct reason){.effect = EFFECT_NO_CONNECTIONS,
+                .cause = "maxclients is reached"}); /* its alarm has the advice */
+}
+
+double
+health_ordinary_share(const struct metrics *r)
+{
+    const struct engine *e = r->engine;
+    const double reserved = (double)config_number(e, PARAM_MAXCLIENTS_RESERVED);
+    const double places = metrics_number(r, "redis_max_clients") - reserved;
+    const double taken = metrics_number(r, "redis_connected_clients") -
+        metrics_number(r, "kvstash_connected_priority_clients");
+    const bool has_way = config_yes(e, PARAM_PRIORITY_SUBNETS) || config_yes(e, PARAM_UNIXSOCKET);
+    if (reserved == 0 || !has_way)
+        return 0;
+    return places > 0 ? taken / places : 1;
+}
+
+void
+health_judge(struct engine *e, struct verdict *v)
+{
+    struct buf lines;
+    buf_init(&lines);
+    verdict_init(v);
+    judge_data(e, v, &lines);
+    judge_workers(e, v);
+    probe_checks(e, v);
+    judge_group(e, v, &lines);
+    judge_waits(e, v);
+    judge_connections(e, v);
+    buf_destroy(&lines);
 }

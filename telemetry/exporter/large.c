@@ -42,10 +42,12 @@ large_step(struct large *l, struct engine *e)
     }
 }
 
+/* A record cuts a text to its field, so one that fills the field gets the mark of a cut. */
 static json_t *
-text_of(const char *s)
+text_of(const char *s, size_t room)
 {
-    return shown(s, strlen(s), strlen(s));
+    const size_t length = strnlen(s, room);
+    return shown(s, length, length + 1 >= room ? SIZE_MAX : length);
 }
 
 /* What CLIENT SETINFO has said; it has no blanks. */
@@ -63,14 +65,17 @@ large_tell(struct large *l)
 {
     json_t *all = json_array();
     int64_t now_ms = clock_wall_ms();
+    if (clock_ns() - l->asked_ns > LOOKED_NS) /* the walk has rested, so its result is old */
+        l->last.n = 0;
     l->asked_ns = clock_ns();
     for (unsigned i = 0; i < l->last.n; i++) {
         const struct client_sh *c = &l->last.client[i];
         int64_t idle_ms = now_ms > c->active_ms ? now_ms - c->active_ms : 0;
         json_array_append_new(all,
-            json_pack("{s:o, s:I, s:o, s:o, s:o, s:o, s:I, s:I}", "client", text_of(c->peer), "db",
-                (json_int_t)c->db, "library", library_of(c), "name", text_of(c->name), "user",
-                text_of(c->user), "command", text_of(c->command), "idle_s",
+            json_pack("{s:o, s:I, s:o, s:o, s:o, s:o, s:I, s:I}", "client",
+                text_of(c->peer, sizeof c->peer), "db", (json_int_t)c->db, "library", library_of(c),
+                "name", text_of(c->name, sizeof c->name), "user", text_of(c->user, sizeof c->user),
+                "command", text_of(c->command, sizeof c->command), "idle_s",
                 (json_int_t)(idle_ms / 1000), "bytes", (json_int_t)c->memory));
     }
     return all;

@@ -75,8 +75,10 @@ page_main(struct site *s, struct MHD_Connection *c, const struct page *p, const 
     static const char list[] = "<ul id=\"alarms\" role=\"alert\">";
     struct exporter *x = s->owner;
     const char *at = memmem(p->text, (size_t)(p->end - p->text), list, strlen(list));
-    bool refuses;
-    json_t *alarms = alarms_tell(&x->engine, &refuses);
+    struct verdict v;
+    health_judge(&x->engine, &v);
+    json_t *alarms = alarms_tell(&x->engine, &v);
+    verdict_destroy(&v);
     (void)c;
     (void)type;
     xassert(at);
@@ -102,11 +104,16 @@ page_health(struct site *s, struct MHD_Connection *c, const struct page *p, cons
 static unsigned
 page_ready(struct site *s, struct MHD_Connection *c, const struct page *p, const char **type)
 {
-    const struct exporter *x = s->owner;
+    struct exporter *x = s->owner;
+    struct verdict v;
     (void)c;
     (void)p;
     (void)type;
-    return health_is_ready(&x->engine, &s->text) ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+    health_judge(&x->engine, &v);
+    verdict_write(&v, &s->text);
+    const unsigned status = v.is_ready ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+    verdict_destroy(&v);
+    return status;
 }
 
 static const struct page pages[] = {

@@ -53,24 +53,19 @@ join_reasons(const struct buf *lines)
 }
 
 static json_t *
-tell_server(const struct engine *e)
+tell_server(const struct engine *e, const struct verdict *v)
 {
     const struct control_sh *c = e->control;
     struct usage_memory m;
-    struct buf why;
-    buf_init(&why);
-    bool ready = health_is_ready(e, &why);
     usage_memory(e, &m);
     json_t *server = json_pack("{s:s, s:I, s:I, s:b, s:o, s:I, s:I, s:I, s:I, s:I}", "version",
         KVSTASH_VERSION, "port", (json_int_t)c->port, "uptime_s",
-        (json_int_t)((clock_wall_ms() - c->started_ms) / 1000), "ready", ready, "why",
-        ready ? json_string("") : join_reasons(&why), "maxmemory",
-        (json_int_t)config_number(e, PARAM_MAXMEMORY), "limit", (json_int_t)limit_bytes(e),
-        "region", (json_int_t)shm_region_room(e->region), "maxclients",
-        (json_int_t)config_number(e, PARAM_MAXCLIENTS), "peak", (json_int_t)m.peak);
-    buf_destroy(&why);
+        (json_int_t)((clock_wall_ms() - c->started_ms) / 1000), "ready", v->is_ready, "why",
+        join_reasons(&v->causes), "maxmemory", (json_int_t)config_number(e, PARAM_MAXMEMORY),
+        "limit", (json_int_t)limit_bytes(e), "region", (json_int_t)shm_region_room(e->region),
+        "maxclients", (json_int_t)config_number(e, PARAM_MAXCLIENTS), "peak", (json_int_t)m.peak);
     json_object_update_new(server,
-        json_pack("{s:s, s:s}", "role",
+        json_pack("{s:s, s:s, s:s}", "headline", verdict_headline(v), "role",
             replica_role(replica_shared(c)).host[0] ? "replica" : "primary", "policy",
             database_limit_policy_name((unsigned)config_number(e, PARAM_MAXMEMORY_POLICY))));
     return server;
@@ -128,15 +123,16 @@ tell_processes(const struct engine *e)
         const struct control_slot_sh *numbers = &e->control->slot[s];
         if (!shm_proc_is_lasting(slot))
             continue;
-        json_t *one = json_pack("{s:s, s:I, s:b, s:I}", "process",
-            shm_proc_kind_name(atomic_load(&slot->kind)), "slot", (json_int_t)s, "up",
-            atomic_load(&slot->state) == SHM_PROC_UP, "restarts",
-            (json_int_t)atomic_load(&slot->restarts));
+        json_t *one = json_pack("{s:s, s:I, s:I, s:b, s:I}", "process",
+            shm_proc_kind_name(atomic_load(&slot->kind)), "slot", (json_int_t)s, "pid",
+            (json_int_t)atomic_load(&slot->pid), "up", atomic_load(&slot->state) == SHM_PROC_UP,
+            "restarts", (json_int_t)atomic_load(&slot->restarts));
         if (atomic_load(&slot->kind) == SHM_PROC_WORKER)
             json_object_update_new(one,
-                json_pack("{s:I, s:f, s:b}", "clients", (json_int_t)atomic_load(&numbers->clients),
-                    "load", fmin((double)atomic_load(&numbers->turn_ns_a_second) / 1e9, 1),
-                    "offload", offload_is_wanted(e->control, s)));
+                json_pack("{s:I, s:f, s:b, s:b}", "clients",
+                    (json_int_t)atomic_load(&numbers->clients), "load",
+                    fmin((double)atomic_load(&numbers->turn_ns_a_second) / 1e9, 1), "offload",
+                    offload_is_wanted(e->control, s), "silent", health_is_silent(e, s)));
         json_array_append_new(all, one);
     }
     return all;
@@ -213,7 +209,8 @@ tell_budget(const struct engine *e)
         "{s:I, s:o}", "limit", (json_int_t)atomic_load(&e->control->budget.limit), "items", all);
 }
 
-/* The server that this one follows, and those that follow it. */
+/* The server that this one follows, and those that follow it. Only a primary knows how far
+ * behind a replica is, and only after its full sync. */
 static json_t *
 tell_links(const struct engine *e)
 {
@@ -228,20 +225,22 @@ tell_links(const struct engine *e)
     json_t *all = json_array();
     if (role.host[0])
         json_array_append_new(all,
-            json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "master", "host",
+            json_pack("{s:s, s:o, s:I, s:s, s:n}", "kind", "master", "host",
                 shown(role.host, strlen(role.host), 0), "port", (json_int_t)role.port, "state",
-                states[replica_info_link(&r->upstream)], "behind", (json_int_t)0));
+                states[replica_info_link(&r->upstream)], "behind"));
     for (unsigned i = 0; i < DOWNSTREAM_MAX; i++) {
         const struct downstream_sh *f = &r->downstream[i];
         uint32_t state = atomic_load(&f->state);
         uint64_t end = replica_offset(r), has = atomic_load(&f->acked);
         if (state != DOWNSTREAM_NONE)
             json_array_append_new(all,
-                json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "replica", "host",
+                json_pack("{s:s, s:o, s:I, s:s, s:o}", "kind", "replica", "host",
                     shown(f->ip, strnlen(f->ip, sizeof f->ip), 0), "port", (json_int_t)f->port,
                     "state", state == DOWNSTREAM_ONLINE ? "connected" : "receiving a full sync",
                     "behind",
-                    state == DOWNSTREAM_ONLINE && end > has ? (json_int_t)(end - has) : 0));
+                    state != DOWNSTREAM_ONLINE
+                        ? json_null()
+                        : json_integer(end > has ? (json_int_t)(end - has) : 0)));
     }
     return all;
 }
@@ -344,19 +343,20 @@ tell_fallbacks(void)
 void
 status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, bool clients)
 {
-    bool refuses;
-    json_t *alarms = alarms_tell(e, &refuses);
+    struct verdict v;
+    health_judge(e, &v);
     json_t *all = json_pack(
         "{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "server",
-        tell_server(e), "refuses", refuses, "alarms", alarms, "history",
-        history_tell(&n->history, from), "commands", tell_commands(e), "databases",
+        tell_server(e, &v), "refuses", v.effect > EFFECT_UNREADY, "alarms", alarms_tell(e, &v),
+        "history", history_tell(&n->history, from), "commands", tell_commands(e), "databases",
         tell_databases(e, &n->big), "errors", tell_errors(e), "hot", hot_tell(&n->hot), "big",
         big_tell(&n->big), "slow", tell_slow(e), "processes", tell_processes(e), "disk",
         tell_disk(e), "links", tell_links(e), "clients",
-        clients ? large_tell(&n->large) : json_array());
+        clients ? large_tell(&n->large) : json_null());
     json_object_set_new(all, "indexes", tell_indexes(e));
     json_object_set_new(all, "compression", tell_compression(e));
     json_object_set_new(all, "budget", tell_budget(e));
     json_object_set_new(all, "fallbacks", tell_fallbacks());
+    verdict_destroy(&v);
     json_put(out, all, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
 }

@@ -1,9 +1,9 @@
 """exporting.py - a server with an exporter, and what it answers, read strictly."""
 import http.client
-import os
 import re
 import subprocess
 
+import browser
 import harness
 
 LABELS = r'(?:[a-z_]+="(?:[^"\\\n]|\\["\\n])*",?)+'
@@ -25,14 +25,11 @@ def ask(port, path, method="GET", tls=None, **headers):
         c.close()
 
 
-def browse(port, directory, who="", options=("--dump-dom",)):
+def browse(port, directory, who=""):
     """A page as Chromium has it after some seconds, and keeps its files there. who:
     "name:password@"."""
-    command = ["chromium", "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-               "--user-data-dir=" + os.path.join(directory, "browser"),
-               "--disable-background-networking", "--disable-component-update", "--disable-sync",
-               "--no-first-run", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-               "--virtual-time-budget=4000", *options, "http://%s127.0.0.1:%d/" % (who, port)]
+    command = [*browser.command(directory), "--virtual-time-budget=4000", "--dump-dom",
+               "http://%s127.0.0.1:%d/" % (who, port)]
     done = subprocess.run(command, text=True, capture_output=True, timeout=BROWSER_S, check=True)
     return done.stdout
 

@@ -38,14 +38,15 @@ tell_end(enum refusal_limit limit, uint64_t count, int64_t ms)
 }
 
 static void
-look(struct refusal_spell *s, const struct engine *e, enum refusal_limit limit, int64_t now)
+look(struct refusal_spell *s, struct engine *e, enum refusal_limit limit, int64_t now)
 {
     struct refusals is;
-    bool lasts = refusal_lasts(e, limit, INT64_MAX, &is), more = is.count != s->seen;
+    refusals_look(e->region, limit, &is);
+    const bool more = is.count != s->seen;
     if (s->since_ms == 0 && more) {
         *s = (struct refusal_spell){.before = s->seen, .since_ms = now, .told_ms = now};
         tell(e, limit, false, is.count - s->before);
-    } else if (s->since_ms != 0 && !lasts) {
+    } else if (s->since_ms != 0 && !more && !refusal_is_met(e, limit)) {
         tell_end(
             limit, is.count - s->before, is.last_ms > s->since_ms ? is.last_ms - s->since_ms : 0);
         s->since_ms = 0;
@@ -57,7 +58,7 @@ look(struct refusal_spell *s, const struct engine *e, enum refusal_limit limit, 
 }
 
 void
-refusal_log_look(struct refusal_log *l, const struct engine *e)
+refusal_log_look(struct refusal_log *l, struct engine *e)
 {
     int64_t now = clock_wall_ms();
     for (unsigned i = 0; i < REFUSAL_LIMITS; i++) {

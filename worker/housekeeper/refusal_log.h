@@ -24,6 +24,6 @@ struct refusal_log {
 };
 
 /* Looks and tells, from the process's regular work. */
-void refusal_log_look(struct refusal_log *l, const struct engine *e);
+void refusal_log_look(struct refusal_log *l, struct engine *e);
 
 #endif

@@ -2,7 +2,10 @@
  * loop that asks. What others have written (keys, names, hosts) goes into a page as text, never as
  * markup. */
 
-const PATIENCE_MS = 5000;
+const LATE_MS = 1500; // after that the page asks why no answer comes
+const PATIENCE_MS = 2000; // for that question
+const BODY_MS = 10000; // for the rest of an answer that has begun
+const UNAUTHORIZED = 401;
 
 /* ---- numbers as people read them ---- */
 
@@ -42,6 +45,50 @@ function moment(seconds) {
     return isToday ? time : two(at.getMonth() + 1) + '-' + two(at.getDate()) + ' ' + time;
 }
 
+/* ---- changes of the page ---- */
+
+/* Makes a node of the page equal to a new one, and touches only what differs. */
+function patch(node, fresh) {
+    if (node.isEqualNode(fresh))
+        return node;
+    if (node.nodeType === Node.TEXT_NODE)
+        return Object.assign(node, {data: fresh.data});
+    for (const name of new Set([...node.getAttributeNames(), ...fresh.getAttributeNames()])) {
+        if (name === 'style') // the page's security policy forbids the attribute
+            node.style.cssText = fresh.style.cssText;
+        else if (!fresh.hasAttribute(name))
+            node.removeAttribute(name);
+        else if (node.getAttribute(name) !== fresh.getAttribute(name))
+            node.setAttribute(name, fresh.getAttribute(name));
+    }
+    update(node, [...fresh.childNodes]);
+    return node;
+}
+
+/* Gives the parent these children, but keeps the nodes that it has for them: so a selection stays,
+ * and a screen reader repeats nothing. Nodes match by their property `key`, else by their order. */
+function update(parent, children) {
+    const keyOf = (node) => node.nodeName + (node.key || '');
+    const unused = [...parent.childNodes];
+    const wanted = children.map((fresh) => {
+        const i = unused.findIndex((node) => keyOf(node) === keyOf(fresh));
+        return i < 0 ? fresh : patch(unused.splice(i, 1)[0], fresh);
+    });
+    unused.forEach((node) => node.remove());
+    let next = parent.firstChild;
+    for (const node of wanted) {
+        // A node that moves loses its selection, so the others move around that one.
+        if (node === next || node.contains(getSelection().anchorNode))
+            next = node.nextSibling;
+        else
+            parent.insertBefore(node, next);
+    }
+}
+
+function setText(id, text) {
+    update(document.getElementById(id), [new Text(text)]);
+}
+
 /* ---- tables ---- */
 
 /* Texts beside each other, none of which turns the direction of the next. */
@@ -49,7 +96,9 @@ function isolated(texts) {
     return texts.flatMap((text, i) => {
         const part = document.createElement('bdi');
         part.dir = 'ltr'; // keys are read as they are typed
-        part.textContent = text;
+        part.textContent = text || '(empty)';
+        if (!/^\S(.*\S)?$/s.test(text))
+            part.className = text ? 'padded' : 'none';
         return i ? [' ', part] : [part];
     });
 }
@@ -61,6 +110,7 @@ function fill(id, rows, none) {
     const heads = document.querySelectorAll('#' + id + ' th');
     const lines = rows.map((cells) => {
         const line = document.createElement('tr');
+        line.key = JSON.stringify(cells.map((cell, i) => cell.texts || (i ? '' : cell.word)));
         cells.forEach((cell, i) => {
             const place = line.insertCell();
             const isNumber = typeof cell !== 'object';
@@ -79,52 +129,103 @@ function fill(id, rows, none) {
         place.textContent = none;
         lines.push(line);
     }
-    body.replaceChildren(...lines);
+    update(body, lines);
 }
 
 /* ---- the head of a page ---- */
 
 function tellAlarms(alarms) {
-    document.getElementById('alarms').replaceChildren(...alarms.map((text) => {
-        const line = document.createElement('li');
-        line.textContent = text;
-        return line;
-    }));
+    const list = document.getElementById('alarms');
+    for (const line of list.children) // the first ones have come with the page
+        line.key = line.textContent;
+    update(list, alarms.map((text) =>
+        Object.assign(document.createElement('li'), {key: text, textContent: text})));
 }
 
 function tellState(text, isGood) {
-    const state = document.getElementById('state');
-    state.textContent = text;
-    state.classList.toggle('good', isGood);
+    setText('state', text);
+    document.getElementById('state').classList.toggle('good', isGood);
+}
+
+/* The tab's title gets a mark while something is wrong. */
+function tellTitle(isGood, title = document.title.replace('(!) ', '')) {
+    const marked = (isGood ? '' : '(!) ') + title;
+    if (document.title !== marked)
+        document.title = marked;
+}
+
+/* All that the page shows is from an earlier answer. */
+function tellFailure(text) {
+    tellState(text, false);
+    tellTitle(false);
+    document.body.className = 'stale';
 }
 
 /* ---- the loop ---- */
 
-async function ask(path) {
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/* Without credentials the browser shows no dialog for a login. */
+function ask(path, credentials, signal) {
     const here = location.origin + location.pathname; // no name and password, which fetch refuses
-    const reply = await fetch(new URL(path, here), {signal: AbortSignal.timeout(PATIENCE_MS)});
-    if (!reply.ok)
-        throw new Error(await reply.text());
-    return reply.json();
+    return fetch(new URL(path, here), {cache: 'no-store', credentials, signal});
+}
+
+/* A request waits while the browser shows its dialog, and an abort would close that. So a late
+ * request gets no time limit as long as the server answers another one with 401. */
+async function awaitReply(pending, path) {
+    for (;;) {
+        const reply = await Promise.race([pending, sleep(LATE_MS)]);
+        if (reply)
+            return reply;
+        const other = ask(path, 'omit', AbortSignal.timeout(PATIENCE_MS))
+            .then((r) => r.status === UNAUTHORIZED ? null : r);
+        const first = await Promise.race([pending, other]);
+        if (first)
+            return first;
+        tellFailure('login required: enter the name and password of a user');
+    }
+}
+
+/* reader.hasDeclined: the reader has closed the dialog without a login, so it must not return. */
+async function refresh(path, draw, reader) {
+    const request = new AbortController();
+    let answer;
+    try {
+        const credentials = reader.hasDeclined ? 'omit' : 'same-origin';
+        const reply = await awaitReply(ask(path, credentials, request.signal), path);
+        Object.assign(reader, {hasDeclined: reply.status === UNAUTHORIZED});
+        if (reply.status === UNAUTHORIZED)
+            return tellFailure('login required: reload the page to log in');
+        const text = await Promise.race([reply.text(), sleep(BODY_MS)]);
+        if (!reply.ok)
+            return tellFailure('no status: ' + text);
+        answer = JSON.parse(text);
+    } catch (error) {
+        return tellFailure('no answer from ' + location.host +
+            ': it has stopped, or cannot be reached');
+    } finally {
+        request.abort();
+    }
+    document.body.className = '';
+    return draw(answer);
 }
 
 /* Draws what is answered there, each second while somebody looks. path: a function, as the question
  * may change. */
 function watch(path, draw) {
+    const reader = {hasDeclined: false};
     async function go() {
-        if (!document.hidden) {
-            try {
-                draw(await ask(path()));
-                document.querySelector('main').className = '';
-            } catch (error) {
-                tellState('no answer: ' + error.message, false);
-                document.querySelector('main').className = 'stale';
-            }
+        try {
+            if (!document.hidden)
+                await refresh(path(), draw, reader);
+        } catch (error) {
+            tellFailure('the page cannot draw the status: reload it (' + error.message + ')');
         }
         setTimeout(go, 1000);
     }
     go();
 }
 
-export {bytes, count, duration, fill, isolated, micros, moment, perSecond, share, tellAlarms,
-    tellState, watch};
+export {bytes, count, duration, fill, isolated, micros, moment, perSecond, setText, share,
+    tellAlarms, tellState, tellTitle, update, watch};

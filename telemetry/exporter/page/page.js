@@ -1,8 +1,8 @@
 /* page.js - draws what /status tells, each second. Whatever comes from clients (keys, arguments,
  * names) goes into the page as text, never as markup. */
 
-import {bytes, count, duration, fill, micros, moment, perSecond, share, tellAlarms, tellState,
-    watch} from './parts.js';
+import {bytes, count, duration, fill, micros, moment, perSecond, setText, share, tellAlarms,
+    tellState, tellTitle, update, watch} from './parts.js';
 
 const SECONDS = 600; // that are kept
 const SPANS = [60, 120, 300, SECONDS]; // that a chart may show: the first that has room for all
@@ -25,9 +25,9 @@ const charts = [
     {title: 'Errors', show: perSecond(count), lines: [
         ['errors', (s) => s.errors], ['writes refused', (s) => s.refused]]},
     {title: 'Latency', show: micros, log: true, lines: [
-        ['p99', (s) => s.operations ? s.p99_us : null],
-        ['p50', (s) => s.operations ? s.p50_us : null],
-        ['slowest', (s) => s.operations ? s.most_us : null]]},
+        ['p99', (s) => s.most_us ? s.p99_us : null],
+        ['p50', (s) => s.most_us ? s.p50_us : null],
+        ['slowest', (s) => s.most_us ? s.most_us : null]]},
     {title: 'Memory', show: bytes, lines: [
         ['used', (s) => s.memory], ['limit', (s) => s.maxmemory]],
     numbers: [['resident, with processes and buffers', (s) => s.resident],
@@ -85,7 +85,7 @@ function tellNumbers(chart) {
         : (pointed ? duration(pointed) + ' ago, ' : 'now, ') + moment(Date.now() / 1000 - pointed);
     const sample = samples[samples.length - 1 - (pointed || 0)];
     const all = chart.lines.concat(chart.numbers || []);
-    chart.now.replaceChildren(...all.map(([label, read], i) => {
+    const parts = all.map(([label, read], i) => {
         const value = sample ? read(sample) : null;
         const number = document.createElement('b');
         const part = document.createElement('span');
@@ -93,10 +93,11 @@ function tellNumbers(chart) {
         part.className = i < chart.lines.length ? '' : 'aside';
         part.append(number, label && ' ' + label);
         return part;
-    }));
+    });
     if (chart.note)
-        chart.now.append(Object.assign(document.createElement('span'),
+        parts.push(Object.assign(document.createElement('span'),
             {className: 'aside', textContent: chart.note}));
+    update(chart.now, parts);
     chart.cursor.style.visibility = pointed === null ? 'hidden' : 'visible';
     chart.cursor.setAttribute('x1', span - 1 - (pointed || 0));
     chart.cursor.setAttribute('x2', span - 1 - (pointed || 0));
@@ -129,7 +130,8 @@ function drawChart(chart) {
     const shapes = chart.lines.flatMap(([, read], i) =>
         stretches(chart, read, most).flatMap((points) => {
             const [first, last] = [points[0], points[points.length - 1]];
-            const line = shape('polyline', 'line' + i, points.length > 1 ? points : [first, first]);
+            const line = points.length > 1 ? shape('polyline', 'line' + i, points)
+                : shape('polyline', 'dot line' + i, [first, first]);
             const area = [[first[0], 98], ...points, [last[0], 98]];
             return i ? [line] : [shape('polygon', 'area', area), line];
         }));
@@ -212,7 +214,7 @@ function drawFallbacks(fallbacks) {
     document.getElementById('unshared').hidden = !isUnshared;
     document.getElementById('takeover').hidden = isUnshared;
     document.getElementById('lacking').hidden = !fallbacks.length;
-    document.getElementById('fallbacks').replaceChildren(...fallbacks.flatMap((f) => [
+    update(document.getElementById('fallbacks'), fallbacks.flatMap((f) => [
         element('dt', f.warns ? 'warns' : '', f.name + (f.warns ? ' (warning)' : '')),
         element('dd', '', f.effect + ' (' + f.cause + ')'),
         element('dd', 'none', 'Remedy: ' + f.remedy),
@@ -228,31 +230,49 @@ function drawBudget({limit, items}) {
 /* An argument with blanks in it is told from two. */
 const quoted = (arg) => /^[^\s"]+$/.test(arg) ? arg : '"' + arg.replace(/"/g, '\\"') + '"';
 
+/* These figures come from a scan of all keys, so each table says how old they may be. */
+function drawScan({big, databases}) {
+    const none = databases.some((d) => d.keys) ? 'scanning keys' : 'no keys';
+    const age = big.complete ? 'as scanned in the last ' + duration(big.age_s)
+        : 'incomplete: the first scan is still running';
+    setText('big-age', age);
+    setText('prefixes-age', age);
+    setText('databases-age', databases.every((d) => d.policy) ? '' : 'memory ' + age);
+    fill('big', big.keys.map((k) =>
+        [k.db, {texts: [k.key]}, {word: k.type}, bytes(k.bytes)]), none);
+    fill('prefixes', big.prefixes.map((p) => [
+        p.prefix === null ? {word: 'all others'} : p.prefix ? {texts: [p.prefix]}
+            : {word: 'without a prefix'}, count(p.keys), bytes(p.bytes)]), none);
+    fill('databases', databases.map((d) => [d.db, count(d.keys), count(d.expiring),
+        d.bytes || d.policy ? bytes(d.bytes) : '…']), 'no keys');
+}
+
+/* clients: null if the reader may not see them. */
+function drawClients(clients) {
+    const isConnected = samples.length && samples[samples.length - 1].clients;
+    fill('clients', (clients || []).map((c) => [bytes(c.bytes), {word: c.client},
+        {texts: [c.name, c.user, c.library].filter((text) => text)},
+        {word: c.command === 'NULL' ? 'none yet' : c.command}, c.db]),
+    !clients ? 'hidden: this user may not run CLIENT LIST'
+        : isConnected ? 'scanning clients' : 'none');
+}
+
 function drawTables(answer) {
+    drawScan(answer);
     fill('commands', commandRows(answer.commands), 'none yet');
     fill('hot', answer.hot.map((k) => [k.db, {texts: [k.key]}, count(k.rate)]),
         'no hot keys');
-    fill('big', answer.big.keys.map((k) =>
-        [k.db, {texts: [k.key]}, {word: k.type}, bytes(k.bytes)]),
-    answer.big.complete ? 'no keys' : 'scanning keys');
     fill('slow', answer.slow.map((s) => [moment(s.time_s), micros(s.us),
         {texts: s.args.map(quoted).concat(s.more ? '…' : [])}, {word: s.client}]),
     'nothing took longer than slowlog-log-slower-than');
-    fill('clients', answer.clients.map((c) => [bytes(c.bytes), {word: c.client},
-        {texts: [c.name, c.user, c.library].filter((text) => text)},
-        {word: c.command === 'NULL' ? 'none yet' : c.command}, c.db]), 'none');
+    drawClients(answer.clients);
     fill('errors', answer.errors.sort((a, b) => b.count - a.count).slice(0, 10)
         .map((e) => [{texts: [e.code]}, count(e.count)]), 'none');
     drawBudget(answer.budget);
     fill('disk', diskRows(answer.disk), '');
-    fill('links', answer.links.map((l) => [{word: l.kind}, {texts: [l.host + ':' + l.port]},
-        {word: l.state}, bytes(l.behind)]), 'no replicas');
-    fill('prefixes', answer.big.prefixes.map((p) => [
-        p.prefix === null ? {word: 'all others'} : p.prefix ? {texts: [p.prefix]}
-            : {word: 'without a prefix'}, count(p.keys), bytes(p.bytes)]),
-    answer.big.complete ? 'no keys' : 'scanning keys');
-    fill('databases', answer.databases.map((d) => [d.db, count(d.keys), count(d.expiring),
-        d.bytes || d.policy ? bytes(d.bytes) : '…']), 'no keys');
+    fill('links', answer.links.map((l) => [{word: l.kind === 'master' ? 'primary' : l.kind},
+        {texts: [l.host + ':' + l.port]}, {note: l.state},
+        l.behind === null ? '–' : bytes(l.behind)]), 'no replicas');
     const counted = answer.databases.filter((d) => d.policy);
     document.getElementById('limited').hidden = !counted.length;
     fill('limits', counted.map((d) => [d.db, {word: d.policy}, bytes(d.bytes),
@@ -264,18 +284,22 @@ function drawTables(answer) {
 }
 
 function drawProcesses(processes) {
-    document.getElementById('processes').replaceChildren(...processes.map((p) => {
+    update(document.getElementById('processes'), processes.map((p) => {
         const tile = document.createElement('li');
         const name = document.createElement('b');
         const restarts = p.restarts === 1 ? '1 restart' : count(p.restarts) + ' restarts';
+        const state = !p.up ? 'starting' : p.silent ? 'does not respond' : 'up';
+        tile.key = String(p.slot);
         name.textContent = p.offload ? 'offload worker'
             : p.process === 'worker' ? 'worker ' + p.slot : p.process;
-        tile.className = !p.up ? 'down' : p.restarts ? 'restarted' : '';
-        tile.append(name, (p.up ? 'up' : 'starting') + (p.restarts ? ', ' + restarts : ''));
-        if (p.up && 'load' in p)
+        tile.className = !p.up || p.silent ? 'down' : p.restarts ? 'restarted' : '';
+        tile.append(name, state + (p.restarts ? ', ' + restarts : ''));
+        if (p.up && !p.silent && 'load' in p)
             tile.append(document.createElement('br'), 'load ' + Math.round(100 * p.load) + ' %',
                 document.createElement('br'),
                 p.clients === 1 ? '1 client' : count(p.clients) + ' clients');
+        if (p.up)
+            tile.append(document.createElement('br'), 'pid ' + p.pid);
         return tile;
     }));
 }
@@ -306,16 +330,14 @@ function draw(answer) {
     waitSentences = answer.history.waits || waitSentences;
     chooseWaits();
     span = SPANS.find((seconds) => seconds >= samples.length);
-    tellState(!server.ready ? 'not serving: ' + server.why
-        : answer.refuses ? 'serving, but writes are refused' : 'serving',
-    server.ready && !answer.refuses);
-    document.getElementById('about').textContent = server.role + ', version ' + server.version +
+    const isWell = server.ready && !answer.refuses;
+    tellState(server.headline + (server.why ? ': ' + server.why : ''), isWell);
+    setText('about', server.role + ', version ' + server.version +
         ', port ' + server.port + ', up ' + duration(server.uptime_s) +
         (server.limit === server.maxmemory ? ', maxmemory ' + bytes(server.limit)
             : ', limit ' + bytes(server.limit) + ' in a region of ' + bytes(server.region)) +
-        ', policy ' + server.policy;
-    document.title = (answer.alarms.length || !server.ready ? '(!) ' : '') +
-        'kv-stash ' + location.hostname + ':' + server.port;
+        ', policy ' + server.policy);
+    tellTitle(isWell && !answer.alarms.length, 'kv-stash ' + location.hostname + ':' + server.port);
     tellAlarms(answer.alarms);
     drawProcesses(answer.processes);
     charts.forEach(drawChart);

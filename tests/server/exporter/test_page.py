@@ -187,9 +187,11 @@ def alarms(server):
     with server.connect() as c:
         assert told_now() == []
         for policy, texts in (("noeviction", [True]), ("allkeys-lru", [])):
-            c.command("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", 400000)
-            harness.wait_for(policy, lambda t=texts: [
-                "% of the memory for data is in use" in a for a in told_now()] == t)
+            def rings(p=policy):
+                used = int(server.info("memory")["used_memory"])
+                c.command("CONFIG", "SET", "maxmemory-policy", p, "maxmemory", int(used / 0.95))
+                return ["% of the memory for data is in use" in a for a in told_now()]
+            harness.wait_for(policy, lambda r=rings, t=texts: r() == t)
         c.command("CONFIG", "SET", "maxmemory", 0)
         os.mkdir(os.path.join(server.dir, "dump.rdb"))
         c.command("BGSAVE")

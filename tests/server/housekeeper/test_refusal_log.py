@@ -82,7 +82,7 @@ class Region:
 class Snapshot:
     """A directory stands where the file should go."""
 
-    word, says = "snapshot", "the last snapshot failed; free disk space and send BGSAVE"
+    word, says = "snapshot", "the last snapshot failed; correct the cause that the server log names"
 
     def save(self, server, c, status):
         c.command("BGSAVE")
