@@ -29,6 +29,7 @@ struct pages {
     int listener;
     ev_io io[SITE_EVENTS];
     ev_timer timer;
+    struct elections elections;
 };
 
 /* files.S */
@@ -72,10 +73,11 @@ page_ready(struct site *site, struct MHD_Connection *c, const struct page *p, co
 static unsigned
 page_status(struct site *site, struct MHD_Connection *c, const struct page *p, const char **type)
 {
+    struct sentinel *s = site->owner;
     (void)c;
     (void)p;
     (void)type;
-    status_write(&site->text, site->owner);
+    status_write(&site->text, s, &s->pages->elections);
     return MHD_HTTP_OK;
 }
 
@@ -124,6 +126,7 @@ pages_audits(void *owner)
 static void
 run(struct pages *p, struct ev_loop *loop)
 {
+    elections_look(&p->elections, p->site.owner); /* the site wants to run each second */
     p->timer.repeat = (double)(site_run(&p->site) + 1) / 1000;
     ev_timer_again(loop, &p->timer);
 }

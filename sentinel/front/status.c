@@ -26,7 +26,8 @@
 #include "sentinel/groups/watch.h"
 #include "lib/web/shown.h"
 
-#define FRESH_MS 900 /* an older INFO is refreshed, or the lag shown could be 10 s old */
+#define FRESH_MS 900   /* an older INFO is refreshed, or the lag shown could be 10 s old */
+#define SILENT_MS 3000 /* clients have noticed by then, whatever down-after-milliseconds is */
 #define SECOND_MS 1000
 
 static json_t *
@@ -74,17 +75,54 @@ guard_of(const struct group *g)
     return group_votes(g) ? "votes" : g->record.leases ? "leases" : "none";
 }
 
+static bool
+is_up(const struct member *m)
+{
+    const int64_t since_ms = m->waits_ms > m->answered_ms ? m->waits_ms : m->answered_ms;
+    return !m->down && m->commands && (m->waits_ms == 0 || clock_ms() - since_ms < SILENT_MS);
+}
+
+static bool
+info_says(const struct member *m, const char *field, const char *value)
+{
+    char said[REFUSAL_TEXT];
+    lines_copy(m->info, field, said, sizeof said);
+    return strcmp(said, value) == 0;
+}
+
+/* What the group's clients get, by the primary's own reports; "": they are served. */
+static const char *
+outage_of(const struct group *g)
+{
+    const struct member *m = elections_primary(g);
+    if (!is_up(m))
+        return "no client is served: the primary does not answer";
+    if (strncmp(m->refusal, "MISCONF", strlen("MISCONF")) == 0)
+        return "writes are refused: the primary cannot write its files";
+    if (m->refusal[0])
+        return "the primary answers with an error";
+    if (m->reported == ROLE_REPLICA && !m->state.leads)
+        return "no client is served: the primary has stepped down";
+    if (info_says(m, "quorum_answers", "0") && m->votes)
+        return "no client is served: the primary has no majority of its group";
+    if (g->record.leases && m->state.at_ms && m->state.managed && m->state.lease_ms == 0)
+        return "no client is served: the primary has no lease";
+    if (info_says(m, "write_quorum_state", "waiting"))
+        return "writes wait: a replica that write-quorum needs does not answer";
+    return "";
+}
+
 static json_t *
 server_json(const struct member *m)
 {
     const struct group *g = m->group;
     const struct server_state *o = &m->state;
-    bool is_primary = m == group_current_primary(g);
+    bool is_primary = m == elections_primary(g);
     struct lag lag;
     char fault[FAULT_TEXT];
     json_t *all = json_pack("{s:o, s:b, s:b, s:b, s:I, s:b, s:I, s:I}", "address",
-        address(&m->at, g->sentinel), "leads", is_primary, "up", !m->down && m->commands != NULL,
-        "linked", m->link_up, "silent_s", m->down ? age_s(m->good_ms) : (json_int_t)0, "chosen",
+        address(&m->at, g->sentinel), "leads", is_primary, "up", is_up(m), "linked", m->link_up,
+        "silent_s", !is_up(m) ? age_s(m->good_ms) : (json_int_t)0, "chosen",
         g->failover.chosen == m, "priority", (json_int_t)m->priority, "lost",
         (json_int_t)server_stats_lost_writes(m));
     if (server_stats_fault(m, fault))
@@ -103,7 +141,7 @@ replicas_json(const struct group *g)
 {
     json_t *all = json_array();
     for (struct member *m = NULL; (m = member_next(g, m));)
-        if (m != group_current_primary(g) && json_array_size(all) < STATUS_REPLICAS)
+        if (m != elections_primary(g) && json_array_size(all) < STATUS_REPLICAS)
             json_array_append_new(all, server_json(m));
     return all;
 }
@@ -111,20 +149,21 @@ replicas_json(const struct group *g)
 static json_t *
 group_json(const struct group *g)
 {
-    struct member *primary = group_current_primary(g);
-    if (clock_ms() - primary->info_ms > FRESH_MS)
-        watch_request_info(primary);
-    return json_pack("{s:o, s:s, s:s, s:s, s:I, s:I, s:I, s:o, s:o, s:I}", "name", text(g->name),
-        "status", cmd_status(g), "step", step_of(g), "guard", guard_of(g), "quorum",
-        (json_int_t)g->quorum, "down_after_ms", (json_int_t)g->down_after_ms, "lease_ms",
-        (json_int_t)(g->down_after_ms * 4 / 5), "leader", server_json(primary), "followers",
-        replicas_json(g), "members", (json_int_t)member_count(g) + 1);
+    const struct member *primary = elections_primary(g);
+    for (struct member *m = NULL; (m = member_next(g, m));)
+        if (m == primary && clock_ms() - m->info_ms > FRESH_MS)
+            watch_request_info(m);
+    return json_pack("{s:o, s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:o, s:o, s:I}", "name",
+        text(g->name), "outage", outage_of(g), "status", cmd_status(g), "step", step_of(g), "guard",
+        guard_of(g), "quorum", (json_int_t)g->quorum, "down_after_ms", (json_int_t)g->down_after_ms,
+        "lease_ms", (json_int_t)(g->down_after_ms * 4 / 5), "leader", server_json(primary),
+        "followers", replicas_json(g), "members", (json_int_t)member_count(g) + 1);
 }
 
 static bool
 is_in_trouble(const struct group *g)
 {
-    return group_current_primary(g)->down || step_of(g)[0];
+    return outage_of(g)[0] || step_of(g)[0];
 }
 
 static json_t *
@@ -140,10 +179,17 @@ groups_json(const struct sentinel *s)
 
 /* The recent failovers of all groups; the page sorts them. */
 static json_t *
-failovers_json(const struct sentinel *s)
+failovers_json(const struct sentinel *s, const struct elections *elections)
 {
     json_t *all = json_array();
     unsigned groups = 0;
+    for (unsigned i = 0; i < elections->count; i++) {
+        const struct seen_election *x = &elections->past[i];
+        json_array_append_new(all,
+            json_pack("{s:o, s:I, s:n, s:s, s:o, s:o, s:s}", "group", text(x->group), "at_ms",
+                (json_int_t)x->at_ms, "pause_ms", "why", "the servers elected it by themselves",
+                "from", text(x->from), "to", text(x->to), "by", ""));
+    }
     for (const struct group *g = s->groups; g && groups < STATUS_GROUPS; g = g->next) {
         const struct failover_history *p = &g->history;
         groups += p->n > 0;
@@ -161,6 +207,7 @@ failovers_json(const struct sentinel *s)
 
 /* ---- sentinels and etcd ---------------------------------------------------------------------- */
 
+/* Sentinels hear each other only through etcd, so without it `up` is null. */
 static json_t *
 sentinels_json(const struct sentinel *s)
 {
@@ -173,8 +220,10 @@ sentinels_json(const struct sentinel *s)
     for (const struct other_sentinel *o = s->others; o && json_array_size(all) < STATUS_OTHERS;
          o = o->next)
         json_array_append_new(all,
-            json_pack("{s:o, s:s, s:b, s:b, s:I}", "address", address(&o->at, s), "id", o->id,
-                "own", 0, "up", !o->down, "silent_s", age_s(o->seen_ms)));
+            json_pack("{s:o, s:s, s:b, s:o, s:I}", "address", address(&o->at, s), "id", o->id,
+                "own", 0, "up",
+                consensus_is_fresh(s) ? json_boolean(consensus_is_alive(s, o)) : json_null(),
+                "silent_s", age_s(o->seen_ms)));
     return all;
 }
 
@@ -212,7 +261,7 @@ add_alarm(json_t *all, const char *format, ...)
 static void
 add_group_alarms(const struct group *g, json_t *all)
 {
-    const struct member *primary = group_current_primary(g), *rival = owner_rival(g);
+    const struct member *primary = elections_primary(g), *rival = owner_rival(g);
     char reason[CKQUORUM_TEXT], fault[FAULT_TEXT];
     for (struct member *m = NULL; (m = member_next(g, m));) {
         const char *role = m == primary ? "primary" : "replica";
@@ -267,13 +316,13 @@ alarms_json(struct sentinel *s)
 /* ---- the whole document ---------------------------------------------------------------------- */
 
 void
-status_write(struct buf *to, struct sentinel *s)
+status_write(struct buf *to, struct sentinel *s, const struct elections *elections)
 {
     json_int_t port = (json_int_t)(s->settings.port ? s->settings.port : s->settings.tls_port);
     json_put(to,
         json_pack("{s:s, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o}", "version", KVSTASH_VERSION,
             "port", port, "uptime_s", age_s(s->started_ms), "watched", (json_int_t)group_count(s),
-            "alarms", alarms_json(s), "groups", groups_json(s), "past", failovers_json(s),
-            "sentinels", sentinels_json(s), "engine", etcd_json(s)),
+            "alarms", alarms_json(s), "groups", groups_json(s), "past",
+            failovers_json(s, elections), "sentinels", sentinels_json(s), "engine", etcd_json(s)),
         JSON_COMPACT);
 }

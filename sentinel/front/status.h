@@ -9,6 +9,7 @@
 #define KVSTASH_SENTINEL_STATUS_H
 
 #include "lib/base/buf.h"
+#include "sentinel/front/elections.h"
 #include "sentinel/sentinel.h"
 
 #define STATUS_GROUPS 50u
@@ -16,6 +17,6 @@
 #define STATUS_OTHERS 30u
 #define STATUS_ALARMS 20u
 
-void status_write(struct buf *to, struct sentinel *s);
+void status_write(struct buf *to, struct sentinel *s, const struct elections *elections);
 
 #endif

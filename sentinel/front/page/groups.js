@@ -1,8 +1,8 @@
 /* groups.js - draws what /status tells of groups, each second. Names and hosts go into the page as
  * text, never as markup. */
 
-import {bytes, duration, fill, isolated, micros, moment, tellAlarms, tellState, watch}
-    from './parts.js';
+import {bytes, duration, fill, isolated, micros, moment, setText, tellAlarms, tellState, tellTitle,
+    update, watch} from './parts.js';
 
 const PAST_TOLD = 12;
 
@@ -58,7 +58,8 @@ function drawLease(box, server, group) {
 function lag(server) {
     if (server.copies)
         return 'full sync';
-    return server.behind === undefined || !server.up ? '' : bytes(server.behind) + ' behind';
+    return server.behind === undefined || !server.up || !server.linked ? ''
+        : bytes(server.behind) + ' behind';
 }
 
 function drawFollower(server) {
@@ -66,6 +67,7 @@ function drawFollower(server) {
     const label = document.createElement('span');
     label.className = 'lag';
     label.textContent = lag(server);
+    line.key = server.address;
     line.classList.toggle('cut', !server.up || !server.linked);
     line.append(label, drawServer(server, followerRole(server)));
     return line;
@@ -83,6 +85,11 @@ function drawGroup(group) {
     const card = copy('group');
     const leader = drawServer(group.leader, leaderRole(group.leader, group));
     const untold = group.members - 1 - group.followers.length;
+    card.key = group.name;
+    if (group.outage && !trouble(group.leader)) {
+        leader.classList.add('down');
+        leader.querySelector('.role').textContent = group.outage;
+    }
     if (group.leader.lease_ms !== undefined && group.leader.up)
         drawLease(leader, group.leader, group);
     card.querySelector('h2').append(...isolated([group.name]));
@@ -94,8 +101,24 @@ function drawGroup(group) {
     return card;
 }
 
-function isWell(group) {
-    return group.leader.up && !group.step;
+/* Groups in trouble come first, so the list has them even if it is cut. */
+function headline({groups, watched}, ill) {
+    if (!ill.length)
+        return watched === 1 ? 'the group has a primary' : watched + ' groups, each has a primary';
+    const first = ill[0].outage || 'a failover is running';
+    if (watched === 1)
+        return first;
+    const least = ill.length === groups.length && watched > groups.length ? 'at least ' : '';
+    return least + ill.length + ' of ' + watched + ' groups in trouble; ' + ill[0].name + ': ' +
+        first;
+}
+
+function sentinelState(sentinel) {
+    if (sentinel.own || sentinel.up)
+        return sentinel.own ? 'this one' : 'up';
+    if (sentinel.up === null)
+        return 'unknown without etcd';
+    return sentinel.silent_s ? 'silent for ' + duration(sentinel.silent_s) : 'silent';
 }
 
 /* ---- tables ---- */
@@ -103,27 +126,24 @@ function isWell(group) {
 function drawTables(answer) {
     const past = answer.past.sort((a, b) => b.at_ms - a.at_ms).slice(0, PAST_TOLD);
     fill('past', past.map((p) => [{word: moment(p.at_ms / 1000)}, {texts: [p.group]},
-        {word: p.from === p.to ? p.to + ' again' : p.from + ' → ' + p.to}, {note: p.why},
-        millis(p.pause_ms)]), 'none yet');
+        {note: p.from === p.to ? p.to + ' again' : p.from + ' → ' + p.to}, {note: p.why},
+        p.pause_ms === null ? '–' : millis(p.pause_ms)]), 'none yet');
     fill('sentinels', answer.sentinels.map((s) => [{texts: [s.address]},
-        {word: s.own ? 'this one' : s.up ? 'up' : 'silent for ' + duration(s.silent_s)}]), '');
+        {word: sentinelState(s)}]), '');
     fill('engine', answer.engine.members.map((m) => [{texts: [m.url]},
         {word: !m.known ? 'checking' : !m.up ? 'does not answer' : m.leads ? 'primary' : 'up'},
         m.up && m.bytes ? bytes(m.bytes) : '–']), 'there is none yet');
 }
 
 function draw(answer) {
-    const ill = answer.groups.filter((group) => !isWell(group)).length;
-    const state = ill ? ill + ' of ' + answer.watched + ' groups without a reachable primary'
-        : answer.watched === 1 ? 'the group has a primary'
-            : answer.watched + ' groups, each has a primary';
-    tellState(state, !ill);
-    document.getElementById('about').textContent = 'version ' + answer.version + ', port ' +
-        answer.port + ', up ' + duration(answer.uptime_s);
-    document.title = (answer.alarms.length || ill ? '(!) ' : '') +
-        'kvstash-sentinel ' + location.hostname + ':' + answer.port;
+    const ill = answer.groups.filter((group) => group.outage || group.step);
+    tellState(headline(answer, ill), !ill.length);
+    setText('about', 'version ' + answer.version + ', port ' + answer.port + ', up ' +
+        duration(answer.uptime_s));
+    tellTitle(!answer.alarms.length && !ill.length,
+        'kvstash-sentinel ' + location.hostname + ':' + answer.port);
     tellAlarms(answer.alarms);
-    document.getElementById('groups').replaceChildren(...answer.groups.map(drawGroup));
+    update(document.getElementById('groups'), answer.groups.map(drawGroup));
     drawTables(answer);
 }
 
