@@ -48,9 +48,10 @@ struct route {
     const struct check_request *request;
     uint64_t flags;               /* of its row; of EXEC, also of what it will run */
     bool locked;                  /* the keys' shards are held */
-    const struct resp_arg *first; /* the first key; NULL: there is none */
-    unsigned slot;                /* of the first key */
-    bool several, cross;          /* there are other keys; with other slots */
+    const struct resp_arg *first; /* the first key or shard channel; NULL: there is none */
+    const struct resp_arg *key;   /* the first key; NULL: it names only channels */
+    unsigned slot;                /* of `first` */
+    bool several, cross;          /* there are other keys; there are other slots */
     bool open;                    /* the slot is migrating or importing */
     unsigned here, gone;          /* keys that are here, and that are not */
     bool departs;                 /* one of them is being sent to another server, */
@@ -59,7 +60,8 @@ struct route {
 
 /* ---- the request's keys ---------------------------------------------------------------------- */
 
-typedef void key_fn(struct route *q, const struct resp_arg *key);
+/* A shard channel has a slot as a key has, but is never missing. */
+typedef void key_fn(struct route *q, const struct resp_arg *name, bool is_channel);
 
 /* False: no private memory. */
 static bool
@@ -75,7 +77,7 @@ each_key_of(struct route *q, const struct command_row *row, int argc, const stru
         command_keys_routed(row, argc, argv, found, n);
     }
     for (int i = 0; i < n; i++)
-        fn(q, &argv[found[i].arg]);
+        fn(q, &argv[found[i].arg], row->flags & CMD_PUBSUB);
     if (found != few)
         free(found);
     return true;
@@ -95,17 +97,20 @@ each_key(struct route *q, key_fn *fn)
 }
 
 static void
-compare(struct route *q, const struct resp_arg *key)
+compare(struct route *q, const struct resp_arg *name, bool is_channel)
 {
+    if (q->key && name->len == q->key->len && memcmp(name->data, q->key->data, name->len) == 0)
+        return;
+    const unsigned slot = keyslot_of(name->data, name->len);
     if (!q->first) {
-        q->first = key;
-        q->slot = keyslot_of(key->data, key->len);
-        return;
+        q->first = name;
+        q->slot = slot;
     }
-    if (key->len == q->first->len && memcmp(key->data, q->first->data, key->len) == 0)
+    q->cross |= slot != q->slot;
+    if (is_channel)
         return;
-    q->several = true;
-    q->cross |= keyslot_of(key->data, key->len) != q->slot;
+    q->several = q->key != NULL;
+    q->key = q->key ? q->key : name;
 }
 
 static bool
@@ -157,8 +162,10 @@ is_here(struct route *q, const struct resp_arg *name, uint64_t position)
 
 /* A key whose shard is busy counts as being here: the command looks again when it has the lock. */
 static void
-look_up(struct route *q, const struct resp_arg *key)
+look_up(struct route *q, const struct resp_arg *key, bool is_channel)
 {
+    if (is_channel)
+        return;
     struct cmd *c = q->cmd;
     struct shm_region *r = c->engine->region;
     uint64_t position = shm_table_position(r, key->data, key->len, true);
@@ -177,16 +184,16 @@ look_up(struct route *q, const struct resp_arg *key)
 /* ---- the decision ---------------------------------------------------------------------------- */
 
 static bool
-is_about_channels(const struct cmd *c)
+is_about_channels(const struct route *q)
 {
-    return c->row->flags & CMD_PUBSUB;
+    return !q->key;
 }
 
 /* For a script this looks its text up, so the owner of a slot does not ask. */
 static bool
 writes(const struct route *q)
 {
-    return (q->flags & CMD_WRITE) || (q->request && write_hold_declares_write(q->request));
+    return q->request ? write_hold_is_write(q->request) : q->flags & CMD_WRITE;
 }
 
 /* Decides while the cluster is down. HERE: routing continues. */
@@ -194,7 +201,7 @@ static enum verdict
 route_while_down(const struct route *q)
 {
     const struct engine *e = q->cmd->engine;
-    if (is_about_channels(q->cmd))
+    if (is_about_channels(q))
         return config_yes(e, PARAM_CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN) ? HERE : DOWN;
     if (!config_yes(e, PARAM_CLUSTER_ALLOW_READS_WHEN_DOWN))
         return DOWN;
@@ -256,7 +263,6 @@ route_request(struct route *q)
     const struct engine *e = q->cmd->engine;
     const struct session *s = q->cmd->session;
     const struct cluster_map_sh *m = e->map;
-    bool channels = is_about_channels(q->cmd);
     if (!each_key(q, compare))
         return TRY_AGAIN;
     if (!q->first)
@@ -273,7 +279,9 @@ route_request(struct route *q)
     bool own = m->owner[q->slot] == m->myself;
     if (own && is_leaving(q, m))
         return LEAVES;
-    if (m->other[q->slot] != CLUSTER_NOBODY && !(q->cmd->row->flags & CMD_NOT_KEYS)) {
+    const bool channels = is_about_channels(q);
+    const bool is_cursor = !channels && (q->cmd->row->flags & CMD_NOT_KEYS); /* CLUSTERSCAN */
+    if (m->other[q->slot] != CLUSTER_NOBODY && !is_cursor) {
         enum verdict open = route_open_slot(q, own);
         if (open != MOVED)
             return open;

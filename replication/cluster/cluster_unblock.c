@@ -77,7 +77,8 @@ must_unblock(struct engine *e, struct session *s, uint64_t position, char error[
 static bool
 has_left(struct engine *e, const char *channel, size_t len)
 {
-    return !is_of_group(e->map, keyslot_of(channel, len));
+    const unsigned slot = keyslot_of(channel, len);
+    return !is_of_group(e->map, slot) && e->map->other[slot] == CLUSTER_NOBODY;
 }
 
 static void

@@ -253,8 +253,8 @@ struct command_row {
     int (*find_keys)(int argc, const struct resp_arg *argv, struct command_key *found, int cap);
     /* Likewise, where COMMAND GETKEYS and the users' rights go by neither the specifications nor find_keys. */
     int (*tell_keys)(int argc, const struct resp_arg *argv, struct command_key *found, int cap);
-    /* CMD_MAY_REPLICATE: what does this request say of itself (the first line of a script)? CMD_READONLY, CMD_WRITE, or 0 for nothing.
-     * Asked only while such commands are held back, or may belong to another node. */
+    /* Scripts and functions: what does this request say of itself (the first line of a script)? CMD_READONLY, CMD_WRITE, or 0 for nothing.
+     * Asked only while writes may be held back or refused, or may belong to another node. */
     uint64_t (*declared)(struct engine *e, int argc, const struct resp_arg *argv);
     /* About how many elements is it going to touch (command/touches.h)? With very many it does not run beside other
      * clients (long/exec_offload.h). NULL: never many, or only with options that it judges itself (SET). */

@@ -12,19 +12,27 @@
 typedef bool command_test_fn(
     struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv);
 
+/* Beside a running script nothing is looked up, because the process is in the midst of that
+ * script's transaction. The request gets BUSY anyway. */
+static uint64_t
+declared(struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv)
+{
+    return row->declared && !e->exec.busy ? row->declared(e, argc, argv) : 0;
+}
+
 static bool
 command_may_write(
     struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv)
 {
     return (row->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) && !(row->flags & CMD_PUBSUB) &&
-        !(row->declared && row->declared(e, argc, argv) == CMD_READONLY);
+        declared(e, row, argc, argv) != CMD_READONLY;
 }
 
 static bool
 command_declares_write(
     struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv)
 {
-    return row->declared && row->declared(e, argc, argv) == CMD_WRITE;
+    return declared(e, row, argc, argv) == CMD_WRITE;
 }
 
 static bool
@@ -57,9 +65,9 @@ write_hold_may_write(const struct check_request *q)
 }
 
 bool
-write_hold_declares_write(const struct check_request *q)
+write_hold_is_write(const struct check_request *q)
 {
-    return any_command(q, command_declares_write);
+    return (q->flags & CMD_WRITE) || any_command(q, command_declares_write);
 }
 
 static bool

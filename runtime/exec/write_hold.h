@@ -21,8 +21,9 @@
 
 /* May the request change data? EXEC may if one of its commands may. */
 bool write_hold_may_write(const struct check_request *q);
-/* Does it run a function, or a script with a first line of "#!", without the flag no-writes? */
-bool write_hold_declares_write(const struct check_request *q);
+/* Is it refused or redirected wherever writes are? That includes a function, and a script with a
+ * first line of "#!", without the flag no-writes. It looks their text up, so ask it last. */
+bool write_hold_is_write(const struct check_request *q);
 /* Does CLIENT PAUSE hold some commands back now? */
 bool write_hold_is_paused(const struct engine *e);
 /* Does the current pause hold the request? As in Redis, a pause of writes also holds PUBLISH,

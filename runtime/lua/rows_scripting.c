@@ -128,6 +128,7 @@ const struct command_row command_rows_scripting[] = {
     {.name = "eval_ro", .run = cmd_eval_ro, .arity = -3, .first_named = 3, .remains = cmd_eval_remains,
         .flags = CMD_READONLY | CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX |
             CMD_NO_MANDATORY_KEYS | CMD_MOVABLE_KEYS,
+        .declared = cmd_eval_declared,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
         .complexity = "Depends on the script", .summary = "Runs a Lua script that changes nothing.",
         KEY_SPECS(0, 0, 0,
@@ -151,6 +152,7 @@ const struct command_row command_rows_scripting[] = {
     {.name = "evalsha_ro", .run = cmd_evalsha_ro, .arity = -3, .first_named = 3,
         .flags = CMD_READONLY | CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX |
             CMD_NO_MANDATORY_KEYS | CMD_MOVABLE_KEYS,
+        .declared = cmd_evalsha_declared,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
         .complexity = "Depends on the script",
         .summary = "Runs a loaded Lua script that changes nothing, named by its SHA1.",
@@ -175,6 +177,7 @@ const struct command_row command_rows_scripting[] = {
     {.name = "fcall_ro", .run = cmd_fcall_ro, .arity = -3, .first_named = 3,
         .flags = CMD_READONLY | CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX |
             CMD_NO_MANDATORY_KEYS | CMD_MOVABLE_KEYS,
+        .declared = cmd_fcall_declared,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
         .complexity = "Depends on the function",
         .summary = "Calls a function of a library that changes nothing.",

@@ -33,16 +33,16 @@ CHECK_EACH(memory,
         (((q->flags & CMD_DENYOOM) || q->session->multi || (q->row->acl & ACL_SCRIPTING)) &&
             limit_may_be_reached(q->engine)))
 CHECK(saves,
-    q->engine->exec.saves_fail && ((q->flags & CMD_WRITE) || (q->row->flags & CMD_TELLS_FAULTS)))
+    q->engine->exec.saves_fail && (write_hold_is_write(q) || (q->row->flags & CMD_TELLS_FAULTS)))
 CHECK(log,
-    q->engine->exec.log_errno && ((q->flags & CMD_WRITE) || (q->row->flags & CMD_TELLS_FAULTS)))
+    q->engine->exec.log_errno && (write_hold_is_write(q) || (q->row->flags & CMD_TELLS_FAULTS)))
 CHECK(replicas,
-    (q->flags & CMD_WRITE) && config_number(q->engine, PARAM_MIN_REPLICAS_TO_WRITE) != 0 &&
-        !q->engine->exec.follows)
+    config_number(q->engine, PARAM_MIN_REPLICAS_TO_WRITE) != 0 && !q->engine->exec.follows &&
+        write_hold_is_write(q))
 CHECK(unmanaged,
     (q->flags & CMD_WRITE) && config_number(q->engine, PARAM_WRITE_QUORUM) == PARAM_QUORUM_IN_SYNC)
 CHECK(readonly,
-    (q->flags & CMD_WRITE) && q->engine->exec.follows && !(q->engine->map && role_holds(q)))
+    q->engine->exec.follows &&write_hold_is_write(q) && !(q->engine->map && role_holds(q)))
 CHECK(listening, !(q->row->flags & CMD_WHILE_LISTENING) && session_listens(q->session))
 CHECK(masterdown,
     q->engine->exec.stale && !(q->flags & CMD_STALE) && !(q->engine->map && role_holds(q)))

@@ -9,6 +9,7 @@ from cluster_agent import error, key_slot, started
 
 NODES = 2
 SLOT = key_slot("a")
+READONLY = "READONLY You can't write against a read only replica."
 
 
 @contextlib.contextmanager
@@ -53,6 +54,30 @@ def consumers_follow_their_stream(cluster):
             assert c.command("PING") == "PONG"
 
 
+def channels_are_never_missing_keys(cluster):
+    """A transaction or script that publishes runs where its keys are."""
+    publish = "SPUBLISH", "{a}news", 1
+    script = "redis.call('INCR', KEYS[1]) return redis.call('SPUBLISH', '{a}news', 1)"
+    with two_primaries(cluster) as (one, two), one.server.connect() as c, \
+            two.server.connect() as d, two.server.connect() as listener:
+        c.command("SET", "{a}stays", 0)
+        open_slot(cluster, SLOT)
+        assert c.pipeline([("MULTI",), publish, ("EXEC",)])[-1] == [0]
+        assert c.pipeline([("MULTI",), ("INCR", "{a}stays"), publish, ("EXEC",)])[-1] == [1, 0]
+        error(d.command(*publish), "MOVED %d %s" % (SLOT, one.name))
+        assert listener.pipeline([("ASKING",), ("SSUBSCRIBE", "{a}news")])[1][0] == b"ssubscribe"
+        cluster.tell()
+        replies = d.pipeline([("ASKING",), ("MULTI",), publish, ("INCR", "{a}new"), ("EXEC",)])
+        assert replies[-1] == [1, 1], replies
+        assert d.pipeline([("ASKING",), ("EVAL", script, 1, "{a}new")])[1] == 1
+        assert [listener.read()[0] for _ in range(2)] == [b"smessage"] * 2
+    with two_primaries(cluster) as (one, _), one.server.connect() as c:
+        cluster.owner[0] = None
+        cluster.tell()
+        error(c.command("GET", "a"), "CLUSTERDOWN The cluster is down")
+        assert c.pipeline([("MULTI",), publish, ("EXEC",)])[-1] == [0]
+
+
 def writing_scripts_are_redirected(one, replica):
     writing, reading = "#!lua\nreturn 1", "#!lua flags=no-writes\nreturn 1"
     library = """#!lua name=both
@@ -66,9 +91,13 @@ def writing_scripts_are_redirected(one, replica):
         c.command("READONLY")
         moved = "MOVED %d %s" % (SLOT, one.name)
         sha = {text: c.command("SCRIPT", "LOAD", text) for text in (writing, reading)}
-        for call in ("EVAL", writing), ("EVALSHA", sha[writing]), ("FCALL", "writing"):
-            error(c.command(*call, 1, "a"), moved)
-            error(c.pipeline([("MULTI",), (*call, 1, "a"), ("EXEC",)])[1], moved)
+        calls = ("EVAL", writing), ("EVALSHA", sha[writing]), ("FCALL", "writing")
+        for call in [(name + suffix, what) for name, what in calls for suffix in ("", "_RO")]:
+            for keys, refusal in ((1, "a"), moved), ((0,), READONLY):
+                error(c.command(*call, *keys), refusal)
+                _, queued, executed = c.pipeline([("MULTI",), (*call, *keys), ("EXEC",)])
+                error(queued, refusal)
+                assert executed.text.startswith("EXECABORT"), executed
         for call in (("EVAL", reading), ("EVALSHA", sha[reading]), ("FCALL", "reading"),
                      ("EVAL", "return 1")):
             assert c.command(*call, 1, "a") == 1, call
@@ -93,6 +122,8 @@ def at_a_replica(_):
     with started(3) as cluster:
         pair = make_replica(cluster)
         writing_scripts_are_redirected(*pair)
+        with pair[1].server.connect() as c:  # channels need no READONLY
+            assert c.pipeline([("MULTI",), ("SPUBLISH", "a", 1), ("EXEC",)])[-1] == [0]
         moved_keys_are_not_deleted_keys(cluster, *pair)
 
 
@@ -134,4 +165,4 @@ def sort_takes_patterns_of_its_slot(cluster):
 
 
 CASES = (consumers_follow_their_stream, at_a_replica, patterns_with_a_tag_walk_one_slot,
-         sort_takes_patterns_of_its_slot)
+         sort_takes_patterns_of_its_slot, channels_are_never_missing_keys)

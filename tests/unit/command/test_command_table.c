@@ -146,7 +146,7 @@ check_own_facts(const struct command_row *row, const struct command_row *contain
     (void)container;
     cr_assert_neq(row->flags & (CMD_WRITE | CMD_MAY_REPLICATE), CMD_WRITE | CMD_MAY_REPLICATE,
         "%s changes data anyway", row->name);
-    cr_assert(!row->declared || (row->flags & CMD_MAY_REPLICATE), "%s", row->name);
+    cr_assert(!row->declared || (row->acl & ACL_SCRIPTING), "%s", row->name);
     cr_assert(!row->channels || (row->flags & CMD_PUBSUB), "%s has channels", row->name);
     for (const struct command_row *own = row->own_subs; own && own->name; own++)
         cr_assert(own->like && command_find_full(own->like, strlen(own->like)), "%s", own->name);
