@@ -433,7 +433,7 @@ for _name in ("xadd", "xtrim"):
     POOLS[_name, "threshold"] = Pools.threshold
 for _name in ("xack", "xclaim", "xdel", "xgroup|create", "xgroup|setid"):
     POOLS[_name, "id"] = Pools.stream_id
-POOLS["xadd", "id_or_auto"] = Pools.new_id
+POOLS["xadd", "id_or_auto"] = POOLS["xadd", "id-selector"] = Pools.new_id  # the second name is Redis 8's
 POOLS["xsetid", "last-id"] = POOLS["xsetid", "max_deleted_entry_id"] = Pools.stream_id
 POOLS["min-idle-time"] = POOLS["ms"] = Pools.idle
 POOLS["entries_read"] = POOLS["entries_added"] = Pools.count
@@ -677,8 +677,8 @@ class Grammar:
             if sub_name in known and sub_name not in NEVER and name not in NEVER:
                 self.commands.append(Command(sub_name, as_dict(sub_doc), self.keys[sub_name]))
 
-    def stream(self, pools):
-        """An endless stream of (command, argv); command None: junk."""
+    def stream(self, pools, transactions=TRANSACTIONS):
+        """An endless stream of (command, argv); command None: junk. transactions: their share."""
         commands = [c for c in self.commands if pools.alone or c.name not in GLOBAL]
         pools.served = {c.name for c in self.commands}
         pools.any_words = lambda: pools.pick(self.commands).words
@@ -688,7 +688,7 @@ class Grammar:
         def some():
             return self._some(pools, pools.rng.choices(commands, cum_weights=total)[0])
         while True:
-            yield from self._transaction(pools, some) if pools.rng.random() < TRANSACTIONS else some()
+            yield from self._transaction(pools, some) if pools.rng.random() < transactions else some()
 
     def _some(self, pools, command):
         """One command, and what must stand around it."""
