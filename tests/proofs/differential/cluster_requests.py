@@ -226,6 +226,12 @@ def is_listed(ours, theirs):
         re.match(a, ours[1]) and re.match(b, theirs[1]) for a, b in LISTED)
 
 
+def agree_in_exec(argv, ours, theirs, ctx):
+    if argv[0] == b"OBJECT":  # the rule for the next reply may depend on the encoding
+        ctx["encoding"] = ours[1]
+    return agree(argv, ours, theirs, ctx)
+
+
 def agree(argv, ours, theirs, ctx):
     """Compares two parsed replies. ctx: as for compare.py."""
     if ours == theirs:
@@ -236,7 +242,7 @@ def agree(argv, ours, theirs, ctx):
         return is_listed(ours, theirs)
     if argv[0] == b"EXEC" and ours[0] == theirs[0] == "*" and ours[1] and theirs[1]:
         return len(ours[1]) == len(theirs[1]) == len(ctx["queued"]) and all(
-            agree(*each, ctx) for each in zip(ctx["queued"], ours[1], theirs[1]))
+            agree_in_exec(*each, ctx) for each in zip(ctx["queued"], ours[1], theirs[1]))
     try:
         if theirs[0] == "-" and ours[0] != "-" and compare.errors_equal(argv, None, theirs[1]):
             return True
