@@ -26,6 +26,7 @@
 #include "shm/index/shm_observe.h"
 #include "shm/index/shm_search.h"
 #include "shm/index/shm_table.h"
+#include "shm/index/shm_hints.h"
 #include "shm/index/shm_timed.h"
 
 #define DEPTH_MAX 12 /* nodes above one another: 64 position bits, 6 a level */
@@ -378,6 +379,8 @@ check_entry(struct walk *w, const struct shm_tree *t, const struct shm_segment_s
     w->arrays += shm_entry_is(e, SHM_TYPE_ARRAY);
     if (shm_entry_earliest(e) >= 0 && shm_entry_earliest(e) < s->min_expiry)
         fault(w, "shard %u: entry at %lx expires before its segment's earliest expiry time", w->shard, (unsigned long)off);
+    else if (shm_entry_earliest(e) >= 0 && !shm_hints_allow(w->r, s, bucket, shm_entry_earliest(e)))
+        fault(w, "shard %u: entry at %lx expires before its bucket's expiry hint", w->shard, (unsigned long)off);
 }
 
 /* All at once, because nearly each entry is a cache miss: measured with a million keys, the check takes half the time. */

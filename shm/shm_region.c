@@ -27,6 +27,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/crc.h"
 #include "lib/base/test_record.h"
 #include "shm/alloc/shm_back.h"
@@ -203,6 +204,7 @@ shm_region_bind(struct shm_region *r)
     r->trees = h->core_version < SHM_CORE_COMMON ? h->databases : h->databases + 1; /* older ones have no functions */
     r->nslots = h->slots;
     r->hash_seed = h->hash_seed;
+    r->run = (uint64_t)clock_ns();
     r->cluster = h->magic == SHM_MAGIC_CLUSTER;
 }
 

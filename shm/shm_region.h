@@ -46,6 +46,7 @@ struct shm_region {
     uint32_t nshards, shard_bits, databases, nslots;
     uint32_t trees;              /* of each shard of keys: its databases, and that of functions */
     uint64_t hash_seed;
+    uint64_t run;                /* names this run of the server: the master's clock_ns when it bound the region; children inherit it */
     _Atomic uint64_t *progress;  /* of this process's slot: see shm_region_progress; NULL before it has one */
     void (*wake)(void *arg, unsigned slot); /* makes the owner of a slot look at its mailbox, if it sleeps; NULL: nobody sleeps */
     void *wake_arg;

@@ -349,12 +349,10 @@ note_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
     struct shm_due_sh *due = c->engine->region->due;
     if (when_ms == -1)
         return true;
-    if (ref->place.segment->min_expiry > when_ms)
-        return shm_table_note_expiry(c->tx, &ref->place, when_ms);
     /* The sweep skips a database in which nothing expires, so it may not know the segment's time. */
-    if (due)
+    if (due && ref->place.segment->min_expiry <= when_ms)
         shm_table_lower_due(&due[ref->shard], when_ms);
-    return true;
+    return shm_table_note_expiry(c->tx, &ref->place, when_ms);
 }
 
 /* ---- building and changing ------------------------------------------------------------------------------- */

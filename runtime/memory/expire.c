@@ -15,7 +15,7 @@
 #include "shm/tx/shm_mode.h"
 
 #define STEP_SEGMENTS 64u /* whose heads a step reads */
-#define STEP_ENTRIES 512u /* that it reads; most are not in the processor's cache */
+#define STEP_ENTRIES 512u /* and buckets that it reads; most are not in the processor's cache */
 #define ROUND_STEPS 128u  /* of a worker, before it serves its clients again */
 #define PASS_EVERY_MS 10000
 #define REST_NS 50000 /* for each segment of the server: some 300 times the cost of its head */

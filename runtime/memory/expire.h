@@ -1,10 +1,10 @@
 /* expire.h - the sweep, which deletes expired keys that no client asks for.
  *
  * Each shard knows when its next key expires (struct shm_due_sh), and so does each segment of its
- * index. Once that time has come, a pass visits the shard's segments and reads those that are due.
- * The pass's cursor is shared, so any process can make the next step: the housekeeper, a worker
- * that sees it fall behind, or a write that lacks room. After a pass that found little, the shard
- * rests in proportion to its size.
+ * index. Once that time has come, a pass visits the shard's segments, and in those that are due
+ * reads the buckets that are (shm_hints.h). The pass's cursor is shared, so any process can make
+ * the next step: the housekeeper, a worker that sees it fall behind, or a write that lacks room.
+ * After a pass that found little, the shard rests in proportion to its size.
  *
  * A replica deletes only keys that its own clients have given an expiry.
  *

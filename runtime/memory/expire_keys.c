@@ -1,12 +1,15 @@
 /* expire_keys.c - see expire_keys.h. */
 #include "runtime/memory/expire_keys.h"
 
+#include <sys/param.h>
+
 #include "runtime/exec/change_events.h"
 #include "runtime/exec/exec_cluster.h"
 #include "runtime/memory/expire_fields.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/long_read.h"
 #include "runtime/exec/own_write.h"
+#include "shm/index/shm_hints.h"
 #include "shm/tx/shm_awaited.h"
 #include "shm/tx/shm_mode.h"
 #include "runtime/value/type_value.h"
@@ -72,43 +75,82 @@ note_hash(struct expire_batch *f, const struct shm_entry_sh *hash)
     f->bytes += type_value_memory(f->r, hash, 1) / fields;
 }
 
+/* Notes the expired keys of a bucket. Returns the earliest expiry of its other entries. */
+static int64_t
+note_bucket(struct expire_batch *f, const struct shm_bucket_sh *b)
+{
+    int64_t first = SHM_NEVER;
+    for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
+        if (!b->slot[i])
+            continue;
+        const struct shm_entry_sh *e = shm_at(f->r, b->slot[i] << 16 >> 16);
+        int64_t earliest = shm_entry_earliest(e);
+        f->looked++;
+        if (earliest < 0)
+            continue;
+        if (earliest >= f->now || is_kept(f, e)) {
+            first = MIN(first, earliest);
+            continue;
+        }
+        f->full |= f->n == EXPIRE_BATCH_KEYS || f->fields >= EXPIRE_BATCH_FIELDS;
+        if (f->full)
+            break;
+        if (has_expired(f, e))
+            f->bytes += type_value_memory(f->r, e, 1);
+        else
+            note_hash(f, e);
+        note_name(f, e);
+    }
+    return first;
+}
+
+/* Prefetches the entries of the lowest bucket of a set, and returns the rest of the set. */
+static uint64_t
+prefetch_bucket(const struct shm_region *r, const struct shm_segment_sh *s, uint64_t buckets)
+{
+    for (unsigned i = 0; buckets != 0 && i < SHM_BUCKET_SLOTS; i++)
+        __builtin_prefetch(r->base + (s->bucket[__builtin_ctzll(buckets)].slot[i] << 16 >> 16));
+    return buckets & (buckets - 1);
+}
+
+/* Calls note_bucket for a set of buckets. Stores its results in `earliest`, and returns the least. */
+static int64_t
+note_buckets(
+    struct expire_batch *f, const struct shm_segment_sh *s, uint64_t buckets, int64_t *earliest)
+{
+    int64_t first = SHM_NEVER;
+    uint64_t ahead = buckets;
+    for (unsigned i = 0; i < PREFETCH_BUCKETS; i++)
+        ahead = prefetch_bucket(f->r, s, ahead);
+    for (; buckets != 0 && !f->full; buckets &= buckets - 1) {
+        const int b = __builtin_ctzll(buckets);
+        ahead = prefetch_bucket(f->r, s, ahead);
+        earliest[b] = note_bucket(f, &s->bucket[b]);
+        first = MIN(first, earliest[b]);
+    }
+    return first;
+}
+
 /* Notes the expired keys of a segment. If there is none, the time before which it need not be looked through again is known: it is
  * stored without a note for undo, because it is true whatever becomes of the transactions to come. */
 static void
 note_expired(struct expire_batch *f, struct shm_segment_sh *s)
 {
-    int64_t first = SHM_NEVER;
-    unsigned noted = f->n;
+    int64_t first = SHM_NEVER, earliest[SHM_SEGMENT_BUCKETS_MAX];
+    const unsigned noted = f->n;
     for (unsigned b = 0; b < s->buckets; b++)
         __builtin_prefetch(&s->bucket[b]);
-    for (unsigned b = 0; b < s->buckets; b++) {
-        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
-            if (b + PREFETCH_BUCKETS < s->buckets)
-                __builtin_prefetch(
-                    f->r->base + (s->bucket[b + PREFETCH_BUCKETS].slot[i] << 16 >> 16));
-            if (!s->bucket[b].slot[i])
-                continue;
-            const struct shm_entry_sh *e = shm_at(f->r, s->bucket[b].slot[i] << 16 >> 16);
-            int64_t earliest = shm_entry_earliest(e);
-            f->looked++;
-            if (earliest < 0)
-                continue;
-            if (earliest >= f->now || is_kept(f, e)) {
-                first = earliest < first ? earliest : first;
-                continue;
-            }
-            f->full |= f->n == EXPIRE_BATCH_KEYS || f->fields >= EXPIRE_BATCH_FIELDS;
-            if (f->full)
-                return;
-            if (has_expired(f, e))
-                f->bytes += type_value_memory(f->r, e, 1);
-            else
-                note_hash(f, e);
-            note_name(f, e);
-        }
-    }
-    if (f->n == noted && !f->full)
-        *(volatile int64_t *)&s->min_expiry = first;
+    f->looked += s->buckets;
+    uint64_t read = 0, next = shm_hints_before(f->r, s, f->now);
+    do {
+        const int64_t found = note_buckets(f, s, next, earliest);
+        if (f->n > noted || f->full)
+            return;
+        first = MIN(first, found);
+        read |= next;
+    } while ((next = shm_hints_next(f->r, s, read, first)) != 0);
+    shm_hints_raise(f->r, s, read, earliest, f->now);
+    *(volatile int64_t *)&s->min_expiry = first;
 }
 
 void

@@ -907,12 +907,25 @@ lower_min_expiry(struct shm_tx *tx, struct shm_segment_sh *s, int64_t when_ms)
     return shm_tx_write(tx, &s->min_expiry, &when_ms, sizeof when_ms);
 }
 
+static void
+lower_hint(const struct shm_place *p, int64_t when_ms)
+{
+    struct shm_segment_sh *s = p->segment;
+    struct shm_bucket_sh *b = &s->bucket[(size_t)((char *)p->slot - (char *)s->bucket) / sizeof *b];
+    if (b->hint == 0) /* as in all segments that the sweep has not read */
+        return;
+    const uint16_t hint = shm_table_hint(s, when_ms);
+    if (hint < b->hint)
+        b->hint = hint;
+}
+
 bool
 shm_table_note_expiry(struct shm_tx *tx, struct shm_place *p, int64_t when_ms)
 {
-    if (when_ms < 0 || p->segment->min_expiry <= when_ms)
+    if (when_ms < 0)
         return true;
-    return lower_min_expiry(tx, p->segment, when_ms);
+    lower_hint(p, when_ms);
+    return p->segment->min_expiry <= when_ms || lower_min_expiry(tx, p->segment, when_ms);
 }
 
 /* A shard that is switched off is empty to walks; nothing in it may be followed. */

@@ -29,7 +29,8 @@ struct shm_bucket_sh {
     _Atomic uint64_t slot[SHM_BUCKET_SLOTS];  /* T: tag << 48 | offset; 0 = empty */
     _Atomic uint16_t clock[SHM_BUCKET_SLOTS]; /* S: access clock, written by any reader, relaxed */
     uint8_t reach;                            /* T: entries at home here lie at most this many buckets on */
-    uint8_t unused[3];
+    uint8_t unused;
+    uint16_t hint;                            /* C: no entry in these slots expires before shm_table_hint's time (shm_hints.h) */
 };
 _Static_assert(sizeof(struct shm_bucket_sh) == 64, "one cache line");
 
@@ -41,10 +42,30 @@ struct shm_segment_sh {
     uint64_t prefix;     /* those bits, left-aligned */
     uint64_t next_reclaim; /* T: used once the tree is detached */
     int64_t min_expiry;  /* T: no entry here expires before this time in ms, nor a member of one; SHM_NEVER = none does. Raised by the sweep (memory/expire.c) */
-    uint64_t unused[4];  /* stays free: a late reader may store clocks here */
+    uint64_t hint_run;   /* C: the buckets' hints count if this is shm_region.run (shm_hints.h) */
+    int64_t hint_base_ms; /* C: they count from this time */
+    uint64_t unused[2];  /* stays free: a late reader may store clocks here */
     struct shm_bucket_sh bucket[];
 };
 _Static_assert(sizeof(struct shm_segment_sh) == 64, "one cache line");
+_Static_assert(offsetof(struct shm_segment_sh, unused) <= offsetof(struct shm_bucket_sh, clock), "late clocks hit no field");
+
+#define SHM_HINT_BITS 11u /* of a hint's fraction */
+#define SHM_HINT_NEVER UINT16_MAX
+
+/* The hint for a time in ms. A later time never has a lower hint; all before the base have 0. */
+static inline uint16_t
+shm_table_hint(const struct shm_segment_sh *s, int64_t when_ms)
+{
+    if (when_ms == SHM_NEVER)
+        return SHM_HINT_NEVER;
+    if (when_ms < s->hint_base_ms)
+        return 0;
+    const uint64_t distance = (uint64_t)when_ms - (uint64_t)s->hint_base_ms;
+    const unsigned exponent = 63 - (unsigned)__builtin_clzll(distance | 1u << SHM_HINT_BITS) - SHM_HINT_BITS;
+    const uint64_t hint = 1 + ((uint64_t)exponent << SHM_HINT_BITS) + (distance >> exponent);
+    return hint < SHM_HINT_NEVER ? (uint16_t)hint : SHM_HINT_NEVER - 1;
+}
 
 /* C: when a shard needs the sweep (memory/expire.h); wall clock. Whenever a writer lowers a
  * segment's min_expiry, it lowers both words. Only the sweep raises them, under the shard's lock.
@@ -216,7 +237,7 @@ bool shm_table_replace(struct shm_tx *tx, struct shm_place *p, shm_off entry);
 bool shm_table_gather(struct shm_tx *tx, const struct shm_tree *t, uint64_t position);
 /* Takes the entry out; shrinks the tree in bounded steps, so that a drained one is as fast as one that was never large. The block is not freed. False: undo log full. */
 bool shm_table_remove(struct shm_tx *tx, const struct shm_tree *t, uint64_t position, struct shm_place *p);
-/* Lowers the segment's earliest expiry. */
+/* Lowers the segment's earliest expiry and the bucket's hint. Call it whenever an entry, or a member of it, is to expire earlier. */
 bool shm_table_note_expiry(struct shm_tx *tx, struct shm_place *p, int64_t when_ms);
 
 /* Calls fn for every entry at positions >= *cursor of the bucket group at the cursor, then moves *cursor to the next
