@@ -21,7 +21,7 @@
 
 #define SPARES_BYTES (2u << 20) /* of the groups that are kept however long nobody takes them */
 #define SPARE_BYTES (512u << 10) /* a larger buffer is freed, so the snapshot and the other reader can use its memory */
-#define SPARE_NS 3000000000LL    /* a steady load fills each group again within this time */
+#define SPARE_NS 5000000000LL    /* a steady load takes each group again within this time, also if syncs are uneven */
 #define WAIT_LOOKS 200u        /* a record that is under way is there in less than a microsecond, unless its writer was stopped */
 
 void
@@ -105,6 +105,7 @@ log_merge_done(struct log_merge *m, struct log_group *g)
         free(g);
         return;
     }
+    g->since_ns = clock_ns();
     g->next = m->spare;
     m->spare = g;
     m->spare_bytes += g->bytes.cap;

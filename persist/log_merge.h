@@ -23,7 +23,7 @@ struct log_group {
     uint64_t records;
     unsigned flushes;               /* commands FLUSHALL and FLUSHDB in them */
     int64_t increment;              /* the owner's: number of the file that it is written to */
-    int64_t since_ns;               /* when its first record was taken from the rings */
+    int64_t since_ns;               /* when its first record was taken from the rings; of a spare one: when it became so */
     int64_t db;                     /* selected so far */
     bool spilled;                   /* of the records: see shm_ring_release */
     uint64_t cursor[SHM_SLOTS_MAX]; /* the rings' positions behind it */
