@@ -9,6 +9,7 @@
 #include "runtime/call/command_table.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/refusal_text.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/long/script_busy.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
