@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The source of a slot move keeps its keys until the target's replica has them."""
+"""The source of a slot move keeps its keys until the target's replica has them.
+Clients do not wait for that replica."""
 import contextlib
 import os
 import shutil

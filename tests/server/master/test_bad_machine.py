@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """A server on a machine that misbehaves: a disk with read errors, clocks that jump, a freeze, and
-shared memory that another program has filled."""
+shared memory that another program has filled.
+
+A read error stops a start or kvstash-cli with a message. A freeze or a step of a clock closes no
+busy client, and stops no expiry. An upgrade with a full /dev/shm works or is refused."""
 import contextlib
 import errno
 import glob

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A server on machines that differ from this one: in their C library, their pages, or the owners
-of their files. test_fallbacks.py has those that lack something.
+of their files. None of these costs a client or data. test_fallbacks.py has machines that lack
+something.
 
     test_other_machines.py PAGE_BYTES     imitates nothing: this machine has such pages
 """

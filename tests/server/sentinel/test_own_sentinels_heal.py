@@ -2,6 +2,7 @@
 """test_own_sentinels_heal.py - a group whose servers start their sentinels loses no write in
 rolling updates, with and without disks, and has a leader again after it has lost its engine.
 Servers of the last release become such a group one after the other.
+A damaged member of the built-in etcd is replaced.
 
     test_own_sentinels_heal.py [CASE ...]    only the cases of these names
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Clients that are late to read their replies, or never do. test_pipelines.py has larger pipelines,
-and more kinds of servers."""
+"""Clients that are late to read their replies, or never do; these hold up nobody.
+test_pipelines.py has larger pipelines, and more kinds of servers."""
 import contextlib
 import os
 import signal
