@@ -77,6 +77,16 @@ tell_changes(const struct settings *last, const struct settings *now)
         log_warning("rename-command has changed in the configuration: it takes effect at the next start");
 }
 
+/* Workers choose by the running aclfile what they send for ACL SAVE and CONFIG REWRITE, and the
+ * master chooses by its settings where that goes. So the two must stay the same. */
+static void
+keep_aclfile(const struct settings *last, struct settings *now)
+{
+    struct param_value name;
+    config_get(&last->values, PARAM_ACLFILE, &name);
+    config_put(&now->values, PARAM_ACLFILE, &name);
+}
+
 bool
 reload(struct settings *last, const struct options *o, struct control_sh *control)
 {
@@ -95,6 +105,7 @@ reload(struct settings *last, const struct options *o, struct control_sh *contro
     hand_over(last, &now, control);
     carried_note(control);
     tell_changes(last, &now);
+    keep_aclfile(last, &now);
     *last = now;
     log_notice("SIGHUP: the configuration was reloaded");
     return true;

@@ -2,6 +2,8 @@
 #include "master/settings/rewrite_password.h"
 
 #include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/acl/acl_file.h"
@@ -90,9 +92,10 @@ is_same_hashes(const struct buf *a, const struct buf *b)
 static int
 edit_file(const struct settings *asked, const struct buf *known, const char *hash)
 {
-    char path[USERS_PATH_MAX];
+    char named[USERS_PATH_MAX], real[PATH_MAX];
     struct buf text = {0}, stored = {0}, edited = {0}, said = {0};
-    users_path(asked, path);
+    users_path(asked, named);
+    const char *path = realpath(named, real) ?: named; /* a symbolic link stays one */
     int error = errands_load(path, &text);
     if (!error)
         users_look(path, &text);

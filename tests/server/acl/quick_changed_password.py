@@ -5,6 +5,7 @@ import contextlib
 import hashlib
 import os
 import pathlib
+import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -104,12 +105,43 @@ def a_file_that_cannot_be_written_is_an_error():
         assert valid_after_restart(server, "OLD", "NEW") == ["NEW"]
 
 
+def a_link_stays_one():
+    with started(f"user default on >OLD {ALL}\n") as (server, file):
+        target = file.rename(file.with_name("shared.acl"))
+        file.symlink_to(target)
+        assert change(server, "NEW") == "OK"
+        assert file.is_symlink() and hash_of("NEW") in target.read_text()
+
+
+def reload_with(server, old, new):
+    """Edits the configuration, and returns its file."""
+    file = pathlib.Path(server.dir, "server.conf")
+    file.write_text(file.read_text().replace(old, new))
+    server.process.send_signal(signal.SIGHUP)
+    server.expect_logged("the configuration was reloaded")
+    return file
+
+
+def a_reload_does_not_change_where_users_go():
+    """SIGHUP reads the line `aclfile`, but only a start obeys it."""
+    with started(None, "requirepass OLD", "# here") as (server, _):
+        file = reload_with(server, "# here", "aclfile users.acl")
+        assert change(server, "NEW", ("ACL", "SETUSER", "shop", "on")) == "OK"
+        assert "user shop on" in file.read_text()
+    with started(f"user default on >OLD {ALL}\n") as (server, _):
+        file = reload_with(server, "aclfile users.acl", "")
+        assert change(server, "NEW") == "OK" and "\nuser " not in file.read_text()
+        assert valid_after_restart(server, "OLD", "NEW") == ["NEW"]
+
+
 def main():
     harness.case(it_stays_wherever_the_old_one_was)
     harness.case(it_stays_after_an_acl_save_with_both)
     harness.case(the_rest_of_the_file_stays)
     harness.case(other_passwords_in_the_file_stay)
     harness.case(a_file_that_cannot_be_written_is_an_error)
+    harness.case(a_link_stays_one)
+    harness.case(a_reload_does_not_change_where_users_go)
 
 
 harness.run(main)
