@@ -39,10 +39,12 @@ is_listed_member(const struct sentinel *s, const struct endpoint *at)
     return is_listed;
 }
 
-void
+bool
 login_send_shared(const struct sentinel *s, struct peer *p, const struct endpoint *at,
     peer_answer *answer, void *arg)
 {
-    if (s->settings.shared_password && (s->node || is_listed_member(s, at)))
-        peer_ask(p, answer, arg, "AUTH", SENTINEL_SHARED_USER, s->settings.shared_password, NULL);
+    if (!s->settings.shared_password || !(s->node || is_listed_member(s, at)))
+        return false;
+    peer_ask(p, answer, arg, "AUTH", SENTINEL_SHARED_USER, s->settings.shared_password, NULL);
+    return true;
 }

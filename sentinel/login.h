@@ -1,9 +1,8 @@
 /* login.h - how a sentinel logs in to data servers.
  *
- * A sentinel that a server has started has two logins that no ACL affects
- * (runtime/acl/acl_builtin.h). The private one gives all rights on its own server. The shared one
- * lets it watch the other members or nodes. Redis and 0.10.0 lack the shared user. So the sentinel
- * first sends the configured login, which stays in force if the second AUTH fails.
+ * A sentinel that a server has started has logins that no ACL affects: the shared one for the other
+ * members or nodes, and in a cluster a private one for its own server. runtime/acl/acl_builtin.h
+ * describes both, and why the configured login comes before the shared one.
  *
  * Process: sentinel. Fails: the callbacks get the errors, and peer.h logs the refusals that follow.
  */
@@ -19,8 +18,8 @@ void login_open(struct sentinel *s);
 bool login_send_private(const struct sentinel *s, struct peer *p, peer_answer *answer);
 /* Sends AUTH as the shared user, if there is a password for it and the server at `at` may see that.
  * In a group only those of quorum-members may: anybody who knows masterauth can become a replica.
- * A node may pass NULL for `at`. */
-void login_send_shared(const struct sentinel *s, struct peer *p, const struct endpoint *at,
+ * A node may pass NULL for `at`. False: it has sent nothing. */
+bool login_send_shared(const struct sentinel *s, struct peer *p, const struct endpoint *at,
     peer_answer *answer, void *arg);
 
 #endif

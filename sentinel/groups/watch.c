@@ -100,6 +100,17 @@ log_in(struct member *m, struct peer *p, peer_answer *answer)
         peer_ask(p, answer, m, group_command(g, "AUTH"), g->auth_pass, NULL);
 }
 
+static void
+check_login(struct member *m)
+{
+    if (m->has_shared_login) {
+        if (!login_send_shared(m->group->sentinel, m->commands, &m->at, take_next_login, m))
+            m->locked_out = false; /* no password is left that the server could reject */
+    } else if (m->logged_in && !m->denial[0]) {
+        log_in(m, m->commands, take_next_login);
+    }
+}
+
 /* The server may have been upgraded, or have got the same password, since the last attempt. */
 static void
 retry_shared_login(void *arg, struct peer *p)
@@ -496,10 +507,7 @@ watch_request_info(struct member *m)
     m->asked_ms = clock_ms();
     if (m->lacks_pause) /* an operator may have granted it since */
         probe_permission(m);
-    if (m->has_shared_login)
-        login_send_shared(m->group->sentinel, m->commands, &m->at, take_next_login, m);
-    else if (m->logged_in && !m->denial[0])
-        log_in(m, m->commands, take_next_login);
+    check_login(m);
     peer_ask(m->commands, take_info, m, group_command(m->group, "INFO"), NULL);
 }
 
