@@ -56,9 +56,10 @@ void link_name(const struct link_address *a, char *text, size_t size);
 /* The password given, else the environment's: KVSTASHCLI_AUTH, or REDISCLI_AUTH as redis-cli knows it. NULL: none. */
 const char *link_password(const char *given);
 
-/* From now on, links to exactly this host and port log in with its user and password. No other server gets them, whichever address
- * is copied to reach it. `own` must last. */
-void link_set_own_login(const struct link_address *own);
+/* Reads the logins that a server or its sentinel gives its own tool (lib/resp/sentinel_login.h). From now on, links to exactly that
+ * server's host and port use its private login, which no other server gets. Other links also try the shared user. Returns that
+ * server's address and login; port 0: there is none. */
+struct link_address link_read_own_logins(void);
 
 /* Connects; AUTH, HELLO and SELECT as the address says. False with l->error. Close in either case. */
 bool link_open(struct link *l, const struct link_address *a);

@@ -66,23 +66,6 @@ read_stated_receipts(struct member *m)
 
 /* ---- the own member -------------------------------------------------------------------------- */
 
-static void
-read_own_login(struct member *m, const struct link_address *login)
-{
-    static char host[LINK_HOST_MAX], user[128], password[128];
-    const char *text = getenv(RESTORE_OWN_LOGIN_VARIABLE);
-    char port[8];
-    if (!text || sscanf(text, "%255s %7s %127s %127s", host, port, user, password) != 4)
-        return;
-    m->own = (struct link_address){.host = host,
-        .port = strtol(port, NULL, 10),
-        .user = user,
-        .password = password,
-        .reply_ms = REPLY_MS,
-        .tls = login->tls};
-    link_set_own_login(&m->own);
-}
-
 /* Is this member the primary? Then `group` has its answer. */
 static bool
 ask_if_primary(const struct link_address *address, struct backup_group *group)
@@ -319,7 +302,9 @@ restore_member_main(const struct tool_options *o, int count, char **paths)
     m.watch.announces = m.order.file != 0 &&
         (!m.order.spent || m.order.is_new_disk || m.order.is_new_file);
     const struct link_address login = cli_address(&options.at);
-    read_own_login(&m, &login);
+    m.own = link_read_own_logins();
+    m.own.reply_ms = REPLY_MS;
+    m.own.tls = login.tls;
     return restore_watch_begin(&m.watch, o->members, &login) ? attempt_until_decided(&m)
                                                              : EXIT_AGAIN;
 }

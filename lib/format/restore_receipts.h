@@ -19,10 +19,9 @@
 #define RESTORE_RECEIPTS_TEXT 1088u                      /* bytes of the library, with a NUL */
 /* An argument replaces no data of a group that has served for longer. */
 #define RESTORE_WINDOW_S 60
-/* Between the server and kvstash-cli restore-member: an exit status, and two variables. */
+/* Between the server and kvstash-cli restore-member: an exit status, and a variable. */
 #define RESTORE_EXIT_NO_EFFECT 3
 #define RESTORE_KEY_PASS_VARIABLE "KVSTASHCLI_KEY_PASS"
-#define RESTORE_OWN_LOGIN_VARIABLE "KVSTASHCLI_OWN_LOGIN" /* "host port user password" */
 
 struct restore_receipt {
     uint64_t id;       /* random, never 0 */

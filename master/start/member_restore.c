@@ -17,6 +17,7 @@
 #include "lib/base/xassert.h"
 #include "lib/format/restore_receipts.h"
 #include "lib/topology/lease_state.h"
+#include "lib/resp/sentinel_login.h"
 #include "master/handover.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
@@ -90,7 +91,7 @@ set_own_login(const struct member_restore *m)
     own_address_of(settings_text(s, PARAM_BIND), ip, sizeof ip);
     snprintf(text, sizeof text, "%s %ld %s %s", ip,
         (long)settings_number(s, tls ? PARAM_TLS_PORT : PARAM_PORT), login->name, login->password);
-    set_secret(RESTORE_OWN_LOGIN_VARIABLE, text);
+    set_secret(TOOL_OWN_LOGIN_VARIABLE, text);
 }
 
 static void

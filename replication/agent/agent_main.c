@@ -67,14 +67,15 @@ name_program(struct agent *a)
     a->program.argv[3] = NULL;
 }
 
-/* The login is not in the sentinel's file, because backups of the data directory copy that. */
+/* Only a cluster's node has this login. It is not in the sentinel's file, because backups of the
+ * data directory copy that. */
 static bool
 export_login(void)
 {
     const struct acl_login *login = acl_builtin_login(ACL_BUILTIN_SENTINEL);
     char text[sizeof *login];
     snprintf(text, sizeof text, "%s %s", login->name, login->password);
-    return setenv(SENTINEL_OWN_LOGIN_VARIABLE, text, 1) == 0;
+    return !login->name[0] || setenv(SENTINEL_OWN_LOGIN_VARIABLE, text, 1) == 0;
 }
 
 static bool

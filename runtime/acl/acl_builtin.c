@@ -8,17 +8,27 @@
 #include <sys/random.h>
 
 #include "lib/base/xassert.h"
+#include "lib/resp/resp_write.h"
 #include "lib/resp/sentinel_login.h"
 #include "runtime/acl/acl_store.h"
 #include "runtime/server/control.h"
 
-/* All that sentinel/groups and sentinel/node send to other servers. Commands between nodes ask for
- * the right to PSYNC (acl_permit_node). */
-static const char shared_rules[] =
-    "on &__sentinel__:hello +ping +info +publish +subscribe +multi +exec +slaveof +script|kill "
-    "+client|setname +client|kill +client|pause +client|unpause +function|list +function|load "
-    "+psync +kvstash|state +kvstash|role +kvstash|lease +kvstash|engine +kvstash|group "
-    "+kvstash|in-sync +kvstash|received +kvstash|catalog +kvstash|users +kvstash|imported";
+/* The shared user's rights. test_sentinel_logins.py compares them with what sentinels send. */
+#define MEMBER_RULES                                                                               \
+    "on &__sentinel__:hello +ping +info +publish +subscribe +multi +exec +slaveof +script|kill "   \
+    "+client|setname +client|kill +client|pause +client|unpause +kvstash|state +kvstash|role "     \
+    "+kvstash|lease +kvstash|engine +kvstash|group +kvstash|in-sync"
+
+static const char member_rules[] = MEMBER_RULES;
+static const char node_rules[] = MEMBER_RULES
+    /* sentinel/node */
+    " +function|list +function|load +kvstash|catalog +kvstash|users +kvstash|imported"
+    /* messages and queries; several commands also ask for PSYNC (acl_permit_node) */
+    " +kvstash|node +kvstash|publish +kvstash|spublish +kvstash|part +kvstash|writepart"
+    /* kvstash-cli take-slots, at the source */
+    " +psync +replconf +kvstash|hand +kvstash|handed +kvstash|keep"
+    /* a sentinel's MIGRATE, at the target */
+    " +select +restore-asking +asking +del ~*";
 
 /* All processes inherit these. */
 static struct acl_user *users[ACL_BUILTINS];
@@ -45,20 +55,39 @@ make_private(const char *prefix, struct acl_login *login)
     return u;
 }
 
-bool
-acl_builtin_create(enum acl_builtin which)
+static bool
+install(enum acl_builtin which, struct acl_user *u)
 {
     xassert(!users[which]);
-    struct acl_user *u = which == ACL_BUILTIN_SHARED
-        ? acl_store_make_user(SENTINEL_SHARED_USER, strlen(SENTINEL_SHARED_USER), shared_rules,
-              strlen(shared_rules))
-        : make_private(which == ACL_BUILTIN_RESTORE ? "restore-from" : "sentinel", &logins[which]);
     if (!u)
         return false;
     xassert(u->flags & ACL_USER_ON); /* the rules name only commands that exist */
     u->refs = 1;                     /* no session frees it */
     users[which] = u;
     return true;
+}
+
+bool
+acl_builtin_create(enum acl_builtin which)
+{
+    xassert(which < ACL_BUILTIN_SHARED);
+    const char *prefix = which == ACL_BUILTIN_RESTORE ? "restore-from" : "sentinel";
+    return install(which, make_private(prefix, &logins[which]));
+}
+
+bool
+acl_builtin_create_for_sentinels(bool is_node)
+{
+    const char *name = SENTINEL_SHARED_USER, *rules = is_node ? node_rules : member_rules;
+    struct acl_user *shared = acl_store_make_user(name, strlen(name), rules, strlen(rules));
+    return install(ACL_BUILTIN_SHARED, shared) &&
+        (!is_node || acl_builtin_create(ACL_BUILTIN_SENTINEL));
+}
+
+bool
+acl_builtin_is(const struct acl_user *u, enum acl_builtin which)
+{
+    return u && u == users[which];
 }
 
 const struct acl_login *
@@ -93,6 +122,22 @@ acl_builtin_shared_password(struct engine *e, char password[ACL_HASH_DIGITS + 1]
     if (secret[0])
         acl_hash(text, strlen(text), password);
     explicit_bzero(text, sizeof text);
+}
+
+bool
+acl_builtin_append_shared_login(struct engine *e, struct buf *requests)
+{
+    char password[ACL_HASH_DIGITS + 1];
+    struct resp_out out = {.buf = requests, .version = 2};
+    acl_builtin_shared_password(e, password);
+    if (!password[0])
+        return false;
+    resp_out_array(&out, 3);
+    resp_out_bulk_str(&out, "AUTH");
+    resp_out_bulk_str(&out, SENTINEL_SHARED_USER);
+    resp_out_bulk_str(&out, password);
+    explicit_bzero(password, sizeof password);
+    return true;
 }
 
 bool

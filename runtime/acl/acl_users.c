@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "lib/acl/acl_names.h"
+#include "runtime/acl/acl_builtin.h"
 #include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_start.h"
-#include "runtime/acl/acl_builtin.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"

@@ -106,7 +106,7 @@ in_doubt_slots_scanned(void *arg, const struct resp_value *v)
         in_doubt_slots_stop(w, v->type == RESP_ERROR ? v->text : "the target has changed");
     } else {
         snprintf(w->cursor, sizeof w->cursor, "%s", v->child[0].text);
-        if (v->child[1].count == 0) /* then masteruser needs no right to MIGRATE */
+        if (v->child[1].count == 0)
             in_doubt_slots_go_on(w);
         else
             drain_send_migrate(w->sentinel, w->own, in_doubt_slots_migrated, w,

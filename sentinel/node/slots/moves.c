@@ -322,7 +322,7 @@ static bool
 start(struct slot_move *m, const struct stored_node *source)
 {
     char **argv = words(m->sentinel, source, &m->status.slots);
-    bool good = moves_program_start(&m->program, argv, m->sentinel->node->password);
+    bool good = moves_program_start(&m->program, argv, m->sentinel);
     int why = errno;
     names_clear(&argv);
     errno = why;

@@ -13,6 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/resp/sentinel_login.h"
+#include "sentinel/node/node.h"
+
 #define ERROR_MAX 512u /* bytes of its standard error */
 #define NOT_FOUND 127  /* a shell's exit status for a missing program */
 
@@ -141,9 +144,26 @@ ended(struct ev_loop *loop, ev_child *child, int events)
 
 /* ---- starting the child ---------------------------------------------------------------------- */
 
+static void
+export_logins(const struct sentinel *s)
+{
+    const struct settings *x = &s->settings;
+    const struct endpoint *own = &s->node->server;
+    char text[ENDPOINT_TEXT + 128];
+    if (s->node->password)
+        setenv("KVSTASHCLI_AUTH", s->node->password, 1);
+    if (x->shared_password)
+        setenv(TOOL_SHARED_PASSWORD_VARIABLE, x->shared_password, 1);
+    if (!x->private_user)
+        return;
+    snprintf(
+        text, sizeof text, "%s %d %s %s", own->ip, own->port, x->private_user, x->private_password);
+    setenv(TOOL_OWN_LOGIN_VARIABLE, text, 1);
+}
+
 /* Looks for the program in the directory of this executable, and then in PATH. */
 static _Noreturn void
-exec_program(char **argv, const char *password, const int fd[3], pid_t parent)
+exec_program(char **argv, const struct sentinel *s, const int fd[3], pid_t parent)
 {
     char own[PATH_MAX] = "", path[PATH_MAX + 16];
     sigset_t none;
@@ -154,8 +174,7 @@ exec_program(char **argv, const char *password, const int fd[3], pid_t parent)
     for (int i = 0; i < 3; i++)
         dup2(fd[i], i);
     close_range(3, ~0U, 0);
-    if (password)
-        setenv("KVSTASHCLI_AUTH", password, 1);
+    export_logins(s);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
@@ -197,7 +216,7 @@ make_pipes(int pipes[3][2])
 }
 
 bool
-moves_program_start(struct moves_program *p, char **argv, const char *password)
+moves_program_start(struct moves_program *p, char **argv, const struct sentinel *s)
 {
     int pipes[3][2]; /* input, output, errors */
     pid_t parent = getpid();
@@ -205,7 +224,7 @@ moves_program_start(struct moves_program *p, char **argv, const char *password)
         return false;
     pid_t pid = fork();
     if (pid == 0)
-        exec_program(argv, password, (const int[]){pipes[0][0], pipes[1][1], pipes[2][1]}, parent);
+        exec_program(argv, s, (const int[]){pipes[0][0], pipes[1][1], pipes[2][1]}, parent);
     int why = errno;
     close(pipes[0][0]);
     close(pipes[1][1]);

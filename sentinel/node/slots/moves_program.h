@@ -16,6 +16,8 @@
 
 #define MOVES_PROGRAM "kvstash-cli"
 
+struct sentinel;
+
 struct moves_program {
     pid_t pid; /* 0: it does not run */
     struct ev_loop *loop;
@@ -34,8 +36,8 @@ struct moves_program {
 void moves_program_open(struct moves_program *p);
 /* Kills the child if it runs. */
 void moves_program_close(struct moves_program *p);
-/* argv: its words, ended by NULL. password: for both servers; NULL: none. False: errno. */
-bool moves_program_start(struct moves_program *p, char **argv, const char *password);
+/* argv: its words, ended by NULL. It gets the logins of `s`. False: errno. */
+bool moves_program_start(struct moves_program *p, char **argv, const struct sentinel *s);
 void moves_program_send(struct moves_program *p, const char *word);
 /* Sends the last command, "done" or "stop", and closes the child's input. "": the outcome is
  * unknown here, so the source's agent must find it out. */

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """test_sentinel_logins.py - no ACL of the operator stops the sentinels of a group or a cluster,
 their logins admit nobody else, and the log shows each refusal."""
+import concurrent.futures
 import contextlib
 import hashlib
 import os
@@ -20,11 +21,11 @@ from own_sentinels import wait_until_ready, write  # noqa: E402
 from replica_group import Member, facts_of  # noqa: E402
 
 REPLICATES = "+psync +replconf +ping"  # all that Redis's manual gives a replica
-ATOMIC_MOVES = "+@all ~*"
-MOVES_BY_KEY = REPLICATES + " +kvstash +restore-asking +select ~*"
 COPIER = "masteruser copier", "masterauth two"
 SHARED = "(sentinel)"
 REFUSES = "refuses this sentinel"
+OWN_SERVER = r".*own.*|.*server|[hd]->peer|change->probes\[0\]\.peer"  # in the sentinel's source
+NOT_AS_SHARED = "AUTH", "SENTINEL", "CONFIG"  # only a separate sentinel sends CONFIG REWRITE
 
 
 def shared_password(password):
@@ -87,29 +88,124 @@ def a_cluster_needs_only_the_rights_of_a_replica():
                                                         other.ask("GET", "k")))
         for node in primary, replica, other:
             assert REFUSES not in node.read_log()
+        assert denials(primary) == denials(other) == []
         only_the_own_sentinel_has_the_private_login(other, primary)
 
 
-def slots_move_with_the_rights_of_the_manual():
+def denials(node):
+    """The entries of ACL LOG, without refused logins."""
+    entries = [dict(zip(e[::2], e[1::2])) for e in node.ask("ACL", "LOG", 100)]
+    return [(e[b"username"], e[b"object"]) for e in entries if e[b"reason"] != b"auth"]
+
+
+def slots_move(source, target, atomic, by_key):
+    """Those of these two keys, while a client writes."""
+    harness.wait_for("a write", lambda: source.ask("SET", by_key, "by key") == "OK")
+    assert source.ask("SET", atomic, 0) == "OK"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        move = pool.submit(import_slots, target, slot_of(atomic), slot_of(atomic))
+        confirmed = 0
+        while not move.done():
+            confirmed += isinstance(source.ask("INCR", atomic), int)
+        move.result()
+    harness.wait_for("the key", lambda: target.ask("GET", atomic) == b"%d" % confirmed)
+    slot = "CLUSTER", "SETSLOT", slot_of(by_key)
+    assert target.ask(*slot, "IMPORTING", source.id()) == "OK"
+    assert source.ask(*slot, "MIGRATING", target.id()) == "OK"
+    harness.wait_for("the order", lambda: target.ask(*slot, "NODE", target.id()) == "OK")
+    harness.wait_for("the agent moves the key", lambda: target.ask("GET", by_key) == b"by key")
+
+
+def a_message_arrives(publisher, node):
+    with node.open_connection() as c:
+        c.command("SUBSCRIBE", "news")
+        assert publisher.ask("PUBLISH", "news", "x") == 0
+        assert c.read() == [b"message", b"news", b"x"]
+
+
+def queries_reach_both(first, second, *keys):
+    """Each node has one of the keys' slots."""
+    assert first.ask("FT.CREATE", "docs", "SCHEMA", "n", "NUMERIC") == "OK"
+    for node, key in zip((first, second), keys):
+        assert node.ask("HSET", "{%s}doc" % key, "n", 1) == 1
+    for node in first, second:
+        assert node.ask("FT.SEARCH", "docs", "*", "LIMIT", 0, 0) == [2]
+    assert first.ask("FT.DROPINDEX", "docs", "DD") == "OK"
+    assert second.ask("KEYS", "*doc") == []
+
+
+def a_clients_migrate_gets_no_shared_login(source, target, key):
+    assert source.ask("SET", key, "v") == "OK"
+    slot = "CLUSTER", "SETSLOT", slot_of(key)
+    assert target.ask(*slot, "IMPORTING", source.id()) == "OK"
+    assert source.ask(*slot, "MIGRATING", target.id()) == "OK"
+    words = "MIGRATE", "127.0.0.1", target.port, key, 0, 5000, "AUTH2", "copier", "two"
+    assert "NOPERM" in source.ask(*words).text
+
+
+def moves_messages_and_queries_need_only_the_rights_of_a_replica():
     library = "#!lua name=own\nredis.register_function('f', function() return 1 end)"
     with cluster_nodes.started(2, LockedNode) as (source, target):
         assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
-        harness.wait_for("a write", lambda: source.ask("SET", "a", "atomic") == "OK")
-        assert source.ask("SET", "b", "by key") == "OK"
-        assert source.ask("FUNCTION", "LOAD", library) == b"own"
-        for node in source, target:
-            assert node.ask("ACL", "SETUSER", "copier", *ATOMIC_MOVES.split()) == "OK"
-        import_slots(target, slot_of("a"), slot_of("a"))
-        harness.wait_for("the key", lambda: target.ask("GET", "a") == b"atomic")
+        harness.wait_for("a library", lambda: source.ask("FUNCTION", "LOAD", library) == b"own")
+        slots_move(source, target, "a", "b")
         assert target.ask("FCALL", "f", 0) == 1
-        for node in source, target:
-            assert node.ask("ACL", "SETUSER", "copier", "-@all", *MOVES_BY_KEY.split()) == "OK"
-        slot = "CLUSTER", "SETSLOT", slot_of("b")
-        assert target.ask(*slot, "IMPORTING", source.id()) == "OK"
-        assert source.ask(*slot, "MIGRATING", target.id()) == "OK"
-        harness.wait_for("the order", lambda: target.ask(*slot, "NODE", target.id()) == "OK")
-        harness.wait_for("the agent moves the key", lambda: target.ask("GET", "b") == b"by key")
+        a_message_arrives(source, target)
+        queries_reach_both(source, target, "c", "a")
+        assert denials(source) == denials(target) == []
         assert REFUSES not in source.read_log() + target.read_log()
+        a_clients_migrate_gets_no_shared_login(source, target, "c")
+
+
+def a_node_without_the_shared_user_takes_masteruser():
+    programs = iter((harness.KVSTASH, released.previous()))
+
+    def node():
+        made = LockedNode()
+        write_users(made, "~* &* +@all")
+        arguments, program = made.arguments, next(programs)
+        made.arguments = lambda: [program, *arguments()[1:]]
+        return made
+
+    with cluster_nodes.started(2, node) as (new, old):
+        assert new.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
+        slots_move(new, old, "a", "b")
+        slots_move(old, new, "a", "b")
+        slots_move(new, old, "a", "b")
+        a_message_arrives(new, old)
+        queries_reach_both(new, old, "c", "a")
+
+
+def sent_to_other_servers(pattern):
+    """The commands, with their subcommands, that these files of the sentinel send."""
+    found = set()
+    for file in pathlib.Path(__file__).resolve().parents[3].glob(pattern):
+        for peer, rest in re.findall(r"peer_ask\(\s*([^,]+),([^;]+);", file.read_text()):
+            words = re.findall(r'"([^"]*)"', rest)
+            if not re.fullmatch(OWN_SERVER, peer) and words[0] not in NOT_AS_SHARED:
+                has_subcommands = words[0] in ("KVSTASH", "CLIENT", "SCRIPT", "FUNCTION", "CLUSTER")
+                found.add(tuple(words[:1 + has_subcommands]))
+    return found
+
+
+def may_run(server, words):
+    """With any number of arguments."""
+    return any(server.command("ACL", "DRYRUN", SHARED, *words, *["__sentinel__:hello"] * n) == "OK"
+               for n in range(8))
+
+
+def the_shared_user_may_run_what_sentinels_send():
+    """Some of these go out only after rare failures."""
+    in_groups = sent_to_other_servers("sentinel/groups/*.c")
+    in_clusters = in_groups | sent_to_other_servers("sentinel/node/**/*.c")
+    assert ("SCRIPT", "KILL") in in_groups and ("KVSTASH", "IMPORTED") in in_clusters
+    in_clusters |= {("KVSTASH", "KEEP"), ("KVSTASH", "SPUBLISH"), ("ASKING",), ("DEL",)}
+    for options, sent in (
+        ((), in_groups),
+        (("--cluster-enabled", "yes", "--cluster-agent", "no"), in_clusters),
+    ):
+        with harness.Kvstash(*options) as server:
+            assert [words for words in sent if not may_run(server, words)] == []
 
 
 def only_the_own_sentinel_has_the_private_login(node, other):
@@ -134,7 +230,8 @@ def nobody_else_gets_in(pod):
     assert is_refused(pod.port, "default", right) and is_refused(pod.port, "copier", right)
     assert replies(pod.port, ("AUTH", "copier", "two"), ("INFO",))[1].startswith("NOPERM")
     forbidden = [("GET", "k"), ("FLUSHALL",), ("CONFIG", "GET", "*"), ("ACL", "LIST"),
-                 ("PUBLISH", "news", "x"), ("KVSTASH", "TAKEOVER"), ("SHUTDOWN",)]
+                 ("PUBLISH", "news", "x"), ("KVSTASH", "TAKEOVER"), ("SHUTDOWN",),
+                 ("FUNCTION", "LOAD", "x"), ("FUNCTION", "LIST"), ("DEL", "k"), ("PSYNC", "?", -1)]
     admitted, *others = replies(pod.port, ("AUTH", SHARED, right), *forbidden)
     assert admitted == "OK" and all(r.startswith("NOPERM") for r in others), others
 
@@ -182,6 +279,28 @@ def a_group_needs_only_the_rights_of_a_replica():
         nobody_else_gets_in(group[0])
         a_replica_that_is_no_member_never_sees_the_shared_password(group)
         the_passwords_change(group)
+
+
+def a_group_can_give_up_its_password():
+    """Member by member, so the first one refuses the others' shared login for a while."""
+    def complains(pod):
+        with harness.Connection(pod.sentinel_port) as c:
+            c.command("AUTH", PASSWORD)
+            return "rejects" in str(c.command("SENTINEL", "CKQUORUM", NAME))
+
+    with pods() as group:
+        for pod in group:
+            pod.start()
+        wait_until_ready(*group)
+        first = leader_of(group)
+        others = [pod for pod in group if pod is not first]
+        for pod in others:
+            assert pod.command("CONFIG", "SET", "requirepass", "") == "OK"
+            pod.password = ""
+        harness.wait_for("the complaint", lambda: complains(first))
+        assert first.command("CONFIG", "SET", "requirepass", "") == "OK"
+        first.password = ""
+        harness.wait_for("its end", lambda: not any(map(complains, group)))
 
 
 def rights_can_go_after_a_rolling_upgrade():
@@ -234,9 +353,12 @@ def main():
     for case in (
         a_server_without_a_sentinel_or_password_has_no_shared_login,
         a_separate_sentinel_reports_a_missing_right,
+        the_shared_user_may_run_what_sentinels_send,
+        a_group_can_give_up_its_password,
         a_group_needs_only_the_rights_of_a_replica,
         a_cluster_needs_only_the_rights_of_a_replica,
-        slots_move_with_the_rights_of_the_manual,
+        moves_messages_and_queries_need_only_the_rights_of_a_replica,
+        a_node_without_the_shared_user_takes_masteruser,
         rights_can_go_after_a_rolling_upgrade,
     ):
         if not sys.argv[1:] or any(word in case.__name__ for word in sys.argv[1:]):
