@@ -166,7 +166,7 @@ on_done(void *arg, const struct snapshot_result *r)
     if (outcome == SAVED)
         note_success(s, r, now_ms);
     else if (outcome != CANCELLED && (background || s->is_extra)) /* a client of SAVE gets an error instead */
-        atomic_store(&s->shared->last_failed, 1);
+        persist_save_fail(s->shared, r->error);
     /* It must still succeed, or make the server refuse writes. Without save points no later state may replace the file unasked. */
     if (outcome == MADE_ROOM && background && config_number(s->engine, PARAM_SAVE) > 0)
         atomic_store(&s->shared->scheduled, 1);
@@ -420,7 +420,7 @@ saves_abandon(struct saves *s)
         snapshot_abort(s->snapshot);
     if (!s->runs || order_is_done(order(s, ORDER_BGSAVE), s->bgsave, &answer))
         return; /* SAVE is to fail, and not to begin again with other data */
-    atomic_store(&s->shared->last_failed, 1); /* a save that still gets its name clears it */
+    persist_save_fail(s->shared, 0); /* a save that still gets its name clears it */
     snapshot_abort(s->snapshot);
 }
 
@@ -434,7 +434,7 @@ fail_interrupted_bgsave(struct saves *s)
     if (last.what != (BGSAVE_OF_CLIENT | BGSAVE_HAS_POINT) || order_is_done(bgsave, last.number, &answer))
         return;
     log_warning("the background save failed, because the persister died; send BGSAVE again");
-    atomic_store(&s->shared->last_failed, 1);
+    persist_save_fail(s->shared, 0);
     order_answer(bgsave, last.number, 0);
 }
 

@@ -54,12 +54,12 @@ fail_saves(struct control_sh *c, bool ends)
 {
     struct order_sh *save = order_of(c, ORDER_SAVE), *bgsave = order_of(c, ORDER_BGSAVE);
     if (has_save_points(c)) {
-        atomic_store(&c->persist.save.last_failed, 1);
+        persist_save_fail(&c->persist.save, 0);
         const uint32_t before = atomic_fetch_or(&c->persist.refuse_writes, PERSIST_REFUSE_RDB);
         has_refused |= !(before & PERSIST_REFUSE_RDB);
     }
     if (order_is_open(bgsave)) {
-        atomic_store(&c->persist.save.last_failed, 1);
+        persist_save_fail(&c->persist.save, 0);
         order_answer(bgsave, order_last(bgsave).number, 0);
     }
     if (order_is_open(save) && !ends)

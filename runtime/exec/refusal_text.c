@@ -102,6 +102,25 @@ maxmemory_text(const struct engine *e, char text[REFUSAL_TEXT_MAX])
               : ": maxmemory-policy finds no key to evict");
 }
 
+size_t
+refusal_text_of_save(const struct engine *e, char text[REFUSAL_TEXT_MAX])
+{
+    const int error = atomic_load(&e->control->persist.save.last_errno);
+    snprintf(text, REFUSAL_TEXT_MAX, "the last snapshot failed");
+    if (error != 0)
+        snprintf(text, REFUSAL_TEXT_MAX, "the last snapshot failed (%s)", strerror(error));
+    return strlen(text);
+}
+
+static void
+snapshot_text(const struct engine *e, char text[REFUSAL_TEXT_MAX])
+{
+    const size_t length = refusal_text_of_save(e, text);
+    snprintf(text + length, REFUSAL_TEXT_MAX - length,
+        "; correct the cause that the server log names and send BGSAVE, or set "
+        "stop-writes-on-bgsave-error to no");
+}
+
 void
 refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL_TEXT_MAX])
 {
@@ -128,9 +147,7 @@ refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL
             got, most);
         return;
     case REFUSAL_SNAPSHOT:
-        snprintf(text, REFUSAL_TEXT_MAX,
-            "the last snapshot failed; correct the cause that the server log names and send "
-            "BGSAVE, or set stop-writes-on-bgsave-error to no");
+        snapshot_text(e, text);
         return;
     case REFUSAL_LOG:
         snprintf(text, REFUSAL_TEXT_MAX,

@@ -18,5 +18,7 @@
 bool refusal_is_met(struct engine *e, enum refusal_limit limit);
 /* The cause, "; " and the remedy: "maxmemory (100 MB) is reached; raise it ..." */
 void refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL_TEXT_MAX]);
+/* "the last snapshot failed", and the system's error if there was one. Returns its length. */
+size_t refusal_text_of_save(const struct engine *e, char text[REFUSAL_TEXT_MAX]);
 
 #endif

@@ -53,6 +53,7 @@ static const struct control_last_sh lasting[] = {
     ONE(LAST_RECEIVED, persist.received),
     ONE(LAST_CONFIG_NOTE, config.note),
     ONE(LAST_SAVE_FAILED, persist.save.last_failed),
+    ONE(LAST_SAVE_ERRNO, persist.save.last_errno),
     ONE(LAST_REFUSE_WRITES, persist.refuse_writes),
 };
 #define LASTING (sizeof lasting / sizeof lasting[0])

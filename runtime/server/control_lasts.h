@@ -63,6 +63,7 @@ enum control_last {
     LAST_SAVE_FAILED,
     LAST_REFUSE_WRITES,
     LAST_REPLICA_LACKS_DB, /* a row of its part */
+    LAST_SAVE_ERRNO,
 };
 
 /* So many words of so many bytes each, `step` bytes apart. Of several the sum lasts, in the first. */

@@ -69,6 +69,7 @@ struct persist_seen_sh {
 struct persist_save_sh {
     _Alignas(64) _Atomic uint32_t scheduled;  /* C: 1: BGSAVE SCHEDULE waits for the end of what runs */
     _Atomic uint32_t last_failed;             /* S: 1: the last BGSAVE failed */
+    _Atomic int32_t last_errno;               /* S: why, while last_failed is 1; 0: only the log tells */
     _Alignas(64) _Atomic int64_t last_s;      /* S: wall clock of the last good save; at first the server's start */
     _Atomic int64_t last_took_s;              /* S: of the last BGSAVE; -1: there was none */
     _Atomic int64_t since_ms;                 /* S: wall clock of the beginning of the save that runs; 0: none runs */
@@ -214,6 +215,14 @@ struct persist_rewriting {
     int64_t takes_s;       /* so far; -1: none runs */
 };
 struct persist_rewriting persist_rewriting(const struct engine *e);
+
+/* error: as last_errno. */
+static inline void
+persist_save_fail(struct persist_save_sh *s, int error)
+{
+    atomic_store(&s->last_errno, error);
+    atomic_store(&s->last_failed, 1);
+}
 
 /* A server starts: no save runs, nothing has gone wrong. The count of changes stays. */
 static inline void

@@ -4,6 +4,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/tls/tls_expiry.h"
 #include "replication/cluster/write_status.h"
+#include "runtime/exec/refusal_text.h"
 #include "runtime/memory/evict.h"
 #include "runtime/server/refusals.h"
 #include "telemetry/exporter/health.h"
@@ -28,8 +29,6 @@ static const struct alarm {
 } alarms[] = {
     {"redis_aof_last_write_status", NULL, 0,
         "the append-only file cannot be written: see the server log", 1u << REFUSAL_LOG},
-    {"redis_rdb_last_bgsave_status", NULL, 0, "the last snapshot failed: see the server log",
-        1u << REFUSAL_SNAPSHOT},
     {"kvstash_log_unsynced_seconds", NULL, LATE_S,
         "writes have been waiting %.0f s to be synced to disk", 0},
     {"kvstash_aof_load_skipped_commands", NULL, 1,
@@ -144,6 +143,17 @@ tell_expiry(json_t *all, const struct engine *e)
                       : json_string("a TLS certificate has expired: renew it"));
 }
 
+/* While writes are refused for it, the verdict's advice says more. */
+static void
+tell_failed_save(json_t *all, const struct engine *e, const struct verdict *v)
+{
+    char cause[REFUSAL_TEXT_MAX];
+    if (!atomic_load(&e->control->persist.save.last_failed) || (v->limits & 1u << REFUSAL_SNAPSHOT))
+        return;
+    refusal_text_of_save(e, cause);
+    json_array_append_new(all, json_sprintf("%s: see the server log", cause));
+}
+
 json_t *
 alarms_tell(struct engine *e, const struct verdict *v)
 {
@@ -157,6 +167,7 @@ alarms_tell(struct engine *e, const struct verdict *v)
     if (loss)
         json_array_append_new(all, json_string(loss));
     json_array_extend(all, v->advice);
+    tell_failed_save(all, e, v);
     for (size_t i = 0; i < sizeof alarms / sizeof alarms[0]; i++) {
         double number = 0;
         if (!(alarms[i].warns_of & v->limits) && rings(&r, &alarms[i], &number))

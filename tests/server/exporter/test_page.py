@@ -16,6 +16,7 @@ import exporting  # noqa: E402
 import harness  # noqa: E402
 import workers  # noqa: E402
 
+FAILED_SAVE = "the last snapshot failed (Is a directory): see the server log"
 SCRIPT = '<img src=x onerror="document.title=1"><script>document.title=2</script>'
 
 
@@ -195,8 +196,7 @@ def alarms(server):
         c.command("CONFIG", "SET", "maxmemory", 0)
         os.mkdir(os.path.join(server.dir, "dump.rdb"))
         c.command("BGSAVE")
-        harness.wait_for("the save fails",
-                         lambda: told_now() == ["the last snapshot failed: see the server log"])
+        harness.wait_for("the save fails", lambda: told_now() == [FAILED_SAVE])
         os.rmdir(os.path.join(server.dir, "dump.rdb"))
 
 
@@ -231,7 +231,7 @@ def draws(server):
     assert html.escape(SCRIPT, quote=False) in body
     assert "<img" not in body and "<script" not in body
     assert "<title>(!) kv-stash 127.0.0.1:%d</title>" % server.port in page
-    assert '<li>the last snapshot failed: see the server log</li>' in body
+    assert "<li>%s</li>" % FAILED_SAVE in body
     assert "gnp.exe" in body and "\u202e" not in page, "a key turns what follows"
 
 

@@ -95,15 +95,16 @@ def a_full_database(tab, server):
 
 def a_failed_save(tab, server):
     place = os.path.join(server.dir, "dump.rdb")
+    cause = "the last snapshot failed (Is a directory)"
     os.mkdir(place)
     configure(server, "save", "3600 1000000")
     server.command("BGSAVE")
     try:
-        expect_trouble(tab, server, NO_WRITES + "the last snapshot failed", 200, "send BGSAVE")
+        expect_trouble(tab, server, NO_WRITES + cause, 200, "send BGSAVE")
         expect_error(server, WRITE, "MISCONF")
         configure(server, "stop-writes-on-bgsave-error", "no")
         expect_cure(tab, server)
-        assert "the last snapshot failed" in tab.text("#alarms")
+        assert cause in tab.text("#alarms")
         configure(server, "stop-writes-on-bgsave-error", "yes")
         tab.expect_headline(NO_WRITES)
     finally:

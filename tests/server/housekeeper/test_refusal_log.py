@@ -82,7 +82,7 @@ class Region:
 class Snapshot:
     """A directory stands where the file should go."""
 
-    word, says = "snapshot", "the last snapshot failed; correct the cause that the server log names"
+    word, says = "snapshot", "the last snapshot failed (Is a directory); correct the cause"
 
     def save(self, server, c, status):
         c.command("BGSAVE")

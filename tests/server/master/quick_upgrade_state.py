@@ -244,6 +244,7 @@ def failed_save_stays(good, failing):
         for change in lambda: server.upgrade(harness.KVSTASH), lambda: go_back(server, failing):
             change()
             assert status() == "err" and c.command("SET", "a", 2).text.startswith("MISCONF")
+            assert b"failed (Is a directory)" in c.command("MEMORY", "DOCTOR")
         must(c, "SAVE")
         must(c, "SET a 3")
 
