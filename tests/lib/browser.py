@@ -154,6 +154,9 @@ class Tab:
     def expect_to_fit_a_telephone(self):
         self.resize(NARROW)
         assert self.value("document.documentElement.scrollWidth") <= NARROW
+        cut = self.value("""[...document.querySelectorAll('section')]
+            .filter((card) => card.scrollWidth > card.clientWidth).map((card) => card.innerText)""")
+        assert not cut, cut
         assert self.value("""[...document.querySelectorAll('.scale')].every((scale) => {
             const boxes = [...scale.children].map((label) => {
                 const text = new Range();

@@ -224,7 +224,7 @@ function drawFallbacks(fallbacks) {
 /* A feature that is off has no row. */
 function drawBudget({limit, items}) {
     const rows = items.filter((i) => i.bytes > 0).concat({title: 'limit', bytes: limit});
-    fill('budget', rows.map((i) => [{word: i.title}, bytes(i.bytes), share(i.bytes / limit)]), '');
+    fill('budget', rows.map((i) => [{note: i.title}, bytes(i.bytes), share(i.bytes / limit)]), '');
 }
 
 /* An argument with blanks in it is told from two. */
