@@ -358,7 +358,8 @@ pubsub_link_serve(struct pubsub_link *l)
 bool
 pubsub_link_is_reading(const struct pubsub_link *l)
 {
-    return !l->why[0] && (!l->first || clock_ns() - l->progress_ns < STALLED_NS);
+    const bool has_failed = l->state != UP && l->why[0]; /* else `why` is a rejected message's */
+    return !has_failed && (!l->first || clock_ns() - l->progress_ns < STALLED_NS);
 }
 
 const struct message *

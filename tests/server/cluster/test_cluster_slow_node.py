@@ -1,0 +1,71 @@
+#!/usr/bin/python3
+"""Publishers wait for a node behind a slow link, so it misses no message of a burst. A quiet
+publisher gets its turn meanwhile."""
+import os
+import select
+import sys
+import time
+import types
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from cluster_agent import started  # noqa: E402
+from replica_pair import Proxy  # noqa: E402
+
+BYTES_A_SECOND = 20000000
+NOISE = harness.encode("PUBLISH", "noise", "x" * 100000)
+BURST = 400  # of these: several times what the queue and the sockets hold
+
+
+class SlowLink(Proxy):
+    def carry(self, sender, receiver):
+        while True:
+            for ready in select.select([sender, receiver], [], [])[0]:
+                if not (data := ready.recv(1 << 18)):
+                    return
+                (receiver if ready is sender else sender).sendall(data)
+                time.sleep(len(data) / BYTES_A_SECOND)
+
+
+def a_burst_loses_nothing(one, two):
+    def flood(connection, _):
+        connection.send_raw(NOISE * BURST)
+        assert [connection.read() for _ in range(BURST)] == [0] * BURST
+
+    def published():
+        return one.info("commandstats")["cmdstat_publish"].split(",")[0].split("=")[1]
+
+    with two.connect() as subscriber, one.connect() as quiet:
+        subscriber.command("SUBSCRIBE", "news")
+        one.command("PUBLISH", "noise", "")
+        end, sent = int(published()) + BURST, 0
+        with harness.Beside(one, flood):
+            while int(published()) - sent < end:
+                quiet.command("PUBLISH", "news", sent)
+                sent += 1
+        assert b"messages_dropped" not in one.command("CLUSTER", "INFO")
+        assert [int(subscriber.read()[2]) for _ in range(sent)] == list(range(sent))
+
+
+def reject_a_message(one, two):
+    """The link stays up."""
+    assert two.command("ACL", "SETUSER", "default", "-kvstash|publish") == "OK"
+    one.command("PUBLISH", "noise", "x")
+    one.expect_logged("rejected a Pub/Sub message")
+    assert two.command("ACL", "SETUSER", "default", "+@all") == "OK"
+
+
+def main():
+    with started(2, "--cluster-link-sendbuf-limit", "2mb", workers=1) as cluster:
+        one, two = (node.server for node in cluster.nodes)
+        cluster.deal(*cluster.nodes)
+        cluster.tell()
+        cluster.nodes[1].server = types.SimpleNamespace(
+            port=SlowLink(two.port).listener.getsockname()[1])
+        cluster.tell(cluster.nodes[0])
+        a_burst_loses_nothing(one, two)
+        reject_a_message(one, two)
+        a_burst_loses_nothing(one, two)
+
+
+harness.run(main)
