@@ -112,13 +112,17 @@ cmd_eval_remains(struct cmd *c)
 
 /* Only a script with a first line of "#!" declares whether it writes. */
 static uint64_t
+declared_by_flags(uint32_t flags)
+{
+    return flags & SCRIPT_COMPAT ? 0 : flags & SCRIPT_NO_WRITES ? CMD_READONLY : CMD_WRITE;
+}
+
+static uint64_t
 declared_by(const char *text, size_t n)
 {
     struct script_head head;
     char error[256];
-    if (script_read_shebang(text, n, &head, error) || (head.flags & SCRIPT_COMPAT))
-        return 0;
-    return head.flags & SCRIPT_NO_WRITES ? CMD_READONLY : CMD_WRITE;
+    return script_read_shebang(text, n, &head, error) ? 0 : declared_by_flags(head.flags);
 }
 
 uint64_t
@@ -138,6 +142,10 @@ cmd_evalsha_declared(struct engine *e, int argc, const struct resp_arg *argv)
     if (argv[1].len != SCRIPT_SHA)
         return 0;
     lower_sha(argv[1].data, sha);
+    /* A replica asks at each call, and the store has one lock for all workers. */
+    const struct script_compiled *known = script_engine_peek(e, sha);
+    if (known)
+        return declared_by_flags(known->flags);
     buf_init(&text);
     bool found = script_store_find(e, sha, &text) && !buf_failed(&text);
     const uint64_t declared = found ? declared_by(buf_head(&text), buf_pending(&text)) : 0;

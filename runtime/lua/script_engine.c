@@ -337,6 +337,13 @@ find_compiled(const struct script_engine *s, const char sha[SCRIPT_SHA])
     return NULL;
 }
 
+const struct script_compiled *
+script_engine_peek(const struct engine *e, const char sha[SCRIPT_SHA])
+{
+    const struct script_engine *s = e->scripts;
+    return s && s->generation == script_store_generation(e) ? find_compiled(s, sha) : NULL;
+}
+
 bool
 script_is_shared(struct cmd *c, struct script_compiled *it)
 {

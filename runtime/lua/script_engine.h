@@ -101,6 +101,9 @@ struct script_compiled *script_engine_compile(
 /* The function of this SHA1, if any worker has its text. NULL: there is none, or tx->want. */
 struct script_compiled *script_engine_find(
     struct cmd *c, struct script_engine *s, const char sha[SCRIPT_SHA]);
+/* Likewise, but only if this process has compiled it already. It takes no lock. */
+const struct script_compiled *script_engine_peek(
+    const struct engine *e, const char sha[SCRIPT_SHA]);
 /* Has the store its text, so that other workers find it by the name? Once it had, it is not asked again. */
 bool script_is_shared(struct cmd *c, struct script_compiled *it);
 /* What a text's first line says. */
