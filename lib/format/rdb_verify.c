@@ -44,7 +44,7 @@ fault_of_text(const char *text, size_t n)
         return NULL;
     if (!parse.what)
         return rdb_no_memory;
-    return parse.what == json_parse_too_deep ? "a JSON document has more than 128 levels"
+    return parse.what == json_parse_too_deep ? "a JSON document has more than 127 levels"
                                              : "a JSON document is damaged";
 }
 
@@ -53,7 +53,7 @@ fault_of_cbor(const char *cbor, size_t n)
 {
     struct buf text = {0};
     const struct json_cbor how = {.text_max = RDB_STRING_MAX};
-    const char *fault = "a JSON document is damaged, or has more than 128 levels";
+    const char *fault = "a JSON document is damaged, or has more than 127 levels";
     if (json_cbor_to_text(&text, (const uint8_t *)cbor, n, &how))
         fault = fault_of_text(text.data, text.len);
     else if (buf_failed(&text))

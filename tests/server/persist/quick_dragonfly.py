@@ -145,7 +145,7 @@ def all_readers_agree(server):
         assert all_readers(server, copy(records)).endswith(": whole\n")
         assert server.command("DBSIZE") == 4 + (records != emptied)
     all_readers(server, copy(b"", "dump-0000.dfs"), "SAVE RDB")
-    all_readers(server, copy(document(b"\x1e", 128)), "more than 128 levels", '"d"')
+    all_readers(server, copy(document(b"\x1e", 128)), "more than 127 levels", '"d"')
     all_readers(server, copy(b"\x1e\1d\1{"), "JSON document is damaged", '"d"')
     summary = pathlib.Path(server.dir, "summary.rdb")
     summary.write_bytes(b"REDIS0009\xfa\6df-ver\4df-v\xff" + bytes(8))
