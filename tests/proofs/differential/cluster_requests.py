@@ -66,12 +66,12 @@ REFUSALS = {
 }
 # The refusals that differ as docs/details/compatibility.md says: ours, and that of Redis.
 LISTED = (
-    (rb"TRYAGAIN The slot is not being migrated to this node", rb"MOVED "),
     (rb"CLUSTERDOWN Hash slot not served", rb"CROSSSLOT "),
     (rb"ERR Copying to another database", rb"ERR DB index is out of range"),
     (rb"ERR Script attempted to access a non local key",  # the words of Redis 7.0 for all these
      rb"ERR .*(that don't hash to the same slot|during rehashing of the slot|a slot not served)"),
 )
+LISTED_AFTER_ASKING = (rb"TRYAGAIN The slot is not being migrated to this node", rb"MOVED ")
 
 
 class Request(NamedTuple):
@@ -221,9 +221,12 @@ def refusal(reply):
     return next((name for name, text in REFUSALS.items() if re.match(text, reply[1])), None)
 
 
-def is_listed(ours, theirs):
+def is_listed(argv, ours, theirs, ctx):
+    commands = ctx.get("queued", []) if argv[0] == b"EXEC" else [argv]
+    asks = ctx.get("asking") or any(words[0].upper() == b"RESTORE-ASKING" for words in commands)
     return ours[0] == theirs[0] == "-" and any(
-        re.match(a, ours[1]) and re.match(b, theirs[1]) for a, b in LISTED)
+        re.match(a, ours[1]) and re.match(b, theirs[1])
+        for a, b in [*LISTED, *[LISTED_AFTER_ASKING] * asks])
 
 
 def agree_in_exec(argv, ours, theirs, ctx):
@@ -233,13 +236,13 @@ def agree_in_exec(argv, ours, theirs, ctx):
 
 
 def agree(argv, ours, theirs, ctx):
-    """Compares two parsed replies. ctx: as for compare.py."""
+    """Compares two parsed replies. ctx: as for compare.py; "asking" is true if ASKING applies."""
     if ours == theirs:
         return True
     if argv[0] == b"EXEC" and theirs in (("*", None), ("_", b"")):  # WATCH has failed
         return refusal(ours) in ("CROSSSLOT", "TRYAGAIN")
     if refusal(ours) or refusal(theirs):
-        return is_listed(ours, theirs)
+        return is_listed(argv, ours, theirs, ctx)
     if argv[0] == b"EXEC" and ours[0] == theirs[0] == "*" and ours[1] and theirs[1]:
         return len(ours[1]) == len(theirs[1]) == len(ctx["queued"]) and all(
             agree_in_exec(*each, ctx) for each in zip(ctx["queued"], ours[1], theirs[1]))

@@ -84,10 +84,11 @@ class Waiter:
         if self.waits[-1] == self.waits[-2] and cluster_requests.refusal(theirs) == "TRYAGAIN":
             if refusal == "ASK" or ours[0] in "*%" and ours[1]:  # it reads two streams
                 return True
-        if [b"ASKING"] in self.greeting and theirs[0] == "-" and theirs[1].startswith(b"NOGROUP"):
+        is_asking = [b"ASKING"] in self.greeting
+        if is_asking and theirs[0] == "-" and theirs[1].startswith(b"NOGROUP"):
             if refusal == "MOVED":
                 return True
-        return cluster_requests.agree(self.waits, ours, theirs, {})
+        return cluster_requests.agree(self.waits, ours, theirs, {"asking": is_asking})
 
     def _reply(self, side, c):
         try:

@@ -49,6 +49,7 @@ CLIENTS = ("at a primary", "at a replica", "READONLY", "ASKING", "RESP2", "RESP3
            "in a script", "in a function")
 WAITS = "served", "MOVED", "ASK", "CLUSTERDOWN", "UNBLOCKED", "sunsubscribe"
 EXECS = "served", "MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "CLUSTERDOWN", "EXECABORT"
+ENDS = [b"EXEC"], [b"DISCARD"]  # of a transaction
 LISTING = {"scan", "keys", "dbsize", "randomkey"}
 IN_OPEN_SLOT = {"sort", "sort_ro", cluster_requests.OTHER_SLOT}
 # These show changes that Redis does not send to its replicas.
@@ -237,7 +238,7 @@ class Tour:
         replies = [self.twins.without_ports(side, links[side].replies()) for side in (0, 1)]
         for link in links:
             link.close()
-        ctx, a, b = {}, 0, 0
+        ctx, a, b, is_in_multi = {}, 0, 0, False
         for n, request in enumerate(batch):
             begin = a
             (ours, a), (theirs, b) = compare.parse(replies[0], a), compare.parse(replies[1], b)
@@ -246,6 +247,8 @@ class Tour:
                 shown = batch[:2] + batch[max(2, n - 1 - queued):n + 1]
                 raise self.difference(node, [r.argv for r in shown], ours, theirs)
             compare.note(ctx, request.inner, replies[0][begin:a])
+            is_in_multi = request.argv == [b"MULTI"] or is_in_multi and request.argv not in ENDS
+            ctx["asking"] = request.argv == [b"ASKING"] or is_in_multi and ctx.get("asking", False)
             yield request, ours
 
     def visit(self, node, size, readonly, asking):
