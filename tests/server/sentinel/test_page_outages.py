@@ -66,7 +66,9 @@ def a_failover_without_etcd(tab, members, others):
     for s in others:
         s.kill()
     harness.wait_for("no word of them", lambda: tab.text("#sentinels").count("unknown") == 2)
-    harness.wait_for("the etcd members", lambda: tab.text("#alarms").count("etcd member") >= 2)
+    # Without a majority, the sentinel's own member stops answering too, a little later.
+    harness.wait_for("the etcd members", lambda: tab.text("#alarms").count("etcd member") == 3)
+    tab.shows("#alarms", "etcd does not answer")
     assert tab.count_changes("#alarms", 3) == 0, tab.text("#alarms")
     old = replica_group.elected(*members)
     rest = [m for m in members if m is not old]
