@@ -132,12 +132,14 @@ candidates_is_primary_without_files(const struct member *m)
     return m == m->group->primary && !m->group->sentinel->node && !m->state.from_files;
 }
 
-/* Has any sentinel fenced it on its new disk? On its old disk it has the token of its term as
- * primary, or the one that it has promised to this sentinel. */
+/* Has any sentinel fenced it on its new disk? On its old disk a primary has the token of its term,
+ * or the one that it has promised to this sentinel. */
 static bool
 is_fenced(const struct member *m)
 {
     const struct server_state *o = &m->state;
+    if (m != m->group->primary)
+        return !m->group->sentinel->node && o->token == CANDIDATES_FENCE_TOKEN;
     return candidates_is_primary_without_files(m) && o->token > m->group->epoch &&
         o->token != o->held;
 }

@@ -8,6 +8,10 @@
 #include "lib/topology/eligibility.h"
 #include "sentinel/sentinel.h"
 
+/* A sentinel stops an emptied replica with the lowest token. Each other order overrides that one,
+ * and the server still counts as emptied. */
+#define CANDIDATES_FENCE_TOKEN 1u
+
 /* The decision for this server, by the latest reports of its whole group. */
 struct eligibility candidates_judge(const struct member *m);
 /* Does this replica need a manual failover, which nobody has requested? */

@@ -7,6 +7,7 @@
 #include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "sentinel/groups/candidates.h"
+#include "sentinel/groups/consensus.h"
 #include "sentinel/groups/failover.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
@@ -15,6 +16,7 @@
 #include "sentinel/groups/successors.h"
 #include "sentinel/groups/server_state.h"
 #include "sentinel/groups/owner.h"
+#include "sentinel/lines.h"
 #include "sentinel/peer.h"
 #include "lib/topology/election.h"
 #include "lib/topology/rule.h"
@@ -72,6 +74,13 @@ answer_of(const struct member *m, const struct eligibility *judged, bool first)
         .bound_until_ms = stopped ? 0 : now + (lasts > left ? lasts : left)};
 }
 
+/* It may have promised a token since it lost its disk. That does not make it a copy. */
+static bool
+has_nothing(const struct member *m)
+{
+    return !m->group->sentinel->node && server_state_is_blank(&m->state) && m->state.offset == 0;
+}
+
 /* Could another server have the group's data? For a server that has not answered this sentinel, the
  * record in etcd decides. */
 static bool
@@ -79,7 +88,7 @@ has_rival_with_data(const struct group *g, const struct member *than)
 {
     for (const struct member *m = NULL; (m = member_next(g, m));)
         if (m != than && !candidates_is_emptied(m) &&
-            (m->state.at_ms || member_is_in(g->record.members, m)))
+            (m->state.at_ms ? !has_nothing(m) : member_is_in(g->record.members, m)))
             return true;
     return false;
 }
@@ -267,10 +276,18 @@ fence_primary_on_new_disk(struct member *m)
     if (g->failover.state > FAILOVER_PROMISING || !successors_primary_is_blank(m) ||
         !is_left_out(m) || !candidates_prefers_data(g) || !RULE(FENCE_FIRST))
         return;
-    log_warning("the primary of %s has lost its data: it stops serving until a server that is in "
-                "sync has taken over",
-        g->name);
+    if (!m->state.complained_ms)
+        log_warning("the primary of %s has lost its data: it must stop serving until a server that "
+                    "is in sync has taken over",
+            g->name);
     server_state_fence(m, g->record.epoch + !g->record.changing);
+}
+
+/* Its keys come from a snapshot that an operator has put there, to restore it. */
+static bool
+has_loaded_keys(const struct member *m)
+{
+    return lines_number(m->info, "rdb_last_load_keys_loaded") != 0;
 }
 
 /* The new sentinel on a former primary's machine sends clients there until it has read etcd. A
@@ -280,14 +297,27 @@ static void
 fence_replica_on_new_disk(struct member *m)
 {
     const struct group *g = m->group;
-    if (!lease_has_begun(g) || !candidates_is_emptied(m) || !member_is_verified(m) ||
+    if (!lease_has_begun(g) || m->state.token != 0 || !candidates_is_emptied(m) ||
+        m->info_ms < m->commands_ms || has_loaded_keys(m) || member_is_same(m, g->primary) ||
         g->contest_ms || !RULE(FENCE_FORMER))
         return;
-    log_warning("%s has none of the data of %s, but acts as a primary: it stops serving until it "
-                "can replicate the real one. To use it by itself, run on it: KVSTASH ROLE %" PRIu64
-                " free, then REPLICAOF NO ONE",
-        m->name, g->name, g->record.epoch);
-    server_state_fence(m, g->record.epoch);
+    if (!m->state.complained_ms)
+        log_warning("%s has none of the data of %s, but acts as a primary: it must stop serving "
+                    "until it can replicate the real one. To use it by itself, run on it: KVSTASH "
+                    "ROLE %u free, then REPLICAOF NO ONE",
+            m->name, g->name, CANDIDATES_FENCE_TOKEN);
+    server_state_fence(m, CANDIDATES_FENCE_TOKEN);
+}
+
+/* Does the group of this sentinel's record still exist? An operator may have built a new one at its
+ * addresses, and forgotten a sentinel whose etcd is gone. */
+static bool
+group_still_exists(const struct group *g)
+{
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (candidates_answers(m) && m->state.is_owned && m->state.data != 0)
+            return true;
+    return consensus_is_fresh(g->sentinel);
 }
 
 /* A fence takes nothing from a server that an election has chosen, so an old record is enough. */
@@ -296,7 +326,7 @@ elect_fence_at_once(struct group *g)
 {
     for (struct member *m = NULL; !g->sentinel->node && (m = member_next(g, m));) {
         if (!m->commands || !m->state.is_primary || m->state.from_files ||
-            clock_ms() - m->state.role_sent_ms <= REPEAT_MS)
+            clock_ms() - m->state.role_sent_ms <= REPEAT_MS || !group_still_exists(g))
             continue;
         if (m == g->primary)
             fence_primary_on_new_disk(m);

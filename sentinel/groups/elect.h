@@ -15,8 +15,8 @@ struct member *elect_choose(struct group *g);
  * the replicas keep their links, the primary keeps its lease, and nobody can be elected. */
 bool elect_is_refused(const struct group *g);
 /* Each turn. A present or former primary on a new disk takes writes as a single server does. This
- * stops it as soon as it has reported that, also while etcd is down, if the group would not go on
- * with it anyway. */
+ * stops it as soon as it has reported that, if the group would not go on with it anyway. Without
+ * etcd, a server with the group's data must answer. */
 void elect_fence_at_once(struct group *g);
 
 #endif

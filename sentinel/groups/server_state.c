@@ -188,7 +188,7 @@ server_state_fence(struct member *m, uint64_t token)
     char text[DIGITS];
     snprintf(text, sizeof text, "%" PRIu64, token);
     m->state.role_sent_ms = clock_ms();
-    peer_ask(m->commands, server_state_on_reply, m, "KVSTASH", "ROLE", text, "HOLD",
+    peer_ask(m->commands, server_state_on_reply_logged, m, "KVSTASH", "ROLE", text, "HOLD",
         group_name_for_servers(m->group), NULL);
 }
 

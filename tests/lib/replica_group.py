@@ -2,6 +2,7 @@
 that outlive its restarts."""
 import contextlib
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -165,6 +166,13 @@ def facts_of(member):
 
 def leads(member):
     return facts_of(member).get("quorum_leads") == "1"
+
+
+def wipe(server):
+    """Its disk is lost. The configuration and the server's log stay."""
+    for name in set(os.listdir(server.dir)) - {"server.conf", "log"}:
+        path = os.path.join(server.dir, name)
+        (shutil.rmtree if os.path.isdir(path) else os.unlink)(path)
 
 
 def follows(member, leader):

@@ -2,11 +2,10 @@
 import contextlib
 import os
 import re
-import shutil
 
 import harness
 from cases_votes_return import end
-from replica_group import elected, facts_of, follow, leads, make_group
+from replica_group import elected, facts_of, follow, leads, make_group, wipe
 
 
 @contextlib.contextmanager
@@ -26,12 +25,6 @@ def write(primary, value, replicas):
         assert c.command("WAIT", replicas, 0) >= replicas
         if primary.info("persistence")["aof_enabled"] == "1":
             assert c.command("WAITAOF", 1, replicas, 0)[0] == 1
-
-
-def wipe(member):
-    for name in set(os.listdir(member.dir)) - {"server.conf", "log"}:
-        path = os.path.join(member.dir, name)
-        (shutil.rmtree if os.path.isdir(path) else os.unlink)(path)
 
 
 def expect_value(value, *members):

@@ -24,10 +24,9 @@ from lost_disks import (  # noqa: E402
     expect_value,
     group_of_three,
     stop_with_one_stale,
-    wipe,
     write,
 )
-from replica_group import Member, elected, vote  # noqa: E402
+from replica_group import Member, elected, vote, wipe  # noqa: E402
 from restoring import is_loading, tool  # noqa: E402
 from rewinding import rewrite  # noqa: E402
 

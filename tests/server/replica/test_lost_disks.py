@@ -20,10 +20,9 @@ from lost_disks import (  # noqa: E402
     stop_with_one_stale,
     take_over,
     take_over_twice,
-    wipe,
     write,
 )
-from replica_group import elected, facts_of, follow, has_list, leads, make_group  # noqa: E402
+from replica_group import elected, facts_of, follow, has_list, leads, make_group, wipe  # noqa: E402
 
 
 def a_stale_member_and_a_new_disk_wait():

@@ -8,6 +8,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import signal
 import sys
 import time
@@ -15,7 +16,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from managed import state  # noqa: E402
-from replica_group import Member, follows  # noqa: E402
+from replica_group import Member, follows, wipe  # noqa: E402
 from sentinels import DOWN_MS, NAME, Etcd, Sentinel  # noqa: E402
 
 
@@ -83,8 +84,7 @@ def is_synced(member):
 
 def lose_disk(member):
     member.forget()
-    for name in "kvstash.token", "dump.rdb":
-        pathlib.Path(member.dir, name).unlink(missing_ok=True)
+    wipe(member)
 
 
 def expect_fence(sentinel, member):
@@ -92,6 +92,14 @@ def expect_fence(sentinel, member):
     harness.wait_for("it stops serving", lambda: state(member)["role"] == "alone", 10)
     assert not takes_writes(member)
     assert "acts as a primary" in sentinel.log() or "has lost its data" in sentinel.log()
+
+
+def expect_no_fence(sentinel, member):
+    begun = len(sentinel.log())
+    member.start()
+    harness.wait_for("its return", lambda: "+reboot" in sentinel.log()[begun:])
+    time.sleep(3)
+    assert takes_writes(member)
 
 
 def it_returns_on_a_new_disk_while_the_primary_is_down(signal_, quorum):
@@ -137,6 +145,58 @@ def lose_all_servers(sentinel, first, second, replica):
     for member in first, replica, second:
         member.kill()
     harness.wait_for("the claim", lambda: "+elected-leader" in sentinel.log()[begun:])
+
+
+def all_disks_are_lost(restores):
+    """The fenced servers neither keep the others out of the election, nor beat a backup."""
+    with group("save 3600 1") as (sentinel, first, second, replica):
+        fail_over(sentinel, second, first, replica)
+        assert second.command("SAVE") == "OK"
+        snapshot = pathlib.Path(second.dir, "dump.rdb")
+        backup = snapshot.read_bytes()
+        assert sentinel.command("SENTINEL", "SET", NAME, "quorum", 1) == "OK"
+        for member in first, replica, second:
+            member.kill()
+            lose_disk(member)
+        for member in replica, first:
+            member.start()
+            harness.wait_for("it stops serving", lambda m=member: state(m)["role"] == "alone")
+        if restores:
+            snapshot.write_bytes(backup)
+        sentinel.process.send_signal(signal.SIGSTOP)  # so that it never sees the server load
+        try:
+            second.start()
+            assert second.command("GET", "k") == (b"1" if restores else None)
+        finally:
+            sentinel.process.send_signal(signal.SIGCONT)
+        harness.wait_for("a lease", lambda: any(
+            state(m)["lease_ms"] != "0" and m.command("GET", "k") == (b"1" if restores else None)
+            for m in (first, second)))
+
+
+def it_starts_from_a_copied_snapshot():
+    with group("save 3600 1") as (sentinel, first, second, replica):
+        fail_over(sentinel, second, first, replica)
+        assert second.command("SAVE") == "OK"
+        for member in first, replica, second:
+            member.kill()
+        lose_disk(first)
+        shutil.copy(second.dir + "/dump.rdb", first.dir)
+        expect_no_fence(sentinel, first)
+
+
+def a_forgotten_sentinel_leaves_a_new_group_alone():
+    with contextlib.ExitStack() as stack:
+        etcd = Etcd()
+        stack.callback(etcd.end)
+        sentinel, first, second, replica = stack.enter_context(group("save 3600 1", etcd=etcd))
+        harness.wait_for("two copies", lambda: all(map(is_synced, (first, second))))
+        etcd.process.kill()
+        harness.wait_for("the sentinel misses etcd", lambda: not reads_etcd(sentinel))
+        for member in first, replica, second:
+            member.kill()
+            lose_disk(member)
+        expect_no_fence(sentinel, first)
 
 
 def it_returns_on_a_new_disk_during_a_failover():
@@ -212,6 +272,10 @@ def main():
             harness.case(it_returns_on_a_new_disk_while_the_primary_is_down, signal_, quorum)
     for is_former in False, True:
         harness.case(it_returns_on_a_new_disk_while_etcd_is_down, is_former)
+    for restores in False, True:
+        harness.case(all_disks_are_lost, restores)
+    harness.case(it_starts_from_a_copied_snapshot)
+    harness.case(a_forgotten_sentinel_leaves_a_new_group_alone)
     harness.case(it_returns_on_a_new_disk_during_a_failover)
     for how in "command", "edited file", "new file":
         harness.case(an_operator_names_a_new_server_during_a_failover, how)

@@ -23,7 +23,7 @@ import managed  # noqa: E402
 import sentinels  # noqa: E402
 import slow_loads  # noqa: E402
 from cluster import SLOTS, Node, ask  # noqa: E402
-from replica_group import Member, follows  # noqa: E402
+from replica_group import Member, follows, wipe  # noqa: E402
 from restoring import tool  # noqa: E402
 
 LEASE_MS = 20000  # a test kills a server within one such lease
@@ -98,12 +98,6 @@ def write_and_stop(*group):
         member.process.terminate()
         assert member.process.wait(harness.STOP_S) == 0
     return found
-
-
-def wipe(member):
-    for path in pathlib.Path(member.dir).iterdir():
-        if path.name not in ("server.conf", "log"):
-            (shutil.rmtree if path.is_dir() else os.unlink)(path)
 
 
 @contextlib.contextmanager
