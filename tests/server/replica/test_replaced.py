@@ -426,7 +426,9 @@ def failed_load_spares_the_snapshot(is_continued):
 
 def failure_stops_no_sync():
     with linked(kind=Watched) as (primary, replica):
-        replica.tap.arm(["rename"], times=1, error=errno.EIO, match="*.rdb")
+        # The save and the log's base that follow the first sync must not take the error.
+        replica.expect_logged("snapshot dump.rdb:")
+        replica.tap.arm(["rename"], times=1, error=errno.EIO, match="dump.rdb")
         primary.come_back_empty()
         expect_kept(replica, primary, "old")
         assert replica.field("kvstash_replaced_failures") == 1
