@@ -74,6 +74,16 @@ has_group_stream(const struct member *m)
     return false;
 }
 
+/* A server reports the primary "?" from REPLICAOF NO ONE until it takes writes. Otherwise only one
+ * that votes or that sentinels manage reports that. */
+static bool
+is_promoted(const struct member *m)
+{
+    size_t len;
+    return m->reported == ROLE_PRIMARY ||
+        (m->upstream_host[0] == '?' && !lines_value(m->info, "sentinel_token", &len));
+}
+
 /* Has an operator promoted it, or made it a replica of such a server? A full sync would then
  * replace writes that the group never had. An older INFO of the primary may lack its newest
  * replication ID. */
@@ -82,7 +92,7 @@ has_left(const struct member *m)
 {
     const bool has_other_stream = m->link_up && m->group->primary->info_ms > m->info_ms &&
         !has_group_stream(m);
-    return is_non_member(m) && (m->reported == ROLE_PRIMARY || has_other_stream);
+    return is_non_member(m) && (is_promoted(m) || has_other_stream);
 }
 
 /* The last server of a group is promoted in the same way, and the sentinels must switch to it. So
@@ -96,7 +106,7 @@ reconf_forget_leaver(struct group *g)
             continue;
         log_warning("%s is not in quorum-members, and %s: it no longer belongs to %s. To take it "
                     "back, send it REPLICAOF %s %d, which replaces its data",
-            m->name, m->reported == ROLE_PRIMARY ? "has become a primary" : "has another primary",
+            m->name, is_promoted(m) ? "has become a primary" : "has another primary",
             g->name, g->primary->at.host, g->primary->at.port);
         member_remove(m);
         return true;

@@ -6,6 +6,7 @@ writes. A tool that asks for a snapshot or the stream is no replica at all.
 """
 import contextlib
 import os
+import pathlib
 import shutil
 import signal
 import sys
@@ -96,6 +97,25 @@ def a_promoted_copy_stays(group, sentinel, kind):
         harness.wait_for("it belongs to the group again", lambda: second.port in listed(sentinel))
 
 
+def the_sentinel_sees_the_promotion_halfway(group, sentinel):
+    """The promotion needs the persister."""
+    with copy_of(group, sentinel) as copy, copy.connect() as operator:
+        (persister,) = (pid for pid in harness.children_of(copy.process.pid)
+                        if b"persister" in pathlib.Path("/proc/%d/cmdline" % pid).read_bytes())
+        harness.wait_for("it rests", lambda: harness.is_in_wait(persister))
+        harness.suspend(persister)
+        try:
+            operator.send("REPLICAOF", "NO", "ONE")
+            harness.wait_for("the first half", lambda: copy.info().get("master_host") == "?")
+            time.sleep(2)  # the sentinel reads its INFO
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(persister, signal.SIGCONT)
+        assert operator.read() == "OK"
+        assert operator.command("SET", "own", 1) == "OK"
+        expect_left(sentinel, copy)
+
+
 def a_failover_follows_the_promotion(group, sentinel):
     """The sentinel still takes the copy for a replica, and for the one with the best priority."""
     with copy_of(group, sentinel, priority=1) as copy:
@@ -141,6 +161,7 @@ def main():
         harness.case(a_silent_copy_outlasts_two_failovers, group, sentinel)
         for kind in "kvstash", "redis-server":
             harness.case(a_promoted_copy_stays, group, sentinel, kind)
+        harness.case(the_sentinel_sees_the_promotion_halfway, group, sentinel)
         harness.case(a_failover_follows_the_promotion, group, sentinel)
         harness.case(a_tool_is_no_replica, group, sentinel)
 
