@@ -258,23 +258,24 @@ prepare(struct link *l, int argc, const char *const words[])
 }
 
 static struct link_address own_login;
-static const char *shared_password;
 
 struct link_address
-link_read_own_logins(void)
+link_read_own_login(void)
 {
     static char host[LINK_HOST_MAX], user[128], password[128];
     const char *text = getenv(TOOL_OWN_LOGIN_VARIABLE);
     char port[8];
     if (text && sscanf(text, "%255s %7s %127s %127s", host, port, user, password) == 4)
         own_login = (struct link_address){ .host = host, .port = strtol(port, NULL, 10), .user = user, .password = password };
-    shared_password = getenv(TOOL_SHARED_PASSWORD_VARIABLE);
     return own_login;
 }
 
 static bool
-log_in(struct link *l, const struct link_address *a)
+authenticate(struct link *l)
 {
+    const struct link_address *a = &l->address;
+    if (own_login.port && !a->path && a->port == own_login.port && strcmp(a->host, own_login.host) == 0)
+        a = &own_login;
     if (a->password == NULL)
         return true;
     bool ok = a->user == NULL ? prepare(l, 2, (const char *const[]){ "AUTH", a->password })
@@ -284,19 +285,6 @@ log_in(struct link *l, const struct link_address *a)
         return true;
     }
     return ok;
-}
-
-static bool
-authenticate(struct link *l)
-{
-    const struct link_address *a = &l->address;
-    if (own_login.port && !a->path && a->port == own_login.port && strcmp(a->host, own_login.host) == 0)
-        return log_in(l, &own_login);
-    if (!log_in(l, a))
-        return false;
-    if (shared_password) /* if the server refuses it, the first login stays in force */
-        prepare(l, 3, (const char *const[]){ "AUTH", SENTINEL_SHARED_USER, shared_password });
-    return true;
 }
 
 static bool

@@ -56,10 +56,10 @@ void link_name(const struct link_address *a, char *text, size_t size);
 /* The password given, else the environment's: KVSTASHCLI_AUTH, or REDISCLI_AUTH as redis-cli knows it. NULL: none. */
 const char *link_password(const char *given);
 
-/* Reads the logins that a server or its sentinel gives its own tool (lib/resp/sentinel_login.h). From now on, links to exactly that
- * server's host and port use its private login, which no other server gets. Other links also try the shared user. Returns that
+/* Reads the login that a server or its sentinel gives its own tool (lib/resp/sentinel_login.h). From now on, links to exactly that
+ * server's host and port use its private login, which no other server gets. Returns that
  * server's address and login; port 0: there is none. */
-struct link_address link_read_own_logins(void);
+struct link_address link_read_own_login(void);
 
 /* Connects; AUTH, HELLO and SELECT as the address says. False with l->error. Close in either case. */
 bool link_open(struct link *l, const struct link_address *a);

@@ -36,8 +36,9 @@ bool acl_change_await(struct cmd *c);
 /* CONFIG SET with acl-replicate calls this first: the default user gets the new requirepass, as by
  * ACL SETUSER. False: as above. */
 bool acl_change_requirepass(struct cmd *c);
-/* Appends the hash of requirepass if that is the default user's only password, and the files decide
- * about users at the next start. False: no memory. */
+/* Appends the hash of requirepass if that is the default user's only password (or it is empty and
+ * that user needs none), and the files decide about users at the next start.
+ * False: no memory. */
 bool acl_change_append_required(struct engine *e, struct buf *to);
 
 /* For a cluster's agent:

@@ -17,6 +17,7 @@
 
 #include "command/acl_change.h"
 #include "runtime/acl/acl_audit.h"
+#include "lib/acl/acl_names.h"
 #include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_users.h"
 #include "types/common/cmd_rows.h"
@@ -182,6 +183,10 @@ cmd_acl_setuser(struct cmd *c)
     }
     if (!is_name(&c->argv[2])) {
         cmd_error(c, "ERR Usernames can't contain spaces or null characters");
+        return;
+    }
+    if (acl_name_is_reserved(cmd_arg(c, 2), cmd_arg_len(c, 2))) {
+        cmd_error(c, "ERR " ACL_NAME_RESERVED);
         return;
     }
     if (!take_rules(c, 3, &r))

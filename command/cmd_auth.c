@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "lib/acl/acl_names.h"
 #include "runtime/acl/acl_audit.h"
 #include "runtime/acl/acl_builtin.h"
 #include "runtime/acl/acl_check.h"
@@ -25,7 +26,7 @@ lets_in(struct engine *e, const struct acl_user *u, const struct resp_arg *name,
     static const struct acl_user nobody = {.flags = ACL_USER_OFF};
     const struct acl_user *who = u ? u : &nobody;
     bool fits = acl_user_has_password(who, password->data, password->len);
-    fits = fits || acl_builtin_admits_shared(e, who, password->data, password->len) ||
+    fits = fits ||
         acl_list_is_own_login(e, (struct user_text){name->data, name->len},
             (struct user_text){password->data, password->len});
     return (fits | ((who->flags & ACL_USER_NOPASS) != 0)) && !(who->flags & ACL_USER_OFF);
@@ -62,7 +63,8 @@ bool
 cmd_auth_login_certified(struct engine *e, struct session *s, const char *name, size_t len)
 {
     const struct acl_rule who = {name, len};
-    const bool is_valid = !memchr(name, 0, len) && !acl_builtin_find(name, len);
+    const bool is_valid = !memchr(name, 0, len) && !acl_builtin_find(name, len) &&
+        !acl_name_is_reserved(name, len);
     struct acl_user *u = is_valid ? acl_users_take(e, name, len) : NULL;
     if (!u || (u->flags & ACL_USER_OFF)) {
         acl_users_drop(e, u);

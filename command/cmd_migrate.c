@@ -36,7 +36,6 @@
 #include "replication/replica/awaited.h"
 #include "replication/replica/votes.h"
 #include "command/migrate_pieces.h"
-#include "runtime/acl/acl_builtin.h"
 #include "runtime/exec/departure.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/long/long_read.h"
@@ -90,7 +89,6 @@ struct migration {
     unsigned greeting;        /* answers to AUTH and SELECT that are still to come */
     int64_t last_ns;          /* when something happened last */
     int64_t refused_ns;       /* since when the other server deletes no key; 0: it does */
-    bool tries_shared;        /* the request before SELECT is the shared user's AUTH */
     bool has_line, refused;   /* refused: AUTH or SELECT */
     char line[ANSWER_MAX];    /* the answer that is looked at */
     char error[ANSWER_MAX];   /* the first one that was an error */
@@ -284,13 +282,10 @@ queue_greeting(struct cmd *c, struct migration *m, const struct options *o)
             put_arg(b, cmd_arg(c, o->user), cmd_arg_len(c, o->user));
         put_arg(b, cmd_arg(c, o->password), cmd_arg_len(c, o->password));
     }
-    /* Only the node's own sentinel may borrow that login: a client names any target. */
-    m->tries_shared = acl_builtin_is(c->session->user, ACL_BUILTIN_SENTINEL) &&
-        acl_builtin_append_shared_login(c->engine, b);
     buf_append_str(b, "*2\r\n");
     put_word(b, "SELECT");
     put_arg(b, digits, decimal_write(o->db, digits));
-    m->greeting = (o->password ? 2 : 1) + m->tries_shared;
+    m->greeting = o->password ? 2 : 1;
 }
 
 /* ---- from the first try to the reply ---------------------------------------------------------------------------- */
@@ -546,7 +541,7 @@ take_answer(struct cmd *c, struct migration *m, const struct options *o)
 {
     struct migrate_key key = {0}; /* the array may grow */
     enum exec_result result = EXEC_DONE;
-    bool is_error = m->line[0] == '-' && !(m->tries_shared && m->greeting == 2);
+    bool is_error = m->line[0] == '-';
     if (m->greeting == 0)
         key = m->keys[m->answered];
     if (key.deletes_ns && refuses_for_now(m, o)) {

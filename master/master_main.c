@@ -661,7 +661,7 @@ start(struct serve *s)
     notices_status_page(&settings);
     if (!filed_users_read(&settings, error))
         refuse(error);
-    if (!acl_builtin_create_for_sentinels(settings_number(&settings, PARAM_CLUSTER_ENABLED)))
+    if (settings_number(&settings, PARAM_CLUSTER_ENABLED) && !acl_builtin_create(ACL_BUILTIN_SENTINEL))
         refuse("cannot make the sentinel's login: there is no memory, or getrandom fails");
     try_machine();
     int log_pipe = open_channels();

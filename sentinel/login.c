@@ -20,11 +20,11 @@ login_open(struct sentinel *s)
 }
 
 bool
-login_send_private(const struct sentinel *s, struct peer *p, peer_answer *answer)
+login_send_private(const struct sentinel *s, struct peer *p, peer_answer *answer, void *arg)
 {
     const struct settings *x = &s->settings;
     if (x->private_user)
-        peer_ask(p, answer, NULL, "AUTH", x->private_user, x->private_password, NULL);
+        peer_ask(p, answer, arg, "AUTH", x->private_user, x->private_password, NULL);
     return x->private_user != NULL;
 }
 
@@ -40,11 +40,18 @@ is_listed_member(const struct sentinel *s, const struct endpoint *at)
 }
 
 bool
-login_send_shared(const struct sentinel *s, struct peer *p, const struct endpoint *at,
-    peer_answer *answer, void *arg)
+login_send_shared(const struct sentinel *s, struct peer *p, peer_answer *answer, void *arg)
 {
-    if (!s->settings.shared_password || !(s->node || is_listed_member(s, at)))
-        return false;
-    peer_ask(p, answer, arg, "AUTH", SENTINEL_SHARED_USER, s->settings.shared_password, NULL);
-    return true;
+    if (s->settings.shared_password)
+        peer_ask(p, answer, arg, "AUTH", SENTINEL_SHARED_USER, s->settings.shared_password, NULL);
+    return s->settings.shared_password != NULL;
+}
+
+bool
+login_send_builtin(struct member *m, struct peer *p, peer_answer *answer)
+{
+    const struct sentinel *s = m->group->sentinel;
+    const bool is_own = s->hooks && s->hooks->find_member(m->group, s->id) == m;
+    return (is_own && login_send_private(s, p, answer, m)) ||
+        ((s->node || is_listed_member(s, &m->at)) && login_send_shared(s, p, answer, m));
 }

@@ -302,7 +302,7 @@ restore_member_main(const struct tool_options *o, int count, char **paths)
     m.watch.announces = m.order.file != 0 &&
         (!m.order.spent || m.order.is_new_disk || m.order.is_new_file);
     const struct link_address login = cli_address(&options.at);
-    m.own = link_read_own_logins();
+    m.own = link_read_own_login();
     m.own.reply_ms = REPLY_MS;
     m.own.tls = login.tls;
     return restore_watch_begin(&m.watch, o->members, &login) ? attempt_until_decided(&m)

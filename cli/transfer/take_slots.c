@@ -503,7 +503,7 @@ take_slots_main(const struct tool_options *o, int count, char **ranges)
     slot_set_write(&t.slots, &text);
     snprintf(t.ranges, sizeof t.ranges, "%.*s", (int)buf_pending(&text), buf_head(&text));
     buf_destroy(&text);
-    link_read_own_logins();
+    link_read_own_login();
     interrupt_catch();
     signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL, also when it closes */
     bool taken = open_all(&t) && take(&t);

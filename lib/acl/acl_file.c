@@ -132,6 +132,8 @@ take_line(struct acl_file *f, const struct line *l, bool channels)
     else if (!acl_program.is_lenient && acl_file_find(f, w[1].text, w[1].len))
         buf_printf(&f->errors, "WARNING: Duplicate user '%.*s' found on line %u. ", (int)w[1].len,
             w[1].text, l->number);
+    else if (!acl_program.is_lenient && acl_name_is_reserved(w[1].text, w[1].len))
+        buf_printf(&f->errors, "%s:%u: " ACL_NAME_RESERVED ". ", l->file, l->number);
     else
         take_user(f, l, w, n, channels);
     free(w);

@@ -2,6 +2,8 @@
 #include "lib/acl/acl_names.h"
 
 #include <string.h>
+
+#include "lib/resp/sentinel_login.h"
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -22,4 +24,10 @@ acl_names_find(const struct hashed *table, const char *name, size_t len)
             return u;
     }
     return NULL;
+}
+
+bool
+acl_name_is_reserved(const char *name, size_t len)
+{
+    return len == strlen(SENTINEL_SHARED_USER) && memcmp(name, SENTINEL_SHARED_USER, len) == 0;
 }

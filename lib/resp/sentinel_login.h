@@ -1,6 +1,6 @@
 /* sentinel_login.h - the names that a server, its sentinel and their tools share for logins.
  *
- * runtime/acl/acl_builtin.h describes both logins.
+ * runtime/acl/acl_builtin.h and acl_watcher.h describe the logins.
  */
 #ifndef KVSTASH_RESP_SENTINEL_LOGIN_H
 #define KVSTASH_RESP_SENTINEL_LOGIN_H
@@ -9,10 +9,8 @@
 #define SENTINEL_OWN_LOGIN_VARIABLE "KVSTASH_SENTINEL_LOGIN"
 /* The user that all servers of a group or cluster have for each other's sentinels. */
 #define SENTINEL_SHARED_USER "(sentinel)"
-/* For a kvstash-cli that a server or its sentinel runs: "HOST PORT NAME PASSWORD" for that server,
- * and the shared user's password for other nodes. */
+/* For a kvstash-cli that a server or its sentinel runs: "HOST PORT NAME PASSWORD" for that server. */
 #define TOOL_OWN_LOGIN_VARIABLE "KVSTASHCLI_OWN_LOGIN"
-#define TOOL_SHARED_PASSWORD_VARIABLE "KVSTASHCLI_SHARED_PASSWORD"
 /* In the data directory: an ACL file with the names and passwords of the server's users. */
 #define SENTINEL_USERS_FILE "kvstash-sentinel.users"
 

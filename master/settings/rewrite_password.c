@@ -42,6 +42,7 @@ is_word(struct acl_rule word, const char *text)
 static void
 append_edited_line(struct buf *to, const char *line, const char *end, const char *hash)
 {
+    char of_none[ACL_HASH_DIGITS];
     const char *at = line;
     if (!is_word(next_word(&at, end), "user") || !is_word(next_word(&at, end), ACL_DEFAULT)) {
         buf_append(to, line, (size_t)(end - line));
@@ -51,7 +52,12 @@ append_edited_line(struct buf *to, const char *line, const char *end, const char
     for (struct acl_rule word; (word = next_word(&at, end)).len > 0;)
         if (!is_one_of(word.text[0], "><#!"))
             buf_printf(to, " %.*s", (int)word.len, word.text);
-    buf_printf(to, " #%.*s%s", ACL_HASH_DIGITS, hash, end[-1] == '\r' ? "\r" : "");
+    acl_hash("", 0, of_none);
+    if (memcmp(hash, of_none, sizeof of_none) == 0)
+        buf_append_str(to, " nopass");
+    else
+        buf_printf(to, " #%.*s", ACL_HASH_DIGITS, hash);
+    buf_append_str(to, end[-1] == '\r' ? "\r" : "");
 }
 
 static void

@@ -13,7 +13,7 @@
 #include "master/settings/settings.h"
 
 /* hash: of requirepass, if that is the default user's only password; else it is empty, and nothing
- * happens. Returns 0, or an errno, which it has logged. */
+ * happens. The hash of "" stands for `nopass`. Returns 0, or an errno, which it has logged. */
 int rewrite_password(const struct settings *asked, const struct buf *hash);
 
 #endif

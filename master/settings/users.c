@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/acl/acl_file.h"
+#include "lib/acl/acl_names.h"
 #include "lib/acl/acl_rules.h"
 #include "runtime/acl/acl_start.h"
 #include "lib/base/conf/conf.h"
@@ -154,6 +155,8 @@ take_line(
     int n = 0, open;
     if (!name)
         return settings_fail(error, "%s: user takes a name and rules", where);
+    if (!patient && acl_name_is_reserved(name, strlen(name)))
+        return settings_fail(error, "%s: " ACL_NAME_RESERVED, where);
     for (char *rule; (rule = strtok_r(NULL, " ", &save));)
         rules[n++] = (struct acl_rule){rule, strlen(rule)};
     struct acl_user *u = acl_user_new(name, strlen(name), channels);

@@ -15,7 +15,7 @@
 #include "lib/base/log/log.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
-#include "runtime/acl/acl_builtin.h"
+#include "runtime/acl/acl_watcher.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
 
@@ -176,7 +176,7 @@ static void
 put_shared_password(struct conf_writer *f)
 {
     char password[ACL_HASH_DIGITS + 1];
-    acl_builtin_shared_password(f->e, password);
+    acl_watcher_password(f->e, password);
     buf_printf(f->to, "fact shared-password \"%s\"\n", password);
 }
 
@@ -275,7 +275,7 @@ put_members(struct conf_writer *f, const char *group)
 
 /* Where the shared user is missing, the sentinel logs in as a replica does. Its administrators need
  * the server's password, or that of masteruser if the server has ACL users instead.
- * acl_builtin_shared_password makes the same choice. */
+ * acl_watcher_password makes the same choice. */
 static void
 put_passwords(struct conf_writer *f, const char *group)
 {

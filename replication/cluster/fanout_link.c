@@ -10,7 +10,6 @@
 #include "lib/base/decimal.h"
 #include "lib/base/xassert.h"
 #include "lib/resp/resp_write.h"
-#include "runtime/acl/acl_builtin.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/remote.h"
@@ -26,8 +25,7 @@ struct fanout_link {
     char ip[CLUSTER_IP_MAX];
     unsigned port;
     uint64_t generation; /* of the parameters when it was opened */
-    bool is_taken, awaits_reply;
-    unsigned logins; /* replies to AUTH that are still to come */
+    bool is_taken, awaits_login, awaits_reply;
     int open_error;
     int64_t part_bytes; /* of the reply that is arriving; -1: its first line has not come */
     int64_t used_ms;
@@ -60,13 +58,13 @@ write_login(struct engine *e, struct fanout_link *link)
     config_read_login(e, user, password);
     if (!password[0])
         return;
+    link->awaits_login = true;
     resp_out_array(&out, user[0] ? 3 : 2);
     resp_out_bulk_str(&out, "AUTH");
     if (user[0])
         resp_out_bulk_str(&out, user);
     resp_out_bulk_str(&out, password);
     explicit_bzero(password, sizeof password);
-    link->logins = 1 + acl_builtin_append_shared_login(e, out.buf);
 }
 
 static struct fanout_link *
@@ -147,9 +145,9 @@ read_head(struct fanout_link *link, size_t *budget, struct buf *reply)
     char line[LINE_BYTES];
     int64_t bytes;
     while (remote_line(&link->remote, line, sizeof line)) {
-        if (link->logins > 0) {
-            /* If the logins failed and the node needs one, it refuses the request too. */
-            link->logins--;
+        if (link->awaits_login) {
+            /* If the login failed and the node needs one, it refuses the request too. */
+            link->awaits_login = false;
             continue;
         }
         if (line[0] == '-') {

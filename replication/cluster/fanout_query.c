@@ -303,8 +303,8 @@ take_error(struct gathering *g, struct ask *a, const char *text)
     if (begins(text, "NOAUTH ") || begins(text, "NOPERM ") || begins(text, "DENIED ") ||
         begins(text, "ERR Protocol error: unauth"))
         return give_up(g, a, "ERR",
-            "it refuses this node's login; give all nodes the same masterauth, or masteruser the "
-            "rights +kvstash and +psync");
+            "it refuses this node's login; check masterauth, and that masteruser has +kvstash and "
+            "+psync");
     cmd_error(g->cmd, "%s", text);
     return false;
 }

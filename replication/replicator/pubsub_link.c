@@ -14,7 +14,6 @@
 #include "replication/replicator/connect.h"
 #include "replication/replicator/peer_request.h"
 #include "replication/replicator/tls_client.h"
-#include "runtime/acl/acl_builtin.h"
 #include "runtime/config/config.h"
 #include "runtime/pubsub/publish.h"
 
@@ -42,7 +41,6 @@ struct pubsub_link {
     enum state state;
     struct connection link; /* its `out` goes before the first message */
     uint64_t answers;       /* that are still to come */
-    bool tries_shared;      /* the greeting's last request but one is the shared user's AUTH */
     int64_t tried_ns, pause_ns;
     int64_t progress_ns;   /* when it last took bytes, or began to lack a message */
     char why[CONNECT_WHY]; /* why the link last broke; "": it has worked since */
@@ -183,8 +181,6 @@ greet(struct pubsub_link *l)
         return;
     }
     l->answers = 1 + peer_request_auth(&l->r->engine, &l->link.out);
-    l->tries_shared = acl_builtin_append_shared_login(&l->r->engine, &l->link.out);
-    l->answers += l->tries_shared;
     peer_request_add(&l->link.out, (const char *const[]){"KVSTASH", "NODE", l->node.own, NULL});
     l->state = GREETS;
     flush(l);
@@ -213,7 +209,7 @@ connect_now(struct pubsub_link *l)
 static bool
 take_line(struct pubsub_link *l, const char *line)
 {
-    if (l->state == GREETS && line[0] == '-' && !(l->tries_shared && l->answers == 2)) {
+    if (l->state == GREETS && line[0] == '-') {
         fail(l, "it replied '%.200s'", line + 1);
         return false;
     }

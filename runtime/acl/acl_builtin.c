@@ -2,37 +2,16 @@
 #include "runtime/acl/acl_builtin.h"
 
 #include <inttypes.h>
-#include <openssl/crypto.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "lib/base/xassert.h"
-#include "lib/resp/resp_write.h"
-#include "lib/resp/sentinel_login.h"
 #include "runtime/acl/acl_store.h"
-#include "runtime/server/control.h"
-
-/* The shared user's rights. test_sentinel_logins.py compares them with what sentinels send. */
-#define MEMBER_RULES                                                                               \
-    "on &__sentinel__:hello +ping +info +publish +subscribe +multi +exec +slaveof +script|kill "   \
-    "+client|setname +client|kill +client|pause +client|unpause +kvstash|state +kvstash|role "     \
-    "+kvstash|lease +kvstash|engine +kvstash|group +kvstash|in-sync"
-
-static const char member_rules[] = MEMBER_RULES;
-static const char node_rules[] = MEMBER_RULES
-    /* sentinel/node */
-    " +function|list +function|load +kvstash|catalog +kvstash|users +kvstash|imported"
-    /* messages and queries; several commands also ask for PSYNC (acl_permit_node) */
-    " +kvstash|node +kvstash|publish +kvstash|spublish +kvstash|part +kvstash|writepart"
-    /* kvstash-cli take-slots, at the source */
-    " +psync +replconf +kvstash|hand +kvstash|handed +kvstash|keep"
-    /* a sentinel's MIGRATE, at the target */
-    " +select +restore-asking +asking +del ~*";
 
 /* All processes inherit these. */
 static struct acl_user *users[ACL_BUILTINS];
-static struct acl_login logins[ACL_BUILTIN_SHARED];
+static struct acl_login logins[ACL_BUILTINS];
 
 static struct acl_user *
 make_private(const char *prefix, struct acl_login *login)
@@ -55,45 +34,21 @@ make_private(const char *prefix, struct acl_login *login)
     return u;
 }
 
-static bool
-install(enum acl_builtin which, struct acl_user *u)
-{
-    xassert(!users[which]);
-    if (!u)
-        return false;
-    xassert(u->flags & ACL_USER_ON); /* the rules name only commands that exist */
-    u->refs = 1;                     /* no session frees it */
-    users[which] = u;
-    return true;
-}
-
 bool
 acl_builtin_create(enum acl_builtin which)
 {
-    xassert(which < ACL_BUILTIN_SHARED);
+    xassert(which < ACL_BUILTINS && !users[which]);
     const char *prefix = which == ACL_BUILTIN_RESTORE ? "restore-from" : "sentinel";
-    return install(which, make_private(prefix, &logins[which]));
-}
-
-bool
-acl_builtin_create_for_sentinels(bool is_node)
-{
-    const char *name = SENTINEL_SHARED_USER, *rules = is_node ? node_rules : member_rules;
-    struct acl_user *shared = acl_store_make_user(name, strlen(name), rules, strlen(rules));
-    return install(ACL_BUILTIN_SHARED, shared) &&
-        (!is_node || acl_builtin_create(ACL_BUILTIN_SENTINEL));
-}
-
-bool
-acl_builtin_is(const struct acl_user *u, enum acl_builtin which)
-{
-    return u && u == users[which];
+    users[which] = make_private(prefix, &logins[which]);
+    if (users[which])
+        users[which]->refs = 1; /* no session frees it */
+    return users[which] != NULL;
 }
 
 const struct acl_login *
 acl_builtin_login(enum acl_builtin which)
 {
-    xassert(which < ACL_BUILTIN_SHARED);
+    xassert(which < ACL_BUILTINS);
     return &logins[which];
 }
 
@@ -104,49 +59,4 @@ acl_builtin_find(const char *name, size_t len)
         if (users[i] && users[i]->name_len == len && memcmp(users[i]->name, name, len) == 0)
             return users[i];
     return NULL;
-}
-
-/* The prefix keeps the result different from the hash that ACL LIST shows for that password. */
-void
-acl_builtin_shared_password(struct engine *e, char password[ACL_HASH_DIGITS + 1])
-{
-    char user[PARAM_TEXT_MAX],
-        text[sizeof SENTINEL_SHARED_USER + PARAM_TEXT_MAX] = SENTINEL_SHARED_USER;
-    char *secret = text + strlen(SENTINEL_SHARED_USER);
-    const bool has_group = config_value(&e->control->config.live, PARAM_GROUP) != 0;
-    if (has_group)
-        config_read_text(e, PARAM_REQUIREPASS, secret);
-    if (!secret[0] && (has_group || config_yes(e, PARAM_CLUSTER_ENABLED)))
-        config_read_login(e, user, secret);
-    memset(password, 0, ACL_HASH_DIGITS + 1);
-    if (secret[0])
-        acl_hash(text, strlen(text), password);
-    explicit_bzero(text, sizeof text);
-}
-
-bool
-acl_builtin_append_shared_login(struct engine *e, struct buf *requests)
-{
-    char password[ACL_HASH_DIGITS + 1];
-    struct resp_out out = {.buf = requests, .version = 2};
-    acl_builtin_shared_password(e, password);
-    if (!password[0])
-        return false;
-    resp_out_array(&out, 3);
-    resp_out_bulk_str(&out, "AUTH");
-    resp_out_bulk_str(&out, SENTINEL_SHARED_USER);
-    resp_out_bulk_str(&out, password);
-    explicit_bzero(password, sizeof password);
-    return true;
-}
-
-bool
-acl_builtin_admits_shared(
-    struct engine *e, const struct acl_user *u, const char *password, size_t len)
-{
-    char right[ACL_HASH_DIGITS + 1];
-    if (u != users[ACL_BUILTIN_SHARED] || len != ACL_HASH_DIGITS)
-        return false;
-    acl_builtin_shared_password(e, right);
-    return right[0] && CRYPTO_memcmp(right, password, len) == 0;
 }

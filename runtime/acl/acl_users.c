@@ -5,6 +5,7 @@
 
 #include "lib/acl/acl_names.h"
 #include "runtime/acl/acl_builtin.h"
+#include "runtime/acl/acl_watcher.h"
 #include "runtime/acl/acl_list.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/pubsub/channels.h"
@@ -92,20 +93,26 @@ read_anew(struct engine *e, const char *name, size_t len, struct acl_user *was)
     return u;
 }
 
+static struct acl_user *
+find_stored(struct engine *e, const char *name, size_t len, uint64_t changes)
+{
+    if (changes == 0)
+        return acl_start_find(name, len);
+    struct acl_user *u = acl_names_find(&e->users, name, len);
+    return u && u->seen == changes ? u : read_anew(e, name, len, u);
+}
+
+/* The stored users come first, because 0.10.0 may have stored one with the reserved name. */
 struct acl_user *
 acl_users_take(struct engine *e, const char *name, size_t len)
 {
-    uint64_t changes = acl_store_changes(e);
-    struct acl_user *builtin = acl_builtin_find(name, len);
-    if (builtin) {
-        builtin->seen = changes; /* no change concerns this user */
-        return acl_users_refer(builtin);
-    }
-    if (changes == 0)
-        return acl_users_refer(acl_start_find(name, len));
-    struct acl_user *u = acl_names_find(&e->users, name, len);
-    if (!u || u->seen != changes)
-        u = read_anew(e, name, len, u);
+    const uint64_t changes = acl_store_changes(e);
+    struct acl_user *u = find_stored(e, name, len, changes);
+    if (u)
+        return acl_users_refer(u);
+    u = acl_name_is_reserved(name, len) ? acl_watcher_make(e) : acl_builtin_find(name, len);
+    if (u)
+        u->seen = changes;
     return acl_users_refer(u);
 }
 

@@ -112,9 +112,11 @@ reach_primary(struct group *g)
 static void
 pause_writers(struct group *g, peer_answer *answer)
 {
-    if (g->failover.forced && g->primary->commands)
-        peer_ask(g->primary->commands, answer, g, group_command(g, "CLIENT"), "PAUSE", PAUSE_MS,
-            "WRITE", NULL);
+    if (!g->failover.forced || !g->primary->commands)
+        return;
+    watch_retry_login(g->primary);
+    peer_ask(g->primary->commands, answer, g, group_command(g, "CLIENT"), "PAUSE", PAUSE_MS,
+        "WRITE", NULL);
 }
 
 /* Sends the pause once per connection, because the previous one may have closed before the server

@@ -82,12 +82,13 @@ take_next_login(void *arg, const struct resp_value *v)
 }
 
 static void
-take_shared_login(void *arg, const struct resp_value *v)
+take_builtin_login(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
+    const bool had_it = m->has_shared_login;
     m->has_shared_login = v->type == RESP_SIMPLE;
-    if (m->has_shared_login) /* the configured user may have lacked these rights */
-        m->refuses_kvstash = m->lacks_pause = false;
+    if (m->has_shared_login && !had_it) /* the server may have refused the configured user */
+        m->refuses_kvstash = m->locked_out = false;
 }
 
 static void
@@ -100,24 +101,30 @@ log_in(struct member *m, struct peer *p, peer_answer *answer)
         peer_ask(p, answer, m, group_command(g, "AUTH"), g->auth_pass, NULL);
 }
 
+/* Once the server refuses the built-in login, only the configured one counts. */
 static void
 check_login(struct member *m)
 {
-    if (m->has_shared_login) {
-        if (!login_send_shared(m->group->sentinel, m->commands, &m->at, take_next_login, m))
-            m->locked_out = false; /* no password is left that the server could reject */
-    } else if (m->logged_in && !m->denial[0]) {
+    if (m->has_shared_login)
+        m->has_shared_login = login_send_builtin(m, m->commands, take_builtin_login);
+    else if (!m->group->auth_pass)
+        m->locked_out = false; /* no password is left that the server could reject */
+    else if (m->logged_in && !m->denial[0])
         log_in(m, m->commands, take_next_login);
-    }
 }
 
-/* The server may have been upgraded, or have got the same password, since the last attempt. */
-static void
-retry_shared_login(void *arg, struct peer *p)
+void
+watch_retry_login(struct member *m)
 {
-    struct member *m = arg;
-    if (!m->has_shared_login)
-        login_send_shared(m->group->sentinel, p, &m->at, take_shared_login, m);
+    if (m->commands && !m->has_shared_login)
+        login_send_builtin(m, m->commands, take_builtin_login);
+}
+
+static void
+retry_after_denial(void *arg, struct peer *p)
+{
+    (void)p;
+    watch_retry_login(arg);
 }
 
 static struct peer *
@@ -129,7 +136,7 @@ connect_to(struct member *m, const struct peer_callbacks *callbacks, const char 
     struct peer *p = peer_open(
         s->loop, &m->at, s->settings.source ? s->settings.source : "", tls_client(s), callbacks);
     log_in(m, p, m->commands ? NULL : take_login); /* only the command connection counts */
-    login_send_shared(s, p, &m->at, m->commands ? NULL : take_shared_login, m);
+    login_send_builtin(m, p, m->commands ? NULL : take_builtin_login);
     snprintf(name, sizeof name, "sentinel-%.8s-%s", s->id, kind);
     peer_ask(p, NULL, NULL, group_command(g, "CLIENT"), "SETNAME", name, NULL);
     return p;
@@ -203,7 +210,7 @@ reconnect(struct member *m)
         m->commands = connect_to(
             m, &(struct peer_callbacks){.lost = lose_commands, .arg = m}, "cmd");
         m->commands_ms = now;
-        peer_keep_login(m->commands, retry_shared_login, m);
+        peer_keep_login(m->commands, retry_after_denial, m);
         m->refuses_kvstash = m->logged_in = m->locked_out = m->has_shared_login = false;
         m->refusal[0] = m->denial[0] = '\0';
         m->state = (struct server_state){0};

@@ -17,6 +17,10 @@
 void watch_turn(struct sentinel *s);
 /* Asks for INFO now, unless an answer is still to come. */
 void watch_request_info(struct member *m);
+/* Tries the built-in login (sentinel/login.h) if the connection lacks it: the server may have been
+ * upgraded, or have got the same password. Each denial does so too, but that is too late for a
+ * command that is sent only once. */
+void watch_retry_login(struct member *m);
 /* Sends REPLICAOF as redis-sentinel does: the server also rewrites its configuration, and
  * disconnects its clients so that they look the primary up again. primary NULL: REPLICAOF NO
  * ONE. */

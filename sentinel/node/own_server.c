@@ -142,38 +142,23 @@ log_in(const struct node *n, struct peer *p, peer_answer *answer)
         peer_ask(p, answer, NULL, "AUTH", n->password, NULL);
 }
 
-/* These two do not log a failure, because the first AUTH has done so. */
+/* Does not log a failure, because the first AUTH has done so. */
 static void
-log_in_to_agent_again(void *arg, struct peer *p)
+log_in_quietly(void *arg, struct peer *p)
 {
-    const struct sentinel *s = arg;
-    log_in(s->node, p, NULL);
-}
-
-static void
-log_in_to_server_again(void *arg, struct peer *p)
-{
-    log_in_to_agent_again(arg, p);
-    login_send_shared(arg, p, NULL, NULL, NULL);
-}
-
-static struct peer *
-open_peer(
-    struct sentinel *s, const struct endpoint *to, bool tls, const struct peer_callbacks *callbacks)
-{
-    return peer_open(s->loop, to, s->settings.source ?: "", tls ? tls_any(s) : NULL, callbacks);
+    log_in(arg, p, NULL);
 }
 
 struct peer *
 node_connect(
     struct sentinel *s, const struct endpoint *to, bool tls, const struct peer_callbacks *callbacks)
 {
-    struct peer *p = open_peer(s, to, tls, callbacks);
-    if (endpoint_is_same(to, &s->node->server) && login_send_private(s, p, logged_in))
+    struct peer *p = peer_open(
+        s->loop, to, s->settings.source ?: "", tls ? tls_any(s) : NULL, callbacks);
+    if (endpoint_is_same(to, &s->node->server) && login_send_private(s, p, logged_in, NULL))
         return p;
     log_in(s->node, p, logged_in);
-    login_send_shared(s, p, to, NULL, NULL);
-    peer_keep_login(p, log_in_to_server_again, s);
+    peer_keep_login(p, log_in_quietly, s->node);
     return p;
 }
 
@@ -181,10 +166,7 @@ struct peer *
 node_connect_agent(
     struct sentinel *s, const struct endpoint *to, const struct peer_callbacks *callbacks)
 {
-    struct peer *p = open_peer(s, to, s->settings.tls_port != 0, callbacks);
-    log_in(s->node, p, logged_in);
-    peer_keep_login(p, log_in_to_agent_again, s);
-    return p;
+    return node_connect(s, to, s->settings.tls_port != 0, callbacks);
 }
 
 static void

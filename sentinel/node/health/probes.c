@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "sentinel/groups/consensus.h"
+#include "sentinel/login.h"
 #include "sentinel/need.h"
 #include "sentinel/node/health/down.h"
 #include "sentinel/node/own_server.h"
@@ -70,6 +71,7 @@ probe_ping(struct sentinel *s, struct server_probe *p)
     if (!p->peer) {
         p->peer = node_connect(s, &p->at, s->settings.tls_links,
             &(struct peer_callbacks){.lost = probe_lost, .arg = p});
+        login_send_shared(s, p->peer, NULL, NULL);
         peer_ask(p->peer, NULL, NULL, "CLIENT", "SETNAME", "sentinel-probe", NULL);
     }
     p->pinged_ms = now;

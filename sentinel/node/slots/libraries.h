@@ -6,7 +6,7 @@
  * node that sends restored keys away (restore.h) copies in the other direction.
  *
  * Process: sentinel, as a cluster's node. Fails: logged, and the migration goes on, because its
- * source may be dead, or may refuse this sentinel (sentinel/login.h).
+ * source may be dead, or a restricted masteruser may lack the right to FUNCTION.
  */
 #ifndef KVSTASH_SENTINEL_LIBRARIES_H
 #define KVSTASH_SENTINEL_LIBRARIES_H

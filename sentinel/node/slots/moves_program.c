@@ -152,8 +152,6 @@ export_logins(const struct sentinel *s)
     char text[ENDPOINT_TEXT + 128];
     if (s->node->password)
         setenv("KVSTASHCLI_AUTH", s->node->password, 1);
-    if (x->shared_password)
-        setenv(TOOL_SHARED_PASSWORD_VARIABLE, x->shared_password, 1);
     if (!x->private_user)
         return;
     snprintf(

@@ -67,6 +67,24 @@ def it_stays_wherever_the_old_one_was():
             assert valid_after_restart(server, "OLD", "MID", "NEW") == ["NEW"], users
 
 
+def a_removed_one_stays_removed():
+    for users, *lines in (
+        (None, "requirepass OLD"),
+        (f"user default on >OLD {ALL}\r\n",),
+        (f"user default on {hash_of('OLD')} {ALL}\n", "requirepass OLD"),
+    ):
+        with started(users, *lines) as (server, file):
+            assert server.command("CONFIG", "SET", "requirepass", "") == "OK"
+            server.password = ""
+            assert server.command("CONFIG", "REWRITE") == "OK"
+            assert "OLD" not in file.read_text() and hash_of("OLD") not in file.read_text()
+            assert valid_after_restart(server, "OLD") == [] and server.command("PING") == "PONG"
+            assert server.command("CONFIG", "SET", "requirepass", "NEW") == "OK"
+            server.password = "NEW"
+            assert server.command("CONFIG", "REWRITE") == "OK"
+            assert valid_after_restart(server, "OLD", "NEW") == ["NEW"], users
+
+
 def it_stays_after_an_acl_save_with_both():
     with started(f"user default on >OLD {ALL}\n") as (server, _):
         assert change(server, "NEW", ("ACL", "SAVE")) == "OK"
@@ -136,6 +154,7 @@ def a_reload_does_not_change_where_users_go():
 
 def main():
     harness.case(it_stays_wherever_the_old_one_was)
+    harness.case(a_removed_one_stays_removed)
     harness.case(it_stays_after_an_acl_save_with_both)
     harness.case(the_rest_of_the_file_stays)
     harness.case(other_passwords_in_the_file_stay)

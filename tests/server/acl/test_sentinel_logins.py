@@ -1,12 +1,14 @@
 #!/usr/bin/python3
-"""test_sentinel_logins.py - no ACL of the operator stops the sentinels of a group or a cluster,
-their logins admit nobody else, and the log shows each refusal."""
+"""test_sentinel_logins.py - groups and clusters work with the rights that the manual names, the
+built-in logins give nobody more than the operator did, and the log shows each refusal."""
 import concurrent.futures
 import contextlib
 import hashlib
 import os
 import pathlib
 import re
+import signal
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -21,10 +23,18 @@ from own_sentinels import wait_until_ready, write  # noqa: E402
 from replica_group import Member, facts_of  # noqa: E402
 
 REPLICATES = "+psync +replconf +ping"  # all that Redis's manual gives a replica
+FAILS_OVER = REPLICATES + " +kvstash"  # these two are in docs/security.md
+MOVES = FAILS_OVER + " +info +function +select +restore-asking +asking +del ~*"
+WATCHING = {"ping", "info", "subscribe", "client|setname", "kvstash|state",
+            "client|setinfo", "client|capa", "client|no-touch",  # they come with SETNAME
+            "auth", "hello", "quit", "reset"}  # nobody needs a right for the last four
+ROLES = {"kvstash|" + word for word in ("role", "lease", "engine", "group", "in-sync")}
+PAUSES = {"client|pause", "client|unpause"}
+STEERING = ROLES | PAUSES | {"publish", "multi", "exec", "slaveof", "script|kill", "client|kill"}
+NODE = "--cluster-enabled", "yes", "--cluster-agent", "no"
 COPIER = "masteruser copier", "masterauth two"
 SHARED = "(sentinel)"
 REFUSES = "refuses this sentinel"
-OWN_SERVER = r".*own.*|.*server|[hd]->peer|change->probes\[0\]\.peer"  # in the sentinel's source
 NOT_AS_SHARED = "AUTH", "SENTINEL", "CONFIG"  # only a separate sentinel sends CONFIG REWRITE
 
 
@@ -58,9 +68,9 @@ def write_users(server, rights=REPLICATES):
 class LockedNode(Node):
     """Its default user is off."""
 
-    def __init__(self):
+    def __init__(self, rights=REPLICATES):
         super().__init__("--aclfile", "users.acl", "--masteruser", "copier", "--masterauth", "two")
-        write_users(self)
+        write_users(self, rights)
 
     def open_connection(self, **more):
         c = harness.Connection(self.port, **more)
@@ -68,8 +78,24 @@ class LockedNode(Node):
         return c
 
 
-def a_cluster_needs_only_the_rights_of_a_replica():
-    with cluster_nodes.started(3, LockedNode) as (primary, replica, other):
+def a_clusters_replicas_need_only_the_rights_of_a_replica():
+    with cluster_nodes.started(2, LockedNode) as (primary, replica):
+        assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
+        cluster_nodes.follow(replica, primary)
+        harness.wait_for("a write", lambda: primary.ask("SET", "k", "v") == "OK")
+        harness.wait_for("the copy", lambda: replica.ask("DBSIZE") == 1)
+        cluster_nodes.wait_for_heirs(replica)
+        replica.ask("CLUSTER", "FAILOVER")
+        harness.wait_for("the refusal", lambda: REFUSES + ": NOPERM" in replica.read_log())
+        assert primary.ask("SET", "k", "w") == "OK"
+        for node in primary, replica:
+            assert node.ask("ACL", "SETUSER", "copier", "+kvstash") == "OK"
+        harness.wait_for("the handover", lambda: replica.ask("GET", "k") == b"w"
+                         or not replica.ask("CLUSTER", "FAILOVER"))
+
+
+def a_cluster_fails_over_with_the_manuals_rights():
+    with cluster_nodes.started(3, lambda: LockedNode(FAILS_OVER)) as (primary, replica, other):
         assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
         for node in replica, other:
             cluster_nodes.follow(node, primary)
@@ -134,18 +160,9 @@ def queries_reach_both(first, second, *keys):
     assert second.ask("KEYS", "*doc") == []
 
 
-def a_clients_migrate_gets_no_shared_login(source, target, key):
-    assert source.ask("SET", key, "v") == "OK"
-    slot = "CLUSTER", "SETSLOT", slot_of(key)
-    assert target.ask(*slot, "IMPORTING", source.id()) == "OK"
-    assert source.ask(*slot, "MIGRATING", target.id()) == "OK"
-    words = "MIGRATE", "127.0.0.1", target.port, key, 0, 5000, "AUTH2", "copier", "two"
-    assert "NOPERM" in source.ask(*words).text
-
-
-def moves_messages_and_queries_need_only_the_rights_of_a_replica():
+def moves_messages_and_queries_work_with_the_manuals_rights():
     library = "#!lua name=own\nredis.register_function('f', function() return 1 end)"
-    with cluster_nodes.started(2, LockedNode) as (source, target):
+    with cluster_nodes.started(2, lambda: LockedNode(MOVES)) as (source, target):
         assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
         harness.wait_for("a library", lambda: source.ask("FUNCTION", "LOAD", library) == b"own")
         slots_move(source, target, "a", "b")
@@ -154,15 +171,25 @@ def moves_messages_and_queries_need_only_the_rights_of_a_replica():
         queries_reach_both(source, target, "c", "a")
         assert denials(source) == denials(target) == []
         assert REFUSES not in source.read_log() + target.read_log()
-        a_clients_migrate_gets_no_shared_login(source, target, "c")
+
+
+def a_move_names_the_right_that_it_lacks():
+    with cluster_nodes.started(2, lambda: LockedNode(FAILS_OVER)) as (source, target):
+        assert source.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
+        harness.wait_for("a write", lambda: source.ask("SET", "k", "v") == "OK")
+        slot = "CLUSTER", "SETSLOT", slot_of("k")
+        assert target.ask(*slot, "IMPORTING", source.id()) == "OK"
+        assert source.ask(*slot, "MIGRATING", target.id()) == "OK"
+        harness.wait_for("the refusal", lambda: re.search(
+            "NOPERM.*'select'", target.ask(*slot, "NODE", target.id()).text))
+        assert source.ask("DBSIZE") == 1
 
 
 def a_node_without_the_shared_user_takes_masteruser():
     programs = iter((harness.KVSTASH, released.previous()))
 
     def node():
-        made = LockedNode()
-        write_users(made, "~* &* +@all")
+        made = LockedNode("~* &* +@all")
         arguments, program = made.arguments, next(programs)
         made.arguments = lambda: [program, *arguments()[1:]]
         return made
@@ -176,36 +203,178 @@ def a_node_without_the_shared_user_takes_masteruser():
         queries_reach_both(new, old, "c", "a")
 
 
-def sent_to_other_servers(pattern):
-    """The commands, with their subcommands, that these files of the sentinel send."""
+def the_first_failover_after_an_upgrade_works():
+    """The replica's sentinel connects while the primary lacks the shared user. Nothing is denied to
+    it before the failover, so nothing has made it log in again."""
+    def node():
+        made = LockedNode("~* &* +@all")
+        arguments, program = made.arguments, successor.install(made.dir, released.previous())
+        made.arguments = lambda: [program, *arguments()[1:]]
+        return made
+
+    def is_watched(server):
+        return len(re.findall(rb"name=sentinel-\w+-cmd", server.ask("CLIENT", "LIST"))) == 2
+
+    with cluster_nodes.started(2, node) as (primary, replica):
+        assert primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383) == "OK"
+        cluster_nodes.follow(replica, primary)
+        harness.wait_for("a write", lambda: primary.ask("SET", "k", "v") == "OK")
+        for server in replica, primary:
+            cluster_nodes.wait_for_heirs(replica)
+            successor.install(server.dir, harness.KVSTASH)
+            server.process.send_signal(signal.SIGUSR2)
+            server.expect_logged(successor.TOOK_OVER)
+            harness.wait_for("both sentinels", lambda: is_watched(primary) and is_watched(replica))
+        for server in replica, primary:
+            rights = "reset", "on", ">two", *FAILS_OVER.split(), "+info"
+            assert server.ask("ACL", "SETUSER", "copier", *rights) == "OK"
+        cluster_nodes.wait_for_heirs(replica)
+        assert replica.ask("CLUSTER", "FAILOVER") == "OK"
+        harness.wait_for("the handover", lambda: replica.ask("GET", "k") == b"v")
+
+
+def sent_by_watchers():
+    """The commands, with their subcommands, that sentinels send to the servers that they watch."""
     found = set()
-    for file in pathlib.Path(__file__).resolve().parents[3].glob(pattern):
-        for peer, rest in re.findall(r"peer_ask\(\s*([^,]+),([^;]+);", file.read_text()):
-            words = re.findall(r'"([^"]*)"', rest)
-            if not re.fullmatch(OWN_SERVER, peer) and words[0] not in NOT_AS_SHARED:
-                has_subcommands = words[0] in ("KVSTASH", "CLIENT", "SCRIPT", "FUNCTION", "CLUSTER")
-                found.add(tuple(words[:1 + has_subcommands]))
+    for file in pathlib.Path(__file__).resolve().parents[3].glob("sentinel/groups/*.c"):
+        for call in re.findall(r"peer_ask\(([^;]+);", file.read_text()):
+            words = re.findall(r'"([^"]*)"', call)
+            if words[0] not in NOT_AS_SHARED:
+                has_subcommands = words[0] in ("KVSTASH", "CLIENT", "SCRIPT")
+                found.add("|".join(words[:1 + has_subcommands]).lower())
     return found
 
 
-def may_run(server, words):
-    """With any number of arguments."""
-    return any(server.command("ACL", "DRYRUN", SHARED, *words, *["__sentinel__:hello"] * n) == "OK"
-               for n in range(8))
+def shared_rights(server):
+    """Each command that the shared user may run with some arguments, whatever its keys."""
+    def may_run(name):
+        for count in range(12):
+            words = *name.split("|"), *["__sentinel__:hello"] * count
+            reply = server.command("ACL", "DRYRUN", SHARED, *words)
+            if not hasattr(reply, "text"):
+                return "to run the" not in str(reply)
+        assert "not found" in reply.text, reply.text  # it needs a subcommand
+        return False
+
+    fields = server.command("ACL", "GETUSER", SHARED)
+    user = dict(zip(fields[::2], fields[1::2]))
+    assert (user[b"keys"], user[b"selectors"]) == (b"", []), user
+    assert user[b"channels"] == b"&__sentinel__:hello"
+    return {name for name in map(bytes.decode, server.command("COMMAND", "LIST")) if may_run(name)}
 
 
-def the_shared_user_may_run_what_sentinels_send():
-    """Some of these go out only after rare failures."""
-    in_groups = sent_to_other_servers("sentinel/groups/*.c")
-    in_clusters = in_groups | sent_to_other_servers("sentinel/node/**/*.c")
-    assert ("SCRIPT", "KILL") in in_groups and ("KVSTASH", "IMPORTED") in in_clusters
-    in_clusters |= {("KVSTASH", "KEEP"), ("KVSTASH", "SPUBLISH"), ("ASKING",), ("DEL",)}
-    for options, sent in (
-        ((), in_groups),
-        (("--cluster-enabled", "yes", "--cluster-agent", "no"), in_clusters),
+def the_shared_user_has_exactly_these_rights():
+    assert "script|kill" in sent_by_watchers() <= WATCHING | STEERING
+    node = harness.Kvstash(*NODE, "--masteruser", "copier", "--masterauth", "two")
+    node.announced = None  # so it lists the commands of later versions too
+    with node:
+        for rights, more in (
+            (REPLICATES, set()),
+            (REPLICATES + " +info +@read ~*", set()),
+            (REPLICATES + " +slaveof +publish &news", {"slaveof"}),
+            (FAILS_OVER, ROLES | PAUSES),
+            ("+@all ~* &*", STEERING),
+        ):
+            words = "ACL", "SETUSER", "copier", "reset", "on", ">two", *rights.split()
+            assert node.command(*words) == "OK"
+            assert shared_rights(node) == WATCHING | more, (rights, shared_rights(node))
+    with single(*COPIER, f"user copier on >two {FAILS_OVER}") as pod:
+        pod.start()
+        assert shared_rights(pod) == WATCHING | STEERING, shared_rights(pod)
+        assert pod.command("CONFIG", "SET", "requirepass", "") == "OK"
+        pod.password = ""
+        assert shared_rights(pod) == WATCHING | ROLES, shared_rights(pod)
+
+
+def an_open_connection_follows_its_sponsor():
+    with harness.Kvstash(*NODE, "--masteruser", "copier", "--masterauth", "two") as node:
+        for end in (("ACL", "DELUSER", "copier"),), (("CONFIG", "SET", "masteruser", "default"),
+                                                     ("ACL", "SETUSER", "other")):
+            assert node.command("ACL", "SETUSER", "copier", "on", ">two", "+@all") == "OK"
+            with harness.Connection(node.port) as c:
+                assert c.command("AUTH", SHARED, shared_password("two")) == "OK"
+                assert c.command("CLIENT", "UNPAUSE") == "OK"
+                assert node.command("ACL", "SETUSER", "copier", "-@all") == "OK"
+                assert c.command("CLIENT", "UNPAUSE").text.startswith("NOPERM")
+                for words in end:
+                    assert node.command(*words) in ("OK", 1)
+                with contextlib.suppress(EOFError, ConnectionError):
+                    raise AssertionError(f"it is still open: {c.command('PING')}")
+
+
+def the_login_ends_with_its_password(port, admin, sponsor, password):
+    def change(*rules):
+        assert replies(port, ("AUTH", *admin), ("ACL", "SETUSER", sponsor, *rules)) == ["OK"] * 2
+
+    login = SHARED, shared_password(password)
+    for rules in ("off",), ("<" + password,), ("resetpass", ">other"), ("reset",):
+        assert replies(port, ("AUTH", *login)) == ["OK"]
+        change(*rules)
+        assert is_refused(port, *login), rules
+        assert replies(port, ("HELLO", 2, "AUTH", *login))[0].startswith("WRONGPASS")
+        change("on", ">" + password, "+@all", "~*", "&*")
+
+
+def a_revoked_password_gives_no_login():
+    admin = "admin", "one"
+    for sponsor, options in (
+        ("copier", ("--masteruser", "copier", "--masterauth", "two", "--requirepass", "first")),
+        ("default", ("--requirepass", "two")),
     ):
-        with harness.Kvstash(*options) as server:
-            assert [words for words in sent if not may_run(server, words)] == []
+        with single(*[f"{n[2:]} {v}" for n, v in zip(options[::2], options[1::2])],
+                    "user admin on >one +@all", "user copier on >two") as pod:
+            pod.password = options[-1]
+            pod.start()
+            the_login_ends_with_its_password(pod.port, admin, "default", options[-1])
+            replies(pod.port, ("AUTH", *admin), ("ACL", "SETUSER", "default", "-slaveof"))
+            assert is_refused(pod.port, SHARED, shared_password(options[-1]))
+        with harness.Kvstash(*NODE) as node:
+            assert node.command("ACL", "SETUSER", "admin", "on", ">one", "+@all") == "OK"
+            assert node.command("ACL", "SETUSER", "copier", "on", ">two") == "OK"
+            assert node.command("CONFIG", "SET", *[w.lstrip("-") for w in options]) == "OK"
+            the_login_ends_with_its_password(node.port, admin, sponsor, "two")
+            opened = replies(node.port, ("AUTH", *admin), ("CONFIG", "SET", "requirepass", ""))
+            assert opened == ["OK"] * 2, "the harness stops it without a password"
+
+
+def a_group_goes_on_as_masteruser_when_default_is_off():
+    with pods("masteruser admin", "masterauth one", "user admin on >one ~* &* +@all") as group:
+        for pod in group:
+            pod.start()
+        wait_until_ready(*group)
+
+        def ask(pod, *words):
+            return replies(pod.port, ("AUTH", "admin", "one"), words)[1]
+
+        for pod in group:
+            assert ask(pod, "ACL", "SETUSER", "default", "off") == "OK"
+        for pod in group:
+            harness.wait_for("its sentinels are masteruser", lambda p=pod: len(re.findall(
+                rb"name=sentinel-\w+-cmd .* user=admin", ask(p, "CLIENT", "LIST"))) == len(group))
+        for pod in group:
+            assert "rejects" not in str(pod.sentinel("CKQUORUM", NAME))
+
+
+def the_name_is_reserved():
+    line, reason = f"user {SHARED} on >mine +@all", "(sentinel) is reserved"
+    with harness.Kvstash() as node:
+        assert reason in node.command("ACL", "SETUSER", *line.split()[1:]).text
+    for configured in "aclfile users.acl", line:
+        server = Member("kvstash", configured)
+        with contextlib.ExitStack() as stack:
+            stack.callback(server.end)
+            file = pathlib.Path(server.dir, "users.acl")
+            file.write_text("")
+            if configured != line:
+                server.start()
+                file.write_text(line)
+                assert reason in server.command("ACL", "LOAD").text
+                server.process.terminate()
+                server.process.wait(harness.STOP_S)
+            done = subprocess.run([harness.KVSTASH, "--port", str(server.port), "--dir", server.dir,
+                                   *("--" + configured).split()], capture_output=True, text=True,
+                                  timeout=harness.STOP_S, check=False)
+            assert done.returncode != 0 and reason in done.stdout + done.stderr, done
 
 
 def only_the_own_sentinel_has_the_private_login(node, other):
@@ -297,7 +466,8 @@ def a_group_can_give_up_its_password():
         for pod in others:
             assert pod.command("CONFIG", "SET", "requirepass", "") == "OK"
             pod.password = ""
-        harness.wait_for("the complaint", lambda: complains(first))
+        for pod in others:
+            harness.wait_for("the refusal", lambda p=pod: SHARED in str(p.command("ACL", "LOG")))
         assert first.command("CONFIG", "SET", "requirepass", "") == "OK"
         first.password = ""
         harness.wait_for("its end", lambda: not any(map(complains, group)))
@@ -353,11 +523,18 @@ def main():
     for case in (
         a_server_without_a_sentinel_or_password_has_no_shared_login,
         a_separate_sentinel_reports_a_missing_right,
-        the_shared_user_may_run_what_sentinels_send,
+        the_shared_user_has_exactly_these_rights,
+        an_open_connection_follows_its_sponsor,
+        a_revoked_password_gives_no_login,
+        the_name_is_reserved,
+        a_group_goes_on_as_masteruser_when_default_is_off,
         a_group_can_give_up_its_password,
         a_group_needs_only_the_rights_of_a_replica,
-        a_cluster_needs_only_the_rights_of_a_replica,
-        moves_messages_and_queries_need_only_the_rights_of_a_replica,
+        a_clusters_replicas_need_only_the_rights_of_a_replica,
+        a_cluster_fails_over_with_the_manuals_rights,
+        moves_messages_and_queries_work_with_the_manuals_rights,
+        a_move_names_the_right_that_it_lacks,
+        the_first_failover_after_an_upgrade_works,
         a_node_without_the_shared_user_takes_masteruser,
         rights_can_go_after_a_rolling_upgrade,
     ):

@@ -341,14 +341,13 @@ def secured():
             cluster.tell()
             all_have(cluster)
             shown = link(*cluster.nodes)
-            assert shown["user"] == "(sentinel)", shown
-            assert shown["laddr"].endswith(":%d" % ports[1]), shown
+            assert shown["user"] == "node" and shown["laddr"].endswith(":%d" % ports[1]), shown
             change_tls(*cluster.nodes, "no", cluster.nodes[1].server.port)
             change_tls(*cluster.nodes, "yes", ports[1])
             # the password changes at one node: the other one's log says why nothing comes
             one, two = (node.server for node in cluster.nodes)
             two.command("ACL", "SETUSER", "node", "resetpass", ">other")
-            two.command("CLIENT", "KILL", "USER", "(sentinel)")
+            two.command("CLIENT", "KILL", "USER", "node")
             harness.wait_for("the link has ended", lambda: one.command(
                 "PUBLISH", "news", "x") == 0 and "WRONGPASS" in one.read_log())
             one.command("CONFIG", "SET", "masterauth", "other")
