@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/acl/acl_names.h"
 #include "lib/resp/sentinel_login.h"
 #include "sentinel/need.h"
 

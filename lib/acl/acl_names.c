@@ -2,8 +2,6 @@
 #include "lib/acl/acl_names.h"
 
 #include <string.h>
-
-#include "lib/resp/sentinel_login.h"
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 

@@ -16,9 +16,12 @@ bool acl_names_add(struct hashed *table, struct acl_user *u);
 /* NULL: the table has no user of this name. */
 struct acl_user *acl_names_find(const struct hashed *table, const char *name, size_t len);
 
-/* Is this the name of the sentinels' shared user? An operator cannot create a user of that name. */
+/* The user that all servers of a group or cluster have for each other's sentinels. */
+#define SENTINEL_SHARED_USER "(sentinel)"
+/* Is this its name? An operator cannot create a user of that name. */
 bool acl_name_is_reserved(const char *name, size_t len);
 #define ACL_NAME_RESERVED                                                                          \
-    "The user name (sentinel) is reserved for built-in sentinels: choose another name"
+    "The user name " SENTINEL_SHARED_USER " is reserved for built-in sentinels: choose another "   \
+                                          "name"
 
 #endif

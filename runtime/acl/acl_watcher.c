@@ -7,7 +7,6 @@
 #include "lib/acl/acl_names.h"
 #include "lib/base/crc.h"
 #include "lib/base/xassert.h"
-#include "lib/resp/sentinel_login.h"
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_users.h"
 #include "runtime/call/command_table.h"
