@@ -203,6 +203,14 @@ on_renewal_reply(void *arg, const struct store_answer *a)
     free(r);
 }
 
+/* The shared login lacks CLIENT PAUSE at a node only if it may not steer that node. Its renewals
+ * would never arrive, and would get in the way of those by the primary's own sentinel. */
+static bool
+may_only_watch(const struct member *m)
+{
+    return m->group->sentinel->node && m->has_shared_login && m->lacks_pause;
+}
+
 void
 lease_renew(struct group *g)
 {
@@ -222,7 +230,7 @@ lease_renew(struct group *g)
     bool answers = group_current_primary(g)->commands &&
         (!o->asked_ms || o->leads == g->record.epoch);
     if (!answers || g->renewal.asks || o->clock_ns == g->renewal.clock_ns || g->record.changing ||
-        !may_have_token(g) ||
+        !may_have_token(g) || may_only_watch(group_current_primary(g)) ||
         (!has_update && left > lease_time_given(g) * (coordinates ? 3 : 2) / 4) ||
         (group_current_primary(g) == g->primary && consensus_count_down(g) >= g->quorum) ||
         !etcd_store(s))

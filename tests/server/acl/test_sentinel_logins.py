@@ -84,12 +84,20 @@ def a_clusters_replicas_need_only_the_rights_of_a_replica():
         cluster_nodes.follow(replica, primary)
         harness.wait_for("a write", lambda: primary.ask("SET", "k", "v") == "OK")
         harness.wait_for("the copy", lambda: replica.ask("DBSIZE") == 1)
-        cluster_nodes.wait_for_heirs(replica)
-        replica.ask("CLUSTER", "FAILOVER")
         harness.wait_for("the refusal", lambda: REFUSES + ": NOPERM" in replica.read_log())
-        assert primary.ask("SET", "k", "w") == "OK"
+        leases_ms = []
+
+        def renewals():
+            assert primary.ask("SET", "k", "w") == "OK"
+            state = primary.ask("KVSTASH", "STATE")
+            leases_ms.append(int(re.search(rb"\nlease_ms:(\d+)", state)[1]))
+            return sum(after > before for before, after in zip(leases_ms, leases_ms[1:]))
+
+        harness.wait_for("leases from the primary's own sentinel", lambda: renewals() >= 2)
+        assert "'kvstash|lease'" not in replica.read_log()
         for node in primary, replica:
             assert node.ask("ACL", "SETUSER", "copier", "+kvstash") == "OK"
+        cluster_nodes.wait_for_heirs(replica)
         harness.wait_for("the handover", lambda: replica.ask("GET", "k") == b"w"
                          or not replica.ask("CLUSTER", "FAILOVER"))
 
