@@ -22,6 +22,6 @@ struct acl_user *acl_names_find(const struct hashed *table, const char *name, si
 bool acl_name_is_reserved(const char *name, size_t len);
 #define ACL_NAME_RESERVED                                                                          \
     "The user name " SENTINEL_SHARED_USER " is reserved for built-in sentinels: choose another "   \
-                                          "name"
+    "name"
 
 #endif
