@@ -350,7 +350,7 @@ info_persistence(struct info *i)
         fields(i, "aof_current_size aof_base_size aof_pending_rewrite aof_buffer_length aof_pending_bio_fsync aof_delayed_fsync");
     persistence_log(i);
     persistence_policies(i);
-    fields(i, "restoring");
+    fields(i, "restoring move_read_only move_lag_seconds");
     if (loading_is_partial(&c->loading))
         persistence_loading(i);
 }

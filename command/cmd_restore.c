@@ -17,6 +17,7 @@
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/lua/function_store.h"
 #include "runtime/memory/cold_share.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/restoring.h"
 #include "runtime/value/type_dictionary.h"
 #include "runtime/watch/interest.h"
@@ -85,6 +86,11 @@ restore_begin(struct cmd *c, bool only_if_idle)
     if (!c->session->awaits) {
         if (!read_run(c, &run) || !cmd_others_answer(c))
             return;
+        if (moving_is_on(c->engine->control) &&
+            !moving_admits(c->engine->control, c->session->id)) {
+            cmd_error(c, MOVING_TEXT);
+            return;
+        }
         if (!only_if_idle && !close_earlier_run(c)) {
             cmd_error(c, "ERR out of process memory");
             return;
@@ -132,6 +138,8 @@ restore_join(struct cmd *c)
     } else if (i == RESTORING_CLIENTS) {
         cmd_error(c, "ERR A restore can have at most %u connections", RESTORING_CLIENTS);
     } else {
+        if (moving_admits(c->engine->control, c->session->id))
+            c->session->flags |= SESSION_FILLS;
         spare_client(c);
         resp_out_ok(c->out);
     }

@@ -31,6 +31,7 @@
 #include "runtime/server/received.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/limit.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/stats.h"
 #include "runtime/value/type_dictionary.h"
@@ -361,6 +362,17 @@ NUMBER(skipped_commands)
 NUMBER(restores)
 {
     return restoring_is_on(r->engine->control);
+}
+
+NUMBER(moves)
+{
+    return moving_is_on(r->engine->control);
+}
+
+NUMBER(move_lag_s)
+{
+    const int64_t time_ms = (int64_t)moving_time_ms(r->engine->control), now_ms = clock_wall_ms();
+    return time_ms > MOVING_NO_TIME && now_ms > time_ms ? (double)(now_ms - time_ms) / 1000 : 0;
 }
 
 NUMBER(loads)

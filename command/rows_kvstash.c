@@ -16,6 +16,7 @@
 #include "replication/replica/cmd_role.h"
 #include "runtime/call/command_table.h"
 #include "search/commands/search_cluster.h"
+#include "command/cmd_move.h"
 
 #define FLAGS (CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_LOADING | CMD_STALE | CMD_ALLOW_BUSY)
 /* These need the data, and may run twice. */
@@ -173,6 +174,28 @@ const struct command_row command_rows_kvstash[] = {
         .complexity = "O(N) for N nodes",
         .summary = "Sets a node's cluster map; replies once no older map is in use.",
         ARGS(ARG("generation", INTEGER), ARG("nodes", STRING))},
+    {.name = "kvstash|move",
+        .run = cmd_kvstash_move,
+        .arity = -3,
+        .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(1)",
+        .summary = "Runs one step of kvstash-cli move, which copies and follows another server.",
+        ARGS(ARG("step", ONEOF,
+            ARGS(TOKEN("get", "GET"),
+                ARG("begin", BLOCK,
+                    ARGS(TOKEN("begin", "BEGIN"), TOKEN("redis", "REDIS", .flags = ARG_OPTIONAL))),
+                TOKEN("wait", "WAIT"), TOKEN("offset", "OFFSET"))))},
+    {.name = "kvstash|move-record",
+        .run = cmd_kvstash_move_record,
+        .arity = 3,
+        .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_WRITE,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(N) for a record of N bytes",
+        .summary = "Stores how far kvstash-cli move has come.",
+        ARGS(ARG("record", STRING))},
     {.name = "kvstash|node",
         .run = cmd_kvstash_node,
         .arity = 3,

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "lib/format/move_record.h"
 #include "lib/format/restore_mark.h"
 #include "lib/format/restore_receipts.h"
 #include "lib/resp/user_list.h"

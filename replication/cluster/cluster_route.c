@@ -26,6 +26,7 @@
 #include "runtime/connections/conn_mark.h"
 #include "runtime/server/wait_event.h"
 #include "lib/topology/key_rules.h"
+#include "runtime/server/moving.h"
 #include "types/series/series_key.h"
 
 enum verdict {
@@ -267,7 +268,7 @@ route_request(struct route *q)
         return TRY_AGAIN;
     if (!q->first)
         return HERE;
-    if ((s->flags & SESSION_FILLS) && s->id != e->exec.fills)
+    if ((s->flags & SESSION_FILLS) && s->id != e->exec.fills && !moving_admits(e->control, s->id))
         return LATE;
     if (!m || m->owner[q->slot] == CLUSTER_NOBODY)
         return UNSERVED;

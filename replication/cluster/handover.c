@@ -11,6 +11,7 @@
 #include "runtime/server/check.h"
 #include "runtime/server/restoring.h"
 #include "runtime/config/config.h"
+#include "runtime/server/moving.h"
 
 static bool
 any(const struct cluster_map_sh *m)
@@ -82,6 +83,10 @@ pause_slots(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_
     /* the target would not learn that a restore is unfinished */
     if (restoring_is_on(c->engine->control)) {
         cmd_error(c, RESTORING_TEXT);
+        return false;
+    }
+    if (moving_is_on(c->engine->control)) { /* its record covers the slots that it has now */
+        cmd_error(c, MOVING_TEXT);
         return false;
     }
     for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++) {

@@ -261,6 +261,8 @@ take_option(struct cmd *c, struct link *l, int i)
     } else if (cmd_arg_is(c, i, "capa")) {
         if (cmd_arg_is(c, i + 1, "psync2"))
             set_option(l, SYNC_HANDOFF_PSYNC2, true);
+        if (cmd_arg_is(c, i + 1, "kvstash-reader"))
+            set_option(l, SYNC_HANDOFF_READER, true);
         l->is_recent |= cmd_arg_is(c, i + 1, "kvstash-history");
     } else if (cmd_arg_is(c, i, "rdb-only")) {
         if (!cmd_arg_int_range(

@@ -28,6 +28,7 @@ enum sync_handoff_option {
     SYNC_HANDOFF_SLOTS = 1 << 5,     /* only the keys of slots that move to another node */
     SYNC_HANDOFF_MEMBER = 1 << 6,    /* it has stated its group */
     SYNC_HANDOFF_VALKEY = 1 << 7,    /* it has sent REPLCONF version, as Valkey and kv-stash do */
+    SYNC_HANDOFF_READER = 1 << 8,    /* kvstash-cli move: it confirms no write, and nobody waits */
 };
 
 struct sync_handoff {

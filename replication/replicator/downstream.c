@@ -304,7 +304,8 @@ go_online(struct downstream *f)
     f->copy = 0;
     atomic_store(&f->sh->acked_ms, clock_ms());
     atomic_store(&f->sh->state,
-        f->asked.options & SYNC_HANDOFF_SLOTS ? DOWNSTREAM_IMPORTS : DOWNSTREAM_ONLINE);
+        f->asked.options & (SYNC_HANDOFF_SLOTS | SYNC_HANDOFF_READER) ? DOWNSTREAM_IMPORTS
+                                                                      : DOWNSTREAM_ONLINE);
 }
 
 static void

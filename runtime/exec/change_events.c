@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/glob.h"
 #include "runtime/exec/exec_tx.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/part.h"
 #include "runtime/server/restoring.h"
 #include "runtime/watch/serve.h"
@@ -147,7 +148,7 @@ bool
 change_events_are_own(const struct engine *e)
 {
     return !e->tx.bare && !e->exec.applies && shm_mode_role_of(e->tx.mode) != SHM_FOLLOWS &&
-        !restoring_is_marked(e->control);
+        !restoring_is_marked(e->control) && !moving_is_on(e->control);
 }
 
 void

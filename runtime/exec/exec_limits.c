@@ -1,4 +1,5 @@
-/* exec_limits.c - see exec_limits.h: the checks `database`, `memory`, `saves`, `log` and `restore`. */
+/* exec_limits.c - see exec_limits.h: the checks `database`, `memory`, `saves`, `log`, `restore`
+ * and `move`. */
 #include "runtime/exec/exec_limits.h"
 
 #include <stdio.h>
@@ -13,6 +14,7 @@
 #include "runtime/memory/evict.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/refusals.h"
 #include "runtime/server/restoring.h"
 
@@ -176,6 +178,25 @@ check_restore(const struct check_request *q)
     return true;
 }
 
+/* The tool that another one has replaced stays out after the switch too. In a cluster, the check
+ * `slot` refuses its keys. Administrators' writes go on: an agent defines search indexes so. */
+static bool
+is_kept_out_by_move(const struct engine *e, const struct session *s)
+{
+    const bool was_tool = (s->flags & SESSION_FILLS) && !e->cluster;
+    return (moving_is_on(e->control) || was_tool) && !moving_admits(e->control, s->id);
+}
+
+bool
+check_move(const struct check_request *q)
+{
+    if (!(q->flags & CMD_WRITE) || (q->row->flags & CMD_ADMIN) ||
+        !is_kept_out_by_move(q->engine, q->session))
+        return false;
+    resp_out_error(q->out, MOVING_TEXT);
+    return true;
+}
+
 /* ---- scripts: the same checks as for a command, in Redis's order -------------------------------- */
 
 static const struct command_row called = {
@@ -208,6 +229,17 @@ exec_refuses_writes(struct engine *e, char *text, size_t room)
                (x->log_errno && check_log(&q)) || (too_few && check_replicas(&q)) ||
                check_unmanaged(&q)) &&
         take_text(&b, text, room);
+}
+
+bool
+exec_refuses_script_writes(const struct cmd *c, char *text, size_t room)
+{
+    if (exec_refuses_writes(c->engine, text, room))
+        return true;
+    if (c->tx->bare || c->engine->exec.applies || !is_kept_out_by_move(c->engine, c->session))
+        return false;
+    snprintf(text, room, "-" MOVING_TEXT);
+    return true;
 }
 
 bool

@@ -16,6 +16,9 @@ bool exec_needs_saves(const struct engine *e);
 /* Are writing commands refused, because snapshots or the log fail, this server follows another one,
  * or too few follow it? *text gets the error with its '-', which the caller replies. */
 bool exec_refuses_writes(struct engine *e, char *text, size_t room);
+/* The same for the script that this command runs, which a move keeps from writing too. */
+struct cmd;
+bool exec_refuses_script_writes(const struct cmd *c, char *text, size_t room);
 /* Likewise commands that read data: the link to the leader is down, and old ones are not served? */
 bool exec_refuses_stale(struct engine *e, char *text, size_t room);
 

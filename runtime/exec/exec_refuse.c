@@ -24,6 +24,7 @@
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/limit.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/refusals.h"
 #include "runtime/server/restoring.h"
 #include "runtime/server/wait_event.h"

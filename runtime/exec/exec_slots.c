@@ -3,6 +3,7 @@
 
 #include "runtime/call/cmd.h"
 #include "runtime/exec/exec_way.h"
+#include "runtime/server/moving.h"
 
 #define FOUND_OTHERWISE (CMD_MOVABLE_KEYS | CMD_NOT_KEYS)
 
@@ -20,8 +21,10 @@ exec_slots_must_ask(const struct check_request *q)
     const struct exec_state *x = &q->engine->exec;
     const struct command_row *row = q->row;
     const struct exec_ahead *a;
-    if (q->session->flags & SESSION_FILLS) /* EXEC of such writes, too */
-        return q->session->id != x->fills;
+    /* EXEC of such writes, too. The transaction of a move spans slots, and they stay here. */
+    if (q->session->flags & SESSION_FILLS)
+        return q->session->id != x->fills &&
+            !(row->in_multi == IN_MULTI_EXEC && moving_admits(q->engine->control, q->session->id));
     if (row->first == 0 && !(row->flags & FOUND_OTHERWISE))
         return row->in_multi == IN_MULTI_EXEC;
     bool one_key = row->first == 1 && row->last == 1 && !(row->flags & FOUND_OTHERWISE);

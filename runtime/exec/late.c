@@ -48,7 +48,7 @@ delete_expired(struct engine *e, const struct note *note)
     if (!own_write_begin(&c, e, &shard, 1, 0))
         return false;
     /* again: the role may have changed since */
-    if (!exec_keeps_all(e) && !exec_cluster_is_elsewhere(e, position))
+    if (!exec_keeps_keys(e) && !exec_cluster_is_elsewhere(e, position))
         keyspace_find(&c, note->db, key, note->klen, true, &ref);
     return own_write_commit(&c);
 }
@@ -70,7 +70,7 @@ void
 late_do(struct engine *e)
 {
     struct buf notes = e->late;
-    bool expires = !exec_keeps_all(e); /* as in Redis, nothing changes in a pause */
+    bool expires = !exec_keeps_keys(e); /* as in Redis, nothing changes in a pause */
     size_t at = notes.off;
     while (at < notes.len) {
         const struct note *note = (const struct note *)(const void *)(notes.data + at);

@@ -9,6 +9,7 @@
 #include "runtime/call/command_table.h"
 #include "runtime/config/config.h"
 #include "runtime/server/default_log.h"
+#include "runtime/server/moving.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/log/shm_ring.h"
@@ -24,6 +25,8 @@ replay_set_from_redis(bool from_redis)
 bool
 replay_is_from_kvstash(const struct cmd *c)
 {
+    if (cmd_fills(c) && moving_is_from_redis(c->engine->control, c->session->id))
+        return false;
     return replay_is(c) && !writer_is_redis;
 }
 

@@ -7,6 +7,7 @@
 #include "runtime/exec/multi.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/check.h"
+#include "runtime/server/moving.h"
 #include "shm/tx/shm_mode.h"
 
 typedef bool command_test_fn(
@@ -135,4 +136,10 @@ bool
 exec_keeps_all(const struct engine *e)
 {
     return __builtin_expect(shm_mode_role(e->region) == SHM_FOLLOWS, 0) || exec_rests(e);
+}
+
+bool
+exec_keeps_keys(const struct engine *e)
+{
+    return exec_keeps_all(e) || moving_is_on(e->control);
 }

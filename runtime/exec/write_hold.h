@@ -55,5 +55,7 @@ write_hold_assert_commit(const struct cmd *c)
 bool exec_rests(const struct engine *e);
 /* The same, or because it follows another one. */
 bool exec_keeps_all(const struct engine *e);
+/* The same, or because the source of a move decides which keys expire or are evicted. */
+bool exec_keeps_keys(const struct engine *e);
 
 #endif

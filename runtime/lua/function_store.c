@@ -1,6 +1,7 @@
 /* function_store.c - see function_store.h. A library is an entry like a string key's: its name and its text. */
 #include "runtime/lua/function_store.h"
 
+#include "lib/format/move_record.h"
 #include "lib/format/restore_mark.h"
 #include "runtime/acl/acl_list.h"
 #include "runtime/exec/cmd_enter.h"
@@ -8,6 +9,7 @@
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/received.h"
 #include "runtime/server/restoring.h"
 
@@ -30,6 +32,7 @@ function_store_wiped(struct engine *e)
     restoring_shared(e->control)->marked = 0;
     restoring_shared(e->control)->receipt = 0;
     restoring_shared(e->control)->users = 0;
+    restoring_shared(e->control)->move_ms = 0;
     acl_shared(e->control)->sent = 0;
 }
 
@@ -74,6 +77,15 @@ note_users(struct cmd *c, struct user_text code)
         (!is_list || !is_from_primary || take_users(c, code, is_first));
 }
 
+/* A damaged record keeps writers out too. */
+static uint64_t
+time_of_record(const char *code, size_t len)
+{
+    struct move_record record;
+    const bool has_time = move_record_read(&record, code, len) && record.time_ms > 0;
+    return has_time ? (uint64_t)record.time_ms : MOVING_NO_TIME;
+}
+
 /* The library of this name has come with this code, or has gone (NULL). */
 static bool
 note_reserved(struct cmd *c, const char *name, size_t len, const char *code, size_t code_len)
@@ -88,6 +100,8 @@ note_reserved(struct cmd *c, const char *name, size_t len, const char *code, siz
         return set_word(c, &r->marked, code != NULL);
     if (id == RESERVED_USERS)
         return note_users(c, (struct user_text){code, code_len});
+    if (id == RESERVED_MOVE)
+        return set_word(c, &r->move_ms, code ? time_of_record(code, code_len) : 0);
     if (id != RESERVED_RECEIPTS)
         return true;
     restore_receipts_read(&receipts, code, code_len);
@@ -113,12 +127,23 @@ reserved_of_view(const struct string_view *v)
     return reserved_of_code(head, len);
 }
 
+/* Without memory the buffer has failed. */
+static void
+append_text(struct buf *to, const struct string_view *v)
+{
+    if (!buf_reserve(to, v->len))
+        return;
+    type_string_copy(v, 0, to->data + to->len, v->len);
+    to->len += v->len;
+}
+
 static bool
 has_reserved(const struct engine *e, enum reserved_id id)
 {
     const struct restoring_sh *r = restoring_shared(e->control);
     const volatile uint64_t *const words[] = {[RESERVED_MARK] = &r->marked,
         [RESERVED_RECEIPTS] = &r->receipt,
+        [RESERVED_MOVE] = &r->move_ms,
         [RESERVED_USERS] = &r->users};
     _Static_assert(sizeof words / sizeof words[0] == RESERVED_NONE, "each row has a word");
     return *words[id] != 0;
@@ -261,6 +286,13 @@ look_for_mark(void *arg, uint64_t position, struct shm_place *place)
         restoring_shared(e->control)->users = 1;
     if (reserved_of_view(&v) == RESERVED_MARK)
         restoring_shared(e->control)->marked = 1;
+    if (reserved_of_view(&v) == RESERVED_MOVE) {
+        struct buf code = {0};
+        append_text(&code, &v);
+        restoring_shared(e->control)->move_ms = code.len > 0 ? time_of_record(code.data, code.len)
+                                                             : MOVING_NO_TIME;
+        buf_destroy(&code);
+    }
 }
 
 void
@@ -283,7 +315,29 @@ struct copy {
     const struct shm_region *region;
     struct buf *texts;
     struct restore_receipts *receipts;
+    enum reserved_id id;
 };
+
+static void
+copy_reserved(void *arg, uint64_t position, struct shm_place *place)
+{
+    const struct copy *copy = arg;
+    struct string_view v;
+    (void)position;
+    type_string_view(&v, copy->region, place->entry);
+    if (reserved_of_view(&v) == copy->id)
+        append_text(copy->texts, &v);
+}
+
+bool
+function_store_copy_reserved(struct engine *e, enum reserved_id id, struct buf *code)
+{
+    struct copy copy = {.region = e->region, .texts = code, .id = id};
+    channels_lock(e);
+    visit_all(e->region, copy_reserved, &copy);
+    channels_unlock(e);
+    return !buf_failed(code);
+}
 
 static void
 copy_receipts(void *arg, uint64_t position, struct shm_place *place)
@@ -317,10 +371,7 @@ copy_one(void *arg, uint64_t position, struct shm_place *place)
     if (reserved_is(reserved_of_view(&v), RESERVED_HIDDEN))
         return;
     buf_append(copy->texts, &v.len, sizeof v.len);
-    if (!buf_reserve(copy->texts, v.len))
-        return;
-    type_string_copy(&v, 0, copy->texts->data + copy->texts->len, v.len);
-    copy->texts->len += v.len;
+    append_text(copy->texts, &v);
 }
 
 bool

@@ -42,6 +42,8 @@ void function_store_find_mark(struct engine *e);
 
 /* Outside a transaction. Takes CHANNELS. */
 void function_store_copy_receipts(struct engine *e, struct restore_receipts *receipts);
+/* The same for the code of any reserved library; `code` stays empty without it. False: no memory. */
+bool function_store_copy_reserved(struct engine *e, enum reserved_id id, struct buf *code);
 /* Appends all texts but the hidden ones, each behind its length (a size_t). False: no memory. */
 bool function_store_copy(struct engine *e, struct buf *texts);
 /* How many there are, without the hidden ones. */

@@ -185,7 +185,7 @@ refusal(const struct script_run *run, const struct command_row *row, int argc,
         return "Write commands are not allowed from read-only scripts.";
     if (!(row->flags & CMD_WRITE) || run->wrote)
         return NULL;
-    if (exec_refuses_writes(e, text, 512))
+    if (exec_refuses_script_writes(run->block.outer, text, 512))
         return text;
     if (run->over_limit && (row->flags & CMD_DENYOOM) && !(run->what->flags & SCRIPT_ALLOW_OOM)) {
         refusals_count(e->region, REFUSAL_MAXMEMORY);

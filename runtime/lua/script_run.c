@@ -114,7 +114,7 @@ may_begin(struct cmd *c, const struct script_what *what, bool over_limit)
         return true;
     if ((what->flags & SCRIPT_NO_CLUSTER) && c->engine->cluster)
         cmd_error(c, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
-    else if (writes && exec_refuses_writes(c->engine, refusal, sizeof refusal))
+    else if (writes && exec_refuses_script_writes(c, refusal, sizeof refusal))
         cmd_error(c, "%s", refusal + 1);
     else if (writes && what->read_only)
         cmd_error(c, "ERR Can not execute a script with write flag using *_ro command.");

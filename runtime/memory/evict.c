@@ -348,7 +348,7 @@ evict_make_room(struct engine *e, uint64_t bytes, struct session *s)
         begin_wait(s);
         e->exec.wait = event;
         result = EVICT_LATER;
-    } else if (!(e->evict && has_credit(e, e->evict->groups, bytes)) && !exec_keeps_all(e)) {
+    } else if (!(e->evict && has_credit(e, e->evict->groups, bytes)) && !exec_keeps_keys(e)) {
         result = evict_state_open(e) ? admit_write(e, e->evict->groups, bytes, s) : EVICT_NOTHING;
     }
     if (result == EVICT_ENOUGH)
@@ -384,7 +384,7 @@ evict_for_buffers(struct engine *e, uint64_t bytes)
     struct evict *v = e->evict;
     if (bytes < v->buffer_bytes)
         v->buffer_bytes = bytes;
-    if (has_credit(e, v->groups, bytes - v->buffer_bytes) || exec_keeps_all(e))
+    if (has_credit(e, v->groups, bytes - v->buffer_bytes) || exec_keeps_keys(e))
         return;
     v->buffer_bytes = bytes;
     struct evict_job j = {.group = v->groups, .usage = measure_limit(e, v->groups)};
@@ -399,7 +399,7 @@ limited_group(struct engine *e, unsigned db)
 {
     const struct database_limit *own = evict_state_open(e) ? database_limit_of(&e->exec.limits, db)
                                                            : NULL;
-    if (!own || own->bytes == 0 || exec_keeps_all(e))
+    if (!own || own->bytes == 0 || exec_keeps_keys(e))
         return NULL;
     return &e->evict->groups[1 + (own - e->exec.limits.at)];
 }
@@ -451,7 +451,7 @@ evict_is_stuck(struct engine *e, unsigned db)
 static bool
 may_evict(struct engine *e)
 {
-    return evict_has_policy(e) && !exec_keeps_all(e) && !restoring_is_on(e->control) &&
+    return evict_has_policy(e) && !exec_keeps_keys(e) && !restoring_is_on(e->control) &&
         evict_state_open(e);
 }
 
@@ -476,7 +476,7 @@ bool
 evict_ahead(struct engine *e)
 {
     bool more = db_usage_count(e, clock_ns() + AHEAD_NS);
-    if (exec_keeps_all(e) || !evict_state_open(e))
+    if (exec_keeps_keys(e) || !evict_state_open(e))
         return more;
     for (unsigned i = e->evict->ngroups; i-- > 0;) { /* maxmemory last: the others help it */
         struct evict_job j = {

@@ -107,7 +107,7 @@ evict_from_shard(struct engine *e, struct batch *b, uint16_t shard)
     if (!own_write_begin(&c, e, &shard, 1, EVICT_PATIENCE_US))
         return false;
     /* The role may have changed since sampling, and a replica keeps all keys of its primary. */
-    const bool keeps_all = exec_keeps_all(e);
+    const bool keeps_all = exec_keeps_keys(e);
     while (e->tx.want == SHM_WANT_NOTHING && b->freed + bytes < b->goal &&
         evict_pool_take(b->pool, shard, b->keys, &k)) {
         uint64_t size = keeps_all ? 0 : delete_candidate(&c, &k);

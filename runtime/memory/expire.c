@@ -234,7 +234,7 @@ expire_begin(
     if (atomic_load(&c->active_expire_off) || e->exec.applies || e->exec.busy || e->exec.gated ||
         restoring_is_marked(c))
         return false;
-    return atomic_load(&c->expires_own) ? !exec_rests(e) : !exec_keeps_all(e);
+    return atomic_load(&c->expires_own) ? !exec_rests(e) : !exec_keeps_keys(e);
 }
 
 bool

@@ -8,6 +8,7 @@
 
 #include "runtime/exec/change_events.h"
 #include "runtime/exec/field_events.h"
+#include "runtime/server/moving.h"
 #include "shm/index/shm_timed.h"
 
 /* How the log and listeners hear of a removal. */
@@ -204,7 +205,8 @@ expire_field_read(
     struct cmd *c, struct key_ref *ref, struct type_at *h, const char *name, size_t len)
 {
     struct gone g = {0};
-    bool stores = c->tx->active && !c->reads_only && !c->engine->exec.follows;
+    bool stores = c->tx->active && !c->reads_only && !c->engine->exec.follows &&
+        !moving_is_on(c->engine->control);
     if (!stores || !type_hash_hides(h))
         return true;
     if (!keyspace_find(c, ref->db, ref->name, ref->name_len, true, ref)) /* to change it */

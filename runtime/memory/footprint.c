@@ -138,7 +138,7 @@ footprint_turn(struct footprint *f, struct engine *e)
         above = less_by(idle, less_by(limit_bytes(e), usage_counted(e)));
         charge = charge_for(f, e, idle);
         kept = m.kept;
-        if (kept > 0 && !exec_keeps_all(e))
+        if (kept > 0 && !exec_keeps_keys(e))
             snapshot = room_snapshot_pressure(e);
     }
     room_throttle_turn(e, &f->throttle, snapshot == ROOM_SNAPSHOT_BEHIND, kept);

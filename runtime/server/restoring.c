@@ -113,6 +113,8 @@ restoring_start(struct control_sh *c)
     atomic_store(&r->awaited, 0);
     atomic_store(&r->served_ns, 0);
     atomic_store(&r->spent, 0);
+    atomic_store(&r->mover, 0);
+    atomic_store(&r->mover_from_redis, 0);
     restoring_warn(c);
 }
 

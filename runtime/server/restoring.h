@@ -46,6 +46,12 @@ struct restoring_sh {
     _Atomic uint64_t building[RESTORING_CLIENTS];
     /* T, under CHANNELS: the client whose run has deleted the former data. A new run stores 0. */
     uint64_t cleared_by;
+    /* ---- moving.h ---- */
+    /* T, under CHANNELS: the time of the store's record of a move, or MOVING_NO_TIME; 0: it has no
+     * record. A stale 0 is harmless, because the tool then waits for all workers. */
+    uint64_t move_ms;
+    _Atomic uint64_t mover; /* the client that has sent KVSTASH MOVE BEGIN last; 0: none */
+    _Atomic uint64_t mover_from_redis; /* the same client, if Redis has written its commands */
 };
 
 static inline struct restoring_sh *

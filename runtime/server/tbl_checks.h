@@ -50,6 +50,7 @@ CHECK(no_copy, q->engine->exec.follows && (q->flags & CMD_READONLY))
 CHECK(lease, q->engine->exec.quorum) /* of a group whose members vote */
 CHECK(loading, q->engine->exec.gated && !(q->flags & CMD_LOADING))
 CHECK(restore, restoring_is_on(q->engine->control))
+CHECK(move, moving_is_on(q->engine->control) || (q->session->flags & SESSION_FILLS))
 CHECK(busy,
     !(q->row->flags & CMD_ALLOW_BUSY) &&
         (q->engine->exec.busy || config_number(q->engine, PARAM_BUSY_SCOPE) != 0))

@@ -10,6 +10,7 @@
 #include "runtime/exec/fanout.h"
 #include "runtime/exec/replay.h"
 #include "runtime/server/control.h"
+#include "runtime/server/moving.h"
 #include "search/store/search_catalog.h"
 #include "search/store/search_shared.h"
 
@@ -28,8 +29,10 @@ digest_of(const struct engine *e)
 bool
 search_cluster_decides(const struct cmd *c)
 {
-    return c->engine->cluster && config_yes(c->engine, PARAM_CLUSTER_AGENT) && !replay_is(c) &&
-        c->row->run != cmd_kvstash_define;
+    /* A slot move brings definitions that the cluster has; kvstash-cli move brings new ones. */
+    const bool is_moved_in = cmd_fills(c) && moving_admits(c->engine->control, c->session->id);
+    return c->engine->cluster && config_yes(c->engine, PARAM_CLUSTER_AGENT) &&
+        (!replay_is(c) || is_moved_in) && c->row->run != cmd_kvstash_define;
 }
 
 bool

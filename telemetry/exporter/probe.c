@@ -14,6 +14,7 @@
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/limit.h"
+#include "runtime/server/moving.h"
 #include "runtime/server/restoring.h"
 
 /* A row without any member is a check that judges the client or its request, not the server. */
@@ -119,9 +120,9 @@ judge_slow_script(struct engine *e, struct verdict *v, struct reason busy)
 
 /* ---- the rows -------------------------------------------------------------------------------- */
 
-/* A replica that refuses writes, or redirects them, does its job. */
+/* A replica that refuses writes, or redirects them, does its job. So does a side of a move. */
 static const struct probe_row row_protected, row_login, row_no_multi, row_irreversible, row_rights,
-    row_listening, row_monitoring, row_redirect, row_readonly;
+    row_listening, row_monitoring, row_redirect, row_readonly, row_move;
 
 static const struct probe_row row_slot = {.judge = judge_slots};
 static const struct probe_row row_database = {.judge = judge_database};

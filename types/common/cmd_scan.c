@@ -542,7 +542,7 @@ cmd_randomkey(struct cmd *c)
     bool stopped = false; /* tx->want */
     for (int i = 0; i < RANDOM_TRIES && hidden && !stopped && random_shard(c, &shard); i++) {
         bool met = meet_key(c, shard, &name, &hidden, &expired);
-        bool deletes = expired && !exec_keeps_all(c->engine); /* a follower's leader does */
+        bool deletes = expired && !exec_keeps_keys(c->engine); /* a follower's leader does */
         stopped = met ? deletes && !delete_expired(c, shard, &name) : c->tx->want == SHM_WANT_LOCK;
     }
     if (stopped) {

@@ -13,11 +13,14 @@ CLI = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
 CODE = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)"
 PLAIN = "--rdbcompression", "no"  # the test searches the files
 RESTORE = "KVSTASH", "RESTORE"
+PUT_RECORD = "KVSTASH", "MOVE-RECORD"
+MOVE_RECORD = CODE % ("kvstash_move", "kvstash_move") + "\n-- fenced 0 1 0 0 0"
 # The name of each row, and the requests that make its library.
 # The mark keeps others out, so it is last.
 LIBRARIES = {
     "USERS": ("kvstash_replicated_users", [("ACL", "SETUSER", "ann", "on", ">secret")]),
     "RECEIPTS": ("kvstash_restore_receipts", [(*RESTORE, "RECEIPT", 1, 2, 3)]),
+    "MOVE": ("kvstash_move", [("KVSTASH", "MOVE", "BEGIN"), (*PUT_RECORD, MOVE_RECORD)]),
     "MARK": ("kvstash_unfinished_restore", [(*RESTORE, "BEGIN", 1), (*RESTORE, "MARK")]),
 }
 
@@ -64,7 +67,8 @@ def expect_hidden(server, name, log):
         assert b"ordinary" in way and name.encode() not in way, way
     assert server.info("memory")["number_of_libraries"] == "1"
     for words in ("FCALL", name, 0), ("FUNCTION", "DELETE", name):
-        assert "not found" in server.command(*words).text
+        is_kept_out = name == "kvstash_move" and "DELETE" in words  # as every write is
+        assert ("READONLY" if is_kept_out else "not found") in server.command(*words).text
 
 
 def expect_no_way_in(name, log, is_whole):
@@ -107,6 +111,9 @@ def main():
             assert monitor.command("MONITOR") == "OK"
             for row, (name, requests) in LIBRARIES.items():
                 try_all_ways(server, monitor, flags[row], name, requests)
+                if row == "MOVE":  # it keeps the next row's writes out
+                    with server.connect() as c:
+                        assert c.pipeline([requests[0], (*PUT_RECORD, "")]) == ["OK", "OK"]
         assert server.command(*RESTORE, "END", "FORCE") == "OK"
 
 

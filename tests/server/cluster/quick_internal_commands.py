@@ -176,10 +176,41 @@ def help_names_all_subcommands(server):
         assert named == {words[1] for words in served if words[:-1] == [container]}, named
 
 
+def a_move_has_one_writer(server):
+    name = "kvstash_move"
+    head = "#!lua name=%s\nredis.register_function('%s', function() return 1 end)" % (name, name)
+    record = head + "\n-- following 5 1 2 3 4 %s:7:0" % ("f" * 40)
+    with server.connect() as first, server.connect() as second:
+        assert first.command("KVSTASH", "MOVE", "BEGIN") == "OK"
+        for wrong in head, record + ":", record + "\nerror()", record.replace("following", "x"):
+            assert "is no record" in first.command("KVSTASH", "MOVE-RECORD", wrong).text
+        assert first.command("KVSTASH", "MOVE-RECORD", record) == "OK"
+        assert first.pipeline([("MULTI",), ("SET", "late", 1)]) == ["OK", "QUEUED"]
+        assert second.command("KVSTASH", "MOVE", "BEGIN") == "OK"
+        assert second.command("KVSTASH", "MOVE", "GET") == record.encode()
+        assert second.command("KVSTASH", "MOVE", "OFFSET") >= 0
+        assert second.command("KVSTASH", "MOVE-RECORD", "") == "OK"
+        for late in ("EXEC",), ("SET", "late", 1):
+            assert "READONLY kvstash-cli move" in first.command(*late).text
+    assert server.command("KVSTASH", "MOVE", "GET") == b"" and server.command("EXISTS", "late") == 0
+
+
+def a_move_keeps_the_meaning_of_json(server):
+    """In the stream of a kv-stash, JSON.MERGE leaves the nulls of a new document out."""
+    for writer, document in ((), b"{}"), (("REDIS",), b'{"a":null}'):
+        with server.connect() as c:
+            assert c.command("KVSTASH", "MOVE", "BEGIN", *writer) == "OK"
+            assert c.command("JSON.MERGE", "merged", "$", '{"a":null}') == "OK"
+        assert server.command("JSON.GET", "merged") == document
+        assert server.command("DEL", "merged") == 1
+
+
 def main():
     with harness.Kvstash() as server:
         a_lone_server_refuses_what_groups_do(server)
         a_restore_replaces_all_keys(server)
+        a_move_has_one_writer(server)
+        a_move_keeps_the_meaning_of_json(server)
         a_primary_serves_with_a_lease(server)
         a_group_is_recorded_once(server)
     with started(2) as cluster:
