@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/check/check_rdb.h"
@@ -24,12 +25,20 @@
 
 /* ---- what is told ------------------------------------------------------------------------------------------------------- */
 
+static const char *input_path; /* of the file that has standard input; NULL: there is none */
+
+static const char *
+shown_name(const char *path)
+{
+    return input_path != NULL && strcmp(path, input_path) == 0 ? "standard input" : path;
+}
+
 void
 check_say(const char *path, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);
-    plain_printf(stdout, "%s: ", path);
+    plain_printf(stdout, "%s: ", shown_name(path));
     plain_vprintf(stdout, format, ap);
     putchar('\n');
     va_end(ap);
@@ -40,7 +49,7 @@ check_wrong(struct check *c, const char *path, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);
-    plain_printf(stdout, "%s: ", path);
+    plain_printf(stdout, "%s: ", shown_name(path));
     plain_vprintf(stdout, format, ap);
     putchar('\n');
     va_end(ap);
@@ -94,7 +103,7 @@ check_may(const struct check *c, const char *path, const char *format, ...)
         return false;
     }
     va_start(ap, format);
-    plain_printf(stdout, "%s: ", path);
+    plain_printf(stdout, "%s: ", shown_name(path));
     plain_vprintf(stdout, format, ap);
     va_end(ap);
     if (c->o->yes) {
@@ -339,13 +348,30 @@ check_file(const struct tool_options *o, const char *given)
     return c.status;
 }
 
+/* A pipe is copied to a temporary file first, and a repair of that would help nobody. */
+static enum check_status
+check_input(const struct tool_options *o)
+{
+    struct check c = { .o = o };
+    char error[FILE_MAP_ERROR_MAX];
+    struct stat copy;
+    const char *path = input_path = o->fix ? NULL : file_of_input(error);
+    if (path == NULL)
+        check_unreadable(&c, o->fix ? "--fix cannot repair standard input: store it in a file first" : error);
+    else if (stat(path, &copy) == 0 && copy.st_size == 0)
+        check_wrong(&c, path, "it is empty: check what has written it");
+    else
+        return check_file(o, path);
+    return c.status;
+}
+
 int
 check_main(const struct tool_options *o, int count, char **paths)
 {
     file_map_set_error_status(CHECK_UNREADABLE);
     enum check_status worst = o->server ? check_server(o) : CHECK_WHOLE;
     for (int i = 0; i < count; i++) {
-        enum check_status status = check_file(o, paths[i]);
+        enum check_status status = strcmp(paths[i], "-") == 0 ? check_input(o) : check_file(o, paths[i]);
         worst = status > worst ? status : worst;
     }
     return (int)worst;
