@@ -12,7 +12,7 @@
 #include "cli/tool_options.h"
 
 static const struct flag_table *const tables[] = { &bench_flags, &cli_flags, &check_flags, &delete_flags, &estimate_flags, &export_flags, &import_flags,
-    &restore_flags, &snapshot_flags };
+    &move_flags, &restore_flags, &snapshot_flags };
 
 static const struct flag_table *
 table_of(const char *program)

@@ -310,6 +310,14 @@ say_first(struct link *l)
     return n == 0 || prepare(l, n, word);
 }
 
+void
+link_limit_wait(struct link *l, int reply_ms)
+{
+    const struct timeval patience = { .tv_sec = reply_ms / 1000, .tv_usec = reply_ms % 1000 * 1000 };
+    setsockopt(l->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    setsockopt(l->fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+}
+
 bool
 link_open(struct link *l, const struct link_address *a)
 {
@@ -322,11 +330,8 @@ link_open(struct link *l, const struct link_address *a)
         return false;
     }
     l->fd = link_socket(a, l->error);
-    const struct timeval patience = { .tv_sec = a->reply_ms / 1000, .tv_usec = a->reply_ms % 1000 * 1000 };
-    if (l->fd >= 0 && a->reply_ms > 0) {
-        setsockopt(l->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-        setsockopt(l->fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
-    }
+    if (l->fd >= 0 && a->reply_ms > 0)
+        link_limit_wait(l, a->reply_ms);
     snprintf(database, sizeof database, "%" PRId64, a->database);
     return l->fd >= 0 && secure(l) && authenticate(l) && (a->resp != 3 || prepare(l, 2, (const char *const[]){ "HELLO", "3" })) &&
            (a->database == 0 || prepare(l, 2, (const char *const[]){ "SELECT", database })) &&

@@ -64,6 +64,8 @@ struct link_address link_read_own_login(void);
 /* Connects; AUTH, HELLO and SELECT as the address says. False with l->error. Close in either case. */
 bool link_open(struct link *l, const struct link_address *a);
 void link_close(struct link *l);
+/* Replaces the address's reply_ms for this open connection. */
+void link_limit_wait(struct link *l, int reply_ms);
 /* Sends bytes from where they lie. */
 bool link_send_bytes(struct link *l, const char *bytes, size_t n);
 /* Sends what is in out and empties it. */

@@ -102,6 +102,32 @@ static const struct flag import_rows[] = {
     COMMON_ROWS,
 };
 
+static const struct flag move_rows[] = {
+    { "from", 0, FLAG_ONCE, FIELD(from), "host:port", NULL, 0, 0, "The source: a server, or members of a group or cluster with commas between them" },
+    { "to", 0, FLAG_ONCE, FIELD(to), "host:port", NULL, 0, 0, "The target, in the same form" },
+    { "switch", 0, FLAG_ON, FIELD(switches), NULL, NULL, 0, 0, "Compare both sides, hand the writes over to the target, and exit" },
+    { "max-pause", 0, FLAG_NUMBER, FIELD(max_pause_ms), "milliseconds", "5000", 1, 600000,
+      "With --switch: give up if the source's writers would wait longer" },
+    { "force", 0, FLAG_ON, FIELD(force), NULL, NULL, 0, 0, "With --switch and without --from: let clients write to the target as it is" },
+    { "replace", 0, FLAG_ON, FIELD(replace), NULL, NULL, 0, 0, "Begin with a new copy, whatever data the target has" },
+    { "dir", 0, FLAG_TEXT, FIELD(dir), "directory", NULL, 0, 0,
+      "Directory for temporary files and the target's former data, instead of the working directory" },
+    { "no-keep", 0, FLAG_ON, FIELD(no_keep), NULL, NULL, 0, 0, "Do not save the target's former data before a copy" },
+    { "ignore-disk", 0, FLAG_ON, FIELD(ignore_disk), NULL, NULL, 0, 0, "Copy even if the disk of the target seems too small" },
+    { "ignore-memory", 0, FLAG_ON, FIELD(ignore_memory), NULL, NULL, 0, 0, "Copy even if the data seem too large for the target" },
+    { "ignore-users", 0, FLAG_ON, FIELD(ignore_users), NULL, NULL, 0, 0, "Go on even if the target lacks users of the source" },
+    { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands during a copy" },
+    LOGIN_ROWS,
+    { "from-user", 0, FLAG_TEXT, FIELD(from_login.user), "name", NULL, 0, 0, "User at the source, instead of --user" },
+    { "from-pass", 0, FLAG_TEXT, FIELD(from_login.password), "password", NULL, 0, 0, "Password at the source; safer in KVSTASHCLI_FROM_AUTH" },
+    { "from-tls", 0, FLAG_ON, FIELD(from_login.tls), NULL, NULL, 0, 0, "Connect to the source with TLS; --tls does so for both sides" },
+    { "to-user", 0, FLAG_TEXT, FIELD(to_login.user), "name", NULL, 0, 0, "User at the target, instead of --user" },
+    { "to-pass", 0, FLAG_TEXT, FIELD(to_login.password), "password", NULL, 0, 0, "Password at the target; safer in KVSTASHCLI_TO_AUTH" },
+    { "to-tls", 0, FLAG_ON, FIELD(to_login.tls), NULL, NULL, 0, 0, "Connect to the target with TLS" },
+    LINK_TLS_ROWS(at.tls),
+    COMMON_ROWS,
+};
+
 static const struct flag restore_rows[] = {
     { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Replace the data of all primaries of the server's cluster" },
     { "dry-run", 0, FLAG_ON, FIELD(dry_run), NULL, NULL, 0, 0, "Only check the file and the servers, and show what would happen" },
@@ -192,6 +218,15 @@ const struct flag_table import_flags = {
     .summary = "load the contents of a file into a server",
     .row = import_rows,
     .rows = sizeof import_rows / sizeof import_rows[0],
+};
+
+const struct flag_table move_flags = {
+    .program = "kvstash-cli move",
+    .anywhere = true,
+    .operands = "--from host:port --to host:port",
+    .summary = "copy a server, group or cluster to another while clients write, follow it, and switch over",
+    .row = move_rows,
+    .rows = sizeof move_rows / sizeof move_rows[0],
 };
 
 const struct flag_table restore_flags = {

@@ -1,4 +1,4 @@
-/* tool_options.h - what the tools of kvstash-cli are told to do: check, delete, estimate, export, import, restore, snapshot.
+/* tool_options.h - what the tools of kvstash-cli are told to do: check, delete, estimate, export, import, move, restore, snapshot.
  *
  * Each tool has a table of flags of its own, read from the words behind its name. The connection may be told before or behind
  * the name. Process: kvstash-cli.
@@ -28,11 +28,19 @@ struct tool_options {
     bool ignore_shards, ignore_disk; /* restore */
     const char *members, *order; /* restore-member */
     bool spent, new_file, new_disk; /* restore-member */
-    /* take-slots: brings also keys whose time is over */
+    /* move; `from`, `replace`, `no_keep`, `ignore_memory` and `ignore_disk` too */
+    const char *to, *dir;
+    struct tool_login {
+        const char *user, *password;
+        bool tls;
+    } from_login, to_login;
+    bool switches, force, ignore_users;
+    int64_t max_pause_ms;
+    /* move, take-slots: brings also keys whose time is over */
     bool keeps_expired;
 };
 
-extern const struct flag_table check_flags, delete_flags, estimate_flags, export_flags, import_flags, restore_flags, restore_member_flags, snapshot_flags,
+extern const struct flag_table check_flags, delete_flags, estimate_flags, export_flags, import_flags, move_flags, restore_flags, restore_member_flags, snapshot_flags,
     take_slots_flags;
 
 #endif

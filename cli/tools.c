@@ -12,6 +12,7 @@
 #include "cli/check/check.h"
 #include "cli/delete/delete.h"
 #include "cli/estimate/estimate.h"
+#include "cli/move/move.h"
 #include "cli/restore/restore.h"
 #include "cli/restore/restore_member.h"
 #include "cli/transfer/export.h"
@@ -36,6 +37,7 @@ static const struct tool {
     { "estimate", &estimate_flags, 1, estimate_main, false },
     { "export", &export_flags, 1, export_main, false },
     { "import", &import_flags, 1, import_main, false },
+    { "move", &move_flags, 0, move_main, false },
     { "restore", &restore_flags, 1, restore_main, false },
     { "restore-member", &restore_member_flags, 1, restore_member_main, true },
     { "snapshot", &snapshot_flags, 1, snapshot_main, false },
@@ -71,7 +73,8 @@ run(const struct tool *t, const struct cli_options *at, int count, char **words)
         first = -1;
     }
     if (first >= 0 && files > 0 && t->operands_max == 0) {
-        snprintf(error, sizeof error, "unexpected argument '%.60s'; give the pattern with --match, and in quotes, or the shell expands it", words[first]);
+        snprintf(error, sizeof error, "unexpected argument '%.60s'; %s", words[first],
+                 t->flags == &delete_flags ? "give the pattern with --match, and in quotes, or the shell expands it" : "see --help");
         first = -1;
     }
     if (first >= 0 && !o.at.help && ((files == 0 && !o.server && t->operands_max > 0) || files > t->operands_max)) {
@@ -139,10 +142,20 @@ is_delete_command(int count, char **words)
     return true;
 }
 
+/* MOVE KEY DB is a command of the server, and its key may begin with a dash. The tool needs --to. */
+static bool
+is_move_command(const struct cli_options *at, int count, char **words)
+{
+    int64_t db;
+    if (count < 1 || strcmp(words[0], "move") != 0)
+        return false;
+    return count < 2 || words[1][0] != '-' || at->stdin_argument || (count == 3 && decimal_read(words[2], strlen(words[2]), &db));
+}
+
 bool
 tools_run(const struct cli_options *at, int count, char **operands, int *status)
 {
-    if (is_restore_command(at, count, operands) || is_delete_command(count, operands))
+    if (is_restore_command(at, count, operands) || is_delete_command(count, operands) || is_move_command(at, count, operands))
         return false;
     for (size_t i = 0; count > 0 && i < sizeof tools / sizeof tools[0]; i++) {
         if (strcmp(operands[0], tools[i].name) == 0) {

@@ -145,11 +145,13 @@ check_role(struct survey *s, const char *info)
     if (info_find(info, "role:slave"))
         report(s, NOTE, "it is a replica; check its primary too, whose clients send the writes");
     s->is_dragonfly = info_find(info, "dragonfly_version:") != NULL;
-    if (s->is_dragonfly)
+    if (s->is_dragonfly) {
         report(s, NOTE, "it is Dragonfly; move by SAVE RDB or by an export: see dragonfly.md");
-    else if (info_number(info, "cluster_enabled:"))
+        return;
+    }
+    if (info_number(info, "cluster_enabled:"))
         report(s, NOTE, "it is a node of a cluster; check each primary, and create a new cluster");
-    else if (info_number(info, "redis_version:") < 7)
+    if (info_number(info, "redis_version:") < 7)
         report(s, NOTE, "kv-stash can be a replica of Redis 7.0 and later only");
     else if (server_has(s, "psync") && server_has(s, "replicaof"))
         s->can_replicate = true;
@@ -473,7 +475,7 @@ say_next_step(const struct survey *s, const char *server)
              "compare by hand with kvstash --features and kvstash -t redis.conf.");
     else if (s->can_replicate)
         plain_printf(stdout,
-            "\nNext: start kvstash, and make it a replica of %s: see \"By replication\" in "
+            "\nNext: start kvstash, and run kvstash-cli move --from %s --to HOST:PORT: see "
             "migration.md.\n",
             server);
     else

@@ -53,6 +53,8 @@ cli_address(const struct cli_options *o)
                                   .auth_may_fail = true, /* as with redis-cli: the server then says what it refuses */
                                   .database = o->database,
                                   .first = o->first,
+                                  .silence_ms = o->silence_ms,
+                                  .reply_ms = o->reply_ms,
                                   .tls = o->tls,
                                   .resp = o->resp3 || (o->json && !o->resp2) ? 3 : 2 };
 }

@@ -14,6 +14,7 @@ struct cli_options {
     struct link_tls_options tls;
     double interval_s;
     const char *const *first; /* as of struct link_address; no flag */
+    int silence_ms, reply_ms; /* likewise */
     bool stdin_argument, raw, no_raw, json, resp2, resp3, exit_status, help, version;
 };
 

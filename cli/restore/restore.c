@@ -33,7 +33,7 @@ struct restore {
     const char *path, *file; /* as messages name it, and as it is opened */
     struct stat as_opened;
     struct source *checked, *loaded; /* the same file, once for each pass */
-    struct restore_servers servers;
+    struct restore_servers *servers;
     struct restore_plan plan;
     struct restore_pings pings;
     char run[24];
@@ -49,7 +49,7 @@ struct restore {
 static bool
 step_on_all(struct restore *r, const char *step)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     for (unsigned i = 0; i < s->count; i++)
         if (!restore_servers_tell(s, &s->all[i], RESTORE_WORDS("KVSTASH", "RESTORE", step)))
             return false;
@@ -120,7 +120,7 @@ ask_for_confirmations(struct restore_servers *s, struct restore_server *server)
 static bool
 begin_on(struct restore *r, struct restore_server *server)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     struct resp_value *reply = restore_servers_ask(s, server,
         RESTORE_WORDS("KVSTASH", "RESTORE", "BEGIN", r->run, r->condition ? "NX" : NULL));
     bool ok = reply && reply->type == RESP_INT;
@@ -134,7 +134,7 @@ begin_on(struct restore *r, struct restore_server *server)
 static bool
 begin_on_all(struct restore *r, const struct tool_options *o)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     uint64_t random;
     if (getrandom(&random, sizeof random, 0) != sizeof random)
         return restore_servers_fail(s, "cannot get random bytes from the kernel");
@@ -155,7 +155,7 @@ static bool
 mark_all(struct restore *r)
 {
     if (interrupt_seen())
-        return restore_servers_fail(&r->servers, "interrupted");
+        return restore_servers_fail(r->servers, "interrupted");
     r->has_marked = true;
     return step_on_all(r, "MARK");
 }
@@ -180,7 +180,7 @@ drop_indexes(struct restore_servers *s)
 static bool
 send_items(struct restore *r, struct import_pipe *pipe)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     struct progress progress;
     struct item item = {0};
     enum source_result got = SOURCE_END;
@@ -206,7 +206,7 @@ send_items(struct restore *r, struct import_pipe *pipe)
 static bool
 send_dictionary(struct restore *r)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     const struct buf *dictionary = &r->checked->dictionary;
     if (buf_pending(dictionary) == 0)
         return true;
@@ -228,7 +228,7 @@ send_dictionary(struct restore *r)
 static bool
 connect_import(struct restore *r, struct import_pipe *pipe, struct import_state *state)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     bool ok = import_pipe_begin(pipe, &r->joined, state, NULL);
     pipe->pieces = s->pieces;
     for (unsigned i = 0; ok && i < pipe->links.count; i++)
@@ -240,7 +240,7 @@ connect_import(struct restore *r, struct import_pipe *pipe, struct import_state 
 static bool
 clear_and_import(struct restore *r)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     struct import_state state = {.fingerprint = r->loaded->fingerprint};
     struct import_pipe pipe;
     const bool ok = connect_import(r, &pipe, &state) && mark_all(r) && step_on_all(r, "CLEAR") &&
@@ -268,7 +268,7 @@ clear_and_import(struct restore *r)
 static bool
 open_file(struct restore *r)
 {
-    char *error = r->servers.error;
+    char *error = r->servers->error;
     const char *file = r->path;
     if (strcmp(file, "-") == 0) {
         r->path = "standard input";
@@ -281,11 +281,11 @@ open_file(struct restore *r)
         !(r->loaded = source_open(file, false, error)))
         return false;
     if (r->checked->total == 0)
-        return restore_servers_fail(&r->servers,
+        return restore_servers_fail(r->servers,
             "%s is empty: check what has written it%s. To delete all keys, send FLUSHALL", r->path,
             file == r->path ? "" : " (kubectl exec and docker exec need -i)");
     return r->checked->fingerprint == r->loaded->fingerprint ||
-        restore_servers_fail(&r->servers, "%s is changing: try again", r->path);
+        restore_servers_fail(r->servers, "%s is changing: try again", r->path);
 }
 
 /* A cp or scp onto the file changes what is mapped, and the question may have waited for long. A
@@ -300,13 +300,13 @@ is_unchanged(struct restore *r)
         return true;
     return (is.st_size == was->st_size && is.st_mtim.tv_sec == was->st_mtim.tv_sec &&
                is.st_mtim.tv_nsec == was->st_mtim.tv_nsec) ||
-        restore_servers_fail(&r->servers, "%s has changed since its check: try again", r->path);
+        restore_servers_fail(r->servers, "%s has changed since its check: try again", r->path);
 }
 
 static bool
 check_and_show(struct restore *r, const struct tool_options *o)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     if (!restore_check(s, o, r->checked, r->path, &r->plan))
         return false;
     restore_plan_print(&r->plan, s, r->path, o->dry_run ? stdout : stderr);
@@ -319,7 +319,7 @@ check_and_show(struct restore *r, const struct tool_options *o)
 static bool
 keep_former(struct restore *r, const struct tool_options *o, const char *beside)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     if (!restore_keep(s, &r->joined, beside))
         return false;
     if (restore_disks_have_room(s, o))
@@ -330,19 +330,19 @@ keep_former(struct restore *r, const struct tool_options *o, const char *beside)
 }
 
 static bool
-check_and_begin(struct restore *r, const struct tool_options *o)
+check_and_begin(struct restore *r, const struct tool_options *o, const char *beside)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     bool ok = check_and_show(r, o) && (o->yes || restore_plan_confirm(s));
     for (unsigned i = 0; ok && i < s->count; i++)
         ok = await_full_syncs(s, &s->all[i]);
-    return ok && begin_on_all(r, o) && (o->no_keep || keep_former(r, o, r->path));
+    return ok && begin_on_all(r, o) && (o->no_keep || keep_former(r, o, beside));
 }
 
 static bool
 begin_if_due(struct restore *r, const struct tool_options *o)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     struct restore_condition *c = r->condition;
     char beside[PATH_MAX];
     xassert(!s->primaries && s->count == 1);
@@ -356,9 +356,9 @@ begin_if_due(struct restore *r, const struct tool_options *o)
 static bool
 replace_data(struct restore *r, const struct tool_options *o)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     return open_file(r) && restore_servers_open(s, o) &&
-        (r->condition ? begin_if_due(r, o) : check_and_begin(r, o)) && is_unchanged(r) &&
+        (r->condition ? begin_if_due(r, o) : check_and_begin(r, o, r->path)) && is_unchanged(r) &&
         restore_servers_are_current(s) && clear_and_import(r) && restore_servers_are_current(s) &&
         (r->condition ? restore_servers_tell_receipt(s, "END", &r->condition->receipt)
                       : step_on_all(r, "END"));
@@ -367,7 +367,7 @@ replace_data(struct restore *r, const struct tool_options *o)
 static bool
 rehearse(struct restore *r, const struct tool_options *o)
 {
-    if (!open_file(r) || !restore_servers_open(&r->servers, o) || !check_and_show(r, o))
+    if (!open_file(r) || !restore_servers_open(r->servers, o) || !check_and_show(r, o))
         return false;
     puts("this was a dry run: nothing was changed");
     return true;
@@ -377,7 +377,7 @@ rehearse(struct restore *r, const struct tool_options *o)
 static bool
 finish(struct restore *r)
 {
-    struct restore_servers *s = &r->servers;
+    struct restore_servers *s = r->servers;
     bool is_durable = true;
     xassert(r->has_marked && r->counts.rejected == 0);
     for (unsigned i = 0; i < s->count; i++) /* a server that fails has lost this connection */
@@ -421,33 +421,49 @@ static void
 close_run(struct restore *r, const struct tool_options *o, bool ok)
 {
     restore_pings_end(&r->pings);
-    restore_servers_close(&r->servers);
+    restore_servers_close(r->servers);
     restore_plan_free(&r->plan);
     source_close(r->checked);
     source_close(r->loaded);
-    if (!ok && r->has_marked && r->servers.kept[0] && strstr(r->servers.error, "': OOM "))
-        bring_former_back(o, r->servers.kept);
+    if (!ok && r->has_marked && r->servers->kept[0] && strstr(r->servers->error, "': OOM "))
+        bring_former_back(o, r->servers->kept);
 }
 
 bool
 restore_if(const struct tool_options *o, const char *path, struct restore_condition *condition)
 {
-    struct restore r = {.path = path, .condition = condition};
+    struct restore_servers servers = {0};
+    struct restore r = {.path = path, .servers = &servers, .condition = condition};
     const bool ok = replace_data(&r, o);
     xassert(!condition->is_void || !r.has_marked);
-    condition->is_denied = !ok && strstr(r.servers.error, "NOPERM");
+    condition->is_denied = !ok && strstr(servers.error, "NOPERM");
     if (ok)
         finish(&r); /* the data have the receipt, so another attempt would change nothing */
     else if (!condition->is_void)
-        plain_printf(stderr, "this attempt has failed: %s\n", r.servers.error);
+        plain_printf(stderr, "this attempt has failed: %s\n", servers.error);
     close_run(&r, o, ok);
+    return ok;
+}
+
+bool
+restore_sources(
+    struct restore_servers *s, const struct tool_options *o, const struct restore_input *in)
+{
+    struct restore r = {
+        .path = in->name, .checked = in->checked, .loaded = in->loaded, .servers = s};
+    const bool ok = check_and_begin(&r, o, in->keep_in) && in->before_change(in->arg) &&
+        restore_servers_are_current(s) && clear_and_import(&r) && restore_servers_are_current(s) &&
+        step_on_all(&r, "END") && step_on_all(&r, "LEAVE");
+    restore_pings_end(&r.pings);
+    restore_plan_free(&r.plan);
     return ok;
 }
 
 int
 restore_main(const struct tool_options *o, int count, char **paths)
 {
-    struct restore r = {.path = paths[0]};
+    struct restore_servers servers = {0};
+    struct restore r = {.path = paths[0], .servers = &servers};
     xassert(count == 1);
     if (o->keep && o->no_keep) {
         plain_printf(stderr, "kvstash-cli restore: --keep and --no-keep cannot be used together\n");
@@ -464,7 +480,7 @@ restore_main(const struct tool_options *o, int count, char **paths)
     const bool ok = o->dry_run ? rehearse(&r, o) : replace_data(&r, o);
     const bool is_done = ok && (o->dry_run || finish(&r));
     if (!ok)
-        plain_printf(stderr, "kvstash-cli: %s\nkvstash-cli: %s\n", r.servers.error,
+        plain_printf(stderr, "kvstash-cli: %s\nkvstash-cli: %s\n", servers.error,
             r.has_marked ? "the restore is not complete, and clients may get LOADING: run it "
                            "again, with this file or with the one that has kept the former data"
                          : "nothing was changed");

@@ -18,6 +18,7 @@
 #define KVSTASH_CLI_RESTORE_H
 
 #include "cli/restore/restore_servers.h"
+#include "cli/transfer/source.h"
 
 /* Restores paths[0]. Returns the exit status: 0 if the servers have all of the file, and the
  * primaries' disks too. */
@@ -39,5 +40,18 @@ struct restore_condition {
 /* True: the group has the file and the receipt. Else the reason is printed, unless is_void. */
 bool restore_if(
     const struct tool_options *o, const char *path, struct restore_condition *condition);
+
+/* Data that lie in no one file (cli/move/move_copy.h). */
+struct restore_input {
+    const char *name;                 /* for messages */
+    const char *keep_in;              /* the directory for the former data, with a '/' at its end */
+    struct source *checked, *loaded;  /* the same items, once for each pass */
+    bool (*before_change)(void *arg); /* called after step 3. False: nothing is changed */
+    void *arg;
+};
+/* Takes steps 1 to 6 on these open servers. False: s->error, unless before_change has failed; then
+ * close the servers, so that their clients are served again. */
+bool restore_sources(
+    struct restore_servers *s, const struct tool_options *o, const struct restore_input *in);
 
 #endif

@@ -118,7 +118,7 @@ restore_servers_options(const struct tool_options *o, const struct restore_serve
 static bool
 connect_to(struct restore_servers *s, struct restore_server *server, struct link_address address)
 {
-    address.silence_ms = SILENCE_MS;
+    address.silence_ms = address.silence_ms ? address.silence_ms : SILENCE_MS;
     link_name(&address, server->name, sizeof server->name);
     return link_open(&server->link, &address) || restore_servers_fail(s, "%s", server->link.error);
 }
@@ -250,7 +250,8 @@ restore_servers_open_replica(struct restore_replica *replica, const struct resto
     link_name(&address, replica->server.name, sizeof replica->server.name);
     const bool is_silent = number < RESTORE_SILENT_MAX && primary->is_silent[number];
     replica->server.link.fd = -1;
-    replica->is_open = !is_silent && link_open(&replica->server.link, &address);
+    replica->is_open = !is_silent && address.port != 0 &&
+        link_open(&replica->server.link, &address);
     return true;
 }
 

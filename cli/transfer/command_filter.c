@@ -77,23 +77,18 @@ judge(uint64_t keys, uint64_t matching)
     return keys == 0 || (matching > 0 && matching < keys) ? COMMAND_FILTER_BETWEEN : matching > 0 ? COMMAND_FILTER_TAKEN : COMMAND_FILTER_LEFT;
 }
 
-static enum command_filter_result
-match_fixed(const struct command_place *p, const struct filter *f, const struct item *item)
+static void
+visit_fixed(const struct command_place *p, const struct item *item, command_key_fn *fn, void *arg)
 {
-    uint64_t keys = 0, matching = 0;
     int64_t last = p->last < 0 ? item->argc + p->last : p->last;
-    for (int64_t i = p->first; i <= last && i < item->argc; i += p->step) {
-        keys++;
-        matching += filter_takes_key(f, item->argv[i].data, item->argv[i].len);
-    }
-    return judge(keys, matching);
+    for (int64_t i = p->first; i <= last && i < item->argc; i += p->step)
+        fn(arg, item->argv[i]);
 }
 
-static enum command_filter_result
-match_asked(struct command_filter *cf, const struct filter *f, const struct item *item)
+static bool
+visit_asked(struct command_filter *cf, const struct item *item, command_key_fn *fn, void *arg)
 {
     struct buf out;
-    uint64_t matching = 0;
     buf_init(&out);
     buf_printf(&out, "*%d\r\n$7\r\nCOMMAND\r\n$7\r\nGETKEYS\r\n", item->argc + 2);
     for (int i = 0; i < item->argc; i++) {
@@ -105,27 +100,46 @@ match_asked(struct command_filter *cf, const struct filter *f, const struct item
     buf_destroy(&out);
     struct resp_value *reply = sent ? link_read(&cf->link) : NULL;
     if (reply == NULL)
-        return COMMAND_FILTER_LOST;
-    uint64_t keys = reply->type == RESP_ARRAY ? reply->count : 0;
-    for (uint64_t i = 0; i < keys; i++)
-        matching += reply->child[i].text != NULL && filter_takes_key(f, reply->child[i].text, reply->child[i].len);
+        return false;
+    for (size_t i = 0; reply->type == RESP_ARRAY && i < reply->count; i++)
+        if (reply->child[i].text != NULL)
+            fn(arg, (struct resp_arg){ .data = reply->child[i].text, .len = reply->child[i].len });
     resp_value_destroy(reply);
-    return judge(keys, matching);
+    return true;
+}
+
+bool
+command_filter_each_key(struct command_filter *cf, const struct link_address *address, const struct item *item, command_key_fn *fn, void *arg)
+{
+    cf->ready = cf->ready || load(cf, address);
+    const struct command_place *p = cf->ready ? find(cf, &item->argv[0]) : NULL;
+    if (p != NULL && p->first > 0) {
+        visit_fixed(p, item, fn, arg);
+    } else if (!cf->ready || !visit_asked(cf, item, fn, arg)) {
+        snprintf(cf->error, sizeof cf->error, "%s", cf->link.error);
+        return false;
+    }
+    return true;
+}
+
+struct tally {
+    const struct filter *filter;
+    uint64_t keys, matching;
+};
+
+static void
+count_key(void *arg, struct resp_arg key)
+{
+    struct tally *t = arg;
+    t->keys++;
+    t->matching += filter_takes_key(t->filter, key.data, key.len);
 }
 
 enum command_filter_result
 command_filter_match(struct command_filter *cf, const struct link_address *address, const struct filter *f, const struct item *item)
 {
-    if (!cf->ready && !load(cf, address)) {
-        snprintf(cf->error, sizeof cf->error, "%s", cf->link.error);
-        return COMMAND_FILTER_LOST;
-    }
-    cf->ready = true;
-    const struct command_place *p = find(cf, &item->argv[0]);
-    enum command_filter_result match = p != NULL && p->first > 0 ? match_fixed(p, f, item) : match_asked(cf, f, item);
-    if (match == COMMAND_FILTER_LOST)
-        snprintf(cf->error, sizeof cf->error, "%s", cf->link.error);
-    return match;
+    struct tally t = { .filter = f };
+    return command_filter_each_key(cf, address, item, count_key, &t) ? judge(t.keys, t.matching) : COMMAND_FILTER_LOST;
 }
 
 void

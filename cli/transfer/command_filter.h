@@ -30,6 +30,10 @@ struct command_filter {
 /* Zeroed is fit for use: it connects when it is first asked. */
 enum command_filter_result command_filter_match(struct command_filter *cf, const struct link_address *address, const struct filter *f,
                                                 const struct item *item);
+/* Calls fn for each key of a command; the key is valid during that call. False: the server cannot be asked. */
+typedef void command_key_fn(void *arg, struct resp_arg key);
+bool command_filter_each_key(struct command_filter *cf, const struct link_address *address, const struct item *item, command_key_fn *fn,
+                             void *arg);
 void command_filter_close(struct command_filter *cf);
 
 #endif

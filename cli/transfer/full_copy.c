@@ -46,16 +46,17 @@ read_line(struct link *link, char line[LINE_MAX_BYTES])
 }
 
 bool
-full_copy_await(struct link *link, uint64_t *bytes, uint64_t *offset)
+full_copy_await(struct link *link, struct full_copy *copy)
 {
     char line[LINE_MAX_BYTES];
-    *offset = 0;
+    *copy = (struct full_copy){0};
     do {
         if (!read_line(link, line))
             return false;
     } while (!line[0] || strcmp(line, "+OK") == 0 ||
-        sscanf(line, "+FULLRESYNC %*40s %" SCNu64, offset) == 1);
-    return sscanf(line, "$%" SCNu64, bytes) == 1 ||
+        sscanf(line, "+FULLRESYNC %40s %" SCNu64, copy->id, &copy->offset) == 2);
+    copy->resumes = sscanf(line, "+CONTINUE %40s", copy->id) == 1;
+    return copy->resumes || sscanf(line, "$%" SCNu64, &copy->bytes) == 1 ||
         fail(link, "the server sent no snapshot", line + (line[0] == '-'));
 }
 

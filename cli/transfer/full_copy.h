@@ -2,6 +2,7 @@
  *
  *     +OK                   for each REPLCONF
  *     +FULLRESYNC id n      after PSYNC
+ *     +CONTINUE id          instead, if the stream resumes: no snapshot follows
  *     $length               then so many bytes of RDB
  *
  * The server sends empty lines while it writes the snapshot. The client must not have announced
@@ -14,8 +15,15 @@
 #include "cli/link.h"
 #include "cli/progress.h"
 
-/* Waits until the copy begins. *offset: its place in the replication stream; 0 after SYNC. */
-bool full_copy_await(struct link *link, uint64_t *bytes, uint64_t *offset);
+struct full_copy {
+    bool resumes;    /* the reply was +CONTINUE, so only `id` is set */
+    char id[41];     /* of the replication stream; "" after SYNC */
+    uint64_t offset; /* the copy's place in that stream */
+    uint64_t bytes;
+};
+
+/* Waits until the copy begins, or the stream resumes. */
+bool full_copy_await(struct link *link, struct full_copy *copy);
 /* Writes the copy to `fd`. What follows it stays in link->in. `progress` may be NULL. */
 bool full_copy_receive(struct link *link, uint64_t bytes, int fd, struct progress *progress);
 

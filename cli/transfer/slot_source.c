@@ -13,11 +13,13 @@
 #include <unistd.h>
 
 #include "cli/transfer/full_copy.h"
+#include "cli/transfer/import_request.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 
 #define ACK_NS 1000000000LL /* the node gives a reader up that is silent for repl-timeout */
 #define LOOK_MS 100
+#define VALKEY_VERSION "9.0.0" /* whose snapshots are read */
 #define STEP (256u << 10)      /* bytes taken from the file at once */
 #define FREE_BYTES (16u << 20) /* so much is given back at once */
 
@@ -39,25 +41,65 @@ lost(struct slot_source *s)
 
 /* ---- the copy -------------------------------------------------------------------------------- */
 
+/* redis-server refuses a PSYNC that comes before it has sent its earlier replies. */
 static bool
-ask(struct slot_source *s, const struct slot_set *slots)
+configure(struct slot_source *s, const char *name, struct resp_arg value)
 {
-    struct buf text, out;
-    buf_init(&text);
-    buf_init(&out);
+    struct resp_value *reply = link_command(
+        &s->link, 3, (struct resp_arg[]){import_text("REPLCONF"), import_text(name), value});
+    const bool ok = reply ? reply->type != RESP_ERROR || fail(s, reply->text) : lost(s);
+    resp_value_destroy(reply);
+    return ok;
+}
+
+static bool
+name_slots(struct slot_source *s, const struct slot_set *slots)
+{
+    struct buf text = {0};
     slot_set_write(slots, &text);
-    if (!buf_failed(&text))
-        link_request(&out, 5,
-            (struct resp_arg[]){{.data = "REPLCONF", .len = 8}, {.data = "capa", .len = 4},
-                {.data = "psync2", .len = 6}, {.data = "kvstash-slots", .len = 13},
-                {.data = buf_head(&text), .len = buf_pending(&text)}});
+    const bool ok = buf_failed(&text)
+        ? fail(s, "out of memory")
+        : configure(s, "kvstash-slots", (struct resp_arg){.data = text.data, .len = text.len});
+    buf_destroy(&text);
+    return ok;
+}
+
+static bool
+ask(struct slot_source *s, const struct slot_source_wish *wish)
+{
+    struct buf out = {0};
+    char from[24] = "-1";
+    if (!configure(s, "capa", import_text("psync2")) ||
+        (wish->is_valkey && !configure(s, "version", import_text(VALKEY_VERSION))) ||
+        !(wish->slots ? name_slots(s, wish->slots)
+                      : configure(s, "capa", import_text("kvstash-reader"))))
+        return false;
+    if (wish->id)
+        snprintf(from, sizeof from, "%" PRIu64, wish->offset + 1);
     link_request(&out, 3,
         (struct resp_arg[]){
-            {.data = "PSYNC", .len = 5}, {.data = "?", .len = 1}, {.data = "-1", .len = 2}});
-    bool sent = !buf_failed(&text) && link_send(&s->link, &out);
-    buf_destroy(&text);
+            import_text("PSYNC"), import_text(wish->id ? wish->id : "?"), import_text(from)});
+    const bool sent = link_send(&s->link, &out);
     buf_destroy(&out);
     return sent || lost(s);
+}
+
+static bool
+receive_copy(struct slot_source *s, const struct slot_source_wish *wish, int file)
+{
+    struct full_copy copy;
+    struct progress progress;
+    if (!full_copy_await(&s->link, &copy))
+        return lost(s);
+    memcpy(s->id, copy.id, sizeof s->id);
+    atomic_store(&s->offset, copy.resumes ? wish->offset : copy.offset);
+    s->cannot_resume = wish->id && !copy.resumes;
+    if (copy.resumes != (wish->id != NULL))
+        return fail(s, copy.resumes ? "it sent no snapshot" : "its backlog lacks the next writes");
+    progress_begin(&progress, "snapshot", PROGRESS_BYTES, 0, copy.bytes, !wish->shows_progress);
+    const bool ok = full_copy_receive(&s->link, copy.bytes, file, &progress);
+    progress_end(&progress);
+    return ok || lost(s);
 }
 
 /* ---- the thread that reads the stream -------------------------------------------------------- */
@@ -136,9 +178,8 @@ start(struct slot_source *s)
 
 bool
 slot_source_open(struct slot_source *s, const struct link_address *node,
-    const struct slot_set *slots, int copy, int changes)
+    const struct slot_source_wish *wish, int copy, int changes)
 {
-    uint64_t bytes, offset;
     pthread_condattr_t clock;
     *s = (struct slot_source){.acked_ns = clock_ns(), .file = changes};
     buf_init(&s->in);
@@ -149,13 +190,7 @@ slot_source_open(struct slot_source *s, const struct link_address *node,
     pthread_cond_init(&s->more, &clock);
     if (!link_open(&s->link, node))
         return lost(s);
-    if (!ask(s, slots))
-        return false;
-    if (!full_copy_await(&s->link, &bytes, &offset) ||
-        !full_copy_receive(&s->link, bytes, copy, NULL))
-        return lost(s);
-    atomic_store(&s->offset, offset);
-    return start(s);
+    return ask(s, wish) && receive_copy(s, wish, copy) && start(s);
 }
 
 void
@@ -204,6 +239,16 @@ slot_source_lives(struct slot_source *s)
     int why;
     await(s, 0, &why);
     return !why || explain(s, why);
+}
+
+bool
+slot_source_has_more(struct slot_source *s)
+{
+    int why;
+    if (s->given)
+        resp_parser_release(&s->parser, &s->in);
+    s->given = false;
+    return await(s, 0, &why) > 0 || why || buf_pending(&s->in) > 0;
 }
 
 /* More of the stream, from the file. */

@@ -1,6 +1,6 @@
-/* slot_source.h - what a node of a cluster has in some slots, and what changes there from then on.
+/* slot_source.h - what a server has in some or all slots, and what changes there from then on.
  *
- *     slot_source_open(&s, &address, &slots, copy, changes)    `copy` gets an RDB of one moment
+ *     slot_source_open(&s, &address, &wish, copy, changes)     `copy` gets an RDB of one moment
  *     slot_source_next(&s, &item, wait_ms)                     each command that ran behind it
  *
  * The node sends its whole replication stream; the reader picks what concerns its slots. The node gives
@@ -20,13 +20,25 @@
 #include "cli/transfer/item.h"
 #include "cli/link.h"
 
+/* What a reader asks for. */
+struct slot_source_wish {
+    const struct slot_set
+        *slots;      /* of a node of a kv-stash cluster; NULL: all keys, of any server */
+    const char *id;  /* not NULL: no copy, but the stream with this ID */
+    uint64_t offset; /* after so many bytes */
+    bool is_valkey;  /* the server is, so it must hear that its own format is read */
+    bool shows_progress;
+};
+
 struct slot_source {
+    char id[41];   /* of the stream */
     struct buf in; /* of the stream, from the file */
     struct resp_parser parser;
     bool given;              /* a command that lies in `in` */
     bool multi;              /* between MULTI and EXEC */
     _Atomic uint64_t offset; /* in the node's stream, behind all that was given */
     uint64_t taken, freed;   /* bytes of the file: up to here */
+    bool cannot_resume;      /* the server has offered a copy instead */
     char error[2 * LINK_ERROR_MAX];
 
     /* ---- the thread's, while it runs ---- */
@@ -45,9 +57,10 @@ struct slot_source {
 };
 
 /* Waits until the copy has come. The files are the caller's, and empty; `changes` is needed until the
- * source is closed. False with s->error. Close in either case. */
+ * source is closed. False with s->error, and with s->cannot_resume if that is the reason. Close in
+ * either case. */
 bool slot_source_open(struct slot_source *s, const struct link_address *node,
-    const struct slot_set *slots, int copy, int changes);
+    const struct slot_source_wish *wish, int copy, int changes);
 void slot_source_close(struct slot_source *s);
 
 enum slot_source_result {
@@ -56,6 +69,8 @@ enum slot_source_result {
     SLOT_SOURCE_LOST,
 };
 enum slot_source_result slot_source_next(struct slot_source *s, struct item *item, int wait_ms);
+/* Has something come that slot_source_next has not given yet? */
+bool slot_source_has_more(struct slot_source *s);
 /* Does the stream still come? False with s->error. */
 bool slot_source_lives(struct slot_source *s);
 

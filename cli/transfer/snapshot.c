@@ -66,12 +66,11 @@ download(struct snapshot *s, const struct link_address *address, int fd)
 {
     struct link link;
     struct progress progress;
-    uint64_t bytes, offset;
-    bool ok = link_open(&link, address) && ask_for_copy(&link) &&
-        full_copy_await(&link, &bytes, &offset);
+    struct full_copy copy;
+    bool ok = link_open(&link, address) && ask_for_copy(&link) && full_copy_await(&link, &copy);
     if (ok) {
-        progress_begin(&progress, "snapshot", PROGRESS_BYTES, 0, bytes, s->quiet);
-        ok = full_copy_receive(&link, bytes, fd, &progress);
+        progress_begin(&progress, "snapshot", PROGRESS_BYTES, 0, copy.bytes, s->quiet);
+        ok = full_copy_receive(&link, copy.bytes, fd, &progress);
         progress_end(&progress);
     }
     if (!ok)

@@ -2,7 +2,6 @@
 #include "cli/transfer/take_slots.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <signal.h>
@@ -16,6 +15,7 @@
 #include "cli/transfer/command_filter.h"
 #include "cli/transfer/import_pipe.h"
 #include "cli/interrupt.h"
+#include "cli/nameless.h"
 #include "cli/plain.h"
 #include "cli/transfer/slot_source.h"
 #include "cli/transfer/source.h"
@@ -32,12 +32,6 @@
 #define OFFSET_TEXT 24u
 
 enum { EXIT_USAGE = 2 };
-
-/* A file that goes with this process, however that ends: a copy may be large. */
-struct nameless {
-    int fd;        /* -1: there is none */
-    char path[32]; /* under which this process can open it again */
-};
 
 struct take {
     struct tool_options o;
@@ -80,21 +74,8 @@ tell(const char *what, uint64_t number)
 static bool
 create(struct take *t, struct nameless *f)
 {
-    char name[] = "kvstash-take-XXXXXX";
-    f->fd = mkostemp(name, O_CLOEXEC);
-    if (f->fd < 0)
-        return fail(t, "cannot create a temporary file for the slot data: %s", strerror(errno));
-    unlink(name);
-    snprintf(f->path, sizeof f->path, "/proc/self/fd/%d", f->fd);
-    return true;
-}
-
-static void
-drop(struct nameless *f)
-{
-    if (f->fd >= 0)
-        close(f->fd);
-    f->fd = -1;
+    return nameless_create(f) ||
+        fail(t, "cannot create a temporary file for the slot data: %s", strerror(errno));
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */
@@ -415,11 +396,12 @@ take(struct take *t)
 {
     if (!create(t, &t->copy) || !create(t, &t->changes))
         return false;
-    if (!slot_source_open(&t->source, &t->node, &t->slots, t->copy.fd, t->changes.fd))
+    const struct slot_source_wish wish = {.slots = &t->slots};
+    if (!slot_source_open(&t->source, &t->node, &wish, t->copy.fd, t->changes.fd))
         return fail(t, "%s", t->source.error);
     if (!take_copy(t))
         return false;
-    drop(&t->copy);
+    nameless_drop(&t->copy);
     tell("copied", t->pipe.counts.keys);
     return reopen(t, &t->there, &t->node) && catch_up(t) && await_replicas(t) && catch_up(t) &&
         hand_over(t);
@@ -467,10 +449,10 @@ close_all(struct take *t)
         link_close(&t->there);
     if (t->here.reader)
         link_close(&t->here);
-    drop(&t->copy);
-    drop(&t->changes);
-    drop(&t->progress);
-    drop(&t->rejects);
+    nameless_drop(&t->copy);
+    nameless_drop(&t->changes);
+    nameless_drop(&t->progress);
+    nameless_drop(&t->rejects);
 }
 
 /* "host:port"; the host may be an IPv6 address in brackets, or bare. */

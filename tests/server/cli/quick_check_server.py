@@ -33,7 +33,7 @@ def check(server, status, *lines, options=()):
 
 def check_usual():
     with harness.Redis() as redis, redis.connect() as c:
-        check(redis, 0, "works +types +there are no keys", "Next: .*By replication")
+        check(redis, 0, "works +types +there are no keys", "Next: .*kvstash-cli move")
         c.pipeline([("SET", b"k\0%d" % i, i) for i in range(1200)])
         c.pipeline([("SELECT", 9), ("SET", "k", 1), ("XADD", "s", "*", "f", "v")])
         assert c.command("ACL", "SETUSER", "app", "on", ">secret", "~it's\"*", "+@read") == "OK"

@@ -16,7 +16,7 @@ import harness  # noqa: E402
 BIN = os.path.dirname(harness.KVSTASH)
 
 
-TOOLS = {"kvstash-cli": ["check", "delete", "estimate", "export", "import", "restore", "snapshot"], "kvstash-benchmark": []}
+TOOLS = {"kvstash-cli": ["check", "delete", "estimate", "export", "import", "move", "restore", "snapshot"], "kvstash-benchmark": []}
 
 
 def of_help(program, *tool):

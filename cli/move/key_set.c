@@ -1,0 +1,67 @@
+/* key_set.c - see key_set.h. */
+#include "cli/move/key_set.h"
+
+#include <stdlib.h>
+#include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+static uint64_t
+hash_of(uint64_t db, struct resp_arg name)
+{
+    return XXH3_64bits_withSeed(name.data, name.len, db);
+}
+
+bool
+key_set_has(const struct key_set *s, uint64_t db, struct resp_arg name)
+{
+    for (struct hashed_node *n = hashed_find(&s->table, hash_of(db, name)); n;
+         n = hashed_again(n)) {
+        const struct set_key *key = HASHED_OWNER(n, struct set_key, node);
+        if (key->db == db && key->name.len == name.len &&
+            memcmp(key->name.data, name.data, name.len) == 0)
+            return true;
+    }
+    return false;
+}
+
+void
+key_set_add(struct key_set *s, uint64_t db, struct resp_arg name)
+{
+    if (key_set_has(s, db, name))
+        return;
+    struct set_key *key = malloc(sizeof *key + name.len);
+    if (key) {
+        key->db = db;
+        key->name = (struct resp_arg){
+            .data = memcpy(key + 1, name.data, name.len), .len = name.len};
+    }
+    if (!key || !hashed_add(&s->table, &key->node, hash_of(db, name))) {
+        s->has_failed = true;
+        free(key);
+    }
+}
+
+struct key_set
+key_set_detach(struct key_set *s)
+{
+    const struct key_set keys = *s;
+    s->table = (struct hashed){0};
+    return keys;
+}
+
+struct set_key *
+key_set_take(struct key_set *s)
+{
+    struct hashed_node *n = hashed_take(&s->table);
+    return n ? HASHED_OWNER(n, struct set_key, node) : NULL;
+}
+
+void
+key_set_clear(struct key_set *s)
+{
+    for (struct set_key *key; (key = key_set_take(s));)
+        free(key);
+    hashed_close(&s->table);
+    *s = (struct key_set){0};
+}

@@ -1,0 +1,232 @@
+#!/usr/bin/python3
+"""kvstash-cli move between groups, clusters and other products, under writers that check."""
+import contextlib
+import os
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import examples  # noqa: E402
+import harness  # noqa: E402
+import moving  # noqa: E402
+import replica_tls  # noqa: E402
+from moving import Tool, Writers  # noqa: E402
+
+FILLED = 150
+
+
+def there_and_back(old, new):
+    moving.fill(old, FILLED)
+    filled = old.contents()
+    with Writers(old) as writers:
+        moving.switch(old, new, writers)
+        assert set(new.on_each("FCALL", "answer", 0)) == {42}
+        moving.switch(new, old, writers)
+    writers.expect_on(old)
+    assert set(old.on_each("FCALL", "answer", 0)) == {42}
+    for side in old, new:
+        found = side.contents()
+        assert not [(k, filled[k], found.get(k)) for k in filled if filled[k] != found.get(k)][:1]
+
+
+def redis_and_group():
+    with moving.single(moving.peer("REDIS88")) as old, moving.group() as new:
+        there_and_back(old, new)
+
+
+def fields_that_expire():
+    """Redis and Valkey each have their own form for them."""
+    with contextlib.ExitStack() as stack:
+        programs = moving.peer("VALKEY91"), None, moving.peer("REDIS88"), moving.peer("VALKEY91")
+        sides = [stack.enter_context(moving.single(p)) for p in programs]
+        first = sides[0].servers[0]
+        assert first.command("HSET", "h", "a", 1, "b", 2) == 2
+        assert first.command("HPEXPIREAT", "h", 4000000000000, "FIELDS", 1, "a") == [1]
+        with Writers(sides[0]) as writers:
+            for number, (old, new) in enumerate(zip(sides, sides[1:])):
+                source = old.servers[0]
+                with Tool(old, new) as tool:
+                    tool.says("following: ")
+                    assert source.command("RESTORE", number, 0, source.command("DUMP", "h")) == "OK"
+                    assert "resuming" in moving.switch(old, new, writers)
+        writers.expect_on(sides[-1])
+        for key in "h", 0, 1, 2:
+            times = sides[-1].servers[0].command("HPEXPIRETIME", key, "FIELDS", 2, "a", "b")
+            assert times == [4000000000000, -1]
+
+
+def groups_with_failovers():
+    with moving.group() as old, moving.group() as new:
+        moving.fill(old, FILLED)
+        with Writers(old) as writers, Tool(old, new) as tool:
+            tool.says("following: ")
+            for side in new, old:
+                moving.fail_over_group(side)
+                tool.says("following: ")
+                writers.go_on()
+            assert "resuming" in tool.output()
+            assert "READONLY kvstash-cli move" in new.on_each("SET", "a", 1)[0].text
+            moving.switch(old, new, writers)
+            moving.fail_over_group(old)
+            assert "READONLY kvstash-cli move" in old.on_each("SET", "a", 1)[0].text
+        writers.expect_on(new)
+
+
+def redis_cluster_and_cluster():
+    with moving.redis_cluster(moving.peer("REDIS88"), 3) as old, moving.kvstash_cluster(4) as new:
+        there_and_back(old, new)
+
+
+def valkey_cluster_and_server():
+    with moving.redis_cluster(moving.peer("VALKEY91"), 3) as old, moving.single() as new:
+        there_and_back(old, new)
+
+
+def server_and_cluster():
+    """Also with search indexes, and commands that span slots."""
+    with moving.single() as old, moving.kvstash_cluster(3) as new:
+        source, node = old.servers[0], new.servers[1]
+        assert source.command("FT.CREATE", "i", "PREFIX", 1, "doc", "SCHEMA", "t", "TEXT") == "OK"
+        with Tool(old, new) as tool:
+            tool.says("following: ")
+            assert source.command("MSET", *(x for i in range(20) for x in ("k%d" % i, i))) == "OK"
+            assert source.command("DEL", "k1", "k2", "k3") == 3
+            assert source.command("HSET", "doc1", "t", "hello") == 1
+            moving.expect_equal(old, new)
+            assert "copying again" not in tool.output()
+            assert source.command("FT.CREATE", "j", "SCHEMA", "t", "TAG") == "OK"
+            tool.says("copying again: the source has run FT.CREATE")
+            tool.says("following: ")
+            for index in "i", "j":
+                query = "FT.SEARCH", index, "*", "NOCONTENT"
+                harness.wait_for("an index", lambda q=query: node.command(*q) == [1, b"doc1"])
+            assert source.command("RENAME", "k4", "k5") == "OK"
+            tool.ends(1, "give these keys one hash tag")
+            tool.start("--replace", "--switch")
+            tool.ends(0, "none differs")
+        moving.expect_equal(old, new)
+        with Writers(new) as writers:
+            moving.switch(new, old, writers)
+        writers.expect_on(old)
+        assert sorted(source.command("FT._LIST")) in (["i", "j"], [b"i", b"j"])
+
+
+def slots_move_at_the_source(old):
+    """A reader of the target never misses a key that moves."""
+    with moving.single() as new:
+        moving.fill(old, FILLED)
+        target = new.servers[0]
+        for i in range(3):
+            assert old.ask("SET", "{w%d}still" % i, i) == "OK"
+
+        def read(c, _):
+            assert c.command("MGET", "{w0}still", "{w1}still", "{w2}still") == [b"0", b"1", b"2"]
+
+        def other_than_owner(slot):
+            return next(n for n in old.primaries() if n is not moving.owner_of(old, slot))
+
+        with Writers(old) as writers, Tool(old, new) as tool:
+            tool.says("following: ")
+            with harness.Beside(target, read):
+                for tag in "w0", "w1", "w0":
+                    slot = cluster.slot_of(tag)
+                    moving.move_slot_by_keys(old, slot, other_than_owner(slot))
+                    writers.go_on()
+                for _ in range(2):
+                    slot = cluster.slot_of("w2")
+                    moving.move_slots_at_once(old, slot - 200, slot + 200, other_than_owner(slot))
+                    writers.go_on()
+            assert "copying again" not in tool.output()
+            moving.switch(old, new, writers)
+        writers.expect_on(new)
+
+
+def slots_move_in_redis():
+    with moving.redis_cluster(moving.peer("REDIS88"), 3) as old:
+        slots_move_at_the_source(old)
+
+
+def slots_move_in_kvstash():
+    with moving.kvstash_cluster(3) as old:
+        slots_move_at_the_source(old)
+
+
+def a_shard_comes_and_goes():
+    """With the commands of docs/cluster.md, at the source of a move."""
+    section = examples.read("cluster.md").split("## Add or remove a shard\n")[1].split("\n## ")[0]
+    lines = re.findall(r"^    db1\$ (.+)$", section.replace("\\\n", ""), re.M)
+    with contextlib.ExitStack() as stack:
+        new = stack.enter_context(moving.single())
+        added = [stack.enter_context(cluster.Node()) for _ in range(2)]
+        old = stack.enter_context(moving.kvstash_cluster(3))
+        first = moving.owner_of(old, 0)
+        nodes = {"1:6380": first, "4:6380": added[0], "4:6381": added[1]}
+
+        def run(line):
+            line = re.sub(r"-h (\S+) -p (\d+)", r"-u redis://\1:\2", line)
+            line = re.sub(r"10\.0\.0\.(\d:\d+)", lambda found: nodes[found[1]].at, line)
+            done = subprocess.run(line, shell=True, capture_output=True, text=True, check=False)
+            assert done.returncode == 0 and "ERR" not in done.stdout, done
+
+        moving.fill(old, FILLED)
+        with Writers(old) as writers, Tool(old, new, "--no-keep") as tool:
+            tool.says("following: ")
+            for line in lines[:3]:
+                run(line)
+            moving.await_owner(old, 0, added[0])
+            assert added[1].info()["master_port"] == str(added[0].port)
+            tool.says("copying again: slots have moved")
+            tool.says("following: ")
+            run(lines[3])
+            moving.await_owner(old, 0, first)
+            harness.wait_for("two replicas", lambda: not any(n.leads() for n in added))
+            for line in lines[4:]:
+                run(line)
+            harness.wait_for("three nodes", lambda: len(first.nodes()) == 3)
+            moving.switch(old, new, writers, "--no-keep")
+        writers.expect_on(new)
+        assert len(new.contents()) == 6 * FILLED + 18
+
+
+def tls_and_logins():
+    """Only the target has TLS. Each side has its own login."""
+    with replica_tls.Servers() as servers, moving.single("redis-server") as old:
+        source, target = old.servers[0], servers.kvstash()
+        new = moving.Side([target])
+        new.at = "127.0.0.1:%d" % target.tls_port
+        for server, user in (source, "reader"), (target, "writer"):
+            rules = "on", ">" + user + "-secret", "~*", "&*", "+@all"
+            assert server.command("ACL", "SETUSER", user, *rules) == "OK"
+        moving.fill(old, 20)
+        login = {"KVSTASHCLI_FROM_AUTH": "reader-secret", "KVSTASHCLI_TO_AUTH": "writer-secret"}
+        options = ["--from-user", "reader", "--to-user", "writer", "--to-tls", "--switch"]
+        for flag, name in ("cacert", "ca.crt"), ("cert", "client.crt"), ("key", "client.key"):
+            options += ["--" + flag, servers.ca.path(name)]
+        assert "secret" not in moving.run(old, new, *options, env=login, says="none differs")
+        moving.expect_equal(old, new)
+
+
+def main():
+    wanted = set(sys.argv[1:])
+    for case in (
+        redis_and_group,
+        fields_that_expire,
+        groups_with_failovers,
+        redis_cluster_and_cluster,
+        valkey_cluster_and_server,
+        server_and_cluster,
+        slots_move_in_redis,
+        slots_move_in_kvstash,
+        a_shard_comes_and_goes,
+        tls_and_logins,
+    ):
+        try:
+            if not wanted or case.__name__ in wanted:
+                harness.case(case)
+        except harness.Skip as reason:
+            print("skipped: %s: %s" % (case.__name__, reason))
+
+
+harness.run(main)

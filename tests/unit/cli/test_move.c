@@ -1,0 +1,183 @@
+/* test_move.c - the pure parts of kvstash-cli move: its record, its rules, and slots that move. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/move/move_rules.h"
+#include "cli/move/move_slots.h"
+
+#define OLD_ID "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+#define NEW_ID "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
+#define MOVE 7000123u
+
+static struct move_shard from, to[2];
+static struct move_facts facts;
+
+/* Two target shards at the offsets 100 and 200 of a stream that ends at 300. */
+static void
+follow(void)
+{
+    from = (struct move_shard){.run_id = "1", .keys = 10, .end = {OLD_ID, 300, 0}};
+    for (unsigned i = 0; i < 2; i++)
+        to[i] = (struct move_shard){.run_id = "2",
+            .keys = 5,
+            .record = {MOVE_FOLLOWING, 1, MOVE, 50, 8, 9, 1, {{OLD_ID, 100 * (i + 1), 0}}}};
+    facts = (struct move_facts){&from, to, 1, 2, .source = 8, .map = 9};
+}
+
+static enum move_step
+step(void)
+{
+    return move_rules_decide(&facts).step;
+}
+
+Test(move, a_record_is_read_whole_or_not_at_all, .init = follow)
+{
+    static struct move_record read;
+    struct buf code = {0};
+    move_record_write(&to[1].record, &code);
+    cr_assert(move_record_read(&read, code.data, code.len));
+    cr_assert(read.state == MOVE_FOLLOWING && read.move == MOVE && read.run == 50);
+    cr_assert(read.count == 1 && read.position[0].offset == 200);
+    for (size_t len = 0; len < code.len; len++)
+        cr_assert(!move_record_read(&read, code.data, len) || read.count == 0);
+    for (size_t at = 0; at < code.len; at++) {
+        const char was = code.data[at];
+        code.data[at] = '\r';
+        cr_assert(!move_record_read(&read, code.data, code.len), "byte %zu", at);
+        code.data[at] = was;
+    }
+    buf_destroy(&code);
+}
+
+Test(move, it_resumes_only_if_the_source_has_what_each_shard_has, .init = follow)
+{
+    cr_assert(step() == MOVE_STEP_RESUME);
+    from.end = (struct move_position){NEW_ID, 900, 0};
+    cr_assert(step() == MOVE_STEP_COPY);
+    for (uint64_t end = 0; end < 300; end++) {
+        from.former_end = (struct move_position){OLD_ID, end, 0};
+        cr_assert(step() == (end >= 200 ? MOVE_STEP_RESUME : MOVE_STEP_COPY));
+    }
+}
+
+Test(move, any_doubt_costs_a_copy_that_keeps_the_data)
+{
+    for (int doubt = 0; doubt < 5; doubt++) {
+        follow();
+        to[1].record.count -= doubt == 0;
+        facts.map += doubt == 1;
+        facts.is_stale = doubt == 2;
+        if (doubt == 3)
+            to[1] = (struct move_shard){0};
+        from.end.offset = doubt == 4 ? 199 : 300;
+        const struct move_verdict v = move_rules_decide(&facts);
+        cr_assert(v.step == MOVE_STEP_COPY && v.why && v.keeps && v.must_not_halve, "%d", doubt);
+        cr_assert(v.move == MOVE);
+    }
+    to[0].record.state = MOVE_COPYING;
+    cr_assert(!move_rules_decide(&facts).keeps, "a part of a copy is worth no file");
+}
+
+Test(move, keys_without_a_record_are_replaced_only_on_request, .init = follow)
+{
+    to[0].record = to[1].record = (struct move_record){0};
+    cr_assert(step() == MOVE_STEP_REFUSE);
+    facts.replaces = true;
+    cr_assert(step() == MOVE_STEP_COPY && move_rules_decide(&facts).keeps);
+    facts.replaces = false;
+    to[0].is_fenced = to[1].is_fenced = true;
+    cr_assert(step() == MOVE_STEP_COPY && move_rules_decide(&facts).keeps);
+}
+
+Test(move, a_fence_counts_only_for_its_own_move, .init = follow)
+{
+    from.is_fenced = true;
+    from.fence_tag = MOVE % MOVE_FENCE_TAGS;
+    cr_assert(step() == MOVE_STEP_RESUME);
+    from.fence_tag++;
+    facts.replaces = true;
+    cr_assert(step() == MOVE_STEP_REFUSE);
+}
+
+Test(move, another_source_or_a_later_tool_is_refused, .init = follow)
+{
+    facts.run = 50;
+    cr_assert(step() == MOVE_STEP_RESUME);
+    to[1].record.run++;
+    cr_assert(step() == MOVE_STEP_REFUSE);
+    follow();
+    facts.source++;
+    cr_assert(step() == MOVE_STEP_RESUME, "another name of the same source");
+    from.end = (struct move_position){NEW_ID, 900, 0};
+    cr_assert(step() == MOVE_STEP_REFUSE);
+}
+
+Test(move, half_of_the_keys_must_stay)
+{
+    cr_assert(move_rules_halves(0, 1) && move_rules_halves(1, 3) && move_rules_halves(49, 100));
+    cr_assert(!move_rules_halves(0, 0) && !move_rules_halves(1, 2) && !move_rules_halves(50, 100));
+}
+
+/* ---- slots ---- */
+
+static struct move_slots slots = {.shards = 2, .id = {OLD_ID, NEW_ID}};
+
+/* Begins a round in which the two shards say this of themselves. */
+static void
+survey(const char *of_old, const char *of_new)
+{
+    char line[256];
+    slots.busy = (struct slot_set){0};
+    move_slots_begin_survey(&slots);
+    for (unsigned i = 0; i < 2; i++) {
+        snprintf(line, sizeof line, "%s :1@2 myself,master - 0 0 1 connected %s\n", slots.id[i],
+            i == 0 ? of_old : of_new);
+        cr_assert(move_slots_survey(&slots, i, line));
+    }
+    move_slots_end_survey(&slots);
+}
+
+Test(move, the_old_shards_deletion_never_counts)
+{
+    const char *const stages[][2] = {{"0-16383 [0->-" NEW_ID "]", "[0-<-" OLD_ID "]"},
+        {"0-16383 [0->-" NEW_ID "]", "0"}, {"0-16383", "0"}, {"1-16383", "[0-<-" OLD_ID "]"},
+        {"1-16383", "0"}};
+    for (size_t i = 0; i < sizeof stages / sizeof stages[0]; i++) {
+        memset(slots.owner, 0, sizeof slots.owner);
+        slots.by_value = (struct slot_set){0};
+        survey(stages[i][0], stages[i][1]);
+        cr_assert(move_slots_is_by_value(&slots, 0, 0), "stage %zu", i);
+        cr_assert(!move_slots_is_by_value(&slots, 0, 1));
+        cr_assert(slots.claimer[0] == (i == 0 ? 0 : i == 4 ? 1 : MOVE_NOBODY));
+        move_slots_settle(&slots);
+        cr_assert(move_slots_is_by_value(&slots, 1, 0), "its keys have not been read yet");
+    }
+    survey("1-16383", "0");
+    move_slots_settle(&slots);
+    cr_assert(!move_slots_is_by_value(&slots, 1, 0) && move_slots_is_by_value(&slots, 0, 0));
+}
+
+Test(move, a_stranger_with_slots_ends_the_survey)
+{
+    const char *own = OLD_ID " :1@2 myself,master - 0 0 1 connected 1-16383\n";
+    char nodes[256];
+    move_slots_begin_survey(&slots);
+    snprintf(nodes, sizeof nodes, "%sc :3@4 master - 0 0 1 connected\n", own);
+    cr_assert(move_slots_survey(&slots, 0, nodes));
+    snprintf(nodes, sizeof nodes, "%sc :3@4 master - 0 0 1 connected 0\n", own);
+    cr_assert(!move_slots_survey(&slots, 0, nodes));
+}
+
+Test(move, the_map_does_not_depend_on_the_numbers_of_shards)
+{
+    static uint16_t owner[SLOT_SET_SLOTS];
+    uint16_t order[MOVE_SHARDS_MAX];
+    uint64_t sum[3] = {0};
+    for (unsigned turn = 0; turn < 3; turn++) {
+        for (unsigned slot = 0; slot < SLOT_SET_SLOTS; slot++)
+            owner[slot] = slot < 100 + turn / 2 ? 5 * (turn > 0) : 1;
+        cr_assert(move_slots_order(owner, order, &sum[turn]) == 2 && order[0] == owner[0]);
+    }
+    cr_assert(sum[0] == sum[1] && sum[1] != sum[2]);
+}
