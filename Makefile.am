@@ -17,7 +17,7 @@ dist_docpages_DATA = \
 	docs/cluster.md docs/compatibility.md docs/concepts.md docs/configuration.md docs/containers.md \
 	docs/data-types.md docs/failures.md docs/group.md docs/high-availability.md docs/kubernetes.md docs/limits.md docs/memory.md \
 	docs/migration.md docs/monitoring.md docs/newer-commands.md docs/performance.md docs/persistence.md \
-	docs/replication.md docs/scripting.md docs/search-queries.md docs/search.md docs/security.md docs/start.md \
+	docs/replication.md docs/scripting.md docs/search-queries.md docs/search.md docs/second-site.md docs/security.md docs/start.md \
 	docs/dragonfly.md docs/troubleshooting.md docs/upgrades.md
 docdetailsdir = $(docpagesdir)/details
 dist_docdetails_DATA = \
@@ -25,7 +25,7 @@ dist_docdetails_DATA = \
 	docs/details/arrays.md \
 	docs/details/compatibility.md docs/details/data-types.md docs/details/group.md docs/details/long-commands.md \
 	docs/details/gaps.md docs/details/machines.md \
-	docs/details/memory.md docs/details/monitoring.md docs/details/search.md docs/details/security.md \
+	docs/details/memory.md docs/details/monitoring.md docs/details/move.md docs/details/search.md docs/details/security.md \
 	docs/details/sentinels.md
 docreferencedir = $(docpagesdir)/reference
 dist_docreference_DATA = docs/reference/commands.md docs/reference/metrics.md docs/reference/parameters.md

@@ -65,10 +65,23 @@ backup:
   schedule: "" # as cron writes it; setting it switches backups on
   existingClaim: "" # the PersistentVolumeClaim for the files
   overwrite: false # true: one file; false: one for each run, and nothing deletes them
+  upload: "" # a shell command that gets each checked file as $BACKUP_FILE
+  image: "" # the server's image with the programs of that command
+  existingSecret: "" # its keys become variables of that command
   resources:
     requests:
       cpu: 100m
       memory: 64Mi
+
+secondSite:
+  from: "" # HOST:PORT of the first site, or several with commas; this release becomes its copy
+  existingSecret: "" # with the first site's password under the key `password`
+  existingClaim: "" # the PersistentVolumeClaim for snapshots, and for data that a new copy replaces
+  options: [] # of kvstash-cli move, such as --from-tls
+  resources:
+    requests:
+      cpu: 100m
+      memory: 128Mi
 
 # Lets an upgrade of a group or cluster begin while a pod is not ready. A second pod may stop then.
 allowUnready: false

@@ -151,6 +151,36 @@ def wrong_values_are_refused():
         assert message in said, said
 
 
+def a_second_site_runs_the_tool():
+    values = EVERYTHING + ",secondSite.from=a:6379,secondSite.existingSecret=first"
+    assert "needs secondSite.existingClaim" in helm("template", values, ok=False)
+    values += ",secondSite.existingClaim=move,secondSite.options={--from-tls}"
+    helm("lint", values, "--strict")
+    pod = helm("template", values, "--show-only", "templates/second-site.yaml")
+    assert all(line in pod for line in CONFINED) and not re.search(FORBIDDEN, pod)
+    arguments = re.findall(r'^ +- "?(--[^"\n]*)', pod, re.M)
+    assert arguments[:2] == ["--from=a:6379", "--to=release-name-kvstash:6379"], arguments
+    cli = os.path.join(os.path.dirname(harness.KVSTASH), "kvstash-cli")
+    run(cli, "move", *arguments, "--help")
+    assert "options" in helm("template", values.replace("--from-tls", "--replace"), ok=False)
+
+
+def only_a_whole_backup_is_uploaded(folder):
+    """Runs the job's script, as Kubernetes hands it to bash."""
+    values = PLAIN + ",backup.schedule=@daily,backup.existingClaim=b,backup.image=own:1"
+    values += ",backup.existingSecret=s,backup.upload=cp $BACKUP_FILE $(echo uploaded)"
+    job = helm("template", values, "--show-only", "templates/backup.yaml")
+    assert "image: own:1" in job and "readOnlyRootFilesystem: true" in job
+    script = json.loads(re.search(r"- -c\n +- (.*)", job)[1]).replace("$$", "$")
+    path = os.path.dirname(harness.KVSTASH) + ":" + os.environ["PATH"]
+    environment = {**os.environ, "PATH": path, "BACKUP_FILE": "b.rdb"}
+    with harness.Kvstash() as server:
+        for port, ok in (harness.silent_port(), False), (server.port, True):
+            line = "bash", "-euo", "pipefail", "-c", script, "backup", "-p", str(port), "b.rdb"
+            run(*line, ok=ok, cwd=folder, env=environment)
+            assert os.path.exists(folder + "/uploaded") == ok
+
+
 def wrong_names_are_refused():
     for name, message in ("my.cache", "no dots"), ("1st", "a letter"), ("n" * 37, "1023 bytes"):
         place = "--name-template", name, "--namespace", "s" * 30
@@ -218,6 +248,8 @@ def main():
         harness.case(one_value_keeps_a_cluster_in_sync, folder)
         harness.case(it_can_be_a_dependency, folder + "/parent")
         harness.case(an_upgrade_stops_one_pod_at_a_time, folder + "/copy")
+        harness.case(only_a_whole_backup_is_uploaded, folder)
+    harness.case(a_second_site_runs_the_tool)
     harness.case(openshift_can_choose_the_ids)
     harness.case(null_removes_a_setting)
     harness.case(wrong_names_are_refused)

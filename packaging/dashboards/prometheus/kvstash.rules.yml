@@ -69,6 +69,23 @@ groups:
           description: >-
             If kvstash-cli restore is not running any more, run it again, with the backup or with the file that has
             kept the former data.
+      - alert: KvstashSecondSiteBehind
+        expr: kvstash_move_lag_seconds > 60
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "The copy on {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
+          description: >-
+            kvstash-cli move has stopped, cannot reach the first site, or is too slow; see its log. If the first site
+            is lost, docs/second-site.md has the steps.
+      - alert: KvstashBackupOld
+        expr: >-
+          time() - (kvstash_backup_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob=~".*kvstash.*-backup"}) > 26 * 3600
+        labels: {severity: ticket}
+        annotations:
+          summary: "The last whole backup of {{ or $labels.cronjob $labels.instance }} is {{ $value | humanizeDuration }} old"
+          description: See the output of the backup's job. docs/backups.md shows where the metric comes from.
       - alert: KvstashRefusesConnections
         expr: increase(redis_rejected_connections_total[5m]) > 0
         labels: {severity: ticket}

@@ -1,5 +1,6 @@
 {{- if .Values.backup.schedule }}
 {{- $name := include "kvstash.name" . }}
+{{- $file := printf "/backups/%s.rdb" (ternary $name "$(JOB_NAME)" .Values.backup.overwrite) }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -22,19 +23,39 @@ spec:
           restartPolicy: Never
           containers:
             - name: snapshot
-              {{- include "kvstash.container" . | nindent 14 }}
+              {{- $container := include "kvstash.container" . }}
+              {{- with .Values.backup.image }}
+              {{- $container = toYaml (set (fromYaml $container) "image" .) }}
+              {{- end }}
+              {{- $container | nindent 14 }}
+              {{- with .Values.backup.upload }}
+              command:
+                - bash
+                - -euo
+                - pipefail
+                - -c
+                {{- /* Kubernetes turns $$ into $, and would expand $(NAME). */}}
+                - {{ printf "kvstash-cli snapshot \"$@\"\nkvstash-cli check --quiet \"$BACKUP_FILE\"\n%s" . | replace "$" "$$" | quote }}
+                - backup
+              {{- else }}
               command: [kvstash-cli, snapshot]
+              {{- end }}
               args:
                 {{- include "kvstash.clientOptions" . | splitList " " | toYaml | nindent 16 }}
                 {{- if eq .Values.shape "cluster" }}
                 - --cluster
                 {{- end }}
                 - --quiet
-                - /backups/{{ ternary $name "$(JOB_NAME)" .Values.backup.overwrite }}.rdb
+                - {{ $file }}
+              {{- with .Values.backup.existingSecret }}
+              envFrom:
+                - secretRef: {name: {{ quote . }}}
+              {{- end }}
               env:
                 - name: JOB_NAME
                   valueFrom:
                     fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/job-name']"}
+                - {name: BACKUP_FILE, value: {{ quote $file }}}
                 - name: REDISCLI_AUTH
                   valueFrom:
                     secretKeyRef: {{- include "kvstash.password" . | nindent 22 }}
