@@ -59,6 +59,7 @@ def run_section(title, old, new):
     script = re.sub("6379|6380", lambda port: ports[port[0]], commands)
     path = os.path.dirname(harness.KVSTASH) + ":" + os.environ["PATH"]
     done = subprocess.run(["sh", "-ec", script], env={**os.environ, "PATH": path}, text=True,
+                          cwd=new.dir,
                           stdout=subprocess.PIPE, timeout=harness.WAIT_S, check=False)
     assert done.returncode == 0, done.stdout
     return done.stdout
@@ -76,7 +77,8 @@ class Client:
         for command in writes(self.turn):
             reply = connection.command(*command)
             if isinstance(reply, harness.Error):
-                assert reply.text.startswith(("READONLY", "UNBLOCKED")), (command[0], reply)
+                refusals = "READONLY", "UNBLOCKED", "NOREPLICAS"
+                assert reply.text.startswith(refusals), (command[0], reply)
                 self.is_refused = True
                 break
             assert not isinstance(self.model.command(*command), harness.Error)
@@ -106,9 +108,14 @@ def main():
             for command in writes(0):
                 assert not isinstance(server.command(*command), harness.Error)
         report = run_section("Check first", old, new)
-        assert "By replication" in report.splitlines()[-1], report
+        assert "kvstash-cli move" in report.splitlines()[-1], report
 
         client = Client(to_model)
+        client.write_during("Move while clients write", old, old, new)
+        assert content(new) == content(model)
+        client.write_during("Move back", new, old, new)
+        assert content(old) == content(model)
+
         client.write_during("By replication", old, old, new)
         assert new.info("replication")["role"] == "master" and content(new) == content(model)
         with redis() as fresh:  # the old server goes on with the stream; this one needs a full copy
