@@ -20,6 +20,7 @@
 #include "lib/format/restore_pieces.h"
 #include "persist/feed.h"
 #include "replication/replica/emptied.h"
+#include "runtime/server/default_log.h"
 #include "runtime/server/order.h"
 #include "shm/shm_damage.h"
 #include "runtime/server/restoring.h"
@@ -103,7 +104,8 @@ failed_on_disk(struct aof *a, int error, const char *why)
         failed(a, why);
         return;
     }
-    if (fd_is_disk_full(error))
+    /* The default log would go first, and it may have writes that no other file has. */
+    if (fd_is_disk_full(error) && !default_log_may_delete(a->p->engine.control))
         atomic_store(&shared(a)->replaced.wants_room, 1 + MIN(atomic_load(&shared(a)->aof_base_size), shm_region_used(a->p->engine.region)));
     if (is_fileless(a) || owes_first_base(a))
         aof_fail(a, a->phase, error, why);

@@ -97,6 +97,24 @@ def failed_rewrite_ends():
             server.tap.disarm()
 
 
+def failed_rewrite_spares_the_paused_log():
+    """Only a snapshot may take the log's room."""
+    with tapped_server() as server:
+        logged = write(server, 1, 100)
+        await_log(server)
+        os.mkdir(server.dir + "/dump.rdb")  # so that no save replaces the paused log
+        server.tap.arm(["write"], error=errno.ENOSPC, match=LOG)
+        assert server.command("SET", "unlogged", 1) == "OK"
+        harness.wait_for("the pause", lambda: pause_of(server) == "space")
+        assert server.command("BGREWRITEAOF").startswith("Background")
+        server.expect_logged("rewrite failed")
+        time.sleep(3)  # the persister looks for room once a second
+        lose_region(server)
+        os.rmdir(server.dir + "/dump.rdb")
+        server.start()
+        assert server.command("GET", "n") == b"%d" % logged
+
+
 def hanging_disk():
     with tapped_server() as server:
         write(server, 1, 100)
@@ -320,6 +338,7 @@ def killed_under_writers():
 
 def main():
     for case in (failing_disk, paused_log_is_no_newer_than_it_is, failed_rewrite_ends,
+                 failed_rewrite_spares_the_paused_log,
                  hanging_disk, stopped_persister, saves_go_before_a_base, crash_in_the_first_base,
                  page_and_metrics_tell, killed_under_writers, saves_in_a_row_let_a_base_end):
         harness.case(case)
