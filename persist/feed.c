@@ -502,6 +502,17 @@ has_dense_writes(struct feed *f)
     return is_dense;
 }
 
+/* A primary has left this region, and the server has started as a replica. The writes that it
+ * applies must not enter the rings as a stream: after a promotion it would send them again. */
+static void
+end_stream_of_former_primary(struct feed *f)
+{
+    struct shm_region *r = f->p->engine.region;
+    struct shm_error e;
+    if (shm_ring_used_for(r, SHM_RING_STREAM))
+        shm_ring_switch(r, f->p->engine.slot, SHM_RING_STREAM, false, &e);
+}
+
 bool
 feed_turn(struct feed *f)
 {
@@ -515,6 +526,8 @@ feed_turn(struct feed *f)
         try_to_begin(f);
     else if (!wanted && f->on && (!reads || f->merge.reader.expected >= ticket(f)))
         end(f, reads);
+    else if (reads && !f->on)
+        end_stream_of_former_primary(f);
     atomic_store(&l->feeds, f->on || left ? UPSTREAM_FEEDS : UPSTREAM_FEEDS_NOT);
     if (!f->on) {
         wake_replicator(f);
