@@ -59,7 +59,8 @@ def begin(a, b, c):
     vote([a, b, c])
     a.start()
     status, why = ready(a)
-    assert status == 503 and why.startswith("this server is not a primary and has no primary"), why
+    reason = "this server is not a primary and has no primary to replicate from"
+    assert status == 503 and reason in why.splitlines(), why
     b.start(a)
     c.start(a)
     wait_until_ready(a, b, c)
