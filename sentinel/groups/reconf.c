@@ -85,24 +85,23 @@ is_promoted(const struct member *m)
 }
 
 /* Has an operator promoted it, or made it a replica of such a server? A full sync would then
- * replace writes that the group never had. An older INFO of the primary may lack its newest
- * replication ID. */
+ * replace writes that the group never had. */
 static bool
 has_left(const struct member *m)
 {
-    const bool has_other_stream = m->link_up && m->group->primary->info_ms > m->info_ms &&
-        !has_group_stream(m);
-    return is_non_member(m) && (is_promoted(m) || has_other_stream);
+    return is_non_member(m) && (is_promoted(m) || (m->link_up && !has_group_stream(m)));
 }
 
 /* The last server of a group is promoted in the same way, and the sentinels must switch to it. So
- * this waits until the group's primary has shown a lease. */
+ * this waits until the group's primary has shown a lease. An older INFO of the primary may lack its
+ * newest replication ID. */
 bool
 reconf_forget_leaver(struct group *g)
 {
     const struct server_state *primary = &g->primary->state;
     for (struct member *m = g->replicas; m; m = m->next) {
-        if (primary->lease_ms <= 0 || primary->at_ms <= m->info_ms || !has_left(m))
+        if (primary->lease_ms <= 0 || primary->at_ms <= m->info_ms || !has_left(m) ||
+            (!is_promoted(m) && g->primary->info_ms <= m->info_ms))
             continue;
         log_warning("%s is not in quorum-members, and %s: it no longer belongs to %s. To take it "
                     "back, send it REPLICAOF %s %d, which replaces its data",
@@ -305,6 +304,10 @@ reconf_check(struct member *m)
     struct store *store = etcd_store(g->sentinel);
     char key[sizeof GROUP_KEY + GROUP_NAME_MAX];
     m->has_followed |= g->record.revision && reconf_replicates(m, &g->record.primary);
+    if (has_left(m)) { /* reconf_forget_leaver needs newer reports of the primary */
+        watch_request_info(g->primary);
+        server_state_poll(g->primary, 0);
+    }
     if (g->checks_record || !store || find_misconfig(m) == MISCONFIG_NONE)
         return;
     struct record_check *d = need(sizeof *d);
