@@ -105,8 +105,8 @@ reconf_forget_leaver(struct group *g)
             continue;
         log_warning("%s is not in quorum-members, and %s: it no longer belongs to %s. To take it "
                     "back, send it REPLICAOF %s %d, which replaces its data",
-            m->name, is_promoted(m) ? "has become a primary" : "has another primary",
-            g->name, g->primary->at.host, g->primary->at.port);
+            m->name, is_promoted(m) ? "has become a primary" : "has another primary", g->name,
+            g->primary->at.host, g->primary->at.port);
         member_remove(m);
         return true;
     }
