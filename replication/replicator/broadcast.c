@@ -227,12 +227,14 @@ miss(struct broadcast *b, struct node *n)
     pubsub_link_skip(n->link);
 }
 
+/* The first and the last message do not count, so a message of any size can pass. */
 static bool
 is_too_much(const struct broadcast *b)
 {
     if (!b->first)
         return false;
-    return b->bytes - memory_of(b->last) > publish_queue_limit(&b->r->engine) ||
+    const uint64_t between = b->first->next ? b->last->offset - b->first->next->offset : 0;
+    return between > publish_queue_limit(&b->r->engine) ||
         clock_ns() - b->first->came_ns > pubsub_link_limit_ns(b->r);
 }
 
@@ -261,15 +263,25 @@ serve_all(struct broadcast *b)
     }
 }
 
-/* Replaces `counted`, which the shared backlog was before this process last took its mail. */
+/* Publishers do not wait for a node that misses messages anyway, nor for the message that a node is
+ * reading now. */
+static uint64_t
+backlog_of(const struct broadcast *b, const struct node *n)
+{
+    const struct message *m = pubsub_link_first(n->link);
+    if (!m || !m->next || n->missed > 0 || !pubsub_link_is_reading(n->link))
+        return 0;
+    return b->added_bytes - m->next->offset;
+}
+
+/* `posted` is the workers' sum from before this process last took its mail. */
 static void
-correct_backlog(struct broadcast *b, uint64_t counted)
+settle(struct broadcast *b, uint64_t posted)
 {
     uint64_t bytes = 0;
     for (const struct node *n = b->nodes; n; n = n->next)
-        if (pubsub_link_first(n->link) && pubsub_link_is_reading(n->link))
-            bytes = MAX(bytes, b->added_bytes - pubsub_link_first(n->link)->offset);
-    atomic_fetch_add(&b->sh->backlog, bytes - counted);
+        bytes = MAX(bytes, backlog_of(b, n));
+    atomic_store(&b->sh->settled, posted - bytes);
 }
 
 /* ---- the mailbox ----------------------------------------------------------------------------- */
@@ -359,8 +371,8 @@ broadcast_turn(struct broadcast *b)
 {
     if (!b || !b->open)
         return;
-    const uint64_t counted = atomic_load(&b->sh->backlog);
-    if (counted == 0 &&
+    const uint64_t posted = atomic_load(&b->sh->posted);
+    if (posted == atomic_load(&b->sh->settled) &&
         shm_mail_front(b->r->engine.region, b->r->engine.slot) ==
             shm_mail_end(b->r->engine.region, b->r->engine.slot))
         return;
@@ -368,7 +380,7 @@ broadcast_turn(struct broadcast *b)
     if (take_mail(b))
         serve_all(b);
     drop_old(b);
-    correct_backlog(b, counted);
+    settle(b, posted);
 }
 
 bool

@@ -5,8 +5,8 @@
  * queue holds a single copy of it until it has been sent to all nodes. Each node has its own link
  * (pubsub_link.h) and its own position in the queue.
  *
- * So a slow node needs no buffer of its own. While a node that still reads is far behind,
- * publishers wait (publish_is_backlogged). The replicator drops messages that are older than
+ * So a slow node needs no buffer of its own. While a node that still reads is far behind, the
+ * clients that publish much wait (publish_must_wait). The replicator drops messages that are older than
  * cluster-node-timeout, and the oldest ones when the queue exceeds publish_queue_limit. CLUSTER INFO
  * counts the messages that nodes miss in this way, and the log names the nodes.
  *

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "lib/base/hashed.h"
+#include "runtime/call/publish_share.h"
 #include "runtime/call/request.h"
 #include "shm/shm_mail.h"
 
@@ -129,6 +130,7 @@ struct session {
     /* ticket of the last change that its commands have made or seen, while there are followers:
      * WAIT */
     uint64_t written;
+    struct publish_share published; /* of the messages that wait for a cluster's other nodes */
     struct session_room room;
     /* of a command that found the region full and runs again (memory/room_command.h) */
     int64_t short_ns;      /* since when; 0: there is none */

@@ -157,8 +157,8 @@ static void
 tell_others(struct cmd *c, enum channels_kind kind, enum others to)
 {
     if (to == OTHERS_NODES)
-        publish_broadcast(
-            c->engine, kind, cmd_arg(c, 1), cmd_arg_len(c, 1), cmd_arg(c, 2), cmd_arg_len(c, 2));
+        publish_broadcast(c->engine, c->session, kind, cmd_arg(c, 1), cmd_arg_len(c, 1),
+            cmd_arg(c, 2), cmd_arg_len(c, 2));
     if (to != OTHERS_FOLLOWERS)
         return;
     if (c->tx->nlocked == 0) /* else its first lock has decided that */

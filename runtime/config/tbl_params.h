@@ -824,8 +824,8 @@ PARAM_NUMBER(CLUSTER_SLOT_STATS_ENABLED, "cluster-slot-stats-enabled", NULL, BOO
     "little longer then.")
 PARAM_NUMBER(CLUSTER_LINK_SENDBUF_LIMIT, "cluster-link-sendbuf-limit", NULL, MEMORY(0, INT64_MAX),
     "0", UNSIGNED, CLUSTER,
-    "Memory limit for published messages queued for other nodes; publishers wait at half of it. 0 "
-    "means 32mb.")
+    "Memory limit for published messages queued for other nodes; from half of it on, clients that "
+    "publish much wait. 0 means 32mb.")
 
 #undef PARAM_NUMBER
 #undef PARAM_TEXT

@@ -4,7 +4,7 @@
  * back. They share one answer to "may this request write?", so no way to write slips past one of
  * them. The answer errs on the side of holding: a script counts unless it declares no-writes.
  *
- * Whoever needs writes to have stopped sets its flag, raises the epoch, and waits until the epoch
+ * A process that needs writes to stop sets its flag, raises the epoch, and waits until the epoch
  * has passed (shm/alloc/shm_epoch.h). Requests that were running then have committed, also in offload
  * workers; parked ones are checked again before they run.
  *
@@ -32,7 +32,7 @@ bool write_hold_pauses(const struct check_request *q);
 /* Does repl-backpressure hold the request because it publishes? Messages fill the stream as writes
  * do, so otherwise publishers could keep the lag high and all writers waiting. */
 bool write_hold_throttles_message(const struct check_request *q);
-/* In a cluster: does it publish while another node is far behind with this node's messages? */
+/* In a cluster: must its messages wait until another node has caught up (publish_must_wait)? */
 bool write_hold_awaits_nodes(const struct check_request *q);
 /* Is a pause or a shutdown holding writes? For writes that no new request starts: the later steps
  * of MIGRATE, a blocked client's timer, a primary's stream, expiry and eviction. */
@@ -50,10 +50,10 @@ write_hold_assert_commit(const struct cmd *c)
         xassert(c->dirty == 0 || c->session->id == 0 || c->engine->exec.applies);
 }
 
-/* Does the server delete nothing by itself now, because of a pause, because it ends, or because another one
- * may lead in its place? */
+/* Must the server delete nothing by itself now, because of a pause or a shutdown, or because another
+ * server may be the primary by now? */
 bool exec_rests(const struct engine *e);
-/* The same, or because it follows another one. */
+/* The same, or because it is a replica. */
 bool exec_keeps_all(const struct engine *e);
 /* The same, or because the source of a move decides which keys expire or are evicted. */
 bool exec_keeps_keys(const struct engine *e);

@@ -5,6 +5,7 @@
 #include "runtime/pubsub/publish.h"
 
 #include "lib/base/clock.h"
+#include "runtime/call/session.h"
 #include "runtime/pubsub/patterns.h"
 #include "runtime/server/mail.h"
 #include "shm/tx/shm_lock.h"
@@ -79,17 +80,24 @@ publish_queue_limit(const struct engine *e)
     return (uint64_t)config_number(e, PARAM_CLUSTER_LINK_SENDBUF_LIMIT) ?: QUEUE_DEFAULT_BYTES;
 }
 
-/* The other half is for scripts, which do not wait, and for messages that are under way. */
-bool
-publish_is_backlogged(const struct engine *e)
+static struct publish_queue
+queue_at(const struct engine *e, uint64_t posted)
 {
-    return atomic_load(&publish_shared(e->control)->backlog) > publish_queue_limit(e) / 2 &&
-        !is_replicator_away(e);
+    return (struct publish_queue){.limit = publish_queue_limit(e),
+        .posted = posted,
+        .settled = atomic_load(&publish_shared(e->control)->settled)};
+}
+
+bool
+publish_must_wait(const struct engine *e, const struct session *s, uint64_t bytes)
+{
+    const struct publish_queue q = queue_at(e, atomic_load(&publish_shared(e->control)->posted));
+    return publish_share_is_spent(&s->published, q, bytes) && !is_replicator_away(e);
 }
 
 void
-publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel, size_t clen,
-    const char *message, size_t len)
+publish_broadcast(struct engine *e, struct session *s, enum channels_kind kind, const char *channel,
+    size_t clen, const char *message, size_t len)
 {
     const struct mail_published head = {.channel_len = (uint32_t)clen, .kind = kind};
     struct publish_sh *shared = publish_shared(e->control);
@@ -98,7 +106,8 @@ publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel
         return;
     }
     post(e, MAIL_BROADCAST, &head, channel, message, len);
-    atomic_fetch_add(&shared->backlog, PUBLISH_OVERHEAD_BYTES + clen + len);
+    const uint64_t bytes = PUBLISH_OVERHEAD_BYTES + clen + len;
+    publish_share_add(&s->published, queue_at(e, atomic_fetch_add(&shared->posted, bytes)), bytes);
     e->exec.passed = NULL; /* the next message is checked again */
 }
 

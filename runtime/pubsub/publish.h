@@ -33,13 +33,13 @@ struct publish_sh {
     _Atomic uint64_t sent[2];      /* S of the replicator, as the rest */
     _Atomic uint64_t behind;       /* how often a node began to miss messages */
     _Atomic uint64_t links, waits; /* to nodes that take messages; bytes that wait for nodes */
-    /* Bytes that the slowest node which still reads has yet to get. Workers add what they post, and the
-     * replicator corrects the sum. */
-    _Atomic uint64_t backlog;
+    /* Their difference is the backlog: the bytes that publishers may have to wait for. */
+    _Atomic uint64_t posted;  /* C: the workers add the bytes of each message */
+    _Atomic uint64_t settled; /* S of the replicator */
     _Atomic int64_t hello_ms; /* workers: the last message on PUBLISH_HELLO; monotonic; 0: none */
 };
 
-#define PUBLISH_OVERHEAD_BYTES 128u /* of a queued message, beside its channel and text */
+#define PUBLISH_OVERHEAD_BYTES 192u /* of a queued message, beside its channel and text */
 
 static inline struct publish_sh *
 publish_shared(const struct control_sh *c)
@@ -57,12 +57,13 @@ void publish_post(struct engine *e, enum channels_kind kind, uint64_t count, con
 
 /* Likewise hands it over for the cluster's other nodes: all, or with CHANNELS_SHARD those of this group.
  * While the replicator is away the message is dropped, and counted. */
-void publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel, size_t clen,
-    const char *message, size_t len);
+void publish_broadcast(struct engine *e, struct session *s, enum channels_kind kind,
+    const char *channel, size_t clen, const char *message, size_t len);
 /* The bytes of messages that may wait for other nodes. */
 uint64_t publish_queue_limit(const struct engine *e);
-/* Must publishers wait, so that a node which still reads misses no message? Only in a cluster. */
-bool publish_is_backlogged(const struct engine *e);
+/* Must this client wait with messages of `bytes`, so that a node which still reads misses none?
+ * Only in a cluster; call/publish_share.h has the rule. */
+bool publish_must_wait(const struct engine *e, const struct session *s, uint64_t bytes);
 
 enum publish_result {
     PUBLISH_SENT,

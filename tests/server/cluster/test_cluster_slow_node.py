@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """Publishers wait for a node behind a slow link, so it misses no message of a burst. A quiet
-publisher gets its turn meanwhile."""
+publisher gets its turn meanwhile, and one large message holds nobody."""
 import os
 import select
 import sys
+import threading
 import time
 import types
 
@@ -18,11 +19,14 @@ BURST = 400  # of these: several times what the queue and the sockets hold
 
 
 class SlowLink(Proxy):
+    is_open = threading.Event()
+
     def carry(self, sender, receiver):
         while True:
             for ready in select.select([sender, receiver], [], [])[0]:
                 if not (data := ready.recv(1 << 18)):
                     return
+                self.is_open.wait()
                 (receiver if ready is sender else sender).sendall(data)
                 time.sleep(len(data) / BYTES_A_SECOND)
 
@@ -47,6 +51,22 @@ def a_burst_loses_nothing(one, two):
         assert [int(subscriber.read()[2]) for _ in range(sent)] == list(range(sent))
 
 
+def a_large_message_holds_nobody(one, two):
+    """The message is many times the queue's limit, and the node has not got it yet."""
+    large = b"x" * 30000000
+    with two.connect() as subscriber, harness.settings({"cluster-node-timeout": 600000}, one):
+        subscriber.command("SUBSCRIBE", "news")
+        one.command("PUBLISH", "news", "the queue is empty after this")
+        subscriber.read()
+        SlowLink.is_open.clear()
+        for message in large, *range(20):
+            one.command("PUBLISH", "news", message)
+        SlowLink.is_open.set()
+        assert b"messages_dropped" not in one.command("CLUSTER", "INFO")
+        assert subscriber.read()[2] == large
+        assert [int(subscriber.read()[2]) for _ in range(20)] == list(range(20))
+
+
 def reject_a_message(one, two):
     """The link stays up."""
     assert two.command("ACL", "SETUSER", "default", "-kvstash|publish") == "OK"
@@ -63,7 +83,9 @@ def main():
         cluster.nodes[1].server = types.SimpleNamespace(
             port=SlowLink(two.port).listener.getsockname()[1])
         cluster.tell(cluster.nodes[0])
+        SlowLink.is_open.set()
         a_burst_loses_nothing(one, two)
+        a_large_message_holds_nobody(one, two)
         reject_a_message(one, two)
         a_burst_loses_nothing(one, two)
 
