@@ -13,19 +13,19 @@ CLEANFILES =
 dist_doc_DATA = LICENSE NOTICE.md kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
 docpagesdir = $(docdir)/docs
 dist_docpages_DATA = \
-	docs/README.md docs/archive.md docs/backups.md docs/building.md docs/cache.md docs/change-stream.md docs/clients.md \
-	docs/cluster.md docs/compatibility.md docs/concepts.md docs/configuration.md docs/containers.md \
-	docs/data-types.md docs/failures.md docs/group.md docs/high-availability.md docs/kubernetes.md docs/limits.md docs/memory.md \
-	docs/migration.md docs/monitoring.md docs/newer-commands.md docs/performance.md docs/persistence.md \
-	docs/replication.md docs/scripting.md docs/search-queries.md docs/search.md docs/second-site.md docs/security.md docs/start.md \
-	docs/dragonfly.md docs/troubleshooting.md docs/upgrades.md
+	docs/README.md docs/backups.md docs/building.md docs/cache.md docs/change-stream.md docs/clients.md \
+	docs/cluster.md docs/compatibility.md docs/compression.md docs/concepts.md docs/configuration.md \
+	docs/containers.md docs/data-types.md docs/databases.md docs/dragonfly.md docs/etcd.md docs/failures.md \
+	docs/group.md docs/high-availability.md docs/install.md docs/kubernetes.md docs/limits.md docs/logs.md \
+	docs/long-commands.md docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
+	docs/performance.md docs/persistence.md docs/replication.md docs/scripting.md docs/search-queries.md \
+	docs/search.md docs/second-site.md docs/security.md docs/start.md docs/tls.md docs/traces.md \
+	docs/troubleshooting.md docs/undo-flush.md docs/upgrades.md docs/users.md
 docdetailsdir = $(docpagesdir)/details
 dist_docdetails_DATA = \
-	docs/details/backups.md docs/details/cache.md docs/details/clients.md docs/details/cluster.md \
-	docs/details/arrays.md \
-	docs/details/compatibility.md docs/details/data-types.md docs/details/group.md docs/details/long-commands.md \
-	docs/details/gaps.md docs/details/machines.md \
-	docs/details/memory.md docs/details/monitoring.md docs/details/move.md docs/details/search.md docs/details/security.md \
+	docs/details/backups.md docs/details/clients.md docs/details/cluster.md docs/details/compatibility.md \
+	docs/details/data-types.md docs/details/gaps.md docs/details/group.md docs/details/machines.md \
+	docs/details/memory.md docs/details/move.md docs/details/search.md docs/details/security.md \
 	docs/details/sentinels.md
 docreferencedir = $(docpagesdir)/reference
 dist_docreference_DATA = docs/reference/commands.md docs/reference/metrics.md docs/reference/parameters.md

@@ -23,7 +23,7 @@ from own_sentinels import wait_until_ready, write  # noqa: E402
 from replica_group import Member, facts_of  # noqa: E402
 
 REPLICATES = "+psync +replconf +ping"  # all that Redis's manual gives a replica
-FAILS_OVER = REPLICATES + " +kvstash"  # these two are in docs/security.md
+FAILS_OVER = REPLICATES + " +kvstash"  # these two are in docs/users.md
 MOVES = FAILS_OVER + " +info +function +select +restore-asking +asking +del ~*"
 WATCHING = {"ping", "info", "subscribe", "client|setname", "kvstash|state",
             "client|setinfo", "client|capa", "client|no-touch",  # they come with SETNAME

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The rules of acl-replicate (docs/security.md), one case for each."""
+"""The rules of acl-replicate (docs/users.md), one case for each."""
 import contextlib
 import hashlib
 import os

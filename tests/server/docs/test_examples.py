@@ -18,8 +18,9 @@ import examples  # noqa: E402
 import harness  # noqa: E402
 import tls_parts  # noqa: E402
 
-PAGES = """cache clients configuration data-types memory monitoring newer-commands persistence
-    scripting search search-queries security start""".split()
+PAGES = """cache clients compression configuration data-types databases memory monitoring
+    newer-commands persistence scripting search search-queries security start tls traces
+    users""".split()
 PROGRAMS = "kvstash", "kvstash-cli", "redis-cli"
 # Examples that need a build, containers or Prometheus, and the one of test_rollback_page.py.
 NOT_RUN = "./scripts/", "scripts/", "KVSTASH_PASSWORD=... docker", "rule_files:", "SET bob "

@@ -55,8 +55,8 @@ def start_with(one, *options):
 
 
 def the_manual():
-    with open(os.path.join(harness.TOP, "docs", "backups.md"), encoding="utf-8") as f:
-        section = f.read().split("## Undo a flush\n")[1]
+    with open(os.path.join(harness.TOP, "docs", "undo-flush.md"), encoding="utf-8") as f:
+        section = f.read()
     lines = re.findall(r"^    ((?:kvstash|redis-cli).+)$", section, re.M)
     with server(*ON) as one:
         one.command("SET", "k", "before")
