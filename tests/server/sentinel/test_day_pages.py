@@ -28,7 +28,7 @@ GROUP, SEPARATE = "group.md", "high-availability.md"
 FILES = "/etc/kvstash/kvstash.conf", "/etc/kvstash/sentinel.conf"
 # Sections whose lines this test does not type, and the reason.
 NOT_RUN = {
-    (GROUP, "Groups: automatic failover"):
+    (GROUP, "Run a group"):
         "scripts/group needs no three machines; test_failover_group.py runs it on free ports",
 }
 EVERYSEC_S = 2
