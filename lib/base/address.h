@@ -1,4 +1,4 @@
-/* address.h - a socket's address as people read it.
+/* address.h - formats and checks socket addresses and host names.
  *
  * Process: any. Locks: none. Fails: only where a function says so.
  */

@@ -20,10 +20,10 @@
 #define SYS_futex_waitv 449
 #endif
 
-static uint32_t missing; /* bits: enum allowed_call */
+static uint32_t forbidden_calls; /* bits: enum allowed_call */
 
 static void
-try_limits(void)
+try_setrlimit(void)
 {
     struct rlimit l;
     if (getrlimit(RLIMIT_CORE, &l) == 0)
@@ -31,7 +31,7 @@ try_limits(void)
 }
 
 static void
-try_slices(void)
+try_sched_setattr(void)
 {
     syscall(SYS_sched_getattr, 0, NULL, 0, 0);
     syscall(SYS_sched_setattr, 0, NULL, 0);
@@ -44,7 +44,7 @@ try_yield(void)
 }
 
 static void
-try_together(void)
+try_io_uring(void)
 {
     syscall(SYS_io_uring_setup, 0, NULL);
     syscall(SYS_io_uring_register, -1, 0, NULL, 0);
@@ -58,23 +58,23 @@ try_waitv(void)
 }
 
 static void
-try_seal(void)
+try_seccomp(void)
 {
     syscall(SYS_seccomp, SECCOMP_SET_MODE_STRICT, 1, NULL); /* it takes no flags */
 }
 
 static void (*const attempts[ALLOWED_CALLS])(void) = {
-    [ALLOWED_LIMITS] = try_limits,
-    [ALLOWED_SLICES] = try_slices,
+    [ALLOWED_LIMITS] = try_setrlimit,
+    [ALLOWED_SLICES] = try_sched_setattr,
     [ALLOWED_YIELD] = try_yield,
-    [ALLOWED_TOGETHER] = try_together,
+    [ALLOWED_TOGETHER] = try_io_uring,
     [ALLOWED_WAITV] = try_waitv,
-    [ALLOWED_SEAL] = try_seal,
+    [ALLOWED_SEAL] = try_seccomp,
 };
 
-/* Tries them from `first` on. Returns which one was the child's death; ALLOWED_CALLS: none. */
+/* A child tries the calls from `first` on. Returns the one that killed it; ALLOWED_CALLS: none. */
 static unsigned
-find_deadly(_Atomic uint32_t *at, unsigned first)
+find_fatal_call(_Atomic uint32_t *at, unsigned first)
 {
     int status = 0;
     pid_t pid = fork();
@@ -98,15 +98,15 @@ allowed_find(void)
         NULL, sizeof *at, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (at == MAP_FAILED)
         return;
-    for (unsigned i = find_deadly(at, 0); i < ALLOWED_CALLS; i = find_deadly(at, i + 1))
-        missing |= 1u << i;
+    for (unsigned i = find_fatal_call(at, 0); i < ALLOWED_CALLS; i = find_fatal_call(at, i + 1))
+        forbidden_calls |= 1u << i;
     munmap(at, sizeof *at);
 }
 
 bool
 allowed(enum allowed_call call)
 {
-    return !(missing & 1u << call);
+    return !(forbidden_calls & 1u << call);
 }
 
 /* The other calls are reported where they are made. These two are made too often for that. */

@@ -1,13 +1,13 @@
-/* allowed.h - system calls that this program can do without, and that a filter may answer with
- * death.
+/* allowed.h - finds out which optional system calls a seccomp filter answers by killing the
+ * process.
  *
- * Services are run with lists of system calls (SystemCallFilter= of systemd, seccomp profiles of
- * containers). One that refuses with an error costs nothing: each of these calls has another way
- * behind it. One that kills must be known before the first call, so a child tries them, and where
- * it dies the next one goes on behind that.
+ * Services run with lists of allowed system calls (SystemCallFilter= of systemd, seccomp profiles
+ * of containers). A filter that returns an error does no harm, because each of these calls has a
+ * fallback. A filter that kills must be known before the first call. So a child tries the calls,
+ * and if it dies, the next child continues with the following call.
  *
- * Process: the first calls allowed_find, all that it forks know. Locks: none. Fails: without a
- * process to try, all count as allowed.
+ * Process: the first one calls allowed_find, and its forks inherit the result. Locks: none. Fails:
+ * if no child can be forked, all calls count as allowed.
  */
 #ifndef KVSTASH_BASE_ALLOWED_H
 #define KVSTASH_BASE_ALLOWED_H

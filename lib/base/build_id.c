@@ -13,15 +13,15 @@
 /* Tests and their tools do not link commit.c. */
 extern const char build_commit_linked[] __attribute__((weak));
 
-struct wanted {
+struct id_search {
     const char *name;
     uint64_t id;
 };
 
 static int
-look(struct dl_phdr_info *info, size_t size, void *arg)
+read_build_id_note(struct dl_phdr_info *info, size_t size, void *arg)
 {
-    struct wanted *wanted = arg;
+    struct id_search *wanted = arg;
     (void)size;
     if (!strstr(info->dlpi_name, wanted->name))
         return 0;
@@ -43,8 +43,8 @@ look(struct dl_phdr_info *info, size_t size, void *arg)
 uint64_t
 build_id_of_library(const char *name)
 {
-    struct wanted wanted = {name, 0};
-    dl_iterate_phdr(look, &wanted);
+    struct id_search wanted = {name, 0};
+    dl_iterate_phdr(read_build_id_note, &wanted);
     return wanted.id;
 }
 

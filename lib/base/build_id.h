@@ -1,4 +1,4 @@
-/* build_id.h - which build of the program runs: two that differ in anything have different numbers.
+/* build_id.h - identifies the running build: two builds that differ in anything have different IDs.
  *
  * Source: the note NT_GNU_BUILD_ID, which the linker makes of the program's content (--build-id).
  */
@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-/* The first eight bytes of it; 0: the program was linked without one. */
+/* The first eight bytes of that note; 0: the program was linked without one. */
 uint64_t build_id(void);
 /* The same for the first loaded library whose path contains `name`; 0 also if there is none. */
 uint64_t build_id_of_library(const char *name);

@@ -8,7 +8,7 @@
 #endif
 
 #define LINE 64u        /* of the processor's cache */
-#define AHEAD 2048u     /* bytes: the copy of so many takes longer than memory needs to answer */
+#define AHEAD 2048u     /* bytes: copying so many takes longer than a read from memory */
 #define READ_AHEAD 512u /* bytes; little, because nothing prefetches the first ones */
 
 static inline void

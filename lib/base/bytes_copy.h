@@ -1,8 +1,9 @@
-/* bytes_copy.h - copies large values.
+/* bytes_copy.h - copies large values faster than memcpy.
  *
- * memcpy leaves them to one instruction, rep movsb. AMD's Zen 3 and Zen 4 carry that out twelve times slower if `to` lies
- * 1 to 63 bytes behind `from`, as counted within a page: 360 us for a megabyte instead of 30. A reply has its value some
- * bytes behind a header, so one copy in 64 met that. Ordinary loads and stores take the same time everywhere.
+ * memcpy copies them with one instruction, rep movsb. AMD's Zen 3 and Zen 4 run that twelve times
+ * slower if `to` lies 1 to 63 bytes after `from`, as counted within a page: 360 us for a megabyte
+ * instead of 30. A reply has its value some bytes after a header, so one copy in 64 was that slow.
+ * Ordinary loads and stores take the same time everywhere.
  *
  * Source: glibc's bug 30994. Process: any. Fails: never.
  */

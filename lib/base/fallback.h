@@ -1,4 +1,4 @@
-/* fallback.h - which features the server does without, because its machine refuses them.
+/* fallback.h - records the features that the server does without, because its machine refuses them.
  *
  * The code that meets a refusal calls fallback_use. The log's line, INFO and the status page all
  * come from the row in tbl_fallbacks.h. The state lies in a shared page outside the region, so each

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-union beside {
+union control {
     struct cmsghdr header; /* for its alignment */
     char room[CMSG_SPACE(sizeof(int))];
 };
@@ -13,12 +13,12 @@ union beside {
 bool
 fd_pass_give(int socket, const void *message, size_t n, int fd)
 {
-    union beside beside = {0};
+    union control control = {0};
     struct iovec one = {.iov_base = (void *)(uintptr_t)message, .iov_len = n};
     struct msghdr m = {.msg_iov = &one, .msg_iovlen = 1};
     if (fd >= 0) {
-        m.msg_control = beside.room;
-        m.msg_controllen = sizeof beside.room;
+        m.msg_control = control.room;
+        m.msg_controllen = sizeof control.room;
         struct cmsghdr *c = CMSG_FIRSTHDR(&m);
         *c = (struct cmsghdr){
             .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS, .cmsg_len = CMSG_LEN(sizeof fd)};
@@ -30,12 +30,12 @@ fd_pass_give(int socket, const void *message, size_t n, int fd)
 bool
 fd_pass_take(int socket, void *message, size_t n, int *fd)
 {
-    union beside beside = {0};
+    union control control = {0};
     struct iovec one = {.iov_base = message, .iov_len = n};
     struct msghdr m = {.msg_iov = &one,
         .msg_iovlen = 1,
-        .msg_control = beside.room,
-        .msg_controllen = sizeof beside.room};
+        .msg_control = control.room,
+        .msg_controllen = sizeof control.room};
     *fd = -1;
     if (recvmsg(socket, &m, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) != (ssize_t)n)
         return false;

@@ -1,4 +1,4 @@
-/* file_mode.c - who may read the files that our programs write (see file_mode.h). */
+/* file_mode.c - see file_mode.h. */
 #include "lib/base/file_mode.h"
 
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* file_mode.h - who may read the files that our programs write.
+/* file_mode.h - sets the permissions of the files that our programs write.
  *
  * No file with data or secrets gets more than FILE_MODE, and no folder more than FILE_MODE_FOLDER:
  * the group may read them, so that a backup job needs no other right. The umask can take that away.

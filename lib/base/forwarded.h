@@ -1,11 +1,11 @@
-/* forwarded.h - how a server recognizes the connections that leader-port makes for its clients.
+/* forwarded.h - marks and recognizes the connections that leader-port makes for its clients.
  *
  * They come from a member's address, and their bytes must pass unchanged: TLS ends at the primary,
  * which may also be a Redis. So the mark is in the IP header: a hop limit (TTL) that lies between
  * the ones that systems use by themselves, 128 and 255. It passes routers and NAT, but no TCP
  * proxy. A peer that sets it itself only gives up its priority.
  *
- * Process: the forwarder marks, workers look. Locks: none. Fails: the connection counts as direct.
+ * Process: the forwarder marks, workers check. Locks: none. Fails: the connection counts as direct.
  */
 #ifndef KVSTASH_BASE_FORWARDED_H
 #define KVSTASH_BASE_FORWARDED_H
@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 
 #define FORWARDED_HOPS 192
-#define FORWARDED_HOPS_LEAST 129 /* are left on arrival */
+#define FORWARDED_HOPS_LEAST 129 /* hops that are left on arrival */
 
 /* Call it before connect(2). An IPv6 socket sends IPv4 to a mapped address, so it needs both. */
 static inline void

@@ -26,9 +26,9 @@ bucket_of(const struct hashed *h, uint64_t hash)
     return i < h->buckets ? i : i - power;
 }
 
-/* Room for one bucket more. */
+/* Makes room for one more bucket. */
 static bool
-reserve(struct hashed *h)
+reserve_bucket(struct hashed *h)
 {
     if (h->buckets < h->room)
         return true;
@@ -41,9 +41,9 @@ reserve(struct hashed *h)
     return true;
 }
 
-/* Adds a bucket and gives it what belongs there. */
+/* Adds a bucket, and moves the entries that belong there. */
 static void
-split(struct hashed *h)
+split_bucket(struct hashed *h)
 {
     size_t added = h->buckets++, power = power_within(added);
     struct hashed_node **from = &h->bucket[added - power], **to = &h->bucket[added];
@@ -64,11 +64,11 @@ bool
 hashed_add(struct hashed *h, struct hashed_node *n, uint64_t hash)
 {
     if (h->buckets == 0) {
-        if (!reserve(h))
+        if (!reserve_bucket(h))
             return false;
         h->bucket[h->buckets++] = NULL;
-    } else if (h->count >= h->buckets && reserve(h)) {
-        split(h); /* without memory the buckets get longer */
+    } else if (h->count >= h->buckets && reserve_bucket(h)) {
+        split_bucket(h); /* without memory the buckets get longer */
     }
     struct hashed_node **head = &h->bucket[bucket_of(h, hash)];
     *n = (struct hashed_node){.next = *head, .hash = hash};
@@ -90,7 +90,7 @@ hashed_remove(struct hashed *h, struct hashed_node *n)
 }
 
 static struct hashed_node *
-next_alike(struct hashed_node *n, uint64_t hash)
+next_with_hash(struct hashed_node *n, uint64_t hash)
 {
     while (n && n->hash != hash)
         n = n->next;
@@ -100,13 +100,13 @@ next_alike(struct hashed_node *n, uint64_t hash)
 struct hashed_node *
 hashed_find(const struct hashed *h, uint64_t hash)
 {
-    return h->count ? next_alike(h->bucket[bucket_of(h, hash)], hash) : NULL;
+    return h->count ? next_with_hash(h->bucket[bucket_of(h, hash)], hash) : NULL;
 }
 
 struct hashed_node *
 hashed_again(const struct hashed_node *n)
 {
-    return next_alike(n->next, n->hash);
+    return next_with_hash(n->next, n->hash);
 }
 
 struct hashed_node *
@@ -115,7 +115,7 @@ hashed_random(const struct hashed *h, uint64_t random)
     if (h->count == 0)
         return NULL;
     size_t i = random % h->buckets;
-    while (!h->bucket[i]) /* ends: there is an entry */
+    while (!h->bucket[i]) /* terminates, because there is an entry */
         i = (i + 1) % h->buckets;
     return h->bucket[i];
 }

@@ -1,4 +1,4 @@
-/* host.h - addresses of a host.
+/* host.h - resolves a host name.
  *
  * Process: any that may wait for a name server, which may take half a minute. Fails: returned.
  */
@@ -7,7 +7,7 @@
 
 #include "lib/base/buf.h"
 
-/* Appends the host's addresses in digits, each with a NUL behind it. NULL: done; else why not. */
+/* Appends the host's numeric addresses, each followed by a NUL. Returns NULL, or why it failed. */
 const char *host_find(const char *name, struct buf *addresses);
 
 #endif

@@ -2,7 +2,7 @@
 #include "lib/base/json_put.h"
 
 static int
-append(const char *text, size_t n, void *to)
+append_to_buf(const char *text, size_t n, void *to)
 {
     buf_append(to, text, n);
     return 0;
@@ -11,7 +11,7 @@ append(const char *text, size_t n, void *to)
 void
 json_put(struct buf *to, json_t *value, size_t flags)
 {
-    if (!value || json_dump_callback(value, append, to, JSON_ENCODE_ANY | flags))
+    if (!value || json_dump_callback(value, append_to_buf, to, JSON_ENCODE_ANY | flags))
         to->failed = true;
     json_decref(value);
 }

@@ -1,4 +1,4 @@
-/* json_put.h - what jansson holds, written into a buffer.
+/* json_put.h - writes a jansson value into a buffer as JSON text.
  *
  * Process: any that links jansson. Locks: none. Fails: memory is the buffer's sticky flag.
  */
@@ -9,7 +9,8 @@
 
 #include "lib/base/buf.h"
 
-/* Appends the value, which is taken over; NULL: there was no memory for it. `flags`: of json_dumps. */
+/* Appends the value, and drops the caller's reference. A NULL value fails the buffer. `flags`: as
+ * for json_dumps. */
 void json_put(struct buf *to, json_t *value, size_t flags);
 
 #endif

@@ -22,7 +22,7 @@ put_escaped(char *to, unsigned char c)
     return to + sprintf(to, "\\u%04x", c);
 }
 
-/* The text up to `stop`, which ends at `end`. *wrong: the next byte that is no UTF-8. */
+/* Writes the text up to `stop`; all of it ends at `end`. *wrong: the next invalid byte. */
 static char *
 put_part(char *to, const char *text, const char *stop, const char *end, const char **wrong)
 {
@@ -51,7 +51,7 @@ json_text_put(char *to, const char *text)
     return to;
 }
 
-/* In parts, so that room for the worst case is never that of a whole large value. */
+/* Works in parts, so that it never reserves six times the size of a large value. */
 void
 json_text_append_bytes(struct buf *out, const char *bytes, size_t n)
 {

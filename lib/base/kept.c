@@ -1,8 +1,8 @@
 /* kept.c - names for kept data (see kept.h).
  *
- * A hard link costs nothing and leaves the first name where it is: who takes back what made the
- * start pass the file over finds it in its place. The name comes from the file's own time. A file
- * that has such a name gets no further one, however often a server starts.
+ * A hard link costs nothing and leaves the first name where it is: an operator who undoes the
+ * change that made the start ignore the file finds it in its place. The name comes from the file's
+ * own time. A file that has such a name gets no further one, however often a server starts.
  */
 #include "lib/base/kept.h"
 
@@ -101,7 +101,7 @@ note_second_name(void *arg, int folder, const char *entry)
         snprintf(s->entry, sizeof s->entry, "%s", entry);
 }
 
-/* The file's time may have changed since it got a second name, so all names are looked at. */
+/* The file's time may have changed since it got a second name, so this checks all names. */
 void
 kept_name_as(int dir, const char *name, enum kept_kind kind, char *kept, size_t room)
 {
@@ -155,7 +155,7 @@ kept_make(int dir, const char *name, const char *kept)
     return renameat(dir, name, dir, kept) == 0;
 }
 
-/* ---- what is kept ---------------------------------------------------------------------------- */
+/* ---- listing kept files ---------------------------------------------------------------------- */
 
 /* NULL with errno. */
 static DIR *

@@ -1,4 +1,4 @@
-/* kept.h - data that others replace stay on the disk, under names that this module gives.
+/* kept.h - names and creates the backup files that keep data which other data replace.
  *
  *     name                            holds                                     the server deletes it
  *     FILE.kept-DATE-TIME             a file or region that a start passed      never
@@ -10,13 +10,13 @@
  * kept_replaced.h handles the second kind. kept_rule.h also decides about the logs that a rewrite
  * has replaced, whose files keep their names (lib/format/aof_replaced.h).
  *
- * No snapshot is overwritten that the data do not come from. Whoever replaces a file knows which
- * one it may replace (struct kept_file), and gives any other a second name first.
+ * The server overwrites only the snapshot that its data come from. Code that replaces a file knows
+ * which one it may replace (struct kept_file), and gives any other a second name first.
  *
  * In all functions `name` is a path relative to the directory `dir`, which may be AT_FDCWD.
  *
- * Process: any. Locks: none. Crash: two names for one file, which a repetition finds.
- * Fails: returned.
+ * Process: any. Locks: none. Crash: two names for one file, which the next attempt finds. Fails:
+ * returned.
  */
 #ifndef KVSTASH_BASE_KEPT_H
 #define KVSTASH_BASE_KEPT_H
@@ -32,7 +32,7 @@
 /* In the order of the table above. */
 enum kept_kind { KEPT_FILE, KEPT_REPLACED, KEPT_LOG, KEPT_LOST };
 
-/* Which file, and as who wrote it left it. All 0: none. */
+/* Identifies a file and its last change. All 0: there is no file. */
 struct kept_file {
     uint64_t device, inode, bytes;
     int64_t changed_ns;
@@ -44,8 +44,8 @@ bool kept_is_same(const struct kept_file *a, const struct kept_file *b);
 
 /* ---- names ---- */
 
-/* A name that nothing has yet, for data of `name` from this time (seconds of the wall clock).
- * `taken` counts as in use; it may be NULL. False: it is too long, or too many are in use. */
+/* Makes an unused name for data of `name` from this time (seconds of the wall clock). `taken`
+ * counts as in use; it may be NULL. False: the name is too long, or too many are in use. */
 bool kept_new_name(int dir, const char *name, enum kept_kind kind, int64_t time_s,
     const char *taken, char *kept, size_t room);
 /* The name of this kind that the file has already, or else a new one; "" if there is nothing to
@@ -58,11 +58,11 @@ void kept_lost_path(const char *dir, uint64_t token, char *path, size_t room);
 /* Does this directory entry hold kept data of `name`? KEPT_LOST ignores `name`. */
 bool kept_is_name(const char *entry, const char *name, enum kept_kind kind);
 
-/* Gives the file that name too; where the file system has no links, instead. False with errno: it
- * is not kept. */
+/* Gives the file this second name, or renames it if the file system has no links. False with errno:
+ * it is not kept. */
 bool kept_make(int dir, const char *name, const char *kept);
 
-/* ---- what is kept ---- */
+/* ---- listing kept files ---- */
 
 /* Calls `visit` for each entry of this kind beside `name`, in no order; `folder` is their directory.
  * False with errno: that cannot be read. */

@@ -113,7 +113,7 @@ add_candidate(void *arg, int folder, const char *entry)
 }
 
 static int
-by_name(const void *a, const void *b)
+compare_snapshot_names(const void *a, const void *b)
 {
     return strcmp(((const struct snapshot *)a)->name, ((const struct snapshot *)b)->name);
 }
@@ -126,7 +126,7 @@ find_candidates(struct candidates *c, int dir, const char *file)
     read_list(dir, c->list);
     kept_each(dir, file, KEPT_REPLACED, add_candidate, c);
     if (c->count > 0)
-        qsort(c->at, c->count, sizeof *c->at, by_name);
+        qsort(c->at, c->count, sizeof *c->at, compare_snapshot_names);
 }
 
 static bool
@@ -147,7 +147,7 @@ delete_snapshot(int dir, const char *name, enum kept_fate fate, const char *purp
 
 /* True: it has deleted something. */
 static bool
-prune(int dir, const struct candidates *c, size_t max_superseded, uint64_t lacking_bytes,
+prune_snapshots(int dir, const struct candidates *c, size_t max_superseded, uint64_t lacking_bytes,
     const char *purpose)
 {
     const struct kept_limits limits = {
@@ -175,8 +175,8 @@ kept_replaced_make_room(
     struct candidates c = {.spared = "", .most = most};
     find_candidates(&c, dir, file);
     const bool is_in_vain = bytes > c.bytes && bytes - c.bytes > free_bytes(dir);
-    /* `bytes` is an estimate, so only one snapshot goes before the caller tries again */
-    const bool has_deleted = !is_in_vain && prune(dir, &c, SIZE_MAX, 1, purpose);
+    /* `bytes` is an estimate, so it deletes only one snapshot before the caller tries again */
+    const bool has_deleted = !is_in_vain && prune_snapshots(dir, &c, SIZE_MAX, 1, purpose);
     free(c.at);
     return has_deleted;
 }
@@ -189,7 +189,7 @@ prune_superseded(int dir, const char *file, const char *newest, enum kept_worth 
     struct candidates c = {.spared = newest, .most = KEPT_SUPERSEDED};
     const uint64_t wanted = kept_look(dir, newest).bytes, available = free_bytes(dir);
     find_candidates(&c, dir, file);
-    prune(dir, &c, SUPERSEDED_MAX - (worth == KEPT_SUPERSEDED),
+    prune_snapshots(dir, &c, SUPERSEDED_MAX - (worth == KEPT_SUPERSEDED),
         wanted > available ? wanted - available : 0, "the next snapshot");
     free(c.at);
 }

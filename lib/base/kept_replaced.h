@@ -1,16 +1,18 @@
-/* kept_replaced.h - snapshots of the data that a full sync has replaced (see kept.h).
+/* kept_replaced.h - keeps and prunes snapshots of the data that a full sync has replaced (see
+ * kept.h).
  *
  * Failovers make these files without an administrator, so the server deletes them too, by
  * kept_rule.h, and each with a warning in the log. A snapshot is superseded if the full sync had
  * the same data but for their last writes. Any other may be the last copy, and its worth is its
- * size: it goes only if the disk is full, and the server cannot work without its room.
+ * size: the server deletes it only if the disk is full, and the server cannot work without its
+ * room.
  *
  * The file kvstash.superseded names the superseded snapshots, one on each line. If it is lost or
  * torn, they count as last copies.
  *
  * In all functions `dir` is the data directory, and `file` is dbfilename.
  *
- * Process: persister, main thread. Locks: none. Crash: a file too many stays. Fails: returned.
+ * Process: persister, main thread. Locks: none. Crash: one file too many stays. Fails: returned.
  */
 #ifndef KVSTASH_BASE_KEPT_REPLACED_H
 #define KVSTASH_BASE_KEPT_REPLACED_H

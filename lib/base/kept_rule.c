@@ -35,7 +35,7 @@ least_worth(struct kept_copy *copy, size_t count)
 static void
 limit_bytes(struct kept_copy *copy, size_t count, uint64_t most, enum kept_fate fate)
 {
-    /* smaller copies need not go for one that cannot stay anyway */
+    /* smaller copies need not make room for one that cannot stay anyway */
     for (size_t i = 0; i < count; i++)
         if (copy[i].fate == KEPT_STAYS && copy[i].bytes > most)
             copy[i].fate = fate;

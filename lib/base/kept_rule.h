@@ -1,10 +1,10 @@
-/* kept_rule.h - which copies of replaced data the server deletes (see kept.h).
+/* kept_rule.h - decides which copies of replaced data the server deletes (see kept.h).
  *
  * A copy has a worth: 0 if other data have superseded it, and more if it may be the last copy of
  * its data. The rule:
  *
- *  1. A copy goes when its time is over, if it has one.
- *  2. Only copies without worth go for their number, the oldest first. So no number of newer copies
+ *  1. A copy is deleted when it expires.
+ *  2. Only copies without worth are limited in number, and the oldest go first. So no newer copy
  *     pushes out a last copy.
  *  3. If the copies take too many bytes, those go that are too large by themselves. Then those with
  *     the least worth go, the oldest first, until the rest fit.
@@ -36,7 +36,7 @@ struct kept_limits {
     int64_t now_s;
     size_t max_superseded;  /* copies without worth; SIZE_MAX: any number */
     uint64_t max_bytes;     /* of all copies; UINT64_MAX: any number */
-    uint64_t lacking_bytes; /* the disk needs so many back */
+    uint64_t lacking_bytes; /* bytes that must be freed on the disk */
 };
 
 /* Sets the fate of each copy. They are listed oldest first. */

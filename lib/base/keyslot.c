@@ -5,8 +5,8 @@
  * that is not full comes first, and there is no loop over single bytes.
  *
  * A key of 9 to 16 bytes, which most have, is two steps. Where the processor multiplies without
- * carries, each is two products (Barrett's reduction) and not eight looks into tables: counted by
- * callgrind, a key of 16 bytes takes 29 instructions so, and 91 by tables.
+ * carries, each is two products (Barrett's reduction) and not eight table lookups: counted by
+ * callgrind, a key of 16 bytes takes 29 instructions that way, and 91 by tables.
  */
 #include "lib/base/keyslot.h"
 
@@ -23,7 +23,7 @@
 #define STEP 8u
 #define EACH_BYTE 0x0101010101010101ull
 
-static uint16_t table[STEP][256]; /* [k][b]: the remainder of byte b with k zero bytes behind it */
+static uint16_t table[STEP][256]; /* [k][b]: the remainder of byte b with k zero bytes after it */
 #ifdef __x86_64__
 /* x^80 divided by the polynomial, without x^64; 0: the processor has no such products */
 static uint64_t quotient;
@@ -98,7 +98,7 @@ keyslot_crc16(uint16_t crc, const char *bytes, size_t n)
     return crc;
 }
 
-/* Of a key with a {. */
+/* The slot of a key that contains a {. */
 static __attribute__((noinline)) uint16_t
 slot_of_tag(const char *key, size_t n)
 {
@@ -111,9 +111,9 @@ slot_of_tag(const char *key, size_t n)
 
 #ifdef __x86_64__
 
-/* The remainder of eight bytes, the first one the highest, with 16 zero bits behind them. */
+/* The remainder of eight bytes, the first one the highest, with 16 zero bits after them. */
 __attribute__((target("pclmul"))) static inline uint64_t
-rest_of(uint64_t word)
+remainder_of(uint64_t word)
 {
     const __m128i polynomial = _mm_cvtsi64_si128(POLYNOMIAL);
     __m128i w = _mm_cvtsi64_si128((long long)word);
@@ -122,16 +122,16 @@ rest_of(uint64_t word)
     return (uint16_t)_mm_cvtsi128_si64(_mm_clmulepi64_si128(times, polynomial, 0x00));
 }
 
-/* Of 9 to 16 bytes. */
+/* The slot of a key of 9 to 16 bytes. */
 __attribute__((target("pclmul"))) static uint16_t
-slot_of_two(const char *key, size_t n)
+slot_of_two_words(const char *key, size_t n)
 {
     uint64_t first = bytes_load8(key), last = bytes_load8(key + n - STEP);
     __m128i both = _mm_set_epi64x((long long)last, (long long)first);
     if (__builtin_expect(_mm_movemask_epi8(_mm_cmpeq_epi8(both, _mm_set1_epi8('{'))) != 0, 0))
         return slot_of_tag(key, n);
-    uint64_t front = rest_of(__builtin_bswap64(first) >> 8 * (2 * STEP - n));
-    return rest_of(__builtin_bswap64(last) ^ front << 48) & MASK;
+    uint64_t front = remainder_of(__builtin_bswap64(first) >> 8 * (2 * STEP - n));
+    return remainder_of(__builtin_bswap64(last) ^ front << 48) & MASK;
 }
 
 #endif
@@ -141,7 +141,7 @@ keyslot_of(const char *key, size_t n)
 {
 #ifdef __x86_64__
     if (__builtin_expect(n - STEP - 1 < STEP && quotient != 0, 1))
-        return slot_of_two(key, n);
+        return slot_of_two_words(key, n);
 #endif
     size_t at = n % STEP;
     uint64_t braces = 0;
@@ -161,7 +161,7 @@ keyslot_of(const char *key, size_t n)
 
 /* ---- in pieces ------------------------------------------------------------------------------- */
 
-/* What stands behind the {, or all of a further piece. */
+/* Adds the text after the {, or all of a further piece. */
 static void
 add_tag(struct keyslot *k, const char *text, size_t n)
 {

@@ -1,4 +1,4 @@
-/* loopback.h - does an address belong to this machine alone? */
+/* loopback.h - tests whether a peer's address is local to this machine. */
 #ifndef KVSTASH_BASE_LOOPBACK_H
 #define KVSTASH_BASE_LOOPBACK_H
 
@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
-/* a: a peer's, of any family; whoever comes through a unix socket is here too. */
+/* `a` may have any family; a unix socket counts as local. */
 static inline bool
 loopback_is(const struct sockaddr *a)
 {

@@ -1,4 +1,4 @@
-/* mapped.h - a file mapped for reading, whose read errors do not end the process.
+/* mapped.h - maps a file for reading, so that a read error does not kill the process.
  *
  * If the disk cannot deliver a page, or somebody truncates the file, the rest of it reads as zeros.
  * So nothing that a reader has found counts unless mapped_is_whole says so afterwards.
@@ -24,7 +24,7 @@ struct mapped {
      * error, before the reader sees the zeros. */
     void (*on_error)(void *arg);
     void *arg;
-    struct mapped *next; /* own: of the open ones */
+    struct mapped *next; /* private: the list of this thread's open files */
 };
 
 /* Maps the first n bytes; the caller may then close fd. *m must stay in place until mapped_close.

@@ -1,5 +1,8 @@
-/* murmur.h - MurmurHash2 and MurmurHash64A of Austin Appleby, whose description is in the public domain: for what others
- * compute likewise (HyperLogLogs, sketches). Not for tables that clients fill: its collisions are known.
+/* murmur.h - MurmurHash2 and MurmurHash64A of Austin Appleby, whose description is in the public
+ * domain.
+ *
+ * Use them where other programs compute the same hash (HyperLogLogs, sketches). Do not use them for
+ * tables that clients fill: their collisions are known.
  */
 #ifndef KVSTASH_BASE_MURMUR_H
 #define KVSTASH_BASE_MURMUR_H

@@ -1,4 +1,4 @@
-/* own_address.h - where a process of this machine reaches a server. */
+/* own_address.h - finds the address at which a local process reaches this server. */
 #ifndef KVSTASH_BASE_OWN_ADDRESS_H
 #define KVSTASH_BASE_OWN_ADDRESS_H
 

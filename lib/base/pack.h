@@ -1,4 +1,4 @@
-/* pack.h - numbers and strings in a binary message between two nodes.
+/* pack.h - writes and reads numbers and strings in a binary message between two nodes.
  *
  * A number is 8 bytes, the lowest first. A string is its length plus 1, and then its bytes; 0 stands
  * for an absent string. A reader that runs out of bytes stays failed and returns zeros, so the

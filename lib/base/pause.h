@@ -1,18 +1,18 @@
-/* pause.h - one step of waiting for a word that another processor is about to change.
+/* pause.h - one step of a spin loop, which waits for a store of another processor.
  *
  * Process: any. Locks: none. Fails: never.
  */
 #ifndef KVSTASH_BASE_PAUSE_H
 #define KVSTASH_BASE_PAUSE_H
 
-/* Leaves the core's other thread more of it for some dozen cycles. */
+/* Yields the core to its other hardware thread for some dozen cycles. */
 static inline void
 pause_briefly(void)
 {
 #if defined(__x86_64__)
     __builtin_ia32_pause();
 #elif defined(__aarch64__)
-    __asm__ volatile("isb"); /* "yield" does nothing on most of them */
+    __asm__ volatile("isb"); /* "yield" does nothing on most arm64 cores */
 #endif
 }
 

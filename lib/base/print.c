@@ -13,43 +13,43 @@
 struct text {
     char *to;
     size_t room; /* bytes at `to`, with the NUL */
-    size_t len;  /* of the whole text, which may have no room */
+    size_t len;  /* of the whole text, even if it does not fit */
 };
 
 static inline void
-put(struct text *t, const char *bytes, size_t n)
+put_bytes(struct text *t, const char *bytes, size_t n)
 {
     if (t->len < t->room)
         memcpy(t->to + t->len, bytes, n < t->room - t->len ? n : t->room - t->len);
     t->len += n;
 }
 
-/* Writes the conversion that begins at f, behind its percent sign, and returns the rest of the
+/* Writes the conversion that begins at f, after its percent sign, and returns the rest of the
  * format. NULL: the library must do it. */
 static inline const char *
-convert(struct text *t, const char *f, va_list *ap)
+write_conversion(struct text *t, const char *f, va_list *ap)
 {
     char digits[REAL_CHARS];
     const bool is_long = f[0] == 'l' && (f[1] == 'd' || f[1] == 'u');
     f += is_long;
     if (*f == 'u') {
         uint64_t v = is_long ? va_arg(*ap, unsigned long) : va_arg(*ap, unsigned);
-        put(t, digits, decimal_write_unsigned(v, digits));
+        put_bytes(t, digits, decimal_write_unsigned(v, digits));
     } else if (*f == 'd') {
-        put(t, digits, decimal_write(is_long ? va_arg(*ap, long) : va_arg(*ap, int), digits));
+        put_bytes(t, digits, decimal_write(is_long ? va_arg(*ap, long) : va_arg(*ap, int), digits));
     } else if (*f == 's') {
         const char *s = va_arg(*ap, const char *);
         if (!s)
             return NULL;
-        put(t, s, strlen(s));
+        put_bytes(t, s, strlen(s));
     } else if (*f == 'c' || *f == '%') {
         digits[0] = (char)(*f == 'c' ? va_arg(*ap, int) : '%');
-        put(t, digits, 1);
+        put_bytes(t, digits, 1);
     } else if (f[0] == '.' && f[1] >= '0' && f[1] <= '9' && f[2] == 'f') {
         double v = va_arg(*ap, double);
         if (!(fabs(v) < REAL_FIXED_MAX))
             return NULL;
-        put(t, digits, real_write_fixed(v, (unsigned)(f[1] - '0'), digits));
+        put_bytes(t, digits, real_write_fixed(v, (unsigned)(f[1] - '0'), digits));
         f += 2;
     } else {
         return NULL;
@@ -66,8 +66,8 @@ print_to(char *to, size_t room, const char *format, va_list ap)
     va_copy(own, ap);
     while (f && *f) {
         const char *percent = strchrnul(f, '%');
-        put(&t, f, (size_t)(percent - f));
-        f = *percent ? convert(&t, percent + 1, &own) : percent;
+        put_bytes(&t, f, (size_t)(percent - f));
+        f = *percent ? write_conversion(&t, percent + 1, &own) : percent;
     }
     va_end(own);
     if (!f || t.len > INT_MAX)

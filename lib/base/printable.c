@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SHOWN_MAX 4u /* of one byte */
+#define ESCAPED_MAX 4u /* characters for one byte */
 
 static size_t
-put(char *to, unsigned char c)
+put_escaped_byte(char *to, unsigned char c)
 {
     static const char from[] = "\r\n\t\"'\\", as[] = "rnt\"'\\";
     const char *known = c ? strchr(from, c) : NULL;
@@ -26,8 +26,8 @@ size_t
 printable(char *to, size_t room, const char *bytes, size_t n)
 {
     size_t len = 0;
-    for (size_t i = 0; i < n && len + SHOWN_MAX < room; i++)
-        len += put(to + len, (unsigned char)bytes[i]);
+    for (size_t i = 0; i < n && len + ESCAPED_MAX < room; i++)
+        len += put_escaped_byte(to + len, (unsigned char)bytes[i]);
     to[len] = '\0';
     return len;
 }

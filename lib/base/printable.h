@@ -1,8 +1,10 @@
-/* printable.h - bytes of strangers as text for the log: one line, printable ASCII, no quotes that
- * end early.
+/* printable.h - escapes untrusted bytes for the log: one line of printable ASCII, with no bare
+ * quotes.
  *
- * \r, \n and \t stand as such, quotes and backslashes behind a backslash, other bytes as \xHH.
- * Process: any. Fails: never; what does not fit is cut between two bytes.
+ * It writes \r, \n and \t as such, puts a backslash before quotes and backslashes, and writes other
+ * bytes as \xHH.
+ *
+ * Process: any. Fails: never; it cuts a text that does not fit between two bytes.
  */
 #ifndef KVSTASH_BASE_PRINTABLE_H
 #define KVSTASH_BASE_PRINTABLE_H

@@ -1,4 +1,4 @@
-/* probes.h - places where others may look on: USDT probes of the provider kvstash.
+/* probes.h - the USDT probes of the provider kvstash, for tracing tools.
  *
  * Each is one instruction that does nothing, until bpftrace, perf or kvstash-trace puts a breakpoint
  * there; its arguments are what the code has at hand anyway. Without sys/sdt.h, or configured with
@@ -13,7 +13,7 @@
  *   sync__start, sync__done                        the append-only file is synced to the disk
  *   eviction                   bytes               a key was evicted to make room
  *
- * Names, arguments and their order stay as they are: people's scripts hang on them.
+ * Names, arguments and their order never change, because users' scripts depend on them.
  */
 #ifndef KVSTASH_BASE_PROBES_H
 #define KVSTASH_BASE_PROBES_H

@@ -22,7 +22,7 @@
 #define EXACT_MAX (1ull << 53)           /* a double holds each whole number up to this one */
 
 #define DIGITS_MAX 17   /* so many tell any two numbers apart, */
-#define DIGITS_SURE 15  /* and of so many none is lost */
+#define DIGITS_SURE 15  /* and so many always survive a round trip */
 #define USUAL_MIN 1e-10 /* numbers from here on, */
 #define USUAL_MAX 1e15  /* and below this one, have their digits from `round_usual` */
 #define PLAIN_MIN 1e-4  /* "%.17g" writes an exponent below this */
@@ -88,7 +88,7 @@ write_digits(struct rounded r, char digits[REAL_DIGITS])
 }
 
 static char *
-put(char *to, const char *bytes, int n)
+put_bytes(char *to, const char *bytes, int n)
 {
     memcpy(to, bytes, (size_t)n);
     return to + n;
@@ -101,14 +101,14 @@ put_zeros(char *to, int n)
     return to + n;
 }
 
-/* Writes n digits of which some stand behind the point. */
+/* Writes n digits of which some stand after the point. */
 static char *
 put_fraction(char *to, const char *digits, int n, int power)
 {
     if (power < 0)
-        return put(put_zeros(put(to, "0.", 2), -power - 1), digits, n);
-    to = put(put(to, digits, power + 1), ".", 1);
-    return put(to, digits + power + 1, n - power - 1);
+        return put_bytes(put_zeros(put_bytes(to, "0.", 2), -power - 1), digits, n);
+    to = put_bytes(put_bytes(to, digits, power + 1), ".", 1);
+    return put_bytes(to, digits + power + 1, n - power - 1);
 }
 
 /* ---- all digits ---- */
@@ -123,7 +123,7 @@ real_write(double v, char text[REAL_CHARS])
         char digits[REAL_DIGITS];
         struct rounded r = round_usual(fabs(v), DIGITS_MAX);
         int count = write_digits(r, digits);
-        return (size_t)(put_fraction(put(text, "-", v < 0), digits, count, r.power) - text);
+        return (size_t)(put_fraction(put_bytes(text, "-", v < 0), digits, count, r.power) - text);
     }
     int n = snprintf(text, REAL_CHARS, "%.17g", v);
     xassert(n > 0 && n < (int)REAL_CHARS);
@@ -156,26 +156,26 @@ real_write_fixed(double v, unsigned places, char text[REAL_CHARS])
         digits = (uint64_t)(exact >> shift);
         digits += 2 * rest + (places ? digits : whole) % 2 > unit; /* ties go to even */
     }
-    char *to = put(text, "-", signbit(v) != 0), padded[DECIMAL_DIGITS];
+    char *to = put_bytes(text, "-", signbit(v) != 0), padded[DECIMAL_DIGITS];
     to += decimal_write_unsigned(whole + digits / limit, to);
     if (places > 0) {
         decimal_write_unsigned(limit + digits % limit, padded); /* a 1, then all places */
-        to = put(put(to, ".", 1), padded + 1, (int)places);
+        to = put_bytes(put_bytes(to, ".", 1), padded + 1, (int)places);
     }
     return (size_t)(to - text);
 }
 
 /* ---- the fewest digits ---- */
 
-#define ZEROS_BEHIND_MAX 7 /* behind the digits of a whole number, before it gets an exponent */
-#define PLACES_MAX 6       /* behind the point, likewise; beyond that only from 0.0001 on */
+#define TRAILING_ZEROS_MAX 7 /* after the digits of a whole number, before it gets an exponent */
+#define PLACES_MAX 6         /* after the point, likewise; beyond that only from 0.0001 on */
 #define EXPONENT_PLAIN_MAX 4
 
 int
 real_digits(double v, char digits[REAL_DIGITS], int *power)
 {
     char text[REAL_CHARS];
-    xassert(isfinite(v)); /* others have no digits */
+    xassert(isfinite(v)); /* infinities and NaN have no digits */
     int n = isnormal(v) ? DIGITS_SURE : 1;
     if (v >= USUAL_MIN && v < USUAL_MAX) {
         struct rounded r = round_usual(v, n);
@@ -216,14 +216,14 @@ real_write_digits(bool is_negative, const char *digits, int n, int power, char t
     char *to = text;
     if (is_negative)
         *to++ = '-';
-    if (last >= 0 && power < n + ZEROS_BEHIND_MAX) { /* a whole number */
-        to = put_zeros(put(to, digits, n), last);
+    if (last >= 0 && power < n + TRAILING_ZEROS_MAX) { /* a whole number */
+        to = put_zeros(put_bytes(to, digits, n), last);
     } else if (last < 0 && (last >= -PLACES_MAX || abs(power) < EXPONENT_PLAIN_MAX)) {
         to = put_fraction(to, digits, n, power);
     } else {
-        to = put(to, digits, 1);
+        to = put_bytes(to, digits, 1);
         if (n > 1)
-            to = put(put(to, ".", 1), digits + 1, n - 1);
+            to = put_bytes(put_bytes(to, ".", 1), digits + 1, n - 1);
         to += snprintf(to, (size_t)(text + REAL_CHARS - to), "e%+d", power);
     }
     return (size_t)(to - text);
@@ -231,9 +231,9 @@ real_write_digits(bool is_negative, const char *digits, int n, int power, char t
 
 /* ---- reading ---- */
 
-/* strtod on bytes that no NUL follows; *end: how many it has read. */
+/* strtod for bytes without a NUL; *end: how many it has read. */
 static double
-parse(const char *bytes, size_t n, size_t *end)
+parse_with_strtod(const char *bytes, size_t n, size_t *end)
 {
     char text[TEXT_MAX], *stop;
     memcpy(text, bytes, n);
@@ -260,7 +260,7 @@ divide_exactly(uint64_t digits, int places)
     return ldexp((double)(quotient | !is_exact), -shift - places);
 }
 
-/* Digits with a point or without one. */
+/* Reads digits with or without a point. */
 static bool
 read_plain(const char *bytes, size_t n, double *v)
 {
@@ -277,10 +277,10 @@ read_plain(const char *bytes, size_t n, double *v)
         else
             return false;
     }
-    size_t behind = point < n ? n - point - 1 : 0;
+    size_t places = point < n ? n - point - 1 : 0;
     if (n - first == (point < n))
         return false;
-    *v = divide_exactly(digits, (int)behind);
+    *v = divide_exactly(digits, (int)places);
     *v = first ? -*v : *v;
     return true;
 }
@@ -298,7 +298,7 @@ real_read(const char *bytes, size_t n, double *v)
         return true;
     if (n == 0 || n >= TEXT_MAX || isspace((unsigned char)bytes[0]))
         return false;
-    *v = parse(bytes, n, &end);
+    *v = parse_with_strtod(bytes, n, &end);
     return end == n && !isnan(*v) && !(errno == ERANGE && (isinf(*v) || *v == 0));
 }
 
@@ -309,6 +309,6 @@ real_read_loosely(const char *bytes, size_t n, double *v)
     n = strnlen(bytes, n);
     if (n >= TEXT_MAX)
         return false;
-    *v = parse(bytes, n, &end);
+    *v = parse_with_strtod(bytes, n, &end);
     return end == n && !isnan(*v);
 }

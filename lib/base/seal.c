@@ -1,15 +1,15 @@
-/* seal.c - the list of system calls, as a filter in the kernel (see seal.h).
+/* seal.c - the list of allowed system calls, and the filter for it (see seal.h).
  *
- * Calls that are free whatever their arguments come out of the kernel's cache since Linux 5.11, and
- * cost next to nothing; so the frequent ones have no conditions.
+ * Since Linux 5.11 the kernel caches the verdict for calls that are allowed with any arguments, so
+ * they cost next to nothing. That is why the frequent ones have no conditions.
  *
- * What is refused raises SIGSYS, whose handler counts and puts EPERM in the place of the result.
- * The C library makes processes with all signals blocked, when that would be death: so these are
- * refused by the kernel itself, and not counted. Threads may be made. Calls in the way of 32 bits,
- * of which this program has none, are death.
+ * A refused call raises SIGSYS, whose handler counts it and makes it return EPERM. The C library
+ * creates processes with all signals blocked, and SIGSYS would then kill the process. So the kernel
+ * itself refuses those calls, and they are not counted. Threads are allowed. A call through the
+ * 32-bit interface, which this program never makes, kills the process.
  *
- * Processors differ in two things: calls that one of them does not have (arm64 has epoll_pwait and
- * ppoll only) are left out by the library, and each has a register of its own for the result.
+ * Processors differ in two things. libseccomp leaves out the calls that a processor lacks (arm64
+ * has only epoll_pwait and ppoll), and each processor has its own register for the result.
  */
 #include "lib/base/seal.h"
 
@@ -42,30 +42,30 @@
 #define SYS_futex_waitv 449
 #endif
 
-#define CALLS_MAX 1024 /* numbers that are told by name */
+#define CALLS_MAX 1024 /* calls with lower numbers are reported by name */
 #define SOCK_TYPES 0xf /* of socket(2): the rest are flags */
-#define ANY_PID                                                                                    \
-    0x5ea1ed01u /* stands in the filter for the number of the process that takes it; none is so high */
+/* Stands in the filter for the pid of the process that loads it. No real pid is so high. */
+#define ANY_PID 0x5ea1ed01u
 
-static const int free_calls[] = {
+static const int unconditional_calls[] = {
     /* each turn of the loop */
     SCMP_SYS(epoll_wait), SCMP_SYS(epoll_pwait), SCMP_SYS(io_uring_enter), SCMP_SYS(recvfrom),
     SCMP_SYS(sendto), SCMP_SYS(read), SCMP_SYS(write), SCMP_SYS(writev), SCMP_SYS(recvmsg),
     SCMP_SYS(sendmsg), SCMP_SYS(epoll_ctl), SCMP_SYS(futex), SCMP_SYS(clock_gettime),
-    /* libev makes its epoll anew when that tells of a descriptor which was closed meanwhile */
+    /* libev creates a new epoll when the old one reports a closed descriptor */
     SCMP_SYS(epoll_create), SCMP_SYS(epoll_create1),
-    /* connections; MIGRATE makes some */
+    /* connections; MIGRATE opens some */
     SCMP_SYS(accept4), SCMP_SYS(close), SCMP_SYS(connect), SCMP_SYS(fcntl), SCMP_SYS(getpeername),
     SCMP_SYS(getsockname), SCMP_SYS(getsockopt), SCMP_SYS(poll), SCMP_SYS(ppoll),
     SCMP_SYS(setsockopt), SCMP_SYS(shutdown),
-    /* followers: TLS has two ends in this process; copies that are made, and sent */
+    /* replication: a socket pair for TLS; creating and sending snapshots */
     SCMP_SYS(socketpair), SCMP_SYS(memfd_create), SCMP_SYS(sendfile),
     /* memory; for PROT_EXEC see below */
     SCMP_SYS(brk), SCMP_SYS(madvise), SCMP_SYS(mremap), SCMP_SYS(munmap),
     /* descriptors that are open already */
     SCMP_SYS(fallocate), SCMP_SYS(fstat), SCMP_SYS(lseek), SCMP_SYS(pread64), SCMP_SYS(pwrite64),
     SCMP_SYS(timerfd_settime),
-    /* time (gettimeofday and time: where the vDSO cannot tell it), locks, chance */
+    /* time (gettimeofday and time: where the vDSO lacks them), locks, random numbers */
     SCMP_SYS(clock_nanosleep), SYS_futex_waitv, SCMP_SYS(get_robust_list), SCMP_SYS(getrandom),
     SCMP_SYS(gettimeofday), SCMP_SYS(nanosleep), SCMP_SYS(restart_syscall), SCMP_SYS(rseq),
     SCMP_SYS(sched_yield), SCMP_SYS(set_robust_list), SCMP_SYS(time),
@@ -73,12 +73,12 @@ static const int free_calls[] = {
     SCMP_SYS(exit), SCMP_SYS(exit_group), SCMP_SYS(getpid), SCMP_SYS(getppid), SCMP_SYS(getrusage),
     SCMP_SYS(gettid), SCMP_SYS(rt_sigaction), SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigreturn),
     SCMP_SYS(sigaltstack), SCMP_SYS(sysinfo), SCMP_SYS(uname),
-    /* of the replicator, behind the master's death */
+    /* the replicator needs these after the master's death */
     SCMP_SYS(alarm), SCMP_SYS(setitimer)};
 
 static _Atomic uint64_t *counter;
-static _Atomic uint64_t met[CALLS_MAX / 64];
-static uint64_t told[CALLS_MAX / 64];
+static _Atomic uint64_t refused_calls[CALLS_MAX / 64];
+static uint64_t reported_calls[CALLS_MAX / 64];
 
 const char *
 seal_missing(void)
@@ -96,30 +96,32 @@ set_result(ucontext_t *u, int result)
 #endif
 }
 
-/* The kernel has put the registers back as they were at the call, and goes on behind it. */
+/* The kernel has restored the registers as they were at the call, and continues after it. */
 static void
-refuse(int number, siginfo_t *info, void *context)
+on_refused_call(int number, siginfo_t *info, void *context)
 {
     unsigned call = (unsigned)info->si_syscall;
     (void)number;
     set_result(context, -EPERM);
     atomic_fetch_add_explicit(counter, 1, memory_order_relaxed);
     if (call < CALLS_MAX)
-        atomic_fetch_or_explicit(&met[call / 64], 1ull << call % 64, memory_order_relaxed);
+        atomic_fetch_or_explicit(
+            &refused_calls[call / 64], 1ull << call % 64, memory_order_relaxed);
 }
 
 static int
-allow_free(scmp_filter_ctx f)
+allow_unconditional(scmp_filter_ctx f)
 {
     int error = 0;
-    for (size_t i = 0; i < sizeof free_calls / sizeof free_calls[0] && !error; i++)
-        error = seccomp_rule_add(f, SCMP_ACT_ALLOW, free_calls[i], 0);
+    for (size_t i = 0; i < sizeof unconditional_calls / sizeof unconditional_calls[0] && !error;
+         i++)
+        error = seccomp_rule_add(f, SCMP_ACT_ALLOW, unconditional_calls[i], 0);
     return error;
 }
 
-/* What is free with some arguments only. */
+/* Adds the calls that are allowed only with certain arguments. */
 static int
-allow_some(scmp_filter_ctx f)
+allow_conditional(scmp_filter_ctx f)
 {
     const struct {
         int call;
@@ -127,10 +129,11 @@ allow_some(scmp_filter_ctx f)
     } some[] = {
         {SCMP_SYS(mmap), SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0)},
         {SCMP_SYS(mprotect), SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0)},
-        {SCMP_SYS(ioctl), SCMP_A1(SCMP_CMP_EQ, FIONREAD)}, /* others type into a terminal */
+        /* other ioctls can type into a terminal */
+        {SCMP_SYS(ioctl), SCMP_A1(SCMP_CMP_EQ, FIONREAD)},
         {SCMP_SYS(kill), SCMP_A0(SCMP_CMP_EQ, ANY_PID)},
         {SCMP_SYS(tgkill), SCMP_A0(SCMP_CMP_EQ, ANY_PID)},
-        {SCMP_SYS(prlimit64), SCMP_A2(SCMP_CMP_EQ, 0)}, /* only to look */
+        {SCMP_SYS(prlimit64), SCMP_A2(SCMP_CMP_EQ, 0)}, /* only to read */
     };
     static const int families[] = {AF_INET, AF_INET6};
     int error = 0;
@@ -143,7 +146,8 @@ allow_some(scmp_filter_ctx f)
     return error;
 }
 
-/* The flags of clone3 lie in memory, where no filter looks: the C library then takes clone. */
+/* The flags of clone3 lie in memory, which no filter can read. After ENOSYS the C library uses
+ * clone. */
 static int
 refuse_processes(scmp_filter_ctx f)
 {
@@ -175,9 +179,9 @@ read_filter(int file)
     return 0;
 }
 
-/* The library writes it into a file only. */
+/* libseccomp exports a filter only into a file. */
 static int
-keep_filter(scmp_filter_ctx f)
+export_filter(scmp_filter_ctx f)
 {
     int file = memfd_create("kvstash-seal", MFD_CLOEXEC);
     int error = file < 0 ? -errno : seccomp_export_bpf(f, file);
@@ -194,22 +198,22 @@ seal_prepare(void)
     if (filter.len > 0)
         return true;
     scmp_filter_ctx f = seccomp_init(SCMP_ACT_TRAP);
-    int error = f ? allow_free(f) : -ENOMEM;
+    int error = f ? allow_unconditional(f) : -ENOMEM;
     if (!error)
-        error = allow_some(f);
+        error = allow_conditional(f);
     if (!error)
         error = refuse_processes(f);
     if (!error)
         error = seccomp_attr_set(f, SCMP_FLTATR_CTL_OPTIMIZE, 2); /* a tree */
     if (!error)
-        error = keep_filter(f);
+        error = export_filter(f);
     if (f)
         seccomp_release(f);
     errno = -error;
     return error == 0;
 }
 
-/* In this process's copy: it does so once. */
+/* Changes this process's copy of the filter; a process does this once. */
 static void
 put_own_pid(void)
 {
@@ -223,8 +227,9 @@ load_filter(void)
 {
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         return false;
-    /* without the flag some kernels slow the whole process down, though it runs no code of others. Kernels
-     * before 4.17 do not know it; where a filter of somebody else refuses the call, there is an older one */
+    /* Without the flag some kernels slow the whole process down, though it runs no foreign code.
+     * Kernels before 4.17 do not know the flag, and another filter may refuse seccomp(2); then
+     * prctl does the work. */
     return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &filter) ==
         0 ||
         prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0) == 0;
@@ -233,7 +238,8 @@ load_filter(void)
 bool
 seal_process(_Atomic uint64_t *refused)
 {
-    struct sigaction on_refusal = {.sa_sigaction = refuse, .sa_flags = SA_SIGINFO | SA_ONSTACK};
+    struct sigaction on_refusal = {
+        .sa_sigaction = on_refused_call, .sa_flags = SA_SIGINFO | SA_ONSTACK};
     counter = refused;
 #ifdef M_ARENA_MAX /* a thread that frees much in a heap of its own would open a file in /proc */
     mallopt(M_ARENA_MAX, 1);
@@ -248,12 +254,12 @@ bool
 seal_look(char name[SEAL_NAME_MAX])
 {
     for (unsigned i = 0; i < CALLS_MAX / 64; i++) {
-        uint64_t fresh = atomic_load(&met[i]) & ~told[i];
+        uint64_t fresh = atomic_load(&refused_calls[i]) & ~reported_calls[i];
         if (!fresh)
             continue;
         int call = (int)(i * 64) + __builtin_ctzll(fresh);
         char *known = seccomp_syscall_resolve_num_arch(SCMP_ARCH_NATIVE, call);
-        told[i] |= fresh & -fresh;
+        reported_calls[i] |= fresh & -fresh;
         snprintf(name, SEAL_NAME_MAX, "%s", known ? known : "(unknown)");
         free(known);
         return true;

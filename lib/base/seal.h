@@ -1,11 +1,13 @@
-/* seal.h - a process gives up the system calls that it does not need: from then on it can open no
- * file, make no process and execute nothing, whoever has it in his power. Threads, memory and what
- * is open already are as before.
+/* seal.h - sandboxes a process with a seccomp filter (seal-workers).
  *
- * A call that is not on the list is answered with EPERM, and counted; nobody dies of it. So what
- * was not thought of costs a feature at worst, and is told.
+ * The process gives up the system calls that it does not need. From then on it cannot open a file,
+ * create a process or execute a program, even if an attacker controls it. Threads, memory and open
+ * descriptors work as before.
  *
- * Process: any, once each, with one thread. Locks: none. Fails: returned; the process goes on as
+ * A call that is not on the list fails with EPERM, and is counted; the process lives on. So a call
+ * that the list lacks by mistake costs a feature at worst, and is reported.
+ *
+ * Process: any, once each, with one thread. Locks: none. Fails: returned; the process continues as
  * before. Source: seccomp(2), seccomp_rule_add(3).
  */
 #ifndef KVSTASH_BASE_SEAL_H
@@ -22,8 +24,7 @@ const char *seal_missing(void);
 bool seal_prepare(void);
 /* Refused calls are counted in *refused. False: errno. */
 bool seal_process(_Atomic uint64_t *refused);
-/* The name of a call that was refused for the first time since the last look, which is told once; to
- * be asked until there is none. False: none. */
+/* Gets the name of a refused call that it has not reported yet. Call it until it returns false. */
 #define SEAL_NAME_MAX 32
 bool seal_look(char name[SEAL_NAME_MAX]);
 

@@ -38,7 +38,7 @@ slot_set_meets(const struct slot_set *s, const struct slot_set *other)
     return slot_set_next(&both, -1) >= 0;
 }
 
-/* The number at *at, which moves behind it. False: there is none that is a slot's. */
+/* Reads the number at *at, and moves past it. False: it is no valid slot. */
 static bool
 read_slot(const char **at, const char *end, unsigned *slot)
 {

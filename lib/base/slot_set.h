@@ -1,4 +1,4 @@
-/* slot_set.h - a set of the slots among which a cluster deals out its keys.
+/* slot_set.h - a set of a cluster's hash slots.
  *
  * Process: any. Locks: none.
  */
@@ -33,11 +33,11 @@ slot_set_remove(struct slot_set *s, unsigned slot)
     s->word[slot / 64] &= ~(1ull << (slot % 64));
 }
 unsigned slot_set_count(const struct slot_set *s);
-/* The next one above this slot; -1: there is none. For all: begin with -1. */
+/* The next member above this slot; -1: there is none. To iterate, begin with -1. */
 int slot_set_next(const struct slot_set *s, int slot);
-/* Only those stay that the other set has, too. */
+/* Removes the slots that the other set lacks. */
 void slot_set_keep(struct slot_set *s, const struct slot_set *other);
-/* Is a slot in both? */
+/* Do the sets have a slot in common? */
 bool slot_set_meets(const struct slot_set *s, const struct slot_set *other);
 
 /* Reads slots and ranges with a blank or a comma between two: "0-5460 7000". False: the text is

@@ -1,8 +1,8 @@
-/* sort_part.c - sorting for some places of an array (see sort_part.h).
+/* sort_part.c - a partial quicksort (see sort_part.h).
  *
- * Elements are split into those below, equal to and above one of them; the equal ones are gathered at both ends
- * first, and then brought to the middle. The larger side is gone on with, the smaller one by recursion, which is
- * thus no deeper than the logarithm of the count.
+ * Elements are split into those below, equal to and above one of them; the equal ones are gathered
+ * at both ends first, and then brought to the middle. A loop continues with the larger side, and
+ * recursion takes the smaller one, so it is no deeper than the logarithm of the count.
  *
  * Process: any. Fails: never.
  */
@@ -38,7 +38,7 @@ compare(const struct order *o, void **a, void **b)
 }
 
 static void
-insert_each(void **items, size_t n, const struct order *o)
+insertion_sort(void **items, size_t n, const struct order *o)
 {
     for (void **next = items + 1; next < items + n; next++)
         for (void **at = next; at > items && compare(o, at - 1, at) > 0; at--)
@@ -53,9 +53,9 @@ median(void **a, void **b, void **c, const struct order *o)
     return compare(o, b, c) > 0 ? b : compare(o, a, c) < 0 ? a : c;
 }
 
-/* The element at which to split. */
+/* Chooses the pivot. */
 static void **
-choose(void **items, size_t n, const struct order *o)
+choose_pivot(void **items, size_t n, const struct order *o)
 {
     void **low = items, **middle = items + n / 2, **high = items + n - 1;
     if (n == SHORT)
@@ -70,18 +70,19 @@ choose(void **items, size_t n, const struct order *o)
 }
 
 static size_t
-least(size_t a, size_t b)
+min_size(size_t a, size_t b)
 {
     return a < b ? a : b;
 }
 
 /* Puts *below smaller elements to the front and *above greater ones to the end. */
 static void
-split(void **items, size_t n, const struct order *o, size_t *below, size_t *above)
+partition(void **items, size_t n, const struct order *o, size_t *below, size_t *above)
 {
-    /* equal up to `low`, smaller up to `up`; not looked at up to `down`; greater up to `high`, equal behind it */
+    /* Equal up to `low`, smaller up to `up`, not yet examined up to `down`, greater up to `high`,
+     * equal after it. */
     void **low = items + 1, **up = low, **down = items + n - 1, **high = down;
-    swap(items, choose(items, n, o));
+    swap(items, choose_pivot(items, n, o));
     for (;; swap(up++, down--)) {
         int c;
         for (; up <= down && (c = compare(o, up, items)) <= 0; up++)
@@ -95,30 +96,31 @@ split(void **items, size_t n, const struct order *o, size_t *below, size_t *abov
     }
     *below = (size_t)(up - low);
     *above = (size_t)(high - down);
-    size_t equal = least((size_t)(low - items), *below);
+    size_t equal = min_size((size_t)(low - items), *below);
     swap_runs(items, up - equal, equal);
-    equal = least(*above, (size_t)(items + n - 1 - high));
+    equal = min_size(*above, (size_t)(items + n - 1 - high));
     swap_runs(up, items + n - equal, equal);
 }
 
-/* `from` and `to` are the wanted places as seen from items; from may be below it. */
+/* Sorts the n items as far as they overlap the wanted range from .. to, which may begin before
+ * them. */
 static void
-sort_places(void **items, size_t n, void **from, void **to, const struct order *o)
+sort_range(void **items, size_t n, void **from, void **to, const struct order *o)
 {
     while (n > 1 && from < items + n && to >= items) {
         size_t below, above;
         if (n < SHORT) {
-            insert_each(items, n, o);
+            insertion_sort(items, n, o);
             return;
         }
-        split(items, n, o, &below, &above);
-        void **behind = items + n - above;
+        partition(items, n, o, &below, &above);
+        void **greater = items + n - above;
         if (below < above) {
-            sort_places(items, below, from, to, o);
-            items = behind;
+            sort_range(items, below, from, to, o);
+            items = greater;
             n = above;
         } else {
-            sort_places(behind, above, from, to, o);
+            sort_range(greater, above, from, to, o);
             n = below;
         }
     }
@@ -127,5 +129,5 @@ sort_places(void **items, size_t n, void **from, void **to, const struct order *
 void
 sort_part(void **items, size_t n, size_t first, size_t last, sort_compare *compare_items, void *arg)
 {
-    sort_places(items, n, items + first, items + last, &(struct order){compare_items, arg});
+    sort_range(items, n, items + first, items + last, &(struct order){compare_items, arg});
 }

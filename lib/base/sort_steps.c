@@ -27,7 +27,7 @@ copy_steps(const struct merge *m, char *to, const char *from, size_t bytes)
     }
 }
 
-/* Two sorted runs lie behind each other: from `to` up to `right`, and from there up to `end`. */
+/* Merges two adjacent sorted runs: from `to` up to `right`, and from there up to `end`. */
 static void
 merge_runs(const struct merge *m, char *to, const char *right, const char *end)
 {

@@ -9,7 +9,7 @@
 #define MAPPED_BITS 96u /* stand before the IPv4 address */
 
 static struct in6_addr
-mapped(struct in_addr four)
+map_ipv4(struct in_addr four)
 {
     struct in6_addr six = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
     memcpy(six.s6_addr + MAPPED_BITS / 8, &four, sizeof four);
@@ -29,7 +29,7 @@ subnets_read_one(const char *word, size_t len, struct subnet *to)
     text[n] = '\0';
     bool is_four = inet_pton(AF_INET, text, &four) == 1;
     if (is_four)
-        to->address = mapped(four);
+        to->address = map_ipv4(four);
     else if (inet_pton(AF_INET6, text, &to->address) != 1)
         return false;
     int64_t most = is_four ? 32 : 128, bits = most;
@@ -69,7 +69,7 @@ subnets_contain(const struct subnets *all, const struct sockaddr_storage *peer)
         return false;
     memcpy(&four, peer, sizeof four);
     memcpy(&six, peer, sizeof six);
-    const struct in6_addr a = peer->ss_family == AF_INET ? mapped(four.sin_addr) : six.sin6_addr;
+    const struct in6_addr a = peer->ss_family == AF_INET ? map_ipv4(four.sin_addr) : six.sin6_addr;
     for (unsigned i = 0; i < all->n; i++)
         if (subnet_contains(&all->at[i], &a))
             return true;

@@ -19,7 +19,7 @@ enum { UPSTART, SYSTEMD, AUTO, NO }; /* as the parameter's words stand in its ro
 static int64_t supervisor = NO;
 
 static void
-notify(const char *text)
+notify_systemd(const char *text)
 {
     const char *path = getenv("NOTIFY_SOCKET");
     struct sockaddr_un a = {.sun_family = AF_UNIX};
@@ -57,7 +57,7 @@ supervise_ready(const char *status)
 {
     char text[256];
     snprintf(text, sizeof text, "READY=1\nMAINPID=%d\nSTATUS=%s\n", (int)getpid(), status);
-    notify(text);
+    notify_systemd(text);
     if (supervisor == UPSTART)
         raise(SIGSTOP);
     supervisor = supervisor == UPSTART ? NO : supervisor;
@@ -68,13 +68,13 @@ supervise_reloading(void)
 {
     char text[128];
     snprintf(text, sizeof text, "RELOADING=1\nMONOTONIC_USEC=%ld\n", (long)(clock_ns() / 1000));
-    notify(text);
+    notify_systemd(text);
 }
 
 void
 supervise_ending(void)
 {
-    notify("STOPPING=1\nSTATUS=Saving, then shutting down\n");
+    notify_systemd("STOPPING=1\nSTATUS=Saving, then shutting down\n");
 }
 
 void
@@ -82,5 +82,5 @@ supervise_extend(const char *status)
 {
     char text[256];
     snprintf(text, sizeof text, "EXTEND_TIMEOUT_USEC=%d\nSTATUS=%s\n", EXTEND_US, status);
-    notify(text);
+    notify_systemd(text);
 }

@@ -1,4 +1,5 @@
-/* tbl_fallbacks.h - what the server tries on its machine and can do without (see fallback.h).
+/* tbl_fallbacks.h - the table of features that a machine may refuse, and the server can do without
+ * (see fallback.h).
  *
  *     FALLBACK(ID, name, LEVEL, effect, remedy)
  *

@@ -26,7 +26,7 @@ static struct record *record;
 static const char *expected;
 
 static void
-append(char line[LINE_BYTES], const char *text, size_t most)
+append_to_line(char line[LINE_BYTES], const char *text, size_t most)
 {
     size_t n = strlen(line);
     for (; most > 0 && *text && *text != '\n' && n < LINE_BYTES - 2; most--)
@@ -41,10 +41,10 @@ test_record_crash(pid_t pid, const char *name, const char *cause)
         return;
     for (*--first = ' '; pid > 0; pid /= 10)
         *--first = (char)('0' + pid % 10);
-    append(line, first, sizeof digits);
-    append(line, name, NAME_BYTES);
-    append(line, ": ", 2);
-    append(line, cause, LINE_BYTES);
+    append_to_line(line, first, sizeof digits);
+    append_to_line(line, name, NAME_BYTES);
+    append_to_line(line, ": ", 2);
+    append_to_line(line, cause, LINE_BYTES);
     line[strlen(line)] = '\n';
     for (unsigned i = 0; i < LINES - 1; i++) {
         char empty = '\0'; /* the first byte claims a line */
@@ -73,9 +73,9 @@ test_record_signal(int number, const siginfo_t *info)
 {
     char cause[LINE_BYTES] = "SIG";
     const char *name = sigabbrev_np(number);
-    append(cause, name ? name : "?", NAME_BYTES);
+    append_to_line(cause, name ? name : "?", NAME_BYTES);
     if (info && info->si_code <= 0 && info->si_pid != getpid())
-        append(cause, " from outside", NAME_BYTES);
+        append_to_line(cause, " from outside", NAME_BYTES);
     test_record_crash(getpid(), program_invocation_name, cause);
 }
 

@@ -1,4 +1,4 @@
-/* test_record.h - a file that a test shares with every process that it starts.
+/* test_record.h - records crashes in a file that a test shares with every process that it starts.
  *
  * The server replaces a crashed process and keeps its clients, so a test may not notice a crash.
  * Logs are not enough: tests redirect them, and nobody logs the death of a helper process. So each
@@ -36,8 +36,8 @@ uint64_t test_record_seed(void);
  * same number, in whichever process. False, and nothing is stored, if there is no seed. */
 bool test_record_draw(uint64_t *number);
 
-/* Workers draw a new worker for a client before one in so many reads, as KVTEST_MOVES says. 0:
- * never, which is all that builds without --enable-debug know. */
+/* A worker moves a client to a random worker before one in so many reads, as KVTEST_MOVES says. 0:
+ * never, as in all builds without --enable-debug. */
 #ifdef KVSTASH_DEBUG
 unsigned test_record_moves(void);
 #else

@@ -48,7 +48,7 @@ from_utf8(const char *bytes, size_t n, size_t *len)
 
 /* Lines may end with a carriage return alone. */
 static void
-mend_lines(char *text, size_t n)
+convert_line_ends(char *text, size_t n)
 {
     if (memchr(text, '\n', n))
         return;
@@ -63,7 +63,7 @@ text_decode(const char *bytes, size_t n, size_t *len)
     if (!text)
         return NULL;
     text[*len] = '\0';
-    mend_lines(text, *len);
+    convert_line_ends(text, *len);
     return text;
 }
 

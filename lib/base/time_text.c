@@ -12,7 +12,7 @@
 #define BLANKS " \t\r\n"
 #define SECONDS_DIGITS_MAX 11u /* more are milliseconds, or a date without its dashes */
 
-/* Longer forms stand before their beginnings. A blank matches any number of blanks. */
+/* A longer form stands before its own prefixes. A blank matches any number of blanks. */
 static const char *const forms[] = {"%Y-%m-%dT%H:%M:%S", "%Y-%m-%dt%H:%M:%S", "%Y-%m-%d %H:%M:%S",
     "%Y-%m-%dT%H:%M", "%Y-%m-%dt%H:%M", "%Y-%m-%d %H:%M", "%Y-%m-%d", "%Y%m%dT%H%M%S",
     "%d %b %Y %H:%M:%S"};
@@ -36,7 +36,7 @@ read_seconds(const char *text, int64_t *second)
     return true;
 }
 
-/* Z, UTC, GMT, +01, +0100 or +01:00, and nothing behind it. */
+/* Z, UTC, GMT, +01, +0100 or +01:00, and nothing after it. */
 static bool
 read_zone(const char *text, long *east_s)
 {

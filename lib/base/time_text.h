@@ -1,4 +1,4 @@
-/* time_text.h - points in time as people type and read them.
+/* time_text.h - parses and formats dates and times for people.
  *
  * Process: any; the local zone is that of TZ or the machine. Locks: none. Fails: returned.
  */

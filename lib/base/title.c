@@ -1,4 +1,4 @@
-/* title.c - a title in the place of the command line (see title.h). The kernel shows the bytes
+/* title.c - overwrites the command line with a title (see title.h). The kernel shows the bytes
  * between the first argument and the end of the last one, or of the environment if they are one
  * text (proc(5), cmdline). */
 #include "lib/base/title.h"
@@ -9,12 +9,12 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-static char *place, *words; /* what is shown, and the copy of what stood there */
+static char *place, *words; /* the memory that ps shows, and a copy of its old content */
 static size_t room;
 
-/* The end of a list's words, as far as they stand behind each other from `end` on. */
+/* The end of a list's strings, as far as they lie back to back from `end` on. */
 static char *
-end_of(char *const *list, char *end)
+end_of_strings(char *const *list, char *end)
 {
     for (; *list == end && end; list++)
         end += strlen(end) + 1;
@@ -22,7 +22,7 @@ end_of(char *const *list, char *end)
 }
 
 static void
-move_away(char **list)
+point_to_copy(char **list)
 {
     for (; *list >= place && *list < place + room; list++)
         *list = words + (*list - place);
@@ -34,15 +34,15 @@ title_begin(int argc, char **argv)
     if (argc == 0)
         return;
     place = argv[0];
-    room = (size_t)(end_of(environ, end_of(argv, place)) - place);
+    room = (size_t)(end_of_strings(environ, end_of_strings(argv, place)) - place);
     words = malloc(room + 1);
     if (!words) {
         room = 0;
         return;
     }
     memcpy(words, place, room);
-    move_away(argv);
-    move_away(environ);
+    point_to_copy(argv);
+    point_to_copy(environ);
 }
 
 void

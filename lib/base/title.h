@@ -1,13 +1,13 @@
-/* title.h - what ps and top show of a process: its command line, overwritten, and its short name.
+/* title.h - sets the command line and the short name that ps and top show for a process.
  *
- * Process: the first calls title_begin before it forks; each then titles itself. Fails: without
- * memory the command line stays.
+ * Process: the first one calls title_begin before it forks; then each sets its own title. Fails:
+ * without memory the command line stays.
  */
 #ifndef KVSTASH_BASE_TITLE_H
 #define KVSTASH_BASE_TITLE_H
 
-/* Takes the place that arguments and environment have; both are copied, and argv's words stay
- * readable. */
+/* Takes over the memory of the arguments and the environment. It copies both, so argv stays
+ * valid. */
 void title_begin(int argc, char **argv);
 /* name: of 15 letters at most, for top and ps -e. */
 void title_set(const char *name, const char *title);

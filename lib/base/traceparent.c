@@ -1,7 +1,7 @@
 /* traceparent.c - reading traceparents (see traceparent.h).
  *
- * Versions after 00 may have more behind the flags, and are read as far as 00 goes; so the standard
- * wants it.
+ * Versions after 00 may have more after the flags, and the standard says to read only the fields
+ * of 00.
  */
 #include "lib/base/traceparent.h"
 

@@ -1,4 +1,4 @@
-/* traceparent.h - a place in a distributed trace, as W3C Trace Context writes it.
+/* traceparent.h - parses and formats a W3C traceparent, which names a span of a distributed trace.
  *
  *   00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01
  *   version, trace id, id of the caller's span, flags (1: sampled)
@@ -19,7 +19,7 @@
 
 struct traceparent {
     uint8_t id[TRACEPARENT_ID]; /* of the trace */
-    uint64_t span; /* the caller's, the first byte highest; 0: this is no place in a trace */
+    uint64_t span;              /* the caller's span, the first byte highest; 0: none */
     uint8_t flags;
 };
 
@@ -33,11 +33,11 @@ traceparent_is(const struct traceparent *t)
     return false;
 }
 
-/* NULL, or what is wrong with the text. */
+/* Parses the text. Returns NULL, or what is wrong with it. */
 const char *traceparent_read(struct traceparent *t, const char *text, size_t n);
 /* The trace's id in hexadecimal digits. */
 void traceparent_id_text(const struct traceparent *t, char text[TRACEPARENT_ID_TEXT]);
-/* The same of a span's id. */
+/* The same for a span's id. */
 void traceparent_span_text(uint64_t span, char text[TRACEPARENT_SPAN_TEXT]);
 
 #endif

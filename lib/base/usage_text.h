@@ -7,8 +7,8 @@
 
 #include <stdio.h>
 
-/* Prints whole lines of ASCII, as fprintf does. If `to` is a terminal, a line that is too wide goes
- * on below its last column, which begins after two spaces. Prints nothing without memory. */
+/* Prints whole lines of ASCII, as fprintf does. If `to` is a terminal, a line that is too wide
+ * continues below its last column, which begins after two spaces. Prints nothing without memory. */
 void usage_text_print(FILE *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

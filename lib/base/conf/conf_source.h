@@ -1,4 +1,4 @@
-/* conf_source.h - where the tokens of libconfig's syntax stand in a text.
+/* conf_source.h - finds the tokens of libconfig's syntax in a text.
  *
  * libconfig parses the file, but forgets its comments and how a number was written. conf_edit.c
  * needs the first, and conf.c the second. This scanner knows nothing of what a token means.

@@ -75,8 +75,8 @@ is_quoted(const yaml_event_t *e)
         e->data.scalar.style == YAML_DOUBLE_QUOTED_SCALAR_STYLE;
 }
 
-/* YAML changes some texts without a word, and a password would then not be what its author sees.
- * Returns the advice for such a scalar, or NULL. */
+/* YAML changes some texts silently, and a password would then not be what its author sees. Returns
+ * the advice for such a scalar, or NULL. */
 static const char *
 scalar_mistake(const yaml_event_t *e)
 {

@@ -1,4 +1,4 @@
-/* audit_line.h - the form of the lines that acl-audit writes, for servers and sentinels.
+/* audit_line.h - formats the lines that acl-audit writes, for servers and sentinels.
  *
  *     users: login who=alice from=10.0.0.7:51000
  *     users: refused key who=alice from=10.0.0.7:51000 what=orders:17
@@ -27,7 +27,7 @@ void audit_line_append_rule(struct audit_line *line, const char *rule, size_t le
 void audit_line_write(const struct audit_line *line);
 /* Makes and writes a line of three C strings. */
 void audit_line_log(const char *event, const char *who, const char *from, const char *what);
-/* Reports how many lines a flood has cost, if any. */
+/* Logs how many lines the rate limit has suppressed, if any. */
 void audit_line_log_suppressed(uint64_t count);
 
 #endif

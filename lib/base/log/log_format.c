@@ -14,7 +14,7 @@
 #include "lib/base/log/log_role.h"
 
 static char *
-put(char *to, const char *text)
+put_text(char *to, const char *text)
 {
     return stpcpy(to, text);
 }
@@ -42,7 +42,7 @@ format_text(const struct log_record *r, char line[LOG_LINE_MAX])
     return (size_t)(end - line);
 }
 
-/* ---- what both newer forms begin with -------------------------------------------------------- */
+/* ---- helpers of logfmt and JSON -------------------------------------------------------------- */
 
 static const char *const level_names[] = {"debug", "verbose", "notice", "warning"};
 
@@ -72,21 +72,21 @@ needs_quotes(const char *value)
     for (size_t i = 0; i < n; i++)
         if (value[i] <= ' ' || value[i] == '"' || value[i] == '\\' || value[i] == '=' ||
             value[i] == 127)
-            return true; /* also what is not ASCII: char is signed */
+            return true; /* this includes bytes beyond ASCII, because char is signed */
     return n == 0;
 }
 
 static char *
 put_pair(char *to, const char *key, const char *value)
 {
-    to = put(put(put(to, " "), key), "=");
-    return needs_quotes(value) ? json_text_put(to, value) : put(to, value);
+    to = put_text(put_text(put_text(to, " "), key), "=");
+    return needs_quotes(value) ? json_text_put(to, value) : put_text(to, value);
 }
 
 static size_t
 format_logfmt(const struct log_record *r, char line[LOG_LINE_MAX])
 {
-    char *to = put_time(put(line, "time="), r->time_ms);
+    char *to = put_time(put_text(line, "time="), r->time_ms);
     to += sprintf(
         to, " level=%s pid=%d process=%s", level_names[r->level], (int)r->pid, process_of(r));
     to = put_pair(to, "msg", r->text);
@@ -98,7 +98,7 @@ format_logfmt(const struct log_record *r, char line[LOG_LINE_MAX])
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
-/* As JSON has integers. A record that came from another process may say so wrongly. */
+/* Is it an integer by JSON's rules? A record from another process may claim that wrongly. */
 static bool
 is_integer(const char *value)
 {
@@ -110,17 +110,18 @@ is_integer(const char *value)
 static size_t
 format_json(const struct log_record *r, char line[LOG_LINE_MAX])
 {
-    char *to = put_time(put(line, "{\"time\":\""), r->time_ms);
+    char *to = put_time(put_text(line, "{\"time\":\""), r->time_ms);
     to += sprintf(to,
         "\",\"level\":\"%s\",\"pid\":%d,\"process\":\"%s\",\"msg\":", level_names[r->level],
         (int)r->pid, process_of(r));
     to = json_text_put(to, r->text);
     for (unsigned i = 0; i < r->fields; i++) {
         const struct log_field *f = &r->field[i];
-        to = put(json_text_put(put(to, ","), f->key), ":");
-        to = f->number && is_integer(f->value) ? put(to, f->value) : json_text_put(to, f->value);
+        to = put_text(json_text_put(put_text(to, ","), f->key), ":");
+        to = f->number && is_integer(f->value) ? put_text(to, f->value)
+                                               : json_text_put(to, f->value);
     }
-    to = put(to, "}\n");
+    to = put_text(to, "}\n");
     return (size_t)(to - line);
 }
 

@@ -1,14 +1,15 @@
-/* log_format.h - a log record as one line: as redis-server writes it, as logfmt, or as JSON.
+/* log_format.h - formats a log record as one line: as redis-server writes it, as logfmt, or as
+ * JSON.
  *
  *   123:C 25 Nov 2026 00:00:00.123 * text key=value
  *   time=2026-11-25T00:00:00.123Z level=notice pid=123 process=child msg="a text" key=value
  *   {"time":"2026-11-25T00:00:00.123Z","level":"notice","pid":123,"process":"child","msg":"a text","key":"value"}
  *
- * Texts come from clients too, and may hold any byte. In the two newer forms they stay what they are as far as UTF-8 can say
- * it: control characters, quotes and backslashes are escaped as in JSON (RFC 8259), and a byte that UTF-8 cannot have there
- * becomes U+FFFD. So a line is one line, and valid.
+ * Texts come from clients too, and may hold any byte. In the two newer forms valid UTF-8 stays as
+ * it is, but control characters, quotes and backslashes are escaped as in JSON (RFC 8259), and an
+ * invalid byte becomes U+FFFD. So a line is one line, and valid.
  *
- * Process: whoever writes the log. Fails: never; the longest record fits into LOG_LINE_MAX.
+ * Process: the one that writes the log. Fails: never; the longest record fits into LOG_LINE_MAX.
  */
 #ifndef KVSTASH_BASE_LOG_FORMAT_H
 #define KVSTASH_BASE_LOG_FORMAT_H

@@ -5,7 +5,7 @@ bool
 log_quota_take(struct log_quota *q, unsigned lines, int64_t period_ms, int64_t now_ms)
 {
     bool over = q->since_ms == 0 || now_ms - q->since_ms >= period_ms || now_ms < q->since_ms;
-    if (over && q->left_out == 0) { /* else the rest is told first */
+    if (over && q->left_out == 0) { /* else the caller must first report the lines left out */
         q->since_ms = now_ms;
         q->lines = 0;
     }

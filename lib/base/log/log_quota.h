@@ -1,8 +1,8 @@
-/* log_quota.h - at most so many lines of one kind in some time, so that a flood of events is no
- * flood of lines.
+/* log_quota.h - limits the rate of one kind of log line, so that a flood of events does not flood
+ * the log.
  *
- * Who asks is allowed the first lines of a period; what comes behind them is counted, and the count
- * is told when the period is over (log_quota_rest, from a timer).
+ * The caller may write the first lines of a period. Later ones are counted, and the caller reports
+ * the count when the period is over (log_quota_rest, from a timer).
  *
  * Process: any. Locks: none; one thread. Fails: never.
  */
@@ -20,7 +20,8 @@ struct log_quota {
 
 /* May another line be written? If not, it is counted. */
 bool log_quota_take(struct log_quota *q, unsigned lines, int64_t period_ms, int64_t now_ms);
-/* How many were left out in a period that is over; 0: none, or it is not over. Tells them once. */
+/* The number of lines left out in a period that is over, returned only once; 0: none, or the period
+ * is not over. */
 uint64_t log_quota_rest(struct log_quota *q, int64_t period_ms, int64_t now_ms);
 
 #endif

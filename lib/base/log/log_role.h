@@ -1,5 +1,5 @@
-/* log_role.h - the letter behind the process id in each line of the log, for a program that is no server:
- * those who read logs of Redis know M (the server), C (its children) and X (a sentinel).
+/* log_role.h - sets the letter after the process id in each log line, for a program that is no
+ * server. Readers of Redis's logs know M (the server), C (its children) and X (a sentinel).
  *
  * Process: the one that writes, before its first line. Locks: none.
  */

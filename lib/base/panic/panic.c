@@ -1,7 +1,8 @@
 /* panic.c - the handler of fatal signals (see panic.h).
  *
- * It runs on its own stack, so that an overflow of the ordinary one is told too. What is sure comes first, the walk over the
- * stack last. The unwinder is loaded when the handler is installed: a sealed worker may open no file.
+ * It runs on its own stack, so that an overflow of the ordinary one is reported too. It stores the
+ * safe facts first, and walks the stack last. The unwinder is loaded when the handler is installed:
+ * a sealed worker may open no file.
  */
 #include "lib/base/panic/panic.h"
 
@@ -17,7 +18,7 @@
 #define STACK_BYTES (128u << 10) /* a line of the log alone takes 22 KB */
 #define CAUSE_BYTES 48u          /* of the text about a signal */
 
-/* The process's own report: a signal handler has no other way to it. */
+/* The process's own report; global, for the signal handler. */
 static struct panic_report *report;
 static char *cause;
 static size_t cause_room;
@@ -26,12 +27,12 @@ static void (*at_end)(void);
 static _Alignas(16) char stack[STACK_BYTES];
 
 static _Noreturn void
-end_now(void)
+panic_die(void)
 {
     if (mark)
         atomic_store(mark, 1);
     void (*end)(void) = at_end;
-    at_end = NULL; /* a fault in there does not begin it anew */
+    at_end = NULL; /* a fault in there must not call it again */
     if (end)
         end();
     kill(getpid(), SIGKILL);
@@ -40,7 +41,7 @@ end_now(void)
 }
 
 static void
-walk(void)
+record_stack(void)
 {
     void *frame[PANIC_FRAMES];
     int n = backtrace(frame, PANIC_FRAMES);
@@ -50,7 +51,7 @@ walk(void)
 }
 
 static void
-put_words(char *to, size_t room, const char *words)
+copy_text(char *to, size_t room, const char *words)
 {
     size_t n = strnlen(words, room - 1);
     memcpy(to, words, n);
@@ -58,15 +59,15 @@ put_words(char *to, size_t room, const char *words)
 }
 
 static void
-on_assert(const char *last_words)
+panic_on_assert(const char *last_words)
 {
     *report = (struct panic_report){.pid = getpid()};
     if (cause && cause_room > 0)
-        put_words(cause, cause_room, last_words);
-    put_words(report->words, sizeof report->words, last_words);
+        copy_text(cause, cause_room, last_words);
+    copy_text(report->words, sizeof report->words, last_words);
     report->signal = SIGABRT;
-    walk();
-    end_now();
+    record_stack();
+    panic_die();
 }
 
 /* Hexadecimal by hand: printf is not async-signal-safe. */
@@ -95,7 +96,7 @@ put_signal(int number, uintptr_t address)
 }
 
 static uintptr_t
-instruction(const ucontext_t *u)
+fault_instruction(const ucontext_t *u)
 {
 #if defined(__x86_64__)
     return (uintptr_t)u->uc_mcontext.gregs[REG_RIP];
@@ -108,22 +109,22 @@ instruction(const ucontext_t *u)
 }
 
 static void
-on_signal(int number, siginfo_t *info, void *context)
+panic_on_signal(int number, siginfo_t *info, void *context)
 {
-    bool sent = info->si_code <= 0; /* by kill and its like; si_addr tells nothing then */
+    bool sent = info->si_code <= 0; /* by kill(2) or the like; si_addr means nothing then */
     uintptr_t address = sent ? 0 : (uintptr_t)info->si_addr;
     if (report->signal != 0 && report->pid == getpid()) /* the first fault's report stays */
-        end_now();
+        panic_die();
     test_record_signal(number, info);
     *report = (struct panic_report){.pid = getpid()};
     if (cause && cause_room > 0)
         put_signal(number, address);
     report->address = address;
-    report->pc = instruction(context);
+    report->pc = fault_instruction(context);
     report->sender = sent ? info->si_pid : 0;
     report->signal = number;
-    walk();
-    end_now();
+    record_stack();
+    panic_die();
 }
 
 void
@@ -131,7 +132,7 @@ panic_install(struct panic_report *r, void (*end)(void))
 {
     static const int fatal[] = {SIGSEGV, SIGBUS, SIGABRT, SIGILL, SIGFPE};
     struct sigaction a = {
-        .sa_sigaction = on_signal, .sa_flags = SA_SIGINFO | SA_ONSTACK | SA_RESETHAND};
+        .sa_sigaction = panic_on_signal, .sa_flags = SA_SIGINFO | SA_ONSTACK | SA_RESETHAND};
     void *first[1];
     report = r;
     cause = NULL;
@@ -140,7 +141,7 @@ panic_install(struct panic_report *r, void (*end)(void))
     sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = sizeof stack}, NULL);
     for (size_t i = 0; i < sizeof fatal / sizeof fatal[0]; i++)
         sigaction(fatal[i], &a, NULL);
-    xassert_set_hook(on_assert);
+    xassert_set_hook(panic_on_assert);
 }
 
 void

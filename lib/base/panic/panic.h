@@ -1,10 +1,10 @@
 /* panic.h - a dying process notes which assertion failed or which signal came, and where.
  *
- * A server's child writes that into memory that it shares with the master, and ends at once: no
+ * A server's child writes that into memory that it shares with the master, and dies at once: no
  * core is written while its locks stay held. Any other process logs it itself (panic_log.h). The
  * report has addresses and texts of the program, and nothing of what clients have sent.
  *
- * Process: all. Crash: a second fault during the walk over the stack ends the process; what was
+ * Process: all. Crash: a second fault during the walk over the stack kills the process; what was
  * written before stays.
  */
 #ifndef KVSTASH_BASE_PANIC_H
@@ -30,7 +30,7 @@ struct panic_report {
 /* From here on fatal signals and failed assertions go into the report, which must outlive the
  * process. The handler then calls `end`, unless that is NULL, and kills the process. */
 void panic_install(struct panic_report *r, void (*end)(void));
-/* The handler also writes the cause there, as a text of at most `room` bytes with its end. */
+/* The handler also writes the cause there, as a text of at most `room` bytes with its NUL. */
 void panic_copy_cause(char *text, size_t room);
 /* The handler also stores 1 there. */
 void panic_mark(_Atomic uint32_t *crashed);

@@ -55,12 +55,12 @@ log_stack(const struct panic_report *r, pid_t pid)
     if (r->pc != 0 && (frames == 0 || r->frame[first] != r->pc))
         log_frame(&s, pid, number++, r->pc);
     for (uint32_t i = first; i < frames;
-         i++) /* a return address lies behind the call, maybe in the next function */
+         i++) /* a return address lies after the call, maybe in the next function */
         log_frame(&s, pid, number++, r->frame[i] == r->pc ? r->frame[i] : r->frame[i] - 1);
     symbols_close(&s);
 }
 
-/* How it came to its end: "at address 0x0", "sent by process 12", or the assertion. */
+/* Describes the cause: "at address 0x0", "sent by process 12", or the assertion. */
 static void
 put_cause(const struct panic_report *r, pid_t pid, char text[PANIC_WORDS * 4])
 {
@@ -115,14 +115,14 @@ static struct {
 /* The first process of a container ignores each signal that it has no handler for, even its own
  * SIGKILL. So it exits with the status that a shell would show. */
 static void
-die(int unused)
+die_of_own_signal(int unused)
 {
     (void)unused;
     raise(own.report.signal);
     _exit(128 + own.report.signal);
 }
 
-/* The log is not made for a signal's handler, so the alarm ends the process if it hangs. */
+/* The log is not async-signal-safe, so an alarm kills the process if it hangs. */
 static void
 log_and_die(void)
 {
@@ -130,7 +130,7 @@ log_and_die(void)
     const bool is_fork = getpid() != own.pid;
     char who[96];
     sigset_t fatal;
-    signal(SIGALRM, die);
+    signal(SIGALRM, die_of_own_signal);
     signal(number, SIG_DFL);
     sigfillset(&fatal); /* no other handler runs in a broken process */
     sigdelset(&fatal, SIGALRM);
@@ -142,7 +142,7 @@ log_and_die(void)
         own.log(&own.report, who, is_fork);
     else
         panic_log(&own.report, who, "");
-    die(0);
+    die_of_own_signal(0);
 }
 
 void

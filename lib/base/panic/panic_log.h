@@ -1,4 +1,4 @@
-/* panic_log.h - a crash in the log: the cause, the build, and the stack with names of functions.
+/* panic_log.h - logs a crash: the cause, the build, and the stack with names of functions.
  *
  *   kv-stash 1.0.0 crashed by signal: 11 (SIGSEGV) at address 0x0; process 71, worker 0
  *   build of process 71: commit 1fcd5c2d0a11, build id 8c0f5e6d2b7a4193
@@ -6,7 +6,7 @@
  *
  * Process: the master for its children; the master, sentinels and tools for themselves. Crash: a
  * process that logs its own crash may wait for a lock of the C library that it holds itself; an
- * alarm then ends it.
+ * alarm then kills it.
  */
 #ifndef KVSTASH_BASE_PANIC_LOG_H
 #define KVSTASH_BASE_PANIC_LOG_H

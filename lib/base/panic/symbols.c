@@ -1,5 +1,5 @@
-/* symbols.c - see symbols.h. The file's form: ELF, as elf(5) tells it. Every offset from it is
- * checked against its length. */
+/* symbols.c - see symbols.h. The file is ELF, as elf(5) describes it. Every offset in it is checked
+ * against its length. */
 #include "lib/base/panic/symbols.h"
 
 #include <dlfcn.h>
@@ -39,7 +39,7 @@ symbols_close(struct symbols *s)
 
 /* n items of a size at an offset of the file; NULL: they do not lie in it. */
 static const void *
-part(const struct symbols *s, uint64_t at, uint64_t n, uint64_t size)
+file_items(const struct symbols *s, uint64_t at, uint64_t n, uint64_t size)
 {
     bool fits = at <= s->bytes && (size == 0 || n <= (s->bytes - at) / size);
     return fits && at % sizeof(void *) == 0 ? s->file + at : NULL;
@@ -47,11 +47,11 @@ part(const struct symbols *s, uint64_t at, uint64_t n, uint64_t size)
 
 /* The function that has the offset, in one table of symbols. */
 static const char *
-look_up(const struct symbols *s, const ElfW(Shdr) * table, const ElfW(Shdr) * names,
+find_in_symbol_table(const struct symbols *s, const ElfW(Shdr) * table, const ElfW(Shdr) * names,
     uintptr_t offset, uintptr_t *begin)
 {
     size_t n = table->sh_size / sizeof(ElfW(Sym));
-    const ElfW(Sym) *symbol = part(s, table->sh_offset, n, sizeof *symbol);
+    const ElfW(Sym) *symbol = file_items(s, table->sh_offset, n, sizeof *symbol);
     if (!symbol || names->sh_offset > s->bytes || names->sh_size > s->bytes - names->sh_offset)
         return NULL;
     const char *text = (const char *)s->file + names->sh_offset;
@@ -76,11 +76,11 @@ function_at(const struct symbols *s, uintptr_t offset, uintptr_t *begin)
     const ElfW(Ehdr) *head = (const void *)s->file;
     if (!head || memcmp(head->e_ident, ELFMAG, SELFMAG) != 0)
         return NULL;
-    const ElfW(Shdr) *section = part(s, head->e_shoff, head->e_shnum, sizeof *section);
+    const ElfW(Shdr) *section = file_items(s, head->e_shoff, head->e_shnum, sizeof *section);
     for (unsigned i = 0; section && i < head->e_shnum; i++) {
         if (section[i].sh_type != SHT_SYMTAB || section[i].sh_link >= head->e_shnum)
             continue;
-        return look_up(s, &section[i], &section[section[i].sh_link], offset, begin);
+        return find_in_symbol_table(s, &section[i], &section[section[i].sh_link], offset, begin);
     }
     return NULL;
 }

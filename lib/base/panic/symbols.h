@@ -1,12 +1,12 @@
-/* symbols.h - the name of the function at an address, for the stack of a process that crashed.
+/* symbols.h - finds the name of the function at an address, for the stack of a crashed process.
  *
  * Children are forks of the master: their code lies where the master's does. So an address of
  * theirs is looked up in the running program's own file (its symbol table, if it was not stripped),
  * and in the libraries that are loaded.
  *
- * Process: any. Locks: the dynamic linker's, for a moment. Fails: what has no name is told as an
- * offset in its file, for addr2line(1). It allocates nothing with malloc, so that a process that
- * crashes may use it for itself.
+ * Process: any. Locks: the dynamic linker's, for a moment. Fails: an address without a name is
+ * shown as an offset in its file, for addr2line(1). It allocates nothing with malloc, so that a
+ * process that crashes may use it for itself.
  */
 #ifndef KVSTASH_BASE_SYMBOLS_H
 #define KVSTASH_BASE_SYMBOLS_H

@@ -47,7 +47,7 @@ struct simd {
     void (*histogram)(unsigned counts[SIMD_VALUES], const uint8_t *numbers, size_t n);
 };
 
-/* Runs on every processor. The others use it for the bytes behind their last whole vector. */
+/* Runs on every processor. The others use it for the bytes after their last whole vector. */
 extern const struct simd simd_scalar;
 extern const struct simd simd_avx2; /* only on amd64 */
 extern const struct simd simd_neon; /* only on arm64, where every processor has NEON */

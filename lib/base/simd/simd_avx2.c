@@ -1,7 +1,7 @@
 /* simd_avx2.c - the loops of simd.h for amd64, 32 bytes a step.
  *
- * A function clears the upper halves of the registers before it goes on to the scalar loop: the
- * compiler does that only from -O2 on, and code without AVX runs slowly until somebody has.
+ * A function clears the upper halves of the registers before it calls the scalar loop: the compiler
+ * does that only from -O2 on, and code without AVX runs slowly until somebody has.
  */
 #include "lib/base/simd/simd_parts.h"
 

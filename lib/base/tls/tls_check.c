@@ -1,8 +1,9 @@
-/* tls_check.c - what can be proven of certificates (see tls_check.h).
+/* tls_check.c - see tls_check.h.
  *
- * A certificate is signed by its issuer's key, and no two certificates have the same signature. So a
- * damaged one shows where its issuer stands beside it, where it signs itself, or where it was whole
- * before. A file that was cut between two certificates shows by what was sent along before.
+ * A certificate is signed by its issuer's key, and no two certificates have the same signature. So
+ * we can detect a damaged one if its issuer is in the same file, if it signs itself, or if its
+ * intact form is in use. A comparison with the chain in use detects a file that was cut between two
+ * certificates.
  */
 #include "lib/base/tls/tls_check.h"
 
@@ -18,14 +19,14 @@
 typedef STACK_OF(X509) certificates;
 
 static bool
-fail(struct tls_fault *f, enum tls_part part, const char *why)
+set_fault(struct tls_fault *f, enum tls_part part, const char *why)
 {
     f->part = part;
     snprintf(f->why, sizeof f->why, "%s", why);
     return false;
 }
 
-/* NULL: it has a fault, or there is nothing in force. */
+/* NULL: the part has a fault, or no material is in use. */
 static certificates *
 read_part(const struct tls_material *m, enum tls_part part, struct tls_fault *f)
 {
@@ -55,9 +56,9 @@ has_issuer(const certificates *all, X509 *x)
 
 /* ---- signatures ------------------------------------------------------------------------------ */
 
-/* An algorithm that OpenSSL has given up proves nothing. */
+/* An algorithm that OpenSSL no longer supports proves nothing. */
 static bool
-is_wrong(X509 *issuer, X509 *x)
+has_wrong_signature(X509 *issuer, X509 *x)
 {
     int digest, key;
     return X509_check_issued(issuer, x) == X509_V_OK &&
@@ -65,33 +66,35 @@ is_wrong(X509 *issuer, X509 *x)
         X509_verify(x, X509_get0_pubkey(issuer)) != 1;
 }
 
-/* Is it a wrong signature of its own? The name alone does not tell: an authority may have the same, as
- * where both are called localhost. */
+/* Is it self-signed, with a wrong signature? The name alone does not decide: a CA may have the same
+ * one, as when both are called localhost. */
 static bool
-is_wrong_by_itself(X509 *x)
+has_wrong_self_signature(X509 *x)
 {
-    return X509_get0_subject_key_id(x) && X509_get0_authority_key_id(x) && is_wrong(x, x);
+    return X509_get0_subject_key_id(x) && X509_get0_authority_key_id(x) &&
+        has_wrong_signature(x, x);
 }
 
-/* Each that names one of them as its issuer must be signed by one of that name; by_others: a list of
- * authorities may have several of one name, of which none has signed the other. */
+/* Each certificate that names one of the list as its issuer must be signed by one of that name.
+ * Without by_others only self-signed ones are checked: a list of CAs may have several of one name,
+ * of which none has signed the other. */
 static bool
 are_signed(const certificates *all, bool by_others)
 {
     for (int i = 0; i < sk_X509_num(all); i++) {
         X509 *x = sk_X509_value(all, i);
-        bool wrong = is_wrong_by_itself(x);
+        bool wrong = has_wrong_self_signature(x);
         for (int j = 0; by_others && j < sk_X509_num(all); j++)
-            wrong |= j != i && is_wrong(sk_X509_value(all, j), x);
+            wrong |= j != i && has_wrong_signature(sk_X509_value(all, j), x);
         if (wrong && !has_issuer(all, x))
             return false;
     }
     return true;
 }
 
-/* The same signature under another text, or another one under the same: one of the two is damaged. */
+/* If two certificates share only the signature, or only the signed text, one of them is damaged. */
 static bool
-are_at_odds(X509 *a, X509 *b)
+contradict_each_other(X509 *a, X509 *b)
 {
     const ASN1_BIT_STRING *of_a, *of_b;
     unsigned char *text_a = NULL, *text_b = NULL;
@@ -107,23 +110,24 @@ are_at_odds(X509 *a, X509 *b)
     return same != same_text;
 }
 
-/* Where the issuer is at hand the signature has told already. */
+/* If the issuer is in the list, its signature has decided already. */
 static bool
 are_damaged(const certificates *all, const certificates *before)
 {
     for (int i = 0; i < sk_X509_num(all); i++) {
         X509 *x = sk_X509_value(all, i);
         for (int j = 0; j < sk_X509_num(before); j++)
-            if (are_at_odds(x, sk_X509_value(before, j)) && !has_issuer(all, x))
+            if (contradict_each_other(x, sk_X509_value(before, j)) && !has_issuer(all, x))
                 return true;
     }
     return false;
 }
 
-/* ---- what is missing ------------------------------------------------------------------------- */
+/* ---- missing certificates -------------------------------------------------------------------- */
 
-/* Does the server's own certificate lack its issuer's, which was sent along before? Clients have the
- * roots. Of those further up one may be left out on purpose, once clients know a newer root. */
+/* Does the chain lack the issuer of the server's own certificate, which the old chain had? Clients
+ * have the roots. An operator may leave out a higher certificate on purpose, once clients know a
+ * newer root. */
 static bool
 lacks_issuer(const certificates *sent, const certificates *trusted, const certificates *before)
 {
@@ -138,9 +142,9 @@ lacks_issuer(const certificates *sent, const certificates *trusted, const certif
 
 /* ---- keys, parameters ------------------------------------------------------------------------ */
 
-/* Do the private and the public half belong together? -2: OpenSSL cannot tell of this kind. */
+/* Do the private and the public key match? -2: OpenSSL cannot check this kind of key. */
 static bool
-is_whole_key(SSL_CTX *ctx)
+is_key_consistent(SSL_CTX *ctx)
 {
     EVP_PKEY_CTX *c = EVP_PKEY_CTX_new_from_pkey(NULL, SSL_CTX_get0_privatekey(ctx), NULL);
     int is = c ? EVP_PKEY_pairwise_check(c) : -2;
@@ -163,7 +167,7 @@ passes_fermat_test(const BIGNUM *p)
 }
 
 static bool
-is_prime(const struct tls_material *m)
+has_prime_modulus(const struct tls_material *m)
 {
     size_t len;
     const char *text = tls_material_text(m, TLS_DH_PARAMS, &len);
@@ -180,25 +184,25 @@ is_prime(const struct tls_material *m)
     return is;
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- all checks ------------------------------------------------------------------------------ */
 
 static bool
-compare(const certificates *sent, const certificates *trusted, const certificates *sent_before,
-    const certificates *trusted_before, struct tls_fault *f)
+check_certificates(const certificates *sent, const certificates *trusted,
+    const certificates *sent_before, const certificates *trusted_before, struct tls_fault *f)
 {
     static const char damaged[] =
         "is damaged: a certificate in it differs by only a few bytes from one in use";
     if (!are_signed(sent, true))
-        return fail(f, TLS_CERT,
+        return set_fault(f, TLS_CERT,
             "is damaged: a certificate in it is not signed by the one that it names as its issuer");
     if (!are_signed(trusted, false))
-        return fail(f, TLS_TRUSTED, "is damaged: a CA certificate has an invalid signature");
+        return set_fault(f, TLS_TRUSTED, "is damaged: a CA certificate has an invalid signature");
     if (are_damaged(sent, sent_before))
-        return fail(f, TLS_CERT, damaged);
+        return set_fault(f, TLS_CERT, damaged);
     if (are_damaged(trusted, trusted_before))
-        return fail(f, TLS_TRUSTED, damaged);
+        return set_fault(f, TLS_TRUSTED, damaged);
     return !lacks_issuer(sent, trusted, sent_before) ||
-        fail(f, TLS_CERT,
+        set_fault(f, TLS_CERT,
             "lacks an issuer certificate that is currently sent to clients: is the file "
             "truncated?");
 }
@@ -211,15 +215,16 @@ tls_check(SSL_CTX *ctx, const struct tls_material *next, const struct tls_materi
     certificates *sent = read_part(next, TLS_CERT, f), *trusted = read_part(next, TLS_TRUSTED, f);
     certificates *sent_before = read_part(in_force, TLS_CERT, &ignored),
                  *trusted_before = read_part(in_force, TLS_TRUSTED, &ignored);
-    bool good = sent && trusted && compare(sent, trusted, sent_before, trusted_before, f);
+    bool good = sent && trusted &&
+        check_certificates(sent, trusted, sent_before, trusted_before, f);
     sk_X509_pop_free(sent, X509_free);
     sk_X509_pop_free(trusted, X509_free);
     sk_X509_pop_free(sent_before, X509_free);
     sk_X509_pop_free(trusted_before, X509_free);
-    if (good && !is_whole_key(ctx))
-        good = fail(f, TLS_KEY, "is damaged: its private and public keys do not match");
-    if (good && !is_prime(next))
-        good = fail(f, TLS_DH_PARAMS, "is damaged: its modulus is not prime");
+    if (good && !is_key_consistent(ctx))
+        good = set_fault(f, TLS_KEY, "is damaged: its private and public keys do not match");
+    if (good && !has_prime_modulus(next))
+        good = set_fault(f, TLS_DH_PARAMS, "is damaged: its modulus is not prime");
     ERR_clear_error();
     return good;
 }
@@ -266,7 +271,7 @@ check_renewed_chain(const struct tls_material *next, const struct tls_material *
     sk_X509_pop_free(before, X509_free);
     sk_X509_pop_free(trusted, X509_free);
     ERR_clear_error();
-    return !why || fail(f, part, why);
+    return !why || set_fault(f, part, why);
 }
 
 bool
@@ -278,7 +283,7 @@ tls_check_renewal(
         tls_material_text(next, part, &len);
         tls_material_text(in_force, part, &len_before);
         if (len == 0 && len_before > 0)
-            return fail(f, part, "is empty");
+            return set_fault(f, part, "is empty");
     }
     return check_renewed_chain(next, in_force, TLS_CERT, f) &&
         check_renewed_chain(next, in_force, TLS_CLIENT_CERT, f);

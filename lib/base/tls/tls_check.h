@@ -1,8 +1,8 @@
-/* tls_check.h - are certificates, keys and parameters whole that OpenSSL could read?
+/* tls_check.h - detects damage in certificates, keys and parameters that OpenSSL has accepted.
  *
- * A file with one wrong character may still be read; clients would then refuse the server. What can
- * be proven from the files alone, and from what is in force, is looked at before it takes the place
- * of something that works.
+ * OpenSSL may accept a file with one wrong character; clients would then refuse the server. So
+ * before new files replace working ones, this module checks all that can be proven from the new
+ * files and from those in use.
  *
  * Process: master, sentinel. Locks: none. Fails: returned.
  */
@@ -11,8 +11,8 @@
 
 #include "lib/base/tls/tls_context.h"
 
-/* ctx: made of `next`; in_force: NULL: nothing is. False with the fault. It takes up to some hundred
- * milliseconds. */
+/* ctx was made from `next`. in_force: the material in use, or NULL. False with the fault. It takes
+ * up to some hundred milliseconds. */
 bool tls_check(SSL_CTX *ctx, const struct tls_material *next, const struct tls_material *in_force,
     struct tls_fault *fault);
 /* Further checks for a reload that no operator has asked for: no file has become empty, and each new

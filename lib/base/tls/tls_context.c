@@ -1,9 +1,8 @@
-/* tls_context.c - OpenSSL's context of a server, or of its client's side, part by part (see
- * tls_context.h).
+/* tls_context.c - builds OpenSSL's context part by part (see tls_context.h).
  *
- * Each part has a function that puts it into the context or says what is wrong with it. Sessions
- * may be resumed only where the same is asked of clients: the session context is a digest of whom
- * the server trusts, so a ticket from before a change is no way in.
+ * Each part has a function that puts it into the context or reports what is wrong with it. A client
+ * may resume a session only while the server asks the same of clients: the session context is a
+ * digest of the trusted CAs, so a ticket from before a change does not work.
  */
 #include "lib/base/tls/tls_context.h"
 
@@ -19,7 +18,7 @@
 /* ---- texts ----------------------------------------------------------------------------------- */
 
 static uint32_t
-begin_of(const struct tls_material *m, unsigned part)
+part_offset(const struct tls_material *m, unsigned part)
 {
     return part > 0 ? m->end[part - 1] : 0;
 }
@@ -27,7 +26,7 @@ begin_of(const struct tls_material *m, unsigned part)
 bool
 tls_material_add(struct tls_material *m, const char *text, size_t len)
 {
-    uint32_t at = begin_of(m, m->parts);
+    uint32_t at = part_offset(m, m->parts);
     xassert(m->parts < TLS_PARTS);
     if (len >= sizeof m->text - at)
         return false;
@@ -41,20 +40,20 @@ const char *
 tls_material_text(const struct tls_material *m, enum tls_part part, size_t *len)
 {
     xassert(part < m->parts);
-    *len = m->end[part] - begin_of(m, part) - 1;
-    return m->text + begin_of(m, part);
+    *len = m->end[part] - part_offset(m, part) - 1;
+    return m->text + part_offset(m, part);
 }
 
 size_t
 tls_material_bytes(const struct tls_material *m)
 {
-    return offsetof(struct tls_material, text) + begin_of(m, m->parts);
+    return offsetof(struct tls_material, text) + part_offset(m, m->parts);
 }
 
 /* ---- faults ---------------------------------------------------------------------------------- */
 
 static bool
-fail(struct tls_fault *f, enum tls_part part, const char *why)
+set_fault(struct tls_fault *f, enum tls_part part, const char *why)
 {
     f->part = part;
     snprintf(f->why, sizeof f->why, "%s", why);
@@ -63,7 +62,7 @@ fail(struct tls_fault *f, enum tls_part part, const char *why)
 
 /* The same with OpenSSL's reason. */
 static bool
-fail_ssl(struct tls_fault *f, enum tls_part part, const char *what)
+set_ssl_fault(struct tls_fault *f, enum tls_part part, const char *what)
 {
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
     f->part = part;
@@ -89,7 +88,7 @@ is_empty(const struct tls_material *m, enum tls_part part)
     return len == 0;
 }
 
-/* ---- who the server is ----------------------------------------------------------------------- */
+/* ---- the server's certificate and key -------------------------------------------------------- */
 
 /* NULL: with the fault. */
 static STACK_OF(X509) *
@@ -102,18 +101,17 @@ static STACK_OF(X509) *
 }
 
 static bool
-take_certificate(
-    SSL_CTX *ctx, const struct tls_material *m, enum tls_part part, struct tls_fault *f)
+use_certificate(SSL_CTX *ctx, const struct tls_material *m, enum tls_part part, struct tls_fault *f)
 {
     STACK_OF(X509) *all = read_certificates(m, part, f);
     if (!all)
         return false;
-    bool ok = sk_X509_num(all) > 0 || fail(f, part, "has no certificate in PEM format");
+    bool ok = sk_X509_num(all) > 0 || set_fault(f, part, "has no certificate in PEM format");
     if (ok && SSL_CTX_use_certificate(ctx, sk_X509_value(all, 0)) != 1)
-        ok = fail_ssl(f, part, "has a certificate that cannot be used");
+        ok = set_ssl_fault(f, part, "has a certificate that cannot be used");
     for (int i = 1; ok && i < sk_X509_num(all); i++)
         if (SSL_CTX_add1_chain_cert(ctx, sk_X509_value(all, i)) != 1)
-            ok = fail_ssl(f, part, "has chain certificates that cannot be used");
+            ok = set_ssl_fault(f, part, "has chain certificates that cannot be used");
     sk_X509_pop_free(all, X509_free);
     return ok;
 }
@@ -138,7 +136,7 @@ give_password(char *to, int room, int writes, void *arg)
 
 /* Its password is the next part. */
 static bool
-take_key(SSL_CTX *ctx, const struct tls_material *m, enum tls_part part, struct tls_fault *f)
+use_key(SSL_CTX *ctx, const struct tls_material *m, enum tls_part part, struct tls_fault *f)
 {
     struct password p = {0};
     BIO *b = open_text(m, part);
@@ -147,22 +145,22 @@ take_key(SSL_CTX *ctx, const struct tls_material *m, enum tls_part part, struct 
     bool ok = key != NULL;
     BIO_free(b);
     if (!ok && p.asked && p.len == 0)
-        fail(f, part, "is encrypted, and no password is set for it");
+        set_fault(f, part, "is encrypted, and no password is set for it");
     else if (!ok && p.asked)
-        fail(f, part, "cannot be decrypted with the given password");
+        set_fault(f, part, "cannot be decrypted with the given password");
     else if (!ok)
-        fail(f, part, "has no private key in PEM format");
-    /* with a certificate in its place already, a key that does not fit is refused */
+        set_fault(f, part, "has no private key in PEM format");
+    /* the certificate is set already, so OpenSSL refuses a key that does not match */
     if (ok && (SSL_CTX_use_PrivateKey(ctx, key) != 1 || SSL_CTX_check_private_key(ctx) != 1))
-        ok = fail(f, part, "does not match the certificate");
+        ok = set_fault(f, part, "does not match the certificate");
     EVP_PKEY_free(key);
     return ok;
 }
 
-/* ---- who clients are ------------------------------------------------------------------------- */
+/* ---- authentication of clients --------------------------------------------------------------- */
 
 static bool
-take_trusted(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
+use_trusted(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
 {
     static const int modes[] = {[TLS_CLIENTS_UNKNOWN] = SSL_VERIFY_NONE,
         [TLS_CLIENTS_PROVE] = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
@@ -172,17 +170,17 @@ take_trusted(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
     if (!all)
         return false;
     bool ok = sk_X509_num(all) > 0 || is_empty(m, TLS_TRUSTED) ||
-        fail(f, TLS_TRUSTED, "has no certificate in PEM format");
+        set_fault(f, TLS_TRUSTED, "has no certificate in PEM format");
     for (int i = 0; ok && i < sk_X509_num(all); i++)
         if (X509_STORE_add_cert(store, sk_X509_value(all, i)) != 1)
-            ok = fail_ssl(f, TLS_TRUSTED, "has a certificate that cannot be used");
+            ok = set_ssl_fault(f, TLS_TRUSTED, "has a certificate that cannot be used");
     sk_X509_pop_free(all, X509_free);
     SSL_CTX_set_verify(ctx, modes[m->clients], NULL);
     return ok;
 }
 
-/* Adds what is missing between the server's certificate and its authority, if that is among the
- * trusted ones. OpenSSL would do it by itself, but in every handshake. */
+/* Adds the missing certificates between the server's and its CA, if that is among the trusted ones.
+ * OpenSSL would do it by itself, but in every handshake. */
 static void
 complete_chain(SSL_CTX *ctx)
 {
@@ -195,10 +193,10 @@ complete_chain(SSL_CTX *ctx)
     SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
 }
 
-/* A session may be resumed only while the server trusts the same clients as when it began: a ticket from
- * before a change of tls-auth-clients or of the authorities is no way in. */
+/* A session may be resumed only while the server trusts the same clients as when it began: a ticket
+ * from before a change of tls-auth-clients or of the authorities does not work. */
 static bool
-take_sessions(SSL_CTX *ctx, const struct tls_material *m)
+configure_sessions(SSL_CTX *ctx, const struct tls_material *m)
 {
     unsigned char digest[EVP_MAX_MD_SIZE];
     unsigned digest_len = 0;
@@ -222,10 +220,10 @@ take_sessions(SSL_CTX *ctx, const struct tls_material *m)
     return ok && SSL_CTX_set_num_tickets(ctx, 1) == 1; /* a client that resumes gets another */
 }
 
-/* ---- how they talk --------------------------------------------------------------------------- */
+/* ---- protocols and ciphers ------------------------------------------------------------------- */
 
 static bool
-take_protocols(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
+use_protocols(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
 {
     static const struct {
         const char *name;
@@ -243,7 +241,7 @@ take_protocols(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
         while (i < all && (strlen(known[i].name) != n || strncasecmp(p, known[i].name, n) != 0))
             i++;
         if (i == all)
-            return fail(f, TLS_PROTOCOLS,
+            return set_fault(f, TLS_PROTOCOLS,
                 "names an unknown protocol; allowed: TLSv1, TLSv1.1, TLSv1.2 and TLSv1.3");
         without &= ~known[i].without;
         p += n;
@@ -253,22 +251,22 @@ take_protocols(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
 }
 
 static bool
-take_ciphers(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
+use_ciphers(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
 {
     size_t len;
     const char *ciphers = tls_material_text(m, TLS_CIPHERS, &len),
                *suites = tls_material_text(m, TLS_SUITES, &len);
     if (ciphers[0] && SSL_CTX_set_cipher_list(ctx, ciphers) != 1)
-        return fail(f, TLS_CIPHERS, "has no cipher that OpenSSL knows");
+        return set_fault(f, TLS_CIPHERS, "has no cipher that OpenSSL knows");
     if (suites[0] && SSL_CTX_set_ciphersuites(ctx, suites) != 1)
-        return fail(f, TLS_SUITES, "has a cipher suite that OpenSSL does not know");
+        return set_fault(f, TLS_SUITES, "has a cipher suite that OpenSSL does not know");
     if (m->own_order)
         SSL_CTX_set_options(ctx, SSL_OP_CIPHER_SERVER_PREFERENCE);
     return true;
 }
 
 static bool
-take_dh_params(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
+use_dh_params(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
 {
     if (is_empty(m, TLS_DH_PARAMS))
         return SSL_CTX_set_dh_auto(ctx, 1) == 1;
@@ -276,16 +274,16 @@ take_dh_params(SSL_CTX *ctx, const struct tls_material *m, struct tls_fault *f)
     EVP_PKEY *params = PEM_read_bio_Parameters(b, NULL);
     BIO_free(b);
     if (!params)
-        return fail(f, TLS_DH_PARAMS, "has no Diffie-Hellman parameters in PEM format");
+        return set_fault(f, TLS_DH_PARAMS, "has no Diffie-Hellman parameters in PEM format");
     if (SSL_CTX_set0_tmp_dh_pkey(ctx, params) == 1)
         return true;
     EVP_PKEY_free(params);
-    return fail_ssl(f, TLS_DH_PARAMS, "has parameters that cannot be used");
+    return set_ssl_fault(f, TLS_DH_PARAMS, "has parameters that cannot be used");
 }
 
-/* What both sides have. NULL: no memory. */
+/* Creates a context with the options of both sides. NULL: no memory. */
 static SSL_CTX *
-begin(const SSL_METHOD *side, struct tls_fault *fault)
+new_context(const SSL_METHOD *side, struct tls_fault *fault)
 {
     SSL_CTX *ctx = SSL_CTX_new(side);
     *fault = (struct tls_fault){.part = TLS_CERT, .why = "cannot be used: out of memory"};
@@ -298,9 +296,9 @@ begin(const SSL_METHOD *side, struct tls_fault *fault)
     return ctx;
 }
 
-/* The context, if it is good. */
+/* Completes and returns a good context, or frees a bad one. */
 static SSL_CTX *
-end(SSL_CTX *ctx, bool good)
+finish_context(SSL_CTX *ctx, bool good)
 {
     if (good)
         complete_chain(ctx);
@@ -314,24 +312,25 @@ end(SSL_CTX *ctx, bool good)
 SSL_CTX *
 tls_context_make(const struct tls_material *m, struct tls_fault *fault)
 {
-    SSL_CTX *ctx = begin(TLS_server_method(), fault);
-    return end(ctx,
-        ctx && take_protocols(ctx, m, fault) && take_ciphers(ctx, m, fault) &&
-            take_certificate(ctx, m, TLS_CERT, fault) && take_key(ctx, m, TLS_KEY, fault) &&
-            take_trusted(ctx, m, fault) && take_dh_params(ctx, m, fault) && take_sessions(ctx, m));
+    SSL_CTX *ctx = new_context(TLS_server_method(), fault);
+    return finish_context(ctx,
+        ctx && use_protocols(ctx, m, fault) && use_ciphers(ctx, m, fault) &&
+            use_certificate(ctx, m, TLS_CERT, fault) && use_key(ctx, m, TLS_KEY, fault) &&
+            use_trusted(ctx, m, fault) && use_dh_params(ctx, m, fault) &&
+            configure_sessions(ctx, m));
 }
 
 SSL_CTX *
 tls_context_make_client(const struct tls_material *m, struct tls_fault *fault)
 {
     bool own = !is_empty(m, TLS_CLIENT_CERT) && !is_empty(m, TLS_CLIENT_KEY);
-    SSL_CTX *ctx = begin(TLS_client_method(), fault);
-    bool good = ctx && take_protocols(ctx, m, fault) && take_ciphers(ctx, m, fault) &&
-        take_certificate(ctx, m, own ? TLS_CLIENT_CERT : TLS_CERT, fault) &&
-        take_key(ctx, m, own ? TLS_CLIENT_KEY : TLS_KEY, fault) && take_trusted(ctx, m, fault);
+    SSL_CTX *ctx = new_context(TLS_client_method(), fault);
+    bool good = ctx && use_protocols(ctx, m, fault) && use_ciphers(ctx, m, fault) &&
+        use_certificate(ctx, m, own ? TLS_CLIENT_CERT : TLS_CERT, fault) &&
+        use_key(ctx, m, own ? TLS_CLIENT_KEY : TLS_KEY, fault) && use_trusted(ctx, m, fault);
     if (good)
         SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
-    return end(ctx, good);
+    return finish_context(ctx, good);
 }
 
 time_t

@@ -1,4 +1,4 @@
-/* tls_expiry.h - when the certificates in use expire, for the log, INFO and metrics.
+/* tls_expiry.h - finds out when the certificates in use expire, for the log, INFO and metrics.
  *
  * Process: any. Locks: none. Fails: never; a part without a readable certificate has no date.
  */

@@ -34,7 +34,7 @@ ends_with_dashes(const char *line, size_t len)
 
 /* Does the text break off in the first line of a block? */
 static bool
-is_begun(const char *line, size_t len)
+is_partial_begin_line(const char *line, size_t len)
 {
     size_t n = len < strlen(BEGIN) ? len : strlen(BEGIN);
     return len > 0 && memcmp(line, BEGIN, n) == 0 && !ends_with_dashes(line, len);
@@ -47,9 +47,9 @@ is_binary(const char *text, size_t len)
     return begins_with(text, len, "\x30\x82");
 }
 
-/* Looks at the lines between blocks. NULL: nothing is wrong there. */
+/* Checks the lines between blocks. NULL: nothing is wrong there. */
 static const char *
-fault_between(const char *text, size_t len)
+fault_between_blocks(const char *text, size_t len)
 {
     const char *end = text + len;
     bool inside = false;
@@ -64,7 +64,7 @@ fault_between(const char *text, size_t len)
         bool ends = begins_with(line, n, END);
         if (ends && !inside)
             return "is damaged (an END line has no BEGIN line)";
-        if (!inside && !newline && is_begun(line, n))
+        if (!inside && !newline && is_partial_begin_line(line, n))
             return "is truncated (its last line begins a PEM block)";
         inside = !ends && (inside || (begins_with(line, n, BEGIN) && ends_with_dashes(line, n)));
     }
@@ -82,7 +82,7 @@ no_password(char *to, int room, int writes, void *arg)
     return -1;
 }
 
-/* OpenSSL has no certificate to give: is that because the text has ended? */
+/* OpenSSL has returned no certificate: is that because the text has ended? */
 static bool
 has_ended(void)
 {
@@ -95,7 +95,7 @@ STACK_OF(X509) * tls_pem_read(const char *text, size_t len, char why[TLS_PEM_WHY
     size_t mark = bytes_order_mark(text, len);
     text += mark;
     len -= mark;
-    const char *fault = fault_between(text, len);
+    const char *fault = fault_between_blocks(text, len);
     if (fault) {
         snprintf(why, TLS_PEM_WHY_MAX, "%s", fault);
         return NULL;

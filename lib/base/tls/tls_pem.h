@@ -1,8 +1,8 @@
-/* tls_pem.h - certificates of a text in PEM format (RFC 7468): all of them, or none.
+/* tls_pem.h - reads all certificates of a text in PEM format (RFC 7468), or none.
  *
- * A text that was cut off or damaged is refused at whatever place: OpenSSL's own loop would take
- * what stands before it, and a server would go on without the rest. The one cut that no text shows
- * is that between two whole certificates.
+ * It refuses a text that is truncated or damaged at any place. OpenSSL's own loop would accept the
+ * certificates before that place, and a server would run without the rest. Only a cut between two
+ * whole certificates cannot be detected.
  *
  * Process: any. Locks: none. Fails: returned, with a reason.
  */
@@ -14,9 +14,9 @@
 
 #define TLS_PEM_WHY_MAX 256
 
-/* The certificates in their order; the caller's to free (sk_X509_pop_free). What stands between
- * them, and blocks of another kind, as a key, are passed over. No certificate gives an empty list.
- * NULL: `why` goes on behind the text's name. */
+/* Returns the certificates in their order; the caller frees them (sk_X509_pop_free). It skips text
+ * between them, and blocks of another kind, such as a key. No certificate gives an empty list.
+ * NULL: `why` has words that follow the text's name. */
 STACK_OF(X509) * tls_pem_read(const char *text, size_t len, char why[TLS_PEM_WHY_MAX]);
 
 #endif

@@ -15,8 +15,8 @@
 
 #define HEAD 5u
 #define TAG_MAX 16u
-#define AROUND (HEAD + 1 + TAG_MAX) /* bytes of a record besides its text */
-#define IDLE_MAX 32u                /* records without text in a row */
+#define RECORD_OVERHEAD (HEAD + 1 + TAG_MAX) /* bytes of a record besides its text */
+#define IDLE_MAX 32u                         /* records without text in a row */
 #define KEY_UPDATE_BYTES 5u
 #define CLOSE_NOTIFY_LEVEL 1
 #define FATAL_LEVEL 2
@@ -26,7 +26,7 @@ struct tls_suite {
     const EVP_CIPHER *(*cipher)(void);
     const EVP_MD *(*digest)(void);
     int key, secret, tag; /* bytes */
-    bool ccm;             /* it wants to know the length first, and the tag's from the beginning */
+    bool ccm; /* CCM needs the text's length first, and the tag's length from the start */
 };
 
 static const struct tls_suite suites[] = {
@@ -41,12 +41,13 @@ static const struct tls_suite suites[] = {
 
 /* HKDF-Expand-Label without a context. For no more than a digest's length that is one HMAC. */
 static bool
-expand(const struct tls_suite *s, const unsigned char *secret, const char *label, void *to, int n)
+hkdf_expand_label(
+    const struct tls_suite *s, const unsigned char *secret, const char *label, void *to, int n)
 {
     unsigned char info[32] = {0, (unsigned char)n}, digest[EVP_MAX_MD_SIZE];
     int len = snprintf((char *)info + 3, sizeof info - 4, "tls13 %s", label);
     info[2] = (unsigned char)len;
-    info[3 + len + 1] = 1; /* behind the length of the context */
+    info[3 + len + 1] = 1; /* after the length of the context */
     if (!HMAC(s->digest(), secret, s->secret, info, (size_t)len + 5, digest, NULL))
         return false;
     memcpy(to, digest, (size_t)n);
@@ -60,8 +61,8 @@ use_secret(const struct tls_suite *s, struct tls_way *w, bool seals)
 {
     unsigned char key[32];
     EVP_CIPHER_CTX *c = w->cipher;
-    bool ok = expand(s, w->keys.secret, "key", key, s->key) &&
-        expand(s, w->keys.secret, "iv", w->iv, sizeof w->iv) &&
+    bool ok = hkdf_expand_label(s, w->keys.secret, "key", key, s->key) &&
+        hkdf_expand_label(s, w->keys.secret, "iv", w->iv, sizeof w->iv) &&
         EVP_CipherInit_ex(c, s->cipher(), NULL, NULL, NULL, seals) == 1 &&
         EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_AEAD_SET_IVLEN, sizeof w->iv, NULL) == 1 &&
         (!s->ccm || EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_AEAD_SET_TAG, s->tag, NULL) == 1) &&
@@ -71,10 +72,10 @@ use_secret(const struct tls_suite *s, struct tls_way *w, bool seals)
 }
 
 static bool
-take_next_secret(const struct tls_suite *s, struct tls_way *w, bool seals)
+use_next_secret(const struct tls_suite *s, struct tls_way *w, bool seals)
 {
     unsigned char next[TLS_SECRET_MAX];
-    bool ok = expand(s, w->keys.secret, "traffic upd", next, s->secret);
+    bool ok = hkdf_expand_label(s, w->keys.secret, "traffic upd", next, s->secret);
     memcpy(w->keys.secret, next, (size_t)s->secret);
     OPENSSL_cleanse(next, sizeof next);
     w->keys.record = 0;
@@ -97,13 +98,13 @@ tls_records_hear(struct tls_records *r, const char *line)
 }
 
 static bool
-is_known(const struct tls_keys *k)
+has_secret(const struct tls_keys *k)
 {
     static const unsigned char none[TLS_SECRET_MAX];
     return memcmp(k->secret, none, sizeof none) != 0;
 }
 
-/* Tickets are sealed with the secret of texts. */
+/* Session tickets are sealed with the traffic secret, so their records count. */
 static uint64_t
 count_records(const char *bytes, size_t n)
 {
@@ -116,10 +117,10 @@ count_records(const char *bytes, size_t n)
 bool
 tls_records_take(struct tls_records *r, SSL *ssl, const char *written, size_t n)
 {
-    /* a client that wants smaller records is rare, and OpenSSL knows how small */
+    /* A client that wants smaller records is rare, so OpenSSL keeps it. */
     bool can = SSL_version(ssl) == TLS1_3_VERSION && !SSL_has_pending(ssl) &&
-        SSL_SESSION_get_max_fragment_length(SSL_get_session(ssl)) == 0 && is_known(&r->in.keys) &&
-        is_known(&r->out.keys);
+        SSL_SESSION_get_max_fragment_length(SSL_get_session(ssl)) == 0 && has_secret(&r->in.keys) &&
+        has_secret(&r->out.keys);
     r->out.keys.record = count_records(written, n);
     if (can && tls_records_begin(r, SSL_CIPHER_get_protocol_id(SSL_get_current_cipher(ssl))))
         return true;
@@ -159,7 +160,8 @@ tls_records_end(struct tls_records *r)
 
 /* ---- one record ---------------------------------------------------------------------------------- */
 
-/* Opens or seals n bytes, `from` and `to` being apart or the same, and looks at the tag, or makes it. */
+/* Opens or seals n bytes, and checks or makes the tag. `from` and `to` are equal or do not
+ * overlap. */
 static bool
 run_cipher(const struct tls_suite *s, struct tls_way *w, bool seals, const unsigned char *head,
     const unsigned char *from, unsigned char *to, int n, unsigned char *tag)
@@ -182,51 +184,52 @@ run_cipher(const struct tls_suite *s, struct tls_way *w, bool seals, const unsig
 /* ---- in ------------------------------------------------------------------------------------------ */
 
 static enum tls_opened
-refuse(struct tls_records *r, int alert)
+fail_with_alert(struct tls_records *r, int alert)
 {
     r->fault = (unsigned char)alert;
     return TLS_OPENED_BAD;
 }
 
-/* A message behind the handshake. OpenSSL, too, knows none that is cut into several records. */
+/* Handles a message after the handshake. Like OpenSSL, it accepts none that spans several
+ * records. */
 static enum tls_opened
-take_message(struct tls_records *r, const char *m, size_t n)
+handle_key_update(struct tls_records *r, const char *m, size_t n)
 {
     static const char update[] = {SSL3_MT_KEY_UPDATE, 0, 0, 1};
     if (n != KEY_UPDATE_BYTES || memcmp(m, update, sizeof update) != 0)
-        return refuse(r, SSL_AD_UNEXPECTED_MESSAGE);
+        return fail_with_alert(r, SSL_AD_UNEXPECTED_MESSAGE);
     if (m[4] != SSL_KEY_UPDATE_REQUESTED && m[4] != SSL_KEY_UPDATE_NOT_REQUESTED)
-        return refuse(r, SSL_AD_ILLEGAL_PARAMETER);
+        return fail_with_alert(r, SSL_AD_ILLEGAL_PARAMETER);
     r->in.keys.asks += m[4] == SSL_KEY_UPDATE_REQUESTED;
     r->in.keys.answers = r->out.keys.asks;
-    return take_next_secret(r->suite, &r->in, false) ? TLS_OPENED
-                                                     : refuse(r, SSL_AD_INTERNAL_ERROR);
+    return use_next_secret(r->suite, &r->in, false) ? TLS_OPENED
+                                                    : fail_with_alert(r, SSL_AD_INTERNAL_ERROR);
 }
 
-/* The record is whole and from the peer: n bytes with its kind and zeros behind them. */
+/* Handles a complete, authentic record: n bytes, which end with its type and zeros. */
 static enum tls_opened
-take_record(struct tls_records *r, const char *bytes, size_t n, size_t *len)
+handle_record(struct tls_records *r, const char *bytes, size_t n, size_t *len)
 {
     while (n > 0 && bytes[n - 1] == 0)
         n--;
     if (n-- == 0)
-        return refuse(r, SSL_AD_UNEXPECTED_MESSAGE);
+        return fail_with_alert(r, SSL_AD_UNEXPECTED_MESSAGE);
     if (bytes[n] == SSL3_RT_ALERT && n == 2 && bytes[1] == SSL_AD_CLOSE_NOTIFY)
         return TLS_OPENED_END;
     r->in.keys.record++;
     r->idle = bytes[n] == SSL3_RT_APPLICATION_DATA && n > 0 ? 0 : r->idle + 1;
     if (r->idle > IDLE_MAX)
-        return refuse(r, SSL_AD_UNEXPECTED_MESSAGE);
+        return fail_with_alert(r, SSL_AD_UNEXPECTED_MESSAGE);
     switch (bytes[n]) {
     case SSL3_RT_APPLICATION_DATA:
         *len = n;
         return TLS_OPENED;
     case SSL3_RT_HANDSHAKE:
-        return take_message(r, bytes, n);
-    case SSL3_RT_ALERT: /* each other one is the connection's end */
+        return handle_key_update(r, bytes, n);
+    case SSL3_RT_ALERT: /* any other alert closes the connection */
         return n == 2 && bytes[1] == SSL_AD_USER_CANCELLED ? TLS_OPENED : TLS_OPENED_BAD;
     }
-    return refuse(r, SSL_AD_UNEXPECTED_MESSAGE);
+    return fail_with_alert(r, SSL_AD_UNEXPECTED_MESSAGE);
 }
 
 enum tls_opened
@@ -240,33 +243,33 @@ tls_records_open(
         return TLS_OPENED_MORE;
     size_t sealed = (size_t)p[3] << 8 | p[4];
     if (p[0] != SSL3_RT_APPLICATION_DATA)
-        return refuse(r, SSL_AD_UNEXPECTED_MESSAGE);
+        return fail_with_alert(r, SSL_AD_UNEXPECTED_MESSAGE);
     if (sealed > TLS_RECORD_ROOM + tag)
-        return refuse(r, SSL_AD_RECORD_OVERFLOW);
+        return fail_with_alert(r, SSL_AD_RECORD_OVERFLOW);
     if (sealed <= tag)
-        return refuse(r, SSL_AD_DECODE_ERROR);
+        return fail_with_alert(r, SSL_AD_DECODE_ERROR);
     if (n < HEAD + sealed)
         return TLS_OPENED_MORE;
     unsigned char theirs[TAG_MAX];
     size_t inner = sealed - tag;
     memcpy(theirs, p + HEAD + inner, tag);
     if (!run_cipher(r->suite, &r->in, false, p, p + HEAD, (unsigned char *)to, (int)inner, theirs))
-        return refuse(r, SSL_AD_BAD_RECORD_MAC);
-    enum tls_opened how = take_record(r, to, inner, len);
+        return fail_with_alert(r, SSL_AD_BAD_RECORD_MAC);
+    enum tls_opened how = handle_record(r, to, inner, len);
     *used = how == TLS_OPENED ? HEAD + sealed : 0;
     return how;
 }
 
 /* ---- out ----------------------------------------------------------------------------------------- */
 
-/* There is room for it. */
+/* The caller has reserved room for the record. */
 static bool
-seal_one(struct tls_records *r, int kind, const char *text, size_t n, struct buf *to)
+seal_record(struct tls_records *r, int kind, const char *text, size_t n, struct buf *to)
 {
     unsigned char *p = (unsigned char *)to->data + to->len;
     size_t inner = n + 1, sealed = inner + (size_t)r->suite->tag;
     p[0] = SSL3_RT_APPLICATION_DATA;
-    p[1] = p[2] = 3; /* "TLS 1.2", for what stands between both sides */
+    p[1] = p[2] = 3; /* "TLS 1.2", for middleboxes */
     p[3] = (unsigned char)(sealed >> 8);
     p[4] = (unsigned char)sealed;
     memcpy(p + HEAD, text, n);
@@ -278,42 +281,44 @@ seal_one(struct tls_records *r, int kind, const char *text, size_t n, struct buf
     return true;
 }
 
-/* Has the peer's secret sealed so much that it is to take another one, and was not told yet? */
+/* Has the peer's secret sealed so many records that it needs a new one, and have we not asked
+ * yet? */
 static bool
-wants_theirs(const struct tls_records *r)
+peer_needs_key_update(const struct tls_records *r)
 {
     return r->in.keys.record >= r->key_records && r->out.keys.asks == r->in.keys.answers;
 }
 
 static bool
-is_due(const struct tls_records *r)
+is_key_update_due(const struct tls_records *r)
 {
     return r->in.keys.asks != r->out.keys.answers || r->out.keys.record >= r->key_records ||
-        wants_theirs(r);
+        peer_needs_key_update(r);
 }
 
 static bool
-update(struct tls_records *r, struct buf *to)
+send_key_update(struct tls_records *r, struct buf *to)
 {
-    bool asks = wants_theirs(r);
+    bool asks = peer_needs_key_update(r);
     const char message[KEY_UPDATE_BYTES] = {SSL3_MT_KEY_UPDATE, 0, 0, 1,
         asks ? SSL_KEY_UPDATE_REQUESTED : SSL_KEY_UPDATE_NOT_REQUESTED};
-    if (!seal_one(r, SSL3_RT_HANDSHAKE, message, sizeof message, to))
+    if (!seal_record(r, SSL3_RT_HANDSHAKE, message, sizeof message, to))
         return false;
     r->out.keys.asks += asks;
     r->out.keys.answers = r->in.keys.asks;
-    return take_next_secret(r->suite, &r->out, true);
+    return use_next_secret(r->suite, &r->out, true);
 }
 
 bool
 tls_records_seal(struct tls_records *r, const char *text, size_t n, struct buf *to)
 {
-    size_t records = n / TLS_RECORD_TEXT + 2; /* with the message of a new secret, which is short */
-    if (!buf_reserve(to, n + records * AROUND + KEY_UPDATE_BYTES) || (is_due(r) && !update(r, to)))
+    size_t records = n / TLS_RECORD_TEXT + 2; /* one more for a KeyUpdate, which is short */
+    if (!buf_reserve(to, n + records * RECORD_OVERHEAD + KEY_UPDATE_BYTES) ||
+        (is_key_update_due(r) && !send_key_update(r, to)))
         return false;
     while (n > 0) {
         size_t part = n < TLS_RECORD_TEXT ? n : TLS_RECORD_TEXT;
-        if (!seal_one(r, SSL3_RT_APPLICATION_DATA, text, part, to))
+        if (!seal_record(r, SSL3_RT_APPLICATION_DATA, text, part, to))
             return false;
         text += part;
         n -= part;
@@ -325,6 +330,6 @@ void
 tls_records_bye(struct tls_records *r, struct buf *to)
 {
     const char alert[] = {r->fault ? FATAL_LEVEL : CLOSE_NOTIFY_LEVEL, (char)r->fault};
-    if (buf_reserve(to, sizeof alert + AROUND))
-        seal_one(r, SSL3_RT_ALERT, alert, sizeof alert, to);
+    if (buf_reserve(to, sizeof alert + RECORD_OVERHEAD))
+        seal_record(r, SSL3_RT_ALERT, alert, sizeof alert, to);
 }

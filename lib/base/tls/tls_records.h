@@ -1,18 +1,17 @@
-/* tls_records.h - the records of a TLS 1.3 connection behind its handshake. OpenSSL makes the
- * handshake; then it is asked for ciphers alone.
+/* tls_records.h - encrypts and decrypts the records of a TLS 1.3 connection after its handshake.
  *
- * All that is needed from there on is a secret and a record number for each direction (struct
- * tls_keys). They are flat: if they lie in memory that outlives the process, another one can go on
- * with the connection.
+ * OpenSSL makes the handshake; after that it supplies only the ciphers. The connection then needs
+ * only a secret and a record number for each direction (struct tls_keys). These are flat: if they
+ * lie in memory that outlives the process, another process can continue the connection.
  *
- * Two texts that leave under one secret and number can both be read by others. So whoever shares the
- * keys stores those of `out` behind tls_records_seal, and before the first sealed byte leaves. A
- * successor then sends what was sealed byte for byte; where it finds the older keys, nothing has
- * left, and it may seal another text under the same number.
+ * If two texts are sent under the same secret and number, an eavesdropper can read both. So a
+ * caller that shares the keys stores those of `out` after tls_records_seal, and before it sends the
+ * first sealed byte. A successor then sends the sealed bytes unchanged. If it finds the older keys,
+ * nothing was sent, and it may seal another text under the same number.
  *
- * Either side may take a new secret at any time, and ask the other one to do so too (KeyUpdate). This
- * side does both when a secret has sealed TLS_KEY_RECORDS records, and when it is asked, in front of
- * the next text. No other message may come behind a server's handshake.
+ * Either side may change its secret at any time, and ask the other one to do so too (KeyUpdate).
+ * This side does both when a secret has sealed TLS_KEY_RECORDS records, and when it is asked,
+ * before the next text. No other message may follow a server's handshake.
  *
  * Process: any. Locks: none. Fails: returned. Source: RFC 8446, sections 4.6.3, 5, 6 and 7.
  */
@@ -27,15 +26,15 @@
 #include "lib/base/buf.h"
 
 #define TLS_RECORD_TEXT 16384u                 /* bytes of text in a record, at most */
-#define TLS_RECORD_ROOM (TLS_RECORD_TEXT + 1u) /* to open one: its kind stands behind the text */
+#define TLS_RECORD_ROOM (TLS_RECORD_TEXT + 1u) /* to decrypt one: its type follows the text */
 #define TLS_KEY_RECORDS (1u << 24) /* under one secret; up to 2^24.5 of full size are safe */
 #define TLS_SECRET_MAX 48u
 
-/* Of one direction; secret. */
+/* The state of one direction. It is secret. */
 struct tls_keys {
     uint64_t record;  /* number of the next record under this secret */
-    uint32_t asks;    /* so often its sender has asked for a new secret of the other side, */
-    uint32_t answers; /* and so many such questions of the other side has it answered */
+    uint32_t asks;    /* how often the sender has asked the other side for a new secret */
+    uint32_t answers; /* how many such requests of the other side it has answered */
     unsigned char secret[TLS_SECRET_MAX];
 };
 
@@ -48,25 +47,26 @@ struct tls_way {
 struct tls_records {
     struct tls_way in, out;
     const struct tls_suite *suite;
-    uint32_t key_records; /* TLS_KEY_RECORDS; tests take less */
+    uint32_t key_records; /* TLS_KEY_RECORDS; tests use fewer */
     unsigned idle;        /* records without text since the last one with some */
-    unsigned char fault;  /* the alert that tells the peer what it did wrong; 0: nothing */
+    unsigned char fault;  /* the alert to send for the peer's mistake; 0: none */
 };
 
 /* ---- begin and end ----------------------------------------------------------------------------- */
 
-/* A line that OpenSSL gives a callback for keys (SSL_CTX_set_keylog_callback). Before the handshake
+/* Takes a line from OpenSSL's key log callback (SSL_CTX_set_keylog_callback). Before the handshake
  * *r is zero. */
 void tls_records_hear(struct tls_records *r, const char *line);
-/* The handshake has just ended, and tls_records_hear has heard of it. OpenSSL has not read ahead, and
- * has written these n bytes since it read last. False: OpenSSL must go on with the connection, because
- * it is one of TLS 1.2, say, or there is no memory; *r holds nothing then. */
+/* Takes the connection over from OpenSSL. The handshake has just finished, and tls_records_hear has
+ * got its secrets. OpenSSL has not read ahead, and has written these n bytes since it read last.
+ * False: OpenSSL must keep the connection, for example because it uses TLS 1.2 or there is no
+ * memory; *r holds nothing then. */
 bool tls_records_take(struct tls_records *r, SSL *ssl, const char *written, size_t n);
-/* Goes on with a connection whose keys are in *r, which is zero otherwise. suite: its number, as
- * tls_records_suite said. False: it is unknown, or there is no memory. */
+/* Continues a connection whose keys are in *r, which is zero otherwise. suite: the result of
+ * tls_records_suite. False: it is unknown, or there is no memory. */
 bool tls_records_begin(struct tls_records *r, unsigned suite);
 unsigned tls_records_suite(const struct tls_records *r);
-/* Frees, and wipes the secrets. *r may be zero. */
+/* Frees the ciphers, and wipes the secrets. *r may be zero. */
 void tls_records_end(struct tls_records *r);
 
 /* ---- in ---------------------------------------------------------------------------------------- */
@@ -74,7 +74,7 @@ void tls_records_end(struct tls_records *r);
 enum tls_opened {
     TLS_OPENED_MORE, /* there is no whole record yet */
     TLS_OPENED,      /* one was opened */
-    TLS_OPENED_END, /* the peer says nothing more. The record is not used: it can be opened again */
+    TLS_OPENED_END, /* the peer has closed. The record is not consumed, so it can be opened again */
     TLS_OPENED_BAD  /* the peer breaks the protocol, or says that this side does */
 };
 
@@ -87,7 +87,7 @@ enum tls_opened tls_records_open(
 
 /* Appends the records of a text. False: there is no memory, and the connection must end. */
 bool tls_records_seal(struct tls_records *r, const char *text, size_t n, struct buf *to);
-/* The last record: it says what the peer did wrong, or that nothing more comes. */
+/* Appends the last record: an alert about the peer's mistake, or close_notify. */
 void tls_records_bye(struct tls_records *r, struct buf *to);
 
 #endif

@@ -13,7 +13,7 @@
 /* The process's only one. A session keeps the context that it began with. */
 static struct {
     SSL_CTX *context;
-    uint64_t seen; /* the vault's sequence that it is of */
+    uint64_t seen; /* the vault's sequence when the context was made */
 } client;
 
 /* NULL: with the fault. */
@@ -32,7 +32,7 @@ make_context(const struct tls_vault *vault, uint64_t *seen, struct tls_fault *fa
     return ctx;
 }
 
-/* By what the master has read last. False: with why. */
+/* Makes the context again if the master has read new files. False: with why. */
 static bool
 renew_context(const struct tls_vault *vault, char why[TLS_SESSION_WHY])
 {
@@ -53,7 +53,7 @@ renew_context(const struct tls_vault *vault, char why[TLS_SESSION_WHY])
 
 /* A proxy may need the name to find the server. */
 static void
-say_name(SSL *ssl, const char *host)
+set_server_name(SSL *ssl, const char *host)
 {
     unsigned char address[sizeof(struct in6_addr)];
     if (inet_pton(AF_INET, host, address) != 1 && inet_pton(AF_INET6, host, address) != 1)
@@ -70,7 +70,7 @@ tls_session_begin(const struct tls_vault *vault, const char *host, char why[TLS_
         snprintf(why, TLS_SESSION_WHY, "out of memory for TLS");
         return NULL;
     }
-    say_name(ssl, host);
+    set_server_name(ssl, host);
     SSL_set_connect_state(ssl);
     return ssl;
 }

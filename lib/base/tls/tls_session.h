@@ -1,5 +1,4 @@
-/* tls_session.h - OpenSSL's sessions between this server and other servers: how this server begins
- * one, and the words for one that has failed.
+/* tls_session.h - creates TLS sessions to other servers, and describes why a session has failed.
  *
  * This server shows the certificate of tls-client-cert-file, or else of tls-cert-file. It accepts a
  * server whose certificate an authority of tls-ca-cert-file or tls-ca-cert-dir has signed; the name
@@ -24,7 +23,7 @@ struct tls_vault;
  * host: the name or address that the caller connects to. NULL with why: the master has read no
  * certificates, or there is no memory. */
 SSL *tls_session_begin(const struct tls_vault *vault, const char *host, char why[TLS_SESSION_WHY]);
-/* Call it at once when OpenSSL has said SSL_ERROR_SSL, on either side of a session. In the
+/* Call it at once when OpenSSL has returned SSL_ERROR_SSL, on either side of a session. In the
  * sentence "it" is the other server. */
 void tls_session_fault(const SSL *ssl, char why[TLS_SESSION_WHY]);
 

@@ -15,7 +15,7 @@ struct tls_socket {
     struct tls_records records;
     struct buf came;   /* bytes that were not opened yet */
     struct buf sealed; /* to be sent */
-    size_t promised;   /* bytes of text that are in them; 0: all was told */
+    size_t unreported; /* bytes of text in `sealed` that are not yet reported as sent */
 };
 
 struct tls_socket *
@@ -35,7 +35,7 @@ tls_socket_make(int fd, struct tls_records *r, const char *came, size_t n)
     return s;
 }
 
-/* What recv(2) says. */
+/* Returns the result of recv(2). */
 static ssize_t
 read_more(struct tls_socket *s)
 {
@@ -74,19 +74,19 @@ tls_socket_recv(struct tls_socket *s, char *to)
 ssize_t
 tls_socket_send(struct tls_socket *s, const char *text, size_t n)
 {
-    if (s->promised == 0 && !tls_records_seal(&s->records, text, n, &s->sealed)) {
+    if (s->unreported == 0 && !tls_records_seal(&s->records, text, n, &s->sealed)) {
         errno = ENOMEM;
         return -1;
     }
-    s->promised = s->promised ? s->promised : n;
+    s->unreported = s->unreported ? s->unreported : n;
     if (!fd_send(s->fd, &s->sealed))
         return -1;
     if (buf_pending(&s->sealed) > 0) {
         errno = EAGAIN;
         return -1;
     }
-    n = s->promised;
-    s->promised = 0;
+    n = s->unreported;
+    s->unreported = 0;
     return (ssize_t)n;
 }
 

@@ -1,5 +1,4 @@
-/* tls_socket.h - a TLS connection whose records are our own (tls_records.h), on a socket that does not
- * block: read and written like a socket.
+/* tls_socket.h - recv and send for a non-blocking TLS connection that uses tls_records.h.
  *
  * Process: any. Locks: none. Fails: returned, with errno.
  */
@@ -18,11 +17,11 @@ struct tls_socket *tls_socket_make(int fd, struct tls_records *r, const char *ca
 /* recv(2) of at most one record's text, for which there is room (TLS_RECORD_ROOM). EPROTO: the peer
  * breaks the protocol, or says that this side does. */
 ssize_t tls_socket_recv(struct tls_socket *s, char *to);
-/* send(2). As long as that says EAGAIN, the next text must begin with the same bytes. */
+/* send(2). After EAGAIN, the next text must begin with the same bytes. */
 ssize_t tls_socket_send(struct tls_socket *s, const char *text, size_t n);
-/* Tells the peer that nothing more comes, or what it did wrong, as far as the socket takes it. */
+/* Sends close_notify, or an alert about the peer's mistake, as far as the socket takes it. */
 void tls_socket_bye(struct tls_socket *s);
-/* Without a word. NULL does nothing. */
+/* Sends nothing. NULL does nothing. */
 void tls_socket_free(struct tls_socket *s);
 
 #endif

@@ -28,17 +28,17 @@ tls_vault_protect(struct tls_vault *v)
 }
 
 static void
-begin(struct tls_vault *v)
+begin_write(struct tls_vault *v)
 {
     atomic_fetch_add_explicit(&v->sequence, 1, memory_order_relaxed);
-    /* odd before what follows; pairs with the second look in tls_vault_copy */
+    /* odd before the writes; pairs with the second load in tls_vault_copy */
     atomic_thread_fence(memory_order_release);
 }
 
 static void
-end(struct tls_vault *v)
+end_write(struct tls_vault *v)
 {
-    /* pairs with the first look */
+    /* pairs with the first load in tls_vault_copy */
     atomic_fetch_add_explicit(&v->sequence, 1, memory_order_release);
 }
 
@@ -46,11 +46,11 @@ void
 tls_vault_put(struct tls_vault *v, const struct tls_material *m)
 {
     const struct tls_expiry expiry = tls_expiry_of(m);
-    begin(v);
+    begin_write(v);
     v->expiry = expiry;
     v->materials++;
     memcpy(&v->material, m, tls_material_bytes(m));
-    end(v);
+    end_write(v);
 }
 
 bool
@@ -59,11 +59,11 @@ tls_vault_turn_keys(struct tls_vault *v)
     struct tls_ticket_key next;
     if (RAND_priv_bytes((unsigned char *)&next, sizeof next) != 1)
         return false;
-    begin(v);
+    begin_write(v);
     memmove(&v->ticket[1], &v->ticket[0], sizeof v->ticket - sizeof v->ticket[0]);
     v->ticket[0] = next;
     v->tickets += v->tickets < TLS_TICKET_KEYS;
-    end(v);
+    end_write(v);
     OPENSSL_cleanse(&next, sizeof next);
     return true;
 }
@@ -71,10 +71,10 @@ tls_vault_turn_keys(struct tls_vault *v)
 void
 tls_vault_add_key(struct tls_vault *v, const struct tls_ticket_key *k)
 {
-    begin(v);
+    begin_write(v);
     v->ticket[TLS_TICKET_KEYS - 1] = *k;
     v->tickets = TLS_TICKET_KEYS;
-    end(v);
+    end_write(v);
 }
 
 uint64_t
@@ -108,7 +108,7 @@ tls_vault_expiry(const struct tls_vault *v)
     if (!v)
         return (struct tls_expiry){0};
     for (;; tls_vault_yield()) {
-        /* the same two looks as in tls_vault_copy */
+        /* the same two loads as in tls_vault_copy */
         const uint64_t sequence = atomic_load_explicit(&v->sequence, memory_order_acquire);
         const struct tls_expiry expiry = v->expiry;
         atomic_thread_fence(memory_order_acquire);

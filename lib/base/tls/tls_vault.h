@@ -1,17 +1,15 @@
-/* tls_vault.h - certificate, private key and ticket keys on their way from the master to the
- * workers.
+/* tls_vault.h - passes the certificate, private key and ticket keys from the master to the workers.
  *
- * A piece of memory that the master makes before it forks and that has no name: it ends with the
- * last process, stands in no core dump, and is not the region, which outlives the server. The
- * master writes; workers make their view of it read-only and copy what is new. So a worker that may
- * open no file has the certificate that is in force, also one that is forked later.
+ * The master maps anonymous shared memory before it forks. That memory disappears with the last
+ * process, is in no core dump, and is not part of the region, which outlives the server. The master
+ * writes; workers make their mapping read-only and copy what is new. So a worker that may open no
+ * file has the current certificate, even if it is forked later.
  *
- * Tickets are how a client resumes its session with any worker: the state of a session, encrypted
- * by a key that all workers have.
+ * With a ticket a client resumes its session with any worker. It is the session's state, encrypted
+ * with a key that all workers have.
  *
- * Process: master, workers. Locks: none: the sequence tells a reader that it has read while
- * something was written. Crash: who dies while reading leaves nothing; the master's death is
- * everybody's.
+ * Process: master, workers. Locks: none: the sequence tells a reader that the master has written
+ * meanwhile. Crash: a reader that dies does no harm; if the master dies, all processes exit.
  */
 #ifndef KVSTASH_BASE_TLS_VAULT_H
 #define KVSTASH_BASE_TLS_VAULT_H
@@ -28,9 +26,10 @@ struct tls_ticket_key {
 };
 
 struct tls_vault {
-    _Atomic uint64_t sequence; /* S of the master: odd while it writes; 0: nothing is there yet */
-    uint64_t materials;        /* raised by each new material */
-    uint32_t tickets;          /* keys that there are */
+    /* only the master writes it: odd while it writes; 0: nothing is there yet */
+    _Atomic uint64_t sequence;
+    uint64_t materials;                            /* raised by each new material */
+    uint32_t tickets;                              /* how many keys `ticket` has */
     struct tls_ticket_key ticket[TLS_TICKET_KEYS]; /* newest first */
     struct tls_expiry expiry; /* of the material; tls_vault_copy leaves it out */
     struct tls_material material;
@@ -41,12 +40,12 @@ struct tls_vault *tls_vault_create(void);
 /* In a child: this process cannot change it any more. */
 void tls_vault_protect(struct tls_vault *v);
 
-/* The master's. */
+/* Only the master calls this. */
 void tls_vault_put(struct tls_vault *v, const struct tls_material *m);
-/* A new key for tickets; those of the key before are still taken. False: no randomness, and
- * nothing has changed. */
+/* Makes a new ticket key; tickets of the key before stay valid. False: no randomness, and nothing
+ * has changed. */
 bool tls_vault_turn_keys(struct tls_vault *v);
-/* Tickets of another program are taken, too, which had this one as its newest key. */
+/* Also accepts the tickets of the program before an upgrade, whose newest key this was. */
 void tls_vault_add_key(struct tls_vault *v, const struct tls_ticket_key *k);
 
 /* Is there something new since the copy with that sequence? */
@@ -55,9 +54,10 @@ tls_vault_is_newer(const struct tls_vault *v, uint64_t seen)
 {
     return atomic_load_explicit(&v->sequence, memory_order_acquire) != seen;
 }
-/* Copies it whole, and returns its sequence; 0: it is just being written. */
+/* Copies the vault, and returns its sequence; 0: the master is writing it. */
 uint64_t tls_vault_copy(const struct tls_vault *v, struct tls_vault *to);
-/* Between two tries of that: lets the master finish, unless a filter forbids the system call. */
+/* Call it between two attempts to copy. It lets the master finish, unless a filter forbids the
+ * system call. */
 void tls_vault_yield(void);
 /* The dates of the certificates in use; none if the vault is NULL or empty. */
 struct tls_expiry tls_vault_expiry(const struct tls_vault *v);
