@@ -21,12 +21,12 @@ static struct {
  * */
 
 unsigned
-acl_commands_add(const char *name, uint64_t its, int container)
+acl_commands_add(const char *name, uint64_t category_bits, int container)
 {
     xassert(all.count < ACL_COMMANDS_FUTURE && container < (int)all.count);
     if (container >= 0)
         all.command[container].has_subs = true;
-    all.command[all.count] = (struct acl_command){name, its, container, false};
+    all.command[all.count] = (struct acl_command){name, category_bits, container, false};
     return all.count++;
 }
 
@@ -57,7 +57,7 @@ acl_commands_find(const char *name, size_t len)
  * */
 
 static void
-put_one(struct acl_set *s, unsigned command, bool allow)
+set_command_bit(struct acl_set *s, unsigned command, bool allow)
 {
     uint64_t bit = 1ull << (command % 64), *word = &s->word[command / 64];
     *word = allow ? *word | bit : *word & ~bit;
@@ -66,17 +66,17 @@ put_one(struct acl_set *s, unsigned command, bool allow)
 void
 acl_commands_put(struct acl_set *s, unsigned command, bool allow)
 {
-    put_one(s, command, allow);
+    set_command_bit(s, command, allow);
     for (unsigned i = 0; all.command[command].has_subs && i < all.count; i++)
         if (all.command[i].container == (int)command)
             acl_commands_put(s, i, allow);
 }
 
 void
-acl_commands_put_all(struct acl_set *s, uint64_t its, bool allow)
+acl_commands_put_all(struct acl_set *s, uint64_t category_bits, bool allow)
 {
     for (unsigned i = 0; i < acl_commands_count(); i++)
-        if (all.command[i].categories & its)
+        if (all.command[i].categories & category_bits)
             acl_commands_put(s, i, allow);
 }
 

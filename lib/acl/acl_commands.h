@@ -1,8 +1,7 @@
-/* acl_commands.h - the commands by number, as the rules of users need them: sets of commands, and
- * the categories.
+/* acl_commands.h - numbers the commands for ACL rules, and defines sets of commands and categories.
  *
- * The server and the sentinel have different commands, so each defines acl_program. Numbers are
- * this process's; what is kept or sent are names (acl_text.h).
+ * The server and the sentinel have different commands, so each defines acl_program. The numbers are
+ * valid only in this process; stored and sent rules have names (acl_text.h).
  *
  * Process: any. Locks: none. The table is made at the first use.
  */
@@ -14,7 +13,7 @@
 #include <stdint.h>
 
 #define ACL_COMMANDS_MAX 1024u
-#define ACL_COMMANDS_FUTURE (ACL_COMMANDS_MAX - 1) /* no command: also those of later versions */
+#define ACL_COMMANDS_FUTURE (ACL_COMMANDS_MAX - 1) /* stands for the commands of later versions */
 
 struct acl_set {
     uint64_t word[ACL_COMMANDS_MAX / 64];
@@ -29,7 +28,7 @@ acl_set_has(const struct acl_set *s, unsigned command)
 struct acl_command {
     const char *name; /* full, lower case: "config|get" */
     uint64_t categories;
-    int container; /* rules on this command count for it too, as it is a subcommand; -1: none */
+    int container; /* the command whose subcommand this is, and whose rules apply to it; -1: none */
     bool has_subs;
 };
 
@@ -48,12 +47,12 @@ unsigned acl_commands_add(const char *name, uint64_t categories, int container);
 
 unsigned acl_commands_count(void);
 const struct acl_command *acl_commands_at(unsigned number);
-/* By its full name in any case, whatever rename-command made of it; -1: there is none. */
+/* Finds a command by its full name in any case, whatever rename-command says; -1: there is none. */
 int acl_commands_find(const char *name, size_t len);
 
-/* Adds the command with all its subcommands, or takes them away. */
+/* Adds the command with all its subcommands to the set, or removes them. */
 void acl_commands_put(struct acl_set *s, unsigned command, bool allow);
-/* The same for all of these categories. */
+/* The same for all commands of these categories. */
 void acl_commands_put_all(struct acl_set *s, uint64_t categories, bool allow);
 
 /* ---- categories ---- */

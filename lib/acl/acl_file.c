@@ -7,7 +7,7 @@
 #include "lib/acl/acl_names.h"
 #include "lib/acl/acl_rules.h"
 
-/* A line, and where it stands. */
+/* A line, with its file and number. */
 struct line {
     const char *text;
     size_t len;
@@ -22,7 +22,7 @@ is_blank(char c)
 }
 
 static void
-trim(struct line *l)
+trim_line(struct line *l)
 {
     while (l->len > 0 && is_blank(l->text[l->len - 1]))
         l->len--;
@@ -32,9 +32,9 @@ trim(struct line *l)
     }
 }
 
-/* Words between blanks, owned by the caller; NULL: no memory. */
+/* Splits the line at blanks. The caller frees the result; NULL: no memory. */
 static struct acl_rule *
-split(const struct line *l, int *n)
+split_words(const struct line *l, int *n)
 {
     size_t most = 1;
     for (size_t i = 0; i < l->len; i++)
@@ -52,26 +52,26 @@ split(const struct line *l, int *n)
 
 /* ---- a user ---------------------------------------------------------------------------------- */
 
-/* A name that is not known is told with its rule; what else is wrong may be a password, and is told
- * once. */
+/* Reports an unknown name with its rule. Any other wrong rule may be a password, so it reports that
+ * once, without the text. */
 static void
-apply(struct acl_file *f, struct acl_user *u, const struct line *l, const struct acl_rule *rules,
-    int n, bool channels)
+apply_user_rules(struct acl_file *f, struct acl_user *u, const struct line *l,
+    const struct acl_rule *rules, int n, bool channels)
 {
-    bool told = false;
+    bool reported = false;
     for (int i = 0; i < n; i++) {
         enum acl_wrong wrong = acl_rules_apply(u, rules[i].text, rules[i].len, channels);
         if (wrong == ACL_WRONG_NAME)
             buf_printf(&f->errors, "%s:%u: Error in applying operation '%.*s': %s. ", l->file,
                 l->number, (int)rules[i].len, rules[i].text, acl_wrong_text(wrong));
-        else if (wrong && !told)
+        else if (wrong && !reported)
             buf_printf(&f->errors, "%s:%u: %s. ", l->file, l->number, acl_wrong_text(wrong));
-        told |= wrong && wrong != ACL_WRONG_NAME;
+        reported |= wrong && wrong != ACL_WRONG_NAME;
     }
 }
 
 static bool
-add(struct acl_file *f, struct acl_user *u)
+add_user(struct acl_file *f, struct acl_user *u)
 {
     struct acl_user *earlier = acl_program.is_lenient ? acl_file_find(f, u->name, u->name_len)
                                                       : NULL;
@@ -95,9 +95,9 @@ add(struct acl_file *f, struct acl_user *u)
     return true;
 }
 
-/* words: user, his name, and rules. */
+/* words: "user", the name, and the rules. */
 static void
-take_user(struct acl_file *f, const struct line *l, struct acl_rule *words, int n, bool channels)
+parse_user(struct acl_file *f, const struct line *l, struct acl_rule *words, int n, bool channels)
 {
     struct buf joined;
     int open;
@@ -109,10 +109,10 @@ take_user(struct acl_file *f, const struct line *l, struct acl_rule *words, int 
         buf_printf(
             &f->errors, "%s:%u: Unmatched parenthesis in selector definition.", l->file, l->number);
     else if (u)
-        apply(f, u, l, words + 2, rules, channels);
+        apply_user_rules(f, u, l, words + 2, rules, channels);
     if (u && f->partial && buf_pending(&f->errors) > before)
         acl_rules_apply(u, "reset", strlen("reset"), channels);
-    if (!u || rules == -2 || !add(f, u)) {
+    if (!u || rules == -2 || !add_user(f, u)) {
         buf_append_str(&f->errors, "out of process memory. ");
         acl_user_free(u);
     }
@@ -120,10 +120,10 @@ take_user(struct acl_file *f, const struct line *l, struct acl_rule *words, int 
 }
 
 static void
-take_line(struct acl_file *f, const struct line *l, bool channels)
+parse_line(struct acl_file *f, const struct line *l, bool channels)
 {
     int n;
-    struct acl_rule *w = split(l, &n);
+    struct acl_rule *w = split_words(l, &n);
     if (!w)
         f->errors.failed = true;
     else if (n < 2 || w[0].len != 4 || memcmp(w[0].text, "user", 4) != 0)
@@ -135,7 +135,7 @@ take_line(struct acl_file *f, const struct line *l, bool channels)
     else if (!acl_program.is_lenient && acl_name_is_reserved(w[1].text, w[1].len))
         buf_printf(&f->errors, "%s:%u: " ACL_NAME_RESERVED ". ", l->file, l->number);
     else
-        take_user(f, l, w, n, channels);
+        parse_user(f, l, w, n, channels);
     free(w);
 }
 
@@ -160,9 +160,9 @@ read_lines(struct acl_file *f, const char *text, size_t n, const char *name, boo
         l.text = text + at;
         l.len = end ? (size_t)(end - l.text) : n - at;
         struct line trimmed = l;
-        trim(&trimmed);
+        trim_line(&trimmed);
         if (trimmed.len > 0 && trimmed.text[0] != '#')
-            take_line(f, &trimmed, channels);
+            parse_line(f, &trimmed, channels);
     }
 }
 

@@ -1,7 +1,7 @@
 /* acl_rules.c - see acl_rules.h.
  *
- * A rule without a value is a word, looked up in a table; any other is told by its first letter.
- * What is no rule of the user is one of his first selector.
+ * A rule without a value is a word, looked up in a table; any other is recognized by its first
+ * character. A rule that does not concern the user itself applies to its first selector.
  */
 #include "lib/acl/acl_rules.h"
 
@@ -52,7 +52,7 @@ has_blank(const char *text, size_t len)
 }
 
 static enum acl_wrong
-added(bool ok)
+result_of_add(bool ok)
 {
     return ok ? ACL_RIGHT : ACL_WRONG_MEMORY;
 }
@@ -60,7 +60,7 @@ added(bool ok)
 /* ---- words of a selector --------------------------------------------------------------------- */
 
 static void
-all_commands(struct acl_selector *s, bool allow)
+set_all_commands(struct acl_selector *s, bool allow)
 {
     memset(&s->commands, allow ? 0xFF : 0, sizeof s->commands);
     s->flags = allow ? s->flags | ACL_ALL_COMMANDS : s->flags & ~(uint32_t)ACL_ALL_COMMANDS;
@@ -69,21 +69,21 @@ all_commands(struct acl_selector *s, bool allow)
 }
 
 static void
-all_keys(struct acl_selector *s, bool allow)
+set_all_keys(struct acl_selector *s, bool allow)
 {
     s->flags = allow ? s->flags | ACL_ALL_KEYS : s->flags & ~(uint32_t)ACL_ALL_KEYS;
     acl_items_clear(&s->keys);
 }
 
 static void
-all_channels(struct acl_selector *s, bool allow)
+set_all_channels(struct acl_selector *s, bool allow)
 {
     s->flags = allow ? s->flags | ACL_ALL_CHANNELS : s->flags & ~(uint32_t)ACL_ALL_CHANNELS;
     acl_items_clear(&s->channels);
 }
 
 static void
-all_databases(struct acl_selector *s, bool allow)
+set_all_databases(struct acl_selector *s, bool allow)
 {
     s->flags = allow ? s->flags | ACL_ALL_DATABASES : s->flags & ~(uint32_t)ACL_ALL_DATABASES;
     acl_items_clear(&s->databases);
@@ -94,24 +94,24 @@ static const struct {
     void (*set)(struct acl_selector *s, bool allow);
     bool allow;
 } words[] = {
-    {"allkeys", all_keys, true},
-    {"~*", all_keys, true},
-    {"resetkeys", all_keys, false},
-    {"allchannels", all_channels, true},
-    {"&*", all_channels, true},
-    {"resetchannels", all_channels, false},
-    {"alldbs", all_databases, true},
-    {"resetdbs", all_databases, false},
-    {"allcommands", all_commands, true},
-    {"+@all", all_commands, true},
-    {"nocommands", all_commands, false},
-    {"-@all", all_commands, false},
+    {"allkeys", set_all_keys, true},
+    {"~*", set_all_keys, true},
+    {"resetkeys", set_all_keys, false},
+    {"allchannels", set_all_channels, true},
+    {"&*", set_all_channels, true},
+    {"resetchannels", set_all_channels, false},
+    {"alldbs", set_all_databases, true},
+    {"resetdbs", set_all_databases, false},
+    {"allcommands", set_all_commands, true},
+    {"+@all", set_all_commands, true},
+    {"nocommands", set_all_commands, false},
+    {"-@all", set_all_commands, false},
 };
 
 /* ---- patterns -------------------------------------------------------------------------------- */
 
-/* ~pattern, or %R~, %W~, %RW~ and a pattern: which rights, and where the pattern begins. 0: wrong.
- * */
+/* Parses ~pattern, or %R~, %W~, %RW~ and a pattern. Returns the rights, or 0 for a syntax error,
+ * and sets *begin to the start of the pattern. */
 static uint32_t
 key_rights(const char *rule, size_t len, size_t *begin)
 {
@@ -143,7 +143,7 @@ add_keys(struct acl_selector *s, const char *rule, size_t len)
         return acl_program.is_lenient ? ACL_RIGHT : ACL_WRONG_SYNTAX;
     int at = acl_items_find(&s->keys, rule + begin, len - begin);
     if (at < 0)
-        return added(acl_items_add(&s->keys, rights, rule + begin, len - begin));
+        return result_of_add(acl_items_add(&s->keys, rights, rule + begin, len - begin));
     s->keys.at[at]->what |= rights;
     return ACL_RIGHT;
 }
@@ -157,7 +157,7 @@ add_channels(struct acl_selector *s, const char *rule, size_t len)
         return ACL_WRONG_SYNTAX;
     if (acl_items_find(&s->channels, rule + 1, len - 1) >= 0)
         return ACL_RIGHT;
-    return added(acl_items_add(&s->channels, 0, rule + 1, len - 1));
+    return result_of_add(acl_items_add(&s->channels, 0, rule + 1, len - 1));
 }
 
 /* ---- databases ------------------------------------------------------------------------------- */
@@ -194,7 +194,7 @@ static enum acl_wrong
 put_databases(struct acl_selector *s, uint32_t *numbers, size_t n)
 {
     qsort(numbers, n, sizeof *numbers, compare_numbers);
-    all_databases(s, false);
+    set_all_databases(s, false);
     for (size_t i = 0; i < n; i++) {
         char digits[16];
         size_t len = (size_t)snprintf(digits, sizeof digits, "%u", numbers[i]);
@@ -205,13 +205,13 @@ put_databases(struct acl_selector *s, uint32_t *numbers, size_t n)
     return ACL_RIGHT;
 }
 
-/* The list behind db= replaces the selector's databases. */
+/* The list after db= replaces the selector's databases. */
 static enum acl_wrong
 set_databases(struct acl_selector *s, const char *list, size_t len)
 {
     uint32_t *numbers = malloc((len / 2 + 1) * sizeof *numbers); /* a digit and a comma each */
     const char *at = list, *end = list + len;
-    enum acl_wrong wrong = added(numbers);
+    enum acl_wrong wrong = result_of_add(numbers);
     size_t n = 0;
     while (!wrong) {
         wrong = read_database(&at, end, &numbers[n++]);
@@ -228,7 +228,7 @@ set_databases(struct acl_selector *s, const char *list, size_t len)
 /* ---- commands -------------------------------------------------------------------------------- */
 
 static void
-forget_firsts(struct acl_selector *s, unsigned command)
+remove_first_arguments(struct acl_selector *s, unsigned command)
 {
     for (unsigned i = s->firsts.n; i-- > 0;)
         if (s->firsts.at[i]->what == command)
@@ -239,7 +239,7 @@ static void
 put_command(struct acl_selector *s, unsigned command, bool allow)
 {
     acl_commands_put(&s->commands, command, allow);
-    forget_firsts(s, command);
+    remove_first_arguments(s, command);
     if (!allow)
         s->flags &= ~(uint32_t)ACL_ALL_COMMANDS;
 }
@@ -256,21 +256,21 @@ put_category(struct acl_selector *s, const char *name, size_t len, bool allow)
     return ACL_RIGHT;
 }
 
-/* The command is allowed with this first argument, if it is not anyway. */
+/* Allows the command with this first argument, unless the list has that already. */
 static enum acl_wrong
-add_first(struct acl_selector *s, unsigned command, const char *first, size_t len)
+allow_first_argument(struct acl_selector *s, unsigned command, const char *first, size_t len)
 {
     for (unsigned i = 0; i < s->firsts.n; i++) {
         const struct acl_item *has = s->firsts.at[i];
         if (has->what == command && has->len == len && strncasecmp(has->text, first, len) == 0)
             return ACL_RIGHT;
     }
-    return added(acl_items_add(&s->firsts, command, first, len));
+    return result_of_add(acl_items_add(&s->firsts, command, first, len));
 }
 
 /* +command|word: a subcommand, or a first argument of a command that has none. */
 static enum acl_wrong
-allow_part(struct acl_selector *s, const char *name, size_t len, const char *bar)
+allow_subcommand_or_argument(struct acl_selector *s, const char *name, size_t len, const char *bar)
 {
     const char *part = bar + 1;
     size_t part_len = (size_t)(name + len - part);
@@ -282,8 +282,9 @@ allow_part(struct acl_selector *s, const char *name, size_t len, const char *bar
     if (part_len == 0)
         return ACL_WRONG_SYNTAX;
     if (!acl_commands_at((unsigned)command)->has_subs)
-        return has_blank(part, part_len) ? ACL_WRONG_SYNTAX
-                                         : add_first(s, (unsigned)command, part, part_len);
+        return has_blank(part, part_len)
+            ? ACL_WRONG_SYNTAX
+            : allow_first_argument(s, (unsigned)command, part, part_len);
     int sub = acl_commands_find(name, len);
     if (sub >= 0)
         put_command(s, (unsigned)sub, true);
@@ -301,7 +302,7 @@ put_rule(struct acl_selector *s, const char *rule, size_t len)
         return put_category(s, rule + 2, len - 2, allow);
     const char *bar = memrchr(rule + 1, '|', len - 1);
     if (allow && bar)
-        return allow_part(s, rule + 1, len - 1, bar);
+        return allow_subcommand_or_argument(s, rule + 1, len - 1, bar);
     int command = acl_commands_find(rule + 1, len - 1);
     if (command >= 0)
         put_command(s, (unsigned)command, allow);
@@ -332,7 +333,7 @@ remember_rule(struct acl_selector *s, const char *rule, size_t len)
             acl_items_remove(&s->rules, i);
     bool ok = acl_items_add(&s->rules, rule[0] == '+', name, name_len);
     free(name);
-    return added(ok);
+    return result_of_add(ok);
 }
 
 static enum acl_wrong
@@ -375,7 +376,7 @@ add_selector(struct acl_user *u, const char *rule, size_t len, bool channels)
 {
     struct acl_selector *s = acl_user_add_selector(u, channels);
     const char *at = rule + 1, *end = rule + len - 1;
-    enum acl_wrong wrong = added(s);
+    enum acl_wrong wrong = result_of_add(s);
     while (!wrong && at < end) {
         size_t n = 0;
         while (at + n < end && !isspace((unsigned char)at[n]))
@@ -398,7 +399,7 @@ is_hash(const char *text, size_t len)
     return len == ACL_HASH_DIGITS;
 }
 
-/* >password #hash add one, <password !hash take one away. */
+/* >password and #hash add a password; <password and !hash remove one. */
 static enum acl_wrong
 change_password(struct acl_user *u, const char *rule, size_t len)
 {
@@ -413,7 +414,8 @@ change_password(struct acl_user *u, const char *rule, size_t len)
     int at = acl_items_find(&u->passwords, hash, ACL_HASH_DIGITS);
     if (adds) {
         u->flags &= ~(uint32_t)ACL_USER_NOPASS;
-        return at >= 0 ? ACL_RIGHT : added(acl_items_add(&u->passwords, 0, hash, ACL_HASH_DIGITS));
+        return at >= 0 ? ACL_RIGHT
+                       : result_of_add(acl_items_add(&u->passwords, 0, hash, ACL_HASH_DIGITS));
     }
     if (at >= 0)
         acl_items_remove(&u->passwords, (unsigned)at);
@@ -448,14 +450,14 @@ apply_word(struct acl_user *u, const char *rule, size_t len)
 }
 
 static void
-reset(struct acl_user *u, bool channels)
+reset_user(struct acl_user *u, bool channels)
 {
     acl_items_clear(&u->passwords);
     acl_user_clear_selectors(u);
-    all_keys(&u->selector[0], false);
-    all_channels(&u->selector[0], channels);
-    all_databases(&u->selector[0], true);
-    all_commands(&u->selector[0], false);
+    set_all_keys(&u->selector[0], false);
+    set_all_channels(&u->selector[0], channels);
+    set_all_databases(&u->selector[0], true);
+    set_all_commands(&u->selector[0], false);
     u->flags = ACL_USER_OFF | ACL_USER_SANITIZE;
 }
 
@@ -471,7 +473,7 @@ acl_rules_apply(struct acl_user *u, const char *rule, size_t len, bool channels)
     if (is_word(rule, len, "clearselectors"))
         acl_user_clear_selectors(u);
     else if (is_word(rule, len, "reset"))
-        reset(u, channels);
+        reset_user(u, channels);
     else
         return apply_to_selector(&u->selector[0], rule, len);
     return ACL_RIGHT;
@@ -480,21 +482,20 @@ acl_rules_apply(struct acl_user *u, const char *rule, size_t len, bool channels)
 /* ---- arguments that are one rule ------------------------------------------------------------- */
 
 static bool
-ends(const struct acl_rule *r)
+closes_selector(const struct acl_rule *r)
 {
     return r->len > 0 && r->text[r->len - 1] == ')';
 }
 
 static bool
-begins(const struct acl_rule *r)
+opens_selector(const struct acl_rule *r)
 {
-    return r->len > 0 && r->text[0] == '(' && !ends(r);
+    return r->len > 0 && r->text[0] == '(' && !closes_selector(r);
 }
 
-/* The bytes of all arguments are no more than the joined rules have, so the buffer does not move.
- * */
+/* Reserves room for all arguments, so that the buffer does not move while rules point into it. */
 static bool
-make_room(const struct acl_rule *rules, int n, struct buf *joined)
+reserve_joined(const struct acl_rule *rules, int n, struct buf *joined)
 {
     size_t bytes = 0;
     for (int i = 0; i < n; i++)
@@ -508,11 +509,11 @@ acl_rules_join(struct acl_rule *rules, int n, struct buf *joined, int *open)
     int kept = 0;
     size_t begin = 0;
     *open = -1;
-    if (!make_room(rules, n, joined))
+    if (!reserve_joined(rules, n, joined))
         return -2;
     for (int i = 0; i < n; i++) {
         const struct acl_rule r = rules[i];
-        if (begins(&r)) {
+        if (opens_selector(&r)) {
             *open = i;
             begin = joined->len;
         }
@@ -523,7 +524,7 @@ acl_rules_join(struct acl_rule *rules, int n, struct buf *joined, int *open)
         if (joined->len > begin)
             buf_append(joined, " ", 1);
         buf_append(joined, r.text, r.len);
-        if (!ends(&r))
+        if (!closes_selector(&r))
             continue;
         rules[kept++] = (struct acl_rule){joined->data + begin, joined->len - begin};
         *open = -1;
@@ -531,8 +532,8 @@ acl_rules_join(struct acl_rule *rules, int n, struct buf *joined, int *open)
     return *open < 0 ? kept : -1;
 }
 
-/* Where a selector ends: patterns may have parentheses too, but behind them never comes another
- * selector. */
+/* Finds the end of a selector. A pattern may have parentheses too, but no other selector follows
+ * those. */
 static const char *
 end_of_selector(const char *at, const char *end)
 {

@@ -1,9 +1,9 @@
-/* acl_rules.h - what the rules of ACL SETUSER, of `user` lines and of an aclfile do to a user.
+/* acl_rules.h - applies the rules of ACL SETUSER, of `user` lines and of an aclfile to a user.
  *
  * The rules, and which of them are wrong, are Redis 7.0.15's.
  *
- * Process: any. Locks: none. Fails: the user may have been changed in part; so rules are tried on a
- * copy.
+ * Process: any. Locks: none. Fails: the user may have been changed in part; so callers apply rules
+ * to a copy.
  */
 #ifndef KVSTASH_ACL_ACL_RULES_H
 #define KVSTASH_ACL_ACL_RULES_H
@@ -23,13 +23,13 @@ enum acl_wrong {
     ACL_WRONG_DATABASE,
     ACL_WRONG_MEMORY,
 };
-/* As a sentence. */
+/* The error as a sentence. */
 const char *acl_wrong_text(enum acl_wrong w);
 
-/* requirepass: the user has this password and no other; an empty one: he needs none. */
+/* requirepass: the user gets this password and no other; with an empty one it needs none. */
 void acl_rules_require(struct acl_user *u, const char *password, size_t len);
-/* One rule, which may have any bytes. all_channels: what new selectors and `reset` give
- * (acl-pubsub-default). */
+/* Applies one rule, which may have any bytes. all_channels: whether new selectors and `reset` allow
+ * all channels (acl-pubsub-default). */
 enum acl_wrong acl_rules_apply(struct acl_user *u, const char *rule, size_t len, bool all_channels);
 
 /* ---- several rules ---- */
@@ -39,14 +39,14 @@ struct acl_rule {
     size_t len;
 };
 
-/* A selector may be spread over several arguments: they become one, with blanks between them. The
- * texts of such are in *joined, which must be empty and outlive the rules. Returns how many rules
- * there are, in the place of the arguments; -1: *open is the argument with a parenthesis that is
- * never closed; -2: no memory. */
+/* A selector may span several arguments: this joins them into one rule, with blanks between them.
+ * Joined texts lie in *joined, which must be empty and outlive the rules. The rules replace the
+ * arguments in the array. Returns their number; -1: *open is the argument with a parenthesis that
+ * is never closed; -2: no memory. */
 int acl_rules_join(struct acl_rule *rules, int n, struct buf *joined, int *open);
 
-/* Rules that acl_text.c has written, with blanks between them. All are applied, also behind a wrong
- * one, which is returned. */
+/* Applies rules that acl_text.c has written, with blanks between them. It continues after a wrong
+ * rule, and returns the last error. */
 enum acl_wrong acl_rules_apply_text(struct acl_user *u, const char *text, size_t len);
 
 #endif

@@ -7,9 +7,9 @@
 const char *const acl_text_flags[ACL_USER_FLAGS] = {
     "on", "off", "nopass", "skip-sanitize-payload", "sanitize-payload"};
 
-/* One more of several, with a blank before it unless it is the first behind `begin`. */
+/* Appends a word, with a blank before it unless it is the first one after `begin`. */
 static void
-put(struct buf *out, size_t begin, const char *head, const char *text, size_t len)
+put_word(struct buf *out, size_t begin, const char *head, const char *text, size_t len)
 {
     if (out->len > begin)
         buf_append(out, " ", 1);
@@ -18,24 +18,24 @@ put(struct buf *out, size_t begin, const char *head, const char *text, size_t le
 }
 
 static void
-put_str(struct buf *out, size_t begin, const char *head, const char *text)
+put_word_str(struct buf *out, size_t begin, const char *head, const char *text)
 {
-    put(out, begin, head, text, strlen(text));
+    put_word(out, begin, head, text, strlen(text));
 }
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-/* What is still to be told, and what the rules so far say. */
-struct telling {
+/* `left` has the commands that still need a rule; `written` is what the rules so far allow. */
+struct summary {
     const struct acl_selector *of;
-    bool adds; /* they begin with -@all */
-    struct acl_set left, told;
+    bool adds; /* the rules begin with -@all */
+    struct acl_set left, written;
 };
 
-/* The category that tells most of what is left and says least that is wrong; -1: each would say
- * more that is wrong than right. */
+/* The category that gets the fewest commands wrong, and among those covers most of the remaining
+ * ones; -1: none gets more right than wrong. */
 static int
-best_category(const struct telling *t, uint64_t used)
+best_category(const struct summary *t, uint64_t used)
 {
     int best = -1;
     unsigned least = UINT_MAX, most = 0;
@@ -59,24 +59,24 @@ best_category(const struct telling *t, uint64_t used)
 }
 
 static void
-put_categories(struct buf *out, size_t begin, struct telling *t)
+put_categories(struct buf *out, size_t begin, struct summary *t)
 {
     uint64_t used = 0;
     for (int i; (i = best_category(t, used)) >= 0; used |= 1ull << i) {
-        put_str(out, begin, t->adds ? "+@" : "-@", acl_category_name((unsigned)i));
-        acl_commands_put_all(&t->told, 1ull << i, t->adds);
+        put_word_str(out, begin, t->adds ? "+@" : "-@", acl_category_name((unsigned)i));
+        acl_commands_put_all(&t->written, 1ull << i, t->adds);
         acl_commands_put_all(&t->left, 1ull << i, !t->adds);
     }
 }
 
 static void
-put_firsts(struct buf *out, size_t begin, const struct acl_selector *s, unsigned command)
+put_first_arguments(struct buf *out, size_t begin, const struct acl_selector *s, unsigned command)
 {
     for (unsigned i = 0; i < s->firsts.n; i++) {
         const struct acl_item *first = s->firsts.at[i];
         if (first->what != command)
             continue;
-        put_str(out, begin, "+", acl_commands_at(command)->name);
+        put_word_str(out, begin, "+", acl_commands_at(command)->name);
         buf_append(out, "|", 1);
         buf_append(out, first->text, first->len);
     }
@@ -86,10 +86,10 @@ void
 acl_text_commands_given(struct buf *out, const struct acl_selector *s)
 {
     size_t begin = out->len;
-    put_str(out, begin, acl_set_has(&s->commands, ACL_COMMANDS_FUTURE) ? "+" : "-", "@all");
+    put_word_str(out, begin, acl_set_has(&s->commands, ACL_COMMANDS_FUTURE) ? "+" : "-", "@all");
     for (unsigned i = 0; i < s->rules.n; i++) {
         const struct acl_item *rule = s->rules.at[i];
-        put(out, begin, rule->what ? "+" : "-", rule->text, rule->len);
+        put_word(out, begin, rule->what ? "+" : "-", rule->text, rule->len);
     }
 }
 
@@ -98,18 +98,18 @@ acl_text_commands_summary(struct buf *out, const struct acl_selector *s)
 {
     size_t begin = out->len;
     bool adds = !acl_set_has(&s->commands, ACL_COMMANDS_FUTURE);
-    struct telling t = {.of = s, .adds = adds, .left = s->commands};
-    memset(&t.told, adds ? 0 : 0xFF, sizeof t.told);
-    put_str(out, begin, adds ? "-" : "+", "@all");
+    struct summary t = {.of = s, .adds = adds, .left = s->commands};
+    memset(&t.written, adds ? 0 : 0xFF, sizeof t.written);
+    put_word_str(out, begin, adds ? "-" : "+", "@all");
     put_categories(out, begin, &t);
     for (unsigned i = 0; i < acl_commands_count(); i++) {
         bool allowed = acl_set_has(&s->commands, i);
-        if (allowed != acl_set_has(&t.told, i)) {
-            put_str(out, begin, allowed ? "+" : "-", acl_commands_at(i)->name);
-            acl_commands_put(&t.told, i, allowed);
+        if (allowed != acl_set_has(&t.written, i)) {
+            put_word_str(out, begin, allowed ? "+" : "-", acl_commands_at(i)->name);
+            acl_commands_put(&t.written, i, allowed);
         }
         if (!allowed)
-            put_firsts(out, begin, s, i);
+            put_first_arguments(out, begin, s, i);
     }
 }
 
@@ -124,7 +124,7 @@ acl_text_keys(struct buf *out, const struct acl_selector *s)
     if (s->flags & ACL_ALL_KEYS)
         buf_append_str(out, "~*");
     for (unsigned i = 0; i < s->keys.n; i++)
-        put(out, begin, heads[s->keys.at[i]->what], s->keys.at[i]->text, s->keys.at[i]->len);
+        put_word(out, begin, heads[s->keys.at[i]->what], s->keys.at[i]->text, s->keys.at[i]->len);
 }
 
 void
@@ -134,7 +134,7 @@ acl_text_channels(struct buf *out, const struct acl_selector *s)
     if (s->flags & ACL_ALL_CHANNELS)
         buf_append_str(out, "&*");
     for (unsigned i = 0; i < s->channels.n; i++)
-        put(out, begin, "&", s->channels.at[i]->text, s->channels.at[i]->len);
+        put_word(out, begin, "&", s->channels.at[i]->text, s->channels.at[i]->len);
 }
 
 void

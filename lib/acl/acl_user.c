@@ -10,7 +10,7 @@
 
 #include "lib/base/xassert.h"
 
-#define MANY 16 /* items; fewer are found as fast by going through them */
+#define INDEXED_FROM 16 /* items; a linear search is as fast for fewer */
 
 /* ---- lists --------------------------------------------------------------------------------------
  * */
@@ -21,9 +21,9 @@ is_text(const struct acl_item *i, const char *text, size_t len)
     return i->len == len && memcmp(i->text, text, len) == 0;
 }
 
-/* Where the number of the item with this text stands, or is to stand. */
+/* The index entry that has the item with this text, or the free entry for it. */
 static uint32_t *
-place_of(const struct acl_items *l, const char *text, size_t len)
+find_index_entry(const struct acl_items *l, const char *text, size_t len)
 {
     unsigned mask = 2 * l->room - 1;
     for (unsigned i = (unsigned)XXH3_64bits(text, len);; i++) {
@@ -37,7 +37,7 @@ int
 acl_items_find(const struct acl_items *l, const char *text, size_t len)
 {
     if (l->place)
-        return (int)*place_of(l, text, len) - 1;
+        return (int)*find_index_entry(l, text, len) - 1;
     for (unsigned i = 0; i < l->n; i++)
         if (is_text(l->at[i], text, len))
             return (int)i;
@@ -46,26 +46,26 @@ acl_items_find(const struct acl_items *l, const char *text, size_t len)
 
 /* Of items with the same text the first one counts. */
 static void
-note_place(struct acl_items *l, unsigned i)
+index_item(struct acl_items *l, unsigned i)
 {
-    uint32_t *place = place_of(l, l->at[i]->text, l->at[i]->len);
+    uint32_t *place = find_index_entry(l, l->at[i]->text, l->at[i]->len);
     if (*place == 0)
         *place = i + 1;
 }
 
-/* Without memory for it the list is gone through. */
+/* Without memory for the index, searches stay linear. */
 static void
-make_places(struct acl_items *l)
+build_index(struct acl_items *l)
 {
-    if (l->n < MANY)
+    if (l->n < INDEXED_FROM)
         return;
     l->place = calloc(2 * (size_t)l->room, sizeof *l->place);
     for (unsigned i = 0; l->place && i < l->n; i++)
-        note_place(l, i);
+        index_item(l, i);
 }
 
 static void
-forget_places(struct acl_items *l)
+drop_index(struct acl_items *l)
 {
     free(l->place);
     l->place = NULL;
@@ -81,7 +81,7 @@ acl_items_add(struct acl_items *l, uint32_t what, const char *text, size_t len)
             return false;
         l->at = more;
         l->room = room;
-        forget_places(l);
+        drop_index(l);
     }
     struct acl_item *i = malloc(sizeof *i + len + 1);
     if (!i)
@@ -92,16 +92,16 @@ acl_items_add(struct acl_items *l, uint32_t what, const char *text, size_t len)
     i->text[len] = '\0';
     l->at[l->n++] = i;
     if (l->place)
-        note_place(l, l->n - 1);
+        index_item(l, l->n - 1);
     else
-        make_places(l);
+        build_index(l);
     return true;
 }
 
 void
 acl_items_remove(struct acl_items *l, unsigned i)
 {
-    forget_places(l);
+    drop_index(l);
     free(l->at[i]);
     l->n--;
     for (; i < l->n; i++)
@@ -194,7 +194,7 @@ acl_user_new(const char *name, size_t len, bool all_channels)
 }
 
 static void
-clear(struct acl_user *u)
+clear_user(struct acl_user *u)
 {
     acl_items_clear(&u->passwords);
     for (unsigned i = 0; i < u->selectors; i++)
@@ -209,7 +209,7 @@ acl_user_free(struct acl_user *u)
 {
     if (!u)
         return;
-    clear(u);
+    clear_user(u);
     free(u->name);
     free(u);
 }
@@ -217,7 +217,7 @@ acl_user_free(struct acl_user *u)
 void
 acl_user_copy(struct acl_user *to, const struct acl_user *from)
 {
-    clear(to);
+    clear_user(to);
     to->flags = from->flags;
     to->id = from->id;
     to->changed = from->changed;

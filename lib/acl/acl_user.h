@@ -1,12 +1,11 @@
-/* acl_user.h - a user: who may log in as him, and what he may do. One process's copy, ready for
- * checks.
+/* acl_user.h - one process's copy of an ACL user: its passwords and rights, ready for checks.
  *
- * Rights come in selectors: a request is allowed if one of them allows all of it. The first is the
- * user's own, the others stand in parentheses in his rules. What rules do: acl_rules.h; how users
- * are written: acl_text.h; where all processes find them: acl_store.h.
+ * Rights come in selectors: a request is allowed if one of them allows all of it. The first
+ * selector is the user's own; the others stand in parentheses in its rules. acl_rules.h applies
+ * rules, acl_text.h writes them, and acl_store.h shares users among processes.
  *
- * Private memory, one thread. Fails: no memory leaves the user marked `failed`, and then he is of
- * no use.
+ * Private memory, one thread. Fails: a lack of memory marks the user as `failed`, and then it must
+ * not be used.
  */
 #ifndef KVSTASH_ACL_ACL_USER_H
 #define KVSTASH_ACL_ACL_USER_H
@@ -40,13 +39,14 @@ enum acl_key_right { ACL_KEY_READ = 1 << 0, ACL_KEY_WRITE = 1 << 1 };
 struct acl_item {
     uint32_t what; /* a key pattern's rights; the command of a first argument; a rule allows: 1 */
     uint32_t len;
-    char text[]; /* with a NUL behind it */
+    char text[]; /* with a NUL after it */
 };
 
 struct acl_items {
     struct acl_item **at;
     unsigned n, room; /* room: a power of 2 */
-    /* of many: 2 * room numbers of items, from 1 on, by the hash of their texts; or NULL */
+    /* The hash index of a long list: 2 * room entries, each an item's number from 1 on, or 0. May
+     * be NULL. */
     uint32_t *place;
 };
 
@@ -66,45 +66,46 @@ struct acl_user {
     uint32_t flags; /* enum acl_user_flag */
     bool failed;
     struct acl_items passwords;
-    struct acl_selector *selector; /* [0]: his own rights */
+    struct acl_selector *selector; /* [0]: the user's own rights */
     unsigned selectors;
-    /* as acl_store.h keeps them */
-    uint64_t id;      /* other than that of a deleted user of the same name */
-    uint64_t changed; /* the number of the change that made him so */
-    /* of acl_users.h */
+    /* acl_store.h sets these: */
+    uint64_t id;      /* differs from that of a deleted user of the same name */
+    uint64_t changed; /* the number of the user's last change */
+    /* acl_users.h uses these: */
     unsigned refs;
     struct hashed_node node;
     bool listed;
     uint64_t seen;
-    char *name; /* owned, with a NUL behind it */
+    char *name; /* owned, with a NUL after it */
     size_t name_len;
 };
 
-/* Off, without any right but to all databases and, if so told, to all channels. NULL: no memory. */
+/* Creates a user that is off, and has no rights but to all databases and, if asked, to all
+ * channels. NULL: no memory. */
 struct acl_user *acl_user_new(const char *name, size_t len, bool all_channels);
 void acl_user_free(struct acl_user *u);
-/* Makes one like the other, but for the name. */
+/* Copies all but the name. */
 void acl_user_copy(struct acl_user *to, const struct acl_user *from);
-/* One selector more; NULL: no memory. */
+/* Adds a selector; NULL: no memory. */
 struct acl_selector *acl_user_add_selector(struct acl_user *u, bool all_channels);
-/* Leaves him his own rights only. */
+/* Removes all selectors but the user's own. */
 void acl_user_clear_selectors(struct acl_user *u);
 /* Does the selector allow the command of this number? first: its first argument, or NULL. */
 bool acl_selector_allows(
     const struct acl_selector *s, unsigned command, const char *first, size_t len);
-/* May he do everything, so that nothing need be looked at? */
+/* May the user do everything, so that no request needs a check? */
 bool acl_user_is_unlimited(const struct acl_user *u);
 
-/* The one with this text, whatever it is for; -1: it is not there. */
+/* The index of the item with this text, whatever its `what` is; -1: there is none. */
 int acl_items_find(const struct acl_items *l, const char *text, size_t len);
-/* Adds one behind the others. False: no memory. */
+/* Appends an item. False: no memory. */
 bool acl_items_add(struct acl_items *l, uint32_t what, const char *text, size_t len);
 void acl_items_remove(struct acl_items *l, unsigned i);
 void acl_items_clear(struct acl_items *l);
 
-/* A password as it is kept. */
+/* Hashes a password into its stored form. */
 void acl_hash(const char *password, size_t len, char hash[ACL_HASH_DIGITS]);
-/* Is this one of his? Takes the same time for all that are wrong. */
+/* Is this one of the user's passwords? Takes the same time for all wrong ones. */
 bool acl_user_has_password(const struct acl_user *u, const char *password, size_t len);
 
 #endif

@@ -16,8 +16,8 @@
 
 #define MANIFEST_END ".manifest"
 
-/* The search goes from the newest log to the oldest, so that the newest tells the lineage. */
-struct search {
+/* The search goes from the newest log to the oldest, so that the newest sets the lineage. */
+struct log_search {
     struct aof_logs *logs;
     const char *name; /* of the manifest in each directory */
     char prefix[AOF_NAME_MAX + 1];
@@ -26,7 +26,7 @@ struct search {
 };
 
 static bool
-add(struct aof_logs *logs, const char *dir, const char *name)
+prepend_manifest(struct aof_logs *logs, const char *dir, const char *name)
 {
     char **more = reallocarray(logs->manifest, logs->count + 1, sizeof *more);
     char *path;
@@ -41,7 +41,7 @@ add(struct aof_logs *logs, const char *dir, const char *name)
 
 /* A log that Redis has written has no lineage, and may be any server's. */
 static bool
-is_of_same_server(struct search *s, int dir, const struct aof_manifest *m)
+is_of_same_server(struct log_search *s, int dir, const struct aof_manifest *m)
 {
     char text[AOF_HEAD_LINE];
     struct aof_line line;
@@ -61,22 +61,22 @@ is_of_same_server(struct search *s, int dir, const struct aof_manifest *m)
 }
 
 static bool
-add_replaced(struct search *s, const char *path, int dir, const struct aof_manifest *m)
+add_replaced(struct log_search *s, const char *path, int dir, const struct aof_manifest *m)
 {
     char name[AOF_NAME_MAX + 1];
     for (size_t i = m->files; i-- > 0;) {
         const struct aof_file *f = &m->file[i];
         bool ends_log = f->type == AOF_FILE_HISTORY && aof_replaced_is_increment(f, s->prefix) &&
             aof_replaced_name(name, s->prefix, f->sequence) && faccessat(dir, name, F_OK, 0) == 0;
-        if (ends_log && !add(s->logs, path, name))
+        if (ends_log && !prepend_manifest(s->logs, path, name))
             return false;
     }
     return true;
 }
 
-/* A manifest that cannot be read is listed too, so that its reader tells why. */
+/* It also lists a manifest that cannot be read, so that the caller's reader reports why. */
 static bool
-add_directory(struct search *s, const char *path)
+add_directory(struct log_search *s, const char *path)
 {
     struct aof_log log;
     bool ok = true;
@@ -85,14 +85,14 @@ add_directory(struct search *s, const char *path)
         return true;
     int error = aof_replaced_read(&log, dir, s->name);
     if (error != ENOENT && is_of_same_server(s, dir, &log.files))
-        ok = add(s->logs, path, s->name) && add_replaced(s, path, dir, &log.files);
+        ok = prepend_manifest(s->logs, path, s->name) && add_replaced(s, path, dir, &log.files);
     aof_manifest_destroy(&log.files);
     close(dir);
     return ok;
 }
 
 static bool
-add_kept_directories(struct search *s, const char *dir)
+add_kept_directories(struct log_search *s, const char *dir)
 {
     char parent[PATH_MAX], path[PATH_MAX + NAME_MAX + 1];
     struct dirent **entries;
@@ -118,7 +118,7 @@ aof_logs_find(struct aof_logs *logs, const char *manifest)
 {
     char dir[PATH_MAX] = ".";
     const char *slash = strrchr(manifest, '/');
-    struct search s = {.logs = logs, .name = slash ? slash + 1 : manifest};
+    struct log_search s = {.logs = logs, .name = slash ? slash + 1 : manifest};
     size_t n = strlen(s.name);
     *logs = (struct aof_logs){0};
     while (slash && slash > manifest && slash[-1] == '/')

@@ -1,8 +1,8 @@
-/* aof_logs.h - all logs that a data directory has had and still holds, oldest first.
+/* aof_logs.h - lists the current and all older append-only files of a data directory, oldest first.
  *
  * Beside the present log these are the logs that rewrites have replaced (aof_replaced.h), and the
- * directories NAME.kept-SECONDS, to which a start has moved logs that it did not go on with. So a
- * second restore finds the times that the first one has left behind.
+ * directories NAME.kept-SECONDS, to which a start has moved logs that it did not load. So a second
+ * restore finds the times that the first one has abandoned.
  *
  * Process: master, kvstash-cli. Locks: none; a server may be writing. Fails: returned.
  */

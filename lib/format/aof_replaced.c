@@ -14,7 +14,7 @@
 #define MANIFEST_BYTES_MAX (16 << 20)
 
 static bool
-name_after(char name[AOF_NAME_MAX + 1], const char *prefix, int64_t sequence, const char *end)
+format_name(char name[AOF_NAME_MAX + 1], const char *prefix, int64_t sequence, const char *end)
 {
     int n = snprintf(name, AOF_NAME_MAX + 1, "%s.%lld.%s", prefix, (long long)sequence, end);
     return n <= (int)AOF_NAME_MAX;
@@ -23,13 +23,13 @@ name_after(char name[AOF_NAME_MAX + 1], const char *prefix, int64_t sequence, co
 bool
 aof_replaced_name(char name[AOF_NAME_MAX + 1], const char *prefix, int64_t sequence)
 {
-    return name_after(name, prefix, sequence, "replaced");
+    return format_name(name, prefix, sequence, "replaced");
 }
 
 bool
 aof_replaced_name_flushed(char name[AOF_NAME_MAX + 1], const char *prefix, int64_t sequence)
 {
-    return name_after(name, prefix, sequence, "flushed");
+    return format_name(name, prefix, sequence, "flushed");
 }
 
 bool
@@ -49,7 +49,7 @@ aof_replaced_format(const struct aof_log *log, struct buf *to)
 }
 
 static int
-parse(struct aof_log *log, const char *text, size_t n)
+parse_manifest(struct aof_log *log, const char *text, size_t n)
 {
     struct aof_line second = {0};
     struct aof_error error;
@@ -63,7 +63,7 @@ parse(struct aof_log *log, const char *text, size_t n)
 }
 
 static int
-read_open(struct aof_log *log, int fd)
+read_manifest_fd(struct aof_log *log, int fd)
 {
     struct stat st;
     if (fstat(fd, &st) != 0)
@@ -73,7 +73,7 @@ read_open(struct aof_log *log, int fd)
     log->written_s = st.st_mtime;
     char *text = malloc((size_t)st.st_size + 1);
     ssize_t n = text ? read(fd, text, (size_t)st.st_size) : -1;
-    int error = n < 0 ? errno : parse(log, text, (size_t)n);
+    int error = n < 0 ? errno : parse_manifest(log, text, (size_t)n);
     free(text);
     return error;
 }
@@ -85,7 +85,7 @@ aof_replaced_read(struct aof_log *log, int dir, const char *name)
     int fd = openat(dir, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
         return errno;
-    int error = read_open(log, fd);
+    int error = read_manifest_fd(log, fd);
     close(fd);
     return error;
 }

@@ -1,4 +1,4 @@
-/* aof_replaced.h - the files by which a log's directory remembers logs that rewrites have replaced.
+/* aof_replaced.h - reads and formats the files that describe logs which rewrites have replaced.
  *
  * A replaced log keeps its base and increments under their names. The manifest lists them as
  * history, so Redis and older versions load the directory as always, and delete them in time. Two
@@ -32,7 +32,7 @@ bool aof_replaced_name_flushed(char name[AOF_NAME_MAX + 1], const char *prefix, 
 /* Is it an increment, or history that was one? */
 bool aof_replaced_is_increment(const struct aof_file *f, const char *prefix);
 
-/* Puts the text of PREFIX.N.replaced into an empty buffer, whose flag tells of want of memory. */
+/* Puts the text of PREFIX.N.replaced into an empty buffer, whose flag reports a lack of memory. */
 void aof_replaced_format(const struct aof_log *log, struct buf *to);
 /* Reads a manifest of either kind, by its name in `dir` or by its path with AT_FDCWD. Returns 0,
  * and the caller destroys log->files; or an errno, EBADMSG for damage. */

@@ -45,9 +45,9 @@ ranges_of(const struct aof_times *t, size_t *count)
     return (struct range *)(void *)t->ranges.data;
 }
 
-/* The data at these seconds are those in front of the place. */
+/* Records that the commands before `place` give the data at these seconds. */
 static void
-reach(struct aof_times *t, int64_t from_s, int64_t to_s, uint64_t place)
+add_reached_range(struct aof_times *t, int64_t from_s, int64_t to_s, uint64_t place)
 {
     size_t count;
     struct range *ranges = ranges_of(t, &count);
@@ -64,7 +64,7 @@ reach(struct aof_times *t, int64_t from_s, int64_t to_s, uint64_t place)
 }
 
 static int64_t
-checked(int64_t second)
+valid_second(int64_t second)
 {
     return second > 0 && second <= SECOND_MAX ? second : 0;
 }
@@ -72,12 +72,12 @@ checked(int64_t second)
 /* Commands of this second begin at the place. With 0 their time is unknown, so they may
  * belong to the last second. */
 static void
-pass(struct scan *s, int64_t second, uint64_t place)
+note_second(struct scan *s, int64_t second, uint64_t place)
 {
     if (second != 0 && s->last_s != 0)
-        reach(s->t, s->last_s + 1, second, place);
+        add_reached_range(s->t, s->last_s + 1, second, place);
     else if (second != 0 && (s->empty || (s->base_s != 0 && second > s->base_s)))
-        reach(s->t, second, second, place);
+        add_reached_range(s->t, second, second, place);
     if (second != 0)
         s->base_s = 0;
     s->empty = false;
@@ -87,7 +87,7 @@ pass(struct scan *s, int64_t second, uint64_t place)
 /* ---- one file -------------------------------------------------------------------------------- */
 
 static bool
-damaged(struct scan *s, const char *path, const char *why)
+fail_damaged(struct scan *s, const char *path, const char *why)
 {
     s->damaged = true;
     if (!s->t->damage[0])
@@ -101,9 +101,9 @@ is_word(const struct resp_arg *arg, const char *word)
     return arg->len == strlen(word) && strncasecmp(arg->data, word, arg->len) == 0;
 }
 
-/* `transaction` has what all commands of the transaction share, and the selected database. */
+/* `transaction` has the time and place of the current transaction, and the selected database. */
 static void
-take_command(struct scan *s, const struct aof_in *in, struct aof_flush *transaction)
+note_select_or_flush(struct scan *s, const struct aof_in *in, struct aof_flush *transaction)
 {
     /* a PING with the usual name follows a flush that rename-command has renamed */
     const struct resp_arg *name = &in->argv[in->argc == 2 && is_word(in->argv, "ping") ? 1 : 0];
@@ -121,29 +121,31 @@ scan_commands(struct scan *s, const char *path, struct aof_in *in)
 {
     struct aof_flush transaction = {0};
     enum aof_in_result result;
-    int64_t outdated_s = 0; /* the last time of ours says nothing of what Redis has appended */
+    /* our last timestamp does not apply to commands that Redis has appended */
+    int64_t outdated_s = 0;
     while ((result = aof_in_next(in)) == AOF_IN_COMMAND) {
         if (in->grouped) {
             outdated_s = in->stamp;
             s->base_s = 0;
         }
         if (!in->multi || is_word(in->argv, "multi")) {
-            transaction.second = !in->grouped && in->stamp == outdated_s ? 0 : checked(in->stamp);
+            transaction.second = !in->grouped && in->stamp == outdated_s ? 0
+                                                                         : valid_second(in->stamp);
             transaction.place = s->begin + in->offset;
-            pass(s, transaction.second, transaction.place);
+            note_second(s, transaction.second, transaction.place);
         }
-        take_command(s, in, &transaction);
+        note_select_or_flush(s, in, &transaction);
         if (s->t->progress && in->commands % PROGRESS_EVERY == 0)
             s->t->progress(s->t->arg, s->t->bytes + in->end);
     }
     s->end = s->begin + in->whole;
     if (result == AOF_IN_NO_MEMORY)
-        return damaged(s, path, strerror(ENOMEM));
-    return result == AOF_IN_END || (result == AOF_IN_BAD && damaged(s, path, in->error.text));
+        return fail_damaged(s, path, strerror(ENOMEM));
+    return result == AOF_IN_END || (result == AOF_IN_BAD && fail_damaged(s, path, in->error.text));
 }
 
-/* Takes the time of a snapshot. *end is where commands may follow it; it has to be read to its end
- * for that, unless its name says that it is `alone`. */
+/* Reads the time of a snapshot. *end is where commands may follow it. To find that, it reads the
+ * snapshot to its end, unless the file's name says that it is `alone`. */
 static bool
 scan_snapshot(struct scan *s, const char *bytes, size_t n, bool alone, size_t *end)
 {
@@ -158,7 +160,7 @@ scan_snapshot(struct scan *s, const char *bytes, size_t n, bool alone, size_t *e
     *end = alone ? n : in.r.at;
     rdb_in_close(&in);
     s->empty = false;
-    s->last_s = item == RDB_IN_WRONG ? 0 : checked(second);
+    s->last_s = item == RDB_IN_WRONG ? 0 : valid_second(second);
     return item != RDB_IN_WRONG;
 }
 
@@ -170,7 +172,7 @@ scan_image(struct scan *s, const char *path, const char *bytes, size_t n)
     const char *ending = strrchr(path, '.');
     bool alone = ending && strcmp(ending, ".rdb") == 0;
     if (aof_in_is_rdb(bytes, n) && !scan_snapshot(s, bytes, n, alone, &from))
-        return damaged(s, path, "the snapshot in it is damaged");
+        return fail_damaged(s, path, "the snapshot in it is damaged");
     aof_in_open(&in, bytes, n, from, 0);
     bool whole = scan_commands(s, path, &in);
     aof_in_close(&in);
@@ -191,22 +193,22 @@ scan_file(struct scan *s, const char *manifest, const char *name)
         snprintf(s->t->first, sizeof s->t->first, "%s", name);
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
-        return damaged(s, path, strerror(errno));
+        return fail_damaged(s, path, strerror(errno));
     struct mapped image;
     char why[RDB_ENVELOPE_WHY_MAX];
     const bool is_mapped = fstat(fd, &st) == 0 && mapped_open(&image, fd, (size_t)st.st_size);
     int error = errno;
     close(fd);
     if (!is_mapped || image.n == 0)
-        return is_mapped || damaged(s, path, strerror(error));
+        return is_mapped || fail_damaged(s, path, strerror(error));
     if (!rdb_envelope_unpack(&image, path, why))
-        return damaged(s, path, why);
+        return fail_damaged(s, path, why);
     madvise((void *)(uintptr_t)image.bytes, image.n, MADV_SEQUENTIAL);
     bool whole = scan_image(s, path, image.bytes, image.n);
     if (!mapped_is_whole(&image)) {
         snprintf(why, sizeof why, MAPPED_ERROR_FORMAT, image.readable);
-        s->t->damage[0] = '\0'; /* the scan may have written what it thinks of the zeros */
-        whole = damaged(s, path, why);
+        s->t->damage[0] = '\0'; /* the scan may have reported the zeros as damage */
+        whole = fail_damaged(s, path, why);
     }
     mapped_close(&image);
     return whole;
@@ -227,10 +229,10 @@ scan_log(struct scan *s, const char *manifest, const struct aof_log *log)
             whole = scan_file(s, manifest, m->file[i].name);
     if (s->damaged) /* the last second may have had more writes */
         return;
-    if (whole && checked(log->followed_s) != 0)
-        pass(s, log->followed_s, s->end);
+    if (whole && valid_second(log->followed_s) != 0)
+        note_second(s, log->followed_s, s->end);
     else if (s->last_s != 0)
-        pass(s, s->last_s + 1, s->end);
+        note_second(s, s->last_s + 1, s->end);
 }
 
 bool
@@ -243,7 +245,7 @@ aof_times_scan(struct aof_times *t, const char *manifest)
     buf_clear(&t->flushes, SIZE_MAX);
     int error = aof_replaced_read(&log, AT_FDCWD, manifest);
     if (error)
-        damaged(&s, manifest,
+        fail_damaged(&s, manifest,
             error == EBADMSG ? "it is damaged, or is not a manifest" : strerror(error));
     else
         scan_log(&s, manifest, &log);
@@ -259,7 +261,7 @@ aof_times_flushes(const struct aof_times *t, size_t *count)
 }
 
 static int
-by_beginning(const void *a, const void *b)
+compare_range_starts(const void *a, const void *b)
 {
     const struct range *x = a, *y = b;
     return (x->from_s > y->from_s) - (x->from_s < y->from_s);
@@ -273,7 +275,7 @@ aof_times_print(struct aof_times *t, struct buf *text)
     struct range *ranges = ranges_of(t, &count);
     if (count == 0)
         return false;
-    qsort(ranges, count, sizeof *ranges, by_beginning);
+    qsort(ranges, count, sizeof *ranges, compare_range_starts);
     for (size_t i = 0; i < count;) {
         const char *separator = i > 0 ? ", and " : "";
         struct range joined = ranges[i];

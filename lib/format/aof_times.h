@@ -1,13 +1,13 @@
-/* aof_times.h - to which times a log can take the data back, and where it has flushes.
+/* aof_times.h - finds the times to which a log can restore the data, and the flushes in it.
  *
- * "The data at second T" are those just before T began. A log reaches T if it can tell the place
- * that divides the commands before T from the others:
+ * "The data at second T" are those just before T began. A log reaches T if it shows the place that
+ * divides the commands before T from the others:
  *
  *     base of second 10, #TS:10, commands, #TS:14, commands, end
  *                                          ^ 11 to 14        ^ 15
  *
  * Second 10 is not reached, because the base may have writes of that second; the log before it
- * reaches 10. Second 16 is not reached, because nobody knows what came behind the log's end.
+ * reaches 10. Second 16 is not reached, because nobody knows what came after the log's end.
  * Commands without a time, as older versions wrote them, leave a gap up to the next time. If the
  * clock was set back, a log reaches some seconds twice; the later place counts.
  *
@@ -15,7 +15,7 @@
  * begins. So the commands between a base and the first line are before that line's second. The
  * seconds in between are not reached: the log looks the same if times were switched on later.
  *
- * A place is a number of bytes of the log's files, one behind the other, and never lies inside a
+ * A place is a number of bytes of the log's files, one after the other, and never lies inside a
  * transaction. A scan reads all commands, and of a base only its head.
  *
  * Process: master, kvstash-cli. Locks: none; a server may be appending. Fails: a log counts as far
@@ -29,15 +29,16 @@
 #include "lib/format/aof_manifest.h"
 
 struct aof_flush {
-    int64_t second; /* 0: the log does not tell */
+    int64_t second; /* 0: the log has no time for it */
     int64_t db;     /* of FLUSHDB; -1: FLUSHALL */
     uint64_t place; /* in front of it, or of its transaction */
 };
 
 /* Zero it, and fill in the first part. */
 struct aof_times {
-    int64_t wanted_s;                            /* the second whose place is looked for */
-    void (*progress)(void *arg, uint64_t bytes); /* called often, with all that was read; or NULL */
+    int64_t wanted_s; /* the second whose place is looked for */
+    /* called often, with the bytes read so far; may be NULL */
+    void (*progress)(void *arg, uint64_t bytes);
     void *arg;
     /* of the last scan */
     unsigned found;               /* how often the log reaches wanted_s */

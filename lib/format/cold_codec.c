@@ -19,7 +19,7 @@
 #define LEVEL 3
 #define MAGIC_BYTES sizeof(uint32_t)
 #define HEAD_BYTES sizeof(struct cold_head)
-#define SAMPLE_PER_DICTIONARY 8u /* a larger dictionary would learn its sample by heart */
+#define SAMPLE_PER_DICTIONARY 8u /* a larger dictionary would just copy its sample */
 
 _Static_assert(HEAD_BYTES == 8 && COLD_MAX_BYTES < 1u << 24, "the head of a record");
 

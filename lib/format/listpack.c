@@ -1,4 +1,4 @@
-/* listpack.c - one element of a listpack (see listpack.h). Fails: damaged bytes are told. */
+/* listpack.c - one element of a listpack (see listpack.h). Fails: damaged bytes are reported. */
 #include "lib/format/listpack.h"
 
 bool

@@ -1,11 +1,11 @@
-/* listpack.h - one element of Redis's listpacks: encoding byte, content, and its size once more
- * behind it.
+/* listpack.h - reads and writes one element of a Redis listpack: encoding byte, content, and its
+ * size once more after it.
  *
  *   0xxxxxxx          integer 0 to 127             110xxxxx x          integer of 13 bits
  *   10xxxxxx ...      string of up to 63 bytes     0xF1 to 0xF4 ...    integer of 2, 3, 4, 8 bytes
  *   1110xxxx x ...    string of up to 4095 bytes   0xF0 x x x x ...    any string
  *
- * The size behind it has 7 bits a byte, the highest first, and bit 7 set in all but the first
+ * The size after it has 7 bits a byte, the highest first, and bit 7 set in all but the first
  * byte, so it is read from its end. Source: the listpack specification
  * (github.com/antirez/listpack), and redis-server 7.0.15's DUMP.
  *
@@ -22,7 +22,7 @@
 #define LISTPACK_HEAD_MAX 9u /* of an element: an integer of 8 bytes with its encoding */
 #define LISTPACK_BACK_MAX 5u
 
-/* What an element's first bytes say: a number, or how many bytes of content follow them. */
+/* The decoded first bytes of an element: a number, or the length of the content that follows. */
 struct listpack_head {
     size_t bytes;   /* of the head itself */
     size_t content; /* of the string, or of the number that follows */
@@ -33,19 +33,19 @@ struct listpack_head {
 /* Reads the head of the element at p, of which n >= 1 bytes are there. False: no such encoding,
  * or cut off. */
 bool listpack_head_read(const uint8_t *p, size_t n, struct listpack_head *h);
-/* The shortest encoding of a number, whole; returns how many bytes. */
+/* Writes the shortest encoding of a number; returns how many bytes. */
 size_t listpack_int_write(int64_t number, uint8_t out[LISTPACK_HEAD_MAX]);
-/* What stands before a string of n bytes; returns how many bytes. */
+/* Writes the head of a string of n bytes; returns how many bytes. */
 size_t listpack_head_write(size_t n, uint8_t out[LISTPACK_HEAD_MAX]);
 
-/* How many bytes the size behind an element of so many bytes takes. The limits are Redis's: two
+/* How many bytes the size after an element of so many bytes takes. The limits are Redis's: two
  * of them are one short. */
 static inline size_t
 listpack_back_bytes(size_t size)
 {
     return size <= 127 ? 1 : size < 16383 ? 2 : size < 2097151 ? 3 : size < 268435455 ? 4 : 5;
 }
-/* Writes it; returns how many bytes. */
+/* Writes that size; returns how many bytes. */
 static inline size_t
 listpack_back_write(size_t size, uint8_t *out)
 {
@@ -56,7 +56,8 @@ listpack_back_write(size_t size, uint8_t *out)
 }
 
 /* The usual elements: numbers of up to 13 bits, and strings of up to 63 bytes. Returns the size of
- * the one at p with its trailing byte, if it lies within n bytes and is sound. 0 says nothing. */
+ * the one at p with its trailing byte, if it lies within n bytes and is sound. Otherwise it returns
+ * 0, and the element may still be valid. */
 static inline size_t
 listpack_short_size(const uint8_t *p, size_t n)
 {

@@ -1,4 +1,4 @@
-/* packed.h - files that gzip or another program has packed, as backups often are.
+/* packed.h - recognizes files that gzip or another program has compressed, as backups often are.
  *
  * Process: any. Locks: none.
  */
@@ -7,7 +7,8 @@
 
 #include <stddef.h>
 
-/* Behind the file's name: "is compressed by gzip: unpack it with gunzip". NULL: it is not packed. */
+/* Words that follow the file's name: "is compressed by gzip: unpack it with gunzip". NULL: it is
+ * not compressed. */
 const char *packed_how(const char *bytes, size_t n);
 
 #endif

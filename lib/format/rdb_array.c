@@ -130,7 +130,8 @@ rdb_array_read(struct rdb_value *v, struct rdb_read *r)
     uint64_t count, least = 0;
     bool ok = rdb_read_length(r, &count) && read_cursor(r, &v->piece.count) &&
         rdb_value_emit(v, RDB_PIECE_CURSOR);
-    for (; ok && v->count < count; v->count++) { /* each takes some bytes, so the data end it */
+    /* each takes some bytes, so the loop ends with the data */
+    for (; ok && v->count < count; v->count++) {
         ok = read_index(r, least, &v->piece.count) && read_value(v, r, text) &&
             rdb_value_emit(v, RDB_PIECE_INDEXED);
         least = v->piece.count + 1;

@@ -21,7 +21,7 @@ struct bitmap {
 };
 
 static uint64_t
-little(const uint8_t *p, size_t n)
+load_little_endian(const uint8_t *p, size_t n)
 {
     uint64_t number = 0;
     memcpy(&number, p, n);
@@ -42,7 +42,7 @@ read_number(struct bitmap *b, size_t n, uint64_t *number)
     const uint8_t *p = next_bytes(b, n);
     if (!p)
         return false;
-    *number = little(p, n);
+    *number = load_little_endian(p, n);
     return true;
 }
 
@@ -129,8 +129,8 @@ read_bucket(struct bitmap *b)
         return false;
     bool ok = true;
     for (uint64_t i = 0; ok && i < count; i++) {
-        const uint64_t base = high << 32 | little(heads + 4 * i, 2) << 16;
-        const uint64_t members = little(heads + 4 * i + 2, 2) + 1;
+        const uint64_t base = high << 32 | load_little_endian(heads + 4 * i, 2) << 16;
+        const uint64_t members = load_little_endian(heads + 4 * i + 2, 2) + 1;
         if (has_runs && has_runs[i / 8] >> i % 8 & 1)
             ok = read_runs(b, base, members);
         else

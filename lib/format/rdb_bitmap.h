@@ -7,7 +7,7 @@
  * Sources: the Roaring format specification (portable form, 64-bit extension), and the notes of
  * public RDB readers. No file of Redis has confirmed it, so the reader checks every count.
  *
- * Process: any. Locks: none. Fails: the cursor reports damaged input and want of private memory.
+ * Process: any. Locks: none. Fails: the cursor reports damaged input and a lack of private memory.
  */
 #ifndef KVSTASH_FORMAT_RDB_BITMAP_H
 #define KVSTASH_FORMAT_RDB_BITMAP_H

@@ -1,4 +1,4 @@
-/* rdb_dragonfly.h - Dragonfly's own types and records in RDB files and payloads.
+/* rdb_dragonfly.h - reads Dragonfly's own types and records in RDB files and payloads.
  *
  * Dragonfly writes version 9, in which Redis has no type above 15. So that version tells its types
  * 30 to 37 from those of Redis 8.10, also in a payload. u is a length, s a string, d a double:
@@ -12,9 +12,9 @@
  *   36  top-k      u 0, u, u, u, d, u count; for each: s, u; then u n and n bytes
  *   37  cuckoo     six u, u filters; chunks for each
  *
- * An expiry is -1, or seconds since February 2023. Sketches have Dragonfly's own layouts, so they are
- * only stepped over. A file of a .dfs snapshot has just a part of the keys, and is refused. Before
- * 1.32 only its name tells so, or, for the summary, that it has no key.
+ * An expiry is -1, or seconds since February 2023. Sketches have Dragonfly's own layouts, so they
+ * are only stepped over. A file of a .dfs snapshot has just a part of the keys, and is refused.
+ * Before 1.32 only its name shows that, or, for the summary, that it has no key.
  *
  * Process: any. Locks: none. Fails: in the cursor. Source: Dragonfly's repository of August 2026.
  */
@@ -74,7 +74,7 @@ uint64_t rdb_dragonfly_json_id(void);
 /* Appends the document at the cursor as that value, in RDB_FORM_MODULE_2. */
 bool rdb_dragonfly_expand_json(struct rdb_read *r, struct buf *out);
 
-/* What the cursor says of a .dfs file, with the remedy. */
+/* The cursor's error for a .dfs file, with the remedy. */
 extern const char rdb_dragonfly_dfs[];
 /* Do the name and the first of n bytes belong to such a file? */
 bool rdb_dragonfly_is_dfs(const char *path, const void *bytes, size_t n);

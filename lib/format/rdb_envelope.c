@@ -128,14 +128,14 @@ write_copy(struct unpacker *u, const struct mapped *m, int fd)
 }
 
 static bool
-is_known(const struct mapped *m)
+is_known_envelope(const struct mapped *m)
 {
     return m->n >= ENVELOPE_BYTES && m->bytes[AT_CODEC + 1] == 0 &&
         m->bytes[AT_KIND] == KIND_SNAPSHOT &&
         (m->bytes[AT_CODEC] == CODEC_LZ4 || m->bytes[AT_CODEC] == CODEC_ZSTD);
 }
 
-/* A log's torn tail is cut off at its offset, and in the compressed file that would destroy all. */
+/* A start cuts a log's torn tail off by its offset, which would destroy a compressed file. */
 static bool
 is_snapshot_alone(const struct mapped *m)
 {
@@ -156,7 +156,7 @@ rdb_envelope_unpack(struct mapped *m, const char *path, char why[RDB_ENVELOPE_WH
     int fd = -1;
     if (!rdb_envelope_is(m))
         return true;
-    bool ok = (is_known(m) || fail_format(why, "unknown codec or kind of stream")) &&
+    bool ok = (is_known_envelope(m) || fail_format(why, "unknown codec or kind of stream")) &&
         ((fd = open_nameless(path)) >= 0 || fail_system(why)) && write_copy(&u, m, fd);
     const struct mapped packed = *m;
     if (!mapped_is_whole(m)) {

@@ -1,4 +1,5 @@
-/* rdb_envelope.h - snapshots that Valkey 9.2 compresses as a whole (rdbcompression lz4 or zstd).
+/* rdb_envelope.h - unpacks snapshots that Valkey 9.2 compresses as a whole (rdbcompression lz4 or
+ * zstd).
  *
  *   "VCS" | version 1 | codec: 1 LZ4, 2 zstd | 0 | kind: 1 snapshot | one frame with the RDB file
  *

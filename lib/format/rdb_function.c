@@ -3,7 +3,7 @@
 
 /* Appends a string between two texts. */
 static bool
-read_part(struct rdb_read *r, const char *before, const char *behind, struct buf *text)
+read_string_between(struct rdb_read *r, const char *before, const char *after, struct buf *text)
 {
     struct rdb_scratch scratch = {0};
     struct rdb_string s;
@@ -11,32 +11,33 @@ read_part(struct rdb_read *r, const char *before, const char *behind, struct buf
     if (ok) {
         buf_append_str(text, before);
         buf_append(text, rdb_string_bytes(&s), s.len);
-        buf_append_str(text, behind);
+        buf_append_str(text, after);
     }
     rdb_scratch_free(&scratch);
     return ok;
 }
 
-/* The first line names the engine before the library. */
+/* The first line names the script language before the library. */
 static bool
-read_old(struct rdb_read *r, struct buf *text)
+read_pre_ga(struct rdb_read *r, struct buf *text)
 {
     struct buf name;
     uint64_t has_description;
     buf_init(&name);
-    bool ok = read_part(r, " name=", "\n", &name) && read_part(r, "#!", "", text) &&
-        rdb_read_length(r, &has_description) && (!has_description || rdb_read_skip_string(r));
+    bool ok = read_string_between(r, " name=", "\n", &name) &&
+        read_string_between(r, "#!", "", text) && rdb_read_length(r, &has_description) &&
+        (!has_description || rdb_read_skip_string(r));
     if (ok)
         buf_append(text, buf_head(&name), buf_pending(&name));
     text->failed |= buf_failed(&name);
     buf_destroy(&name);
-    return ok && read_part(r, "", "", text);
+    return ok && read_string_between(r, "", "", text);
 }
 
 bool
 rdb_function_read(struct rdb_read *r, unsigned opcode, struct buf *text)
 {
-    return opcode == RDB_OP_FUNCTION2 ? read_part(r, "", "", text) : read_old(r, text);
+    return opcode == RDB_OP_FUNCTION2 ? read_string_between(r, "", "", text) : read_pre_ga(r, text);
 }
 
 void

@@ -1,4 +1,4 @@
-/* rdb_function.h - libraries of functions as RDB files and the payload of FUNCTION DUMP have them.
+/* rdb_function.h - reads and writes function libraries in RDB files and FUNCTION DUMP payloads.
  *
  *   FUNCTION2:        text
  *   FUNCTION_PRE_GA:  name | engine | 0 or 1 | a description if it is 1 | text without its first line
@@ -11,10 +11,10 @@
 #include "lib/format/rdb_out.h"
 #include "lib/format/rdb_read.h"
 
-/* Reads what stands behind the opcode and appends the text as FUNCTION LOAD takes it. False: the cursor
- * tells what is wrong; want of memory is the buffer's. */
+/* Reads the record after the opcode, and appends the text as FUNCTION LOAD takes it. False: the
+ * cursor has the error. The buffer's flag reports a lack of memory. */
 bool rdb_function_read(struct rdb_read *r, unsigned opcode, struct buf *text);
-/* Opcode and text. */
+/* Writes the opcode and the text. */
 void rdb_function_write(struct buf *out, const char *text, size_t n, enum rdb_compress compress);
 
 #endif

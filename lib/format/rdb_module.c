@@ -1,6 +1,7 @@
 /* rdb_module.c - the parts of a module's value (see rdb_value.h and rdb_module.h).
  *
- * Process: any. Locks: none. Fails: damaged input and want of private memory are told in the cursor.
+ * Process: any. Locks: none. Fails: damaged input and a lack of private memory are reported in the
+ * cursor.
  */
 #include "lib/format/rdb_module.h"
 
@@ -26,7 +27,7 @@ is_filter(uint64_t id)
     return strcmp(name, "MBbloom--") == 0 || strcmp(name, "MBbloomCF") == 0;
 }
 
-/* What stands behind a part's opcode. */
+/* Reads the value after a part's opcode. */
 static bool
 read_part(struct rdb_value *v, struct rdb_read *r, bool of_filter)
 {

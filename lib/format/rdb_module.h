@@ -1,4 +1,4 @@
-/* rdb_module.h - what can be told of a module's data in an RDB file without the module.
+/* rdb_module.h - inspects a module's data in an RDB file without the module.
  *
  * Process: any. Locks: none. Source: files of Redis 8 and Redis Stack 7.4, and the names under which
  * their modules and those of Valkey register their types.

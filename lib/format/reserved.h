@@ -1,4 +1,4 @@
-/* reserved.h - which function libraries are the server's own, and where they may go.
+/* reserved.h - identifies the function libraries in which the server keeps its own state.
  *
  * Snapshots, append-only files and replicas get all of them, and FUNCTION FLUSH leaves them. No
  * client can load one, and no import sends one. Each begins with the same two lines, which register

@@ -1,4 +1,5 @@
-/* restore_note.h - what kvstash.restored in a data directory says about --restore-from.
+/* restore_note.h - the content of kvstash.restored, which records --restore-from in a data
+ * directory.
  *
  * master/start/restored.h reads and writes the file, and lib/topology/backup_rule.h judges by it.
  */

@@ -32,7 +32,7 @@ enum restore_piece_record {
     RESTORE_PIECE_IDMP,
 };
 
-/* A value is large above this part of the region, so that its copies fit into the headroom. */
+/* A value is large above this fraction of the region, so that its copies fit into the headroom. */
 #define RESTORE_PIECES_PART 64u
 #define RESTORE_PIECES_FROM_BYTES (256u << 10) /* and above this size */
 #define RESTORE_PIECE_BYTES (64u << 10)

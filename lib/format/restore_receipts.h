@@ -1,4 +1,4 @@
-/* restore_receipts.h - a group's data list the --restore-from arguments that have been used.
+/* restore_receipts.h - lists the used --restore-from arguments inside a group's data.
  *
  * So a member with a new disk and the old arguments learns that its backup is not wanted any more.
  * Like the mark (restore_mark.h), the list is a library of functions, which files and streams carry

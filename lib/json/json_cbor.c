@@ -57,9 +57,9 @@ take_bytes(struct decoder *d, uint64_t n)
     return bytes;
 }
 
-/* Runs after each value. */
+/* Runs after each value, and reports progress. False: the text is too long, or memory is short. */
 static bool
-goes_on(struct decoder *d)
+check_progress(struct decoder *d)
 {
     if (d->how->rest && d->text->len >= d->next_rest) {
         d->how->rest(d->how->arg);
@@ -146,7 +146,7 @@ put_typed_array(struct decoder *d, uint64_t tag)
     buf_append(d->text, "[", 1);
     for (uint64_t at = 0; at < h.argument; at += type->width) {
         buf_append(d->text, ",", at > 0);
-        if (!put_element(d, bytes + at, type) || !goes_on(d))
+        if (!put_element(d, bytes + at, type) || !check_progress(d))
             return false;
     }
     buf_append(d->text, "]", 1);
@@ -164,7 +164,7 @@ put_text(struct decoder *d, uint64_t n)
     if (!bytes)
         return false;
     buf_append(d->text, "\"", 1);
-    for (uint64_t at = 0; at < n && goes_on(d); at += REST_BYTES)
+    for (uint64_t at = 0; at < n && check_progress(d); at += REST_BYTES)
         json_print_escaped(d->text, bytes + at, n - at < REST_BYTES ? n - at : REST_BYTES);
     buf_append(d->text, "\"", 1);
     return true;
@@ -188,7 +188,7 @@ put_container(struct decoder *d, uint64_t members, bool object, unsigned depth)
     buf_append(d->text, object ? "{" : "[", 1);
     for (uint64_t i = 0; i < members; i++) {
         buf_append(d->text, ",", i > 0);
-        if ((object && !put_key(d)) || !put_item(d, depth + 1) || !goes_on(d))
+        if ((object && !put_key(d)) || !put_item(d, depth + 1) || !check_progress(d))
             return false;
     }
     buf_append(d->text, object ? "}" : "]", 1);
@@ -237,5 +237,5 @@ bool
 json_cbor_to_text(struct buf *text, const uint8_t *cbor, size_t n, const struct json_cbor *how)
 {
     struct decoder d = {.at = cbor, .end = cbor + n, .text = text, .how = how};
-    return put_item(&d, 0) && goes_on(&d) && d.at == d.end;
+    return put_item(&d, 0) && check_progress(&d) && d.at == d.end;
 }

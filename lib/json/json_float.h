@@ -15,7 +15,7 @@
 
 /* A binary format of IEEE 754's kind. */
 struct json_float {
-    const char *name; /* the word behind FPHA, in lower case */
+    const char *name; /* the word after FPHA, in lower case */
     int exponent_bits, fraction_bits;
 };
 extern const struct json_float json_float16, json_bfloat16, json_float32, json_float64;

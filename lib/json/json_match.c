@@ -1,10 +1,11 @@
-/* json_match.c - running paths (see json_match.h).
+/* json_match.c - runs paths (see json_match.h).
  *
- * Step by step: each makes of a row of places the next row, behind it in the list. What is on the way stays
- * there, since matches name it as what they are in. A filter's paths that may have several matches run at
- * the list's end and are taken off again; its fixed ones need no list.
+ * Each step turns one row of places into the next row, which it appends to the list. Earlier rows
+ * stay, because matches name them as their containers. A filter's path that may have several
+ * matches runs at the end of the list, and its places are removed again. A fixed path needs no
+ * list.
  *
- * A function that returns false for a condition may also have stopped the work: m->work->stop tells.
+ * A function that returns false for a condition may also have stopped the work: see m->work->stop.
  */
 #include "lib/json/json_match.h"
 
@@ -15,17 +16,17 @@
 #define STEPS_PER_PLACE 4u
 #define STEPS_PER_CONDITION 6u
 #define COUNTED_BYTES_PER_STEP 8u
-#define KEEP (1u << 20) /* bytes of a buffer that stay for the next path */
+#define KEPT_BYTES (1u << 20) /* bytes of a buffer that stay for the next path */
 
 /* A row of places. */
 struct row {
     uint32_t first, n;
 };
 
-static bool run(struct json_matches *m, uint32_t step, struct row from, struct row *to);
+static bool run_steps(struct json_matches *m, uint32_t step, struct row from, struct row *to);
 
 static uint32_t
-count(const struct json_matches *m)
+place_count(const struct json_matches *m)
 {
     return (uint32_t)(m->places.len / sizeof(struct json_place));
 }
@@ -39,23 +40,23 @@ drop_from(struct json_matches *m, uint32_t place)
 bool
 json_match_add(struct json_matches *m, const struct json_place *p)
 {
-    if (count(m) == JSON_PLACES_MAX)
+    if (place_count(m) == JSON_PLACES_MAX)
         return json_work_stop(m->work, JSON_STOP_PLACES);
     buf_append(&m->places, p, sizeof *p);
     return !buf_failed(&m->places) || json_work_stop(m->work, JSON_STOP_MEMORY);
 }
 
 static bool
-add(struct json_matches *m, const struct json_at *at, uint32_t member, uint32_t parent)
+add_place(struct json_matches *m, const struct json_at *at, uint32_t member, uint32_t parent)
 {
     return json_at_count(at, m->work, STEPS_PER_PLACE) &&
         json_match_add(m, &(struct json_place){at->index, member, parent, at->depth, at->byte});
 }
 
-/* Moves from a value to what a name or an index selects in it. *member: as in struct json_place.
- * False: there is no such thing. */
+/* Moves from a value to the member that a name or an index selects. *member: as in struct
+ * json_place. False: there is none. */
 static bool
-enter(struct json_at *at, const struct json_selector *s, uint32_t *member)
+enter_member(struct json_at *at, const struct json_selector *s, uint32_t *member)
 {
     struct json_token t;
     if (s->kind == JSON_SELECT_NAME)
@@ -75,22 +76,22 @@ enter(struct json_at *at, const struct json_selector *s, uint32_t *member)
 struct operand {
     uint32_t n;
     uint32_t first;      /* if there are several: their first place */
-    struct json_at at;   /* the only one, or that which `choose` has chosen */
+    struct json_at at;   /* the only one, or the one that choose_value has chosen */
     struct json_doc own; /* a value that is not in the document */
     uint8_t number[JSON_INTEGER_MAX];
 };
 
-/* Where a fixed path from $ leads: the same for each value that a filter looks at. */
+/* The result of a fixed path from $, which is the same for each value that a filter tests. */
 struct root_query {
     bool known, there;
     struct json_at at;
 };
 
-static bool evaluate(
+static bool evaluate_operand(
     struct json_matches *m, uint32_t test, const struct json_at *current, struct operand *o);
 
 static void
-choose(const struct json_matches *m, struct operand *o, uint32_t i)
+choose_value(const struct json_matches *m, struct operand *o, uint32_t i)
 {
     if (o->n > 1)
         json_match_jump(json_match_place(m, o->first + i), &o->at);
@@ -113,11 +114,11 @@ set_number(struct operand *o, uint32_t n)
 
 /* Follows steps that are names and indexes. False: they lead nowhere. */
 static bool
-follow(struct json_matches *m, uint32_t step, struct json_at *at)
+follow_fixed_steps(struct json_matches *m, uint32_t step, struct json_at *at)
 {
     for (uint32_t member; step;) {
         const struct json_step *s = json_path_node(m->path, step);
-        bool there = enter(at, json_path_node(m->path, s->selectors), &member);
+        bool there = enter_member(at, json_path_node(m->path, s->selectors), &member);
         if (!json_at_count(at, m->work, 1) || !there)
             return false;
         step = s->next;
@@ -131,7 +132,7 @@ evaluate_root(struct json_matches *m, const struct json_test *t, struct operand 
     struct root_query *q = (struct root_query *)(void *)m->roots.data + t->slot;
     if (!q->known) {
         q->at = m->root;
-        q->there = follow(m, t->left, &q->at);
+        q->there = follow_fixed_steps(m, t->left, &q->at);
         q->known = true;
     }
     o->at = q->at;
@@ -146,11 +147,11 @@ evaluate_query(struct json_matches *m, const struct json_test *t, const struct j
     struct row found;
     o->at = *from;
     if (t->fixed) {
-        o->n = follow(m, t->left, &o->at);
+        o->n = follow_fixed_steps(m, t->left, &o->at);
         return !m->work->stop;
     }
-    if (!add(m, from, from->index, JSON_NOWHERE) ||
-        !run(m, t->left, (struct row){count(m) - 1, 1}, &found))
+    if (!add_place(m, from, from->index, JSON_NOWHERE) ||
+        !run_steps(m, t->left, (struct row){place_count(m) - 1, 1}, &found))
         return false;
     o->first = found.first;
     o->n = found.n;
@@ -161,7 +162,7 @@ evaluate_query(struct json_matches *m, const struct json_test *t, const struct j
 
 /* Replaces a string with the number of its characters, and a container with that of its members. */
 static bool
-take_length(struct json_matches *m, struct operand *o)
+replace_with_length(struct json_matches *m, struct operand *o)
 {
     struct json_token t;
     struct json_parts p;
@@ -184,7 +185,8 @@ take_length(struct json_matches *m, struct operand *o)
 
 /* May leave places at the list's end. False: the work has stopped. */
 static bool
-evaluate(struct json_matches *m, uint32_t test, const struct json_at *current, struct operand *o)
+evaluate_operand(
+    struct json_matches *m, uint32_t test, const struct json_at *current, struct operand *o)
 {
     const struct json_test *t = json_path_node(m->path, test);
     switch (t->operator) {
@@ -196,14 +198,14 @@ evaluate(struct json_matches *m, uint32_t test, const struct json_at *current, s
     case JSON_TEST_ROOT:
         return t->fixed ? evaluate_root(m, t, o) : evaluate_query(m, t, &m->root, o);
     }
-    if (!json_work_add(m->work, STEPS_PER_CONDITION) || !evaluate(m, t->left, current, o))
+    if (!json_work_add(m->work, STEPS_PER_CONDITION) || !evaluate_operand(m, t->left, current, o))
         return false;
     if (t->operator== JSON_TEST_COUNT)
         set_number(o, o->n);
     else if (o->n != 1)
         o->n = 0;
     else if (t->operator== JSON_TEST_LENGTH)
-        return take_length(m, o);
+        return replace_with_length(m, o);
     return true;
 }
 
@@ -264,9 +266,9 @@ any_pair_holds(
     if (a->n == 0 || b->n == 0)
         return a->n == b->n && includes_equal(t);
     for (uint32_t i = 0; i < a->n; i++) {
-        choose(m, a, i);
+        choose_value(m, a, i);
         for (uint32_t k = 0; k < b->n; k++) {
-            choose(m, b, k);
+            choose_value(m, b, k);
             if (pair_holds(m, t, &a->at, &b->at))
                 return true;
             if (m->work->stop)
@@ -305,28 +307,29 @@ static __attribute__((noinline)) bool
 operands_hold(struct json_matches *m, const struct json_test *t, const struct json_at *current)
 {
     struct operand a, b;
-    uint32_t mark = count(m);
-    bool result = json_work_add(m->work, STEPS_PER_CONDITION) && evaluate(m, t->left, current, &a);
+    uint32_t mark = place_count(m);
+    bool result = json_work_add(m->work, STEPS_PER_CONDITION) &&
+        evaluate_operand(m, t->left, current, &a);
     if (result && t->operator== JSON_TEST_THERE)
         result = a.n > 0;
     else if (result)
-        result = evaluate(m, t->right, current, &b) && comparison_holds(m, t, &a, &b);
+        result = evaluate_operand(m, t->right, current, &b) && comparison_holds(m, t, &a, &b);
     drop_from(m, mark);
     return result;
 }
 
 /* Is the condition true for this value? Depth: that of the text, which json_path_read bounds. */
 static bool
-holds(struct json_matches *m, uint32_t test, const struct json_at *current)
+condition_holds(struct json_matches *m, uint32_t test, const struct json_at *current)
 {
     const struct json_test *t = json_path_node(m->path, test);
     switch (t->operator) {
     case JSON_TEST_OR:
-        return holds(m, t->left, current) || holds(m, t->right, current);
+        return condition_holds(m, t->left, current) || condition_holds(m, t->right, current);
     case JSON_TEST_AND:
-        return holds(m, t->left, current) && holds(m, t->right, current);
+        return condition_holds(m, t->left, current) && condition_holds(m, t->right, current);
     case JSON_TEST_NOT:
-        return json_work_add(m->work, 1) && !holds(m, t->left, current);
+        return json_work_add(m->work, 1) && !condition_holds(m, t->left, current);
     case JSON_TEST_CONSTANT:
         return json_work_add(m->work, 2) && t->left;
     default:
@@ -336,7 +339,7 @@ holds(struct json_matches *m, uint32_t test, const struct json_at *current)
 
 /* ---- selectors ------------------------------------------------------------------------------- */
 
-/* Adds all that is in a container, or what fulfils the condition. */
+/* Adds all members of a container, or those that fulfil the condition. */
 static bool
 add_members(
     struct json_matches *m, uint32_t from, struct json_at at, uint32_t members, uint32_t test)
@@ -348,8 +351,8 @@ add_members(
         uint32_t member = at.index;
         if (object)
             json_at_pass(&at);
-        if (!test || holds(m, test, &at))
-            add(m, &at, member, from);
+        if (!test || condition_holds(m, test, &at))
+            add_place(m, &at, member, from);
         if (!json_at_count(&at, m->work, 0))
             return false;
         json_at_pass(&at);
@@ -357,9 +360,10 @@ add_members(
     return true;
 }
 
-/* Where an index of a slice stands: from the end if it is below 0, and within least and most. */
+/* Resolves an index of a slice: counts from the end if it is below 0, and clamps it to least ..
+ * most. */
 static int64_t
-bound(int64_t i, uint32_t members, int64_t least, int64_t most)
+clamp_index(int64_t i, uint32_t members, int64_t least, int64_t most)
 {
     i = i < 0 ? i + members : i;
     return i < least ? least : i > most ? most : i;
@@ -372,7 +376,7 @@ add_elements(struct json_matches *m, uint32_t from, struct json_at at, uint32_t 
 {
     bool there = json_at_child(&at, i);
     xassert(there);
-    while (add(m, &at, at.index, from)) {
+    while (add_place(m, &at, at.index, from)) {
         if (--n == 0)
             return true;
         for (uint64_t k = 0; k < distance; k++)
@@ -385,7 +389,7 @@ static void
 reverse_from(struct json_matches *m, uint32_t first)
 {
     struct json_place *places = (struct json_place *)(void *)m->places.data;
-    for (uint32_t last = count(m) - 1; first < last; first++, last--) {
+    for (uint32_t last = place_count(m) - 1; first < last; first++, last--) {
         struct json_place p = places[first];
         places[first] = places[last];
         places[last] = p;
@@ -399,13 +403,15 @@ add_slice(struct json_matches *m, uint32_t from, const struct json_at *array, ui
 {
     bool back = s->step < 0;
     int64_t least = back ? -1 : 0, most = least + members;
-    int64_t start = s->has_start ? bound(s->start, members, least, most) : back ? most : least;
-    int64_t end = s->has_end ? bound(s->end, members, least, most) : back ? least : most;
+    int64_t start = s->has_start ? clamp_index(s->start, members, least, most)
+        : back                   ? most
+                                 : least;
+    int64_t end = s->has_end ? clamp_index(s->end, members, least, most) : back ? least : most;
     int64_t span = back ? start - end : end - start;
     uint64_t distance = back ? -(uint64_t)s->step : (uint64_t)s->step;
     if (span <= 0)
         return true;
-    uint32_t n = (uint32_t)((uint64_t)(span - 1) / distance) + 1, mark = count(m);
+    uint32_t n = (uint32_t)((uint64_t)(span - 1) / distance) + 1, mark = place_count(m);
     uint32_t lowest = (uint32_t)((uint64_t)start - (back ? (n - 1) * distance : 0));
     if (!add_elements(m, from, *array, lowest, n, distance))
         return false;
@@ -423,7 +429,7 @@ select_in(struct json_matches *m, uint32_t from, struct json_at *at, const struc
     if (!json_at_count(at, m->work, STEPS_PER_PLACE))
         return false;
     if (s->kind == JSON_SELECT_NAME || s->kind == JSON_SELECT_INDEX)
-        return !enter(at, s, &member) || add(m, at, member, from);
+        return !enter_member(at, s, &member) || add_place(m, at, member, from);
     json_token_read(json_at_token(at), &t);
     if (s->kind == JSON_SELECT_SLICE)
         return t.kind != JSON_ARRAY || add_slice(m, from, at, t.count, s);
@@ -433,7 +439,7 @@ select_in(struct json_matches *m, uint32_t from, struct json_at *at, const struc
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-/* Adds this container and all below it, each in front of those that are in it. */
+/* Adds this container and all below it, each before the containers in it. */
 static bool
 add_containers(struct json_matches *m, uint32_t from, struct json_at *at)
 {
@@ -444,9 +450,9 @@ add_containers(struct json_matches *m, uint32_t from, struct json_at *at)
     if (json_at_kind(at) == JSON_STRING)
         return true;
     if (!json_at_count(at, m->work, 1 + 2 * (uint64_t)left) ||
-        (left > 0 && !add(m, at, top.member, top.parent)))
+        (left > 0 && !add_place(m, at, top.member, top.parent)))
         return false;
-    inside[0] = count(m) - 1;
+    inside[0] = place_count(m) - 1;
     while (left > 1) { /* the last one is the container's own end */
         json_at_step(at);
         left--;
@@ -456,9 +462,9 @@ add_containers(struct json_matches *m, uint32_t from, struct json_at *at)
             level--;
         } else if (kind == JSON_ARRAY || kind == JSON_OBJECT) {
             at->depth = top.depth + level + 1;
-            if (!add(m, at, key == JSON_NOWHERE ? at->index : key, inside[level]))
+            if (!add_place(m, at, key == JSON_NOWHERE ? at->index : key, inside[level]))
                 return false;
-            inside[++level] = count(m) - 1;
+            inside[++level] = place_count(m) - 1;
         }
         if (kind == JSON_KEY)
             key = at->index;
@@ -478,13 +484,13 @@ run_step(struct json_matches *m, const struct json_step s, struct row from, stru
 {
     struct json_at at = m->root;
     if (s.deep) {
-        uint32_t mark = count(m);
+        uint32_t mark = place_count(m);
         for (uint32_t i = 0; i < from.n; i++)
             if (!add_containers(m, from.first + i, &at))
                 return false;
-        from = (struct row){mark, count(m) - mark};
+        from = (struct row){mark, place_count(m) - mark};
     }
-    to->first = count(m);
+    to->first = place_count(m);
     for (uint32_t i = 0; i < from.n; i++) {
         for (uint32_t next = s.selectors; next;) {
             const struct json_selector *selector = json_path_node(m->path, next);
@@ -493,12 +499,12 @@ run_step(struct json_matches *m, const struct json_step s, struct row from, stru
             next = selector->next;
         }
     }
-    to->n = count(m) - to->first;
+    to->n = place_count(m) - to->first;
     return true;
 }
 
 static bool
-run(struct json_matches *m, uint32_t step, struct row from, struct row *to)
+run_steps(struct json_matches *m, uint32_t step, struct row from, struct row *to)
 {
     *to = from;
     while (step && to->n > 0) {
@@ -514,7 +520,7 @@ static bool
 forget_roots(struct json_matches *m)
 {
     static const struct root_query unknown;
-    buf_clear(&m->roots, KEEP);
+    buf_clear(&m->roots, KEPT_BYTES);
     for (uint32_t i = 0; i < m->path->roots; i++)
         buf_append(&m->roots, &unknown, sizeof unknown);
     return buf_failed(&m->roots) ? json_work_stop(m->work, JSON_STOP_MEMORY)
@@ -526,14 +532,14 @@ json_match(struct json_matches *m, const struct json_path *path, struct json_doc
     struct json_work *work)
 {
     struct row found = {0, 0};
-    buf_clear(&m->places, KEEP);
-    buf_clear(&m->text[0], KEEP);
-    buf_clear(&m->text[1], KEEP);
+    buf_clear(&m->places, KEPT_BYTES);
+    buf_clear(&m->text[0], KEPT_BYTES);
+    buf_clear(&m->text[1], KEPT_BYTES);
     m->work = work;
     m->path = path;
     json_at_root(&m->root, doc);
-    bool ok = (path->roots == 0 || forget_roots(m)) && add(m, &m->root, 0, JSON_NOWHERE) &&
-        run(m, path->steps, (struct row){0, 1}, &found) && json_at_count(&m->root, work, 0);
+    bool ok = (path->roots == 0 || forget_roots(m)) && add_place(m, &m->root, 0, JSON_NOWHERE) &&
+        run_steps(m, path->steps, (struct row){0, 1}, &found) && json_at_count(&m->root, work, 0);
     m->first = found.first;
     m->n = ok ? found.n : 0;
     return ok;

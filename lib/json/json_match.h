@@ -1,12 +1,13 @@
-/* json_match.h - where a path (json_path.h) leads in a document.
+/* json_match.h - finds the values that a path (json_path.h) matches in a document.
  *
- * Matches come in RedisJSON's order: what a step finds in one place stands in front of what it finds in the
- * next, and `..` looks into a container before it goes deeper. Each knows the container that it is in, so
- * that who changes it can correct what the containers around it count.
+ * Matches come in RedisJSON's order: a step's matches in one place precede those in the next, and
+ * `..` searches a container before it goes deeper. Each match names its container, so that a caller
+ * that changes it can correct the counts of the containers around it.
  *
  * Comparisons follow RFC 9535: a path without a match equals only another one without a match, so
- * != is true for a missing member. Two rules come from RedisJSON: a path with several matches fulfils
- * a comparison if one of them does (and != is the opposite of ==), and false is less than true.
+ * != is true for a missing member. Two rules come from RedisJSON: a path with several matches
+ * fulfils a comparison if one of them does (and != is the opposite of ==), and false is less than
+ * true.
  *
  * Process: any. Locks: those of the document. Time and memory: bounded by the work's limit
  * (json_work.h) and by JSON_PLACES_MAX.
@@ -30,7 +31,7 @@ struct json_place {
 
 /* Zero at first; used again for the next path. */
 struct json_matches {
-    struct buf places; /* struct json_place: all that were met on the way */
+    struct buf places; /* struct json_place: all that the path has visited */
     uint32_t first, n; /* the matches are the last ones */
     /* while it runs */
     struct json_work *work;

@@ -1,10 +1,10 @@
 /* json_parse.c - reading JSON (see json_parse.h).
  *
- * One pass with a stack of the open containers. A container's head is written in its long form first,
- * since nobody knows how much will follow; when it ends with few tokens, what is in it moves up.
+ * One pass with a stack of the open containers. A container's head is written in its long form
+ * first, since its length is not known yet; if it closes with few tokens, its content moves up.
  *
- * Names of open objects lie on a stack of their own, with their hashes. When an object ends, a table of
- * its names tells whether one stands twice.
+ * Names of open objects lie on a stack of their own, with their hashes. When an object ends, a
+ * table of its names tells whether one occurs twice.
  *
  * Source of the messages: the replies of RedisJSON, which has them from serde_json.
  */
@@ -31,10 +31,10 @@ struct name {
     size_t at; /* of the key's token */
 };
 
-struct open {
+struct container {
     size_t head;    /* where it begins */
     size_t names;   /* its first name */
-    uint32_t first; /* tokens in front of what is in it */
+    uint32_t first; /* tokens before its content */
     uint32_t count; /* members so far */
     uint8_t kind;
 };
@@ -48,14 +48,14 @@ struct parser {
     unsigned depth;
     struct buf names; /* struct name, of the open objects */
     struct buf table; /* uint32_t: a name's number and 1, by its hash */
-    struct buf plain; /* a string without its escapes; an object without what stood twice */
+    struct buf plain; /* a string without its escapes, or an object without its duplicate names */
     const char *wrong;
     uint64_t seed; /* of hashes: nobody can choose names that collide */
-    struct open open[JSON_DEPTH_MAX];
+    struct container open[JSON_DEPTH_MAX];
 };
 
 static bool
-fail(struct parser *p, const char *what)
+set_error(struct parser *p, const char *what)
 {
     p->wrong = what;
     return false;
@@ -103,7 +103,7 @@ read_hex(struct escape *e, uint32_t *code)
     return NULL;
 }
 
-/* Behind \u. Characters beyond 16 bits are two of these. */
+/* After \u. Characters beyond 16 bits are two of these. */
 static const char *
 read_unicode(struct escape *e)
 {
@@ -153,7 +153,7 @@ json_parse_escape(struct buf *to, const char *text, size_t n)
     return read_escape(&e) ? 0 : (size_t)(e.at - text);
 }
 
-/* Passes what most strings consist of, and needs no second look. */
+/* Skips plain ASCII, which most strings consist of, and which needs no further check. */
 static const char *
 pass_plain_ascii(const char *at, const char *end)
 {
@@ -162,7 +162,7 @@ pass_plain_ascii(const char *at, const char *end)
     return at;
 }
 
-/* Behind the first quote. *bytes lie in the text, or without their escapes in p->plain. */
+/* After the first quote. *bytes lie in the text, or without their escapes in p->plain. */
 static bool
 read_string(struct parser *p, const char **bytes, size_t *n)
 {
@@ -171,13 +171,13 @@ read_string(struct parser *p, const char **bytes, size_t *n)
     buf_truncate(&p->plain, 0);
     for (p->at = pass_plain_ascii(from, p->end);; p->at++) {
         if (p->at == p->end)
-            return fail(p, "EOF while parsing a string");
+            return set_error(p, "EOF while parsing a string");
         unsigned char c = (unsigned char)*p->at;
         all |= c;
         if (c == '"')
             break;
         if (c < ' ')
-            return fail(p, "control character (\\u0000-\\u001F) found while parsing a string");
+            return set_error(p, "control character (\\u0000-\\u001F) found while parsing a string");
         if (c == '\\') {
             count_step(p);
             buf_append(&p->plain, from, (size_t)(p->at - from));
@@ -185,12 +185,12 @@ read_string(struct parser *p, const char **bytes, size_t *n)
             const char *wrong = read_escape(&e);
             p->at = e.at;
             if (wrong)
-                return fail(p, wrong);
+                return set_error(p, wrong);
             from = p->at--;
         }
     }
     if (all >= 0x80 && text_first_wrong(start, (size_t)(p->at - start)) < (size_t)(p->at - start))
-        return fail(p, "invalid unicode code point"); /* json_parse says it better */
+        return set_error(p, "invalid unicode code point"); /* json_parse replaces this message */
     *bytes = start;
     *n = (size_t)(p->at - start);
     if (from != start) {
@@ -204,7 +204,7 @@ read_string(struct parser *p, const char **bytes, size_t *n)
 
 /* ---- numbers --------------------------------------------------------------------------------- */
 
-/* What a number is made of: its digits as a whole number, and the power of ten that they are to have. */
+/* A parsed number: its digits as an integer, and the power of ten to multiply them by. */
 struct number {
     bool minus, whole;
     bool over; /* `digits` has not room for all */
@@ -214,7 +214,7 @@ struct number {
 };
 
 static int
-digit(const struct parser *p)
+peek_digit(const struct parser *p)
 {
     return p->at < p->end && *p->at >= '0' && *p->at <= '9' ? *p->at - '0' : -1;
 }
@@ -222,9 +222,9 @@ digit(const struct parser *p)
 static bool
 read_digits(struct parser *p, struct number *n)
 {
-    if (digit(p) < 0)
-        return fail(p, p->at == p->end ? "EOF while parsing a value" : "invalid number");
-    for (int d; (d = digit(p)) >= 0; p->at++) {
+    if (peek_digit(p) < 0)
+        return set_error(p, p->at == p->end ? "EOF while parsing a value" : "invalid number");
+    for (int d; (d = peek_digit(p)) >= 0; p->at++) {
         n->count += n->count > 0 || d > 0;
         n->over = n->over || __builtin_mul_overflow(n->digits, 10, &n->digits) ||
             __builtin_add_overflow(n->digits, (uint64_t)d, &n->digits);
@@ -241,9 +241,9 @@ read_power(struct parser *p, struct number *n)
     p->at++;
     bool minus = p->at < p->end && *p->at == '-';
     p->at += minus || (p->at < p->end && *p->at == '+');
-    if (digit(p) < 0)
-        return fail(p, p->at == p->end ? "EOF while parsing a value" : "invalid number");
-    for (int d; (d = digit(p)) >= 0; p->at++)
+    if (peek_digit(p) < 0)
+        return set_error(p, p->at == p->end ? "EOF while parsing a value" : "invalid number");
+    for (int d; (d = peek_digit(p)) >= 0; p->at++)
         power = power < 100000 ? power * 10 + d : power;
     n->power += minus ? -power : power;
     return true;
@@ -257,10 +257,10 @@ put_real(struct parser *p, const struct number *n, const char *from)
     double v = (double)n->digits;
     if (n->count > EXACT_DIGITS || n->power > EXACT_POWER || n->power < -EXACT_POWER) {
         if ((size_t)(p->at - from) > NUMBER_MAX)
-            return fail(p, "number out of range");
-        (void)real_read(from, (size_t)(p->at - from), &v); /* what is too small becomes 0 */
+            return set_error(p, "number out of range");
+        (void)real_read(from, (size_t)(p->at - from), &v); /* too small a number becomes 0 */
         if (isinf(v))
-            return fail(p, "number out of range");
+            return set_error(p, "number out of range");
     } else {
         v = n->power < 0 ? v / powers[-n->power] : v * powers[n->power];
         v = n->minus ? -v : v;
@@ -277,8 +277,8 @@ read_number(struct parser *p)
     int64_t whole;
     n.minus = *p->at == '-';
     p->at += n.minus;
-    if (digit(p) == 0 && p->end - p->at > 1 && p->at[1] >= '0' && p->at[1] <= '9')
-        return fail(p, "invalid number");
+    if (peek_digit(p) == 0 && p->end - p->at > 1 && p->at[1] >= '0' && p->at[1] <= '9')
+        return set_error(p, "invalid number");
     if (!read_digits(p, &n))
         return false;
     if (p->at < p->end && *p->at == '.') {
@@ -303,8 +303,8 @@ read_number(struct parser *p)
 
 /* ---- containers ------------------------------------------------------------------------------ */
 
-static struct open *
-top(struct parser *p)
+static struct container *
+innermost_container(struct parser *p)
 {
     return &p->open[p->depth - 1];
 }
@@ -316,7 +316,7 @@ read_key(struct parser *p)
     size_t n;
     int c = peek(p);
     if (c != '"')
-        return fail(p, c < 0 ? "EOF while parsing an object" : "key must be a string");
+        return set_error(p, c < 0 ? "EOF while parsing an object" : "key must be a string");
     p->at++;
     if (!read_string(p, &bytes, &n))
         return false;
@@ -325,7 +325,7 @@ read_key(struct parser *p)
     p->tokens += json_token_put_string(p->out, JSON_KEY, bytes, n);
     c = peek(p);
     if (c != ':')
-        return fail(p, c < 0 ? "EOF while parsing an object" : "expected `:`");
+        return set_error(p, c < 0 ? "EOF while parsing an object" : "expected `:`");
     p->at++;
     return !buf_failed(&p->names);
 }
@@ -339,17 +339,18 @@ tokens_size(const uint8_t *run, size_t n)
     return at;
 }
 
-/* Of a key at this place. */
+/* The bytes of the key that begins here. */
 static size_t
 key_size(const uint8_t *run)
 {
     return tokens_size(run, 1 + json_token_below(run));
 }
 
-/* For each of n names the number of the one whose value it gets, its own or that of a later one of the
- * same text; SIZE_MAX: an earlier one has it. False: none stands twice, or there is no memory. */
+/* Sets value[i] to the number of the name whose value name i gets: its own, or that of a later
+ * duplicate; SIZE_MAX if it duplicates an earlier name. False: there are no duplicates, or there is
+ * no memory. */
 static bool
-find_twins(struct parser *p, const struct name *name, size_t n, size_t *value)
+find_duplicate_names(struct parser *p, const struct name *name, size_t n, size_t *value)
 {
     size_t room = 4;
     bool found = false;
@@ -382,15 +383,15 @@ find_twins(struct parser *p, const struct name *name, size_t n, size_t *value)
     return found;
 }
 
-/* Writes the object's members anew, each name once. */
+/* Writes the object's members again, each name once. */
 static bool
-drop_twins(struct parser *p, struct open *o, const struct name *name, size_t n)
+drop_duplicate_names(struct parser *p, struct container *o, const struct name *name, size_t n)
 {
     size_t from = name[0].at, end = p->out->len;
     size_t *value = calloc(n, sizeof *value);
     if (!value)
-        return fail(p, NULL);
-    find_twins(p, name, n, value);
+        return set_error(p, NULL);
+    find_duplicate_names(p, name, n, value);
     buf_truncate(&p->plain, 0);
     o->count = 0;
     for (size_t i = 0; i < n; i++) {
@@ -419,8 +420,8 @@ open_container(struct parser *p, enum json_kind kind)
 {
     static const uint8_t room[JSON_HEAD_MAX];
     if (p->depth == JSON_DEPTH_MAX)
-        return fail(p, json_parse_too_deep);
-    p->open[p->depth++] = (struct open){
+        return set_error(p, json_parse_too_deep);
+    p->open[p->depth++] = (struct container){
         .head = p->out->len, .names = p->names.len, .first = ++p->tokens, .kind = (uint8_t)kind};
     buf_append(p->out, room, sizeof room);
     p->at++;
@@ -431,13 +432,14 @@ open_container(struct parser *p, enum json_kind kind)
 static bool
 close_container(struct parser *p)
 {
-    struct open *o = top(p);
+    struct container *o = innermost_container(p);
     uint8_t head[JSON_HEAD_MAX];
     size_t names = (p->names.len - o->names) / sizeof(struct name);
     const struct name *first = (const struct name *)(const void *)(p->names.data + o->names);
     p->at++;
     if (buf_failed(p->out) ||
-        (names > 1 && find_twins(p, first, names, NULL) && !drop_twins(p, o, first, names)))
+        (names > 1 && find_duplicate_names(p, first, names, NULL) &&
+            !drop_duplicate_names(p, o, first, names)))
         return false;
     buf_truncate(&p->names, o->names);
     json_token_put_end(p->out, o->kind);
@@ -466,7 +468,7 @@ read_word(struct parser *p, const char *word, enum json_kind kind)
 {
     for (const char *w = word; *w; w++, p->at++)
         if (p->at == p->end || *p->at != *w)
-            return fail(p, p->at == p->end ? "EOF while parsing a value" : "expected ident");
+            return set_error(p, p->at == p->end ? "EOF while parsing a value" : "expected ident");
     json_token_put_word(p->out, kind);
     p->tokens++;
     return true;
@@ -492,7 +494,7 @@ read_value(struct parser *p, bool *whole)
     *whole = true;
     switch (c) {
     case -1:
-        return fail(p, "EOF while parsing a value");
+        return set_error(p, "EOF while parsing a value");
     case '{':
     case '[':
         if (!open_container(p, c == '{' ? JSON_OBJECT : JSON_ARRAY))
@@ -510,36 +512,38 @@ read_value(struct parser *p, bool *whole)
     case 'f':
         return read_word(p, "false", JSON_FALSE);
     default:
-        return c == '-' || (c >= '0' && c <= '9') ? read_number(p) : fail(p, "expected value");
+        return c == '-' || (c >= '0' && c <= '9') ? read_number(p) : set_error(p, "expected value");
     }
 }
 
-/* What stands behind a complete value. *done: nothing more belongs to it. */
+/* Reads the commas and brackets after a complete value. *done: the text has ended. */
 static bool
-read_behind(struct parser *p, bool *done)
+read_after_value(struct parser *p, bool *done)
 {
     while (p->depth > 0) {
         int c = peek(p);
-        struct open *o = top(p);
+        struct container *o = innermost_container(p);
         bool object = o->kind == JSON_OBJECT;
         o->count++;
         if (c == ',') {
             p->at++;
-            return is_closed_by(p, peek(p)) ? fail(p, "trailing comma") : !object || read_key(p);
+            return is_closed_by(p, peek(p)) ? set_error(p, "trailing comma")
+                                            : !object || read_key(p);
         }
         if (c < 0)
-            return fail(p, object ? "EOF while parsing an object" : "EOF while parsing a list");
+            return set_error(
+                p, object ? "EOF while parsing an object" : "EOF while parsing a list");
         if (!is_closed_by(p, c))
-            return fail(p, object ? "expected `,` or `}`" : "expected `,` or `]`");
+            return set_error(p, object ? "expected `,` or `}`" : "expected `,` or `]`");
         if (!close_container(p))
             return false;
     }
     *done = true;
-    return peek(p) < 0 || fail(p, "trailing characters");
+    return peek(p) < 0 || set_error(p, "trailing characters");
 }
 
 static void
-tell_place(const struct parser *p, struct json_parse *e)
+locate_error(const struct parser *p, struct json_parse *e)
 {
     e->what = p->wrong;
     e->line = 1;
@@ -561,13 +565,13 @@ json_parse(struct buf *tokens, const char *text, size_t n, struct json_parse *e)
     while (ok && !done) {
         bool whole;
         count_step(&p);
-        ok = read_value(&p, &whole) && (!whole || read_behind(&p, &done));
+        ok = read_value(&p, &whole) && (!whole || read_after_value(&p, &done));
     }
     ok = ok && !buf_failed(tokens);
     if (!ok && p.wrong && text_first_wrong(text, n) < n)
         p.wrong = "Couldn't parse as UTF-8 string";
     if (!ok)
-        tell_place(&p, e);
+        locate_error(&p, e);
     buf_destroy(&p.names);
     buf_destroy(&p.table);
     buf_destroy(&p.plain);

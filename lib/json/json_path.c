@@ -16,9 +16,9 @@
 #define TESTS_MAX 1024u /* conditions of a path, in all its filters */
 #define STEPS_MAX 256u  /* of a path; documents have no more levels */
 #define SELECTORS_MAX (1u << 20)
-#define TEXT_MAX (64u << 20) /* bytes; a program's offsets have 32 bits */
-#define STEPS_PER_BYTE 2u    /* of work */
-#define KEEP (64u << 10)     /* bytes of a buffer that stay for the next path */
+#define TEXT_MAX (64u << 20)   /* bytes; a program's offsets have 32 bits */
+#define STEPS_PER_BYTE 2u      /* of work */
+#define KEPT_BYTES (64u << 10) /* bytes of a buffer that stay for the next path */
 
 struct reader {
     struct json_path *path;
@@ -29,12 +29,12 @@ struct reader {
 };
 
 static bool read_steps(struct reader *r, uint32_t *first, bool *fixed);
-static bool read_either(struct reader *r, uint32_t *test);
+static bool read_or(struct reader *r, uint32_t *test);
 static bool read_operand(struct reader *r, uint32_t *test);
 
 /* Gives a better reason than that the text has no known form. Returns false. */
 static bool
-refuse(struct reader *r, const char *at, const char *why)
+set_path_error(struct reader *r, const char *at, const char *why)
 {
     r->at = at;
     snprintf(r->error->why, sizeof r->error->why, "%s", why);
@@ -67,7 +67,7 @@ note_blank(struct reader *r)
 }
 
 static bool
-take(struct reader *r, const char *word)
+accept_word(struct reader *r, const char *word)
 {
     size_t n = strlen(word);
     peek_word(r);
@@ -79,7 +79,7 @@ take(struct reader *r, const char *word)
 
 /* May it stand in a name without quotes? */
 static bool
-is_name(int c)
+is_name_character(int c)
 {
     static const bool reserved[128] = {['.'] = 1,
         ['['] = 1,
@@ -108,9 +108,9 @@ is_name(int c)
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-/* Appends a node, with bytes behind it. */
+/* Appends a node, with bytes after it. */
 static uint32_t
-add(struct reader *r, const void *node, size_t size, const char *bytes, size_t n)
+add_node(struct reader *r, const void *node, size_t size, const char *bytes, size_t n)
 {
     static const char fill[8];
     struct buf *b = &r->path->program;
@@ -121,9 +121,9 @@ add(struct reader *r, const void *node, size_t size, const char *bytes, size_t n
     return at;
 }
 
-/* The place that names the next one: `next` is the first member of steps and selectors. */
+/* Links a node after the last one: `next` is the first member of steps and selectors. */
 static void
-link(struct reader *r, uint32_t *first, uint32_t last, uint32_t new)
+link_node(struct reader *r, uint32_t *first, uint32_t last, uint32_t new)
 {
     if (!*first)
         *first = new;
@@ -135,7 +135,7 @@ static uint32_t
 add_test(struct reader *r, enum json_operator operator, uint32_t left, uint32_t right)
 {
     struct json_test t = {.operator=(uint8_t) operator, .left = left, .right = right};
-    return add(r, &t, sizeof t, "", 0);
+    return add_node(r, &t, sizeof t, "", 0);
 }
 
 /* A test that has been added. After a failed allocation it is a harmless one. */
@@ -154,7 +154,7 @@ read_escape(struct reader *r, bool for_regex)
 {
     const char *from = r->at;
     if (for_regex && !r->path->lenient && r->end - from > 1 && from[1] == 'b')
-        return refuse(r, from, "\\b is a backspace here; write \\\\b for a word boundary");
+        return set_path_error(r, from, "\\b is a backspace here; write \\\\b for a word boundary");
     bool is_letter = r->end - from > 1 && from[1] == 'u' && json_legacy_applies(r->work);
     size_t n = is_letter ? 0 : json_parse_escape(&r->path->scratch, from, (size_t)(r->end - from));
     if (n == 0 && r->end - from > 1 && (from[1] == '\'' || r->path->lenient)) {
@@ -162,7 +162,7 @@ read_escape(struct reader *r, bool for_regex)
         n = 2;
     }
     r->at += n;
-    return n > 0 || refuse(r, from, "invalid escape; write \\\\ for a backslash");
+    return n > 0 || set_path_error(r, from, "invalid escape; write \\\\ for a backslash");
 }
 
 /* Reads a text between quotes of either kind into path->scratch. */
@@ -177,7 +177,7 @@ read_quoted(struct reader *r, bool for_regex)
             r->at++;
         buf_append(&r->path->scratch, from, (size_t)(r->at - from));
         if (r->at == r->end)
-            return refuse(r, r->at, "expected the closing quote");
+            return set_path_error(r, r->at, "expected the closing quote");
         if (*r->at == quote) {
             r->at++;
             return true;
@@ -200,9 +200,9 @@ read_integer(struct reader *r, int64_t *n)
     return false;
 }
 
-/* Passes an array or object, to its last bracket; json_parse judges it. */
+/* Skips an array or object, to its last bracket; json_parse checks it. */
 static void
-pass_container(struct reader *r)
+skip_container(struct reader *r)
 {
     uint32_t open = 0;
     bool text = false;
@@ -240,16 +240,16 @@ read_literal(struct reader *r, uint32_t *test, bool for_regex)
         json_token_put_string(&run, JSON_STRING, r->path->scratch.data, r->path->scratch.len);
     } else {
         if (peek(r) == '[' || peek(r) == '{')
-            pass_container(r);
+            skip_container(r);
         else
-            while (is_name(peek(r)) || peek(r) == '.')
+            while (is_name_character(peek(r)) || peek(r) == '.')
                 r->at++;
         ok = json_parse(&run, from, (size_t)(r->at - from), &e);
         r->at = ok ? r->at : from;
     }
     if (ok) {
         struct json_test t = {.operator= JSON_TEST_LITERAL, .right = (uint32_t)run.len};
-        *test = add(r, &t, sizeof t, run.data, run.len);
+        *test = add_node(r, &t, sizeof t, run.data, run.len);
     }
     if (buf_failed(&run))
         ok = json_work_stop(r->work, JSON_STOP_MEMORY);
@@ -274,7 +274,7 @@ read_query(struct reader *r, uint32_t *test)
         t.slot = r->path->roots++;
     if (!read_steps(r, &t.left, &t.fixed))
         return false;
-    *test = add(r, &t, sizeof t, "", 0);
+    *test = add_node(r, &t, sizeof t, "", 0);
     return true;
 }
 
@@ -287,32 +287,33 @@ read_value_argument(struct reader *r, uint32_t *test)
     if (!read_operand(r, test))
         return false;
     return !is_query(test_at(r, *test)) || test_at(r, *test)->fixed ||
-        refuse(r, from, "this argument may match several values; use value() or count()");
+        set_path_error(r, from, "this argument may match several values; use value() or count()");
 }
 
 static bool
 read_query_argument(struct reader *r, uint32_t *test)
 {
     int c = peek_word(r);
-    return c == '@' || c == '$' ? read_query(r, test)
-                                : refuse(r, r->at, "expected a path that begins with @ or $");
+    return c == '@' || c == '$'
+        ? read_query(r, test)
+        : set_path_error(r, r->at, "expected a path that begins with @ or $");
 }
 
-/* Behind the parenthesis of length, count or value. */
+/* After the parenthesis of length, count or value. */
 static bool
 read_function(struct reader *r, enum json_operator function, uint32_t *test)
 {
     uint32_t argument;
     json_legacy_differs(r->work);
     if (r->nested == NESTED_MAX)
-        return refuse(r, r->at, "conditions are nested more than 32 deep");
+        return set_path_error(r, r->at, "conditions are nested more than 32 deep");
     r->nested++;
     bool ok = function == JSON_TEST_LENGTH ? read_value_argument(r, &argument)
                                            : read_query_argument(r, &argument);
     r->nested--;
     if (ok)
         *test = add_test(r, function, argument, 0);
-    return ok && take(r, ")");
+    return ok && accept_word(r, ")");
 }
 
 /* @ or $ with steps, a function that has a value, or a literal. */
@@ -320,16 +321,16 @@ static bool
 read_operand(struct reader *r, uint32_t *test)
 {
     int c = peek_word(r);
-    return c == '@' || c == '$' ? read_query(r, test)
-        : take(r, "length(")    ? read_function(r, JSON_TEST_LENGTH, test)
-        : take(r, "count(")     ? read_function(r, JSON_TEST_COUNT, test)
-        : take(r, "value(")     ? read_function(r, JSON_TEST_VALUE, test)
-                                : read_literal(r, test, false);
+    return c == '@' || c == '$'     ? read_query(r, test)
+        : accept_word(r, "length(") ? read_function(r, JSON_TEST_LENGTH, test)
+        : accept_word(r, "count(")  ? read_function(r, JSON_TEST_COUNT, test)
+        : accept_word(r, "value(")  ? read_function(r, JSON_TEST_VALUE, test)
+                                    : read_literal(r, test, false);
 }
 
 /* Gives a test the next one of the path's regexes. */
 static bool
-take_regex(struct reader *r, struct json_test *t)
+assign_regex(struct reader *r, struct json_test *t)
 {
     static const struct json_regex unset;
     struct buf *regexes = &r->path->regexes;
@@ -369,22 +370,22 @@ read_pattern(struct reader *r, enum json_regex_use use, uint32_t text, uint32_t 
     const char *from = r->at;
     if (json_legacy_applies(r->work) && is_operator)
         t.use = JSON_REGEX_LEGACY;
-    bool ok = take_regex(r, &t) &&
+    bool ok = assign_regex(r, &t) &&
         (quoted               ? read_literal(r, &t.right, is_operator) && compile_regex(r, &t, from)
                 : is_operator ? read_operand(r, &t.right)
                               : read_value_argument(r, &t.right));
     if (ok)
-        *test = add(r, &t, sizeof t, "", 0);
+        *test = add_node(r, &t, sizeof t, "", 0);
     return ok;
 }
 
-/* Behind the parenthesis of match or search. */
+/* After the parenthesis of match or search. */
 static bool
 read_regex_function(struct reader *r, enum json_regex_use use, uint32_t *test)
 {
     uint32_t text;
-    return read_value_argument(r, &text) && take(r, ",") && read_pattern(r, use, text, test) &&
-        take(r, ")");
+    return read_value_argument(r, &text) && accept_word(r, ",") &&
+        read_pattern(r, use, text, test) && accept_word(r, ")");
 }
 
 /* An operand that is not compared: a path, true or false. */
@@ -400,7 +401,7 @@ add_lone_operand(struct reader *r, uint32_t operand, uint32_t *test)
     else if (kind == JSON_TRUE || kind == JSON_FALSE || r->path->lenient)
         *test = add_test(r, JSON_TEST_CONSTANT, kind == JSON_TRUE, 0);
     else
-        return refuse(r, r->at, "expected one of the following: ==, !=, <, <=, >, >=, =~");
+        return set_path_error(r, r->at, "expected one of the following: ==, !=, <, <=, >, >=, =~");
     return true;
 }
 
@@ -414,17 +415,17 @@ read_comparison(struct reader *r, uint32_t *test)
         {">=", JSON_TEST_MORE_EQUAL}, {"<", JSON_TEST_LESS}, {">", JSON_TEST_MORE}};
     uint32_t left, right;
     if (r->tests++ == TESTS_MAX)
-        return refuse(r, r->at, "a path is limited to 1024 conditions");
-    if (take(r, "match("))
+        return set_path_error(r, r->at, "a path is limited to 1024 conditions");
+    if (accept_word(r, "match("))
         return read_regex_function(r, JSON_REGEX_MATCH, test);
-    if (take(r, "search("))
+    if (accept_word(r, "search("))
         return read_regex_function(r, JSON_REGEX_SEARCH, test);
     if (!read_operand(r, &left))
         return false;
-    if (take(r, "=~"))
+    if (accept_word(r, "=~"))
         return read_pattern(r, JSON_REGEX_OPERATOR, left, test);
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (!take(r, words[i].word))
+        if (!accept_word(r, words[i].word))
             continue;
         if (!read_operand(r, &right))
             return false;
@@ -438,12 +439,12 @@ static bool
 read_condition(struct reader *r, uint32_t *test)
 {
     if (r->nested == NESTED_MAX)
-        return refuse(r, r->at, "conditions are nested more than 32 deep");
+        return set_path_error(r, r->at, "conditions are nested more than 32 deep");
     r->nested++;
     bool not = peek_word(r) == '!', ok;
     r->at += not ;
-    if (take(r, "("))
-        ok = read_either(r, test) && take(r, ")");
+    if (accept_word(r, "("))
+        ok = read_or(r, test) && accept_word(r, ")");
     else
         ok = not ? read_condition(r, test) : read_comparison(r, test);
     if (ok && not )
@@ -453,12 +454,12 @@ read_condition(struct reader *r, uint32_t *test)
 }
 
 static bool
-read_both(struct reader *r, uint32_t *test)
+read_and(struct reader *r, uint32_t *test)
 {
     uint32_t right;
     if (!read_condition(r, test))
         return false;
-    while (take(r, "&&")) {
+    while (accept_word(r, "&&")) {
         if (!read_condition(r, &right))
             return false;
         *test = add_test(r, JSON_TEST_AND, *test, right);
@@ -467,13 +468,13 @@ read_both(struct reader *r, uint32_t *test)
 }
 
 static bool
-read_either(struct reader *r, uint32_t *test)
+read_or(struct reader *r, uint32_t *test)
 {
     uint32_t right;
-    if (!read_both(r, test))
+    if (!read_and(r, test))
         return false;
-    while (take(r, "||")) {
-        if (!read_both(r, &right))
+    while (accept_word(r, "||")) {
+        if (!read_and(r, &right))
             return false;
         *test = add_test(r, JSON_TEST_OR, *test, right);
     }
@@ -486,28 +487,29 @@ static uint32_t
 add_name(struct reader *r, const char *bytes, size_t n)
 {
     struct json_selector s = {.kind = JSON_SELECT_NAME, .len = (uint32_t)n};
-    return add(r, &s, sizeof s, bytes, n);
+    return add_node(r, &s, sizeof s, bytes, n);
 }
 
 /* An index, or a slice. */
 static bool
-read_place(struct reader *r, struct json_selector *s)
+read_index_or_slice(struct reader *r, struct json_selector *s)
 {
     s->has_start = read_integer(r, &s->start);
     s->kind = JSON_SELECT_INDEX;
     s->step = 1;
-    if (!take(r, ":"))
+    if (!accept_word(r, ":"))
         return s->has_start;
     s->kind = JSON_SELECT_SLICE;
     s->has_end = read_integer(r, &s->end);
-    if (!take(r, ":") || peek_word(r) == ']')
+    if (!accept_word(r, ":") || peek_word(r) == ']')
         return true;
     if (peek(r) == ',' || peek(r) == '-')
         json_legacy_differs(r->work);
     if (peek(r) == ',')
         return true;
     const char *from = r->at;
-    return read_integer(r, &s->step) && (s->step != 0 || refuse(r, from, "a step cannot be 0"));
+    return read_integer(r, &s->step) &&
+        (s->step != 0 || set_path_error(r, from, "a step cannot be 0"));
 }
 
 static bool
@@ -516,25 +518,25 @@ read_selector(struct reader *r, uint32_t *selector)
     struct json_selector s = {.kind = JSON_SELECT_ALL};
     int c = peek_word(r);
     if (r->selectors++ == SELECTORS_MAX)
-        return refuse(r, r->at, "a path is limited to 1048576 selectors");
+        return set_path_error(r, r->at, "a path is limited to 1048576 selectors");
     if (c == '"' || c == '\'') {
         if (!read_quoted(r, false))
             return false;
         *selector = add_name(r, r->path->scratch.data, r->path->scratch.len);
         return true;
     }
-    if (take(r, "?")) {
+    if (accept_word(r, "?")) {
         s.kind = JSON_SELECT_IF;
-        if (!read_either(r, &s.test))
+        if (!read_or(r, &s.test))
             return false;
-    } else if (!take(r, "*") && !read_place(r, &s)) {
+    } else if (!accept_word(r, "*") && !read_index_or_slice(r, &s)) {
         return false;
     }
-    *selector = add(r, &s, sizeof s, "", 0);
+    *selector = add_node(r, &s, sizeof s, "", 0);
     return true;
 }
 
-/* Behind the bracket. */
+/* After the bracket. */
 static bool
 read_brackets(struct reader *r, uint32_t *selectors, bool *fixed)
 {
@@ -543,15 +545,15 @@ read_brackets(struct reader *r, uint32_t *selectors, bool *fixed)
         if (!read_selector(r, &new))
             return false;
         *fixed = *fixed && !*selectors;
-        link(r, selectors, last, new);
+        link_node(r, selectors, last, new);
         last = new;
-    } while (take(r, ","));
+    } while (accept_word(r, ","));
     const struct json_selector *s = json_path_node(r->path, new);
     *fixed = *fixed && !buf_failed(&r->path->program) && s->kind <= JSON_SELECT_INDEX;
-    return take(r, "]");
+    return accept_word(r, "]");
 }
 
-/* What stands behind a dot. */
+/* Reads the name or * after a dot. */
 static bool
 read_name(struct reader *r, uint32_t *selectors, bool *fixed)
 {
@@ -562,20 +564,20 @@ read_name(struct reader *r, uint32_t *selectors, bool *fixed)
         struct json_selector all = {.kind = JSON_SELECT_ALL};
         r->at++;
         *fixed = false;
-        *selectors = add(r, &all, sizeof all, "", 0);
+        *selectors = add_node(r, &all, sizeof all, "", 0);
         return true;
     }
-    for (; is_name(peek(r)); r->at++)
+    for (; is_name_character(peek(r)); r->at++)
         if (*r->at == '`' || *r->at == '~')
             json_legacy_differs(r->work);
     if (r->at > from && r->at[-1] == '~') /* other dialects ask for an object's names so */
-        return refuse(
+        return set_path_error(
             r, r->at - 1, "~ is not an operator here; put a name that ends with it in quotes");
     *selectors = add_name(r, from, (size_t)(r->at - from));
     return r->at > from;
 }
 
-/* All steps that follow. *fixed: they lead to one place at most. */
+/* Reads all steps that follow. *fixed: they lead to one place at most. */
 static bool
 read_steps(struct reader *r, uint32_t *first, bool *fixed)
 {
@@ -593,19 +595,19 @@ read_steps(struct reader *r, uint32_t *first, bool *fixed)
         note_blank(r);
         r->at += bracket;
         if (n == STEPS_MAX)
-            return refuse(r, r->at, "a path is limited to 256 steps");
+            return set_path_error(r, r->at, "a path is limited to 256 steps");
         if (!(bracket ? read_brackets(r, &s.selectors, fixed) : read_name(r, &s.selectors, fixed)))
             return false;
-        uint32_t new = add(r, &s, sizeof s, "", 0);
-        link(r, first, last, new);
+        uint32_t new = add_node(r, &s, sizeof s, "", 0);
+        link_node(r, first, last, new);
         last = new;
     }
     return true;
 }
 
-/* The old way: .a.b, a.b, ["a"], [0], and . for the root. $a is a name. */
+/* Reads a legacy path: .a.b, a.b, ["a"], [0], and . for the root. $a is a name. */
 static bool
-read_old(struct reader *r)
+read_legacy_path(struct reader *r)
 {
     struct json_step s = {0};
     if (r->end - r->at == 1 && *r->at == '.') {
@@ -617,18 +619,18 @@ read_old(struct reader *r)
     bool fixed;
     if (!read_name(r, &s.selectors, &r->path->fixed))
         return false;
-    uint32_t first = add(r, &s, sizeof s, "", 0), more = 0;
+    uint32_t first = add_node(r, &s, sizeof s, "", 0), more = 0;
     if (!read_steps(r, &more, &fixed))
         return false;
     r->path->steps = first;
     r->path->fixed = r->path->fixed && fixed;
-    link(r, &first, first, more);
+    link_node(r, &first, first, more);
     return true;
 }
 
 /* A JSONPath is $ alone, or $ and a step. */
 static bool
-is_old(struct reader r)
+is_legacy_path(struct reader r)
 {
     if (peek(&r) != '$')
         return true;
@@ -640,15 +642,15 @@ read_path(struct reader *r)
 {
     size_t n = (size_t)(r->end - r->text);
     if (n > TEXT_MAX)
-        return refuse(r, r->text + TEXT_MAX, "a path is limited to 64 MB");
+        return set_path_error(r, r->text + TEXT_MAX, "a path is limited to 64 MB");
     if (n == 0 || !json_work_add(r->work, n * STEPS_PER_BYTE))
         return false;
     size_t damaged = text_first_wrong(r->text, n); /* its names may become a document's */
     if (damaged < n)
-        return refuse(r, r->text + damaged, "expected UTF-8");
-    r->path->old = is_old(*r);
+        return set_path_error(r, r->text + damaged, "expected UTF-8");
+    r->path->old = is_legacy_path(*r);
     r->at += !r->path->old;
-    return (r->path->old ? read_old(r) : read_steps(r, &r->path->steps, &r->path->fixed)) &&
+    return (r->path->old ? read_legacy_path(r) : read_steps(r, &r->path->steps, &r->path->fixed)) &&
         r->at == r->end;
 }
 
@@ -668,8 +670,8 @@ json_path_read(struct json_path *p, const char *text, size_t n, struct json_work
     static const char unused[8]; /* so that no node is at 0 */
     struct reader r = {
         .path = p, .work = work, .error = error, .text = text, .at = text, .end = text + n};
-    buf_clear(&p->program, KEEP);
-    buf_clear(&p->scratch, KEEP);
+    buf_clear(&p->program, KEPT_BYTES);
+    buf_clear(&p->scratch, KEPT_BYTES);
     buf_append(&p->program, unused, sizeof unused);
     p->steps = p->roots = 0;
     p->fixed = true;
@@ -681,7 +683,7 @@ json_path_read(struct json_path *p, const char *text, size_t n, struct json_work
     if (buf_failed(&p->program) || buf_failed(&p->scratch))
         json_work_stop(work, JSON_STOP_MEMORY);
     if (!ok && !error->why[0])
-        refuse(&r, r.at,
+        set_path_error(&r, r.at,
             "expected one of the following: '.name', '[\"name\"]', '[index]', '[start:end:step]', "
             "'*', '..', '[?(condition)]'");
     error->at = (size_t)(r.at - text);

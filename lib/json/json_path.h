@@ -1,19 +1,19 @@
-/* json_path.h - a path into documents: its text becomes a program, which json_match.h runs.
+/* json_path.h - compiles a JSON path into a program, which json_match.h runs.
  *
  *     $.items[?(@.price < 10 && @.tags[0] == "new")].name        JSONPath: any number of matches
  *     .items[0].name      items[0]["name"]                       the old way: the first match
  *
  *   $ .name ['name'] ["name"] [n] [-n] [start:end:step] [*] .* ..     also several in one: ['a', 'b'] [0, 2]
- *   [?( )]   @ and $ with steps behind them; numbers, texts, arrays, objects, true, false, null
+ *   [?( )]   @ and $ with steps after them; numbers, texts, arrays, objects, true, false, null
  *            == != < <= > >= =~ (a regular expression), && || ! ( )
  *            length() count() value() match() search()
  *
- * A path is UTF-8. Quoted texts have JSON's escapes. Whatever the reader does not understand is an
- * error: an unknown escape or function, a function with arguments of the wrong type, a regular
- * expression that does not compile.
+ * A path is UTF-8. Quoted texts have JSON's escapes. Anything that the reader does not understand
+ * is an error: an unknown escape or function, a function with arguments of the wrong type, a
+ * regular expression that does not compile.
  *
- * The program is a row of nodes that name each other by their offset, 0 being none. Several selectors of
- * one step, as of ['a', 'b'], hang together by `next`, and so do steps.
+ * The program is a row of nodes that name each other by their offset, 0 being none. Several
+ * selectors of one step, as of ['a', 'b'], are linked by `next`, and so do steps.
  *
  * Source: RedisJSON's documentation and replies; RFC 9535 where these say nothing.
  *
@@ -45,7 +45,7 @@ struct json_selector {
 struct json_step {
     uint32_t next;
     uint32_t selectors;
-    bool deep; /* behind `..`: in all that is below, too */
+    bool deep; /* after `..`: it searches all descendants too */
 };
 
 enum json_operator {
@@ -110,10 +110,10 @@ json_path_node(const struct json_path *p, uint32_t at)
     return p->program.data + at;
 }
 
-/* False: the work has stopped, or else the text is no path, as *error tells. */
+/* False: the work has stopped, or else the text is no path, and *error says why. */
 bool json_path_read(struct json_path *p, const char *text, size_t n, struct json_work *work,
     struct json_path_error *error);
-/* Takes the last step off, if it is one name; its bytes are good until the next text. */
+/* Removes the last step, if it is one name; its bytes are valid until the next text. */
 bool json_path_split(struct json_path *p, const char **name, size_t *n);
 void json_path_free(struct json_path *p);
 

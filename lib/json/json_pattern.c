@@ -1,4 +1,4 @@
-/* json_pattern.c - looks at the text of a regular expression (see json_pattern.h).
+/* json_pattern.c - analyzes and rewrites the text of a regular expression (see json_pattern.h).
  *
  * PCRE2's DFA matcher keeps a count in the state of a repeated character, so [a-z]+ gets one state
  * for each letter of a word. A repeated group has no count. So the form for that matcher has each
@@ -26,7 +26,7 @@ is_one_of(const struct scanner *s, const char *characters)
 }
 
 static bool
-take(struct scanner *s, const char *characters)
+accept_one_of(struct scanner *s, const char *characters)
 {
     bool there = is_one_of(s, characters);
     s->at += there;
@@ -34,21 +34,21 @@ take(struct scanner *s, const char *characters)
 }
 
 static void
-pass_all(struct scanner *s, const char *characters)
+skip_all(struct scanner *s, const char *characters)
 {
-    while (take(s, characters)) {
+    while (accept_one_of(s, characters)) {
     }
 }
 
 static void
-pass_behind(struct scanner *s, char last)
+skip_past(struct scanner *s, char last)
 {
     while (s->at < s->end && *s->at++ != last) {
     }
 }
 
 static void
-pass_character(struct scanner *s)
+skip_character(struct scanner *s)
 {
     s->at += s->at < s->end;
     while (s->at < s->end && (*s->at & 0xC0) == 0x80)
@@ -57,65 +57,65 @@ pass_character(struct scanner *s)
 
 /* ---- items: each function returns false for one that the automaton cannot have ---------------- */
 
-/* Behind the backslash. */
+/* After the backslash. */
 static bool
-pass_escape(struct scanner *s)
+skip_escape(struct scanner *s)
 {
-    bool property = take(s, "pP");
-    if (!property && !take(s, "x")) {
+    bool property = accept_one_of(s, "pP");
+    if (!property && !accept_one_of(s, "x")) {
         bool plain = s->at < s->end &&
             (!isalnum((unsigned char)*s->at) || is_one_of(s, "dDsSwWhHvVbBAzZaefnrt"));
-        pass_character(s);
+        skip_character(s);
         return plain;
     }
-    if (take(s, "{"))
-        pass_behind(s, '}');
+    if (accept_one_of(s, "{"))
+        skip_past(s, '}');
     else if (property)
-        pass_character(s);
-    else if (take(s, HEX_DIGITS))
-        take(s, HEX_DIGITS);
+        skip_character(s);
+    else if (accept_one_of(s, HEX_DIGITS))
+        accept_one_of(s, HEX_DIGITS);
     return true;
 }
 
-/* Behind the bracket. */
+/* After the bracket. */
 static bool
-pass_class(struct scanner *s)
+skip_class(struct scanner *s)
 {
     bool plain = true;
-    take(s, "^");
-    take(s, "]");
-    while (s->at < s->end && !take(s, "]")) {
-        if (take(s, "\\")) {
-            plain &= pass_escape(s);
-        } else if (!take(s, "[")) {
-            pass_character(s);
-        } else if (take(s, ":")) { /* [:alpha:] */
-            pass_all(s, "^abcdefghijklmnopqrstuvwxyz");
-            plain &= take(s, ":") && take(s, "]");
+    accept_one_of(s, "^");
+    accept_one_of(s, "]");
+    while (s->at < s->end && !accept_one_of(s, "]")) {
+        if (accept_one_of(s, "\\")) {
+            plain &= skip_escape(s);
+        } else if (!accept_one_of(s, "[")) {
+            skip_character(s);
+        } else if (accept_one_of(s, ":")) { /* [:alpha:] */
+            skip_all(s, "^abcdefghijklmnopqrstuvwxyz");
+            plain &= accept_one_of(s, ":") && accept_one_of(s, "]");
         }
     }
     return plain;
 }
 
-/* Behind the parenthesis: a plain or named group, or options. */
+/* After the parenthesis: a plain or named group, or options. */
 static bool
-pass_group_head(struct scanner *s)
+skip_group_head(struct scanner *s)
 {
-    if (!take(s, "?"))
+    if (!accept_one_of(s, "?"))
         return !is_one_of(s, "*");
-    take(s, "P");
-    if (take(s, "<")) {
+    accept_one_of(s, "P");
+    if (accept_one_of(s, "<")) {
         bool named = !is_one_of(s, "=!*");
-        pass_behind(s, '>');
+        skip_past(s, '>');
         return named;
     }
-    pass_all(s, "imsU-");
-    return take(s, ":)");
+    skip_all(s, "imsU-");
+    return accept_one_of(s, ":)");
 }
 
-/* Passes an assertion of ARGREP's \<, \> or \B. These look at one character at most. */
+/* Skips an assertion of ARGREP's \<, \> or \B. These look at one character at most. */
 static bool
-pass_word_assertion(struct scanner *s)
+skip_word_assertion(struct scanner *s)
 {
     static const char *const assertions[] = {"(?=\\w)", "(?<=\\w)", "(?!^|$)"};
     for (size_t i = 0; i < sizeof assertions / sizeof assertions[0]; i++) {
@@ -129,38 +129,38 @@ pass_word_assertion(struct scanner *s)
 }
 
 static bool
-pass_item(struct scanner *s)
+skip_item(struct scanner *s)
 {
-    if (pass_word_assertion(s))
+    if (skip_word_assertion(s))
         return true;
-    if (take(s, "\\"))
-        return pass_escape(s);
-    if (take(s, "["))
-        return pass_class(s);
-    if (take(s, "("))
-        return pass_group_head(s);
-    pass_character(s);
+    if (accept_one_of(s, "\\"))
+        return skip_escape(s);
+    if (accept_one_of(s, "["))
+        return skip_class(s);
+    if (accept_one_of(s, "("))
+        return skip_group_head(s);
+    skip_character(s);
     return true;
 }
 
-/* Passes a quantifier, if one follows. False: it is possessive, or versions of PCRE2 differ in
+/* Skips a quantifier, if one follows. False: it is possessive, or versions of PCRE2 differ in
  * whether it is one. */
 static bool
-pass_quantifier(struct scanner *s)
+skip_quantifier(struct scanner *s)
 {
     struct scanner braces = *s;
-    if (take(&braces, "{")) {
+    if (accept_one_of(&braces, "{")) {
         bool begins = is_one_of(&braces, "0123456789");
-        pass_all(&braces, "0123456789");
-        take(&braces, ",");
-        pass_all(&braces, "0123456789");
-        if (!begins || !take(&braces, "}"))
+        skip_all(&braces, "0123456789");
+        accept_one_of(&braces, ",");
+        skip_all(&braces, "0123456789");
+        if (!begins || !accept_one_of(&braces, "}"))
             return !is_one_of(&braces, " \t}");
         *s = braces;
-    } else if (!take(s, "*+?")) {
+    } else if (!accept_one_of(s, "*+?")) {
         return true;
     }
-    return take(s, "?") || !take(s, "+");
+    return accept_one_of(s, "?") || !accept_one_of(s, "+");
 }
 
 /* ---- the pattern ----------------------------------------------------------------------------- */
@@ -184,10 +184,10 @@ json_pattern_for_automaton(struct buf *to, const char *pattern, size_t n, bool w
         buf_append_str(to, whole ? "(?:" : "(?s:.*)(?:");
     while (s.at < s.end) {
         const char *item = s.at;
-        if (!pass_item(&s))
+        if (!skip_item(&s))
             return false;
         const char *quantifier = s.at;
-        if (!pass_quantifier(&s))
+        if (!skip_quantifier(&s))
             return false;
         if (to)
             put_item(to, item, quantifier, s.at);
@@ -206,17 +206,17 @@ read_repeats(struct scanner *s)
     return n <= REPEATS_MAX ? n : 0;
 }
 
-/* Behind a brace. */
+/* After a brace. */
 static void
 add_repeats(struct json_pattern_costs *costs, struct scanner s)
 {
-    uint32_t least = read_repeats(&s), most = take(&s, ",") ? read_repeats(&s) : 0;
+    uint32_t least = read_repeats(&s), most = accept_one_of(&s, ",") ? read_repeats(&s) : 0;
     most = most > least ? most : least;
     costs->repeats = least > costs->repeats ? least : costs->repeats;
     costs->most_repeats = most > costs->most_repeats ? most : costs->most_repeats;
 }
 
-/* Behind the hyphen of a range: the code point at which it ends, or a higher one. 0 for ASCII. */
+/* After the hyphen of a range: the code point at which it ends, or a higher one. 0 for ASCII. */
 static uint32_t
 range_end(struct scanner s)
 {
@@ -224,9 +224,9 @@ range_end(struct scanner s)
     unsigned first = *s.at & 0xFF;
     if (first >= 0xF0 && s.end - s.at > 1)
         return (first & 7) << 18 | (uint32_t)(s.at[1] & 63) << 12 | 0xFFF;
-    if (!take(&s, "\\"))
+    if (!accept_one_of(&s, "\\"))
         return first >= 0x80 ? 0xFFFF : 0;
-    if (!take(&s, "x") || !take(&s, "{"))
+    if (!accept_one_of(&s, "x") || !accept_one_of(&s, "{"))
         return is_one_of(&s, "oNQE") || (s.at < s.end && (*s.at & 0x80)) ? UNICODE_CHARACTERS : 0;
     for (; is_one_of(&s, HEX_DIGITS) && code < UNICODE_CHARACTERS; s.at++)
         code = code * 16 + (uint32_t)(*s.at <= '9' ? *s.at - '0' : (*s.at | ' ') - 'a' + 10);
@@ -238,23 +238,23 @@ static bool
 may_ignore_case(struct scanner s)
 {
     while (s.at < s.end) {
-        pass_behind(&s, '(');
-        if (!take(&s, "?"))
+        skip_past(&s, '(');
+        if (!accept_one_of(&s, "?"))
             continue;
-        pass_all(&s, "^mnsxJU");
-        if (take(&s, "i"))
+        skip_all(&s, "^mnsxJU");
+        if (accept_one_of(&s, "i"))
             return true;
     }
     return false;
 }
 
-/* A class that pass_class does not understand may reach to the pattern's end. */
+/* A class that skip_class does not understand may reach to the pattern's end. */
 static void
 add_class(struct json_pattern_costs *costs, struct scanner *s, bool ignores_case)
 {
     const char *from = s->at;
     uint32_t wide = 0; /* characters beyond ASCII, and escapes that may name some */
-    if (!pass_class(s))
+    if (!skip_class(s))
         s->at = s->end;
     for (const char *c = from; c < s->at; c++) {
         bool is_wide = (*c & 0xC0) == 0xC0 || (*c == '\\' && c + 1 < s->at && isalpha(c[1] & 0xFF));
@@ -279,11 +279,11 @@ json_pattern_costs(const char *pattern, size_t n)
             add_repeats(&costs, (struct scanner){c + 1, pattern + n});
     }
     for (struct scanner s = {pattern, pattern + n}; s.at < s.end;) {
-        if (take(&s, "[")) {
+        if (accept_one_of(&s, "[")) {
             add_class(&costs, &s, ignores_case);
         } else {
-            take(&s, "\\");
-            pass_character(&s);
+            accept_one_of(&s, "\\");
+            skip_character(&s);
         }
     }
     return costs;

@@ -1,4 +1,4 @@
-/* json_pattern.h - looks at the text of a regular expression, for json_regex.c.
+/* json_pattern.h - analyzes and rewrites the text of a regular expression, for json_regex.c.
  *
  * Patterns have PCRE2's syntax. json_pattern_costs takes any bytes; json_pattern_for_automaton needs a
  * pattern that PCRE2 has accepted.

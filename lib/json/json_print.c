@@ -11,9 +11,9 @@
 /* ---- numbers --------------------------------------------------------------------------------- */
 
 #define PLAIN_DIGITS_MAX 16 /* in front of the point, before a number gets an exponent */
-#define PLAIN_ZEROS_MAX 4   /* behind the point, likewise */
-#define EXACT                                                                                      \
-    1000000000000000 /* whole numbers below are exact, and so is one divided by a small power */
+#define PLAIN_ZEROS_MAX 4   /* after the point, likewise */
+/* Whole numbers below this are exact, also when divided by a small power of ten. */
+#define EXACT 1000000000000000
 
 /* Most doubles have a few decimals: a whole number divided by a power of ten that gives just this double.
  * 15 digits tell doubles apart, so there is no shorter one. 0: it is not such a number. */
@@ -86,7 +86,7 @@ json_print_number(const struct json_token *t, char text[JSON_NUMBER_CHARS])
 
 #define ESCAPED_MAX 6u /* characters of one byte: \u001f */
 
-/* The letter behind the backslash; 'u': four digits follow; 0: the character stays as it is. */
+/* The letter after the backslash; 'u': four digits follow; 0: the character stays as it is. */
 static const char escapes[256] =
     {[0 ... 7] = 'u', 'b', 't', 'n', 'u', 'f', 'r', [14 ... 31] = 'u', ['"'] = '"', ['\\'] = '\\'};
 
@@ -182,7 +182,7 @@ write_token(struct json_print *p, char *to, const uint8_t *token)
     }
 }
 
-/* Parts and end marks belong to what has begun before. */
+/* Parts and end marks continue an earlier token. */
 static inline bool
 begins_member(const uint8_t *token)
 {
@@ -200,13 +200,13 @@ put_line(const struct json_print *p, uint32_t depth)
 static void
 put_styled(struct json_print *p, const uint8_t *token)
 {
-    bool behind_value = p->before == JSON_BEFORE_VALUE;
+    bool after_value = p->before == JSON_BEFORE_VALUE;
     enum json_kind ended = json_token_ends(token) ? json_token_ended(token) : JSON_NULL;
     if (begins_member(token)) {
-        buf_append(p->out, ",", behind_value);
-        if (behind_value || p->before == JSON_BEFORE_OPEN)
+        buf_append(p->out, ",", after_value);
+        if (after_value || p->before == JSON_BEFORE_OPEN)
             put_line(p, p->depth);
-    } else if (behind_value && (ended == JSON_ARRAY || ended == JSON_OBJECT)) {
+    } else if (after_value && (ended == JSON_ARRAY || ended == JSON_OBJECT)) {
         put_line(p, p->depth - 1);
     }
     if (!buf_reserve(p->out, TOKEN_TEXT_MAX))
@@ -217,7 +217,7 @@ put_styled(struct json_print *p, const uint8_t *token)
 }
 
 /* Prints as many tokens as the buffer has room for, one at least. Works on copies, because each
- * store of a character would make the compiler read the originals anew. */
+ * store of a character would make the compiler read the originals again. */
 static const uint8_t *
 put_plain(struct json_print *p, const uint8_t *token, const uint8_t *end, size_t enough)
 {
@@ -280,7 +280,7 @@ json_print_value(struct json_print *p, const struct json_at *value)
 
 /* A container's commas count with its head. */
 static uint64_t
-length_of(const uint8_t *token)
+token_text_length(const uint8_t *token)
 {
     static const uint8_t words[] = {4, 5, 4};
     char number[JSON_NUMBER_CHARS];
@@ -311,6 +311,6 @@ json_print_length(const uint8_t *run, size_t used)
 {
     uint64_t length = 0;
     for (size_t at = 0; at < used; at += json_token_size(run + at))
-        length += length_of(run + at);
+        length += token_text_length(run + at);
     return length;
 }

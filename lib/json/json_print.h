@@ -1,12 +1,12 @@
-/* json_print.h - tokens (json_token.h) to text, one after the other.
+/* json_print.h - prints tokens (json_token.h) as JSON text.
  *
  *     struct json_print p = {.out = &buf, .style = &style};
  *     for (each token) json_print_token(&p, token);
  *
- * What a token becomes follows from it and from what stood in front of it, so printing may stop behind
- * any token and go on later, from `before` alone (with a style also from `depth`). Characters stay UTF-8;
- * quotes, backslashes and control characters are escaped. Doubles have the fewest digits that read back
- * as the same number, and a point or an exponent.
+ * A token's text depends only on it and on the token before it, so printing may stop after any
+ * token and continue later, from `before` alone (with a style also from `depth`). Characters stay
+ * UTF-8; quotes, backslashes and control characters are escaped. Doubles have the fewest digits
+ * that read back as the same number, and a point or an exponent.
  *
  * Source of the form: the replies of RedisJSON.
  *
@@ -17,7 +17,7 @@
 
 #include "lib/json/json_walk.h"
 
-/* What stood in front. */
+/* The kind of the previous token. */
 enum json_before { JSON_BEFORE_NOTHING, JSON_BEFORE_OPEN, JSON_BEFORE_VALUE, JSON_BEFORE_KEY };
 
 /* JSON.GET's formatting words. */
@@ -38,7 +38,7 @@ void json_print_run(struct json_print *p, const uint8_t *run, size_t used);
 /* Prints the first token of a run that is not empty, and more until the output has `enough` bytes.
  * Returns how many bytes of the run it has printed. */
 size_t json_print_some(struct json_print *p, const uint8_t *run, size_t used, size_t enough);
-/* The value, or key, at this place. */
+/* Prints the value, or key, at this place. */
 void json_print_value(struct json_print *p, const struct json_at *at);
 /* How many bytes a run's text has, without the comma in front of it. The run consists of whole values, but
  * for parts of long strings, which may stand alone. */

@@ -1,6 +1,6 @@
 /* json_regex.c - regular expressions with a bound on their time (see json_regex.h).
  *
- * PCRE2's own match limit bounds nothing: it starts anew at each position of the text, and counts a
+ * PCRE2's own match limit bounds nothing: it restarts at each position of the text, and counts a
  * repeated class as one step. So patterns are compiled with a callout in front of each item, and
  * the callouts count the steps.
  *
@@ -43,7 +43,7 @@
 
 /* NULL: see *error. */
 static pcre2_code *
-compile(enum json_regex_use use, const struct buf *pattern, uint32_t options, int *error)
+compile_pattern(enum json_regex_use use, const struct buf *pattern, uint32_t options, int *error)
 {
     size_t at;
     pcre2_compile_context *context = pcre2_compile_context_create(NULL);
@@ -65,7 +65,7 @@ compile(enum json_regex_use use, const struct buf *pattern, uint32_t options, in
 }
 
 static size_t
-size_of(const pcre2_code *code, uint32_t what)
+pattern_info_size(const pcre2_code *code, uint32_t what)
 {
     size_t size = 0;
     pcre2_pattern_info(code, what, &size);
@@ -73,24 +73,24 @@ size_of(const pcre2_code *code, uint32_t what)
 }
 
 static bool
-contains(const struct buf *pattern, const char *word)
+pattern_contains(const struct buf *pattern, const char *word)
 {
     return pattern->len > 0 && memmem(pattern->data, pattern->len, word, strlen(word));
 }
 
-/* Notes what an item may cost that the callouts cannot see. */
+/* Estimates the costs of an item that the callouts cannot see. */
 static void
-weigh(struct json_regex *r, struct json_pattern_costs costs)
+estimate_item_costs(struct json_regex *r, struct json_pattern_costs costs)
 {
     uint32_t references = 0;
     pcre2_pattern_info(r->backtracking, PCRE2_INFO_BACKREFMAX, &references);
     r->refers_back = references > 0;
-    r->has_script_run = contains(&r->pattern, "(*sr:") || contains(&r->pattern, "(*asr:") ||
-        contains(&r->pattern, "script_run:");
+    r->has_script_run = pattern_contains(&r->pattern, "(*sr:") ||
+        pattern_contains(&r->pattern, "(*asr:") || pattern_contains(&r->pattern, "script_run:");
     r->class_bytes = costs.class_bytes;
     r->item_steps = STEPS_PER_ITEM +
         (costs.repeats / 4 + 1) * (1 + r->class_bytes / CLASS_BYTES_PER_STEP) +
-        (uint32_t)size_of(r->backtracking, PCRE2_INFO_FRAMESIZE) / FRAME_BYTES_PER_STEP;
+        (uint32_t)pattern_info_size(r->backtracking, PCRE2_INFO_FRAMESIZE) / FRAME_BYTES_PER_STEP;
     r->linear_steps = ((uint32_t)r->pattern.len / 2 + 4 + costs.most_repeats) * STEPS_PER_STATE;
 }
 
@@ -119,14 +119,14 @@ json_regex_compile(struct json_regex *r, enum json_regex_use use, const char *pa
     json_work_add(work, (n + 1) * STEPS_PER_COMPILED_BYTE + costs.folded_characters);
     r->use = use;
     buf_append(&r->pattern, pattern, n);
-    r->backtracking = compile(use, &r->pattern,
+    r->backtracking = compile_pattern(use, &r->pattern,
         use == JSON_REGEX_MATCH ? PCRE2_ANCHORED | PCRE2_ENDANCHORED : 0, &r->error);
     if (!r->backtracking)
         return r->status = r->error == PCRE2_ERROR_HEAP_FAILED ? JSON_REGEX_NO_MEMORY
             : r->error == PCRE2_ERROR_PATTERN_TOO_LARGE        ? JSON_REGEX_TOO_LARGE
                                                                : JSON_REGEX_INVALID;
-    json_work_add(work, size_of(r->backtracking, PCRE2_INFO_SIZE));
-    weigh(r, costs);
+    json_work_add(work, pattern_info_size(r->backtracking, PCRE2_INFO_SIZE));
+    estimate_item_costs(r, costs);
     r->regular = json_pattern_for_automaton(NULL, r->pattern.data, n, false);
     return r->status = JSON_REGEX_READY;
 }
@@ -138,7 +138,7 @@ compile_automaton(struct json_regex *r, struct json_work *work)
     struct buf form = {0};
     int error;
     json_pattern_for_automaton(&form, r->pattern.data, r->pattern.len, r->use == JSON_REGEX_MATCH);
-    r->automaton = compile(r->use, &form, PCRE2_ANCHORED | PCRE2_NO_AUTO_POSSESS, &error);
+    r->automaton = compile_pattern(r->use, &form, PCRE2_ANCHORED | PCRE2_NO_AUTO_POSSESS, &error);
     json_work_add(work, form.len * STEPS_PER_COMPILED_BYTE);
     buf_destroy(&form);
     if (!r->automaton && error == PCRE2_ERROR_HEAP_FAILED)
@@ -170,7 +170,7 @@ json_regex_free(struct json_regex *r)
 
 /* ---- matching -------------------------------------------------------------------------------- */
 
-/* One text on its way through the matchers. */
+/* The state of matching one text. */
 struct attempt {
     const struct json_regex *regex;
     struct json_work *work;
@@ -241,7 +241,7 @@ static int
 run_automaton(struct attempt *a)
 {
     /* A state is an offset into the compiled pattern, and may be listed twice. */
-    size_t ints = 2 * INTS_PER_STATE * size_of(a->regex->automaton, PCRE2_INFO_SIZE);
+    size_t ints = 2 * INTS_PER_STATE * pattern_info_size(a->regex->automaton, PCRE2_INFO_SIZE);
     int *workspace = malloc(ints * sizeof *workspace);
     if (!workspace)
         return PCRE2_ERROR_NOMEMORY;

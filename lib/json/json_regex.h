@@ -37,17 +37,19 @@ struct json_regex {
     struct buf pattern;
     enum json_regex_use use;
     enum json_regex_status status;
-    int error;             /* INVALID: PCRE2's code */
-    void *backtracking;    /* READY: PCRE2's compiled pattern */
-    void *automaton;       /* the same for its DFA matcher; NULL until a text needs it */
-    void *context;         /* PCRE2's state for matching; NULL until the first text */
-    void *result;          /* likewise; it keeps the memory for backtracking */
-    bool regular;          /* there is an automaton, or one can be made */
-    bool refers_back;      /* the pattern has back references */
-    bool has_script_run;   /* (*sr:...), whose end reads all that the group has matched */
-    uint32_t item_steps;   /* what the backtracking matcher may spend on one item of the pattern */
-    uint32_t linear_steps; /* what it may spend on each byte of a text before the automaton runs */
-    uint32_t class_bytes;  /* of the longest class, if it has characters beyond ASCII */
+    int error;           /* INVALID: PCRE2's code */
+    void *backtracking;  /* READY: PCRE2's compiled pattern */
+    void *automaton;     /* the same for its DFA matcher; NULL until a text needs it */
+    void *context;       /* PCRE2's state for matching; NULL until the first text */
+    void *result;        /* likewise; it keeps the memory for backtracking */
+    bool regular;        /* there is an automaton, or one can be made */
+    bool refers_back;    /* the pattern has back references */
+    bool has_script_run; /* (*sr:...), whose end reads all that the group has matched */
+    /* steps that the backtracking matcher may spend on one item of the pattern */
+    uint32_t item_steps;
+    /* steps that it may spend on each byte of a text before the automaton runs */
+    uint32_t linear_steps;
+    uint32_t class_bytes; /* of the longest class, if it has characters beyond ASCII */
 };
 
 /* Compiles a pattern in UTF-8, unless r already has it. Counts the steps; the caller looks at

@@ -79,7 +79,7 @@ split_enter(struct split *s, size_t from)
     return true;
 }
 
-/* Neither the bytes of a character nor a pair of surrogates may part. */
+/* A cut must not separate the bytes of a character, or a pair of surrogates. */
 static bool
 continues_character(const char *p, size_t left)
 {

@@ -147,7 +147,7 @@ json_run_height(const uint8_t *run, size_t used)
 /* ---- writing --------------------------------------------------------------------------------- */
 
 static inline void
-put(struct buf *to, uint8_t code, const void *bytes, size_t n)
+put_token(struct buf *to, uint8_t code, const void *bytes, size_t n)
 {
     if ((to->cap - to->len <= n || buf_failed(to)) && !buf_reserve(to, 1 + n))
         return;
@@ -159,22 +159,22 @@ put(struct buf *to, uint8_t code, const void *bytes, size_t n)
 void
 json_token_put_word(struct buf *to, enum json_kind kind)
 {
-    put(to, (uint8_t)(WORDS + (int)kind), "", 0);
+    put_token(to, (uint8_t)(WORDS + (int)kind), "", 0);
 }
 
 void
 json_token_put_integer(struct buf *to, int64_t n)
 {
     if (n >= 0 && n < (int64_t)SHORT)
-        put(to, (uint8_t)n, "", 0);
+        put_token(to, (uint8_t)n, "", 0);
     else if (n == (int8_t)n)
-        put(to, INTEGERS, &n, 1);
+        put_token(to, INTEGERS, &n, 1);
     else if (n == (int16_t)n)
-        put(to, INTEGERS + 1, &n, 2);
+        put_token(to, INTEGERS + 1, &n, 2);
     else if (n == (int32_t)n)
-        put(to, INTEGERS + 2, &n, 4);
+        put_token(to, INTEGERS + 2, &n, 4);
     else
-        put(to, INTEGERS + 3, &n, 8);
+        put_token(to, INTEGERS + 3, &n, 8);
 }
 
 void
@@ -190,13 +190,13 @@ json_token_put_unsigned(struct buf *to, uint64_t n)
     if (n <= INT64_MAX)
         json_token_put_integer(to, (int64_t)n);
     else
-        put(to, UNSIGNED, &n, sizeof n);
+        put_token(to, UNSIGNED, &n, sizeof n);
 }
 
 void
 json_token_put_double(struct buf *to, double n)
 {
-    put(to, DOUBLE, &n, sizeof n);
+    put_token(to, DOUBLE, &n, sizeof n);
 }
 
 uint32_t
@@ -205,15 +205,15 @@ json_token_put_parts(struct buf *to, const char *bytes, size_t n)
     uint32_t parts = 0;
     for (uint16_t part; n > 0; bytes += part, n -= part, parts++) {
         part = (uint16_t)(n < JSON_PART_MAX ? n : JSON_PART_MAX);
-        put(to, PART, &part, sizeof part);
+        put_token(to, PART, &part, sizeof part);
         buf_append(to, bytes, part);
     }
     return parts;
 }
 
-/* It goes into parts that each fit one token. */
+/* Splits the text into parts that each fit one token. */
 static uint32_t
-put_long(struct buf *to, enum json_kind kind, const char *bytes, size_t n)
+put_long_string(struct buf *to, enum json_kind kind, const char *bytes, size_t n)
 {
     uint8_t head[JSON_HEAD_MAX];
     uint32_t parts = (uint32_t)((n + JSON_PART_MAX - 1) / JSON_PART_MAX);
@@ -228,15 +228,15 @@ json_token_put_string(struct buf *to, enum json_kind kind, const char *bytes, si
 {
     bool key = kind == JSON_KEY;
     if (n > JSON_PART_MAX)
-        return put_long(to, kind, bytes, n);
+        return put_long_string(to, kind, bytes, n);
     if (n < SHORT) {
-        put(to, (uint8_t)((key ? KEY : STRING) + n), n ? bytes : "", n);
+        put_token(to, (uint8_t)((key ? KEY : STRING) + n), n ? bytes : "", n);
         return 1;
     }
     if (n <= UINT8_MAX)
-        put(to, key ? KEY_8 : STRING_8, &n, 1);
+        put_token(to, key ? KEY_8 : STRING_8, &n, 1);
     else
-        put(to, key ? KEY_16 : STRING_16, &n, 2);
+        put_token(to, key ? KEY_16 : STRING_16, &n, 2);
     buf_append(to, bytes, n);
     return 1;
 }
@@ -277,7 +277,7 @@ void
 json_token_put_end(struct buf *to, enum json_kind kind)
 {
     xassert(kind >= JSON_STRING && kind <= JSON_KEY);
-    put(to,
+    put_token(to,
         (uint8_t)(ENDS +
             (kind == JSON_ARRAY           ? 0
                     : kind == JSON_OBJECT ? 1

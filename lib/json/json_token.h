@@ -4,7 +4,7 @@
  *
  *     object  key "name"  "Ann"  key "tags"  array  7  true  end  end
  *
- *   byte        token                          behind it
+ *   byte        token                          after it
  *   00 .. 3F    a number, 0 .. 63
  *   40 .. 7F    a key of 0 .. 63 bytes         the bytes
  *   80 .. BF    a string of 0 .. 63 bytes      the bytes
@@ -21,12 +21,12 @@
  *   D4 .. D7    the end of an array, object, long string, long key
  *   D8          an object that has an index    as D0, and u32 the index's number (json_walk.h)
  *
- * What is below a token ends with its end mark, so a value is passed over by a count, and a token's text
- * follows from it and the one in front of it alone (json_print.h). Numbers are little-endian; no token is
- * aligned, none is longer than JSON_TOKEN_MAX.
+ * The tokens below a token end with its end mark, so a reader skips a value by a count, and a
+ * token's text follows from it and the one in front of it alone (json_print.h). Numbers are
+ * little-endian; no token is aligned, none is longer than JSON_TOKEN_MAX.
  *
- * Strings are UTF-8, without the escapes of the text. Runs lie in the region and are trusted; what comes
- * from outside is text, which json_parse.h judges.
+ * Strings are UTF-8, without the escapes of the text. Runs lie in the region and are trusted; input
+ * from outside is text, which json_parse.h checks.
  */
 #ifndef KVSTASH_JSON_JSON_TOKEN_H
 #define KVSTASH_JSON_JSON_TOKEN_H
@@ -38,8 +38,8 @@
 
 #include "lib/base/buf.h"
 
-#define JSON_DEPTH_MAX                                                                             \
-    127u /* containers in one another; with what is in them 128 levels, as in RedisJSON */
+/* The most nested containers; with their members that makes 128 levels, as in RedisJSON. */
+#define JSON_DEPTH_MAX 127u
 #define JSON_PART_MAX 1000u /* bytes of a string that lies in one token */
 #define JSON_TOKEN_MAX 1003u
 
@@ -101,7 +101,7 @@ json_token_real(const struct json_token *number)
 /* Its kind alone. */
 enum json_kind json_token_kind(const uint8_t *p);
 
-/* What stepping over tokens needs, without reading them. */
+/* The sizes of tokens, to step over them without reading them. */
 extern const uint8_t json_token_sizes[256]; /* by the first byte; 0: a length follows */
 static inline uint32_t
 json_token_size(const uint8_t *p)
@@ -114,7 +114,7 @@ json_token_size(const uint8_t *p)
     memcpy(&n, p + 1, sizeof n);
     return 3u + n;
 }
-/* The token behind this one, for loops that pass many. The table of sizes makes each token wait for
+/* The token after this one, for loops that pass many. The table of sizes makes each token wait for
  * two loads. These branches are predicted well in most documents: they take half the time. */
 static inline const uint8_t *
 json_token_next(const uint8_t *p)
@@ -166,7 +166,7 @@ json_token_is_part(const uint8_t *p)
 {
     return *p == 0xD3;
 }
-/* What an end mark ends. */
+/* The kind of token that an end mark closes. */
 static inline enum json_kind
 json_token_ended(const uint8_t *p)
 {
@@ -174,11 +174,11 @@ json_token_ended(const uint8_t *p)
     return (enum json_kind)kinds[*p - 0xD4];
 }
 
-/* Of a run: how many tokens, and how many containers are in one another. */
+/* The number of a run's tokens, and the depth to which its containers are nested. */
 uint32_t json_run_tokens(const uint8_t *run, size_t used);
 uint32_t json_run_height(const uint8_t *run, size_t used);
 
-/* ---- writing: behind a buffer's end ---- */
+/* ---- appending to a buffer ---- */
 
 void json_token_put_word(struct buf *to, enum json_kind kind); /* null, false, true */
 void json_token_put_integer(struct buf *to, int64_t n);
@@ -188,7 +188,8 @@ void json_token_put_double(struct buf *to, double n);
 uint32_t json_token_put_string(struct buf *to, enum json_kind kind, const char *bytes, size_t n);
 /* Parts of a long string, each of them full but the last; returns how many. */
 uint32_t json_token_put_parts(struct buf *to, const char *bytes, size_t n);
-/* The head of a container or of a long string; returns its size. `wide`: not in less bytes than it had. */
+/* Writes the head of a container or of a long string; returns its size. `wide`: it uses the long
+ * form even if the short one would do. */
 #define JSON_HEAD_MAX 9u
 uint32_t json_token_write_head(
     uint8_t to[JSON_HEAD_MAX], enum json_kind kind, uint32_t below, uint32_t count, bool wide);

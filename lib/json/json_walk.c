@@ -143,7 +143,7 @@ json_at_pass(struct json_at *a)
 {
     const uint8_t *token = json_at_token(a);
     uint32_t next = a->index + 1 + json_token_below(token);
-    if (next == a->index + 1 && next - a->piece.first < a->piece.count) { /* most are */
+    if (next == a->index + 1 && next - a->piece.first < a->piece.count) { /* the usual case */
         a->byte += json_token_size(token);
         a->index = next;
         a->doc->walked++;
@@ -154,8 +154,8 @@ json_at_pass(struct json_at *a)
     }
 }
 
-/* The next child begins behind this piece, the i-th from there is sought: passes over pieces that do not
- * have it. Then to the first token of this depth, or to `end`. */
+/* The next child begins after this piece, and the caller seeks the i-th from there. Skips the
+ * pieces that do not have it, then moves to the first token of this depth, or to `end`. */
 static void
 skip_pieces(struct json_at *a, uint32_t end, uint32_t *i)
 {
@@ -290,8 +290,8 @@ json_at_string(const struct json_at *a, struct buf *whole, size_t *n)
     return buf_failed(whole) ? NULL : whole->data;
 }
 
-#define KEY_SHORT                                                                                  \
-    0x40u /* json_token.h: a key of less than 64 bytes has its length in its first one */
+/* A key of less than 64 bytes has its length in its first byte (json_token.h). */
+#define KEY_SHORT 0x40u
 #define KEY_SHORT_MAX 63u
 
 bool
@@ -304,7 +304,7 @@ json_at_is_name(const struct json_at *key, const char *name, size_t n)
         memcmp(token + 1, name, n) == 0;
 }
 
-/* Passes members of one token each for key and value whose name is another, as long as the next one
+/* Skips members with another name whose key and value are one token each, as long as the next one
  * begins in the same piece and before `end`. A search in a large object spends its time here. */
 static void
 pass_other_names(struct json_at *a, uint32_t end, const char *name, size_t n)

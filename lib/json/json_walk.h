@@ -1,14 +1,14 @@
-/* json_walk.h - moving about in a document's tokens (json_token.h), wherever they lie.
+/* json_walk.h - a cursor over a document's tokens (json_token.h), wherever they are stored.
  *
- * A document is given out in pieces: one for a small one, and for a large one those in which it is
- * stored. A piece says how deep its least deep tokens are and how many these are, so the way to the
- * 10,000th element of an array passes over pieces without a look into them.
+ * A document comes in pieces: one for a small one, and for a large one those in which it is stored.
+ * A piece says how deep its least deep tokens are and how many these are, so the way to the
+ * 10,000th element of an array skips pieces without reading them.
  *
  *     struct json_at at;
  *     json_at_root(&at, &doc);
  *     if (json_at_member(&at, "items", 5) && json_at_child(&at, 9999)) ... json_at_token(&at)
  *
- * Process: any. Locks: those of the memory. Nothing changes meanwhile.
+ * Process: any. Locks: those of the memory. The document must not change meanwhile.
  */
 #ifndef KVSTASH_JSON_JSON_WALK_H
 #define KVSTASH_JSON_JSON_WALK_H
@@ -16,11 +16,12 @@
 #include "lib/json/json_token.h"
 #include "lib/json/json_work.h"
 
-/* A piece may tell at which bytes so many of its tokens lie, at equal distances from its first one
- * on. A move to a token begins at the last of these in front of it. */
+/* A piece may list the byte offsets of so many of its tokens, evenly spaced from its first one on.
+ * A move to a token begins at the last of these before it. */
 #define JSON_MARKS 8u
 
-/* Depth: the root is 0, what a token opens is one deeper; an end mark is as deep as what it ends. */
+/* Depth: the root is 0, and a token's members are one deeper; an end mark is as deep as the token
+ * that it closes. */
 struct json_piece {
     const uint8_t *bytes;
     const uint16_t *marks; /* JSON_MARKS of them; NULL: it has none */
@@ -46,7 +47,7 @@ struct json_doc {
 /* One value, which lies in one piece. */
 void json_doc_whole(struct json_doc *d, const uint8_t *run);
 /* Fills in depth, least and starts from a piece's bytes and the depth in front of it. Returns the depth
- * behind it. `marks` gets those of the piece, which then has less than 64 KiB; it may be NULL. */
+ * after it. `marks` gets those of the piece, which then has less than 64 KiB; it may be NULL. */
 uint32_t json_piece_measure(struct json_piece *p, uint16_t marks[JSON_MARKS]);
 
 /* A token's place. May be copied. */
@@ -69,21 +70,23 @@ json_at_kind(const struct json_at *a)
     return json_token_kind(json_at_token(a));
 }
 void json_at_root(struct json_at *a, struct json_doc *d);
-/* To any token, whose depth the caller knows. */
+/* Moves to any token, whose depth the caller knows. */
 void json_at_go(struct json_at *a, uint32_t index, uint32_t depth);
 /* The same without a search, to a token whose `byte` the caller has noted. The document has not
  * changed since. */
 void json_at_jump(struct json_at *a, uint32_t index, uint32_t byte, uint32_t depth);
-/* To the next token; its depth is not followed. There is one, or the place must not be used. */
+/* Moves to the next token, and does not update the depth. After the last token, the place must not
+ * be used. */
 void json_at_step(struct json_at *a);
-/* Over a value, or a key, to what is behind it. */
+/* Moves past a value or a key. */
 void json_at_pass(struct json_at *a);
-/* From a container to what is in it, number i; in an object keys and values count. False: it has less. */
+/* Moves from a container to its member number i; in an object, keys and values both count. False:
+ * it has fewer. */
 bool json_at_child(struct json_at *a, uint32_t i);
-/* From a value of an array to the token `end`, at which a later value begins or the array ends.
- * Returns how many values it has passed. The place must not be used afterwards. */
+/* Moves from a value of an array to the token `end`, at which a later value begins or the array
+ * ends. Returns how many values it has passed. The place must not be used afterwards. */
 uint32_t json_at_count_before(struct json_at *a, uint32_t end);
-/* From an object to the value of a key, whose place is *key. False: it has none. */
+/* Moves from an object to the value of a key, whose place is *key. False: it has none. */
 bool json_at_member(struct json_at *a, const char *name, size_t n, uint32_t *key);
 
 /* Does json_at_member find this object's members without passing the others? */
@@ -95,8 +98,8 @@ json_at_is_indexed(const struct json_at *a)
 /* Is the key at this place that name? */
 bool json_at_is_name(const struct json_at *key, const char *name, size_t n);
 
-/* The string or key at this place, in one piece: where it lies or put together in `whole`. NULL: there
- * was no memory. */
+/* The string or key at this place, in one piece: in the document, or assembled in `whole`. NULL:
+ * there was no memory. */
 const char *json_at_string(const struct json_at *a, struct buf *whole, size_t *n);
 /* Appends the value's tokens. With `work` it counts the steps of copying and printing them, and
  * returns false if the work stops. Either of `to` and `work` may be NULL. */

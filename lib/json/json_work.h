@@ -2,9 +2,9 @@
  * expressions.
  *
  * The unit is a step, which is about the time to pass one token: a few nanoseconds. Every loop
- * whose length a client chooses adds its steps here. The owner hears of them at short intervals, so
- * it can report progress or move the command to another process. Past the limit the work stops. The
- * limit grows with the documents, so a large document alone never reaches it.
+ * whose length a client chooses adds its steps here. The owner gets a callback at short intervals,
+ * so it can report progress or move the command to another process. Past the limit the work stops.
+ * The limit grows with the documents, so a large document alone never reaches it.
  *
  *     json_work_begin(&work, report, arg);
  *     json_work_allow(&work, tokens, bytes);          for each document

@@ -42,7 +42,7 @@ compare_texts(struct text a, struct text b)
 }
 
 static bool
-take_number(struct text *rest, char mark, size_t *number)
+read_length(struct text *rest, char mark, size_t *number)
 {
     size_t at = 1;
     if (rest->len == 0 || rest->bytes[0] != mark)
@@ -56,15 +56,15 @@ take_number(struct text *rest, char mark, size_t *number)
 }
 
 static bool
-take_command(struct text *rest, struct command *c)
+read_command(struct text *rest, struct command *c)
 {
     const char *first = rest->bytes;
     struct text words[3] = {{"", 0}, {"", 0}, {"", 0}};
     size_t count, len;
-    if (!take_number(rest, '*', &count) || count < 2)
+    if (!read_length(rest, '*', &count) || count < 2)
         return false;
     for (size_t i = 0; i < count; i++) {
-        if (!take_number(rest, '$', &len) || len + 2 > rest->len)
+        if (!read_length(rest, '$', &len) || len + 2 > rest->len)
             return false;
         if (i < 3)
             words[i] = (struct text){rest->bytes, len};
@@ -88,7 +88,7 @@ size_t
 definitions_first(const char *text, size_t len)
 {
     struct command c;
-    return take_command(&(struct text){text, len}, &c) ? c.whole.len : 0;
+    return read_command(&(struct text){text, len}, &c) ? c.whole.len : 0;
 }
 
 uint64_t
@@ -96,7 +96,7 @@ definitions_digest(const char *text, size_t len)
 {
     struct text rest = {text, len};
     uint64_t digest = 0;
-    for (struct command c; take_command(&rest, &c);)
+    for (struct command c; read_command(&rest, &c);)
         digest += crc64(0, c.whole.bytes, c.whole.len);
     return digest;
 }
@@ -121,7 +121,7 @@ sort_commands(const struct buf *catalog, struct buf *out)
 {
     struct text rest = text_of(catalog);
     struct buf all = {0};
-    for (struct command c; take_command(&rest, &c);)
+    for (struct command c; read_command(&rest, &c);)
         buf_append(&all, &c, sizeof c);
     out->failed |= buf_failed(&all);
     const struct sorted s = {(void *)all.data, all.len / sizeof *s.all};
@@ -166,10 +166,10 @@ definitions_apply(const struct buf *catalog, const struct buf *change, struct bu
 {
     struct text rest = text_of(change);
     struct command new;
-    if (!take_command(&rest, &new))
+    if (!read_command(&rest, &new))
         new = (struct command){.whole = {"", 0}};
     rest = text_of(catalog);
-    for (struct command c; take_command(&rest, &c);) {
+    for (struct command c; read_command(&rest, &c);) {
         const bool goes = new.verb == DROPINDEX ? compare_texts(c.index, new.index) == 0
                                                 : new.verb >= ALIASADD && !compare_names(&c, &new);
         if (!goes)
@@ -182,7 +182,7 @@ definitions_apply(const struct buf *catalog, const struct buf *change, struct bu
 }
 
 static bool
-is_taken(struct sorted s, struct text name)
+is_name_used(struct sorted s, struct text name)
 {
     return find_name(s, CREATE, name).count > 0 || find_name(s, ALIASADD, name).count > 0;
 }
@@ -192,8 +192,8 @@ definitions_lacking(const struct buf *catalog, const struct buf *other, struct b
 {
     const struct sorted known = sort_commands(catalog, out);
     struct text rest = text_of(other);
-    for (struct command c; take_command(&rest, &c);)
-        if (!is_taken(known, c.index) && !is_taken(known, c.name))
+    for (struct command c; read_command(&rest, &c);)
+        if (!is_name_used(known, c.index) && !is_name_used(known, c.name))
             buf_append(out, c.whole.bytes, c.whole.len);
     free(known.all);
 }
@@ -225,7 +225,7 @@ write_removals(struct sorted old, struct sorted new, struct buf *out)
             continue;
         const struct sorted index = find_name(old, CREATE, c->index);
         const struct sorted wanted = find_name(new, ALIASADD, c->name);
-        /* An alias goes with its index, and FT.ALIASUPDATE moves one without a gap. */
+        /* Dropping an index drops its aliases, and FT.ALIASUPDATE moves an alias without a gap. */
         if (index.count > 0 && index.all->is_shared &&
             !mark_shared((struct sorted){c, 1}, wanted) && wanted.count == 0)
             write_names(out, ALIASDEL, c);
@@ -238,7 +238,7 @@ definitions_changes(const struct buf *from, const struct buf *to, struct buf *ou
     const struct sorted old = sort_commands(from, out), new = sort_commands(to, out);
     struct text rest = text_of(to);
     write_removals(old, new, out);
-    for (struct command c; new.count > 0 && take_command(&rest, &c);) {
+    for (struct command c; new.count > 0 && read_command(&rest, &c);) {
         const struct command *found = bsearch(&c, new.all, new.count, sizeof c, compare_commands);
         if (found && found->is_shared)
             continue;

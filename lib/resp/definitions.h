@@ -1,10 +1,11 @@
-/* definitions.h - a catalog of search indexes as text: the commands that create them, in RESP.
+/* definitions.h - edits and compares catalogs of search indexes, which are FT commands in RESP.
  *
  * A catalog has FT.CREATE, FT.ALTER, FT.SYNUPDATE and FT.ALIASADD. A change may also be
  * FT.ALIASUPDATE, FT.ALIASDEL or FT.DROPINDEX without options. Only the names of indexes and aliases
  * are read here; servers check the rest. A text ends at its first command of any other form.
  *
- * Process: any. Locks: none. Fails: results are appended to a buffer, which tells a lack of memory.
+ * Process: any. Locks: none. Fails: results are appended to a buffer, whose flag reports a lack of
+ * memory.
  */
 #ifndef KVSTASH_RESP_DEFINITIONS_H
 #define KVSTASH_RESP_DEFINITIONS_H

@@ -5,11 +5,11 @@
  *     user default on nopass ~* &* +@all
  *
  * Names ascend by their bytes, and "default" is among them. Only servers read the rules. A change
- * has no first line, and has "drop NAME" for a user that goes. As a library of functions, a list
+ * has no first line, and has "drop NAME" for a deleted user. As a library of functions, a list
  * stands in Lua comments: so Redis and earlier versions load it and pass it on.
  *
- * Process: any. Locks and files: none. Fails: results are appended to a buffer, which tells a lack
- * of memory.
+ * Process: any. Locks and files: none. Fails: results are appended to a buffer, whose flag reports
+ * a lack of memory.
  */
 #ifndef KVSTASH_RESP_USER_LIST_H
 #define KVSTASH_RESP_USER_LIST_H
@@ -39,7 +39,7 @@ user_text_of(const struct buf *b)
     return (struct user_text){b->len > 0 ? b->data : "", b->len};
 }
 
-/* The order of names in a list, as memcmp tells one. */
+/* Compares names in the order of a list; the result is as for memcmp. */
 int user_list_compare(struct user_text a, struct user_text b);
 /* Reads the next user of a list or a change, and moves `rest` on. False: there is none. */
 bool user_list_next(struct user_text *rest, struct user_line *line);

@@ -1,9 +1,10 @@
 /* https.c - tunnels between clients and the HTTP server (see https.h).
  *
- * There are few, and each moves little, so whatever happens all are looked at: the descriptors stand
- * in one epoll, which tells each change once. A tunnel holds one piece in each direction; who takes
- * none leaves the other side waiting. The HTTP server ends who is slow (patience.h), and a tunnel
- * ends when the server has, or when nothing has moved for a while.
+ * There are few tunnels, and each moves little, so any event makes this module serve all of them.
+ * The descriptors are in one edge-triggered epoll. A tunnel buffers one piece in each direction; a
+ * side that does not read makes the other side wait. The HTTP server closes slow connections
+ * (patience.h), and a tunnel closes when the server has done so, or when nothing has moved for a
+ * while.
  */
 #include "lib/web/https.h"
 
@@ -21,41 +22,41 @@
 
 #define TUNNELS PATIENCE_CONNECTIONS
 #define PIECE 16384u /* a record of TLS */
-#define STILL_NS 10000000000LL
+#define IDLE_TIMEOUT_NS 10000000000LL
 
 struct piece {
-    size_t at, end; /* what is still to be given on */
+    size_t at, end; /* the bytes that are not forwarded yet */
     char bytes[PIECE];
 };
 
 struct tunnel {
-    SSL *ssl; /* NULL: the place is free */
+    SSL *ssl; /* NULL: this entry is free */
     int client, inner;
-    int http;         /* the server's end of the pair, which it closes */
-    bool stranger;    /* no authority vouches for the certificate that was shown */
-    bool heard;       /* the client says no more */
-    bool answered;    /* nor does the server */
-    int64_t moved_ns; /* once it has answered, when it did */
+    int http;           /* the server's end of the pair, which it closes */
+    bool is_untrusted;  /* no trusted CA has signed the client's certificate */
+    bool client_closed; /* the client has stopped sending */
+    bool server_closed; /* the server has stopped sending */
+    int64_t moved_ns;   /* of the last transfer before the server closed */
     struct piece in, out;
 };
 
 static struct {
     https_context *context;
-    void *lender; /* its argument */
+    void *context_arg; /* the argument of `context` */
     int listener, events;
-    bool full; /* the listener is not looked at */
+    bool full; /* epoll does not watch the listener */
     struct tunnel tunnel[TUNNELS];
 } https = {.events = -1};
 
 /* ---- the context ----------------------------------------------------------------------------- */
 
-/* Lets strangers in, who then need a password. */
+/* Accepts an untrusted certificate; such a client then needs a password. */
 static int
-note_stranger(int well, X509_STORE_CTX *store)
+accept_untrusted(int is_trusted, X509_STORE_CTX *store)
 {
     SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tunnel *t = SSL_get_app_data(ssl);
-    t->stranger |= !well;
+    t->is_untrusted |= !is_trusted;
     return 1;
 }
 
@@ -63,8 +64,9 @@ void
 https_prepare(SSL_CTX *context)
 {
     bool asks = SSL_CTX_get_verify_mode(context) != SSL_VERIFY_NONE;
-    SSL_CTX_set_verify(context, asks ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, note_stranger);
-    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF); /* each shows who it is */
+    SSL_CTX_set_verify(context, asks ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, accept_untrusted);
+    /* each connection shows its certificate */
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
     SSL_CTX_set_num_tickets(context, 0);
 }
@@ -72,14 +74,14 @@ https_prepare(SSL_CTX *context)
 /* ---- connections ----------------------------------------------------------------------------- */
 
 static bool
-watch(int fd, uint32_t events, int how)
+watch_fd(int fd, uint32_t events, int how)
 {
     struct epoll_event e = {.events = events};
     return epoll_ctl(https.events, how, fd, &e) == 0;
 }
 
 static void
-drop(struct tunnel *t)
+close_tunnel(struct tunnel *t)
 {
     SSL_free(t->ssl);
     close(t->client);
@@ -90,42 +92,43 @@ drop(struct tunnel *t)
 
 /* Gives the server its end of the pair. False: it takes no more, and has closed that end. */
 static bool
-hand_over(struct tunnel *t, struct MHD_Daemon *http, const struct sockaddr *peer, socklen_t len)
+connect_to_server(
+    struct tunnel *t, struct MHD_Daemon *http, const struct sockaddr *peer, socklen_t len)
 {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0)
         return false;
-    for (unsigned i = 0; i < TUNNELS; i++) /* an ended one's number may come again */
+    for (unsigned i = 0; i < TUNNELS; i++) /* a closed descriptor's number may be reused */
         if (https.tunnel[i].http == pair[1])
             https.tunnel[i].http = -1;
     t->inner = pair[0];
     t->http = pair[1];
     return mhd.add_connection(http, pair[1], peer, len) == MHD_YES &&
-        watch(t->inner, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, EPOLL_CTL_ADD) &&
-        watch(t->client, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, EPOLL_CTL_ADD);
+        watch_fd(t->inner, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, EPOLL_CTL_ADD) &&
+        watch_fd(t->client, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, EPOLL_CTL_ADD);
 }
 
 static void
-begin(struct tunnel *t, struct MHD_Daemon *http, int client, const struct sockaddr *peer,
+open_tunnel(struct tunnel *t, struct MHD_Daemon *http, int client, const struct sockaddr *peer,
     socklen_t len)
 {
     t->client = client;
     t->inner = -1;
-    t->stranger = t->heard = t->answered = false;
+    t->is_untrusted = t->client_closed = t->server_closed = false;
     t->in.at = t->in.end = t->out.at = t->out.end = 0;
     t->moved_ns = clock_ns();
-    SSL_CTX *context = https.context(https.lender);
+    SSL_CTX *context = https.context(https.context_arg);
     t->ssl = context ? SSL_new(context) : NULL;
-    if (t->ssl && SSL_set_fd(t->ssl, client) == 1 && hand_over(t, http, peer, len)) {
+    if (t->ssl && SSL_set_fd(t->ssl, client) == 1 && connect_to_server(t, http, peer, len)) {
         SSL_set_app_data(t->ssl, t);
         SSL_set_accept_state(t->ssl);
         return;
     }
-    drop(t);
+    close_tunnel(t);
 }
 
 static struct tunnel *
-free_place(void)
+find_free_tunnel(void)
 {
     for (unsigned i = 0; i < TUNNELS; i++)
         if (!https.tunnel[i].ssl)
@@ -134,31 +137,31 @@ free_place(void)
 }
 
 static void
-take_connections(struct MHD_Daemon *http)
+accept_connections(struct MHD_Daemon *http)
 {
     struct tunnel *t;
-    while ((t = free_place())) {
+    while ((t = find_free_tunnel())) {
         struct sockaddr_storage peer;
         socklen_t len = sizeof peer;
         int client = accept4(
             https.listener, (struct sockaddr *)&peer, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (client < 0)
             break;
-        begin(t, http, client, (struct sockaddr *)&peer, len);
+        open_tunnel(t, http, client, (struct sockaddr *)&peer, len);
     }
-    if (https.full != !t) /* the listener would be told again and again */
-        watch(https.listener, t ? EPOLLIN : 0, EPOLL_CTL_MOD);
+    if (https.full != !t) /* else epoll would report the listener again and again */
+        watch_fd(https.listener, t ? EPOLLIN : 0, EPOLL_CTL_MOD);
     https.full = !t;
 }
 
-/* ---- what moves ------------------------------------------------------------------------------ */
+/* ---- moving bytes ---------------------------------------------------------------------------- */
 
-/* Takes what the client sends. Returns whether something was done; failed: the tunnel is. */
+/* Returns whether it has made progress. *failed: the tunnel is broken. */
 static bool
-hear(struct tunnel *t, bool *failed)
+read_from_client(struct tunnel *t, bool *failed)
 {
     size_t n = 0;
-    if (t->heard || t->in.at < t->in.end)
+    if (t->client_closed || t->in.at < t->in.end)
         return false;
     ERR_clear_error();
     int done = SSL_read_ex(t->ssl, t->in.bytes, PIECE, &n);
@@ -166,7 +169,7 @@ hear(struct tunnel *t, bool *failed)
     t->in.at = 0;
     t->in.end = n;
     if (why == SSL_ERROR_ZERO_RETURN) {
-        t->heard = true;
+        t->client_closed = true;
         shutdown(t->inner, SHUT_WR);
         return true;
     }
@@ -175,7 +178,7 @@ hear(struct tunnel *t, bool *failed)
 }
 
 static bool
-say(struct tunnel *t, bool *failed)
+write_to_client(struct tunnel *t, bool *failed)
 {
     size_t n = 0;
     if (t->out.at == t->out.end)
@@ -188,49 +191,49 @@ say(struct tunnel *t, bool *failed)
     return n > 0;
 }
 
-/* To the HTTP server. */
+/* Returns whether it has made progress. */
 static bool
-ask(struct tunnel *t)
+write_to_server(struct tunnel *t)
 {
     if (t->in.at == t->in.end)
         return false;
     ssize_t n = send(t->inner, t->in.bytes + t->in.at, t->in.end - t->in.at, MSG_NOSIGNAL);
-    if (n < 0 && errno != EAGAIN) /* it hears no more, but may still answer */
+    if (n < 0 && errno != EAGAIN) /* the server has stopped reading, but may still answer */
         t->in.at = t->in.end;
     t->in.at += n > 0 ? (size_t)n : 0;
     return n > 0;
 }
 
 static bool
-be_answered(struct tunnel *t)
+read_from_server(struct tunnel *t)
 {
-    if (t->answered || t->out.at < t->out.end)
+    if (t->server_closed || t->out.at < t->out.end)
         return false;
     ssize_t n = recv(t->inner, t->out.bytes, PIECE, 0);
     t->out.at = 0;
     t->out.end = n > 0 ? (size_t)n : 0;
-    t->answered = n == 0 || (n < 0 && errno != EAGAIN);
+    t->server_closed = n == 0 || (n < 0 && errno != EAGAIN);
     return n > 0;
 }
 
 static void
-move(struct tunnel *t, int64_t now)
+pump_tunnel(struct tunnel *t, int64_t now)
 {
     bool failed = false, moved = true, ever = false;
     while (moved && !failed) {
-        moved = hear(t, &failed);
-        moved |= ask(t);
-        moved |= be_answered(t);
-        moved |= !failed && say(t, &failed);
+        moved = read_from_client(t, &failed);
+        moved |= write_to_server(t);
+        moved |= read_from_server(t);
+        moved |= !failed && write_to_client(t, &failed);
         ever |= moved;
     }
-    if (ever && !t->answered)
+    if (ever && !t->server_closed)
         t->moved_ns = now;
-    bool done = t->answered && t->out.at == t->out.end;
+    bool done = t->server_closed && t->out.at == t->out.end;
     if (done && !failed)
         SSL_shutdown(t->ssl); /* tells the client that this was all */
-    if (done || failed || now - t->moved_ns > STILL_NS)
-        drop(t);
+    if (done || failed || now - t->moved_ns > IDLE_TIMEOUT_NS)
+        close_tunnel(t);
 }
 
 /* ---- the module ------------------------------------------------------------------------------ */
@@ -239,10 +242,10 @@ bool
 https_open(int listener, https_context *context, void *arg)
 {
     https.context = context;
-    https.lender = arg;
+    https.context_arg = arg;
     https.listener = listener;
     https.events = epoll_create1(EPOLL_CLOEXEC);
-    return context(arg) && https.events >= 0 && watch(listener, EPOLLIN, EPOLL_CTL_ADD);
+    return context(arg) && https.events >= 0 && watch_fd(listener, EPOLLIN, EPOLL_CTL_ADD);
 }
 
 void
@@ -250,7 +253,7 @@ https_close(void)
 {
     for (unsigned i = 0; i < TUNNELS; i++)
         if (https.tunnel[i].ssl)
-            drop(&https.tunnel[i]);
+            close_tunnel(&https.tunnel[i]);
     if (https.events >= 0)
         close(https.events);
     https.events = -1;
@@ -265,15 +268,16 @@ https_events(void)
 void
 https_run(struct MHD_Daemon *http)
 {
-    struct epoll_event told[2 * TUNNELS + 1];
+    struct epoll_event events[2 * TUNNELS + 1];
     int64_t now = clock_ns();
     if (https.events < 0)
         return;
-    epoll_wait(https.events, told, 2 * TUNNELS + 1, 0); /* which of them does not matter */
-    take_connections(http);
+    /* only clears the events: all tunnels are served */
+    epoll_wait(https.events, events, 2 * TUNNELS + 1, 0);
+    accept_connections(http);
     for (unsigned i = 0; i < TUNNELS; i++)
         if (https.tunnel[i].ssl)
-            move(&https.tunnel[i], now);
+            pump_tunnel(&https.tunnel[i], now);
 }
 
 bool
@@ -284,7 +288,7 @@ https_knows(struct MHD_Connection *c)
     for (unsigned i = 0; https.events >= 0 && info && i < TUNNELS; i++) {
         const struct tunnel *t = &https.tunnel[i];
         if (t->ssl && t->http == info->connect_fd)
-            return SSL_get0_peer_certificate(t->ssl) && !t->stranger;
+            return SSL_get0_peer_certificate(t->ssl) && !t->is_untrusted;
     }
     return false;
 }

@@ -1,9 +1,9 @@
-/* https.h - TLS between clients and the HTTP server, if prometheus-tls says so.
+/* https.h - terminates TLS for the HTTP server, if prometheus-tls is on.
  *
- * OpenSSL speaks with the client, by a context that is made as that for other clients
- * (base/tls/tls_context.h), so what the tls- parameters say is true here too: certificate and chain, kinds
- * of keys, versions, ciphers. The HTTP library gets the text through a pair of sockets, and knows
- * nothing of TLS. Only a certificate of the client's is no must here: a password will do.
+ * OpenSSL talks to the client, with a context that is made like that for other clients
+ * (base/tls/tls_context.h). So the tls- parameters apply here too: certificate and chain, kinds of
+ * keys, versions, ciphers. The HTTP library gets the plain text through a socket pair, and knows
+ * nothing of TLS. Only a client certificate is optional here: a password will do.
  *
  * Process: any; its only thread. Locks: none.
  */
@@ -14,11 +14,12 @@
 #include <openssl/ssl.h>
 #include <stdbool.h>
 
-/* The context for the next connection, which https_prepare has had; it stays the lender's. NULL: there
- * is none. */
+/* Returns the context for the next connection, which has passed https_prepare. The callback still
+ * owns it. NULL: there is none. */
 typedef SSL_CTX *https_context(void *arg);
 
-/* Makes a context fit for this, and for nothing else: strangers are let in, and need a password. */
+/* Adapts a context for HTTPS, and makes it unfit for other uses: a client without a trusted
+ * certificate may connect, and needs a password. */
 void https_prepare(SSL_CTX *context);
 
 /* The listening socket stays the caller's. False: no context or no descriptors. */
@@ -26,9 +27,9 @@ bool https_open(int listener, https_context *context, void *arg);
 void https_close(void);
 /* A descriptor that is readable when there is something for https_run; -1: it was not opened. */
 int https_events(void);
-/* Takes new connections for the HTTP server, and moves on what can be moved. */
+/* Accepts new connections for the HTTP server, and moves all bytes that are ready. */
 void https_run(struct MHD_Daemon *http);
-/* Has the client shown a certificate that one of the authorities signed for clients? */
+/* Has the client shown a client certificate that a trusted CA has signed? */
 bool https_knows(struct MHD_Connection *c);
 
 #endif

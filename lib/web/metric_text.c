@@ -62,8 +62,8 @@ write_escaped(struct buf *to, const char *s)
     }
 }
 
-/* OpenMetrics has quantiles from 0 to 1, and writes whole numbers with a point; redis_exporter, whose
- * form the other one is, has percents. */
+/* OpenMetrics has quantiles from 0 to 1, and writes whole numbers with a point. The other form
+ * follows redis_exporter, which has percents. */
 static void
 write_quantile(struct buf *to, const char *percent)
 {

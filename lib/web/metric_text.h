@@ -1,10 +1,10 @@
-/* metric_text.h - metrics as text, in the forms that Prometheus reads.
+/* metric_text.h - writes metrics in the text formats that Prometheus reads.
  *
  * Prometheus's own: prometheus.io/docs/instrumenting/exposition_formats, version 0.0.4.
  * OpenMetrics: openmetrics.io, 1.0.0. They differ in this: OpenMetrics calls a counter by its name
- * without _total, has the unit in a line of its own, and ends with a mark. A counter whose name lacks
- * _total is of unknown type there: the name matters more, because dashboards ask for it. Quantiles are
- * shares there, not percents.
+ * without _total, has the unit in a line of its own, and ends with a mark. A counter whose name
+ * lacks _total is of unknown type there: the name matters more, because dashboards ask for it.
+ * Quantiles are fractions there, not percents.
  *
  * Process: any. Locks: none. Fails: a buffer without memory has failed (buf_failed).
  */
@@ -21,16 +21,17 @@ struct metric_label {
 
 enum metric_form { METRIC_PROMETHEUS, METRIC_OPENMETRICS };
 
-/* What HTTP calls the form. */
+/* The form's Content-Type. */
 const char *metric_text_type(enum metric_form form);
-/* What stands above a metric's values. unit: as the name ends, before _total; NULL: none. */
+/* Writes the lines above a metric's values. unit: the end of the name, before _total; NULL:
+ * none. */
 void metric_text_head(struct buf *to, enum metric_form form, const char *name,
     enum metric_kind kind, const char *unit, const char *help);
-/* One value. suffix: of the name; "": none. labels: NULL: none. top: the largest value that a
- * histogram's step counts; NULL: it is no such step. */
+/* Writes one value. suffix: of the name; "": none. labels: NULL: none. top: the upper bound of a
+ * histogram's bucket; NULL: it is no bucket. */
 void metric_text_value(struct buf *to, enum metric_form form, const char *name, const char *suffix,
     const struct metric_label *labels, const double *top, double value);
-/* Behind all. */
+/* Writes the end of the text. */
 void metric_text_end(struct buf *to, enum metric_form form);
 
 #endif

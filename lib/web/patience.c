@@ -7,32 +7,32 @@
 #include "lib/base/clock.h"
 #include "lib/web/mhd.h"
 
-#define REQUEST_NS                                                                                 \
-    5000000000LL /* from the end of the last one, or the beginning of the connection */
+/* Counts from the end of the last request, or from the start of the connection. */
+#define REQUEST_NS 5000000000LL
 
-#define PLACES PATIENCE_CONNECTIONS
+#define CONNECTIONS PATIENCE_CONNECTIONS
 
-static struct place {
+static struct timed_connection {
     int fd;           /* -1: shut down already */
-    int64_t since_ns; /* 0: nobody is here */
-} places[PLACES];
+    int64_t since_ns; /* 0: this entry is free */
+} connections[CONNECTIONS];
 
 void
-patience_connection(void *cls, struct MHD_Connection *connection, void **place,
+patience_connection(void *cls, struct MHD_Connection *connection, void **socket_context,
     enum MHD_ConnectionNotificationCode what)
 {
     (void)cls;
-    struct place *own = *place;
+    struct timed_connection *own = *socket_context;
     if (what == MHD_CONNECTION_NOTIFY_CLOSED && own)
         own->since_ns = 0;
     if (what != MHD_CONNECTION_NOTIFY_STARTED)
         return;
     const union MHD_ConnectionInfo *info = mhd.get_connection_info(
         connection, MHD_CONNECTION_INFO_CONNECTION_FD);
-    for (unsigned i = 0; info && i < PLACES; i++)
-        if (places[i].since_ns == 0) {
-            places[i] = (struct place){info->connect_fd, clock_ns()};
-            *place = &places[i];
+    for (unsigned i = 0; info && i < CONNECTIONS; i++)
+        if (connections[i].since_ns == 0) {
+            connections[i] = (struct timed_connection){info->connect_fd, clock_ns()};
+            *socket_context = &connections[i];
             return;
         }
 }
@@ -46,7 +46,7 @@ patience_completed(void *cls, struct MHD_Connection *connection, void **request,
     (void)how;
     const union MHD_ConnectionInfo *info = mhd.get_connection_info(
         connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    struct place *own = info ? info->socket_context : NULL;
+    struct timed_connection *own = info ? info->socket_context : NULL;
     if (own)
         own->since_ns = clock_ns();
 }
@@ -55,11 +55,11 @@ void
 patience_look(void)
 {
     int64_t now = clock_ns();
-    for (unsigned i = 0; i < PLACES; i++) {
-        struct place *p = &places[i];
+    for (unsigned i = 0; i < CONNECTIONS; i++) {
+        struct timed_connection *p = &connections[i];
         if (p->since_ns == 0 || p->fd < 0 || now - p->since_ns < REQUEST_NS)
             continue;
-        shutdown(p->fd, SHUT_RDWR); /* the library closes it, and tells */
+        shutdown(p->fd, SHUT_RDWR); /* the library closes it, and calls back */
         p->fd = -1;
     }
 }

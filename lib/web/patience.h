@@ -1,7 +1,8 @@
-/* patience.h - ends connections that take too long over a request, however busy they seem.
+/* patience.h - closes HTTP connections that take too long to send a request, however busy they
+ * seem.
  *
- * The HTTP library's own timeout begins anew with every byte, so a few clients that send one now and
- * then would keep all places, and a health check would find a healthy server silent.
+ * The HTTP library's own timeout restarts with every byte. So a few clients that send one now and
+ * then would occupy all connections, and a health check would get no answer from a healthy server.
  *
  * Process: exporter. Locks: none; one thread.
  */
@@ -17,7 +18,8 @@ void patience_connection(void *cls, struct MHD_Connection *connection, void **pl
     enum MHD_ConnectionNotificationCode what);
 void patience_completed(void *cls, struct MHD_Connection *connection, void **request,
     enum MHD_RequestTerminationCode how);
-/* Ends who has sent no whole request for too long. Call it every second or more often. */
+/* Closes the connections that have sent no whole request for too long. Call it every second or more
+ * often. */
 void patience_look(void);
 
 #endif

@@ -1,4 +1,4 @@
-/* place.h - where pages are served, as the directive prometheus-listen has it: "PORT", ":PORT",
+/* place.h - parses the address of prometheus-listen, and listens there: "PORT", ":PORT",
  * "ADDRESS:PORT" or "[ADDRESS]:PORT". The address "*" means all of IPv4 and IPv6.
  *
  * Process: all. Locks: none.
@@ -8,10 +8,10 @@
 
 #include <stddef.h>
 
-#define PLACE_MAX 1024 /* bytes of a place, with its end */
+#define PLACE_MAX 1024 /* bytes of an address and port, with the NUL */
 
-/* Writes the whole form: a port alone is one of 127.0.0.1, ":PORT" one of 0.0.0.0.
- * NULL, or what is wrong, as a sentence. */
+/* Writes the whole form: a port alone gets 127.0.0.1, and ":PORT" gets 0.0.0.0. Returns NULL, or
+ * what is wrong, as a sentence. */
 const char *place_read(const char *text, size_t len, char whole[PLACE_MAX]);
 /* Splits the whole form: copies the address, and returns the port. */
 const char *place_split(const char *whole, char address[PLACE_MAX]);

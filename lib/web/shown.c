@@ -1,5 +1,4 @@
-/* shown.c - clients' bytes as text for people (see shown.h).
- */
+/* shown.c - see shown.h. */
 #include "lib/web/shown.h"
 
 #include <string.h>
@@ -12,7 +11,7 @@
 /* The bytes of a character that changes how others are shown, or is not seen: marks and overrides
  * of direction, controls beyond ASCII, blanks without width. 0: it is none. */
 static size_t
-hidden(const char *bytes, size_t left)
+invisible_length(const char *bytes, size_t left)
 {
     static const struct {
         const char *from, *to;
@@ -37,7 +36,7 @@ shown(const char *bytes, size_t len, size_t whole)
     size_t wrong = text_first_wrong(bytes, len), covered = 0;
     for (size_t i = 0; i < len; i++) {
         unsigned char c = (unsigned char)bytes[i];
-        size_t n = i != wrong ? hidden(bytes + i, len - i) : 0;
+        size_t n = i != wrong ? invisible_length(bytes + i, len - i) : 0;
         covered = n > 0 ? i + n : covered;
         if (i != wrong && i >= covered && c >= 0x20 && c != 0x7f) {
             buf_append(&text, bytes + i, 1);

@@ -1,8 +1,7 @@
-/* shown.h - clients' bytes as text for people: keys, arguments, names.
+/* shown.h - turns clients' bytes (keys, arguments, names) into text that a page can display.
  *
- * What is UTF-8 stays as it is; the bytes of control characters, of those that turn the
- * direction of others, and all that is no UTF-8, become \xNN. Who
- * shows the text must still treat it as text: it may look like HTML.
+ * Valid UTF-8 stays as it is. Control characters, characters that change the direction of text, and
+ * invalid bytes become \xNN. The caller must still treat the result as text: it may look like HTML.
  *
  * Process: exporter. Locks: none.
  */
@@ -12,8 +11,8 @@
 #include <jansson.h>
 #include <stddef.h>
 
-/* whole: the length before the bytes were cut; what is missing is told by an ellipsis. The result
- * is the caller's; NULL: no memory. */
+/* whole: the length before the bytes were cut; an ellipsis stands for the missing ones. The caller
+ * owns the result; NULL: no memory. */
 json_t *shown(const char *bytes, size_t len, size_t whole);
 
 #endif

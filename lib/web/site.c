@@ -12,17 +12,17 @@
 #include "lib/web/mhd.h"
 #include "lib/web/patience.h"
 
-#define STILL_S 10u     /* with a connection on which nothing moves */
-#define TURN_MS 1000u   /* from one look at the slow to the next, at most */
-#define TEXT_KEPT 65536 /* of the page's buffer, between two */
-#define ONLY_FROM_HERE                                                                             \
+#define IDLE_TIMEOUT_S 10u /* closes a connection on which nothing moves */
+#define TURN_MS 1000u      /* between two checks for slow clients, at most */
+#define TEXT_KEPT 65536    /* bytes of the page's buffer that stay between two requests */
+#define CONTENT_POLICY                                                                             \
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " \
     "frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
 
-/* ---- who may read ---------------------------------------------------------------------------- */
+/* ---- access control -------------------------------------------------------------------------- */
 
-/* Was the server called by an address, or localhost? A page from elsewhere could have its own name
- * lead here (DNS rebinding), and the browser would let it read what it finds. */
+/* Does the request name the server by an address, or as localhost? A foreign page could point its
+ * own name here (DNS rebinding), and the browser would let it read the answers. */
 static bool
 is_called_directly(struct MHD_Connection *c)
 {
@@ -74,9 +74,9 @@ audit_refusal(struct MHD_Connection *c, const struct page *p, enum access access
     mhd.free(password);
 }
 
-/* 200: he may read it. */
+/* Returns the HTTP status; 200: the client may read the page. */
 static unsigned
-judge(struct site *s, struct MHD_Connection *c, const struct page *p)
+check_page_access(struct site *s, struct MHD_Connection *c, const struct page *p)
 {
     static const struct {
         unsigned status;
@@ -100,7 +100,7 @@ judge(struct site *s, struct MHD_Connection *c, const struct page *p)
 /* ---- answering ------------------------------------------------------------------------------- */
 
 static bool
-only_asks(const char *method)
+is_get_or_head(const char *method)
 {
     return strcmp(method, MHD_HTTP_METHOD_GET) == 0 || strcmp(method, MHD_HTTP_METHOD_HEAD) == 0;
 }
@@ -112,7 +112,7 @@ write_page(struct site *s, struct MHD_Connection *c, const char *path, const cha
     const struct page *p = s->pages;
     while (p->path && strcmp(path, p->path) != 0)
         p++;
-    if (!only_asks(method)) {
+    if (!is_get_or_head(method)) {
         buf_append_str(&s->text, "only GET and HEAD are supported\n");
         return MHD_HTTP_METHOD_NOT_ALLOWED;
     }
@@ -120,7 +120,7 @@ write_page(struct site *s, struct MHD_Connection *c, const char *path, const cha
         buf_printf(&s->text, "not found; available paths: %s\n", s->places);
         return MHD_HTTP_NOT_FOUND;
     }
-    unsigned status = judge(s, c, p);
+    unsigned status = check_page_access(s, c, p);
     if (status != MHD_HTTP_OK)
         return status;
     *type = p->type;
@@ -132,7 +132,7 @@ add_headers(struct MHD_Response *r, unsigned status, const char *type)
 {
     mhd.add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, type);
     mhd.add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    mhd.add_response_header(r, "Content-Security-Policy", ONLY_FROM_HERE);
+    mhd.add_response_header(r, "Content-Security-Policy", CONTENT_POLICY);
     mhd.add_response_header(r, "X-Content-Type-Options", "nosniff");
     if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
         mhd.add_response_header(r, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
@@ -141,18 +141,18 @@ add_headers(struct MHD_Response *r, unsigned status, const char *type)
             r, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Basic realm=\"kv-stash\", charset=\"UTF-8\"");
 }
 
-/* It is called for a request's head, then for each piece of its body, then for its end. An answer
- * to the head closes the connection, which is what a request deserves that brings something. */
+/* The library calls this for a request's head, then for each piece of its body, then for its end.
+ * An answer to the head closes the connection, which is right for any method but GET and HEAD. */
 static enum MHD_Result
-answer(void *site, struct MHD_Connection *c, const char *path, const char *method,
+answer_request(void *site, struct MHD_Connection *c, const char *path, const char *method,
     const char *version, const char *body, size_t *body_len, void **own)
 {
     struct site *s = site;
     const char *type = PAGE_PLAIN;
     (void)version;
     (void)body;
-    if (!*own && only_asks(method)) {
-        *own = s; /* seen */
+    if (!*own && is_get_or_head(method)) {
+        *own = s; /* marks the head as seen */
         return MHD_YES;
     }
     if (*body_len > 0)
@@ -192,8 +192,8 @@ site_file(struct site *s, struct MHD_Connection *c, const struct page *p, const 
 
 /* ---- the site -------------------------------------------------------------------------------- */
 
-/* In the clear the HTTP server takes connections itself, from a descriptor of its own, because it
- * closes it; with TLS it is given them. */
+/* Without TLS the HTTP server accepts connections itself, from a duplicate of the listener, because
+ * it closes that. With TLS, https.c passes them to it. */
 bool
 site_open(struct site *s, int listener, https_context *context, void *arg)
 {
@@ -205,10 +205,10 @@ site_open(struct site *s, int listener, https_context *context, void *arg)
     struct MHD_OptionItem socket[] = {
         {context ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, own, NULL},
         {MHD_OPTION_END, 0, NULL}};
-    s->http = mhd.start_daemon(flags, 0, NULL, NULL, answer, s, MHD_OPTION_ARRAY, socket,
+    s->http = mhd.start_daemon(flags, 0, NULL, NULL, answer_request, s, MHD_OPTION_ARRAY, socket,
         MHD_OPTION_CONNECTION_LIMIT, PATIENCE_CONNECTIONS, MHD_OPTION_NOTIFY_CONNECTION,
         patience_connection, NULL, MHD_OPTION_NOTIFY_COMPLETED, patience_completed, NULL,
-        MHD_OPTION_CONNECTION_TIMEOUT, STILL_S, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
+        MHD_OPTION_CONNECTION_TIMEOUT, IDLE_TIMEOUT_S, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
         MHD_OPTION_END);
     if (!s->http && own >= 0)
         close(own);
@@ -237,6 +237,6 @@ site_run(struct site *s)
     patience_look();
     https_run(s->http);
     mhd.run(s->http);
-    https_run(s->http); /* what it has answered */
+    https_run(s->http); /* forwards the answers */
     return mhd.get_timeout(s->http, &ms) == MHD_YES && ms < TURN_MS ? (unsigned)ms : TURN_MS;
 }
