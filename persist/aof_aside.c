@@ -1,15 +1,15 @@
-/* aof_aside.c - logs that a start did not load, and that may have writes which the data lack.
+/* aof_aside.c - renames and measures append-only files that a start did not load.
  *
- * Such a log is renamed to APPENDDIRNAME.kept-SECONDS before a new one begins. If its directory is
- * a link or a mount point, the new log belongs on that disk too: then the files move into a
- * subdirectory of that name.
+ * Such a log may have writes that the data lack. It is renamed to APPENDDIRNAME.kept-SECONDS before
+ * a new one begins. If its directory is a link or a mount point, the new log belongs on that disk
+ * too: then the files move into a subdirectory of that name.
  *
  * Only an administrator deletes a kept log, so INFO shows how much room all of them take. A log
  * that the data are known to contain never comes here (master/start/boot.c): the next base replaces
  * it, as in a rewrite.
  *
- * Process: persister; the file threads do all that touches the disk. Locks: none.
- * Fails: a failed rename is returned; files that cannot be read are not counted.
+ * Process: persister; only its file threads touch the disk. Locks: none. Fails: a failed rename is
+ * returned; files that cannot be read are not counted.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -47,8 +47,8 @@ move_file(int from, const char *name, int to)
     return renameat(from, name, to, name) == 0 || errno == ENOENT ? 0 : errno;
 }
 
-/* The manifest goes first, so that a crash leaves none that names missing files. Files with other
- * names may be another server's. */
+/* The manifest moves first, so that a crash leaves no manifest that names missing files. Files with
+ * other names may be another server's. */
 static int
 move_files(DIR *from, const char *prefix, int to)
 {
@@ -104,7 +104,7 @@ move_log(const struct persister *p, char kept[KEPT_MAX])
     return errno == EBUSY || errno == EXDEV ? move_inside(p, kept) : errno;
 }
 
-/* The flag is cleared on the thread: a successor reads it only after this thread has ended. */
+/* The file thread clears the flag: a successor reads it only after this thread has exited. */
 int
 aof_aside_move(struct aof *a)
 {

@@ -1,10 +1,11 @@
-/* aof_default.c - when the log of `appendonly auto` pauses, begins again and is deleted.
+/* aof_default.c - pauses, restarts and deletes the append-only file of `appendonly auto`.
  *
- * runtime/server/default_log.h has the invariants. A pause gives the rings up at once, because the
+ * runtime/server/default_log.h has the invariants. A pause releases the rings at once, because the
  * file threads may hang. aof.c then closes the file as if the log had been switched off, but writes
  * nothing more to it. See aof_parts.h.
  *
- * Process: persister. Locks: none. Crash: a successor finds the log off, and begins it with a base.
+ * Process: persister. Locks: none. Crash: a successor finds the log off, and restarts it with a
+ * base.
  */
 #include <errno.h>
 #include <linux/magic.h>
@@ -36,8 +37,9 @@
 #define DISK_MARGIN_BYTES (16u << 20)
 #define SMALL_BASE_BYTES (1u << 20) /* such a base costs next to nothing */
 #define BACKUP_NS (10 * SECOND_NS)  /* a job that has sent SAVE may copy the directory meanwhile */
-#define BACKUPS_NS (60 * SECOND_NS) /* further saves put the base off for so long at most */
-#define LONG_REPLAY_TIMES 10        /* as long as a base takes, counted in whole seconds */
+#define BACKUPS_NS (60 * SECOND_NS) /* further saves delay the base for so long at most */
+/* a replay is long if it takes so many times as long as a base, in whole seconds */
+#define LONG_REPLAY_TIMES 10
 
 static struct control_sh *
 control_of(const struct aof *a)
@@ -59,7 +61,7 @@ aof_is_default(const struct aof *a)
 
 /* ---- pauses ---------------------------------------------------------------------------------- */
 
-/* Tasks that were under way may publish the file again, and so may late transactions records. */
+/* A task that was running may publish the file again, and a late transaction may add a record. */
 static void
 withdraw_file(struct aof *a)
 {
@@ -107,7 +109,7 @@ stop_file(struct aof *a, enum default_log_pause why, const char *detail)
     if (a->published) {
         /* Each later snapshot has a ticket from this one on, and contains the log. */
         atomic_store(&a->p->shared->log_ticket, atomic_load(&a->p->engine.region->header->ticket));
-        if (why == DEFAULT_LOG_NO_ROOM) /* that snapshot lets the log go */
+        if (why == DEFAULT_LOG_NO_ROOM) /* after that snapshot the log can be deleted */
             received_ask_save(control_of(a));
     }
     a->pausing = a->closing = true;
@@ -170,8 +172,8 @@ aof_default_has_rival(const struct aof *a)
     return saves_are_ordered(&a->p->saves) || saves_copy_waits(&a->p->saves);
 }
 
-/* Saves and full syncs go first only once: many in a row would never let a base end. A first base
- * and a shutdown are the exceptions for SAVE. */
+/* A base yields to saves and full syncs only once: many in a row would never let it finish. A first
+ * base, and a base during a shutdown, always yield to SAVE. */
 static void
 make_way_for_snapshot(struct aof *a)
 {
@@ -244,7 +246,7 @@ aof_default_is_outdated(struct aof *a)
         (bytes <= SMALL_BASE_BYTES || atomic_load(&s->aof_current_size) >= 2 * bytes ||
             has_long_replay(a)))
         d->outdated_ns = clock_ns();
-    if (saves != d->saves || changes != d->judged_changes) /* one has begun, or ended */
+    if (saves != d->saves || changes != d->judged_changes) /* a save has begun or finished */
         d->saved_ns = clock_ns();
     d->judged_changes = changes;
     d->saves = saves;
@@ -318,7 +320,7 @@ work_note_kind(struct aof *a)
 }
 
 static void
-then_noted_kind(struct aof *a, int error)
+on_kind_noted(struct aof *a, int error)
 {
     (void)a;
     (void)error;
@@ -333,7 +335,7 @@ work_delete(struct aof *a)
 
 /* A log that cannot be deleted is replaced by the next base, or kept by the next start. */
 static void
-then_deleted(struct aof *a, int error)
+on_log_deleted(struct aof *a, int error)
 {
     struct persist_sh *s = a->p->shared;
     (void)error;
@@ -365,10 +367,10 @@ delete_needless_log(struct aof *a)
     }
     if (a->phase == AOF_OFF && !a->closing && !a->task.runs && !a->base_runs &&
         (atomic_load(&shared_of(a)->takes_room) || is_in_snapshot(a)))
-        aof_begin_task(a, AOF_OFF, work_delete, then_deleted);
+        aof_begin_task(a, AOF_OFF, work_delete, on_log_deleted);
 }
 
-/* ---- the turn -------------------------------------------------------------------------------- */
+/* ---- regular work ---------------------------------------------------------------------------- */
 
 bool
 aof_default_may_begin(struct aof *a)
@@ -396,7 +398,7 @@ aof_default_has_begun(struct aof *a)
 }
 
 static void
-look_at_running_log(struct aof *a)
+check_running_log(struct aof *a)
 {
     const struct config_sh *live = &control_of(a)->config.live;
     const bool is_on_disk = atomic_load(&shared_of(a)->is_on_disk);
@@ -404,7 +406,7 @@ look_at_running_log(struct aof *a)
         stop_file(a, DEFAULT_LOG_NOT_PAUSED, "");
     else if (a->published && a->phase == AOF_RUNNING && !a->task.runs && config_wants_log(live) &&
         is_on_disk != aof_is_default(a))
-        aof_begin_task(a, a->phase, work_note_kind, then_noted_kind);
+        aof_begin_task(a, a->phase, work_note_kind, on_kind_noted);
     else if (!config_has_default_log(live))
         return;
     else if (atomic_load(&shared_of(a)->takes_room))
@@ -425,7 +427,7 @@ aof_default_turn(struct aof *a)
     else if (aof_default_is_cut_off(a))
         stop_file(a, atomic_load(&shared_of(a)->pause), "");
     else if (a->phase != AOF_OFF && !a->closing)
-        look_at_running_log(a);
+        check_running_log(a);
     if (!a->p->draining && !loading_is_partial(&control_of(a)->loading) &&
         !shm_ring_used_for(a->p->engine.region, SHM_RING_FILE))
         delete_needless_log(a);

@@ -3,8 +3,8 @@
  * The caller decides that this loses nothing (runtime/server/default_log.h). Files that the server
  * has not made stay, and so does their directory.
  *
- * Process: a file thread of the persister; the master when its children have ended. Locks: none.
- * Crash: the manifest goes first, so a start finds the whole log or none.
+ * Process: a file thread of the persister; the master when its children have exited. Locks: none.
+ * Crash: the manifest is deleted first, so a start finds the whole log or none.
  */
 #ifndef KVSTASH_PERSIST_AOF_DELETE_H
 #define KVSTASH_PERSIST_AOF_DELETE_H

@@ -43,7 +43,7 @@ increment_fail(const struct increment *f, const char *what)
 }
 
 static int
-lacks_data(struct aof_dir *d)
+fail_missing_data(struct aof_dir *d)
 {
     snprintf(d->why, sizeof d->why, "the append-only file is missing data that were written to it");
     d->spoiled = true;
@@ -59,7 +59,7 @@ increment_map(struct increment *f)
     return mapped_open(&f->map, f->fd, (size_t)st.st_size) ? 0 : increment_fail(f, "map");
 }
 
-/* What the disk cannot deliver has read as zeros, so nothing that was found in the file counts. */
+/* A page that the disk cannot deliver has read as zeros, so nothing found in the file counts. */
 static int
 check_reads(const struct increment *f)
 {
@@ -184,7 +184,7 @@ secure_groups(struct increment *f, struct boundary synced, uint64_t end, uint64_
         return error;
     error = map_from_disk(f, from);
     if (error == 0 && follow_groups(f, synced).offset != end)
-        return lacks_data(f->dir);
+        return fail_missing_data(f->dir);
     return error;
 }
 
@@ -198,11 +198,11 @@ resume_increment(struct increment *f, const struct persist_place_sh *place, uint
     const bool is_place = (uint64_t)tail->sequence == place->increment;
     const uint64_t written = is_place ? place->offset : AOF_HEAD_LINE;
     if (!read_head(f) || written > f->map.n)
-        return lacks_data(f->dir);
+        return fail_missing_data(f->dir);
     const struct boundary synced = last_group(f, written, synced_ticket);
     const struct boundary end = follow_groups(f, synced);
     if (end.offset < written || !mapped_is_whole(&f->map))
-        return lacks_data(f->dir);
+        return fail_missing_data(f->dir);
     if (f->map.n > end.offset) {
         log_notice("%s: truncating %lu bytes after the last complete group of commands", f->name,
             (unsigned long)(f->map.n - end.offset));
@@ -222,18 +222,18 @@ aof_end_resume(
 {
     const struct aof_file *last = aof_manifest_last_increment(&d->manifest);
     if (!last || (uint64_t)last->sequence < place->increment)
-        return lacks_data(d);
+        return fail_missing_data(d);
     struct increment f = {.dir = d, .name = last->name};
     f.fd = openat(d->fd, f.name, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
     *tail = (struct aof_tail){.sequence = last->sequence, .fd = f.fd};
     if (f.fd < 0)
-        return errno == ENOENT ? lacks_data(d) : increment_fail(&f, "open");
+        return errno == ENOENT ? fail_missing_data(d) : increment_fail(&f, "open");
     file_mode_limit(f.fd, FILE_MODE); /* another program may have made it, and it gets new data */
     int error = increment_map(&f);
     if (error == 0)
         error = resume_increment(&f, place, synced, tail);
     error = increment_unmap(&f, error);
-    if (error == 0 && !fd_sync_names(d->fd)) /* the predecessor may not have come to that */
+    if (error == 0 && !fd_sync_names(d->fd)) /* the predecessor may have died before this */
         error = increment_fail(&f, "sync the directory of");
     if (error) {
         close(f.fd);
@@ -244,7 +244,7 @@ aof_end_resume(
 
 /* ---- after a load ----------------------------------------------------------------------------- */
 
-/* Of what another program wrote, nobody knows how much was synced. */
+/* If another program wrote the file, we cannot know how much of it was synced. */
 static int
 secure_increment(struct increment *f, uint64_t most_bytes)
 {
@@ -269,7 +269,7 @@ aof_end_secure(struct aof_dir *d, uint64_t most_bytes)
         most_bytes = 0;
     }
     if (f.fd < 0)
-        return errno == ENOENT ? lacks_data(d) : increment_fail(&f, "open");
+        return errno == ENOENT ? fail_missing_data(d) : increment_fail(&f, "open");
     int error = increment_map(&f);
     if (error == 0)
         error = secure_increment(&f, most_bytes);

@@ -1,7 +1,7 @@
-/* aof_end.h - takes over the end of an increment that another process wrote.
+/* aof_end.h - checks and syncs the end of an AOF increment that another process wrote.
  *
  * The kernel reports a failed sync once, and then keeps the lost pages in its cache as if they were
- * on the disk. The process that got the report may have died before it told anybody. So a successor
+ * on the disk. The process that got the report may have died before it passed it on. So a successor
  * trusts nothing after the last group that is known to be synced: it writes those bytes again,
  * syncs them, drops them from the cache, and checks what the disk then returns.
  *

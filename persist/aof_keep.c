@@ -114,7 +114,7 @@ write_manifest(const struct aof_dir *d, const struct aof_log *log, int64_t seque
 }
 
 static bool
-is_wanted(const struct aof_dir *d)
+should_keep_log(const struct aof_dir *d)
 {
     const struct aof_keep_rules *rules = &d->keep.rules;
     if (rules->forever || rules->max_bytes == 0)
@@ -136,13 +136,13 @@ aof_keep_add(struct aof_dir *d, int64_t first, int64_t followed_s)
             ok = aof_manifest_add(&log.files, f->name, f->sequence, f->type);
     }
     const struct aof_file *last = aof_manifest_last_increment(&log.files);
-    if (last && is_wanted(d) && !(ok && write_manifest(d, &log, last->sequence)))
+    if (last && should_keep_log(d) && !(ok && write_manifest(d, &log, last->sequence)))
         log_warning(
             "the append-only file that this rewrite replaces cannot be kept: %s", strerror(errno));
     aof_manifest_destroy(&log.files);
 }
 
-/* ---- replaced logs go ------------------------------------------------------------------------ */
+/* ---- deleting replaced logs ------------------------------------------------------------------ */
 
 /* The bytes that the disk lacks. Until the next rewrite ends, the log needs room to double and for
  * a new base; a snapshot needs about as much as that base. */
@@ -172,7 +172,8 @@ aof_keep_is_due(const struct aof_dir *d)
 /* Adds the replaced log that ends with this increment, if there is one. *flushed_s is the time of
  * the last flush so far. False: the directory cannot be read now. */
 static bool
-read_one(const struct aof_dir *d, int64_t sequence, struct all_replaced *all, int64_t *flushed_s)
+read_replaced_log(
+    const struct aof_dir *d, int64_t sequence, struct all_replaced *all, int64_t *flushed_s)
 {
     struct replaced *r = &all->log[all->count];
     if (!aof_replaced_name(r->name, d->prefix, sequence) ||
@@ -192,7 +193,7 @@ read_one(const struct aof_dir *d, int64_t sequence, struct all_replaced *all, in
 }
 
 static bool
-read_all(const struct aof_dir *d, struct all_replaced *all)
+read_replaced_logs(const struct aof_dir *d, struct all_replaced *all)
 {
     int64_t flushed_s = 0;
     all->log = calloc(d->manifest.files + 1, sizeof *all->log);
@@ -201,13 +202,13 @@ read_all(const struct aof_dir *d, struct all_replaced *all)
     for (size_t i = 0; i < d->manifest.files && ok; i++) {
         const struct aof_file *f = &d->manifest.file[i];
         if (f->type == AOF_FILE_HISTORY && aof_replaced_is_increment(f, d->prefix))
-            ok = read_one(d, f->sequence, all, &flushed_s);
+            ok = read_replaced_log(d, f->sequence, all, &flushed_s);
     }
     return ok;
 }
 
 static void
-give_up(const struct aof_dir *d, const struct replaced *r, const struct kept_copy *c)
+drop_replaced_log(const struct aof_dir *d, const struct replaced *r, const struct kept_copy *c)
 {
     if (c->fate != KEPT_EXPIRED)
         log_warning("the old append-only file %s (%lu bytes%s) is deleted early: %s", r->name,
@@ -229,7 +230,7 @@ apply_rules(const struct aof_dir *d, struct all_replaced *all)
     kept_rule_decide(all->copy, all->count, &limits);
     for (size_t i = 0; i < all->count; i++)
         if (all->copy[i].fate != KEPT_STAYS)
-            give_up(d, &all->log[i], &all->copy[i]);
+            drop_replaced_log(d, &all->log[i], &all->copy[i]);
 }
 
 static bool
@@ -250,7 +251,7 @@ aof_keep_prune(struct aof_dir *d, struct aof_manifest *needed)
 {
     struct all_replaced all = {0};
     struct aof_keep *k = &d->keep;
-    bool ok = !k->rules.forever && read_all(d, &all);
+    bool ok = !k->rules.forever && read_replaced_logs(d, &all);
     if (ok)
         apply_rules(d, &all);
     *k = (struct aof_keep){.rules = k->rules, .applied = k->rules, .next_s = INT64_MAX};
@@ -261,7 +262,7 @@ aof_keep_prune(struct aof_dir *d, struct aof_manifest *needed)
     }
     free(all.log);
     free(all.copy);
-    if (!ok) { /* the next look tries again */
+    if (!ok) { /* the next call tries again */
         k->any = true;
         k->next_s = 0;
     }

@@ -1,5 +1,6 @@
-/* aof_way_back.c - the main thread's part in keeping a way back: it tells of flushes, and has the
- * file thread look after the replaced logs (aof_keep.h). See aof_parts.h.
+/* aof_way_back.c - logs how to undo each flush, and schedules the pruning of replaced logs.
+ *
+ * This is the main thread's part of aof_keep.h; the file thread does the pruning. See aof_parts.h.
  */
 #include <errno.h>
 
@@ -9,8 +10,8 @@
 #include "persist/aof_parts.h"
 #include "runtime/server/restoring.h"
 
-#define LOOK_NS 1000000000LL
-#define TOLD_MAX 16u /* flushes of one group, whose lines would all be the same */
+#define PRUNE_EVERY_NS 1000000000LL
+#define FLUSH_LINES_MAX 16u /* lines for the flushes of one group, which would all be the same */
 
 struct aof_keep_rules
 aof_way_back_rules(const struct aof *a)
@@ -37,7 +38,7 @@ aof_way_back_tell(const struct aof *a, const struct log_group *g)
     }
     const struct aof_keep_rules rules = aof_way_back_rules(a);
     bool stays = rules.forever || atomic_load(&a->p->shared->aof_current_size) < rules.max_bytes;
-    for (unsigned i = 0; i < g->flushes && i < TOLD_MAX; i++)
+    for (unsigned i = 0; i < g->flushes && i < FLUSH_LINES_MAX; i++)
         log_notice(
             "data were flushed; to undo this, stop the server and start it with --restore-from %s "
             "--restore-until last-flush (if you have used that before, or after further flushes: "
@@ -55,7 +56,7 @@ work_prune(struct aof *a)
 }
 
 static void
-then_pruned(struct aof *a, int error)
+on_pruned(struct aof *a, int error)
 {
     (void)a;
     (void)error;
@@ -77,10 +78,11 @@ aof_way_back_turn(struct aof *a)
     if (!may_prune(a) || !a->dir.keep.any)
         return;
     /* A restore counts on the room of replaced logs, and fills a small disk within a second. */
-    const int64_t earlier_ns = restoring_is_marked(a->p->engine.control) ? LOOK_NS - LOOK_NS / 50
-                                                                         : 0;
+    const int64_t earlier_ns = restoring_is_marked(a->p->engine.control)
+        ? PRUNE_EVERY_NS - PRUNE_EVERY_NS / 50
+        : 0;
     if (clock_ns() + earlier_ns < a->prune_ns)
         return;
-    a->prune_ns = clock_ns() + LOOK_NS;
-    aof_begin_task(a, a->phase, work_prune, then_pruned);
+    a->prune_ns = clock_ns() + PRUNE_EVERY_NS;
+    aof_begin_task(a, a->phase, work_prune, on_pruned);
 }

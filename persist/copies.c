@@ -24,18 +24,18 @@ copies_open(struct persister *p)
         log_notice("cannot remove %s/" COPY_NAME ": %s", p->dir_path, strerror(errno));
     p->memory = -1;
     if (atomic_load(&c->ended) >> 1 != atomic_load(&c->asked))
-        atomic_store(&c->cut, 0); /* the predecessor's is worth nothing */
+        atomic_store(&c->cut, 0); /* the predecessor's snapshot point is useless */
 }
 
 static struct replica_copy_sh *
-shared(const struct persister *p)
+copy_state(const struct persister *p)
 {
     return &replica_shared(p->engine.control)->copy;
 }
 
-/* The copy's file, without its name. */
+/* Returns the snapshot's descriptor, and removes its name. */
 static int
-take_file(struct persister *p)
+open_and_unlink_file(struct persister *p)
 {
     int fd = p->memory;
     p->memory = -1;
@@ -47,13 +47,13 @@ take_file(struct persister *p)
 }
 
 static bool
-give(struct persister *p)
+send_to_replicator(struct persister *p)
 {
     struct sync_handoff message = {.kind = SYNC_HANDOFF_SNAPSHOT,
-        .number = atomic_load(&shared(p)->asked),
+        .number = atomic_load(&copy_state(p)->asked),
         .from = feed_place(p->feed)->offset};
     memcpy(message.id, feed_place(p->feed)->id, REPLICA_ID);
-    int fd = take_file(p);
+    int fd = open_and_unlink_file(p);
     bool ok = fd >= 0 && sync_handoff_send(p->heritage->passage.give, &message, fd);
     if (!ok)
         log_warning(
@@ -63,7 +63,7 @@ give(struct persister *p)
     return ok;
 }
 
-/* A directory that takes no file: the copy is made again, in memory. */
+/* If the directory refuses the file, the next attempt writes the snapshot into memory. */
 static bool
 moves_to_memory(struct persister *p, const struct snapshot_result *result)
 {
@@ -73,36 +73,36 @@ moves_to_memory(struct persister *p, const struct snapshot_result *result)
     return p->memory >= 0;
 }
 
-/* Such a copy may be of data that are no stream's: the server has just changed its role. */
+/* The snapshot may belong to no replication stream, if the server has just changed its role. */
 static void
-on_done(void *arg, const struct snapshot_result *result)
+on_snapshot_done(void *arg, const struct snapshot_result *result)
 {
     struct persister *p = arg;
-    struct replica_copy_sh *c = shared(p);
+    struct replica_copy_sh *c = copy_state(p);
     p->copies = false;
     if (moves_to_memory(p, result))
         return;
-    bool ok = result->ok && feed_place(p->feed)->id[0] && give(p);
+    bool ok = result->ok && feed_place(p->feed)->id[0] && send_to_replicator(p);
     if (p->memory >= 0)
-        close(take_file(p));
+        close(open_and_unlink_file(p));
     atomic_store(&c->ended, atomic_load(&c->asked) << 1 | !ok);
     process_want(
         p->heritage, heritage_first(p->heritage, SHM_PROC_REPLICATOR), SHM_PROC_WANTED_LOOK);
 }
 
 static void
-on_cut(void *arg, uint64_t ticket)
+on_snapshot_point(void *arg, uint64_t ticket)
 {
     struct persister *p = arg;
     (void)ticket;
     p->copies = true;
 }
 
-/* From where on the stream is kept for those who wait. */
+/* Publishes the offset from which the backlog must keep the stream for the waiting replicas. */
 static void
-tell_offset(struct persister *p)
+publish_offset(struct persister *p)
 {
-    struct replica_copy_sh *c = shared(p);
+    struct replica_copy_sh *c = copy_state(p);
     const struct loading_stream *place = feed_place(p->feed);
     if (!place || atomic_load(&c->cut) == atomic_load(&c->asked))
         return;
@@ -119,11 +119,11 @@ copies_turn(struct persister *p)
         .name = p->memory >= 0 ? FILE_ASIDE_MEMORY : COPY_NAME,
         .slots = r->copy.some ? &r->copy.slots : NULL,
         .dialect = r->copy.dialect,
-        .cut = on_cut,
-        .done = on_done,
+        .cut = on_snapshot_point,
+        .done = on_snapshot_done,
         .arg = p};
     if (p->copies)
-        tell_offset(p);
+        publish_offset(p);
     else if (atomic_load(&r->copy.ended) >> 1 != atomic_load(&r->copy.asked) &&
         replica_has_backlog(r) && !snapshot_runs(p->snapshot))
         snapshot_begin(p->snapshot, &order);

@@ -1,19 +1,20 @@
-/* copies.h - full copies of the data for followers: snapshots whose files nobody keeps.
+/* copies.h - writes the snapshot for a full sync, and passes it to the replicator.
  *
- * One copy serves all followers that ask before it is whole. Its file has no name when it is given
- * to the replicator, so it ends with the last of them.
+ * One snapshot serves all replicas that ask before it is complete. Its file has no name when the
+ * replicator gets it, so it disappears after the last of these replicas has read it.
  *
- * Process: persister, main thread. Locks: those of snapshot.h. Crash: a successor finds the copy
- * asked for, and begins it again. Fails: told in the log, and to the followers, who ask again.
+ * Process: persister, main thread. Locks: those of snapshot.h. Crash: a successor finds the open
+ * request, and starts the snapshot again. Fails: logged, and reported to the replicas, which ask
+ * again.
  */
 #ifndef KVSTASH_PERSIST_COPIES_H
 #define KVSTASH_PERSIST_COPIES_H
 
 #include "persist/persister.h"
 
-/* Removes what a predecessor left. */
+/* Removes the file that a dead persister may have left. */
 void copies_open(struct persister *p);
-/* Begins the copy that is asked for, when no other snapshot runs. */
+/* Starts the requested snapshot, when no other one runs. */
 void copies_turn(struct persister *p);
 
 #endif

@@ -20,10 +20,10 @@
 #include "shm/shm_proc.h"
 
 #define GROUP_BYTES (256u << 10)
-#define TURN_BYTES (4u << 20) /* of one turn: other work waits */
-#define TOLD_NS 1000000000LL  /* from one line about want of memory to the next */
-#define DENSE_NS 1500000      /* a pause, and the lateness of its timer */
-#define NO_MARK UINT64_MAX    /* the stream's mark while nobody reads the rings for it */
+#define TURN_BYTES (4u << 20)      /* at most in one call, because other work waits */
+#define WARN_EVERY_NS 1000000000LL /* between two warnings about a lack of memory */
+#define DENSE_NS 1500000           /* a pause, and the lateness of its timer */
+#define NO_MARK UINT64_MAX         /* the stream's mark while nobody reads the rings for it */
 
 #define GETACK "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n"
 
@@ -40,23 +40,24 @@ struct feed {
     struct log_merge merge;
     bool on;
     int64_t db; /* that the stream has selected; AOF_RENDER_NO_DB: the next command selects one */
-    uint64_t shown;  /* the ticket up to which the bytes were shown */
-    bool unreleased; /* it has read what nobody gave back to the writers */
-    bool applies;    /* before the last try of a cut the data were those of a leader's stream */
-    bool cuts;       /* a snapshot was made at merge.until, and the stream does not reach it yet */
+    uint64_t shown;  /* the stream has published all records before this ticket */
+    bool unreleased; /* the writers have not got back the room of all that it has read */
+    /* before the last attempt at a snapshot point, the server applied a primary's stream */
+    bool applies;
+    bool cuts; /* a snapshot was made at merge.until, and the stream does not reach it yet */
     struct loading_stream place; /* of the last snapshot */
     struct token_position cut;   /* likewise */
-    struct sample ahead;         /* the append-only file had not reached it at its last question */
-    uint64_t asked; /* replica_sh's `asks` that the last GETACK answers, or the next one */
-    /* when all before this ticket is in the stream, that one comes; 0: none is due */
+    struct sample ahead; /* the append-only file had not reached it at the last feed_position */
+    uint64_t asked;      /* the value of replica_sh.asks that the last or the next GETACK answers */
+    /* the next GETACK follows when the stream has all records before this ticket; 0: none is due */
     uint64_t ask_at;
-    uint64_t asked_behind; /* end of the last GETACK for replies that wait */
-    int64_t pinged_ns, told_ns;
-    bool has_news;     /* it has shown more since it last woke the replicator */
-    uint64_t records;  /* that it has read since the last turn */
-    int64_t found_ns;  /* when a turn last had records */
-    uint64_t hearer;   /* the newest follower at the last ping: replica_newest */
-    uint64_t handover; /* votes_sh.handover at the last ping */
+    uint64_t last_getack_end; /* end of the last GETACK for replies that wait */
+    int64_t pinged_ns, warned_ns;
+    bool has_published;      /* it has published more since it last woke the replicator */
+    uint64_t records;        /* that it has read since the last turn */
+    int64_t found_ns;        /* when a turn last had records */
+    uint64_t newest_replica; /* the newest replica at the last ping: replica_newest */
+    uint64_t handover;       /* votes_sh.handover at the last ping */
 };
 
 struct feed *
@@ -94,7 +95,7 @@ first_ticket(struct feed *f)
     uint64_t mark = shm_stream_place(&f->sh->stream).mark;
     struct shm_error e;
     if (shm_ring_used_for(r, SHM_RING_STREAM) && mark != NO_MARK)
-        return mark + 1; /* a predecessor's */
+        return mark + 1; /* continues after a dead persister */
     shm_stream_show(&f->stream, NO_MARK);
     if (!shm_ring_commit(r, heritage_rings(f->p->heritage), &e) ||
         !shm_ring_switch(r, f->p->engine.slot, SHM_RING_STREAM, true, &e)) {
@@ -105,7 +106,7 @@ first_ticket(struct feed *f)
 }
 
 static void
-begin(struct feed *f)
+feed_start(struct feed *f)
 {
     struct shm_region *r = f->p->engine.region;
     if (!shm_back(r, f->sh->stream.span, sizeof f->sh->stream.span))
@@ -121,13 +122,13 @@ begin(struct feed *f)
     atomic_store(&f->sh->quiet_to, 0);
     f->db = AOF_RENDER_NO_DB;
     f->on = f->unreleased = true;
-    /* without a quorum, which waits for what begins here, the first PING has time, as in Redis */
+    /* As in Redis, the first PING can wait. A quorum needs it at once. */
     f->pinged_ns = quorum_needs_replicas(&f->p->engine) ? 0 : clock_ns();
 }
 
-/* The stream's bytes stay, if this server follows another one from now on. */
+/* keep: the stream's bytes stay, because this server becomes a replica. */
 static void
-end(struct feed *f, bool keep)
+feed_stop(struct feed *f, bool keep)
 {
     struct shm_region *r = f->p->engine.region;
     struct shm_error e;
@@ -137,32 +138,32 @@ end(struct feed *f, bool keep)
     if (!keep)
         shm_stream_reset(&f->stream, f->stream.at, NO_MARK);
     atomic_store(&f->p->engine.control->stream_bytes, shm_stream_memory(&f->sh->stream));
-    if (!aof_needs_rings(f->p->aof)) /* what nobody will read any more */
+    if (!aof_needs_rings(f->p->aof)) /* releases the records that nobody will read */
         shm_ring_open(&f->merge.reader, r, atomic_load(&r->header->ticket), UINT64_MAX);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* Behind bytes that were appended. */
+/* Publishes the bytes that were appended. */
 static void
-show(struct feed *f)
+publish_stream(struct feed *f)
 {
     f->shown = f->merge.reader.expected;
     shm_stream_show(&f->stream, f->shown - 1);
-    f->has_news = true;
+    f->has_published = true;
 }
 
-/* This is not part of `show`, so that a write and its GETACK leave in one packet. */
+/* This is not part of `publish_stream`, so that a write and its GETACK leave in one packet. */
 static void
 wake_replicator(struct feed *f)
 {
     const struct heritage *h = f->p->heritage;
     unsigned replicator = heritage_first(h, SHM_PROC_REPLICATOR);
     struct shm_slot_sh *slot = &f->p->engine.region->slots[replicator];
-    if (!f->has_news)
+    if (!f->has_published)
         return;
-    f->has_news = false;
-    /* pairs with the replicator's look behind "I sleep" */
+    f->has_published = false;
+    /* pairs with the replicator's check after it has set `sleeping` */
     atomic_thread_fence(memory_order_seq_cst);
     if (atomic_load_explicit(&slot->sleeping, memory_order_relaxed) &&
         atomic_exchange(&slot->sleeping, 0))
@@ -170,7 +171,7 @@ wake_replicator(struct feed *f)
 }
 
 static void
-release(struct feed *f, const struct log_group *g)
+release_rings(struct feed *f, const struct log_group *g)
 {
     if (aof_needs_rings(f->p->aof)) {
         f->unreleased = true;
@@ -179,20 +180,20 @@ release(struct feed *f, const struct log_group *g)
     f->unreleased = !shm_ring_release(&f->merge.reader, g->cursor, g->spilled || f->unreleased);
 }
 
-/* In a full region each group may lack it, a thousand times a second. */
+/* Limits the rate: in a full region each group may fail, a thousand times a second. */
 static void
-tell_lack(struct feed *f)
+log_no_memory(struct feed *f)
 {
     int64_t now = clock_ns();
-    if (now - f->told_ns < TOLD_NS)
+    if (now - f->warned_ns < WARN_EVERY_NS)
         return;
-    f->told_ns = now;
+    f->warned_ns = now;
     log_warning("no memory for the replication stream: replicas will need a full sync");
 }
 
-/* True: there is more. */
+/* Moves one group of records from the rings to the stream. True: there are more. */
 static bool
-take(struct feed *f)
+append_next_group(struct feed *f)
 {
     struct log_group *g = log_merge_group(&f->merge);
     if (!g)
@@ -204,20 +205,20 @@ take(struct feed *f)
     size_t n = buf_pending(&g->bytes) - AOF_GROUP_LINE;
     room_for_stream(&f->p->engine, n);
     if (n > 0 && !shm_stream_append(&f->stream, buf_head(&g->bytes) + AOF_GROUP_LINE, n)) {
-        tell_lack(f);
+        log_no_memory(f);
         f->db = AOF_RENDER_NO_DB;
     }
     if (f->merge.reader.expected != f->shown)
-        show(f);
-    if (g->records > 0) /* what is shown is not needed in the rings */
-        release(f, g);
+        publish_stream(f);
+    if (g->records > 0) /* the rings need not keep published records */
+        release_rings(f, g);
     log_merge_done(&f->merge, g);
     return got != SHM_RING_EMPTY;
 }
 
-/* The next one that a commit will draw. */
+/* The ticket that the next commit will get. */
 static uint64_t
-ticket(const struct feed *f)
+next_ticket(const struct feed *f)
 {
     return atomic_load(&f->p->engine.region->header->ticket);
 }
@@ -225,14 +226,14 @@ ticket(const struct feed *f)
 /* ---- the stream's own commands --------------------------------------------------------------- */
 
 static void
-add(struct feed *f, const char *command)
+append_command(struct feed *f, const char *command)
 {
     if (atomic_load(&f->sh->quiet_to) != f->stream.at)
         atomic_store(&f->sh->quiet_from, f->stream.at);
     if (!shm_stream_append(&f->stream, command, strlen(command)))
         return;
     atomic_store(&f->sh->quiet_to, f->stream.at);
-    show(f);
+    publish_stream(f);
 }
 
 static bool
@@ -242,26 +243,27 @@ has_quorum(const struct feed *f)
 }
 
 static void
-ping_with(struct feed *f, const char *prefix, uint64_t number)
+append_ping_with(struct feed *f, const char *prefix, uint64_t number)
 {
     char word[32], text[64];
     int n = snprintf(word, sizeof word, "%s%lu", prefix, (unsigned long)number);
     snprintf(text, sizeof text, "*2\r\n$4\r\nPING\r\n$%d\r\n%s\r\n", n, word);
-    add(f, text);
+    append_command(f, text);
 }
 
-/* In a group that votes a PING says who leads, and who is to lead next (replica/votes.h). */
+/* In a group that votes, a PING carries the primary's token, and names its successor during a
+ * handover (replica/votes.h). */
 static void
-ping(struct feed *f)
+append_ping(struct feed *f)
 {
     uint64_t token = atomic_load(&votes_shared(f->p->engine.control)->leads);
     if (token == 0) {
-        add(f, "*1\r\n$4\r\nPING\r\n");
+        append_command(f, "*1\r\n$4\r\nPING\r\n");
         return;
     }
-    ping_with(f, VOTES_MARK, token);
+    append_ping_with(f, VOTES_MARK, token);
     if (f->handover != 0)
-        ping_with(f, VOTES_HANDOVER, f->handover);
+        append_ping_with(f, VOTES_HANDOVER, f->handover);
 }
 
 static int64_t
@@ -271,21 +273,22 @@ ping_period_ns(const struct feed *f)
     return votes_needs_lease(&f->p->engine) ? VOTES_LEASE_NS / 4 : s * 1000000000;
 }
 
-/* Is a PING due? Where leaders have tokens a follower may lead next once it has heard its leader's: so who
- * comes hears it at once. */
+/* Is a PING due? Where primaries have tokens, a replica can be promoted only after it has received
+ * its primary's token. So a new replica gets a PING at once. */
 static bool
 is_ping_due(struct feed *f, int64_t now)
 {
     uint64_t newest = votes_needs_lease(&f->p->engine) ? replica_newest(f->sh) : 0;
     uint64_t handover = atomic_load(&votes_shared(f->p->engine.control)->handover);
-    if (newest <= f->hearer && handover == f->handover && now - f->pinged_ns < ping_period_ns(f))
+    if (newest <= f->newest_replica && handover == f->handover &&
+        now - f->pinged_ns < ping_period_ns(f))
         return false;
-    f->hearer = newest;
+    f->newest_replica = newest;
     f->handover = handover;
     return true;
 }
 
-/* A sentinel has told this primary to hold, and its successor too, which reads no more. The
+/* A sentinel has sent a hold to this primary, and to its successor, which has stopped reading. The
  * replicator first waits for the disk. A PING now would cost this server a full sync. */
 static bool
 is_stepping_down(const struct engine *e)
@@ -294,39 +297,40 @@ is_stepping_down(const struct engine *e)
 }
 
 static void
-add_own(struct feed *f)
+append_pings_and_getacks(struct feed *f)
 {
     int64_t now = clock_ns();
     uint64_t asked = atomic_load(&f->sh->asks);
-    /* a lease needs pings; else the offset comes to rest, and a follower can have all that there is */
+    /* A lease needs pings. Without them the offset stands still, so a replica can catch up
+     * fully. */
     bool pings = votes_needs_lease(&f->p->engine) || !exec_keeps_all(&f->p->engine);
     if (atomic_load(&f->sh->failover.state) != FAILOVER_NONE && !votes_on(&f->p->engine))
         return;
     if (!is_stepping_down(&f->p->engine) && is_ping_due(f, now) &&
         replica_count_connected(f->sh) > 0 && pings) {
         f->pinged_ns = now;
-        ping(f);
+        append_ping(f);
         if (managed_on(&f->p->engine) &&
             !has_quorum(f)) /* acknowledgements prolong the lease (replicator/lease.h) */
-            add(f, GETACK);
+            append_command(f, GETACK);
     }
-    if (has_quorum(f) && f->stream.at != f->asked_behind) { /* replies wait for it */
-        add(f, GETACK);
-        f->asked_behind = f->stream.at;
+    if (has_quorum(f) && f->stream.at != f->last_getack_end) { /* replies wait for it */
+        append_command(f, GETACK);
+        f->last_getack_end = f->stream.at;
     }
     if (asked != f->asked && f->ask_at == 0) {
         f->asked = asked;
-        f->ask_at = ticket(f);
+        f->ask_at = next_ticket(f);
     }
     if (f->ask_at != 0 && f->merge.reader.expected >= f->ask_at) {
         f->ask_at = 0;
-        add(f, GETACK);
+        append_command(f, GETACK);
     }
 }
 
 /* ---- positions for a group's files ----------------------------------------------------------- */
 
-/* The replicator goes on meanwhile, so this reads the token, then the offset, then the ticket. */
+/* The replicator runs meanwhile, so this reads the token, then the offset, then the ticket. */
 static struct sample
 take_sample(const struct feed *f)
 {
@@ -353,18 +357,18 @@ take_sample(const struct feed *f)
     p.token = copied ? l->copy.token : p.token;
     p.offset = copied ? l->copy.offset : *(const volatile uint64_t *)&l->applied;
     atomic_thread_fence(memory_order_acquire);
-    return copied || applies ? (struct sample){p, ticket(f)} : (struct sample){0};
+    return copied || applies ? (struct sample){p, next_ticket(f)} : (struct sample){0};
 }
 
 /* Brings the stream up to this ticket, but not past a snapshot's. */
 static void
-take_until(struct feed *f, uint64_t next)
+append_groups_until(struct feed *f, uint64_t next)
 {
     uint64_t until = f->merge.until, read = 0;
     f->merge.until = next < until ? next : until;
     while (f->merge.reader.expected < f->merge.until && f->merge.reader.expected != read) {
         read = f->merge.reader.expected;
-        take(f);
+        append_next_group(f);
     }
     f->merge.until = until;
 }
@@ -375,7 +379,7 @@ feed_position(struct feed *f, uint64_t next)
     if (!votes_needs_lease(&f->p->engine))
         return (struct token_position){0};
     if (f->on)
-        take_until(f, next);
+        append_groups_until(f, next);
     if (f->ahead.next > next)
         return (struct token_position){0};
     const struct sample reached = f->ahead, now = take_sample(f);
@@ -389,10 +393,10 @@ feed_cut_position(const struct feed *f)
     return &f->cut;
 }
 
-/* ---- the place of a snapshot ----------------------------------------------------------------- */
+/* ---- the offset of a snapshot ---------------------------------------------------------------- */
 
 static void
-place(struct feed *f, uint64_t offset, uint64_t db)
+set_snapshot_offset(struct feed *f, uint64_t offset, uint64_t db)
 {
     struct replica_ids ids;
     replica_ids(f->sh, &ids);
@@ -401,7 +405,7 @@ place(struct feed *f, uint64_t offset, uint64_t db)
     memcpy(f->place.id, ids.id, sizeof f->place.id);
     f->cuts = false;
     f->merge.until = UINT64_MAX;
-    f->db = AOF_RENDER_NO_DB; /* who begins there has selected none */
+    f->db = AOF_RENDER_NO_DB; /* a replica that starts there has selected no database */
 }
 
 void
@@ -419,15 +423,15 @@ feed_cut(struct feed *f, uint64_t ticket, const uint64_t applied[2])
     if (f->on)
         f->merge.until = ticket;
     else if (f->applies)
-        place(f, applied[0], applied[1]);
+        set_snapshot_offset(f, applied[0], applied[1]);
 }
 
-/* Behind the cut the next group selects its database. */
+/* The first group after the snapshot point selects its database. */
 static void
-look_at_cut(struct feed *f)
+check_snapshot_point(struct feed *f)
 {
     if (f->cuts && f->merge.reader.expected >= f->merge.until)
-        place(f, f->stream.at, 0);
+        set_snapshot_offset(f, f->stream.at, 0);
 }
 
 const struct loading_stream *
@@ -436,26 +440,27 @@ feed_place(const struct feed *f)
     return f->cuts ? NULL : &f->place;
 }
 
-/* ---- the turn -------------------------------------------------------------------------------- */
+/* ---- regular work ---------------------------------------------------------------------------- */
 
-/* The replicator may begin to write the stream at this moment (replicator/role.c, follow): each says
- * first what it is about to do, and then looks at the other. */
+/* The replicator may begin to write the stream at this moment (replicator/role.c). Each process
+ * first stores its intent, and then reads the other's. */
 static void
-try_to_begin(struct feed *f)
+try_to_start(struct feed *f)
 {
     struct upstream_sh *l = &f->sh->upstream;
     atomic_store(&l->feeds, UPSTREAM_FEEDS_SOON);
     if (atomic_load(&l->reads) != 0)
         return;
-    begin(f);
-    if (f->on && votes_needs_lease(&f->p->engine)) /* before all else that this leader says */
-        ping(f);
+    feed_start(f);
+    /* the token precedes all else that this primary sends */
+    if (f->on && votes_needs_lease(&f->p->engine))
+        append_ping(f);
 }
 
-/* Of a predecessor, or of the server before this start: it may not have read all that this server said
- * as a leader. */
+/* Has a dead persister, or the server before this start, left the feed on? The stream may then lack
+ * writes that this server accepted as a primary. */
 static bool
-is_left(const struct feed *f)
+was_left_on(const struct feed *f)
 {
     return !f->on && atomic_load(&f->sh->upstream.feeds) != UPSTREAM_FEEDS_NOT &&
         shm_ring_used_for(f->p->engine.region, SHM_RING_STREAM);
@@ -464,10 +469,11 @@ is_left(const struct feed *f)
 bool
 feed_is_through(const struct feed *f)
 {
-    return !f->on || replica_count_connected(f->sh) == 0 || f->merge.reader.expected >= ticket(f);
+    return !f->on || replica_count_connected(f->sh) == 0 ||
+        f->merge.reader.expected >= next_ticket(f);
 }
 
-/* Says whether a worker is to wake this process after its next commit. */
+/* Sets whether a worker must wake this process after its next commit. */
 static void
 feed_ask_for_wake(struct feed *f, bool asks)
 {
@@ -482,7 +488,7 @@ feed_sleep(struct feed *f)
     if (!f->on)
         return true;
     feed_ask_for_wake(f, true);
-    if (ticket(f) <= f->merge.reader.expected)
+    if (next_ticket(f) <= f->merge.reader.expected)
         return true;
     feed_ask_for_wake(f, has_quorum(f));
     return false;
@@ -519,13 +525,13 @@ feed_turn(struct feed *f)
     struct upstream_sh *l = &f->sh->upstream;
     bool reads = atomic_load(&l->reads) != 0,
          wanted = !reads && (atomic_load(&f->sh->wanted) != 0 || has_quorum(f));
-    bool left = is_left(f), more = true;
+    bool left = was_left_on(f), more = true;
     if (left)
-        begin(f);
+        feed_start(f);
     else if (wanted && !f->on)
-        try_to_begin(f);
-    else if (!wanted && f->on && (!reads || f->merge.reader.expected >= ticket(f)))
-        end(f, reads);
+        try_to_start(f);
+    else if (!wanted && f->on && (!reads || f->merge.reader.expected >= next_ticket(f)))
+        feed_stop(f, reads);
     else if (reads && !f->on)
         end_stream_of_former_primary(f);
     atomic_store(&l->feeds, f->on || left ? UPSTREAM_FEEDS : UPSTREAM_FEEDS_NOT);
@@ -538,15 +544,17 @@ feed_turn(struct feed *f)
     if (has_quorum(f))
         feed_ask_for_wake(f, true);
     uint64_t from = f->stream.at, read;
-    do { /* until a record is still under way: its writer may be dead, and this process has more to do */
+    /* Stops at a record that is not committed yet: its writer may be dead, and the persister has
+     * other work. */
+    do {
         read = f->merge.reader.expected;
-        more = take(f);
-        look_at_cut(f);
+        more = append_next_group(f);
+        check_snapshot_point(f);
         if (more)
             wake_replicator(f);
     } while (more && f->merge.reader.expected != read && f->stream.at - from < TURN_BYTES);
     tickets_note(&f->sh->tickets, f->merge.reader.expected - 1, f->stream.at);
-    add_own(f);
+    append_pings_and_getacks(f);
     wake_replicator(f);
     replica_trim(
         f->sh, &f->stream, (uint64_t)config_number(&f->p->engine, PARAM_REPL_BACKLOG_SIZE));

@@ -1,12 +1,12 @@
-/* feed.h - the log becomes the stream for followers (replica/replica.h).
+/* feed.h - turns the log rings into the replication stream (replica/replica.h).
  *
- * The feed reads the rings beside the append-only file, with a reader of its own, so neither waits
- * for the other; a ring's room goes back to its writer when both have read it. What it reads
- * becomes commands at the end of the stream in groups: a millisecond apart while there is much,
- * and at once if replies wait for them. PING and REPLCONF GETACK are the stream's own.
+ * The feed reads the rings with a reader of its own, so it and the append-only file never wait for
+ * each other. A ring's writer gets its room back when both have read it. The feed appends the
+ * records to the stream as commands, in groups: a millisecond apart under load, and at once if
+ * replies wait for them. It adds PING and REPLCONF GETACK itself.
  *
- * Process: persister, main thread. Locks: none; all shards' once, when the first follower comes.
- * Crash: a successor goes on behind the last group that was shown.
+ * Process: persister, main thread. Locks: none; those of all shards once, when the first replica
+ * connects. Crash: a successor continues after the last published group.
  */
 #ifndef KVSTASH_PERSIST_FEED_H
 #define KVSTASH_PERSIST_FEED_H
@@ -19,26 +19,27 @@ struct feed;
 /* NULL: no private memory. */
 struct feed *feed_open(struct persister *p);
 void feed_close(struct feed *f);
-/* True: there is more, or soon will be: again in a millisecond. */
+/* True: more records are there or are likely, so call it again in a millisecond. */
 bool feed_turn(struct feed *f);
-/* The first ticket whose record it still needs; UINT64_MAX: none, it is off. */
+/* The first ticket whose record the feed still needs; UINT64_MAX: the feed is off. */
 uint64_t feed_needs(const struct feed *f);
-/* Has the stream all that was committed so far, or does nobody follow it? */
+/* Does the stream have all commits so far, or is no replica connected? */
 bool feed_is_through(const struct feed *f);
-/* The process is about to wait: writers wake it from now on. False: something came in between. */
+/* The process is about to sleep: writers wake it from now on. False: a commit came in between. */
 bool feed_sleep(struct feed *f);
-/* A cut is tried next. Whether `applied` counts is looked at first: the replicator writes that
- * before it says so. */
+/* Call it before each attempt at a snapshot point. It reads first whether `applied` is valid,
+ * because the replicator writes that field before it marks it as valid. */
 void feed_before_cut(struct feed *f);
-/* A snapshot was cut at this ticket; applied: what struct upstream_sh had there. */
+/* A snapshot point was taken at this ticket. `applied` is that of struct upstream_sh at that
+ * moment. */
 void feed_cut(struct feed *f, uint64_t ticket, const uint64_t applied[2]);
-/* Which stream goes on behind that snapshot, and where; its id is "" if there is none. NULL: not
- * known yet, soon. */
+/* The stream's ID and offset at that snapshot point; the ID is "" if there is no stream. NULL: the
+ * feed has not reached the point yet. */
 const struct loading_stream *feed_place(const struct feed *f);
 
-/* ---- a member of quorum-members states in its files how far they reach; token 0: it does not ---- */
+/* ---- the position that a member of quorum-members stores in its files; token 0: none --------- */
 
-/* Of that snapshot, once feed_place knows its place. */
+/* The position of that snapshot, once feed_place has returned its offset. */
 const struct token_position *feed_cut_position(const struct feed *f);
 /* The newest known position that the records before this ticket reach. It is exact if no later
  * record exists. May add these records to the stream. */

@@ -1,6 +1,7 @@
-/* history_file.h - kvstash.history carries replication/replica/history.h through a restart.
+/* history_file.h - keeps the replication history (replication/replica/history.h) across restarts.
  *
- * An append-only file names no stream, and a snapshot only one. This file has one line:
+ * An append-only file names no stream, and a snapshot only one. The file kvstash.history has one
+ * line:
  *
  *     LINEAGE NEXT ENTRY...
  *

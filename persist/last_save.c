@@ -15,7 +15,7 @@
 #include "lib/base/log/log.h"
 
 #define NAME "kvstash.saved"
-#define LINE_BYTES 51 /* three numbers, each with what follows it */
+#define LINE_BYTES 51 /* three numbers, each with a separator */
 #define NOTE_LINE 2u
 
 static pthread_mutex_t note_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -144,7 +144,7 @@ last_save_drop_snapshot(int dir, uint64_t replaced)
     unlock_note(dir, note);
 }
 
-/* ---- what the region knows ------------------------------------------------------------------- */
+/* ---- the note in the region ------------------------------------------------------------------ */
 
 uint64_t
 last_save_name(const char *name)
@@ -155,7 +155,7 @@ last_save_name(const char *name)
 void
 last_save_note(struct persist_known_sh *k, const char *name, uint64_t ticket, uint64_t floor)
 {
-    atomic_store(&k->name, 0); /* a process that dies in here leaves no half of a note */
+    atomic_store(&k->name, 0); /* a process that dies in here leaves no partial note */
     atomic_store(&k->ticket, ticket);
     atomic_store(&k->floor, floor);
     atomic_store(&k->name, last_save_name(name));

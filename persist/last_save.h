@@ -1,4 +1,4 @@
-/* last_save.h - a data directory remembers which snapshot its server wrote last.
+/* last_save.h - notes in the data directory which snapshot the server wrote last.
  *
  * So a start can tell that one from a file that somebody has put there, which no save may replace
  * (base/kept.h). The file kvstash.saved has a line for each enum last_save_line: inode, bytes and time
@@ -9,8 +9,8 @@
  * one. Afterwards they differ only if the save had another dbfilename, or somebody had replaced the
  * file. That line is synced, because a start after a power cut decides by it.
  *
- * Process: persister, master at its start. Locks: none. Crash: it is written before the snapshot takes
- * its name, so at worst a start keeps a file too much. Fails: likewise.
+ * Process: persister, master at its start. Locks: none. Crash: it is written before the snapshot
+ * takes its name, so at worst a start keeps one file too many. Fails: likewise.
  */
 #ifndef KVSTASH_PERSIST_LAST_SAVE_H
 #define KVSTASH_PERSIST_LAST_SAVE_H
@@ -23,7 +23,7 @@ enum last_save_line {
     LAST_SAVE_FORMER, /* the snapshot that the server left behind when dbfilename changed */
 };
 
-/* What the directory's append-only file is. The numbers are stored. */
+/* The kind of the directory's append-only file. The numbers are stored. */
 enum last_save_log {
     LAST_SAVE_NO_LOG,       /* there is none, or it was switched off */
     LAST_SAVE_REQUIRED_LOG, /* its server had `appendonly yes` */
@@ -49,10 +49,11 @@ void last_save_add_snapshot(int dir, uint64_t fingerprint);
 void last_save_drop_snapshot(int dir, uint64_t replaced);
 
 void last_save_write(int dir, enum last_save_line which, const struct kept_file *f);
-/* All but the device, whose number may be another one since. False: the directory tells of none. */
+/* Fills in all but the device, whose number may have changed. False: the directory has no such
+ * line. */
 bool last_save_read(int dir, enum last_save_line which, struct kept_file *f);
 
-/* A backup of the directory brings its own kvstash.saved along, so the region remembers too: the
+/* A backup of the directory contains its own kvstash.saved, so the region keeps a note too: the
  * snapshot `name` has this ticket, and no later save has one below `floor`. */
 void last_save_note(struct persist_known_sh *k, const char *name, uint64_t ticket, uint64_t floor);
 /* The value of persist_known_sh.name for a dbfilename; never 0. */

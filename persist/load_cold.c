@@ -10,11 +10,11 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/shm_crash.h"
 
-#define LOOK_BYTES (64u << 10)  /* stored between two looks at the limits */
-#define FIRST_BYTES (2u << 20)  /* stored before the first sample, */
-#define FIRST_PART 8u           /* or this part of the loader's share of a small region */
-#define GROWTH_PART 2u          /* of its data, stored between two samples */
-#define GROWTH_PART_PRESSED 16u /* likewise, in a region that is nearly full */
+#define CHECK_EVERY_BYTES (64u << 10) /* stored between two checks of the limits */
+#define FIRST_BYTES (2u << 20)        /* stored before the first sample, */
+#define FIRST_PART 8u                 /* or this part of the loader's share of a small region */
+#define GROWTH_PART 2u                /* of its data, stored between two samples */
+#define GROWTH_PART_PRESSED 16u       /* likewise, in a region that is nearly full */
 #define WAIT_STEP_NS 1000000
 
 static void
@@ -28,8 +28,9 @@ await_trainer(struct loader *l)
     }
 }
 
-/* Compresses what commands such as APPEND have left plain. train: gets a sample, or NULL. A shard
- * is compacted at once, or the region would have to hold the old and the new blocks of all. */
+/* Compresses the values that commands such as APPEND have left plain. train: gets a sample, or
+ * NULL. It compacts each shard at once, or the region would have to hold the old and the new blocks
+ * of all. */
 static bool
 walk_shards(struct loader *l, struct cold_train *train, bool retries)
 {
@@ -99,7 +100,7 @@ load_cold_tend(struct loader *l)
 {
     struct engine *e = l->engine;
     struct load_cold *c = &l->cold;
-    if (!cold_is_on(e) || e->tx.grown - c->looked_bytes < LOOK_BYTES)
+    if (!cold_is_on(e) || e->tx.grown - c->looked_bytes < CHECK_EVERY_BYTES)
         return true;
     await_trainer(l);
     const unsigned fullness = cold_fullness(e, COLD_LIMIT_REGION, 0);

@@ -1,9 +1,9 @@
-/* load_cold.h - the dictionaries of a load with cold-compression: the file's, or else its own.
+/* load_cold.h - compresses values during a load, with the file's dictionary or a newly trained one.
  *
  * A loader compresses each value as it stores it. Whenever its data have grown by half, it walks
  * over them as the cooler does, and draws a sample. With a new dictionary, all loaders pack their
  * values again and compact their shards. While one loader trains, the others wait: they would fill
- * the region with values that take several times their due.
+ * the region with values that are several times too large.
  *
  * Once a file has given a dictionary (runtime/memory/cold_share.h), their walks draw no sample: it
  * would lack the keys that are yet to come.
@@ -22,9 +22,10 @@ struct loader;
 
 /* A loader's state; starts as zeros. Bytes are counted as by tx.grown. */
 struct load_cold {
-    uint64_t looked_bytes, sampled_bytes; /* when it last looked at the limits, and last sampled */
-    uint64_t sample_bytes;                /* that a sample of all its values had then */
-    uint64_t dictionary_id;               /* that its records use */
+    /* at the last check of the limits, and at the last sample */
+    uint64_t looked_bytes, sampled_bytes;
+    uint64_t sample_bytes;  /* that a sample of all its values had then */
+    uint64_t dictionary_id; /* that its records use */
     bool was_tight;
     bool is_given; /* a file has had a dictionary */
 };
@@ -32,8 +33,9 @@ struct load_cold {
 /* Between two transactions, for the shards of l->room. Cheap unless a walk is due. False: memory
  * has run out, and the load must end. */
 bool load_cold_tend(struct loader *l);
-/* Each loader calls this when it comes to a dictionary, at this offset of the current file. They
- * meet there, unless the first one has all shards (alone). False: the load was given up. */
+/* Each loader calls this when it reaches a dictionary, at this offset of the current file. The
+ * loaders wait for each other there, unless the first one has all shards (alone). False: the load
+ * was cancelled. */
 bool load_cold_take(struct loader *l, struct resp_arg dictionary, uint64_t offset, bool alone);
 
 #endif

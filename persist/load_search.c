@@ -7,7 +7,7 @@
 #include "runtime/exec/exec.h"
 #include "search/store/search_catalog.h"
 
-struct check {
+struct index_check {
     const struct loader *loader;
     struct ft_work work;
     unsigned commands;
@@ -16,7 +16,7 @@ struct check {
 };
 
 static bool
-check_database(struct check *k, int argc, const struct resp_arg *argv)
+check_database(struct index_check *k, int argc, const struct resp_arg *argv)
 {
     const unsigned databases = k->loader->engine->region->databases;
     int64_t db;
@@ -33,7 +33,7 @@ check_database(struct check *k, int argc, const struct resp_arg *argv)
 static bool
 check_command(void *arg, int argc, const struct resp_arg *argv)
 {
-    struct check *k = arg;
+    struct index_check *k = arg;
     const struct ft_text command = search_text(&argv[0]);
     const size_t n = (size_t)argc - 2;
     if (k->commands++ == 0)
@@ -59,7 +59,7 @@ bool
 load_search_check(
     const struct loader *l, const char *commands, size_t n, char why[REPLAY_ERROR_MAX])
 {
-    struct check k = {.loader = l};
+    struct index_check k = {.loader = l};
     ft_work_begin(&k.work, NULL, NULL);
     bool ok = search_commands_each((struct ft_text){commands, n}, check_command, &k) && k.schema;
     if (!ok)
@@ -73,7 +73,7 @@ load_search_check(
 }
 
 static bool
-run_one(struct loader *l, int argc, const struct resp_arg *argv)
+replay_command(struct loader *l, int argc, const struct resp_arg *argv)
 {
     struct resp_out out = {.buf = &l->replies, .version = 2};
     struct cmd c;
@@ -87,7 +87,7 @@ run_one(struct loader *l, int argc, const struct resp_arg *argv)
 }
 
 static struct resp_arg
-word(const char *text)
+arg_of_text(const char *text)
 {
     return (struct resp_arg){.data = text, .len = strlen(text)};
 }
@@ -99,11 +99,12 @@ run_command(void *arg, int argc, const struct resp_arg *argv)
     struct loader *l = arg;
     const struct ft_text command = search_text(&argv[0]);
     if (ft_text_is(command, "FT.ALIASADD"))
-        return run_one(l, 3, (struct resp_arg[]){word("FT.ALIASUPDATE"), argv[1], argv[2]});
+        return replay_command(
+            l, 3, (struct resp_arg[]){arg_of_text("FT.ALIASUPDATE"), argv[1], argv[2]});
     if (ft_text_is(command, "FT.CREATE") && l->keeps &&
-        !run_one(l, 2, (struct resp_arg[]){word("FT._DROPINDEXIFX"), argv[1]}))
+        !replay_command(l, 2, (struct resp_arg[]){arg_of_text("FT._DROPINDEXIFX"), argv[1]}))
         return false;
-    return run_one(l, argc, argv);
+    return replay_command(l, argc, argv);
 }
 
 enum load_result

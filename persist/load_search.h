@@ -13,7 +13,7 @@
 bool load_search_check(
     const struct loader *l, const char *commands, size_t n, char why[REPLAY_ERROR_MAX]);
 
-/* Runs commands that have passed the check, in the place of an index of the same name. Every loader
+/* Runs commands that have passed the check, and replaces an index of the same name. Every loader
  * calls it with the same offset in the file, and one of them runs them. LOAD_FAILED: no memory. */
 enum load_result load_search_run(struct loader *l, const char *commands, size_t n, uint64_t offset);
 

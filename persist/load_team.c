@@ -43,7 +43,7 @@ slot_of_part(const struct heritage *h, unsigned part)
 }
 
 static bool
-is_up(const struct heritage *h, unsigned part)
+is_part_up(const struct heritage *h, unsigned part)
 {
     const unsigned slot = slot_of_part(h, part);
     return atomic_load(&h->region->slots[slot].state) == SHM_PROC_UP &&
@@ -63,7 +63,7 @@ load_team_gather(struct loader *l, const struct heritage *h)
     atomic_store(&l->sh->helpers, wanted - 1);
     eventfd_write(h->master_wake, 1);
     while (l->parts < wanted && clock_ns() < until_ns) {
-        if (is_up(h, l->parts))
+        if (is_part_up(h, l->parts))
             l->parts++;
         else
             sleep_briefly(h);
@@ -76,7 +76,8 @@ close_pass(struct loading_sh *sh, const struct heritage *h)
 {
     atomic_fetch_add(&sh->pass, atomic_load(&sh->pass) % 2);
     for (unsigned i = 1; i < h->count[SHM_PROC_LOADER]; i++)
-        while (atomic_load(&sh->part[i].began) != atomic_load(&sh->part[i].ended) && is_up(h, i))
+        while (
+            atomic_load(&sh->part[i].began) != atomic_load(&sh->part[i].ended) && is_part_up(h, i))
             sleep_briefly(h);
 }
 
@@ -95,7 +96,7 @@ has_lost_part(void *arg)
     const struct pass *p = arg;
     for (unsigned i = 1; i < p->loader->parts; i++) {
         const struct loading_part_sh *part = &p->loader->sh->part[i];
-        const bool left = atomic_load(&part->ended) == p->number || !is_up(p->heritage, i);
+        const bool left = atomic_load(&part->ended) == p->number || !is_part_up(p->heritage, i);
         if (left && atomic_load(&part->done) != p->number)
             return true;
     }
@@ -147,17 +148,17 @@ load_team_run(struct loader *l, const struct heritage *h)
 /* ---- a loader -------------------------------------------------------------------------------- */
 
 static void
-obey_master(const struct heritage *h, unsigned slot)
+exit_if_ordered(const struct heritage *h, unsigned slot)
 {
     if (process_orders(h) != PROCESS_GO_ON)
         process_end(h, slot);
 }
 
 static bool
-is_closed(void *arg)
+is_pass_closed(void *arg)
 {
     const struct pass *p = arg;
-    obey_master(p->heritage, p->loader->engine->slot);
+    exit_if_ordered(p->heritage, p->loader->engine->slot);
     return atomic_load(&p->loader->sh->pass) != p->number;
 }
 
@@ -175,7 +176,7 @@ run_part(const struct heritage *h, unsigned slot, unsigned own, unsigned parts, 
     l.checks = atomic_load(&l.sh->phase) != LOADING_RUNS;
     l.attempt = atomic_load(&l.sh->attempt);
     l.expires_nothing = true;
-    l.stopped = is_closed;
+    l.stopped = is_pass_closed;
     l.arg = &p;
     const bool done = loader_run(&l) == LOAD_DONE;
     l.arg = NULL;
@@ -197,7 +198,7 @@ load_team_help(const struct heritage *h, unsigned slot)
     atomic_store(&part->ended, atomic_load(&part->began)); /* for a dead predecessor */
     for (; own <= atomic_load(&sh->helpers); sleep_briefly(h)) {
         const uint64_t number = atomic_load(&sh->pass);
-        obey_master(h, slot);
+        exit_if_ordered(h, slot);
         if (number % 2 == 0 || atomic_exchange(&part->began, number) == number)
             continue;
         const unsigned parts = atomic_load(&sh->parts);

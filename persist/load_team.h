@@ -1,8 +1,9 @@
-/* load_team.h - loaders help the persister with the snapshot of a full sync.
+/* load_team.h - loads the snapshot of a full sync with the persister and several loaders in
+ * parallel.
  *
- * The persister is part 0 (loader.h), and loader i is part i + 1. They go through the file in
- * passes: one checks it, the next loads it. The master starts the loaders while loading_sh.helpers
- * asks for them (master/supervise/vacant.h).
+ * The persister is part 0 (loader.h), and loader i is part i + 1. They read the file in passes: one
+ * checks it, the next loads it. The master starts the loaders while loading_sh.helpers asks for
+ * them (master/supervise/vacant.h).
  *
  * Process: persister and loaders. Locks: none; the gate is closed. Crash: a loader's death ends the
  * pass, and the persister repeats it alone. A new persister first dismisses the loaders of the old
@@ -16,8 +17,8 @@
 
 /* ---- the persister; `l` is its own loader ---- */
 
-/* Asks for as many loaders as the file is worth, and waits up to two seconds for them. Sets
- * l->parts by those that have come. */
+/* Asks for as many loaders as suit the file's size, and waits up to two seconds for them. Sets
+ * l->parts by those that have started. */
 void load_team_gather(struct loader *l, const struct heritage *h);
 /* loader_run with all parts; none is at work afterwards. The counts in `l` are those of all.
  * LOAD_ANEW: a loader was lost, and the others are dismissed. */

@@ -1,4 +1,4 @@
-/* prove.c - is what is to be loaded whole? (see prove.h) */
+/* prove.c - see prove.h. */
 #include "persist/prove.h"
 
 #include <stdio.h>
@@ -10,14 +10,14 @@
 #include "lib/format/rdb_verify.h"
 #include "persist/load_file.h"
 
-struct proof {
+struct verification {
     char *why;
     size_t room;
     uint64_t *ticket; /* may be NULL */
 };
 
 static bool
-fail(const struct proof *p, const char *path, const char *what)
+fail_file(const struct verification *p, const char *path, const char *what)
 {
     snprintf(p->why, p->room,
         "%s: %s; use an intact file (kvstash-cli check shows what can be recovered from this one)",
@@ -25,9 +25,9 @@ fail(const struct proof *p, const char *path, const char *what)
     return false;
 }
 
-/* Every record and value, then the checksum. */
+/* Checks every record and value, then the checksum. */
 static bool
-reads_to_its_end(struct rdb_in *in)
+is_rdb_intact(struct rdb_in *in)
 {
     struct rdb_value v = {.depth = RDB_DEEP};
     enum rdb_in_item item;
@@ -42,17 +42,17 @@ reads_to_its_end(struct rdb_in *in)
 }
 
 static bool
-prove_rdb(const struct proof *p, const struct load_file *f, size_t *end)
+verify_rdb(const struct verification *p, const struct load_file *f, size_t *end)
 {
     struct rdb_in in;
-    bool ok = rdb_in_open(&in, f->bytes, f->n) && reads_to_its_end(&in);
+    bool ok = rdb_in_open(&in, f->bytes, f->n) && is_rdb_intact(&in);
     *end = in.r.at;
     rdb_in_close(&in);
-    return ok || fail(p, f->path, "the snapshot in it is damaged");
+    return ok || fail_file(p, f->path, "the snapshot in it is damaged");
 }
 
 static bool
-prove_file(const struct proof *p, enum loading_source source, const char *path, bool last)
+verify_file(const struct verification *p, enum loading_source source, const char *path, bool last)
 {
     struct load_file f;
     struct aof_check check = {.result = AOF_IN_END};
@@ -61,7 +61,7 @@ prove_file(const struct proof *p, enum loading_source source, const char *path, 
         return false;
     load_file_all(&f);
     const bool has_snapshot = source == LOADING_RDB || rdb_in_is_rdb(f.bytes, f.n);
-    bool ok = !has_snapshot || prove_rdb(p, &f, &end);
+    bool ok = !has_snapshot || verify_rdb(p, &f, &end);
     if (ok && source != LOADING_RDB)
         aof_check_run(&check, f.bytes, f.n, end, NULL, NULL);
     if (!load_file_close(&f))
@@ -70,12 +70,12 @@ prove_file(const struct proof *p, enum loading_source source, const char *path, 
         *p->ticket = MAX(check.last_ticket, check.head.first_ticket - 1);
     if (check.result == AOF_IN_END || (last && check.result == AOF_IN_TORN))
         return ok;
-    return fail(p, path,
+    return fail_file(p, path,
         check.result == AOF_IN_NO_MEMORY ? "out of memory while reading it" : check.error.text);
 }
 
 static bool
-prove_manifest(const struct proof *p, const char *path)
+verify_manifest(const struct verification *p, const char *path)
 {
     struct load_file f;
     struct aof_manifest m;
@@ -86,7 +86,7 @@ prove_manifest(const struct proof *p, const char *path)
         return false;
     aof_manifest_init(&m);
     bool ok = aof_manifest_parse(&m, f.bytes, f.n, &error) == AOF_MANIFEST_OK ||
-        fail(p, path, error.text);
+        fail_file(p, path, error.text);
     ok = load_file_close(&f) && ok;
     for (size_t i = 0; ok && i < m.files; i++)
         if (m.file[i].type == AOF_FILE_INCREMENT)
@@ -94,8 +94,8 @@ prove_manifest(const struct proof *p, const char *path)
     for (size_t i = 0; ok && i < m.files; i++)
         if (m.file[i].type != AOF_FILE_HISTORY)
             ok = load_file_beside(path, m.file[i].name, part)
-                ? prove_file(p, LOADING_AOF_OLD, part, i == last)
-                : fail(p, path, "a path in it is too long");
+                ? verify_file(p, LOADING_AOF_OLD, part, i == last)
+                : fail_file(p, path, "a path in it is too long");
     aof_manifest_destroy(&m);
     return ok;
 }
@@ -103,12 +103,12 @@ prove_manifest(const struct proof *p, const char *path)
 bool
 prove_whole(enum loading_source source, const char *path, char *why, size_t room)
 {
-    const struct proof p = {why, room, NULL};
-    return source == LOADING_AOF ? prove_manifest(&p, path) : prove_file(&p, source, path, true);
+    const struct verification p = {why, room, NULL};
+    return source == LOADING_AOF ? verify_manifest(&p, path) : verify_file(&p, source, path, true);
 }
 
 bool
 prove_log(const char *path, uint64_t *ticket, char *why, size_t room)
 {
-    return prove_manifest(&(struct proof){why, room, ticket}, path);
+    return verify_manifest(&(struct verification){why, room, ticket}, path);
 }

@@ -1,7 +1,9 @@
-/* prove.h - is what is to be loaded whole? Asked before a region with data is given up for it.
+/* prove.h - checks that files can be loaded, before a start gives up a region's data for them.
  *
- * Reads every record and the checksum, which takes about as long as loading does in one process. A torn end of the last
- * append-only file counts as whole: what becomes of it is aof-load-truncated's. Process: master, before it forks.
+ * It reads every record and the checksum, which takes about as long as a load in one process. A
+ * torn end of the last append-only file passes: aof-load-truncated decides about it later.
+ *
+ * Process: master, before it forks.
  */
 #ifndef KVSTASH_PERSIST_PROVE_H
 #define KVSTASH_PERSIST_PROVE_H

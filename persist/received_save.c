@@ -15,15 +15,15 @@
 #define TOKEN_WAIT_MS 2000
 
 static struct persist_received_sh *
-shared(const struct received_save *s)
+received_state(const struct received_save *s)
 {
     return &s->engine->control->persist.received;
 }
 
 static void
-answer(struct received_save *s, uint64_t number, bool is_saved)
+answer_requests(struct received_save *s, uint64_t number, bool is_saved)
 {
-    struct persist_received_sh *r = shared(s);
+    struct persist_received_sh *r = received_state(s);
     atomic_store(&r->tried, MAX(number, atomic_load(&r->tried)));
     if (is_saved)
         atomic_store(&r->saved, MAX(number, atomic_load(&r->saved)));
@@ -34,42 +34,42 @@ received_save_note_copy(struct received_save *s, uint64_t keys)
 {
     const uint64_t changes = MAX(keys, 1); /* an empty copy outdates the files too */
     *s = (struct received_save){.engine = s->engine, .copied_ms = clock_ms()};
-    atomic_fetch_add(&shared(s)->changes, changes);
+    atomic_fetch_add(&received_state(s)->changes, changes);
     s->engine->exec.changes += changes;
     engine_publish(s->engine);
-    atomic_store(&shared(s)->copy, received_ask_save(s->engine->control));
+    atomic_store(&received_state(s)->copy, received_ask_save(s->engine->control));
 }
 
 static void
-look_at_log(struct received_save *s, uint64_t asked)
+answer_if_log_synced(struct received_save *s, uint64_t asked)
 {
     const struct persist_sh *p = &s->engine->control->persist;
-    if (s->number <= atomic_load(&shared(s)->saved)) {
+    if (s->number <= atomic_load(&received_state(s)->saved)) {
         s->number = asked;
         s->ticket = atomic_load(&s->engine->region->header->ticket);
     }
     const uint64_t synced = atomic_load(&p->synced);
     if (synced != 0 && synced >= s->ticket)
-        answer(s, s->number, true);
+        answer_requests(s, s->number, true);
     /* The full sync itself may have cancelled one rewrite. */
     else if (atomic_load(&p->aof_errno) != 0 ||
         (synced == 0 && atomic_load(&p->rewrite_failures) > 1))
-        answer(s, asked, false);
+        answer_requests(s, asked, false);
 }
 
 void
 received_save_look(struct received_save *s)
 {
-    const uint64_t asked = atomic_load(&shared(s)->asked);
-    if (asked == atomic_load(&shared(s)->saved))
+    const uint64_t asked = atomic_load(&received_state(s)->asked);
+    if (asked == atomic_load(&received_state(s)->saved))
         return;
     if (!received_has_files(s->engine->control))
-        answer(s, asked, true);
+        answer_requests(s, asked, true);
     else if (config_requires_log(&s->engine->control->config.live))
-        look_at_log(s, asked);
+        answer_if_log_synced(s, asked);
 }
 
-/* A start takes a snapshot from before the primary's token for nobody's data (data_token.h). */
+/* A start assigns a snapshot from before the primary's token to no primary (data_token.h). */
 static bool
 awaits_token(const struct received_save *s)
 {
@@ -91,9 +91,9 @@ received_save_is_due(const struct received_save *s)
 void
 received_save_note_result(struct received_save *s, uint64_t number, bool ok, int64_t took_ms)
 {
-    if (ok && number >= atomic_load(&shared(s)->copy))
-        atomic_store(&shared(s)->changes, 0);
-    if (number <= atomic_load(&shared(s)->saved) ||
+    if (ok && number >= atomic_load(&received_state(s)->copy))
+        atomic_store(&received_state(s)->changes, 0);
+    if (number <= atomic_load(&received_state(s)->saved) ||
         config_requires_log(&s->engine->control->config.live))
         return;
     const int64_t pause_ms = MAX(
@@ -105,5 +105,5 @@ received_save_note_result(struct received_save *s, uint64_t number, bool ok, int
                     "file are not on the disk, so a power cut would lose them; trying again in "
                     "%ld s, or when you send BGSAVE",
             (long)(pause_ms / 1000));
-    answer(s, number, ok);
+    answer_requests(s, number, ok);
 }

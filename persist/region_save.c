@@ -1,8 +1,9 @@
 /* region_save.c - see region_save.h.
  *
- * The walk is the one of a server's snapshots. Nobody else is there: so it need not rest, writes
- * itself, and does the housekeeper's part, which is to free what an earlier snapshot left and to commit
- * memory. A damaged region cannot be walked so: salvage.h reads it, without a cut.
+ * It uses the same walk as a server's snapshots. No other process runs, so it never pauses, writes
+ * the file itself, and does the housekeeper's work: it frees what an earlier snapshot left, and
+ * commits memory. The walk cannot read a damaged region; salvage.h does that, without a snapshot
+ * point.
  */
 #include "persist/region_save.h"
 
@@ -29,11 +30,11 @@
 #include "shm/log/shm_ring.h"
 #include "shm/tx/shm_lock.h"
 
-#define SLOT 0u                /* any: all are free */
-#define CHUNK_BYTES (1u << 20) /* written at once */
-#define CLEAN_BLOCKS 1000u     /* freed at once */
-#define CUT_TRIES 1000u        /* each with more memory */
-#define TELL_NS 5000000000LL   /* from one line of progress to the next */
+#define SLOT 0u                        /* any slot will do: all are free */
+#define CHUNK_BYTES (1u << 20)         /* written at once */
+#define CLEAN_BLOCKS 1000u             /* freed at once */
+#define CUT_TRIES 1000u                /* each with more memory */
+#define PROGRESS_EVERY_NS 5000000000LL /* between two progress lines in the log */
 
 struct saver {
     struct shm_region *region;
@@ -41,17 +42,18 @@ struct saver {
     struct shm_cut cut;
     struct type_walk walk;
     struct rdb_write write;
-    struct shm_hollow hollow; /* of a region at its limit, the free memory that it had given back */
+    /* of a region at its limit: the free memory that it had returned to the system */
+    struct shm_hollow hollow;
     struct buf out;
     int fd;
     bool is_damaged;
     uint64_t crc, bytes;
-    int64_t told_ns;
+    int64_t logged_ns;
 };
 
-/* The moment of the snapshot: now. */
+/* Takes the snapshot point. */
 static bool
-cut(struct saver *s)
+take_snapshot_point(struct saver *s)
 {
     enum shm_cut_result got = SHM_CUT_BUSY;
     shm_cut_abort_any(s->region);
@@ -95,7 +97,7 @@ put_header(struct saver *s)
 }
 
 static bool
-send(struct saver *s)
+write_chunk(struct saver *s)
 {
     s->crc = crc64(s->crc, buf_head(&s->out), buf_pending(&s->out));
     s->bytes += buf_pending(&s->out);
@@ -105,25 +107,25 @@ send(struct saver *s)
 }
 
 static void
-tell_progress(struct saver *s)
+log_progress(struct saver *s)
 {
     int64_t now = clock_ns();
-    if (now - s->told_ns < TELL_NS)
+    if (now - s->logged_ns < PROGRESS_EVERY_NS)
         return;
-    s->told_ns = now;
+    s->logged_ns = now;
     log_notice("saving the region's data: %lu keys, %lu MB", (unsigned long)s->walk.keys,
         (unsigned long)(s->bytes >> 20));
 }
 
 /* After some keys were rendered. False with errno. */
 static bool
-send_if_due(struct saver *s)
+write_chunk_if_due(struct saver *s)
 {
     if (rdb_write_failed(&s->write))
         errno = ENOMEM;
-    if (rdb_write_failed(&s->write) || (buf_pending(&s->out) >= CHUNK_BYTES && !send(s)))
+    if (rdb_write_failed(&s->write) || (buf_pending(&s->out) >= CHUNK_BYTES && !write_chunk(s)))
         return false;
-    tell_progress(s);
+    log_progress(s);
     return true;
 }
 
@@ -132,34 +134,34 @@ on_salvaged(void *arg)
 {
     struct saver *s = arg;
     s->walk.keys++;
-    return send_if_due(s);
+    return write_chunk_if_due(s);
 }
 
-/* Every key. False with errno, 0: the region's data cannot be read. */
+/* Writes every key. False with errno, which is 0 if the region's data cannot be read. */
 static bool
-walk(struct saver *s)
+write_keys(struct saver *s)
 {
     const struct type_walk_sink sink = rdb_write_sink(&s->write);
     enum type_walk_result got;
     errno = 0;
     while ((got = type_walk_step(&s->walk, &sink, TYPE_WALK_BUDGET)) == TYPE_WALK_MORE) {
         rdb_write_settle(&s->write);
-        if (!send_if_due(s))
+        if (!write_chunk_if_due(s))
             return false;
     }
     return got == TYPE_WALK_DONE;
 }
 
 static bool
-write_all(struct saver *s)
+write_snapshot(struct saver *s)
 {
     put_header(s);
     rdb_write_begin(&s->write, &s->out, s->region, &s->cut, RDB_COMPRESS_FAST);
     type_walk_begin(&s->walk, &s->tx, &s->cut);
-    bool ok = s->is_damaged ? salvage_keys(s->region, &s->write, on_salvaged, s) : walk(s);
+    bool ok = s->is_damaged ? salvage_keys(s->region, &s->write, on_salvaged, s) : write_keys(s);
     if (ok) {
         rdb_out_end(&s->out);
-        ok = send(s);
+        ok = write_chunk(s);
         rdb_out_sum(&s->out, s->crc);
         ok = ok && fd_write_all(s->fd, buf_head(&s->out), buf_pending(&s->out)) &&
             fsync(s->fd) == 0;
@@ -170,7 +172,7 @@ write_all(struct saver *s)
     return ok;
 }
 
-/* Into a file that has another name until it is whole. */
+/* The file has a temporary name until it is complete. */
 static bool
 write_file(struct saver *s, int dir, const char *name, mode_t mode)
 {
@@ -179,7 +181,7 @@ write_file(struct saver *s, int dir, const char *name, mode_t mode)
     s->fd = file_mode_create(dir, temp, O_WRONLY | O_TRUNC | O_NOFOLLOW, mode);
     if (s->fd < 0)
         return false;
-    bool ok = write_all(s);
+    bool ok = write_snapshot(s);
     int error = errno;
     close(s->fd);
     if (ok && renameat(dir, temp, dir, name) == 0 && fd_sync_names(dir))
@@ -205,7 +207,7 @@ region_save(struct shm_region *r, int dir, const char *name, mode_t mode,
     struct region_saved *saved, char *why, size_t room)
 {
     static struct saver s; /* too large for the stack */
-    s = (struct saver){.region = r, .told_ns = clock_ns()};
+    s = (struct saver){.region = r, .logged_ns = clock_ns()};
     buf_init(&s.out);
     if (!shm_tx_open(&s.tx, r, SLOT)) {
         snprintf(why, room, "out of process memory");
@@ -213,13 +215,13 @@ region_save(struct shm_region *r, int dir, const char *name, mode_t mode,
     }
     shm_headroom_set_rank(SHM_RANK_SERVER);
     s.tx.urgent = true; /* a full region can be saved, too */
-    /* The last server may have ended while its gate was closed. */
+    /* The last server may have stopped while its gate was closed. */
     s.tx.gate = SHM_TX_INSIDE;
     shm_epoch_enter(r, SLOT);
     s.is_damaged = shm_damage_is_known(r);
     if (s.is_damaged)
         salvage_begin(r, &s.cut);
-    bool made = s.is_damaged || cut(&s);
+    bool made = s.is_damaged || take_snapshot_point(&s);
     bool ok = made && write_file(&s, dir, name, mode);
     *saved = (struct region_saved){.keys = s.walk.keys, .counted = counted_keys(r)};
     saved->is_whole = ok && s.is_damaged && saved->keys == saved->counted && salvage_is_faithful(r);

@@ -1,11 +1,12 @@
-/* region_save.h - writes what a region has into a snapshot, while no server runs on it.
+/* region_save.h - writes a region's data into a snapshot, while no server runs on it.
  *
- * For a start that goes on with other data (master/start/start_data.h): what the region had stays as a file.
- * A server's own saves are saves.h.
+ * A start that continues with other data (master/start/start_data.h) keeps the region's data as a
+ * file in this way. A running server saves with saves.h.
  *
- * Process: a child that the master forks for this, because it follows offsets; alone with a region that
- * is recovered. Locks: the region's, which nobody else takes. Crash: a temporary file stays, which the
- * next persister removes. Fails: returned; the region is as it was.
+ * Process: a child that the master forks for this, because the master follows no pointer in the
+ * region. It is alone with a recovered region. Locks: the region's, which nobody else takes. Crash:
+ * a temporary file stays, which the next persister removes. Fails: returned; the region is
+ * unchanged.
  */
 #ifndef KVSTASH_PERSIST_REGION_SAVE_H
 #define KVSTASH_PERSIST_REGION_SAVE_H
@@ -21,8 +22,8 @@ struct region_saved {
     bool is_whole;    /* the file has all its data */
 };
 
-/* Writes the file `name` with this mode into the directory, on the disk when it returns. Of a
- * damaged region it writes the keys that can still be read. False: why is a sentence. */
+/* Writes the file `name` with this mode into the directory, and syncs it. Of a damaged region it
+ * writes the keys that can still be read. False: why is a sentence. */
 bool region_save(struct shm_region *r, int dir, const char *name, mode_t mode,
     struct region_saved *saved, char *why, size_t room);
 

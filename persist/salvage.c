@@ -33,36 +33,36 @@ struct salvage {
 
 /* ---- surviving a crash ----------------------------------------------------------------------- */
 
-static sigjmp_buf *way_back; /* a signal handler has no other way to it */
+static sigjmp_buf *crash_return; /* global, for the signal handler */
 
 static void
-on_signal(int number)
+salvage_on_signal(int number)
 {
-    if (way_back)
-        siglongjmp(*way_back, 1);
+    if (crash_return)
+        siglongjmp(*crash_return, 1);
     signal(number, SIG_DFL);
     raise(number);
 }
 
 static void
-on_assert(const char *last_words)
+salvage_on_assert(const char *last_words)
 {
     (void)last_words;
-    on_signal(SIGABRT);
+    salvage_on_signal(SIGABRT);
 }
 
 /* False: fn has crashed. */
 static bool
-survives(void (*fn)(void *arg), void *arg)
+call_guarded(void (*fn)(void *arg), void *arg)
 {
-    sigjmp_buf here, *const outer = way_back;
+    sigjmp_buf here, *const outer = crash_return;
     if (sigsetjmp(here, 0) != 0) {
-        way_back = outer;
+        crash_return = outer;
         return false;
     }
-    way_back = &here;
+    crash_return = &here;
     fn(arg);
-    way_back = outer;
+    crash_return = outer;
     return true;
 }
 
@@ -70,12 +70,13 @@ void
 salvage_begin(struct shm_region *r, struct shm_cut *cut)
 {
     static const int fatal[] = {SIGSEGV, SIGBUS, SIGFPE};
-    const struct sigaction a = {.sa_handler = on_signal, .sa_flags = SA_NODEFER};
+    const struct sigaction a = {.sa_handler = salvage_on_signal, .sa_flags = SA_NODEFER};
     for (size_t i = 0; i < sizeof fatal / sizeof fatal[0]; i++)
         sigaction(fatal[i], &a, NULL);
-    xassert_set_hook(on_assert);
+    xassert_set_hook(salvage_on_assert);
     shm_damage_open_shards(r);
-    if (!shm_ring_used_for(r, SHM_RING_FILE)) /* changes have drawn none, but the file is newer */
+    /* the changes have taken no ticket, but this file is newer */
+    if (!shm_ring_used_for(r, SHM_RING_FILE))
         atomic_fetch_add(&r->header->ticket, 1);
     cut->ticket = atomic_load(&r->header->ticket);
     for (unsigned shard = 0; shard < r->nshards; shard++) {
@@ -102,7 +103,7 @@ render_indexes(void *arg)
 void
 salvage_indexes(const struct shm_region *r, struct buf *out)
 {
-    if (survives(render_indexes, &(struct indexes){r, out}) && !buf_failed(out))
+    if (call_guarded(render_indexes, &(struct indexes){r, out}) && !buf_failed(out))
         return;
     log_warning("the search indexes in the damaged region cannot be read; create them again");
     buf_destroy(out);
@@ -129,7 +130,7 @@ check_rules(void *arg)
 
 /* Does the reader of RDB files accept the key's value? */
 static bool
-reads_back(const struct salvage *s)
+is_valid_as_rdb(const struct salvage *s)
 {
     struct buf parts = {0}, bytes = {0};
     struct rdb_value value = {.depth = RDB_DEEP};
@@ -154,8 +155,8 @@ render_key(void *arg)
 {
     struct salvage *s = arg;
     const struct type_walk_sink sink = rdb_write_sink(s->write);
-    const bool is_sound = survives(check_rules, s) && s->obeys_rules;
-    s->is_whole = (is_sound || reads_back(s)) && sink.entry(sink.arg, s->db, s->key) &&
+    const bool is_sound = call_guarded(check_rules, s) && s->obeys_rules;
+    s->is_whole = (is_sound || is_valid_as_rdb(s)) && sink.entry(sink.arg, s->db, s->key) &&
         s->write->copies.len <= UINT32_MAX;
     s->doubtful += s->is_whole && !is_sound;
     if (s->is_whole)
@@ -170,7 +171,7 @@ on_readable_key(void *arg, const struct shm_entry_sh *key)
         return;
     s->key = key;
     rdb_write_settle(s->write); /* the output may have been sent since */
-    if (survives(render_key, s) && s->is_whole) {
+    if (call_guarded(render_key, s) && s->is_whole) {
         s->failed = !s->rendered(s->arg);
         s->error = errno;
         return;
@@ -197,7 +198,7 @@ salvage_keys(struct shm_region *r, struct rdb_write *w, bool (*rendered)(void *a
     s.check = (struct shm_check_part){.region = r, .entry = type_value_check_references, .arg = &s};
     for (s.db = 0; s.db < r->trees; s.db++)
         for (s.check.shard = 0; s.check.shard < r->nshards && !s.failed; s.check.shard++)
-            survives(salvage_tree, &s);
+            call_guarded(salvage_tree, &s);
     if (s.doubtful > 0)
         log_warning("%lu keys can be read although they fail the check of their type, so they may "
                     "have wrong elements; the former snapshot has their earlier state",
@@ -219,6 +220,7 @@ salvage_is_faithful(struct shm_region *r)
     struct salvage s = {.check = {.region = r, .entry = type_value_check_references}};
     s.failed = shm_damage_has_half_change(r);
     for (; s.check.shard < r->nshards && !s.failed; s.check.shard++)
-        survives(find_shared_block, &s); /* the keys have passed, so a crash is not theirs */
+        /* the keys were readable, so a crash here says nothing about them */
+        call_guarded(find_shared_block, &s);
     return !s.failed;
 }

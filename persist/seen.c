@@ -78,7 +78,7 @@ seen_start(struct persist_seen_sh *s, const char *name, uint64_t snapshot, uint6
         s->saving = 0;
         snprintf(s->name, sizeof s->name, "%s", name);
     }
-    /* A file that is absent now may come back, so the region goes on knowing it. */
+    /* A file that is absent now may come back, so the region keeps its fingerprint. */
     const uint64_t passed_over = snapshot != 0 ? snapshot : s->arrived;
     if (passed_over != 0 && passed_over != s->own)
         s->outdated = passed_over;
@@ -89,14 +89,14 @@ seen_start(struct persist_seen_sh *s, const char *name, uint64_t snapshot, uint6
     s->looked_ms = now_ms;
 }
 
-/* When did a file come that the last look did not find? INT64_MAX: its times are from before that
- * look, so it has brought them along, as in a restored volume. */
+/* When did a file arrive that the last check did not find? INT64_MAX: its times are from before
+ * that check, so they were copied with it, as in a restored volume. */
 static int64_t
 arrival_ms(const struct persist_seen_sh *s, const struct seen_file *f)
 {
     const int64_t put_ms = f->put_ns / NS_PER_MS, changed_ms = f->changed_ns / NS_PER_MS;
     const int64_t looked_ms = s->looked_ms;
-    /* A file that was overwritten got no name, so the directory's time says nothing about it. */
+    /* Overwriting a file adds no name, so the directory's time says nothing about it. */
     if (f->inode != s->inode && put_ms > looked_ms && put_ms < changed_ms)
         return put_ms;
     if (changed_ms < looked_ms - TICK_MS)
@@ -105,7 +105,7 @@ arrival_ms(const struct persist_seen_sh *s, const struct seen_file *f)
 }
 
 static void
-outdate(struct persist_seen_sh *s)
+mark_arrived_outdated(struct persist_seen_sh *s)
 {
     s->outdated = s->arrived;
     s->arrived = 0;
@@ -116,13 +116,13 @@ seen_look(struct persist_seen_sh *s, const struct seen_file *f, int64_t now_ms)
 {
     const int64_t wrote_ms = s->wrote_ms, looked_ms = s->looked_ms;
     if (s->arrived != 0 && wrote_ms >= looked_ms)
-        outdate(s);
+        mark_arrived_outdated(s);
     if (seen_is_superseded(s, f->fingerprint)) {
         s->arrived = 0;
     } else if (f->fingerprint != 0 && f->fingerprint != s->arrived) {
         s->arrived = f->fingerprint;
         if (wrote_ms >= arrival_ms(s, f))
-            outdate(s);
+            mark_arrived_outdated(s);
     }
     s->inode = f->inode;
     s->looked_ms = now_ms;

@@ -1,20 +1,21 @@
-/* seen.h - which snapshot files a server has seen under dbfilename, told apart by their content.
+/* seen.h - remembers the fingerprints of the files that a server has seen under dbfilename.
  *
  * A start beside a region must know whether somebody has replaced that file. Its times and its
  * inode cannot say so, because chown, touch, gzip and a move to another disk change them. So the
  * region notes fingerprints (struct persist_seen_sh): of the server's own snapshot, and of any
  * other that the server finds there while it runs (seen_watch.h). Such a file is outdated as soon
- * as the data change after its arrival. The file's times only say when it came between two looks.
+ * as the data change after its arrival. The file's times only say when it arrived between two
+ * checks.
  *
- * Process: persister; master at a start. Locks: none. Crash: the next look, or the next start,
- * repeats a look that was cut off. Fails: the server knows a file that it cannot read by its length.
+ * Process: persister; master at a start. Locks: none. Crash: the successor, or the next start,
+ * repeats an interrupted check. Fails: the server identifies an unreadable file by its length.
  */
 #ifndef KVSTASH_PERSIST_SEEN_H
 #define KVSTASH_PERSIST_SEEN_H
 
 #include "runtime/server/persist.h"
 
-/* The result of one look at the file. */
+/* The result of one check of the file. */
 struct seen_file {
     uint64_t fingerprint;       /* 0: there is no file */
     int64_t put_ns, changed_ns; /* as in struct survey_file */
@@ -25,7 +26,8 @@ struct seen_file {
  * 0: it is no regular file, or cannot be read. */
 uint64_t seen_fingerprint(int dir, const char *name);
 
-/* These functions only compute. now_ms is the wall clock, for a look from before it began. */
+/* The remaining functions make no system call. now_ms is the wall clock; for a check of the file,
+ * it is the time before the check began. */
 
 /* Stands for the fingerprint of a file that cannot be read, such as an export by root. */
 uint64_t seen_of_length(uint64_t bytes);

@@ -18,9 +18,9 @@
 #include "persist/seen.h"
 #include "persist/survey.h"
 
-#define IDLE_LOOK_MS 1100 /* three ticks of a doze */
-/* After a change, one look finds the file, and the next one that it has stopped growing. */
-#define SETTLING_LOOKS 2
+#define IDLE_CHECK_MS 1100 /* three ticks of a doze */
+/* After a change, one check finds the file, and the next one that it has stopped growing. */
+#define SETTLING_CHECKS 2
 
 enum { DATA_DIR, PARENT_DIR, WATCHED_DIRS };
 
@@ -30,26 +30,26 @@ struct seen_watch {
     struct file_thread *thread;
     ev_io looked;
     ev_signal changed;
-    unsigned looks_due;
-    bool gets_notices; /* is_armed of the last finished look */
+    unsigned checks_due;
+    bool gets_notices; /* is_armed of the last finished check */
     int64_t wrote_ms;  /* of the region, at the last tick */
-    int64_t ticked_ms; /* when the last look began; monotonic */
+    int64_t ticked_ms; /* when the last check began; monotonic */
     char name[PARAM_TEXT_MAX];
     uint64_t logged; /* the fingerprint of the last file that the log has named */
-    /* The thread owns these fields during a look. */
+    /* The thread owns these fields during a check. */
     int64_t began_ms;
     struct seen_file file;
     struct kept_file read; /* the file of that fingerprint */
-    bool is_unchanged;     /* since the look before */
+    bool is_unchanged;     /* since the check before */
     bool is_swapped;
-    bool wants_notice, is_armed; /* the next change is to bring SIGIO, and will do so */
+    bool wants_notice, is_armed; /* the next change should raise SIGIO, and will do so */
     /* -1: not open. The kernel cancels F_NOTIFY when any duplicate is closed, so nobody else uses
      * these descriptors. */
     int watched[WATCHED_DIRS];
 };
 
 static bool
-is_other(int own, int dir)
+is_other_directory(int own, int dir)
 {
     struct stat a, b;
     return fstat(own, &a) == 0 && fstat(dir, &b) == 0 &&
@@ -89,9 +89,9 @@ ask_for_notice(struct seen_watch *w)
     return true;
 }
 
-/* If somebody has only renamed the data directory, the next start will look there too. */
+/* If somebody has only renamed the data directory, the next start will use it too. */
 static int
-seen_watch_look(struct file_job *job)
+seen_watch_check_file(struct file_job *job)
 {
     struct seen_watch *w = (struct seen_watch *)job;
     w->is_armed = w->wants_notice && is_local_file(w->p->dir, w->name) && ask_for_notice(w);
@@ -103,7 +103,7 @@ seen_watch_look(struct file_job *job)
     if (!w->is_unchanged || w->file.fingerprint == seen_of_length(w->file.bytes))
         w->file = there.inode != 0 ? survey_look(dir, w->name) : (struct seen_file){0};
     w->read = there;
-    w->is_swapped = is_other(w->p->dir, dir);
+    w->is_swapped = is_other_directory(w->p->dir, dir);
     w->is_armed &= by_path >= 0 && !w->is_swapped;
     if (by_path >= 0)
         close(by_path);
@@ -139,14 +139,14 @@ log_other_file(struct seen_watch *w, const struct persist_seen_sh *s)
 }
 
 static void
-seen_watch_note(struct file_job *job)
+seen_watch_note_result(struct file_job *job)
 {
     struct seen_watch *w = (struct seen_watch *)job;
     struct persist_seen_sh *s = &w->p->shared->seen;
     note_directory(w, s);
     w->gets_notices = w->is_armed;
     if (w->began_ms <= s->looked_ms && s->looked_ms <= clock_wall_ms())
-        return; /* a save has ended meanwhile, so the look may have found the file before it */
+        return; /* a save has finished meanwhile, so the check may have found the older file */
     seen_recognize(s, &w->file);
     seen_look(s, &w->file, w->began_ms);
     log_other_file(w, s);
@@ -155,7 +155,7 @@ seen_watch_note(struct file_job *job)
 bool
 seen_watch_is_idle(const struct seen_watch *w)
 {
-    return w->gets_notices && w->looks_due == 0;
+    return w->gets_notices && w->checks_due == 0;
 }
 
 void
@@ -166,9 +166,9 @@ seen_watch_tick(struct seen_watch *w)
         return;
     w->wants_notice = wrote_ms == w->wrote_ms;
     w->wrote_ms = wrote_ms;
-    if (w->wants_notice && seen_watch_is_idle(w) && now_ms - w->ticked_ms < IDLE_LOOK_MS)
+    if (w->wants_notice && seen_watch_is_idle(w) && now_ms - w->ticked_ms < IDLE_CHECK_MS)
         return;
-    w->looks_due -= w->looks_due > 0;
+    w->checks_due -= w->checks_due > 0;
     w->ticked_ms = now_ms;
     file_thread_add(w->thread, &w->job);
 }
@@ -179,11 +179,11 @@ seen_watch_on_changed(struct ev_loop *loop, ev_signal *signal, int events)
     struct seen_watch *w = signal->data;
     (void)loop;
     (void)events;
-    w->looks_due = SETTLING_LOOKS;
+    w->checks_due = SETTLING_CHECKS;
 }
 
 static void
-seen_watch_on_looked(struct ev_loop *loop, ev_io *io, int events)
+seen_watch_on_checked(struct ev_loop *loop, ev_io *io, int events)
 {
     (void)loop;
     (void)events;
@@ -202,14 +202,14 @@ seen_watch_open(struct persister *p)
         free(w);
         return NULL;
     }
-    w->job = (struct file_job){.work = seen_watch_look, .done = seen_watch_note};
+    w->job = (struct file_job){.work = seen_watch_check_file, .done = seen_watch_note_result};
     w->p = p;
     w->logged = s->arrived != 0 ? s->arrived : s->outdated;
     snprintf(w->name, sizeof w->name, "%.*s", (int)sizeof s->name, s->name);
     w->watched[DATA_DIR] = w->watched[PARENT_DIR] = -1;
-    w->looks_due = SETTLING_LOOKS;
+    w->checks_due = SETTLING_CHECKS;
     ev_signal_init(&w->changed, seen_watch_on_changed, SIGIO);
-    ev_io_init(&w->looked, seen_watch_on_looked, file_thread_event(w->thread), EV_READ);
+    ev_io_init(&w->looked, seen_watch_on_checked, file_thread_event(w->thread), EV_READ);
     w->changed.data = w;
     w->looked.data = w->thread;
     ev_signal_start(p->loop, &w->changed);

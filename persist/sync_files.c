@@ -38,7 +38,7 @@ write_history(struct file_job *job)
 }
 
 static void
-wrote_history(struct file_job *job)
+on_history_written(struct file_job *job)
 {
     ((struct sync_files *)job)->is_busy = false;
     if (job->error)
@@ -65,7 +65,7 @@ sync_files_count(struct sync_files *f)
 }
 
 static int
-measure(struct file_job *job)
+measure_replaced(struct file_job *job)
 {
     struct sync_files *f = (struct sync_files *)job;
     f->usage = kept_replaced_measure(f->p->dir, f->name);
@@ -85,7 +85,7 @@ log_lacks_room(const struct sync_files *f)
 }
 
 static void
-measured(struct file_job *job)
+on_replaced_measured(struct file_job *job)
 {
     struct sync_files *f = (struct sync_files *)job;
     f->is_busy = false;
@@ -114,7 +114,7 @@ sync_files_look(struct sync_files *f)
         return;
     if (history_file_render(f->p->engine.region, line) && strcmp(line, f->line) != 0) {
         memcpy(f->line, line, strlen(line) + 1);
-        f->job = (struct file_job){.work = write_history, .done = wrote_history};
+        f->job = (struct file_job){.work = write_history, .done = on_history_written};
         f->is_busy = true;
         file_thread_add(f->thread, &f->job);
     } else if ((atomic_load(&f->p->shared->replaced.files) > 0 ||
@@ -123,7 +123,7 @@ sync_files_look(struct sync_files *f)
         f->counted_ms = clock_ms();
         f->is_outdated = false;
         config_read_text(&f->p->engine, PARAM_DBFILENAME, f->name);
-        f->job = (struct file_job){.work = measure, .done = measured};
+        f->job = (struct file_job){.work = measure_replaced, .done = on_replaced_measured};
         f->is_busy = true;
         file_thread_add(f->thread, &f->job);
     }
